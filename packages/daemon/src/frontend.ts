@@ -5,8 +5,8 @@ import {
   createV1,
   type GatewayOptions,
   type Metrics,
+  OriginPolicy,
   openRateLimit,
-  PageGuard,
   type V1Deps,
 } from '@muster/gateway';
 import { connectionsThatFit, descriptorLimit, Places } from '@muster/http-server';
@@ -32,7 +32,7 @@ export function createRuntime(policy: ClientPolicy, log: Logger, metrics: Metric
   return { policy, log, metrics, clock, refusals, budget, prng: new SecurePrng() };
 }
 
-type FrontendOptions = Omit<GatewayOptions & V1Deps, keyof Runtime | 'pages' | 'rate' | 'v1'> & {
+type FrontendOptions = Omit<GatewayOptions & V1Deps, keyof Runtime | 'originPolicy' | 'rate' | 'v1'> & {
   /** Names the server in the response of a failing `/readyz`. */
   readonly role: 'member' | 'gateway';
   /** Returns the members' client URLs, whose web pages may call this server. */
@@ -43,7 +43,7 @@ type FrontendOptions = Omit<GatewayOptions & V1Deps, keyof Runtime | 'pages' | '
 export async function openFrontend(runtime: Runtime, options: FrontendOptions) {
   const { policy, clock, log, refusals } = runtime;
   const { role, memberUrls, userOf, authEnabled, limits } = options;
-  const pages = new PageGuard({ ...policy.pages, memberUrls }, refusals);
+  const originPolicy = new OriginPolicy({ ...policy.pages, memberUrls }, refusals);
   const rate = await openRateLimit({
     ...policy.rate,
     ...(userOf && { userOf }),
@@ -54,16 +54,16 @@ export async function openFrontend(runtime: Runtime, options: FrontendOptions) {
     log,
   });
   const v1 = createV1({ ...runtime, ...options, rate });
-  const gateway = createGateway({ ...runtime, ...options, pages, rate, v1 });
+  const gateway = createGateway({ ...runtime, ...options, originPolicy, rate, v1 });
   const connections = connectionsThatFit(limits.connections, descriptorLimit(), log.warn.bind(log));
   const http = {
     request: gateway.listener,
-    short: gateway.short,
+    short: gateway.fastPath,
     upgrade: gateway.upgrade,
     shouldUpgrade: gateway.serverOptions.shouldUpgradeCallback,
   };
   const failReadiness = (): void => {
     http.request = failingReadiness(gateway.listener, role);
   };
-  return { gateway, v1, pages, rate, http, places: new Places(connections, refusals), failReadiness };
+  return { gateway, v1, originPolicy, rate, http, places: new Places(connections, refusals), failReadiness };
 }

@@ -10,7 +10,7 @@ import { RealClock } from '../../../test/support/real-clock.ts';
 import { ClientPort, Places } from '../../http-server/src/index.ts';
 import { ask, startServer, type TestServer, testGateway } from '../test/gateway-harness.ts';
 import { StoreApi } from '../test/store-api.ts';
-import { PageGuard } from './http/origin-policy.ts';
+import { OriginPolicy } from './http/origin-policy.ts';
 import { gatewayLimits } from './limits/gateway-limits.ts';
 import type { RateLimit } from './rate/rate-limit.ts';
 
@@ -31,7 +31,10 @@ function headersOf(headers: Iterable<readonly [string, unknown]>): Record<string
 }
 
 test('each kind of request gets its status, and the same response when its path has dot segments', async () => {
-  server = await startServer({ limits: SMALL, pages: new PageGuard({ origins: ['https://a.example'] }) });
+  server = await startServer({
+    limits: SMALL,
+    originPolicy: new OriginPolicy({ origins: ['https://a.example'] }),
+  });
   const origin = { Origin: 'https://a.example' };
   await ask(server.port, '/v3/kv/put', { body: '{"key":"YQ==","value":"YQ=="}' });
   await ask(server.port, '/v3/lease/grant', { body: '{"ID":7,"TTL":60}' });
@@ -227,7 +230,7 @@ test('headers are limited', async () => {
 });
 
 test('hosts that are not on the list are refused everywhere', async () => {
-  server = await startServer({ pages: new PageGuard({ hosts: ['muster.example', '::1'] }) });
+  server = await startServer({ originPolicy: new OriginPolicy({ hosts: ['muster.example', '::1'] }) });
   const get = (path: string, host: string, method = 'GET') =>
     ask((server as TestServer).port, path, { method, headers: { Host: host } });
   for (const path of ['/v3/kv/range', '/version', '/v1/kv/a', '/nope']) {
@@ -255,7 +258,7 @@ test("etcd's JSON can be switched off, on every way to it", async () => {
 
 test('no page of a foreign site gets in, by whatever way, unless it is listed', async () => {
   const refused = { origin: 'https://evil.example' };
-  server = await startServer({ pages: new PageGuard({ origins: ['https://a.example'] }) });
+  server = await startServer({ originPolicy: new OriginPolicy({ origins: ['https://a.example'] }) });
   const { port } = server;
   const ask = (method: string, path: string, headers: Record<string, string>) =>
     fetch(`http://127.0.0.1:${port}${path}`, { method, headers });
@@ -286,7 +289,7 @@ test('no page of a foreign site gets in, by whatever way, unless it is listed', 
 });
 
 test("etcd's CORS: every answer says so where every page may call", async () => {
-  const { gateway } = testGateway({ pages: new PageGuard({ origins: ['*'] }) });
+  const { gateway } = testGateway({ originPolicy: new OriginPolicy({ origins: ['*'] }) });
   for (const path of ['/v3/kv/range', '/version', '/nope', '/metrics', '/v1/kv/a']) {
     const response = await gateway.app.request(`http://x${path}`);
     assert.equal(response.headers.get('access-control-allow-origin'), '*', path);
@@ -294,7 +297,7 @@ test("etcd's CORS: every answer says so where every page may call", async () => 
 });
 
 test('a page that may call learns all that it needs to', async () => {
-  const { gateway } = testGateway({ pages: new PageGuard({ origins: ['https://a.example'] }) });
+  const { gateway } = testGateway({ originPolicy: new OriginPolicy({ origins: ['https://a.example'] }) });
   const from = (path: string, method: string, headers: Record<string, string> = {}) =>
     gateway.app.request(`http://x${path}`, { method, headers: { Origin: 'https://a.example', ...headers } });
   const known = await from('/v1/kv/a', 'GET');
@@ -320,20 +323,20 @@ test('a page that may call learns all that it needs to', async () => {
 });
 
 test('without TLS browsers do not say who embeds an answer: they are told who may', async () => {
-  const policy = async (pages: PageGuard, headers: Record<string, string>) => {
-    const { gateway } = testGateway({ pages });
+  const policy = async (originPolicy: OriginPolicy, headers: Record<string, string>) => {
+    const { gateway } = testGateway({ originPolicy });
     const policies = ['/v1/kv/a', '/', '/version'].map(async (path) => {
       const answer = await gateway.app.request(`http://x${path}`, { headers });
       return ['cross-origin-resource-policy', 'x-frame-options'].map((name) => answer.headers.get(name));
     });
     return [...new Set((await Promise.all(policies)).flat())].join();
   };
-  const listed = new PageGuard({ origins: ['https://a.example'] });
+  const listed = new OriginPolicy({ origins: ['https://a.example'] });
   assert.equal(await policy(listed, {}), 'same-origin,SAMEORIGIN');
   assert.equal(await policy(listed, { Referer: 'https://evil.example/' }), 'same-origin,SAMEORIGIN');
   assert.equal(await policy(listed, { Referer: 'https://a.example/page' }), '');
   assert.equal(await policy(listed, { Origin: 'https://a.example' }), '');
-  assert.equal(await policy(new PageGuard({ origins: ['*'] }), {}), '');
+  assert.equal(await policy(new OriginPolicy({ origins: ['*'] }), {}), '');
 });
 
 test('every /v1 answer names its request', async () => {
@@ -493,7 +496,7 @@ test('requests that are legal and rare are answered as by etcd 3.7.4', async () 
 });
 
 test('a health check over HTTP/1.0 without a host is answered', async () => {
-  server = await startServer({ pages: new PageGuard({ loopbackOnly: true }) });
+  server = await startServer({ originPolicy: new OriginPolicy({ loopbackOnly: true }) });
   for (const path of ['/health', '/readyz', '/version', '/metrics', '/v1/status']) {
     const socket = connect(server.port, '127.0.0.1');
     socket.write(`GET ${path} HTTP/1.0\r\n\r\n`);
@@ -504,7 +507,7 @@ test('a health check over HTTP/1.0 without a host is answered', async () => {
 });
 
 test('a host that no URL can have is answered like any other, and judged', async () => {
-  server = await startServer({ pages: new PageGuard({ hosts: ['10.0.0.1'] }) });
+  server = await startServer({ originPolicy: new OriginPolicy({ hosts: ['10.0.0.1'] }) });
   const status = async (host: string) =>
     (await ask((server as TestServer).port, '/version', { method: 'GET', headers: { host } })).status;
   assert.equal(await status('10.0.0.1:99999'), 200);
@@ -568,9 +571,9 @@ test('requests that come at once are answered over many turns, and a health chec
 });
 
 test('a fault while a request is routed ends its connection, and not the process', async (t) => {
-  const pages = new PageGuard();
-  const { gateway, errors } = testGateway({ pages });
-  const { listener: request, short, upgrade, serverOptions } = gateway;
+  const originPolicy = new OriginPolicy();
+  const { gateway, errors } = testGateway({ originPolicy });
+  const { listener: request, fastPath: short, upgrade, serverOptions } = gateway;
   const port = await ClientPort.open({
     urls: ['http://127.0.0.1:0'],
     http: { request, short, upgrade, shouldUpgrade: serverOptions.shouldUpgradeCallback },
@@ -582,7 +585,7 @@ test('a fault while a request is routed ends its connection, and not the process
     port.destroy();
   });
   const number = Number(port.addresses[0]?.split(':')[1]);
-  const judge = t.mock.method(pages, 'judge', () => assert.fail('a fault'));
+  const check = t.mock.method(originPolicy, 'check', () => assert.fail('a fault'));
   for (const head of [
     'POST /v3/kv/range HTTP/1.1\r\nContent-Length: 0',
     'GET /v3/kv/range HTTP/1.1',
@@ -596,6 +599,6 @@ test('a fault while a request is routed ends its connection, and not the process
   t.after(() => session.destroy());
   await assert.rejects(once(session.request({ ':path': '/v3/kv/range' }), 'response'), /INTERNAL_ERROR/);
   assert.equal(errors.length, 4);
-  judge.mock.restore();
+  check.mock.restore();
   assert.equal((await ask(number, '/version', { method: 'GET' })).status, 200);
 });

@@ -9,30 +9,30 @@ import { Hono } from 'hono';
 import { BodyDeadline } from './http/body-deadline.ts';
 import { type CommonNameCheck, commonNameCheck } from './http/common-name.ts';
 import { etcdCors, NOT_EMBEDDED, preflightHeaders, type RawHeaders } from './http/cors.ts';
-import { contained, cutFailed } from './http/error-boundary.ts';
-import type { RequestHead, ShortResponder } from './http/exchange.ts';
-import { hasOddHost, isHostReplaced, replaceHost } from './http/invalid-host.ts';
+import { abortOnError, withErrorBoundary } from './http/error-boundary.ts';
+import type { FastPathResponder, RequestHead } from './http/exchange.ts';
+import { hasInvalidHost, isHostReplaced, replaceHost } from './http/invalid-host.ts';
 import { headersOf, nodeEnv, socketOf } from './http/node-bindings.ts';
 import { OpenRequests } from './http/open-requests.ts';
-import { PageGuard, refusalReply } from './http/origin-policy.ts';
-import { oneAtATime } from './http/pipelining.ts';
+import { OriginPolicy, refusalReply } from './http/origin-policy.ts';
+import { serializePipelined } from './http/pipelining.ts';
 import { badRequest, problemOf } from './http/problem-details.ts';
 import { refusedByRate } from './http/rate-limit-responses.ts';
 import { setHeaders, toResponse } from './http/reply.ts';
 import { holderOf } from './http/request-body.ts';
-import { getPath, plainTarget, targetFault } from './http/request-target.ts';
+import { getPath, normalizeTarget, targetError } from './http/request-target.ts';
 import type { GatewayLimits } from './limits/gateway-limits.ts';
 import type { Metrics } from './ops/metrics.ts';
 import { opsRoutes, pageNotFound, type VersionInfo } from './ops/routes.ts';
 import type { RateLimit } from './rate/rate-limit.ts';
-import { shortAdapter } from './v1/fast-path.ts';
+import { fastPathAdapter } from './v1/fast-path.ts';
 import { type V1Handler, v1Handler } from './v1/http-handler.ts';
 import type { V1 } from './v1/index.ts';
 import { EtcdJson } from './v3/etcd-json.ts';
 import { EtcdHttpHandler } from './v3/http-handler.ts';
 import { etcdTarget, isEtcdPath } from './v3/paths.ts';
-import { UnaryExchange } from './v3/unary-call.ts';
-import { asksForSocket, SocketServer } from './websocket-server.ts';
+import { HttpUnaryCall } from './v3/unary-call.ts';
+import { isWebSocketUpgrade, UpgradeHandler } from './websocket-server.ts';
 
 /** Where the gateway writes its log: pino's shape, fields first. */
 export type GatewayLog = {
@@ -65,7 +65,7 @@ export type GatewayOptions = {
   /** Accounts for the memory held for clients. Share it with `createV1` and the gRPC server. Default: a new budget. */
   readonly budget?: MemoryBudget;
   /** Decides which origins and host names are accepted. Default: the server's own pages, under any host name. */
-  readonly pages?: PageGuard;
+  readonly originPolicy?: OriginPolicy;
   /** The rate limit per client. Default: none. */
   readonly rate?: RateLimit | undefined;
   /** Whether etcd's JSON API is served (`--enable-grpc-gateway`). Default true. */
@@ -85,7 +85,7 @@ export type Gateway = {
   /** Handles Node's `request` event. It serves etcd's JSON API itself and passes the rest to `app`. */
   readonly listener: (req: IncomingMessage, res: ServerResponse) => void;
   /** Serves a request whose body is at hand, if it is an ordinary call under `/v1` or `/v3`. Otherwise it returns false. */
-  readonly short: (req: RequestHead, body: Buffer, res: ShortResponder) => boolean;
+  readonly fastPath: (req: RequestHead, body: Buffer, res: FastPathResponder) => boolean;
   /** Handles Node's `upgrade` event. */
   readonly upgrade: (req: IncomingMessage, socket: Duplex, head: Buffer) => void;
   /** The options that make `http.createServer` enforce the gateway's limits. */
@@ -118,17 +118,17 @@ export function createGateway(given: GatewayOptions): Gateway {
     storageVersion: options.version().storage,
     onFault: (error) => log.error({ err: error.cause ?? error }, 'a call under /v3 failed'),
   });
-  const pages = options.pages ?? new PageGuard();
-  const cors = etcdCors(pages.everyone);
+  const originPolicy = options.originPolicy ?? new OriginPolicy();
+  const cors = etcdCors(originPolicy.everyone);
   const checkName = commonNameCheck(options.authEnabled ?? (() => false));
-  const serveV1 = v1Handler(v1.app, pages, options);
-  const app = composeApp(serveV1, otherRoutes(options, cors, pages), log);
-  const sockets = new SocketServer({
+  const serveV1 = v1Handler(v1.app, originPolicy, options);
+  const app = composeApp(serveV1, otherRoutes(options, cors, originPolicy), log);
+  const sockets = new UpgradeHandler({
     clock: options.clock,
     json,
     etcdJson: options.etcdJson ?? true,
     limits,
-    pages,
+    originPolicy,
     rate: options.rate,
     checkName,
     routes: v1.sockets,
@@ -137,12 +137,16 @@ export function createGateway(given: GatewayOptions): Gateway {
   const bodyDeadline = new BodyDeadline(options.clock, limits.requestTimeoutMs);
   return {
     app,
-    listener: makeListener(options, json, app, cors, pages, checkName, bodyDeadline),
-    short: contained(log, makeShort(options, serveV1, json, cors, pages, checkName), true),
-    upgrade: contained(
+    listener: makeListener(options, json, app, cors, originPolicy, checkName, bodyDeadline),
+    fastPath: withErrorBoundary(
+      log,
+      makeFastPath(options, serveV1, json, cors, originPolicy, checkName),
+      true,
+    ),
+    upgrade: withErrorBoundary(
       log,
       (req, socket, head) => {
-        req.url = plainTarget(req.url as string);
+        req.url = normalizeTarget(req.url as string);
         sockets.upgrade(req, socket, head);
       },
       undefined,
@@ -152,7 +156,7 @@ export function createGateway(given: GatewayOptions): Gateway {
       headersTimeout: limits.headersTimeoutMs,
       // A watch's request body stays open. `BodyDeadline` limits all other bodies.
       requestTimeout: 0,
-      shouldUpgradeCallback: asksForSocket,
+      shouldUpgradeCallback: isWebSocketUpgrade,
     },
     drain(withinMs) {
       sockets.drain();
@@ -178,14 +182,14 @@ function composeApp(serveV1: V1Handler, others: Hono, log: GatewayLog): Hono {
 }
 
 /** Serves health, metrics, the OpenAPI document and the dashboard. */
-function otherRoutes(options: GatewayOptions, cors: Cors, pages: PageGuard): Hono {
+function otherRoutes(options: GatewayOptions, cors: Cors, originPolicy: OriginPolicy): Hono {
   const { staticFiles, log, v1 } = options;
   const app = new Hono({ getPath });
   app.use(async (c, next) => {
     const headers = headersOf(c);
-    const refusal = isHostReplaced(headers) ? undefined : pages.judge(headers, socketOf(c));
+    const refusal = isHostReplaced(headers) ? undefined : originPolicy.check(headers, socketOf(c));
     if (refusal !== undefined) {
-      pages.report(refusal, headers, socketOf(c));
+      originPolicy.report(refusal, headers, socketOf(c));
       return toResponse(refusalReply(refusal));
     }
     const isPreflight = c.req.method === 'OPTIONS';
@@ -194,7 +198,7 @@ function otherRoutes(options: GatewayOptions, cors: Cors, pages: PageGuard): Hon
     setHeaders(c.res.headers, cors(c.req.header('origin')));
     if (isPreflight) setHeaders(c.res.headers, preflightHeaders(c.req.raw.headers));
     // etcd's paths serve nothing that a page could embed.
-    const isShown = !isEtcdPath(c.req.path) && !pages.isEmbedderKnown(headers, socketOf(c));
+    const isShown = !isEtcdPath(c.req.path) && !originPolicy.isEmbedderKnown(headers, socketOf(c));
     if (isShown) setHeaders(c.res.headers, NOT_EMBEDDED);
     return undefined;
   });
@@ -244,24 +248,24 @@ function refuse(res: ServerResponse, status: number, text: string, type = 'text/
 }
 
 /** Under `/v3`, this leaves every refusal but that of the rate limit to `makeListener`. */
-function makeShort(
+function makeFastPath(
   { rate, log, etcdJson = true }: GatewayOptions,
   serveV1: V1Handler,
   json: EtcdJson,
   cors: Cors,
-  pages: PageGuard,
+  originPolicy: OriginPolicy,
   checkName: CommonNameCheck,
-): Gateway['short'] {
-  const shortV1 = shortAdapter(serveV1, log);
+): Gateway['fastPath'] {
+  const fastV1 = fastPathAdapter(serveV1, log);
   return (req, body, res) => {
-    if (req.url?.startsWith('/v1/')) return shortV1(req, body, res);
+    if (req.url?.startsWith('/v1/')) return fastV1(req, body, res);
     const route = etcdJson && req.method === 'POST' ? json.routes.get(req.url as string) : undefined;
     if (route?.type !== 'unary' || route.method.duration === 'blocking') return false;
     if (body.length > json.bodies.maxBytes) return false;
-    if ((pages.judge(req.headers, req.socket) ?? checkName(req.socket)) !== undefined) return false;
+    if ((originPolicy.check(req.headers, req.socket) ?? checkName(req.socket)) !== undefined) return false;
     const headers = cors(req.headers.origin);
     if (rate === undefined || !refusedByRate(rate, req, res, headers))
-      new UnaryExchange(json, req, res, headers).run(route, body);
+      new HttpUnaryCall(json, req, res, headers).run(route, body);
     return true;
   };
 }
@@ -271,7 +275,7 @@ function makeListener(
   json: EtcdJson,
   app: Hono,
   cors: Cors,
-  pages: PageGuard,
+  originPolicy: OriginPolicy,
   checkName: CommonNameCheck,
   bodyDeadline: BodyDeadline,
 ): Gateway['listener'] {
@@ -287,7 +291,7 @@ function makeListener(
   const rest = getRequestListener(app.fetch, { hostname: 'localhost' });
   const turns = new LoopTurns(clock);
   const route: Gateway['listener'] = (req, res) => {
-    const target = plainTarget(req.url as string);
+    const target = normalizeTarget(req.url as string);
     if (target !== req.url) req.url = target;
     // `OPTIONS *` addresses the whole server. HAProxy uses it as a health check.
     if (target === '*') {
@@ -298,7 +302,7 @@ function makeListener(
     if (etcdUrl !== undefined) {
       req.url = etcdUrl;
       // A refused page falls through to the app, which sends and reports the refusal.
-      if (pages.judge(req.headers, req.socket) === undefined) {
+      if (originPolicy.check(req.headers, req.socket) === undefined) {
         const ignored = checkName(req.socket);
         if (ignored !== undefined) return refuse(res, 400, ignored);
         const headers = cors(req.headers.origin);
@@ -306,13 +310,13 @@ function makeListener(
         return handler.handle(req, res, headers);
       }
     }
-    const fault = targetFault(target);
+    const fault = targetError(target);
     if (fault !== undefined)
       return refuse(res, 400, JSON.stringify(problemOf(badRequest(fault))), 'application/problem+json');
-    if (hasOddHost(req)) {
-      const refusal = pages.judge(req.headers, req.socket);
+    if (hasInvalidHost(req)) {
+      const refusal = originPolicy.check(req.headers, req.socket);
       if (refusal !== undefined) {
-        pages.report(refusal, req.headers, req.socket);
+        originPolicy.report(refusal, req.headers, req.socket);
         return refuse(res, refusal.status, refusal.text);
       }
       replaceHost(req);
@@ -323,12 +327,16 @@ function makeListener(
     const { address, connection } = holderOf(req);
     const queue = URGENT.test(req.url as string) ? `${address} health` : address;
     const withdraw = turns.begin({ address: queue, connection }, () =>
-      req.destroyed ? undefined : void rest(req, res).catch((error) => cutFailed(log, req, error)),
+      req.destroyed ? undefined : void rest(req, res).catch((error) => abortOnError(log, req, error)),
     );
     // A closed request counts against no limit, and clients can abandon them faster than their turns come.
     if (withdraw !== undefined) req.once('close', withdraw);
   };
-  return oneAtATime(contained(log, route, undefined), { budget, clock, stalledMs: limits.requestTimeoutMs });
+  return serializePipelined(withErrorBoundary(log, route, undefined), {
+    budget,
+    clock,
+    stalledMs: limits.requestTimeoutMs,
+  });
 }
 
 /** Health checks do not wait behind the other requests of their address, because load balancers treat a slow server as a dead one. */

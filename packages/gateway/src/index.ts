@@ -6,8 +6,8 @@ export {
   type GatewayOptions,
   type StaticFile,
 } from './gateway.ts';
-export type { RequestHead, Responder, ShortResponder } from './http/exchange.ts';
-export { listensOnLoopback, normalOrigin, PageGuard } from './http/origin-policy.ts';
+export type { FastPathResponder, RequestHead, Responder } from './http/exchange.ts';
+export { listensOnLoopback, normalOrigin, OriginPolicy } from './http/origin-policy.ts';
 export { defaultClientBytes } from './limits/default-memory-budget.ts';
 export { DEFAULT_LIMITS, type GatewayLimits, gatewayLimits } from './limits/gateway-limits.ts';
 export { turnsAtMember, withUpstreamTurns } from './limits/upstream-turns.ts';
@@ -23,4 +23,4 @@ export { openRateLimit } from './rate/open.ts';
 export type { RateLimit } from './rate/rate-limit.ts';
 export { isRedisUrl } from './rate/redis-url.ts';
 export { createV1, type SocketRoute, type V1, type V1Deps } from './v1/index.ts';
-export { asksForSocket } from './websocket-server.ts';
+export { isWebSocketUpgrade } from './websocket-server.ts';

@@ -5,21 +5,21 @@ import { Duplex } from 'node:stream';
 import { test } from 'node:test';
 import { MemoryBudget } from '@muster/admission';
 import { ManualClock } from '@muster/base';
-import { PageGuard } from './http/origin-policy.ts';
+import { OriginPolicy } from './http/origin-policy.ts';
 import { gatewayLimits } from './limits/gateway-limits.ts';
 import type { SocketRoute } from './v1/index.ts';
 import type { EtcdJson } from './v3/etcd-json.ts';
-import { SocketServer } from './websocket-server.ts';
+import { UpgradeHandler } from './websocket-server.ts';
 
 /** Asks for a socket on a path that is not served, unless a route is given for it. */
 function refused(routes: SocketRoute[] = []) {
   const clock = new ManualClock();
-  const server = new SocketServer({
+  const server = new UpgradeHandler({
     clock,
     json: { bodies: { budget: new MemoryBudget() } } as EtcdJson,
     etcdJson: false,
     limits: gatewayLimits(),
-    pages: new PageGuard(),
+    originPolicy: new OriginPolicy(),
     rate: undefined,
     checkName: () => undefined,
     routes,

@@ -6,7 +6,7 @@ import { type WebSocket, WebSocketServer } from 'ws';
 import type { CommonNameCheck } from './http/common-name.ts';
 import { socketToken } from './http/credentials.ts';
 import { probeIfUnanswered } from './http/liveness-probe.ts';
-import type { PageGuard } from './http/origin-policy.ts';
+import type { OriginPolicy } from './http/origin-policy.ts';
 import { holderOf } from './http/request-body.ts';
 import { UnfinishedMessage } from './http/websocket-memory.ts';
 import type { GatewayLimits } from './limits/gateway-limits.ts';
@@ -18,13 +18,13 @@ import type { EtcdJson } from './v3/etcd-json.ts';
 import { etcdSocketPath } from './v3/paths.ts';
 import { BEARER_PROTOCOL, type EtcdSocketDeps, etcdSocketOptions, serveEtcdSocket } from './v3/websocket.ts';
 
-type SocketServerDeps = {
+type UpgradeHandlerDeps = {
   readonly clock: Clock;
   readonly json: EtcdJson;
   /** Whether etcd's paths are served. */
   readonly etcdJson: boolean;
   readonly limits: GatewayLimits;
-  readonly pages: PageGuard;
+  readonly originPolicy: OriginPolicy;
   readonly rate: RateLimit | undefined;
   readonly checkName: CommonNameCheck;
   readonly routes: readonly SocketRoute[];
@@ -32,8 +32,8 @@ type SocketServerDeps = {
 };
 
 /** Handles WebSocket upgrades: checks origin and limits, then passes the socket to its path's handler. */
-export class SocketServer {
-  readonly #deps: SocketServerDeps;
+export class UpgradeHandler {
+  readonly #deps: UpgradeHandlerDeps;
   readonly #routes: ReadonlyMap<string, SocketRoute>;
   readonly #etcd: WebSocketServer;
   readonly #etcdDeps: EtcdSocketDeps;
@@ -42,7 +42,7 @@ export class SocketServer {
   readonly #shares: Shares;
   #draining = false;
 
-  constructor(deps: SocketServerDeps) {
+  constructor(deps: UpgradeHandlerDeps) {
     this.#deps = deps;
     this.#shares = new Shares(deps.limits.sockets);
     this.#routes = new Map(deps.routes.map((route) => [route.path, route]));
@@ -88,10 +88,10 @@ export class SocketServer {
   }
 
   #refusal(req: IncomingMessage, known: boolean, token: string | undefined): Refusal | undefined {
-    const { limits, pages, rate } = this.#deps;
-    const foreign = pages.judge(req.headers, req.socket);
+    const { limits, originPolicy, rate } = this.#deps;
+    const foreign = originPolicy.check(req.headers, req.socket);
     if (foreign !== undefined) {
-      pages.report(foreign, req.headers, req.socket);
+      originPolicy.report(foreign, req.headers, req.socket);
       return { status: `${foreign.status} ${STATUS_CODES[foreign.status]}`, text: foreign.text };
     }
     // An upgrade counts as a request, because on etcd's paths each socket is one call.
@@ -165,7 +165,7 @@ const PLAIN = /^\/(?:health|livez|readyz|version|metrics)\b/;
  * Implements Node's `shouldUpgradeCallback`. Other upgrade offers are ignored, as HTTP allows: Java's client offers
  * HTTP/2 with its first request, and a proxy may be configured to offer a WebSocket with every request.
  */
-export function asksForSocket(req: IncomingMessage): boolean {
+export function isWebSocketUpgrade(req: IncomingMessage): boolean {
   return /\bwebsocket\b/i.test(req.headers.upgrade ?? '') && !PLAIN.test(req.url ?? '');
 }
 

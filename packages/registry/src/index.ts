@@ -14,7 +14,7 @@ export {
   overrideKey,
   serviceSpan,
 } from './store/instances.ts';
-export { leaseNear, revokeFormer, underOwnLease } from './writer/implicit-leases.ts';
+export { readLeaseLocally, revokePrevious, underImplicitLease } from './writer/implicit-leases.ts';
 export { loopbackWarning } from './writer/loopback-warning.ts';
 export {
   noSuchInstance,

@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { Prng } from '@muster/base';
 import { WebSocket } from 'ws';
-import { PageGuard } from '../../../packages/gateway/src/http/origin-policy.ts';
+import { OriginPolicy } from '../../../packages/gateway/src/http/origin-policy.ts';
 import {
   type Answer,
   type Ask,
@@ -48,7 +48,7 @@ describe('etcd and this gateway', { skip: etcdBinary === undefined }, () => {
   before(async () => {
     etcd = await startEtcd(etcdBinary as string);
     etcdPort = Number(new URL(etcd.url).port);
-    ours = await startServer({ pages: new PageGuard({ origins: ['*'] }) });
+    ours = await startServer({ originPolicy: new OriginPolicy({ origins: ['*'] }) });
     both = new Comparison(etcdPort, ours.port);
   });
 

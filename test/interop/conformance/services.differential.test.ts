@@ -1,7 +1,7 @@
 /** Compares locks, elections and the cluster calls of a single member between a real etcd and this gateway. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { PageGuard } from '../../../packages/gateway/src/http/origin-policy.ts';
+import { OriginPolicy } from '../../../packages/gateway/src/http/origin-policy.ts';
 import {
   ask,
   RawStream,
@@ -23,7 +23,7 @@ describe('etcd and this gateway', { skip: etcdBinary === undefined }, () => {
 
   before(async () => {
     etcd = await startEtcd(etcdBinary as string);
-    ours = await startServer({ pages: new PageGuard({ origins: ['*'] }) });
+    ours = await startServer({ originPolicy: new OriginPolicy({ origins: ['*'] }) });
     both = new Comparison(Number(new URL(etcd.url).port), ours.port);
   });
 

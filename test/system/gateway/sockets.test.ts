@@ -7,7 +7,7 @@ import { Prng } from '@muster/base';
 import { WATCH_PROTOCOL } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { type ClientOptions, WebSocket } from 'ws';
-import { PageGuard } from '../../../packages/gateway/src/http/origin-policy.ts';
+import { OriginPolicy } from '../../../packages/gateway/src/http/origin-policy.ts';
 import { gatewayLimits } from '../../../packages/gateway/src/limits/gateway-limits.ts';
 import { socketOptions } from '../../../packages/gateway/src/v3/websocket.ts';
 import { ask, startServer, type TestServer } from '../../../packages/gateway/test/gateway-harness.ts';
@@ -98,7 +98,7 @@ test('a unary call over a socket: one frame, then the line goes dead', async () 
 });
 
 test('a page of another origin may not open a socket, unless it is listed', async () => {
-  server = await startServer({ pages: new PageGuard({ origins: ['https://a.example'] }) });
+  server = await startServer({ originPolicy: new OriginPolicy({ origins: ['https://a.example'] }) });
   const from = async (origin: string | undefined, path = '/v3/watch') => {
     const client = new Client(path, origin === undefined ? {} : { origin });
     return Promise.race([client.open().then(() => 'open'), client.ended]);
@@ -111,13 +111,13 @@ test('a page of another origin may not open a socket, unless it is listed', asyn
   assert.equal(await from(`http://127.0.0.1:${server.port}`), 'open');
   assert.equal(await from(undefined), 'open');
   await server.stop();
-  server = await startServer({ pages: new PageGuard({ origins: ['*'] }) });
+  server = await startServer({ originPolicy: new OriginPolicy({ origins: ['*'] }) });
   assert.equal(await from('https://evil.example'), 'open');
 });
 
 test('sockets on paths and hosts that are not served, and one too many', async () => {
-  const pages = new PageGuard({ hosts: ['127.0.0.1'] });
-  server = await startServer({ pages, limits: gatewayLimits({ sockets: 1 }) });
+  const originPolicy = new OriginPolicy({ hosts: ['127.0.0.1'] });
+  server = await startServer({ originPolicy, limits: gatewayLimits({ sockets: 1 }) });
   assert.equal(await new Client('/nope').ended, 'HTTP 404');
   assert.equal(await new Client('/v3').ended, 'HTTP 404');
   assert.equal(await new Client('/v3/watch', { headers: { Host: 'evil.example' } }).ended, 'HTTP 421');

@@ -38,7 +38,7 @@ export async function serveClients(
     version: () => ({ server: ETCD_VERSION, cluster: ETCD_CLUSTER_VERSION, storage: ETCD_STORAGE_VERSION }),
     staticFiles: await loadStatic(dashboardDirOf(config)),
   });
-  const { gateway, v1, http, pages, rate, places } = frontend;
+  const { gateway, v1, http, originPolicy, rate, places } = frontend;
   undo.push(async () => gateway.close());
   let isReady = true;
   const grpc = new GrpcServer({
@@ -53,7 +53,7 @@ export async function serveClients(
       if (member.isLearner) throw new KvError('LEARNER_UNSUPPORTED');
       return isReady && !api.isEnablingAuth ? 'serving' : 'notServing';
     },
-    refuse: (headers, socket) => pages.refuseCall(headers, socket),
+    refuse: (headers, socket) => originPolicy.refuseCall(headers, socket),
     ...(rate && { admit: admission(rate, config.grpc.isTrustedGateway) }),
     epoch: () => member.machine.epoch,
     limits: {

@@ -1,5 +1,5 @@
 /**
- * CORS headers for the pages that `PageGuard` has admitted. etcd's paths get etcd's three headers; other paths also
+ * CORS headers for the pages that `OriginPolicy` has admitted. etcd's paths get etcd's three headers; other paths also
  * list the response headers that scripts may read.
  */
 import { type ReplyHeaders, setHeaders, varyBy } from './reply.ts';

@@ -13,7 +13,7 @@ export function bearerToken(authorization: string | undefined): string | undefin
 }
 
 /** If the store misses a user although the request has `Authorization`, that header was ignored. */
-export function withSchemeRemedy(error: KvError, authorization: string | undefined): KvError {
+export function withSchemeAdvice(error: KvError, authorization: string | undefined): KvError {
   if (error.code !== 'USER_EMPTY' || authorization === undefined) return error;
   const detail = 'the Authorization header has no bearer token; expected `Authorization: Bearer <token>`';
   return new KvError('USER_EMPTY', { detail });

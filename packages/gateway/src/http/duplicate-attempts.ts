@@ -48,7 +48,7 @@ export class RecentAttempts {
  * Returns the refusal if the request is a copy. No refusal that promises "no effect", such as that of the rate
  * limit, may come first, because the SDK would then repeat a write that the original has made.
  */
-export function refuseCopy(
+export function refuseDuplicate(
   attempts: RecentAttempts,
   request: Request,
   address: string | undefined,

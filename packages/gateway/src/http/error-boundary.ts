@@ -6,13 +6,13 @@ import type { Log } from '@muster/base';
 import type { RequestHead } from './exchange.ts';
 
 /** Cuts the connection or HTTP/2 stream, because a part of the response may have been sent. */
-export function cutFailed(log: Log<'error'>, req: RequestHead, error: unknown): void {
+export function abortOnError(log: Log<'error'>, req: RequestHead, error: unknown): void {
   log.error({ err: error }, 'a request failed with an internal error');
   req.socket.destroy();
 }
 
 /** Wraps a handler so that a throw ends only its request. The result is then `failed`. */
-export function contained<Request extends RequestHead, Rest extends unknown[], Result>(
+export function withErrorBoundary<Request extends RequestHead, Rest extends unknown[], Result>(
   log: Log<'error'>,
   handler: (req: Request, ...rest: Rest) => Result,
   failed: Result,
@@ -21,7 +21,7 @@ export function contained<Request extends RequestHead, Rest extends unknown[], R
     try {
       return handler(req, ...rest);
     } catch (error) {
-      cutFailed(log, req, error);
+      abortOnError(log, req, error);
       return failed;
     }
   };

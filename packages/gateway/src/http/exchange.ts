@@ -17,14 +17,14 @@ export type Responder = {
   off(event: 'drain' | 'close', listener: () => void): unknown;
 };
 
-export type ShortResponder = Responder & {
+export type FastPathResponder = Responder & {
   write(bytes: Uint8Array): boolean;
   /** Sends a whole response with its `Content-Length`, unless the client has left. */
   send(status: number, headers: string[], body: readonly Chunk[]): void;
 };
 
 /** Resolves when the response takes more output, or its client has left. */
-export function roomOrEnd(res: Responder): Promise<void> {
+export function drainedOrClosed(res: Responder): Promise<void> {
   return new Promise((resolve) => {
     const settle = (): void => {
       res.off('drain', settle);

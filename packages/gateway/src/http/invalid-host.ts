@@ -8,7 +8,7 @@ const USUAL = /^[\w.-]{1,254}(?::\d{1,4})?$/;
  * Whether the `Host` header is invalid in a URL. Go's servers accept lists of addresses and
  * `#initially=[10.0.0.1:2379]`, which etcd's client 3.5.0 sends, but hono builds a URL for every request.
  */
-export function hasOddHost({ headers }: IncomingMessage): boolean {
+export function hasInvalidHost({ headers }: IncomingMessage): boolean {
   const { host } = headers;
   if (host === undefined || host === '' || USUAL.test(host)) return false;
   const url = parseUrl(`http://${host}`);
@@ -17,7 +17,7 @@ export function hasOddHost({ headers }: IncomingMessage): boolean {
 
 const replaced = new WeakSet<IncomingHttpHeaders>();
 
-/** Call this only after `PageGuard` has checked the request, because the original host is lost. */
+/** Call this only after `OriginPolicy` has checked the request, because the original host is lost. */
 export function replaceHost({ headers }: IncomingMessage): void {
   replaced.add(headers);
   headers.host = 'localhost';

@@ -3,7 +3,7 @@ import type { Clock } from '@muster/base';
 /** A client is probed when it has been sending for this long without getting anything. */
 const QUIET_MS = 5000;
 /** The clock is read once for this much input. */
-const LOOK_BYTES = 4096;
+const CHECK_BYTES = 4096;
 /** Parsing a piece costs at least as much as this many bytes, however short it is. */
 const PIECE_BYTES = 8;
 
@@ -22,7 +22,7 @@ export function probeIfUnanswered(
   let sinceMs = 0;
   return (piece) => {
     bytes += piece.length + PIECE_BYTES;
-    if (bytes < LOOK_BYTES) return;
+    if (bytes < CHECK_BYTES) return;
     bytes = 0;
     if (socket.bytesWritten !== written) {
       written = socket.bytesWritten;

@@ -7,7 +7,7 @@ import { nodeEnv } from './node-bindings.ts';
 import { holderOf } from './request-body.ts';
 
 /** The polling interval. The server can write only a small part of its budget in this time. */
-const LOOK_MS = 100;
+const POLL_MS = 100;
 /** Buffers up to this size are not charged: any open request costs as much. */
 const SHORT_BYTES = 1024;
 
@@ -17,10 +17,10 @@ const COUNTED_FROM = 10;
  * The polls at which a client is probed. They come in pairs, because only the second write to a closed connection
  * fails. Go's clients accept at most five interim responses.
  */
-const ASKED_AT: ReadonlySet<number> = new Set([20, 25, 100, 105]);
+const PROBED_AT: ReadonlySet<number> = new Set([20, 25, 100, 105]);
 /** Only clients that send this many tiny chunks are probed, because some clients reject interim responses. */
-const CRUMBS = 100;
-const CRUMB_BYTES = 16;
+const TINY_CHUNKS = 100;
+const TINY_CHUNK_BYTES = 16;
 
 type Open = {
   readonly id: number;
@@ -28,7 +28,7 @@ type Open = {
   readonly res: ServerResponse;
   readonly stream: boolean;
   share: BudgetShare | undefined;
-  looks: number;
+  polls: number;
   pieces: number;
   bytes: number;
 };
@@ -42,7 +42,7 @@ export class OpenRequests {
   readonly #budget: MemoryBudget;
   readonly #open = new InFlightMap<Open>();
   #added = 0;
-  #looking = false;
+  #isPolling = false;
 
   constructor(clock: Clock, budget: MemoryBudget) {
     this.#clock = clock;
@@ -60,30 +60,30 @@ export class OpenRequests {
 
   #add(req: IncomingMessage, res: ServerResponse, stream: boolean): void {
     const id = this.#added++;
-    this.#open.set(id, { id, req, res, stream, share: undefined, looks: 0, pieces: 0, bytes: 0 });
+    this.#open.set(id, { id, req, res, stream, share: undefined, polls: 0, pieces: 0, bytes: 0 });
     res.once('close', () => this.#remove(id));
-    if (!this.#looking) this.#schedule();
+    if (!this.#isPolling) this.#schedule();
   }
 
   #schedule(): void {
-    this.#looking = true;
-    this.#clock.schedule(LOOK_MS, () => {
-      this.#looking = false;
-      for (const open of this.#open.values()) this.#look(open);
+    this.#isPolling = true;
+    this.#clock.schedule(POLL_MS, () => {
+      this.#isPolling = false;
+      for (const open of this.#open.values()) this.#poll(open);
       if (this.#open.size > 0) this.#schedule();
     });
   }
 
-  #look(open: Open): void {
+  #poll(open: Open): void {
     const { id, req, res } = open;
     // A pipelined request that is still queued gets no `close` event when its connection ends.
     if (req.socket.destroyed) return this.#remove(id);
-    if (++open.looks === COUNTED_FROM) countPieces(open);
-    if (ASKED_AT.has(open.looks)) askWhetherThere(open, res);
+    if (++open.polls === COUNTED_FROM) countPieces(open);
+    if (PROBED_AT.has(open.polls)) probeClient(open, res);
     // `readBody` leaves the body of a request under /v1 here.
     const { rawBody } = req as { readonly rawBody?: Buffer };
     const bytes = (open.stream ? 0 : res.writableLength) + req.readableLength + (rawBody?.length ?? 0);
-    if (bytes > SHORT_BYTES) open.share ??= this.#budget.share(holderOf(req), () => cutAnswer(req));
+    if (bytes > SHORT_BYTES) open.share ??= this.#budget.share(holderOf(req), () => abortResponse(req));
     open.share?.hold(bytes > SHORT_BYTES ? bytes : 0);
   }
 
@@ -107,17 +107,17 @@ function countPieces(open: Open): void {
  * chunks, but a write fails at once. Clients ignore 102 (Processing), whereas undici's `fetch` fails on an unexpected
  * 100 (Continue): see `findings/undici-unexpected-continue.sh`.
  */
-function askWhetherThere({ req, pieces, bytes }: Open, res: ServerResponse): void {
-  if (pieces < CRUMBS || bytes > pieces * CRUMB_BYTES) return;
+function probeClient({ req, pieces, bytes }: Open, res: ServerResponse): void {
+  if (pieces < TINY_CHUNKS || bytes > pieces * TINY_CHUNK_BYTES) return;
   if (!req.complete && !res.headersSent && req.httpVersion === '1.1') res.writeProcessing();
 }
 
 /** Aborts a response by destroying its HTTP/2 stream or its HTTP/1.1 connection. */
-export function cutAnswer(req: RequestHead): void {
+export function abortResponse(req: RequestHead): void {
   req.socket.destroy();
 }
 
-export function cutAnswerIn(c: Context): void {
+export function abortResponseIn(c: Context): void {
   const { incoming } = nodeEnv(c);
-  if (incoming !== undefined) cutAnswer(incoming);
+  if (incoming !== undefined) abortResponse(incoming);
 }

@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import { describe, test } from 'node:test';
 import { Refusals } from '@muster/admission';
 import { ManualClock } from '@muster/base';
-import { listensOnLoopback, normalOrigin, PageGuard, type PageRules } from './origin-policy.ts';
+import { listensOnLoopback, normalOrigin, OriginPolicy, type OriginRules } from './origin-policy.ts';
 
 type Case = readonly [
   what: string,
@@ -18,9 +18,9 @@ const REMOTE = { localAddress: '10.0.0.11', localPort: 2379 };
 const host = 'muster.example:2379';
 const origin = 'http://muster.example:2379';
 
-function judged(rules: Partial<PageRules>, usual: object, cases: readonly Case[]): void {
+function checked(rules: Partial<OriginRules>, usual: object, cases: readonly Case[]): void {
   for (const [what, headers, status, socket = usual] of cases) {
-    const refusal = new PageGuard(rules).judge(headers, socket as Socket);
+    const refusal = new OriginPolicy(rules).check(headers, socket as Socket);
     assert.equal(refusal?.status, status, `${what}: ${refusal?.text}`);
   }
 }
@@ -28,7 +28,7 @@ function judged(rules: Partial<PageRules>, usual: object, cases: readonly Case[]
 describe('which web pages may call', () => {
   test('without any flag, a server that others reach', () => {
     const memberUrls = () => ['http://10.0.0.12:2379', 'https://m3.example:443', 'unix:///run/muster'];
-    judged({ memberUrls }, REMOTE, [
+    checked({ memberUrls }, REMOTE, [
       ['a program', { host }, undefined],
       ['a program without a host', {}, undefined],
       ['any host name', { host: 'other.example' }, undefined],
@@ -59,7 +59,7 @@ describe('which web pages may call', () => {
 
   test('a server that only this machine reaches', () => {
     const memberUrls = () => ['http://m1.example:2379'];
-    judged({ memberUrls, loopbackOnly: true }, LOCAL, [
+    checked({ memberUrls, loopbackOnly: true }, LOCAL, [
       ['a program', { host: '127.0.0.1:2379' }, undefined],
       ['a health check over HTTP/1.0', {}, undefined],
       ['one over HTTP/1.1, which wants a host, if only an empty one', { host: '' }, undefined],
@@ -113,7 +113,7 @@ describe('which web pages may call', () => {
     const origins = ['https://ok.example', 'http://[2001:db8::1]:80'].map(
       (one) => normalOrigin(one) as string,
     );
-    judged({ origins, hosts: ['Muster.example', '::1'], loopbackOnly: false }, REMOTE, [
+    checked({ origins, hosts: ['Muster.example', '::1'], loopbackOnly: false }, REMOTE, [
       ['a listed origin', { host, origin: 'https://ok.example' }, undefined],
       ['written otherwise', { host, origin: 'HTTPS://OK.example:443' }, undefined],
       ['over IPv6', { host, origin: 'http://[2001:db8::1]' }, undefined],
@@ -125,12 +125,12 @@ describe('which web pages may call', () => {
       ['no host, as in the health checks of HAProxy', {}, undefined],
       ['another name over TLS', { host: 'x.example' }, undefined, { ...REMOTE, encrypted: true }],
     ]);
-    judged({ hosts: ['muster.example'], loopbackOnly: true }, LOCAL, [
+    checked({ hosts: ['muster.example'], loopbackOnly: true }, LOCAL, [
       ['a listed host', { host }, undefined],
       ['an address', { host: '127.0.0.1' }, undefined],
       ['another name', { host: 'evil.example' }, 421],
     ]);
-    judged({ origins: ['*'], hosts: ['*'], loopbackOnly: true }, LOCAL, [
+    checked({ origins: ['*'], hosts: ['*'], loopbackOnly: true }, LOCAL, [
       ['every page', { host: 'evil.example', origin: 'https://evil.example' }, undefined],
       ['a sandboxed frame', { host: '127.0.0.1', origin: 'null' }, undefined],
       ['an image', { host: '127.0.0.1', 'sec-fetch-site': 'cross-site' }, undefined],
@@ -139,7 +139,7 @@ describe('which web pages may call', () => {
 
   test('what a page embeds is fetched without an origin, links are followed', () => {
     const embeds = { host: 'localhost:2379', 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'no-cors' };
-    judged({ loopbackOnly: true }, LOCAL, [
+    checked({ loopbackOnly: true }, LOCAL, [
       ['a script of a foreign page', { ...embeds, referer: 'https://evil.example/' }, 403],
       ['of one that does not say who it is', embeds, 403],
       [
@@ -179,7 +179,7 @@ describe('which web pages may call', () => {
   test('the own page behind a proxy', () => {
     const tls = { ...REMOTE, encrypted: true };
     const page = 'https://muster.example';
-    judged({}, REMOTE, [
+    checked({}, REMOTE, [
       ['that ends TLS', { host: 'muster.example', origin: page }, undefined],
       ['that names the default port', { host: 'muster.example:443', origin: page }, undefined],
       [
@@ -256,7 +256,7 @@ describe('which web pages may call', () => {
   test('a gRPC call is checked for its host if a browser may have made it, and only then', () => {
     for (const rules of [{ loopbackOnly: true }, { hosts: ['localhost'], origins: ['*'] }]) {
       const refusal = (authority: string, more: IncomingHttpHeaders = {}) =>
-        new PageGuard(rules).refuseCall(
+        new OriginPolicy(rules).refuseCall(
           { ':method': 'POST', ':authority': authority, ...more },
           LOCAL as Socket,
         );
@@ -273,7 +273,7 @@ describe('which web pages may call', () => {
     const refusals = new Refusals(new ManualClock(), {
       warn: (fields, text) => lines.push({ ...fields, text }),
     });
-    const guard = new PageGuard({ loopbackOnly: true }, refusals);
+    const policy = new OriginPolicy({ loopbackOnly: true }, refusals);
     const socket = { ...LOCAL, remoteAddress: '127.0.0.1' } as Socket;
     for (const headers of [
       { host: 'localhost', origin: 'https://evil.example' },
@@ -282,10 +282,10 @@ describe('which web pages may call', () => {
       { host: `${'x'.repeat(10_000)}.example` },
       { host: 'localhost', origin: `https://${'x.'.repeat(10_000)}example` },
     ]) {
-      const refusal = guard.judge(headers, socket);
+      const refusal = policy.check(headers, socket);
       assert.ok(refusal && refusal.text.length < 1000 && refusal.text.endsWith('\n'));
       assert.match(refusal.text, refusal.status === 421 ? /--host-whitelist/ : /--cors=/);
-      guard.report(refusal, headers, socket);
+      policy.report(refusal, headers, socket);
     }
     assert.deepEqual(Object.fromEntries(refusals.totals), { origin: 3, host: 2 });
     assert.equal(lines.length, 2);
@@ -307,7 +307,7 @@ describe('which web pages may call', () => {
 
 test('a header that the platform wrongly takes for a URL is refused, and does not throw', (t) => {
   t.mock.method(URL, 'canParse', () => true);
-  judged({}, REMOTE, [
+  checked({}, REMOTE, [
     ['an origin', { host, origin: 'http://' }, 403],
     ['a host', { host: '', origin }, 403],
     ['a referer', { host, referer: 'http://', 'sec-fetch-site': 'cross-site' }, 403],
@@ -320,7 +320,7 @@ test('only the first eight forwarded hosts are compared, because each must be pa
     origin,
     'x-forwarded-host': 'proxy, '.repeat(proxies) + host,
   });
-  judged({}, REMOTE, [
+  checked({}, REMOTE, [
     ['the eighth', behind(7), undefined],
     ['the ninth', behind(8), 403],
   ]);

@@ -10,7 +10,7 @@ import { parseUrl } from '@muster/contract';
 import { firstValue, isEncrypted } from './node-bindings.ts';
 import { headerMap, type Reply } from './reply.ts';
 
-export type PageRules = {
+export type OriginRules = {
   /** Allowed origins, as `scheme://host:port` in the browsers' spelling. `*` allows all. */
   readonly origins: readonly string[];
   /** Host names allowed without TLS. `*` allows all, and so does an empty list unless `loopbackOnly` is set. */
@@ -21,7 +21,7 @@ export type PageRules = {
   readonly memberUrls: () => readonly string[];
 };
 
-type PageRefusal = {
+type OriginRefusal = {
   readonly status: 403 | 421;
   readonly reason: Extract<RefusalReason, 'origin' | 'host'>;
   /** A one-line explanation that names the flag to change. */
@@ -33,12 +33,12 @@ const FRAMES = new Set(['iframe', 'frame', 'embed', 'object']);
 /** An error message quotes at most this many characters of a header. */
 const QUOTED_MAX = 255;
 
-const OWN_PAGES: PageRules = { origins: [], hosts: [], loopbackOnly: false, memberUrls: () => [] };
+const DEFAULT_RULES: OriginRules = { origins: [], hosts: [], loopbackOnly: false, memberUrls: () => [] };
 
-export class PageGuard {
+export class OriginPolicy {
   /** Whether all origins are allowed. */
   readonly everyone: boolean;
-  readonly #rules: PageRules;
+  readonly #rules: OriginRules;
   readonly #origins: ReadonlySet<string>;
   readonly #hosts: ReadonlySet<string>;
   readonly #everyHost: boolean;
@@ -47,8 +47,8 @@ export class PageGuard {
   #knownHost: string | undefined;
 
   /** By default only the server's own pages are allowed, under any host name. */
-  constructor(given: Partial<PageRules> = {}, refusals?: Refusals) {
-    const rules = { ...OWN_PAGES, ...given };
+  constructor(given: Partial<OriginRules> = {}, refusals?: Refusals) {
+    const rules = { ...DEFAULT_RULES, ...given };
     this.#rules = rules;
     this.#refusals = refusals;
     this.everyone = rules.origins.includes('*');
@@ -58,8 +58,8 @@ export class PageGuard {
   }
 
   /** Returns `undefined` if the request is allowed. */
-  judge(headers: IncomingHttpHeaders, socket: Socket | undefined): PageRefusal | undefined {
-    return this.#judgeHost(headers, socket) ?? this.#judgeOrigin(headers, socket);
+  check(headers: IncomingHttpHeaders, socket: Socket | undefined): OriginRefusal | undefined {
+    return this.#checkHost(headers, socket) ?? this.#checkOrigin(headers, socket);
   }
 
   /**
@@ -73,14 +73,14 @@ export class PageGuard {
   }
 
   /**
-   * Judges a read of the store that `judge` has passed. A page can time a response that it cannot see, so a browser's
+   * Checks a read of the store that `check` has passed. A page can time a response that it cannot see, so a browser's
    * request that may come from a foreign page is allowed only as a link, and only if it `waits` for no change.
    */
-  judgeRead(
+  checkRead(
     headers: IncomingHttpHeaders,
     socket: Socket | undefined,
     waits: () => boolean,
-  ): PageRefusal | undefined {
+  ): OriginRefusal | undefined {
     if (!this.mayBeForeign(headers, socket)) return undefined;
     // A page cannot add this header to a request, and browsers add it to navigations only.
     const isNavigation =
@@ -92,7 +92,7 @@ export class PageGuard {
     return { status: 403, reason: 'origin', text };
   }
 
-  /** Whether a request that `judge` has passed is a browser's, and may have been caused by a page that is not allowed. */
+  /** Whether a request that `check` has passed is a browser's, and may have been caused by a page that is not allowed. */
   mayBeForeign(headers: IncomingHttpHeaders, socket: Socket | undefined): boolean {
     if (this.everyone || headers.origin !== undefined) return false;
     const site = headers['sec-fetch-site'];
@@ -102,23 +102,23 @@ export class PageGuard {
   }
 
   /** Counts and logs a refusal that is about to be sent. */
-  report({ reason, text }: PageRefusal, { origin, host }: IncomingHttpHeaders, socket?: Socket): void {
+  report({ reason, text }: OriginRefusal, { origin, host }: IncomingHttpHeaders, socket?: Socket): void {
     this.#refusals?.add(reason, text.trim(), { origin, host, address: socket?.remoteAddress });
   }
 
   /**
-   * Judges a gRPC call, which a proxy may have made of a page's POST. Browsers give every POST an origin. Calls without
+   * Checks a gRPC call, which a proxy may have made of a page's POST. Browsers give every POST an origin. Calls without
    * one pass, because gRPC clients send all sorts of hosts. Reports a refusal and returns its text.
    */
   refuseCall(call: IncomingHttpHeaders, socket: Socket | undefined): string | undefined {
     if ((call.origin ?? call['sec-fetch-site']) === undefined) return undefined;
     const headers = { ...call, host: firstValue(call[':authority']) ?? call.host };
-    const refusal = this.judge(headers, socket);
+    const refusal = this.check(headers, socket);
     if (refusal !== undefined) this.report(refusal, headers, socket);
     return refusal?.text.trim();
   }
 
-  #judgeHost(headers: IncomingHttpHeaders, socket: Socket | undefined): PageRefusal | undefined {
+  #checkHost(headers: IncomingHttpHeaders, socket: Socket | undefined): OriginRefusal | undefined {
     const { host } = headers;
     if (this.#everyHost || (host !== undefined && host === this.#knownHost)) return undefined;
     // Over TLS the certificate already rules out DNS rebinding.
@@ -136,7 +136,7 @@ export class PageGuard {
     return { status: 421, reason: 'host', text };
   }
 
-  #judgeOrigin(headers: IncomingHttpHeaders, socket: Socket | undefined): PageRefusal | undefined {
+  #checkOrigin(headers: IncomingHttpHeaders, socket: Socket | undefined): OriginRefusal | undefined {
     if (this.everyone) return undefined;
     const origin = headers.origin ?? embedderOf(headers);
     if (origin === undefined) return undefined;
@@ -175,7 +175,7 @@ export class PageGuard {
   }
 }
 
-export function refusalReply({ status, text }: PageRefusal): Reply {
+export function refusalReply({ status, text }: OriginRefusal): Reply {
   const headers = { 'content-type': 'text/plain; charset=utf-8', 'x-content-type-options': 'nosniff' };
   return { status, headers: headerMap(headers), body: [text] };
 }

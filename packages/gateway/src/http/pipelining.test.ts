@@ -5,11 +5,11 @@ import { type AddressInfo, connect } from 'node:net';
 import { test } from 'node:test';
 import { MemoryBudget } from '@muster/admission';
 import { ManualClock } from '@muster/base';
-import { oneAtATime } from './pipelining.ts';
+import { serializePipelined } from './pipelining.ts';
 
-async function serve(budget: MemoryBudget, listener: Parameters<typeof oneAtATime>[0]) {
+async function serve(budget: MemoryBudget, listener: Parameters<typeof serializePipelined>[0]) {
   const clock = new ManualClock();
-  const server = createServer(oneAtATime(listener, { budget, clock, stalledMs: 1000 })).listen(
+  const server = createServer(serializePipelined(listener, { budget, clock, stalledMs: 1000 })).listen(
     0,
     '127.0.0.1',
   );

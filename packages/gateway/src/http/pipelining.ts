@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import { type BudgetShare, headerCharge, type MemoryBudget } from '@muster/admission';
 import type { Clock } from '@muster/base';
 import { holderOf } from './request-body.ts';
-import { gatherUnread } from './unread-body.ts';
+import { coalesceUnread } from './unread-body.ts';
 
 type Listener = (req: IncomingMessage, res: ServerResponse) => void;
 
@@ -11,7 +11,7 @@ type Listener = (req: IncomingMessage, res: ServerResponse) => void;
 const WAITING_BYTES = 8 * 1024;
 
 /** The requests of one connection. */
-type Line = {
+type Pipeline = {
   latest: ServerResponse;
   /** The charge for the headers of the request that started last. They stay in memory until the next one starts. */
   startedBytes: number;
@@ -22,7 +22,7 @@ type Line = {
   isWatched: boolean;
 };
 
-type LineOptions = {
+type PipelineOptions = {
   readonly budget: MemoryBudget;
   readonly clock: Clock;
   /** A connection that is not read is closed if its queue has not moved for between one and two of these. */
@@ -34,28 +34,28 @@ type LineOptions = {
  * that reads nothing could make the server buffer hundreds of large responses per connection. It also
  * charges large headers to their client, and keeps bodies compact while they wait.
  */
-export function oneAtATime(listener: Listener, options: LineOptions): Listener {
+export function serializePipelined(listener: Listener, options: PipelineOptions): Listener {
   const { budget } = options;
-  const lines = new WeakMap<Socket, Line>();
-  const account = (line: Line, req: IncomingMessage): boolean => {
-    const bytes = line.startedBytes + line.waitingBytes;
-    if (bytes > 0) line.share ??= shareOf(req, budget);
-    return line.share?.hold(bytes) ?? true;
+  const pipelines = new WeakMap<Socket, Pipeline>();
+  const account = (pipeline: Pipeline, req: IncomingMessage): boolean => {
+    const bytes = pipeline.startedBytes + pipeline.waitingBytes;
+    if (bytes > 0) pipeline.share ??= shareOf(req, budget);
+    return pipeline.share?.hold(bytes) ?? true;
   };
-  const start = (line: Line, req: IncomingMessage, res: ServerResponse, charge: number): void => {
-    line.started++;
-    line.startedBytes = charge;
-    if (account(line, req)) listener(req, res);
+  const start = (pipeline: Pipeline, req: IncomingMessage, res: ServerResponse, charge: number): void => {
+    pipeline.started++;
+    pipeline.startedBytes = charge;
+    if (account(pipeline, req)) listener(req, res);
   };
   return (req, res) => {
-    gatherUnread(req);
+    coalesceUnread(req);
     // HTTP/2 has flow control per response, and the port charges for its requests.
     if (req.httpVersionMajor !== 1) return listener(req, res);
     const charge = headerCharge(req.rawHeaders, req.url);
     const { socket } = req;
-    const known = lines.get(socket);
+    const known = pipelines.get(socket);
     const before = known?.latest;
-    const line = known ?? {
+    const pipeline = known ?? {
       latest: res,
       startedBytes: 0,
       waitingBytes: 0,
@@ -63,17 +63,17 @@ export function oneAtATime(listener: Listener, options: LineOptions): Listener {
       started: 0,
       isWatched: false,
     };
-    if (known === undefined) lines.set(socket, line);
-    line.latest = res;
-    if (before === undefined || before.closed) return start(line, req, res, charge);
+    if (known === undefined) pipelines.set(socket, pipeline);
+    pipeline.latest = res;
+    if (before === undefined || before.closed) return start(pipeline, req, res, charge);
     let held = 0;
     const add = (bytes: number): void => {
       held += bytes;
-      line.waitingBytes += bytes;
-      if (!socket.destroyed) account(line, req);
+      pipeline.waitingBytes += bytes;
+      if (!socket.destroyed) account(pipeline, req);
     };
     add(WAITING_BYTES + charge);
-    if (!line.isWatched && !socket.destroyed) closeIfStalled(line, socket, options);
+    if (!pipeline.isWatched && !socket.destroyed) closeIfStalled(pipeline, socket, options);
     // Node goes on parsing, and keeps the body and the trailers of each queued request.
     const { push } = req;
     req.push = (piece: Buffer | null) => {
@@ -83,8 +83,8 @@ export function oneAtATime(listener: Listener, options: LineOptions): Listener {
     before.once('close', () => {
       if (socket.destroyed) return;
       req.push = push;
-      line.waitingBytes -= held;
-      start(line, req, res, charge);
+      pipeline.waitingBytes -= held;
+      start(pipeline, req, res, charge);
     });
   };
 }
@@ -93,15 +93,16 @@ export function oneAtATime(listener: Listener, options: LineOptions): Listener {
  * Queued requests can pause a connection, and the end of a paused connection goes unnoticed. A watch or a lock at the
  * head of the queue would then outlive its client for ever.
  */
-function closeIfStalled(line: Line, socket: Socket, { clock, stalledMs }: LineOptions): void {
-  line.isWatched = true;
-  let { started } = line;
-  const look = (): void => {
-    if (line.started === started && line.waitingBytes > 0 && socket.isPaused()) return void socket.destroy();
-    started = line.started;
-    timer = clock.schedule(stalledMs, look);
+function closeIfStalled(pipeline: Pipeline, socket: Socket, { clock, stalledMs }: PipelineOptions): void {
+  pipeline.isWatched = true;
+  let { started } = pipeline;
+  const poll = (): void => {
+    if (pipeline.started === started && pipeline.waitingBytes > 0 && socket.isPaused())
+      return void socket.destroy();
+    started = pipeline.started;
+    timer = clock.schedule(stalledMs, poll);
   };
-  let timer = clock.schedule(stalledMs, look);
+  let timer = clock.schedule(stalledMs, poll);
   socket.once('close', () => clock.cancel(timer));
 }
 

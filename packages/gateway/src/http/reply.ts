@@ -32,7 +32,7 @@ export type Chunk = string | Uint8Array;
 
 export type Reply = {
   readonly status: number;
-  /** Later layers add to them, so replies cannot share them. The transport adds the length. */
+  /** Lazy layers add to them, so replies cannot share them. The transport adds the length. */
   readonly headers: ReplyHeaders;
   readonly body: readonly Chunk[] | ReadableStream<Uint8Array> | null;
 };

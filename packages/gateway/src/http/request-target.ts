@@ -3,7 +3,7 @@ const PLAIN = /%(?:3\d|[46][1-9a-f]|[57][\da]|2d|5f|7e)/gi;
 const WHOLE = /^[a-z][a-z\d+.-]*:\/\/[^/?]*(.*)$/i;
 
 /** Normalizes a request target: reduces an absolute URL to its path and query, and decodes needless escapes. */
-export function plainTarget(target: string): string {
+export function normalizeTarget(target: string): string {
   if (target.startsWith('/') && !target.includes('%')) return target;
   const path = WHOLE.exec(target)?.[1];
   const local = path === undefined ? target : path.startsWith('/') ? path : `/${path}`;
@@ -13,7 +13,7 @@ export function plainTarget(target: string): string {
 const DOT_SEGMENT = /^\/v1(?:\/[^?]*)?\/(?:\.|%2e){1,2}(?:[/?]|$)/i;
 
 /** Returns why a target is refused. Parsing it as a URL would fail without a reason, or would name another key. */
-export function targetFault(target: string): string | undefined {
+export function targetError(target: string): string | undefined {
   if (!/[\\#.%]/.test(target)) return undefined;
   if (/^[^?]*\\/.test(target)) return 'the path contains a backslash: write it as %5C';
   if (target.startsWith('/v1/') && target.includes('#')) return 'the URL contains #: write it as %23';

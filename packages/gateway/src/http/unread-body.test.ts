@@ -7,12 +7,12 @@ import { test } from 'node:test';
 import { MemoryBudget } from '@muster/admission';
 import { ManualClock } from '@muster/base';
 import { fc } from '../../../../test/support/fast-check.ts';
-import { oneAtATime } from './pipelining.ts';
-import { gatherUnread } from './unread-body.ts';
+import { serializePipelined } from './pipelining.ts';
+import { coalesceUnread } from './unread-body.ts';
 
 test('a body that waits in one-byte chunks is not kept as one buffer for each', async (t) => {
   const server = createServer(
-    oneAtATime(() => {}, { budget: new MemoryBudget(), clock: new ManualClock(), stalledMs: 1000 }),
+    serializePipelined(() => {}, { budget: new MemoryBudget(), clock: new ManualClock(), stalledMs: 1000 }),
   ).listen(0, '127.0.0.1');
   const requests: IncomingMessage[] = [];
   const all = new Promise((resolve) => server.on('request', (req) => requests.push(req) === 3 && resolve(0)));
@@ -45,7 +45,7 @@ test('a reader that pauses and resumes gets every byte in order, without waiting
   await fc.assert(
     fc.asyncProperty(fc.array(step, { maxLength: 30, size: 'max' }), async (steps) => {
       const body = new Readable({ read() {} });
-      gatherUnread(body);
+      coalesceUnread(body);
       const received: Buffer[] = [];
       body.on('data', (piece) => received.push(piece));
       for (const each of [...steps, 'resume', 'wait'] as const) {
@@ -63,7 +63,7 @@ test('a reader that pauses and resumes gets every byte in order, without waiting
 
 test('two joined bytes do not keep the buffer in which they were joined', () => {
   const body = new Readable({ read() {} });
-  gatherUnread(body);
+  coalesceUnread(body);
   for (const length of [1024, 1, 1, 1024]) body.push(Buffer.alloc(length));
   const kept: number[] = [];
   body.on('data', (piece: Buffer) => kept.push(piece.buffer.byteLength));

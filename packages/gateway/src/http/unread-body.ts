@@ -8,7 +8,7 @@ const PIECE_BYTES = 1024;
  * Joins the short pieces of a request's body while nobody reads it. Node bounds only the bytes that it buffers, and
  * keeps about a hundred more for each piece, so 64 KiB in one-byte chunks would take megabytes.
  */
-export function gatherUnread(body: Readable): void {
+export function coalesceUnread(body: Readable): void {
   const { push } = body;
   let held: Collector | undefined;
   const release = (): boolean => {

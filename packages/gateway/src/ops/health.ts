@@ -50,7 +50,7 @@ export async function checkHealth(api: EtcdApi, query: HealthQuery, options: Pro
       .filter((name) => !excluded.has(name));
     const status = await permitted(api.status(options));
     // The member's own disk error is more informative than the alarm's name.
-    const trouble = excluded.has('NOSPACE') || !status ? undefined : ownTrouble(status);
+    const trouble = excluded.has('NOSPACE') || !status ? undefined : diskError(status);
     if (trouble !== undefined) return unhealthy(`ALARM NOSPACE: ${trouble}`);
     for (const name of ALARMS) {
       if (raised.includes(name)) return unhealthy(`ALARM ${name}`);
@@ -64,7 +64,7 @@ export async function checkHealth(api: EtcdApi, query: HealthQuery, options: Pro
 }
 
 /** Finds the disk error that a Muster member adds to etcd's usual status errors. */
-function ownTrouble({ errors }: StatusResult): string | undefined {
+function diskError({ errors }: StatusResult): string | undefined {
   return errors.find((error) => !error.startsWith('memberID:') && !error.startsWith('etcdserver: '));
 }
 
@@ -84,7 +84,7 @@ const dataCorruption: Check = async (api, options) => {
 
 const ownDisk: Check = async (api, options) => {
   const status = await permitted(api.status(options));
-  const trouble = status && ownTrouble(status);
+  const trouble = status && diskError(status);
   if (trouble !== undefined) throw new Error(trouble);
 };
 

@@ -50,7 +50,7 @@ const REST_SHARE = 10;
 /** Locks and elections block by design. */
 const MAY_WAIT: ReadonlySet<string> = new Set(['v3lockpb.Lock', 'v3electionpb.Election']);
 
-const UPKEEP: Readonly<Record<string, HistogramName>> = {
+const MAINTENANCE: Readonly<Record<string, HistogramName>> = {
   Defragment: 'etcd_disk_backend_defrag_duration_seconds',
   Snapshot: 'etcd_disk_backend_snapshot_duration_seconds',
   Hash: 'etcd_mvcc_hash_duration_seconds',
@@ -126,7 +126,7 @@ export class Metrics {
 
   async #collect(): Promise<string> {
     await this.#rest;
-    // Later scrapes need a newer collection.
+    // Lazy scrapes need a newer collection.
     this.#next = undefined;
     const started = performance.now();
     this.#sampled = Object.assign({}, ...this.#sources.map((source) => source.sample()));
@@ -149,7 +149,7 @@ export class Metrics {
 
   grpcHandled(method: GrpcMethod, code: number, seconds: number): void {
     this.#grpc.handled(method, code, seconds);
-    if (code === 0) this.#observeUpkeep(method, seconds);
+    if (code === 0) this.#observeMaintenance(method, seconds);
     if (seconds > this.#slowSeconds && method.type === 'unary' && !MAY_WAIT.has(method.service)) {
       this.#slowCall?.report(method, code, seconds);
     }
@@ -227,9 +227,9 @@ export class Metrics {
   }
 
   /** These maintenance operations last as long as their call. */
-  #observeUpkeep({ service, method }: GrpcMethod, seconds: number): void {
+  #observeMaintenance({ service, method }: GrpcMethod, seconds: number): void {
     if (service !== METHODS.defragment.service) return;
-    const histogram = UPKEEP[method];
+    const histogram = MAINTENANCE[method];
     if (histogram !== undefined) this.observe(histogram, seconds);
   }
 

@@ -4,7 +4,7 @@ import type { Refusals } from '@muster/admission';
 import { type Clock, networkOf } from '@muster/base';
 import type { CallOptions } from '@muster/kv';
 import { Budgets, digestOf, type Ledger, type Verdict } from './budgets.ts';
-import { VITAL_CALLS } from './rate-exempt.ts';
+import { RATE_EXEMPT_CALLS } from './rate-exempt.ts';
 
 type RateCaller = {
   readonly address: string | undefined;
@@ -76,7 +76,7 @@ export class RateLimit {
       this.#report(caller, verdict, '. If that is a muster-gateway, list its address in --trusted-gateways');
       return false;
     };
-    const isVital = VITAL_CALLS.get(path);
+    const isVital = RATE_EXEMPT_CALLS.get(path);
     return isVital === undefined ? refuse() : (request) => isVital(request) || refuse();
   }
 

@@ -10,7 +10,7 @@ import { until } from '../../../../test/support/until.ts';
 import { ClientPort, Places } from '../../../http-server/src/index.ts';
 import { testGateway } from '../../test/gateway-harness.ts';
 import { StoreApi } from '../../test/store-api.ts';
-import { PageGuard } from '../http/origin-policy.ts';
+import { OriginPolicy } from '../http/origin-policy.ts';
 import { gatewayLimits } from '../limits/gateway-limits.ts';
 import { RateLimit } from '../rate/rate-limit.ts';
 import { createV1 } from './index.ts';
@@ -33,13 +33,13 @@ async function open(t: TestContext, isShort: boolean, max = 1_000_000) {
     ...shared,
     v1,
     rate,
-    pages: new PageGuard({ origins: ['https://a.example'] }),
+    originPolicy: new OriginPolicy({ origins: ['https://a.example'] }),
   });
   const parsed: unknown[] = [];
   const port = await ClientPort.open({
     urls: ['http://127.0.0.1:0'],
     http: {
-      short: isShort ? gateway.short : undefined,
+      short: isShort ? gateway.fastPath : undefined,
       request(req, res) {
         parsed.push(req.url);
         gateway.listener(req, res);

@@ -1,20 +1,20 @@
 /** Connects hono to the client port's short way, as `@hono/node-server` connects it to `node:http`. */
 import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response';
 import type { Log } from '@muster/base';
-import { cutFailed } from '../http/error-boundary.ts';
-import { type RequestHead, roomOrEnd, type ShortResponder } from '../http/exchange.ts';
+import { abortOnError } from '../http/error-boundary.ts';
+import { drainedOrClosed, type FastPathResponder, type RequestHead } from '../http/exchange.ts';
 import type { Reply } from '../http/reply.ts';
-import { plainTarget, targetFault } from '../http/request-target.ts';
+import { normalizeTarget, targetError } from '../http/request-target.ts';
 import type { V1Handler } from './http-handler.ts';
 
 /** The result takes a request under `/v1`. It returns false, without any effect, if `node:http` must serve it. */
-export function shortAdapter(handler: V1Handler, log: Log<'error'>) {
-  return (req: RequestHead, body: Buffer, res: ShortResponder): boolean => {
-    const target = plainTarget(req.url as string);
-    // A watch has no end, so it needs `oneAtATime` to notice a client that has left behind pipelined requests.
-    if (target.startsWith('/v1/watch') || targetFault(target) !== undefined) return false;
-    const fail = (error: unknown): void => cutFailed(log, req, error);
-    const request = new ShortRequest(req, target, res) as unknown as Request;
+export function fastPathAdapter(handler: V1Handler, log: Log<'error'>) {
+  return (req: RequestHead, body: Buffer, res: FastPathResponder): boolean => {
+    const target = normalizeTarget(req.url as string);
+    // A watch has no end, so it needs `serializePipelined` to notice a client that has left behind pipelined requests.
+    if (target.startsWith('/v1/watch') || targetError(target) !== undefined) return false;
+    const fail = (error: unknown): void => abortOnError(log, req, error);
+    const request = new FastPathRequest(req, target, res) as unknown as Request;
     const done = handler(request, { incoming: req, outgoing: res, body }, (reply) => {
       send(reply, res)?.catch(fail);
       return RESPONSE_ALREADY_SENT;
@@ -25,14 +25,14 @@ export function shortAdapter(handler: V1Handler, log: Log<'error'>) {
 }
 
 /** The part of the platform's `Request` that hono and the routes use. */
-class ShortRequest {
+class FastPathRequest {
   readonly method: string | undefined;
   readonly url: string;
   readonly headers: { get(name: string): unknown };
-  readonly #res: ShortResponder;
+  readonly #res: FastPathResponder;
   #signal: AbortSignal | undefined;
 
-  constructor({ method, headers }: RequestHead, target: string, res: ShortResponder) {
+  constructor({ method, headers }: RequestHead, target: string, res: FastPathResponder) {
     this.method = method;
     this.url = `http://localhost${target}`;
     this.headers = { get: (name) => headers[name.toLowerCase()] ?? null };
@@ -51,14 +51,14 @@ class ShortRequest {
   }
 }
 
-function send({ status, headers, body }: Reply, res: ShortResponder): Promise<void> | undefined {
+function send({ status, headers, body }: Reply, res: FastPathResponder): Promise<void> | undefined {
   const { fields } = headers;
   if (body === null || !('getReader' in body)) return void res.send(status, fields, body ?? []);
   res.writeHead(status, fields);
   return sendStream(body, res);
 }
 
-async function sendStream(body: ReadableStream<Uint8Array>, res: ShortResponder): Promise<void> {
+async function sendStream(body: ReadableStream<Uint8Array>, res: FastPathResponder): Promise<void> {
   const reader = body.getReader();
   const cancel = (): void => void reader.cancel().catch(() => {});
   res.on('close', cancel);
@@ -67,7 +67,7 @@ async function sendStream(body: ReadableStream<Uint8Array>, res: ShortResponder)
     if (res.destroyed) break;
     if (done) return void res.end();
     res.write(value);
-    if (res.writableNeedDrain) await roomOrEnd(res);
+    if (res.writableNeedDrain) await drainedOrClosed(res);
   }
   cancel();
 }

@@ -5,10 +5,10 @@
 import type { Prng } from '@muster/base';
 import type { Hono } from 'hono';
 import { addRestCors, NOT_EMBEDDED } from '../http/cors.ts';
-import { RecentAttempts, refuseCopy } from '../http/duplicate-attempts.ts';
+import { RecentAttempts, refuseDuplicate } from '../http/duplicate-attempts.ts';
 import { isHostReplaced } from '../http/invalid-host.ts';
 import type { NodeEnv } from '../http/node-bindings.ts';
-import { type PageGuard, refusalReply } from '../http/origin-policy.ts';
+import { type OriginPolicy, refusalReply } from '../http/origin-policy.ts';
 import { takeRestRate } from '../http/rate-limit-responses.ts';
 import { emptyReply, type Reply, ReplyHeaders, setHeaders } from '../http/reply.ts';
 import { requestIdOf } from '../http/request-id.ts';
@@ -25,7 +25,7 @@ export type V1Handler = (
 
 type Options = { readonly prng: Prng; readonly rate?: RateLimit | undefined };
 
-export function v1Handler(app: Hono, pages: PageGuard, { prng, rate }: Options): V1Handler {
+export function v1Handler(app: Hono, originPolicy: OriginPolicy, { prng, rate }: Options): V1Handler {
   const attempts = new RecentAttempts();
   return (request, { incoming, outgoing, body }, send) => {
     const headers = incoming?.headers ?? Object.fromEntries(request.headers);
@@ -34,10 +34,10 @@ export function v1Handler(app: Hono, pages: PageGuard, { prng, rate }: Options):
     const { path, query } = url;
     const waits = () => path === '/v1/watch' || new URLSearchParams(query).has('wait');
     const refusal =
-      (isHostReplaced(headers) ? undefined : pages.judge(headers, socket)) ??
-      pages.judgeRead(headers, socket, waits);
+      (isHostReplaced(headers) ? undefined : originPolicy.check(headers, socket)) ??
+      originPolicy.checkRead(headers, socket, waits);
     if (refusal !== undefined) {
-      pages.report(refusal, headers, socket);
+      originPolicy.report(refusal, headers, socket);
       return send(refusalReply(refusal));
     }
     const requestId = requestIdOf(headers, prng);
@@ -45,14 +45,14 @@ export function v1Handler(app: Hono, pages: PageGuard, { prng, rate }: Options):
     const respond = (reply: Reply): Response => {
       reply.headers.set('x-request-id', requestId);
       if (quota !== undefined) setHeaders(reply.headers, quota.headers);
-      addRestCors(reply.headers, request, pages.everyone);
-      if (!pages.isEmbedderKnown(headers, socket)) setHeaders(reply.headers, NOT_EMBEDDED);
-      if (pages.mayBeForeign(headers, socket)) neverDownloaded(reply.headers);
+      addRestCors(reply.headers, request, originPolicy.everyone);
+      if (!originPolicy.isEmbedderKnown(headers, socket)) setHeaders(reply.headers, NOT_EMBEDDED);
+      if (originPolicy.mayBeForeign(headers, socket)) neverDownloaded(reply.headers);
       return send(reply);
     };
     if (request.method === 'OPTIONS') return respond(emptyReply(204, new ReplyHeaders()));
     const address = socket?.remoteAddress;
-    const copy = refuseCopy(attempts, request, address, { instance: path, requestId });
+    const copy = refuseDuplicate(attempts, request, address, { instance: path, requestId });
     if (copy !== undefined) return respond(copy);
     quota = rate && takeRestRate(rate, request, address, path);
     if (quota?.refusal !== undefined) return respond(quota.refusal);

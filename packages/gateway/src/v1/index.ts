@@ -11,7 +11,7 @@ import { ClusterWatch } from './context/cluster-state.ts';
 import { V1Context, type V1Deps } from './context/context.ts';
 import { withObservedWatches } from './observers/grpc-observers.ts';
 import { Observers } from './observers/observers.ts';
-import { memberAnswers, OtherObservers } from './observers/peer-observers.ts';
+import { PeerObservers, peerQueryHandler } from './observers/peer-observers.ts';
 import { loadDocument, type OpenApiDocument } from './openapi/document.ts';
 import { makeValidators, type Validators } from './openapi/validate.ts';
 import { requireQueryKey } from './params/keys.ts';
@@ -93,7 +93,7 @@ export function createV1(deps: V1Deps): V1 {
   const cluster = new ClusterWatch(context, deps);
   const observers = new Observers(deps.clock, deps.limits.observers);
   const watch = new WatchGateway(context, cluster, observers, new RenewalBatcher(context, deps.rate));
-  const others = deps.askOthers && new OtherObservers(deps.askOthers);
+  const others = deps.askOthers && new PeerObservers(deps.askOthers);
   const observersRoute = new ObserversRoute(context, observers, others, deps.userOf);
   const router = new V1Router(context, document, validators);
   addKv(router, context);
@@ -117,7 +117,7 @@ export function createV1(deps: V1Deps): V1 {
     ],
     document,
     catalog: context.catalog,
-    answerMember: memberAnswers(observers, schedulerOf(context.clock)),
+    answerMember: peerQueryHandler(observers, schedulerOf(context.clock)),
     expectCallers: () => observers.expectCallers(),
     grpcApi: withObservedWatches(deps.api, observers),
     stats: () => ({ sockets: watch.sockets, streams: context.streams }),

@@ -1,9 +1,9 @@
 import type { MemoryBudget, Scheduler } from '@muster/admission';
 import type { Steps } from '@muster/base';
 import type { TextParts } from '@muster/etcd';
-import { type RequestHead, type Responder, roomOrEnd } from '../http/exchange.ts';
+import { drainedOrClosed, type RequestHead, type Responder } from '../http/exchange.ts';
 import { streamCaller } from '../http/http-caller.ts';
-import { cutAnswer } from '../http/open-requests.ts';
+import { abortResponse } from '../http/open-requests.ts';
 import { holderOf } from '../http/request-body.ts';
 
 /**
@@ -17,7 +17,7 @@ export async function sendParts(
   shared: { readonly slices: Scheduler; readonly budget: MemoryBudget },
 ): Promise<void> {
   const holder = holderOf(req);
-  const share = shared.budget.share(holder, () => cutAnswer(req));
+  const share = shared.budget.share(holder, () => abortResponse(req));
   const caller = streamCaller(holder, () => res.destroyed);
   share.hold(heldBytes);
   while (!res.destroyed) {
@@ -27,7 +27,7 @@ export async function sendParts(
       res.end();
       break;
     }
-    if (res.writableNeedDrain) await roomOrEnd(res);
+    if (res.writableNeedDrain) await drainedOrClosed(res);
   }
   share.hold(0);
 }

@@ -25,7 +25,7 @@ import type { CallOptions, ConcurrencyApi, EtcdApi } from '@muster/kv';
 import type { BodyOptions } from '../http/request-body.ts';
 import type { GatewayLimits } from '../limits/gateway-limits.ts';
 import { BlockedCalls } from './blocked-calls.ts';
-import { snapshotPieces } from './snapshot-chunks.ts';
+import { snapshotChunks } from './snapshot-chunks.ts';
 import { JsonStreams } from './streams.ts';
 
 /** A response's HTTP status and JSON. A long body comes in parts that are encoded as they are sent. */
@@ -58,7 +58,7 @@ function routesByPath(deps: EtcdJsonDeps): Map<string, JsonRoute> {
   const watchLimits = { watchesPerStream: limits.subscriptionsPerSocket, fragmentBytes: FRAGMENT_BYTES };
   const routes = createRoutes({ api, concurrency, clock, ...watchLimits }, JSON_LINES, {
     status: async (_, options) => ({ storageVersion, ...(await api.status(options)) }),
-    snapshot: (_, options) => snapshotPieces(api.snapshot(options)),
+    snapshot: (_, options) => snapshotChunks(api.snapshot(options)),
   });
   const byPath = new Map<string, JsonRoute>();
   for (const route of routes) {

@@ -25,7 +25,7 @@ import { Outbox, Outboxes } from '../outbox/outbox.ts';
 import type { EtcdJson, Reply } from './etcd-json.ts';
 import { decodePath, NO_SUCH_CALL } from './paths.ts';
 import type { JsonStream, LineOutput } from './streams.ts';
-import { GRPC_TYPE, JSON_TYPE, optionsOf, send, UnaryExchange } from './unary-call.ts';
+import { GRPC_TYPE, HttpUnaryCall, JSON_TYPE, optionsOf, send } from './unary-call.ts';
 
 const TEXT_TYPE: RawHeaders = [
   'Content-Type',
@@ -86,7 +86,7 @@ export class EtcdHttpHandler {
   }
 
   #unary(req: IncomingMessage, res: ServerResponse, cors: RawHeaders, route: UnaryRoute): void {
-    const exchange = new UnaryExchange(this.#json, req, res, cors);
+    const exchange = new HttpUnaryCall(this.#json, req, res, cors);
     this.#limitBodyTime(req);
     this.#options.requests.add(req, res);
     const { bodies } = this.#json;

@@ -10,7 +10,7 @@ import { until } from '../../../../test/support/until.ts';
 import { type Answer, ask, RawStream, startServer, type TestServer } from '../../test/gateway-harness.ts';
 import { StoreApi } from '../../test/store-api.ts';
 import { commonNameCheck } from '../http/common-name.ts';
-import { snapshotPieces } from './snapshot-chunks.ts';
+import { snapshotChunks } from './snapshot-chunks.ts';
 
 let server: TestServer | undefined;
 afterEach(async () => {
@@ -115,7 +115,7 @@ test('a snapshot in chunks of any size goes out in pieces of 32 KiB that count d
   async function* chunks(): AsyncGenerator<SnapshotChunk> {
     yield* [chunk(70_000, 10), chunk(10, 0), chunk(32, 0)];
   }
-  for await (const piece of snapshotPieces(chunks())) pieces.push(piece);
+  for await (const piece of snapshotChunks(chunks())) pieces.push(piece);
   assert.deepEqual(
     pieces.map(({ blob, remainingBytes }) => [blob.length, remainingBytes]),
     [

@@ -4,7 +4,7 @@ import type { SnapshotChunk } from '@muster/kv';
 const PIECE_BYTES = 32 * 1024;
 
 /** Splits the store's chunks into pieces of etcd's size. */
-export async function* snapshotPieces(chunks: AsyncIterable<SnapshotChunk>): AsyncGenerator<SnapshotChunk> {
+export async function* snapshotChunks(chunks: AsyncIterable<SnapshotChunk>): AsyncGenerator<SnapshotChunk> {
   for await (const chunk of chunks) {
     const { blob, remainingBytes } = chunk;
     for (let at = 0; at < blob.length; at += PIECE_BYTES) {

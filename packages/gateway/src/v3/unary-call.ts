@@ -13,7 +13,7 @@ export const JSON_TYPE: RawHeaders = ['Content-Type', 'application/json'];
 export const GRPC_TYPE: RawHeaders = [...JSON_TYPE, 'Grpc-Metadata-Content-Type', 'application/grpc'];
 
 /** One unary call of etcd's JSON API over HTTP, from its complete body to its response. */
-export class UnaryExchange {
+export class HttpUnaryCall {
   readonly #json: EtcdJson;
   readonly #req: RequestHead;
   readonly #res: Responder;

@@ -60,7 +60,7 @@ const LOAD_EVERY_MS = 60_000;
 const LOAD_TOLERANCE = 0.1;
 
 /** Returns the fields that a heartbeat changes, or `undefined` if it is not worth a write. */
-export function newsOf(
+export function heartbeatChanges(
   { health, load }: Heartbeat,
   before: StoredInstance,
   clock: Clock,

@@ -11,11 +11,11 @@ import type { RegistryContext } from '../store/context.ts';
 const CHECK_BITS = 32n;
 
 /** The id is positive, like those that etcd chooses. */
-export function ownLeaseId(prng: Prng, key: Uint8Array): bigint {
+export function implicitLeaseId(prng: Prng, key: Uint8Array): bigint {
   return withCheck(BigInt(prng.int(1, 0x7fff_ffff)), key);
 }
 
-export function isOwnLease(id: bigint, key: Uint8Array): boolean {
+export function isImplicitLease(id: bigint, key: Uint8Array): boolean {
   return id > 0n && withCheck(id >> CHECK_BITS, key) === id;
 }
 
@@ -23,7 +23,7 @@ function withCheck(random: bigint, key: Uint8Array): bigint {
   return (random << CHECK_BITS) | BigInt(crc32c(key, crc32c(utf8(random.toString()))));
 }
 
-type OwnLeaseOptions = {
+type ImplicitLeaseOptions = {
   readonly ttlSeconds: number;
   /** The write is unconditional, so the key's lease may be renewed before it. */
   readonly isSure: boolean;
@@ -31,11 +31,11 @@ type OwnLeaseOptions = {
 };
 
 /** Writes a key under its own lease. It renews the current lease if the TTL matches, and grants one otherwise. */
-export async function underOwnLease<T>(
+export async function underImplicitLease<T>(
   context: RegistryContext,
   key: Uint8Array,
   write: (lease: bigint) => Promise<T>,
-  options: OwnLeaseOptions,
+  options: ImplicitLeaseOptions,
 ): Promise<{ readonly lease: bigint; readonly written: T }> {
   const { ttlSeconds, call } = options;
   const kept = options.isSure ? await keptLease(context, key, options) : undefined;
@@ -47,19 +47,19 @@ export async function underOwnLease<T>(
       if (KvError.from(error).code !== 'LEASE_NOT_FOUND') throw error;
     }
   }
-  const { id } = await context.api.leaseGrant({ id: ownLeaseId(context.prng, key), ttlSeconds }, call);
+  const { id } = await context.api.leaseGrant({ id: implicitLeaseId(context.prng, key), ttlSeconds }, call);
   try {
     return { lease: id, written: await write(id) };
   } catch (error) {
     // If the write may have been applied, a later write may already rely on this lease.
-    if (MAY_BE_DONE.has(KvError.from(error).row.grpc)) await revokeUnused(context, id, call);
+    if (UNKNOWN_OUTCOME.has(KvError.from(error).row.grpc)) await revokeUnused(context, id, call);
     else await context.api.leaseRevoke({ id }, { ...call, internal: true }).catch(() => {});
     throw error;
   }
 }
 
 /** After these errors the outcome of a write is unknown. */
-const MAY_BE_DONE: ReadonlySet<number> = new Set([
+const UNKNOWN_OUTCOME: ReadonlySet<number> = new Set([
   GrpcCode.CANCELLED,
   GrpcCode.UNKNOWN,
   GrpcCode.DEADLINE_EXCEEDED,
@@ -72,11 +72,11 @@ const MAY_BE_DONE: ReadonlySet<number> = new Set([
 async function keptLease(
   context: RegistryContext,
   key: Uint8Array,
-  { ttlSeconds, call }: OwnLeaseOptions,
+  { ttlSeconds, call }: ImplicitLeaseOptions,
 ): Promise<bigint | undefined> {
   // The response names the lease, so only a caller who may read the key keeps it.
-  const former = await leaseNear(context, key, call, false);
-  if (former === undefined || !isOwnLease(former.lease, key)) return undefined;
+  const former = await readLeaseLocally(context, key, call, false);
+  if (former === undefined || !isImplicitLease(former.lease, key)) return undefined;
   try {
     const renewed = await context.api.leaseKeepAlive({ id: former.lease }, call);
     return renewed.ttlSeconds === ttlSeconds ? former.lease : undefined;
@@ -91,7 +91,7 @@ async function keptLease(
  * Reads a key's lease locally, by default with the gateway's rights, since the caller may have write permission only.
  * A stale result is harmless, because the store checks each renewal and revocation.
  */
-export async function leaseNear(
+export async function readLeaseLocally(
   context: RegistryContext,
   key: Uint8Array,
   call: CallOptions,
@@ -125,7 +125,7 @@ export async function renewingIfLate<T>(
   const renew = async (): Promise<void> => {
     const near = deferred<{ readonly lease: bigint } | undefined>();
     const late = context.clock.schedule(RENEW_AFTER_MS, () => lease && near.resolve({ lease }));
-    void leaseNear(context, key, call, false).then(near.resolve);
+    void readLeaseLocally(context, key, call, false).then(near.resolve);
     const id = (await near.promise)?.lease;
     context.clock.cancel(late);
     // The caller's own calls report what is wrong.
@@ -152,11 +152,12 @@ export async function revokeUnused(context: RegistryContext, id: bigint, call: C
 }
 
 /** Revokes a key's previous lease if the gateway granted it. */
-export async function revokeFormer(
+export async function revokePrevious(
   context: RegistryContext,
   key: Uint8Array,
   former: { readonly lease: bigint } | undefined,
   call: CallOptions,
 ): Promise<void> {
-  if (former !== undefined && isOwnLease(former.lease, key)) await revokeUnused(context, former.lease, call);
+  if (former !== undefined && isImplicitLease(former.lease, key))
+    await revokeUnused(context, former.lease, call);
 }

@@ -4,7 +4,8 @@ import type { CallOptions, EtcdApi } from '@muster/kv';
 /** A registration is answered without the warning rather than late. */
 const MEMBERS_TIMEOUT_MS = 500;
 
-const isOnNetwork = (place: string) => !place.startsWith('unix') && !isLoopback(place) && !isWildcard(place);
+const isOnNetwork = (target: string) =>
+  !target.startsWith('unix') && !isLoopback(target) && !isWildcard(target);
 
 /**
  * Returns a warning if an instance has a loopback address although its `source` or a member has a network address. That
@@ -16,9 +17,9 @@ export async function loopbackWarning(
   source: string | undefined,
   call: CallOptions,
 ): Promise<string | undefined> {
-  const place = url ?? address;
-  if (place === undefined || !isLoopback(place)) return undefined;
-  const warning = `${place} is a loopback address, so callers on other hosts cannot reach it: listen on an address of the network, and register that`;
+  const target = url ?? address;
+  if (target === undefined || !isLoopback(target)) return undefined;
+  const warning = `${target} is a loopback address, so callers on other hosts cannot reach it: listen on an address of the network, and register that`;
   if (source !== undefined && isOnNetwork(source)) return warning;
   try {
     const { members } = await api.memberList(

@@ -15,7 +15,7 @@ const UNREGISTERED_MAX = 100;
 /** A request waits for these deletions, one after the other. It adds one override, so any surplus still shrinks. */
 const PRUNED_MAX = 16;
 
-export type LastingOverride = {
+export type StoredOverride = {
   readonly override: InstanceOverride | undefined;
   /** Compares that hold as long as the override is unchanged. */
   readonly unchanged: readonly Compare[];
@@ -25,7 +25,7 @@ export async function readOverride(
   context: RegistryContext,
   name: InstanceId,
   call: CallOptions,
-): Promise<LastingOverride> {
+): Promise<StoredOverride> {
   const key = overrideKey(name);
   const read = async (as: CallOptions) => (await context.api.range({ key }, as)).kvs[0];
   const denied = (error: unknown): 'denied' => {
@@ -48,14 +48,14 @@ export async function readOverride(
 }
 
 /** Returns the operation that stores the override, or deletes it if it is empty. */
-export function keepOverride(name: InstanceId, override: InstanceOverride): RequestOp {
+export function storeOverrideOp(name: InstanceId, override: InstanceOverride): RequestOp {
   const key = overrideKey(name);
   if (Object.keys(override).length === 0) return { type: 'deleteRange', deleteRange: { key } };
   return { type: 'put', put: { key, value: encodeOverride(override) } };
 }
 
 /** Deletes the override of an unregistered instance. Returns `undefined` if nothing was deleted. */
-export async function forgetOverride(
+export async function deleteOrphanedOverride(
   { api }: RegistryContext,
   name: InstanceId,
   call: CallOptions,
@@ -94,7 +94,7 @@ export async function pruneOverrides(
     );
     for (const { value } of newestFirst.slice(UNREGISTERED_MAX).slice(-PRUNED_MAX)) {
       if (call.caller?.over) return;
-      await forgetOverride(context, { ns, service, id: value.id }, call);
+      await deleteOrphanedOverride(context, { ns, service, id: value.id }, call);
     }
   } catch (error) {
     context.log.debug({ err: error, service }, 'could not delete old overrides');

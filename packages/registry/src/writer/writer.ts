@@ -24,21 +24,27 @@ import type { Catalog } from '../catalog/catalog.ts';
 import type { RegistryContext } from '../store/context.ts';
 import {
   encodeStored,
+  heartbeatChanges,
   type InstanceId,
   instanceKey,
   isSameOverride,
-  newsOf,
   overrideKey,
   storedFromPut,
 } from '../store/instances.ts';
 import { mayHaveMirror, mirrored, requireMirror, withoutMirror } from './etcd-naming.ts';
-import { isOwnLease, ownLeaseId, renewingIfLate, revokeFormer, revokeUnused } from './implicit-leases.ts';
 import {
-  forgetOverride,
-  keepOverride,
-  type LastingOverride,
+  implicitLeaseId,
+  isImplicitLease,
+  renewingIfLate,
+  revokePrevious,
+  revokeUnused,
+} from './implicit-leases.ts';
+import {
+  deleteOrphanedOverride,
   pruneOverrides,
   readOverride,
+  type StoredOverride,
+  storeOverrideOp,
 } from './overrides.ts';
 
 /** What an instance says about itself. `ttlSeconds` and `lease` count instead of the `ttl` and `leaseId` in `put`. */
@@ -130,7 +136,7 @@ export class RegistryWriter {
         used = held;
         // The lease changes with the owner and with the TTL.
         if (current.kv && current.kv.lease !== held.lease) {
-          await revokeFormer(this.#context, instanceKey(name), current.kv, call);
+          await revokePrevious(this.#context, instanceKey(name), current.kv, call);
         }
         const modRevision = header.revision ?? 0;
         const createRevision = current.kv?.createRevision ?? modRevision;
@@ -174,7 +180,7 @@ export class RegistryWriter {
       if ((beat.health ?? beat.load) === undefined && !mayHaveMirror(kv)) return registered;
       await this.#context.turnToParse?.(kv, call);
       const before = decodeStored(kv.value);
-      const news = before && newsOf(beat, before, this.#context.clock);
+      const news = before && heartbeatChanges(beat, before, this.#context.clock);
       if (before === undefined || news === undefined) {
         if (before) await requireMirror(this.#context, name, before, call);
         return registered;
@@ -249,7 +255,7 @@ export class RegistryWriter {
       const mirror = await mirrored(this.#context, name, false, { kv, stored: before }, after, call);
       const header = await this.#putIf(name, kv, { value, ignoreLease: true }, call, {
         also: [...mirror.also, ...lasting.unchanged],
-        with: [keepOverride(name, override), ...mirror.with],
+        with: [storeOverrideOp(name, override), ...mirror.with],
       });
       if (typeof header === 'string') continue;
       if (!before.override) await pruneOverrides(this.#context, this.#catalog, name, call);
@@ -263,7 +269,7 @@ export class RegistryWriter {
     const { override: { status, ...others } = {}, unchanged } = await readOverride(this.#context, name, call);
     if (status !== undefined) {
       const compare = [ifAbsent(instanceKey(name)), ...unchanged];
-      const success = [keepOverride(name, others)];
+      const success = [storeOverrideOp(name, others)];
       if ((await this.#context.api.txn({ compare, success, failure: [] }, call)).succeeded) return;
     }
     await this.patch(name, { status: null }, undefined, call);
@@ -271,7 +277,7 @@ export class RegistryWriter {
 
   /** Clears the whole override, whether or not the instance is registered. */
   async restore(name: InstanceId, call: CallOptions): Promise<ResponseHeader> {
-    const forgotten = await forgetOverride(this.#context, name, call);
+    const forgotten = await deleteOrphanedOverride(this.#context, name, call);
     if (forgotten) return forgotten;
     const { kv } = await this.#read(name, call);
     const lasting = await readOverride(this.#context, name, call);
@@ -379,7 +385,7 @@ export class RegistryWriter {
     call: CallOptions,
   ): Promise<{
     readonly current: Current;
-    readonly lasting: LastingOverride;
+    readonly lasting: StoredOverride;
     readonly listed: StoredInstance | undefined;
   }> {
     // The two reads share one read index. If both fail, the error about the instance is the one to report.
@@ -419,7 +425,7 @@ export class RegistryWriter {
     pauseMs = REVOKE_PAUSE_MS,
   ): Promise<Held> {
     const { api, clock, prng } = this.#context;
-    const id = wanted ?? ownLeaseId(prng, instanceKey(name));
+    const id = wanted ?? implicitLeaseId(prng, instanceKey(name));
     try {
       const granted = await api.leaseGrant({ id, ttlSeconds }, call);
       return { lease: granted.id, ttlSeconds: granted.ttlSeconds };
@@ -484,13 +490,13 @@ function isOwner(
 ): boolean {
   if (!kv || wanted !== undefined) return kv !== undefined && wanted === kv.lease;
   const isThere = put.url === before?.url && put.address === before?.address && put.port === before?.port;
-  return isThere && isOwnLease(kv.lease, kv.key);
+  return isThere && isImplicitLease(kv.lease, kv.key);
 }
 
 /** The override's own key wins over the copy in the document, which the owner may have rewritten. */
 function withOverride(
   stored: StoredInstance | undefined,
-  { override }: LastingOverride,
+  { override }: StoredOverride,
 ): StoredInstance | undefined {
   return override ? { status: 'up', health: 'unknown', ...stored, override } : stored;
 }

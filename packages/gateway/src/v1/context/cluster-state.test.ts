@@ -18,15 +18,15 @@ test('a change of the cluster reaches a crowd of listeners a few at a time', asy
     },
     memberList: async () => ({ members: [] }),
   };
-  const calls = { aloneCall: () => ({}), ownCall: () => ({}) };
+  const calls = { leaderlessCall: () => ({}), internalCall: () => ({}) };
   const context = { api, clock, limits: { clusterPollMs: 1000 }, ...calls } as unknown as V1Context;
   const cluster = new ClusterWatch(context, {});
   const told = Array.from({ length: 1000 }, () => 0);
   for (const at of told.keys()) {
     cluster.listen({
       call: () => ({}),
-      told: (state) => told.fill(state.revision, at, at + 1),
-      refused: assert.ifError,
+      onState: (state) => told.fill(state.revision, at, at + 1),
+      onRefused: assert.ifError,
     });
   }
   const settle = async (checksMax: number): Promise<void> => {
@@ -51,12 +51,20 @@ test('a listener whose permission cannot be checked now holds up no other', asyn
       token === undefined ? { header: { memberId: 1n, revision }, leader: 0n } : new Promise(() => {}),
     memberList: async () => ({ members: [] }),
   };
-  const calls = { aloneCall: (call: CallOptions) => call, ownCall: () => ({}) };
+  const calls = { leaderlessCall: (call: CallOptions) => call, internalCall: () => ({}) };
   const context = { api, clock, limits: { clusterPollMs: 1000 }, ...calls } as unknown as V1Context;
   const cluster = new ClusterWatch(context, {});
   const told: number[] = [];
-  cluster.listen({ call: () => ({ token: 'made up' }), told: () => assert.fail(), refused: assert.ifError });
-  cluster.listen({ call: () => ({}), told: (state) => told.push(state.revision), refused: assert.ifError });
+  cluster.listen({
+    call: () => ({ token: 'made up' }),
+    onState: () => assert.fail(),
+    onRefused: assert.ifError,
+  });
+  cluster.listen({
+    call: () => ({}),
+    onState: (state) => told.push(state.revision),
+    onRefused: assert.ifError,
+  });
   for (; revision <= 3; revision++) {
     await nextTurn();
     clock.advance(1000);
@@ -78,16 +86,16 @@ test('listeners learn that their token has ended, or that the cluster no longer 
     },
     memberList: async () => ({ members: [{ id: 1n, name: 'one', peerUrls: [], clientUrls: [] }] }),
   };
-  const calls = { aloneCall: (call: CallOptions) => call, ownCall: () => ({}) };
+  const calls = { leaderlessCall: (call: CallOptions) => call, internalCall: () => ({}) };
   const context = { api, clock, limits: { clusterPollMs: 1000 }, ...calls } as unknown as V1Context;
   const cluster = new ClusterWatch(context, {});
   const last: Record<string, string> = {};
   for (const token of ['new', 'old']) {
     cluster.listen({
       call: () => ({ token }),
-      told: (state) =>
+      onState: (state) =>
         void (last[token] = `${state.revision} ${state.members[0]?.health} ${state.leader !== null}`),
-      refused: ({ code }) => void (last[token] = code),
+      onRefused: ({ code }) => void (last[token] = code),
     });
   }
   const poll = async (): Promise<void> => {
@@ -120,11 +128,11 @@ test('polls do not keep alive the token of a caller or of a listener that has le
     },
     memberList: async () => ({ members: [] }),
   };
-  const calls = { aloneCall: (call: CallOptions) => call, ownCall: () => ({}) };
+  const calls = { leaderlessCall: (call: CallOptions) => call, internalCall: () => ({}) };
   const context = { api, clock, limits: { clusterPollMs: 1000 }, ...calls } as unknown as V1Context;
   const cluster = new ClusterWatch(context, {});
   const listen = (token: string) =>
-    cluster.listen({ call: () => ({ token }), told() {}, refused: assert.ifError });
+    cluster.listen({ call: () => ({ token }), onState() {}, onRefused: assert.ifError });
   listen('stays');
   const leave = listen('leaves');
   await nextTurn();

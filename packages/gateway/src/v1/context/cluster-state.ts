@@ -7,18 +7,18 @@ import { revisionOf, type V1Context, type V1Deps } from './context.ts';
 type ClusterListener = {
   /** Returns call options with the listener's current token. */
   call(): CallOptions;
-  told(state: ClusterState): void;
+  onState(state: ClusterState): void;
   /** Called when the listener is not, or no longer, permitted to see the cluster. */
-  refused(error: KvError): void;
+  onRefused(error: KvError): void;
 };
 
 const PROBE_TIMEOUT_MS = 1000;
-/** This many listeners are told at a time, because each has its permission checked first. */
-const TOLD_AT_ONCE = 64;
+/** This many listeners are notified at a time, because each has its permission checked first. */
+const NOTIFY_BATCH = 64;
 /** The next listeners wait no longer for these checks, since one can take its whole timeout without a quorum. */
 const CHECKS_WAIT_MS = 50;
 
-/** After polls have failed for this many intervals, listeners are told that the cluster's state is unknown. */
+/** After polls have failed for this many intervals, listeners are notified that the cluster's state is unknown. */
 const UNKNOWN_AFTER_POLLS = 3;
 
 const isRefusal = (thrown: unknown): boolean => [401, 403].includes(KvError.from(thrown).row.http);
@@ -48,9 +48,9 @@ export class ClusterWatch {
   /** Polls use this listener's token if the gateway has no login of its own. Any other token must be left to expire. */
   #lender: ClusterListener | undefined;
   #state: ClusterState | undefined;
-  #isTelling = false;
-  #looking: Promise<ClusterState> | undefined;
-  #lookedAtMs = Number.NEGATIVE_INFINITY;
+  #isNotifying = false;
+  #polling: Promise<ClusterState> | undefined;
+  #polledAtMs = Number.NEGATIVE_INFINITY;
   #timer: Timer | undefined;
 
   constructor(context: V1Context, deps: Pick<V1Deps, 'memberHealth' | 'probe'>) {
@@ -61,8 +61,8 @@ export class ClusterWatch {
 
   /** Returns a state that is at most one poll interval old. The caller must already be authorized. */
   async state({ token }: CallOptions): Promise<ClusterState> {
-    const fresh = this.#context.clock.nowMs() - this.#lookedAtMs < this.#context.limits.clusterPollMs;
-    return this.#state && fresh ? this.#state : this.#look(token);
+    const fresh = this.#context.clock.nowMs() - this.#polledAtMs < this.#context.limits.clusterPollMs;
+    return this.#state && fresh ? this.#state : this.#poll(token);
   }
 
   /** Sends `listener` the current state and every change. Returns a function that unsubscribes it. */
@@ -75,10 +75,10 @@ export class ClusterWatch {
 
   async #begin(listener: ClusterListener): Promise<void> {
     try {
-      if (!(await this.#maySee(listener))) return;
+      if (!(await this.#isPermitted(listener))) return;
       this.#lender = listener;
       const state = await this.state(listener.call());
-      await this.#tell(listener, state, JSON.stringify(state));
+      await this.#notify(listener, state, JSON.stringify(state));
     } catch {
       // The next poll tries again.
     }
@@ -91,15 +91,15 @@ export class ClusterWatch {
   }
 
   /** Runs before every update: the user may have been deleted, or authentication enabled, in the meantime. */
-  async #maySee(listener: ClusterListener): Promise<boolean> {
+  async #isPermitted(listener: ClusterListener): Promise<boolean> {
     try {
-      await this.#context.api.status(this.#context.aloneCall(listener.call()));
+      await this.#context.api.status(this.#context.leaderlessCall(listener.call()));
     } catch (thrown) {
       const error = KvError.from(thrown);
       if (!isRefusal(error)) throw error;
       if (this.#listeners.has(listener)) {
         this.#leave(listener);
-        listener.refused(error);
+        listener.onRefused(error);
       }
     }
     return this.#listeners.has(listener);
@@ -108,8 +108,8 @@ export class ClusterWatch {
   #schedule(): void {
     if (this.#timer || this.#listeners.size === 0) return;
     this.#timer = this.#context.clock.schedule(this.#context.limits.clusterPollMs, () => {
-      void this.#look(this.#lender?.call().token)
-        .catch((error) => (isRefusal(error) ? this.#borrowToken() : this.#tellUnknown()))
+      void this.#poll(this.#lender?.call().token)
+        .catch((error) => (isRefusal(error) ? this.#borrowToken() : this.#notifyUnknown()))
         // The next poll tries again.
         .catch(() => {})
         .then(() => this.#again());
@@ -119,19 +119,19 @@ export class ClusterWatch {
   /** The token of the polls has ended. This takes that of the first listener that is still permitted, and refuses those before. */
   async #borrowToken(): Promise<void> {
     for (const listener of this.#listeners.keys()) {
-      if (!(await this.#maySee(listener))) continue;
+      if (!(await this.#isPermitted(listener))) continue;
       this.#lender = listener;
       return;
     }
   }
 
   /** Permissions cannot be checked now, so each listener gets only the members that it knows already. */
-  async #tellUnknown(): Promise<void> {
+  async #notifyUnknown(): Promise<void> {
     const { clock, limits } = this.#context;
     let count = 0;
     for (const listener of this.#listeners.keys()) {
-      if (++count % TOLD_AT_ONCE === 0) await schedulerOf(clock).turn({ connection: this });
-      if (clock.nowMs() - this.#lookedAtMs < UNKNOWN_AFTER_POLLS * limits.clusterPollMs) return;
+      if (++count % NOTIFY_BATCH === 0) await schedulerOf(clock).turn({ connection: this });
+      if (clock.nowMs() - this.#polledAtMs < UNKNOWN_AFTER_POLLS * limits.clusterPollMs) return;
       const told = this.#listeners.get(listener);
       if (!told) continue;
       const known: ClusterState = JSON.parse(told);
@@ -144,7 +144,7 @@ export class ClusterWatch {
       const text = JSON.stringify(state);
       if (text === told) continue;
       this.#listeners.set(listener, text);
-      listener.told(state);
+      listener.onState(state);
     }
   }
 
@@ -158,15 +158,15 @@ export class ClusterWatch {
     this.#timer = undefined;
   }
 
-  #look(token: string | undefined): Promise<ClusterState> {
-    this.#looking ??= this.#read(token).finally(() => {
-      this.#looking = undefined;
+  #poll(token: string | undefined): Promise<ClusterState> {
+    this.#polling ??= this.#read(token).finally(() => {
+      this.#polling = undefined;
     });
-    return this.#looking;
+    return this.#polling;
   }
 
   async #read(token: string | undefined): Promise<ClusterState> {
-    const own = this.#context.ownCall();
+    const own = this.#context.internalCall();
     try {
       return await this.#readAs(own);
     } catch (thrown) {
@@ -216,27 +216,27 @@ export class ClusterWatch {
   }
 
   #publish(state: ClusterState): void {
-    this.#lookedAtMs = this.#context.clock.nowMs();
+    this.#polledAtMs = this.#context.clock.nowMs();
     this.#state = state;
-    if (!this.#isTelling) void this.#tellAll();
+    if (!this.#isNotifying) void this.#notifyAll();
   }
 
   /** Gives each listener the state that is the newest when its turn comes. */
-  async #tellAll(): Promise<void> {
-    this.#isTelling = true;
+  async #notifyAll(): Promise<void> {
+    this.#isNotifying = true;
     for (let first: ClusterState | undefined; first !== this.#state; ) {
       first = this.#state;
       const listeners = [...this.#listeners.keys()];
-      for (let at = 0; at < listeners.length; at += TOLD_AT_ONCE) {
+      for (let at = 0; at < listeners.length; at += NOTIFY_BATCH) {
         if (at > 0) await schedulerOf(this.#context.clock).turn({ connection: this });
         const state = this.#state as ClusterState;
         const text = JSON.stringify(state);
-        const some = listeners.slice(at, at + TOLD_AT_ONCE).filter((one) => this.#listeners.has(one));
+        const some = listeners.slice(at, at + NOTIFY_BATCH).filter((one) => this.#listeners.has(one));
         // If the permission cannot be checked now, the next poll tries again.
-        await this.#briefly(Promise.allSettled(some.map((one) => this.#tell(one, state, text))));
+        await this.#briefly(Promise.allSettled(some.map((one) => this.#notify(one, state, text))));
       }
     }
-    this.#isTelling = false;
+    this.#isNotifying = false;
   }
 
   async #briefly(checks: Promise<unknown>): Promise<void> {
@@ -247,10 +247,10 @@ export class ClusterWatch {
     clock.cancel(timer);
   }
 
-  async #tell(listener: ClusterListener, state: ClusterState, text: string): Promise<void> {
-    if (this.#listeners.get(listener) === text || !(await this.#maySee(listener))) return;
+  async #notify(listener: ClusterListener, state: ClusterState, text: string): Promise<void> {
+    if (this.#listeners.get(listener) === text || !(await this.#isPermitted(listener))) return;
     if (this.#state !== state || this.#listeners.get(listener) === text) return;
     this.#listeners.set(listener, text);
-    listener.told(state);
+    listener.onState(state);
   }
 }

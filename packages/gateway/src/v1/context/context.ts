@@ -89,7 +89,7 @@ export class V1Context {
    */
   async epoch({ epoch: _, ...call }: CallOptions): Promise<string> {
     if (this.#last !== UNKNOWN) return this.#epochText;
-    const asked = { ...this.aloneCall(call), internal: true };
+    const asked = { ...this.leaderlessCall(call), internal: true };
     // Some versions of etcd tell their status to root only.
     const status = await permitted(this.api.status(asked));
     return this.epochOf((status ?? (await this.api.memberList({ linearizable: false }, asked))).header);
@@ -234,7 +234,7 @@ export class V1Context {
   }
 
   /** Options for a call that a member can answer even when it is cut off. */
-  aloneCall({ requireLeader: _, ...call }: CallOptions): CallOptions {
+  leaderlessCall({ requireLeader: _, ...call }: CallOptions): CallOptions {
     return call;
   }
 
@@ -249,8 +249,8 @@ export class V1Context {
   }
 
   /** Options for a call that the gateway makes with its own rights. */
-  ownCall(): CallOptions {
-    return { ...this.aloneCall(this.callOptions(undefined)), internal: true };
+  internalCall(): CallOptions {
+    return { ...this.leaderlessCall(this.callOptions(undefined)), internal: true };
   }
 }
 

@@ -7,10 +7,10 @@ import { JsonScanner, TOO_DEEP } from '@muster/etcd';
 export const JSON_DEPTH_MAX = 256;
 
 /** Returns what is wrong with the bytes, such as `is not valid UTF-8`, or `undefined` if they are one JSON value. */
-export const jsonFault = (bytes: Uint8Array): string | undefined => runSteps(jsonFaultSteps(bytes));
+export const jsonError = (bytes: Uint8Array): string | undefined => runSteps(jsonErrorSteps(bytes));
 
-/** Does the work of `jsonFault` in steps. */
-export function* jsonFaultSteps(bytes: Uint8Array): Steps<string | undefined> {
+/** Does the work of `jsonError` in steps. */
+export function* jsonErrorSteps(bytes: Uint8Array): Steps<string | undefined> {
   if (!isUtf8(bytes)) return 'is not valid UTF-8';
   const scanner = new JsonScanner(JSON_DEPTH_MAX);
   const found = yield* scanner.scanInSteps(bytes);
@@ -19,12 +19,14 @@ export function* jsonFaultSteps(bytes: Uint8Array): Steps<string | undefined> {
       ? `nests deeper than ${JSON_DEPTH_MAX} levels`
       : `is not JSON: ${found.text}`;
   if (found.type === 'value')
-    return afterBlanks(bytes, found.end) === bytes.length ? undefined : 'is not JSON: text follows the value';
+    return skipWhitespace(bytes, found.end) === bytes.length
+      ? undefined
+      : 'is not JSON: text follows the value';
   return scanner.finish() === 'value' ? undefined : 'is not JSON: it ends too early';
 }
 
 /** Returns the offset of the first byte from `from` on that is not white space in JSON. */
-export function afterBlanks(bytes: Uint8Array, from: number): number {
+export function skipWhitespace(bytes: Uint8Array, from: number): number {
   let at = from;
   while (bytes[at] === 0x20 || bytes[at] === 0x0a || bytes[at] === 0x0d || bytes[at] === 0x09) at++;
   return at;

@@ -3,7 +3,7 @@ import { isUtf8 } from 'node:buffer';
 import { type Steps, utf8TextOrUndefined } from '@muster/base';
 import { type EntryResource, idToHex, toBase64 } from '@muster/contract';
 import type { KeyValue } from '@muster/kv';
-import { afterBlanks, jsonFault, jsonFaultSteps } from './json-check.ts';
+import { jsonError, jsonErrorSteps, skipWhitespace } from './json-check.ts';
 import { JsonText } from './json-text.ts';
 
 export type Encoding = 'auto' | 'base64' | 'json';
@@ -32,7 +32,7 @@ function valueMembers(
   if (encoding === 'base64') return { valueBase64: toBase64(value) };
   const text = utf8TextOrUndefined(value);
   if (text === undefined) return { valueBase64: toBase64(value) };
-  const asJson = encoding === 'json' && jsonFault(value) === undefined;
+  const asJson = encoding === 'json' && jsonError(value) === undefined;
   return asJson ? { json: new JsonText(text) } : { value: text };
 }
 
@@ -42,7 +42,7 @@ function valueMembers(
  */
 export function* contentTypeOf(value: Uint8Array): Steps<string> {
   if (!isUtf8(value)) return 'application/octet-stream';
-  const first = String.fromCharCode(value[afterBlanks(value, 0)] ?? 0);
-  const isJson = '{['.includes(first) && (yield* jsonFaultSteps(value)) === undefined;
+  const first = String.fromCharCode(value[skipWhitespace(value, 0)] ?? 0);
+  const isJson = '{['.includes(first) && (yield* jsonErrorSteps(value)) === undefined;
   return isJson ? 'application/json' : 'text/plain; charset=utf-8';
 }

@@ -163,7 +163,7 @@ export class Observers {
         // Doubtful ones do not count against the limit, or they could crowd out those that are permitted.
         if (permission && !permission.mayHaveView) {
           callers.doubtful.set(entry, seen?.());
-          verdicts.push((entry.verdict ??= this.#judge(entry, permission)));
+          verdicts.push((entry.verdict ??= this.#checkPermission(entry, permission)));
         } else {
           count(callers, now - lostAtMs < LOST_MS ? callers.clients : callers.gone, client, seen?.());
           counted++;
@@ -175,7 +175,7 @@ export class Observers {
   }
 
   /** The subscription's own refusal cannot be awaited, because its client can put that off by not reading. */
-  async #judge(entry: Entry, permission: Permission): Promise<void> {
+  async #checkPermission(entry: Entry, permission: Permission): Promise<void> {
     entry.isDenied = await permission.isDenied();
     entry.verdict = undefined;
   }

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8Text } from '@muster/base';
-import { OtherObservers } from './peer-observers.ts';
+import { PeerObservers } from './peer-observers.ts';
 
 const about = (service: string) => ({ ns: 'default', service, revision: 1, named: false });
 
 function recorded() {
   const messages: string[] = [];
-  const others = new OtherObservers(async (question) => {
+  const others = new PeerObservers(async (question) => {
     messages.push(utf8Text(question));
     return [];
   });
@@ -23,7 +23,7 @@ test("a flood of questions does not delay another client's drain", async () => {
 });
 
 test('questions whose clients have left do not pile up behind a silent member', async () => {
-  const others = new OtherObservers(() => new Promise(() => {}));
+  const others = new PeerObservers(() => new Promise(() => {}));
   void others.ask(about('first'), { connection: {} });
   await new Promise(setImmediate);
   let kept = 0;

@@ -32,7 +32,7 @@ const QUESTIONS_MAX = 32;
 const ANSWERING_MAX = 16;
 
 /** Keeps one message in flight. Questions that arrive meanwhile wait for the next ones, and their clients take turns. */
-export class OtherObservers {
+export class PeerObservers {
   readonly #askOthers: AskOthers;
   readonly #waiting = new OwnerQueue<Waiting>();
   #isSending = false;
@@ -82,7 +82,7 @@ export class OtherObservers {
  * Returns the function that answers other members, in slices. Its result is `undefined` for a kind of question that this
  * version does not know, or if too many are being answered.
  */
-export function memberAnswers(
+export function peerQueryHandler(
   table: Observers,
   slices: Scheduler,
 ): (question: Uint8Array) => Promise<Uint8Array | undefined> {

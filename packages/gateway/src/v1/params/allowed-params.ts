@@ -9,17 +9,17 @@ const DEFAULTS: Readonly<Record<string, unknown>> = {
   coalesce: 'none',
 };
 
-/** Throws BAD_REQUEST for parameters outside `fitting`, unless false. `what` names the request in the message. */
-export function requireFitting(query: object, what: string, fitting: readonly string[]): void {
-  const idle = Object.entries(query)
+/** Throws BAD_REQUEST for parameters outside `allowed`, unless false. `what` names the request in the message. */
+export function requireAllowedParams(query: object, what: string, allowed: readonly string[]): void {
+  const unexpected = Object.entries(query)
     .filter(([name, value]) => value !== undefined && value !== false && value !== DEFAULTS[name])
     .map(([name]) => name)
-    .filter((name) => !fitting.includes(name));
-  if (idle.length === 0) return;
-  const expected = `one of ${fitting.join(', ')}`;
+    .filter((name) => !allowed.includes(name));
+  if (unexpected.length === 0) return;
+  const expected = `one of ${allowed.join(', ')}`;
   throw badRequest(
-    `query: ${idle.join(', ')} cannot be used with ${what}: ${expected} expected`,
-    idle.map((name) => ({ in: 'query', pointer: `/${name}`, expected })),
+    `query: ${unexpected.join(', ')} cannot be used with ${what}: ${expected} expected`,
+    unexpected.map((name) => ({ in: 'query', pointer: `/${name}`, expected })),
   );
 }
 

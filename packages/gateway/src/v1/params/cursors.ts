@@ -50,27 +50,27 @@ export async function pagePosition(
 }
 
 /** Four bytes that tell selections apart. `rest` is whatever else decides which keys a listing has, and their order. */
-export function selectionMark(span: Required<KeySpan>, rest: readonly unknown[]): Uint8Array {
+export function selectionChecksum(span: Required<KeySpan>, rest: readonly unknown[]): Uint8Array {
   const sum = crc32c(span.rangeEnd, crc32c(span.key, crc32c(utf8(JSON.stringify([span.key.length, rest])))));
   return Uint8Array.of(sum >>> 24, sum >>> 16, sum >>> 8, sum);
 }
 
-/** A position means nothing in another selection, so a cursor's position begins with the mark of its own. */
-export function marked(page: PagePosition, mark: Uint8Array): PagePosition {
-  return { ...page, position: concatBytes(mark, page.position) };
+/** A position means nothing in another selection, so a cursor's position begins with the checksum of its own. */
+export function withChecksum(page: PagePosition, checksum: Uint8Array): PagePosition {
+  return { ...page, position: concatBytes(checksum, page.position) };
 }
 
-/** The inverse of `marked`. Throws BAD_REQUEST if the position has another mark. */
-export function unmarked(page: PagePosition, mark: Uint8Array): PagePosition {
-  if (equalBytes(page.position.subarray(0, mark.length), mark))
-    return { ...page, position: page.position.subarray(mark.length) };
+/** The inverse of `withChecksum`. Throws BAD_REQUEST if the position has another checksum. */
+export function withoutChecksum(page: PagePosition, checksum: Uint8Array): PagePosition {
+  if (equalBytes(page.position.subarray(0, checksum.length), checksum))
+    return { ...page, position: page.position.subarray(checksum.length) };
   throw badRequest(
     'the cursor belongs to another selection: repeat the prefix or range, order, delimiter and filters of the first page, or omit the cursor',
   );
 }
 
 /** The inverse of `pagePosition`. */
-export async function placeOf(
+export async function keyAtPosition(
   context: V1Context,
   span: Required<KeySpan>,
   revision: number,
@@ -78,10 +78,10 @@ export async function placeOf(
   serializable: boolean,
   call: CallOptions,
 ): Promise<Uint8Array> {
-  let place = later(position, span.key);
-  if (skip === 0) return place;
+  let key = later(position, span.key);
+  if (skip === 0) return key;
   const options = {
-    span: { key: place, rangeEnd: span.rangeEnd },
+    span: { key: key, rangeEnd: span.rangeEnd },
     revision,
     serializable,
     keysOnly: true,
@@ -90,9 +90,9 @@ export async function placeOf(
   let seen = 0;
   for await (const { kvs } of scan(context.api, options, context.limits, call)) {
     seen += kvs.length;
-    place = kvs.at(-1)?.key ?? place;
+    key = kvs.at(-1)?.key ?? key;
   }
-  return seen > skip ? place : keyAfter(place);
+  return seen > skip ? key : keyAfter(key);
 }
 
 const later = (a: Uint8Array, b: Uint8Array): Uint8Array => (compareBytes(a, b) < 0 ? b : a);

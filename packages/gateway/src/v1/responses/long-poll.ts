@@ -11,7 +11,7 @@ import { type EtagList, matchesNone } from '../params/etags.ts';
 import type { KeySpan } from '../params/keys.ts';
 
 /** The result of one read, from which a response can be built. */
-export type Look = {
+export type ReadResult = {
   readonly header: ResponseHeader;
   /** Absent if the key does not exist. */
   readonly etag?: string;
@@ -20,7 +20,7 @@ export type Look = {
 
 type Conditional = {
   readonly span: KeySpan;
-  readonly look: () => Promise<Look>;
+  readonly read: () => Promise<ReadResult>;
   readonly ifNoneMatch: EtagList | undefined;
   /** How long to wait for a change. If absent, the request is answered at once. */
   readonly waitMs?: number | undefined;
@@ -33,38 +33,38 @@ type Conditional = {
 };
 
 /** Responds at once or when the selection changes, or with 304 if it does not change in time. */
-export async function answerConditional(context: V1Context, request: Conditional): Promise<Reply> {
-  const first = await request.look();
+export async function respondConditionally(context: V1Context, request: Conditional): Promise<Reply> {
+  const first = await request.read();
   const { since, ifNoneMatch, span, call } = request;
   if (since) {
     if (!(await isOfStore(context, since, first.header, span.key, call))) {
       throw foreignCursor(since, context.epochOf(first.header));
     }
-    return holdFrom(context, request, since.revision, withoutBody(first), () => true);
+    return waitForChange(context, request, since.revision, withoutBody(first), () => true);
   }
   if (!ifNoneMatch && request.fromNow) {
-    return holdFrom(context, request, revisionOf(first.header), withoutBody(first), () => true);
+    return waitForChange(context, request, revisionOf(first.header), withoutBody(first), () => true);
   }
   if (!ifNoneMatch || matchesNone(ifNoneMatch, first.etag)) return first.respond();
   if (request.waitMs === undefined) return notModified(context, first);
-  return holdFrom(context, request, revisionOf(first.header), withoutBody(first), (look) =>
-    matchesNone(ifNoneMatch, look.etag),
+  return waitForChange(context, request, revisionOf(first.header), withoutBody(first), (result) =>
+    matchesNone(ifNoneMatch, result.etag),
   );
 }
 
 /** What a long poll keeps while it waits. Thousands of them must not each hold a copy of a large value. */
-type Seen = Pick<Look, 'header' | 'etag'> & { readonly respondMissing?: Look['respond'] };
+type Seen = Pick<ReadResult, 'header' | 'etag'> & { readonly respondMissing?: ReadResult['respond'] };
 
-function withoutBody({ header, etag, respond }: Look): Seen {
+function withoutBody({ header, etag, respond }: ReadResult): Seen {
   return etag === undefined ? { header, respondMissing: respond } : { header, etag };
 }
 
-async function holdFrom(
+async function waitForChange(
   context: V1Context,
   request: Conditional,
   revision: number,
   first: Seen,
-  changed: (look: Look) => boolean,
+  changed: (result: ReadResult) => boolean,
 ): Promise<Reply> {
   const release = context.takeStream(request.call);
   const waitMs = Math.min(request.waitMs ?? 0, context.limits.longPollSeconds * 1000);
@@ -78,20 +78,20 @@ async function holdFrom(
   );
   let last = first;
   /** Returns the response if the selection has changed. It has its own function so that nothing else outlives it. */
-  const lookAgain = async (isSure: boolean): Promise<Reply | undefined> => {
-    const look = await lookInTurn(context, request);
-    const mayDiffer = isSure || look.etag !== last.etag;
-    last = withoutBody(look);
-    return mayDiffer && changed(look) ? look.respond() : undefined;
+  const readAgain = async (isSure: boolean): Promise<Reply | undefined> => {
+    const result = await lookInTurn(context, request);
+    const mayDiffer = isSure || result.etag !== last.etag;
+    last = withoutBody(result);
+    return mayDiffer && changed(result) ? result.respond() : undefined;
   };
   const nextChange = () => {
-    // What the last look has read is not kept.
+    // What the last read has read is not kept.
     request.call.caller?.hold?.(0);
     return change.next();
   };
   try {
     for (let news = await nextChange(); news !== 'timeout'; news = await nextChange()) {
-      const response = await lookAgain(news === 'changed');
+      const response = await readAgain(news === 'changed');
       if (response !== undefined) return response;
     }
     if (!change.hasReadHistory) {
@@ -116,20 +116,20 @@ async function holdFrom(
 }
 
 /** One write may wake thousands of polls. */
-async function lookInTurn(context: V1Context, request: Conditional): Promise<Look> {
+async function lookInTurn(context: V1Context, request: Conditional): Promise<ReadResult> {
   const slices = schedulerOf(context.clock);
   if (slices.spent) await slices.turn(request.call.caller);
-  return request.look();
+  return request.read();
 }
 
-function notModified(context: V1Context, look: Seen, waitedSeconds?: number): Reply {
+function notModified(context: V1Context, result: Seen, waitedSeconds?: number): Reply {
   const headers = headerMap({
-    'x-store-revision': String(revisionOf(look.header)),
-    'x-store-epoch': context.epochOf(look.header),
-    'x-store-cursor': formatCursor(context.epochOf(look.header), revisionOf(look.header)),
+    'x-store-revision': String(revisionOf(result.header)),
+    'x-store-epoch': context.epochOf(result.header),
+    'x-store-cursor': formatCursor(context.epochOf(result.header), revisionOf(result.header)),
     vary: 'Accept',
   });
-  if (look.etag !== undefined) headers.set('etag', look.etag);
+  if (result.etag !== undefined) headers.set('etag', result.etag);
   if (waitedSeconds !== undefined) headers.set('preference-applied', `wait=${waitedSeconds}`);
   return emptyReply(304, headers);
 }
@@ -264,11 +264,11 @@ export function cancelReason(
     });
   }
   const known = KvError.fromText(reason);
-  return known ? withRemedy(known) : new KvError('WATCH_CANCELED', { detail: reason });
+  return known ? withAdvice(known) : new KvError('WATCH_CANCELED', { detail: reason });
 }
 
 /** Adds advice to NO_LEADER, and to a PERMISSION_DENIED or NO_SPACE that has no detail. */
-export function withRemedy(error: KvError): KvError {
+export function withAdvice(error: KvError): KvError {
   if (error.code === 'PERMISSION_DENIED' && error.detail === undefined)
     return new KvError('PERMISSION_DENIED', { detail: DENIED });
   if (error.code === 'NO_SPACE' && error.detail === undefined)

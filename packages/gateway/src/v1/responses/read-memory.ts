@@ -8,7 +8,7 @@ type ChargedCall = CallOptions & { readonly caller: Caller };
  * Runs `gather`, which collects the results of several reads and tells `keep` what it adds. That is charged whenever
  * its call is. If the client is evicted, the call is over, and this throws TOO_MANY_REQUESTS.
  */
-export async function gathering<T>(
+export async function withReadMemory<T>(
   budget: MemoryBudget,
   call: CallOptions,
   gather: (call: ChargedCall, keep: (bytes: number) => void) => Promise<T>,

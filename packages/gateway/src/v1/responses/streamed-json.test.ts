@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { json, putJson, testV1 } from '../../../test/v1-harness.ts';
-import { jsonParts, later } from './streamed-json.ts';
+import { jsonParts, lazy } from './streamed-json.ts';
 
 test('a body in parts is the text that JSON.stringify gives', () => {
   const bodies = [
@@ -10,7 +10,7 @@ test('a body in parts is the text that JSON.stringify gives', () => {
     { items: Array.from({ length: 5000 }, (_, i) => ({ i, text: 'x'.repeat(i % 50) })) },
   ];
   for (const body of bodies) assert.equal([...jsonParts(body)].join(''), JSON.stringify(body));
-  const made = { items: [1, 2].map((i) => later(() => ({ i }))) };
+  const made = { items: [1, 2].map((i) => lazy(() => ({ i }))) };
   assert.equal([...jsonParts(made)].join(''), '{"items":[{"i":1},{"i":2}]}');
 });
 

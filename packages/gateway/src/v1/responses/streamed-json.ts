@@ -5,7 +5,7 @@ import { KvError } from '@muster/contract';
 import type { Listing } from '@muster/registry';
 import type { Context } from 'hono';
 import { streamCaller } from '../../http/http-caller.ts';
-import { cutAnswerIn } from '../../http/open-requests.ts';
+import { abortResponseIn } from '../../http/open-requests.ts';
 import type { Chunk, Reply, ReplyHeaders } from '../../http/reply.ts';
 import { holderIn } from '../../http/request-body.ts';
 import type { V1Context } from '../context/context.ts';
@@ -19,7 +19,7 @@ const PART_CHARS = 64 * 1024;
 /** A part also ends after this many texts, because very many short ones take longer than a few long ones. */
 const PART_TEXTS = 2048;
 
-class Later {
+class Lazy {
   readonly toJSON: () => unknown;
 
   constructor(make: () => unknown) {
@@ -28,11 +28,11 @@ class Later {
 }
 
 /** Defers `make` until the value is serialized. */
-export function later<T>(make: () => T): T {
-  return new Later(make) as T;
+export function lazy<T>(make: () => T): T {
+  return new Lazy(make) as T;
 }
 
-class LaterList<T> {
+class LazyList<T> {
   readonly items: readonly T[];
   readonly make: (item: T) => unknown;
 
@@ -43,11 +43,11 @@ class LaterList<T> {
 }
 
 /** Stands for `items.map(make)` in `jsonParts`, which makes each item only when it serializes it. */
-export function laterEach<T, Made>(items: readonly T[], make: (item: T) => Made): Made[] {
-  return new LaterList(items, make) as unknown as Made[];
+export function lazyMap<T, Made>(items: readonly T[], make: (item: T) => Made): Made[] {
+  return new LazyList(items, make) as unknown as Made[];
 }
 
-/** Serializes `body` lazily. What `later` and `laterEach` make is split only if it has a long string as a member. */
+/** Serializes `body` lazily. What `lazy` and `lazyMap` make is split only if it has a long string as a member. */
 export function* jsonParts(body: unknown): Generator<string, void> {
   let part = '';
   let count = 0;
@@ -63,10 +63,10 @@ export function* jsonParts(body: unknown): Generator<string, void> {
 
 function* texts(value: unknown): Generator<string, void> {
   if (isLongString(value)) return yield* stringTexts(value);
-  if (value instanceof Later) return yield* madeTexts(value.toJSON());
+  if (value instanceof Lazy) return yield* madeTexts(value.toJSON());
   if (typeof value !== 'object' || value === null || 'toJSON' in value) return yield writeJson(value);
   if (Array.isArray(value)) return yield* listTexts(value, texts);
-  if (value instanceof LaterList) return yield* listTexts(value.items, (item) => madeTexts(value.make(item)));
+  if (value instanceof LazyList) return yield* listTexts(value.items, (item) => madeTexts(value.make(item)));
   yield '{';
   let before = '';
   for (const [name, member] of Object.entries(value)) {
@@ -107,7 +107,7 @@ function* listTexts<T>(items: readonly T[], textsOf: (item: T) => Iterable<strin
 }
 
 /** `heldBytes` is the size of the data behind `parts`. It is charged to the client until the response is read. */
-export function jsonOfParts(
+export function streamedJson(
   context: V1Context,
   hono: Context,
   parts: Iterable<string>,
@@ -123,7 +123,7 @@ export function jsonOfParts(
  * Responds with `body`, whose last member is an empty list that stands for the listing. Its bytes are not copied. A long
  * one leaves as fast as the client reads it, and is charged to the client meanwhile.
  */
-export function jsonOfListing(
+export function listingJson(
   context: V1Context,
   hono: Context,
   body: object,
@@ -159,7 +159,7 @@ function streamOf(
   heldBytes: number,
 ): ReadableStream<Uint8Array> {
   const holder = holderIn(hono);
-  const share = context.budget.share(holder, () => cutAnswerIn(hono));
+  const share = context.budget.share(holder, () => abortResponseIn(hono));
   let isCanceled = false;
   const caller = streamCaller(holder, () => isCanceled);
   const slices = schedulerOf(context.clock);

@@ -12,12 +12,12 @@ export async function listMembers(
   request: V1Request<'listMembers'>,
 ): Promise<Reply> {
   // The state is cached for all callers, so this call checks the login. Listing members may not require one.
-  await context.api.status(context.aloneCall(request.call));
+  await context.api.status(context.leaderlessCall(request.call));
   return json(await cluster.state(request.call), 200, headerMap({ 'cache-control': 'no-store' }));
 }
 
 export async function getStatus(context: V1Context, request: V1Request<'getStatus'>): Promise<Reply> {
-  const status = await context.api.status(context.aloneCall(request.call));
+  const status = await context.api.status(context.leaderlessCall(request.call));
   const { header } = status;
   const body: StatusResource = {
     clusterId: idToHex(header.clusterId),

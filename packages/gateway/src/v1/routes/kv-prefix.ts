@@ -9,19 +9,19 @@ import { badRequest } from '../../http/problem-details.ts';
 import { emptyReply, type Reply } from '../../http/reply.ts';
 import { revisionOf, type V1Context } from '../context/context.ts';
 import { entryOf, keyName } from '../json/kv-entries.ts';
-import { requireFitting, requireValues } from '../params/allowed-params.ts';
+import { requireAllowedParams, requireValues } from '../params/allowed-params.ts';
 import {
   type Cursor,
   foreignCursor,
   formatCursor,
   isOfStore,
-  marked,
+  keyAtPosition,
   type PagePosition,
   pagePosition,
   parseCursor,
-  placeOf,
-  selectionMark,
-  unmarked,
+  selectionChecksum,
+  withChecksum,
+  withoutChecksum,
 } from '../params/cursors.ts';
 import { parsePrefer, SelectionEtag } from '../params/etags.ts';
 import {
@@ -34,16 +34,16 @@ import {
   spanOfQuery,
 } from '../params/keys.ts';
 import { json, storeHeaders } from '../responses/json-response.ts';
-import { answerConditional, type Look } from '../responses/long-poll.ts';
-import { gathering } from '../responses/read-memory.ts';
-import { jsonOfParts, jsonParts, laterEach } from '../responses/streamed-json.ts';
+import { type ReadResult, respondConditionally } from '../responses/long-poll.ts';
+import { withReadMemory } from '../responses/read-memory.ts';
+import { jsonParts, lazyMap, streamedJson } from '../responses/streamed-json.ts';
 import { refusePreconditions } from '../routing/preconditions.ts';
 import type { V1Request } from '../routing/router.ts';
 import { deleteKey, getKey, PREV } from './kv.ts';
 import { longPollOf } from './wait-params.ts';
 
 /** Grouping by a delimiter yields to other work after this many bytes. */
-const LOOKED_BYTES = 256 * 1024;
+const SLICE_BYTES = 256 * 1024;
 
 type ListRequest = V1Request<'listKeys'>;
 
@@ -54,10 +54,10 @@ export async function listKeys(context: V1Context, request: ListRequest): Promis
   if (key) return getKey(context, request, key);
   checkCombination(query);
   const cursor = query.cursor === undefined ? undefined : parseCursor(query.cursor);
-  const attempt = (sample: Sample) => look(context, request, span, cursor, sample);
+  const attempt = (sample: Sample) => readListing(context, request, span, cursor, sample);
   const isCurrent = cursor === undefined && !query.at;
   const read = () => (isCurrent ? startingOver(context.limits, attempt) : attempt({ items: 0, bytes: 0 }));
-  return answerConditional(context, { span, look: read, ...longPollOf(request) });
+  return respondConditionally(context, { span, read, ...longPollOf(request) });
 }
 
 export async function deleteKeys(context: V1Context, request: V1Request<'deleteKeys'>): Promise<Reply> {
@@ -77,7 +77,7 @@ export async function deleteKeys(context: V1Context, request: V1Request<'deleteK
   const target = key ? { key } : (span ?? ALL_KEYS);
   requireValues(query.encoding, query.prev === true, PREV);
   if (query.dryRun) {
-    requireFitting(query, 'dryRun', [...SPAN_PARAMETERS, 'all', 'dryRun']);
+    requireAllowedParams(query, 'dryRun', [...SPAN_PARAMETERS, 'all', 'dryRun']);
     const { header, count } = await context.api.range({ ...target, countOnly: true }, request.call);
     return json(
       { deleted: count, revision: revisionOf(header), dryRun: true },
@@ -89,9 +89,9 @@ export async function deleteKeys(context: V1Context, request: V1Request<'deleteK
   const headers = storeHeaders(context, result.header);
   if (parsePrefer(request.header('prefer')).minimal) return emptyReply(204, headers);
   const { deleted, prevKvs } = result;
-  const prev = { prev: laterEach(prevKvs, (kv) => entryOf(kv, query.encoding ?? 'auto')) };
+  const prev = { prev: lazyMap(prevKvs, (kv) => entryOf(kv, query.encoding ?? 'auto')) };
   const body = { deleted, revision: revisionOf(result.header), ...(query.prev && prev) };
-  return jsonOfParts(context, request.hono, jsonParts(body), bytesOf(prevKvs), headers);
+  return streamedJson(context, request.hono, jsonParts(body), bytesOf(prevKvs), headers);
 }
 
 const COUNTED = [...SPAN_PARAMETERS, 'countOnly', 'minModRevision', 'at', 'consistency', 'wait', 'since'];
@@ -109,7 +109,7 @@ function checkCombination(query: ListRequest['query']): void {
   if (isByAge && query.sort !== 'create') {
     throw bad('minCreateRevision and maxCreateRevision require sort=create');
   }
-  if (query.countOnly) requireFitting(query, 'countOnly', COUNTED);
+  if (query.countOnly) requireAllowedParams(query, 'countOnly', COUNTED);
   requireValues(query.encoding, query.keysOnly !== true, 'one of encoding and keysOnly');
 }
 
@@ -128,13 +128,13 @@ type Page = {
   readonly next?: Uint8Array;
 };
 
-async function look(
+async function readListing(
   context: V1Context,
   request: ListRequest,
   span: Required<KeySpan>,
   cursor: Cursor | undefined,
   sample: Sample,
-): Promise<Look> {
+): Promise<ReadResult> {
   const isLocal = request.query.consistency === 'serializable';
   const page = await context.readAt(isLocal, request.call, (serializable, call) => {
     const how = { serializable, call, sample };
@@ -144,15 +144,15 @@ async function look(
   });
   request.call.caller?.hold?.(bytesOfPage(page));
   const tag = (await context.inSlices(request.call, etagOf(page))).text(context.epochOf(page.header));
-  const place =
+  const position =
     page.next && (await pagePosition(context, span, page.revision, page.next, isLocal, request.call));
-  const next = place && marked(place, markOf(request, span));
+  const next = position && withChecksum(position, checksumOf(request, span));
   return { header: page.header, etag: tag, respond: () => pageResponse(context, request, page, next, tag) };
 }
 
-function markOf({ query }: ListRequest, span: Required<KeySpan>): Uint8Array {
+function checksumOf({ query }: ListRequest, span: Required<KeySpan>): Uint8Array {
   const { order, delimiter, minModRevision, minCreateRevision, maxCreateRevision } = query;
-  return selectionMark(span, [
+  return selectionChecksum(span, [
     order === 'desc',
     delimiter,
     minModRevision,
@@ -192,7 +192,7 @@ function pageResponse(
     revision: page.revision,
     cursor: formatCursor(epoch, page.revision),
     count: page.count,
-    items: laterEach(
+    items: lazyMap(
       page.kvs,
       (kv): EntryResource => entryOf(kv, query.encoding ?? 'auto', query.keysOnly === true),
     ),
@@ -203,7 +203,7 @@ function pageResponse(
     body.nextCursor = formatCursor(epoch, page.revision, next);
     headers.set('link', `<${nextUrl(request, body.nextCursor)}>; rel="next"`);
   }
-  return jsonOfParts(context, request.hono, jsonParts(body), bytesOfPage(page), headers);
+  return streamedJson(context, request.hono, jsonParts(body), bytesOfPage(page), headers);
 }
 
 function bytesOfPage({ kvs, prefixes = [] }: Page): number {
@@ -258,8 +258,9 @@ async function readPage(
 ): Promise<Page> {
   const { query } = request;
   const descending = query.order === 'desc';
-  const place = cursor?.page && unmarked(cursor.page, markOf(request, span));
-  const from = place && (await placeOf(context, span, cursor.revision, place, serializable, call));
+  const position = cursor?.page && withoutChecksum(cursor.page, checksumOf(request, span));
+  const from =
+    position && (await keyAtPosition(context, span, cursor.revision, position, serializable, call));
   const rest = from === undefined ? span : descending ? { ...span, rangeEnd: from } : { ...span, key: from };
   const revision = cursor?.revision ?? query.at ?? 0;
   const limit = query.limit ?? context.limits.pageItemsDefault;
@@ -293,7 +294,7 @@ async function readPage(
     sample,
     ...filter,
   };
-  return gathering(context.budget, call, (charged, keep) => {
+  return withReadMemory(context.budget, call, (charged, keep) => {
     const hold = (bytes: number): void => {
       keep(bytes);
       charged.caller.hold?.(0);
@@ -366,7 +367,7 @@ async function readGrouped(
   let at: KeySpan = options.span;
   let revision = options.revision ?? 0;
   let bytes = 0;
-  let looked = 0;
+  let scanned = 0;
   let next: Uint8Array | undefined;
   let most = limit;
   const fullSlices = options.sample?.items ? FULL_SLICES : 0;
@@ -386,9 +387,9 @@ async function readGrouped(
     let { more } = slice;
     next = undefined;
     for (const kv of slice.kvs) {
-      looked += kv.key.length;
-      if (looked > LOOKED_BYTES) {
-        looked = 0;
+      scanned += kv.key.length;
+      if (scanned > SLICE_BYTES) {
+        scanned = 0;
         await schedulerOf(context.clock).turn(call.caller);
         if (call.caller?.over) throw new KvError('CANCELED');
       }

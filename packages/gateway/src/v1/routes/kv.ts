@@ -9,19 +9,19 @@ import type {
   ResponseHeader,
   ResponseOp,
 } from '@muster/kv';
-import { leaseNear, revokeFormer, underOwnLease } from '@muster/registry';
+import { readLeaseLocally, revokePrevious, underImplicitLease } from '@muster/registry';
 import { badRequest, problemResponse } from '../../http/problem-details.ts';
 import { emptyReply, type Reply, type ReplyHeaders, setHeaders } from '../../http/reply.ts';
 import { revisionOf, type V1Context } from '../context/context.ts';
-import { jsonFaultSteps } from '../json/json-check.ts';
+import { jsonErrorSteps } from '../json/json-check.ts';
 import { contentTypeOf, type Encoding, entryOf, keyName } from '../json/kv-entries.ts';
 import { mediaType } from '../openapi/validate.ts';
-import { requireFitting, requireValues } from '../params/allowed-params.ts';
+import { requireAllowedParams, requireValues } from '../params/allowed-params.ts';
 import { jsonEtag, keyEtag, matchRevisions, namesStore, parsePrefer } from '../params/etags.ts';
 import { namedLease, requireKeySize } from '../params/keys.ts';
 import { json, preconditionFailed, storeHeaders } from '../responses/json-response.ts';
-import { answerConditional, type Look } from '../responses/long-poll.ts';
-import { jsonOfParts, jsonParts, SHORT_BYTES } from '../responses/streamed-json.ts';
+import { type ReadResult, respondConditionally } from '../responses/long-poll.ts';
+import { jsonParts, SHORT_BYTES, streamedJson } from '../responses/streamed-json.ts';
 import { preconditionsOf } from '../routing/preconditions.ts';
 import { about, type V1Request } from '../routing/router.ts';
 import { longPollOf } from './wait-params.ts';
@@ -37,10 +37,10 @@ const KEY_PARAMETERS = ['key', 'keyB64', 'at', 'consistency', 'encoding', 'wait'
 export function getKey(context: V1Context, request: KeyRequest, key: Uint8Array): Promise<Reply> {
   const { query } = request;
   requireKeySize(key, context.limits.keyBytes);
-  requireFitting(query, 'one key', KEY_PARAMETERS);
+  requireAllowedParams(query, 'one key', KEY_PARAMETERS);
   const asJson = wantsJson(request.header('accept'));
   requireValues(query.encoding, asJson, 'the header Accept: application/json');
-  const look = async (): Promise<Look> => {
+  const read = async (): Promise<ReadResult> => {
     const revision = query.at ?? 0;
     const { header, kvs } = await context.readAt(
       query.consistency === 'serializable',
@@ -56,7 +56,7 @@ export function getKey(context: V1Context, request: KeyRequest, key: Uint8Array)
     const etag = keyEtag(context.epochOf(header), kv.modRevision);
     return { header, etag: asJson ? jsonEtag(etag) : etag, respond };
   };
-  return answerConditional(context, { span: { key }, look, ...longPollOf(request) });
+  return respondConditionally(context, { span: { key }, read, ...longPollOf(request) });
 }
 
 export async function putKey(context: V1Context, request: PutKeyRequest, key: Uint8Array): Promise<Reply> {
@@ -68,7 +68,7 @@ export async function putKey(context: V1Context, request: PutKeyRequest, key: Ui
     throw badRequest('header Content-Range: a value cannot be written in parts, so send all of it');
   const value = await request.bytes(context.limits.valueBytes);
   const isJson = mediaType(request.header('content-type')) === 'application/json';
-  const checked = isJson && request.decode(jsonFaultSteps(value), value.length);
+  const checked = isJson && request.decode(jsonErrorSteps(value), value.length);
   const fault = checked instanceof Promise ? await checked : checked;
   if (fault) throw badRequest(`the body ${fault}; to store it as it is, send another content type`);
   const conditions = preconditionsOf(request) && (await conditionsOf(context, request, key));
@@ -76,7 +76,7 @@ export async function putKey(context: V1Context, request: PutKeyRequest, key: Ui
   const isSure = compare.length === 0;
   const write = (lease: bigint): Promise<PutDone> => {
     const put: PutRequest = { key, value, lease, prevKv: true };
-    if (isSure) return putOver(context, put, query.prev === true, call);
+    if (isSure) return putUnconditionally(context, put, query.prev === true, call);
     return writeIf(context, key, { type: 'put', put }, compare, call).then(({ header, response }) => ({
       header,
       prev: response.type === 'put' ? response.put.prevKv : undefined,
@@ -85,10 +85,10 @@ export async function putKey(context: V1Context, request: PutKeyRequest, key: Ui
   const wanted = leaseOf(query);
   const { lease, written } =
     'ttlSeconds' in wanted
-      ? await underOwnLease(context, key, write, { ...wanted, isSure, call: request.call })
+      ? await underImplicitLease(context, key, write, { ...wanted, isSure, call: request.call })
       : { lease: wanted.lease, written: await write(wanted.lease) };
   const former = written.hidden ? written.former : written.prev;
-  if (former?.lease !== lease) await revokeFormer(context, key, former, request.call);
+  if (former?.lease !== lease) await revokePrevious(context, key, former, request.call);
   if (query.prev && !written.hidden) await context.turnAfterWrite(written.prev, request.call);
   return putResponse(context, request, key, lease, written);
 }
@@ -103,7 +103,7 @@ type PutDone =
     };
 
 /** Writes unconditionally. Returns the previous entry if the caller may read it; `isAsked` requires that right. */
-async function putOver(
+async function putUnconditionally(
   context: V1Context,
   put: PutRequest,
   isAsked: boolean,
@@ -115,7 +115,7 @@ async function putOver(
   } catch (error) {
     if (isAsked || KvError.from(error).code !== 'PERMISSION_DENIED') throw error;
   }
-  const former = await leaseNear(context, put.key, call);
+  const former = await readLeaseLocally(context, put.key, call);
   const { header } = await context.api.put({ ...put, prevKv: false }, call);
   return { header, former, hidden: true };
 }
@@ -126,13 +126,19 @@ export async function deleteKey(
   key: Uint8Array,
 ): Promise<Reply> {
   requireKeySize(key, context.limits.keyBytes);
-  requireFitting(request.query, 'the deletion of one key', ['key', 'keyB64', 'prev', 'encoding', 'dryRun']);
+  requireAllowedParams(request.query, 'the deletion of one key', [
+    'key',
+    'keyB64',
+    'prev',
+    'encoding',
+    'dryRun',
+  ]);
   requireValues(request.query.encoding, request.query.prev === true, PREV);
   const { compare, call } = await conditionsOf(context, request, key);
   const op: RequestOp = { type: 'deleteRange', deleteRange: { key, prevKv: request.query.prev === true } };
-  const former = await leaseNear(context, key, request.call);
+  const former = await readLeaseLocally(context, key, request.call);
   const { header, response } = await writeIf(context, key, op, compare, call);
-  await revokeFormer(context, key, former, request.call);
+  await revokePrevious(context, key, former, request.call);
   const result = response.type === 'deleteRange' ? response.deleteRange : { deleted: 0, prevKvs: [] };
   if (result.deleted === 0) throw notFound(revisionOf(header));
   const headers = storeHeaders(context, header);
@@ -164,7 +170,7 @@ function keyResponse(
     const entry = entryOf(kv, encoding);
     if (kv.value.length <= SHORT_BYTES) return json(entry, 200, headers);
     // As a string, the value takes up to two bytes for each of its own.
-    return jsonOfParts(context, hono, jsonParts(entry), 2 * kv.value.length, headers);
+    return streamedJson(context, hono, jsonParts(entry), 2 * kv.value.length, headers);
   }
   const raw = (type: string): Reply => ({
     status: 200,

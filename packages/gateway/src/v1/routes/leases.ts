@@ -10,7 +10,7 @@ import { revisionOf, type V1Context } from '../context/context.ts';
 import { keyName } from '../json/kv-entries.ts';
 import { namedLease } from '../params/keys.ts';
 import { json, storeHeaders } from '../responses/json-response.ts';
-import { jsonOfParts, jsonParts, laterEach } from '../responses/streamed-json.ts';
+import { jsonParts, lazyMap, streamedJson } from '../responses/streamed-json.ts';
 import type { V1Request } from '../routing/router.ts';
 
 /** A batch renews this many leases in one turn of `V1Context.renewals`. */
@@ -36,9 +36,9 @@ export async function grantLease(context: V1Context, request: V1Request<'grantLe
 export async function listLeases(context: V1Context, request: V1Request<'listLeases'>): Promise<Reply> {
   const { header, leases } = await context.api.leaseLeases(request.call);
   const sorted = await context.inSlices(request.call, sortInSteps(leases, inHexOrder));
-  const body = { leases: laterEach(sorted, idToHex) };
+  const body = { leases: lazyMap(sorted, idToHex) };
   const heldBytes = leases.length * LEASE_ID_BYTES;
-  return jsonOfParts(context, request.hono, jsonParts(body), heldBytes, leaseHeaders(context, header));
+  return streamedJson(context, request.hono, jsonParts(body), heldBytes, leaseHeaders(context, header));
 }
 
 /** Hex ids are unsigned, so negative ones come last. */
@@ -55,10 +55,10 @@ export async function getLease(context: V1Context, request: V1Request<'getLease'
     id: idToHex(lease.id),
     ttl: lease.ttlSeconds,
     grantedTtl: lease.grantedTtlSeconds,
-    ...(request.query.keys ? { keys: laterEach(lease.keys, keyName) } : {}),
+    ...(request.query.keys ? { keys: lazyMap(lease.keys, keyName) } : {}),
   };
   const heldBytes = lease.keys.reduce((sum, key) => sum + ITEM_BYTES + key.length, 0);
-  return jsonOfParts(context, request.hono, jsonParts(body), heldBytes, leaseHeaders(context, lease.header));
+  return streamedJson(context, request.hono, jsonParts(body), heldBytes, leaseHeaders(context, lease.header));
 }
 
 export async function revokeLease(context: V1Context, request: V1Request<'revokeLease'>): Promise<Reply> {
@@ -85,9 +85,9 @@ export async function keepAliveLeases(
     throw badRequest(`body /ids: at most ${context.limits.keepaliveIds} expected`);
   }
   const { results } = await renewLeases(context, ids, request.call);
-  const body = { results: laterEach(results, (each) => ({ ...each, id: idToHex(each.id) })) };
+  const body = { results: lazyMap(results, (each) => ({ ...each, id: idToHex(each.id) })) };
   const headers = headerMap({ 'cache-control': 'no-store' });
-  return jsonOfParts(context, request.hono, jsonParts(body), results.length * ITEM_BYTES, headers);
+  return streamedJson(context, request.hono, jsonParts(body), results.length * ITEM_BYTES, headers);
 }
 
 /**

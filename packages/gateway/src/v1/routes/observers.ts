@@ -9,7 +9,7 @@ import type { Reply } from '../../http/reply.ts';
 import { holderIn } from '../../http/request-body.ts';
 import { revisionOf, type V1Context, type V1Deps } from '../context/context.ts';
 import type { ObserverQuestion, Observers } from '../observers/observers.ts';
-import type { OtherObservers } from '../observers/peer-observers.ts';
+import type { PeerObservers } from '../observers/peer-observers.ts';
 import { json, storeHeaders } from '../responses/json-response.ts';
 import type { V1Request } from '../routing/router.ts';
 import { namespaceOf } from './services.ts';
@@ -19,7 +19,7 @@ type ObserversRequest = V1Request<'listObservers'>;
 type Found = Omit<ObserverList, 'service' | 'revision'>;
 
 /** The polling backoff starts low, because most clients acknowledge within milliseconds. */
-const LOOK_AGAIN_MS = { first: 5, most: 1_000 };
+const POLL_BACKOFF_MS = { first: 5, most: 1_000 };
 /** Once all known clients have seen the change, a silent member is asked this many times: it may be busy. */
 const SILENT_CHANCES = 2;
 /** Bounds waiting requests, because each of them polls. */
@@ -30,7 +30,7 @@ export class ObserversRoute {
   readonly #context: V1Context;
   readonly #table: Observers;
   /** Absent in a standalone gateway. */
-  readonly #others: OtherObservers | undefined;
+  readonly #others: PeerObservers | undefined;
   readonly #userOf: V1Deps['userOf'];
   /** Waiting requests count against both, so that neither one service nor one user can take all places. */
   readonly #heldByService = new Shares(HELD_MAX, (service) => service);
@@ -39,7 +39,7 @@ export class ObserversRoute {
   constructor(
     context: V1Context,
     table: Observers,
-    others: OtherObservers | undefined,
+    others: PeerObservers | undefined,
     userOf: V1Deps['userOf'],
   ) {
     this.#userOf = userOf;
@@ -65,7 +65,7 @@ export class ObserversRoute {
       // The caller may have lost the permission while waiting.
       ({ header } = await this.#newestChange(ns, service, request));
     }
-    const list = await this.#look({ ns, service, revision, named: true }, holder);
+    const list = await this.#collect({ ns, service, revision, named: true }, holder);
     return json({ service, revision, ...list }, 200, storeHeaders(this.#context, header));
   }
 
@@ -106,8 +106,8 @@ export class ObserversRoute {
     if (request.signal()?.aborted) end();
     try {
       let chances = SILENT_CHANCES;
-      for (let pauseMs = LOOK_AGAIN_MS.first; ; pauseMs = Math.min(2 * pauseMs, LOOK_AGAIN_MS.most)) {
-        const { waiting, reconnecting, memberSilent } = await this.#look(question, holder);
+      for (let pauseMs = POLL_BACKOFF_MS.first; ; pauseMs = Math.min(2 * pauseMs, POLL_BACKOFF_MS.most)) {
+        const { waiting, reconnecting, memberSilent } = await this.#collect(question, holder);
         if (waiting === 0 && !reconnecting && (!memberSilent || --chances === 0)) return;
         const again = deferred<false>();
         const pause = clock.schedule(pauseMs, () => again.resolve(false));
@@ -144,7 +144,7 @@ export class ObserversRoute {
     };
   }
 
-  async #look(question: ObserverQuestion, holder: Owner): Promise<Found> {
+  async #collect(question: ObserverQuestion, holder: Owner): Promise<Found> {
     const others = await this.#others?.ask(question, holder);
     const slices = schedulerOf(this.#context.clock);
     await slices.turn(holder);

@@ -44,8 +44,8 @@ import { formatCursor } from '../params/cursors.ts';
 import { keyEtag, matchesNone, parseEtags } from '../params/etags.ts';
 import { namedLease } from '../params/keys.ts';
 import { json, preconditionFailed, storeHeaders } from '../responses/json-response.ts';
-import { answerConditional, type Look } from '../responses/long-poll.ts';
-import { jsonOfListing, jsonOfParts, jsonParts, SHORT_BYTES } from '../responses/streamed-json.ts';
+import { type ReadResult, respondConditionally } from '../responses/long-poll.ts';
+import { jsonParts, listingJson, SHORT_BYTES, streamedJson } from '../responses/streamed-json.ts';
 import { preconditionsHold, preconditionsOf } from '../routing/preconditions.ts';
 import type { V1Request } from '../routing/router.ts';
 import { longPollOf } from './wait-params.ts';
@@ -82,13 +82,13 @@ function readCatalog({ catalog }: V1Context, request: Reading, service: string) 
 }
 
 /** Lists the instances of a service, or the services if `service` is `*`. */
-function answerListing(
+function respondWithListing(
   context: V1Context,
   request: V1Request<'listServices'> | V1Request<'listInstances'>,
   service: string,
   list: (snapshot: Snapshot) => Listing<unknown> | Promise<Listing<unknown>>,
 ): Promise<Reply> {
-  const look = async (): Promise<Look> => {
+  const read = async (): Promise<ReadResult> => {
     const { header, snapshot } = await readCatalog(context, request, service);
     const listing = await list(snapshot);
     const epoch = context.epochOf(header);
@@ -98,7 +98,7 @@ function answerListing(
       const cursor = formatCursor(epoch, revision);
       const body: ServiceList | InstanceList =
         service === '*' ? { revision, cursor, services: [] } : { service, revision, cursor, instances: [] };
-      return jsonOfListing(
+      return listingJson(
         context,
         request.hono,
         body,
@@ -108,20 +108,20 @@ function answerListing(
     };
     return { header, etag, respond };
   };
-  return answerConditional(context, {
+  return respondConditionally(context, {
     span: serviceSpan(namespaceOf(request), service),
-    look,
+    read,
     ...longPollOf(request),
   });
 }
 
 export function listServices(context: V1Context, request: V1Request<'listServices'>): Promise<Reply> {
-  return answerListing(context, request, '*', ({ services }) => services);
+  return respondWithListing(context, request, '*', ({ services }) => services);
 }
 
 export function listInstances(context: V1Context, request: V1Request<'listInstances'>): Promise<Reply> {
   const filter = filterOf(request.query);
-  return answerListing(context, request, request.path('name'), (snapshot) =>
+  return respondWithListing(context, request, request.path('name'), (snapshot) =>
     context.inSlices(request.call, snapshot.instances(filter, request.query.limit)),
   );
 }
@@ -163,11 +163,11 @@ function registrationOf(context: V1Context, put: InstancePut): Registration {
     throw badRequest(detail);
   }
   for (const field of ['url', 'address'] as const) {
-    const place = put[field];
-    if (place === undefined || !isWildcard(place)) continue;
+    const target = put[field];
+    if (target === undefined || !isWildcard(target)) continue;
     const expected = 'the address at which callers reach the instance expected, such as 10.0.0.7';
     throw badRequest(
-      `body /${field}: ${place} is a wildcard address, which is only for listening: ${expected}`,
+      `body /${field}: ${target} is a wildcard address, which is only for listening: ${expected}`,
     );
   }
   if (put.url?.includes(':0') && parseUrl(put.url)?.port === '0')
@@ -275,7 +275,7 @@ export async function findInstances(context: V1Context, request: V1Request<'find
   });
   const { header, snapshot } = await readCatalog(context, request, '*');
   const body: InstancesAtUrls = { revision: revisionOf(header), instances: [] };
-  return jsonOfListing(
+  return listingJson(
     context,
     request.hono,
     body,
@@ -288,7 +288,7 @@ export async function listOverrides(context: V1Context, request: V1Request<'list
   const { header, snapshot } = await readCatalog(context, request, request.query.service ?? '*');
   const listing = await context.inSlices(request.call, snapshot.overrides());
   const body: OverrideList = { revision: revisionOf(header), overrides: [] };
-  return jsonOfListing(context, request.hono, body, listing, storeHeaders(context, header));
+  return listingJson(context, request.hono, body, listing, storeHeaders(context, header));
 }
 
 export async function deleteOverride(
@@ -313,5 +313,5 @@ export async function pickInstance(context: V1Context, request: V1Request<'pickI
   }
   const headers = storeHeaders(context, header).set('cache-control', 'no-store');
   if (picked.bytes <= SHORT_BYTES) return json(picked.value, 200, headers);
-  return jsonOfParts(context, request.hono, jsonParts(picked.value), picked.bytes, headers);
+  return streamedJson(context, request.hono, jsonParts(picked.value), picked.bytes, headers);
 }

@@ -18,7 +18,7 @@ import type { JsonMembers } from '../json/json-text.ts';
 import { type Encoding, entryOf } from '../json/kv-entries.ts';
 import { base64Bytes, namedLease, spanOf, textBytes } from '../params/keys.ts';
 import { storeHeaders } from '../responses/json-response.ts';
-import { jsonOfParts, jsonParts, later, laterEach } from '../responses/streamed-json.ts';
+import { jsonParts, lazy, lazyMap, streamedJson } from '../responses/streamed-json.ts';
 import type { V1Request } from '../routing/router.ts';
 
 const TXN_DEPTH_MAX = 16;
@@ -30,7 +30,7 @@ export async function txn(context: V1Context, request: V1Request<'txn'>): Promis
   const result = await context.api.txn(asked, request.call);
   const resource = txnResult(result, request.query.encoding ?? 'auto', body);
   const headers = storeHeaders(context, result.header);
-  return jsonOfParts(context, request.hono, jsonParts(resource), txnBytes(result), headers);
+  return streamedJson(context, request.hono, jsonParts(resource), txnBytes(result), headers);
 }
 
 export async function batch(context: V1Context, request: V1Request<'batch'>): Promise<Reply> {
@@ -44,15 +44,15 @@ export async function batch(context: V1Context, request: V1Request<'batch'>): Pr
     results: result.responses.map((response, i) => opResult(response, encoding, ops[i], result.revision)),
   };
   const headers = storeHeaders(context, result.header);
-  return jsonOfParts(context, request.hono, jsonParts(body), txnBytes(result), headers);
+  return streamedJson(context, request.hono, jsonParts(body), txnBytes(result), headers);
 }
 
 /** A position in the request body. */
-type Place = { readonly pointer: string; readonly depth: number; readonly texts: JsonMembers };
+type BodyPosition = { readonly pointer: string; readonly depth: number; readonly texts: JsonMembers };
 
-function* txnOf(request: TxnRequestResource, place: Place): Steps<TxnRequest> {
-  const { pointer, depth } = place;
-  const at = (steps: string): Place => ({ ...place, pointer: `${pointer}${steps}` });
+function* txnOf(request: TxnRequestResource, position: BodyPosition): Steps<TxnRequest> {
+  const { pointer, depth } = position;
+  const at = (steps: string): BodyPosition => ({ ...position, pointer: `${pointer}${steps}` });
   if (depth > TXN_DEPTH_MAX) {
     throw badRequest(`body ${pointer}: at most ${TXN_DEPTH_MAX} levels of nested txns expected`);
   }
@@ -63,13 +63,13 @@ function* txnOf(request: TxnRequestResource, place: Place): Steps<TxnRequest> {
   };
 }
 
-function* opsOf(ops: readonly TxnOpResource[], list: Place): Steps<RequestOp[]> {
+function* opsOf(ops: readonly TxnOpResource[], list: BodyPosition): Steps<RequestOp[]> {
   const converted: RequestOp[] = [];
   for (const [i, op] of ops.entries()) {
-    const place = { ...list, pointer: `${list.pointer}/${i}` };
-    if (op.txn === undefined) converted.push(opOf(op, place));
+    const position = { ...list, pointer: `${list.pointer}/${i}` };
+    if (op.txn === undefined) converted.push(opOf(op, position));
     else {
-      const within = { ...place, pointer: `${place.pointer}/txn`, depth: place.depth + 1 };
+      const within = { ...position, pointer: `${position.pointer}/txn`, depth: position.depth + 1 };
       converted.push({ type: 'txn', txn: yield* txnOf(op.txn as TxnRequestResource, within) });
     }
     yield ITEM_BYTES;
@@ -117,13 +117,13 @@ function valueBytes(from: {
   return from.valueBase64 === undefined ? undefined : base64Bytes(from.valueBase64, 'valueBase64');
 }
 
-function opOf(op: TxnOpResource, place: Place): RequestOp {
+function opOf(op: TxnOpResource, position: BodyPosition): RequestOp {
   if (op.put) {
     const { lease, keepLease, prev } = op.put;
     const put = {
       ...spanOf(op.put),
-      value: valueBytes(op.put) ?? utf8(place.texts.at(`${place.pointer}/put/json`)),
-      ...(lease === undefined ? {} : { lease: namedLease(lease, `body ${place.pointer}/put/lease`) }),
+      value: valueBytes(op.put) ?? utf8(position.texts.at(`${position.pointer}/put/json`)),
+      ...(lease === undefined ? {} : { lease: namedLease(lease, `body ${position.pointer}/put/lease`) }),
       ...(keepLease ? { ignoreLease: true } : {}),
       ...(prev ? { prevKv: true } : {}),
     };
@@ -132,7 +132,7 @@ function opOf(op: TxnOpResource, place: Place): RequestOp {
   if (op.get) {
     const { limit, keysOnly, countOnly } = op.get;
     if (countOnly && (limit !== undefined || keysOnly)) {
-      throw badRequest(`body ${place.pointer}/get: countOnly cannot be used with limit or keysOnly`);
+      throw badRequest(`body ${position.pointer}/get: countOnly cannot be used with limit or keysOnly`);
     }
     const range = {
       ...spanOf(op.get),
@@ -164,7 +164,7 @@ function txnResult(
   };
 }
 
-const previous = (kv: KeyValue, encoding: Encoding) => later(() => entryOf(kv, encoding));
+const previous = (kv: KeyValue, encoding: Encoding) => lazy(() => entryOf(kv, encoding));
 
 function opResult(
   response: ResponseOp,
@@ -177,12 +177,12 @@ function opResult(
       return { put: response.put.prevKv ? { prev: previous(response.put.prevKv, encoding) } : {} };
     case 'range': {
       const { count, kvs, more } = response.range;
-      const items = laterEach(kvs, (kv) => entryOf(kv, encoding, op?.get?.keysOnly === true));
+      const items = lazyMap(kvs, (kv) => entryOf(kv, encoding, op?.get?.keysOnly === true));
       return { get: { count, items, ...(more ? { more } : {}) } };
     }
     case 'deleteRange': {
       const { deleted, prevKvs } = response.deleteRange;
-      const prev = laterEach(prevKvs, (kv) => entryOf(kv, encoding));
+      const prev = lazyMap(prevKvs, (kv) => entryOf(kv, encoding));
       return { delete: { deleted, ...(prevKvs.length > 0 && { prev }) } };
     }
     case 'txn':

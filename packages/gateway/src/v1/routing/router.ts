@@ -4,10 +4,10 @@ import { countParts, KvError, type OpenApiOperations, parseDurationMs } from '@m
 import { callWhenDecoded, FREE_BYTES, LONG_REQUEST_BYTES } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 import { type Context, Hono } from 'hono';
-import { bearerToken, withSchemeRemedy } from '../../http/credentials.ts';
+import { bearerToken, withSchemeAdvice } from '../../http/credentials.ts';
 import { HttpCaller } from '../../http/http-caller.ts';
 import { type NodeEnv, nodeEnv, sourceOf } from '../../http/node-bindings.ts';
-import { cutAnswerIn } from '../../http/open-requests.ts';
+import { abortResponseIn } from '../../http/open-requests.ts';
 import { problemResponse } from '../../http/problem-details.ts';
 import { type Reply, toResponse, varyBy } from '../../http/reply.ts';
 import { holderIn } from '../../http/request-body.ts';
@@ -17,7 +17,7 @@ import { JsonMembers } from '../json/json-text.ts';
 import type { OpenApiDocument } from '../openapi/document.ts';
 import type { OperationValidator } from '../openapi/validate.ts';
 import { percentDecode, splitUrl } from '../params/query-string.ts';
-import { withRemedy } from '../responses/long-poll.ts';
+import { withAdvice } from '../responses/long-poll.ts';
 import { readBody } from './body.ts';
 import { PathRouter } from './path-router.ts';
 import { refusePreconditions, unsupportedPreconditions } from './preconditions.ts';
@@ -76,7 +76,7 @@ export class V1Request<Op extends OperationId> {
       this.#caller,
     );
     const { consistency } = this.query as { readonly consistency?: string };
-    this.call = consistency === 'serializable' ? context.aloneCall(call) : call;
+    this.call = consistency === 'serializable' ? context.leaderlessCall(call) : call;
   }
 
   /** Releases the budget held for the request's body and reads. Call it once, when the handler is done. */
@@ -126,7 +126,7 @@ export class V1Request<Op extends OperationId> {
   /** Only the store can judge a token, and `status` is its cheapest call that does. */
   async #requireLogin(): Promise<void> {
     try {
-      await this.#context.api.status(this.#context.aloneCall(this.call));
+      await this.#context.api.status(this.#context.leaderlessCall(this.call));
     } catch (error) {
       // Some versions of etcd tell their status to root only. The refusal still shows that the login is valid.
       if (KvError.from(error).code !== 'PERMISSION_DENIED') throw error;
@@ -248,7 +248,7 @@ export class V1Router {
   }
 
   #failed(c: Context, thrown: unknown): Reply {
-    const error = withSchemeRemedy(withRemedy(KvError.from(thrown)), c.req.header('authorization'));
+    const error = withSchemeAdvice(withAdvice(KvError.from(thrown)), c.req.header('authorization'));
     // The cached epoch may be stale, so the next request fetches it.
     if (error.code === 'FOREIGN_EPOCH') this.#context.forgetEpoch();
     if (error.isFault) {
@@ -272,7 +272,7 @@ function callerIn(c: Context, { budget }: V1Context): HttpCaller | undefined {
   const holder = holderIn(c);
   const share = budget.share(holder, () => {
     caller.cut = true;
-    cutAnswerIn(c);
+    abortResponseIn(c);
   });
   const caller = new HttpCaller(holder, outgoing, share);
   return caller;

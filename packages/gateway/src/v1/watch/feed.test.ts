@@ -8,7 +8,7 @@ import { countParses } from '../../../test/parses.ts';
 import { StoreApi } from '../../../test/store-api.ts';
 import { gatewayLimits } from '../../limits/gateway-limits.ts';
 import { V1Context } from '../context/context.ts';
-import { Feed, type FeedOptions, type Outlet } from './feed.ts';
+import { Feed, type FeedOptions, type FeedSink } from './feed.ts';
 import { kvSelection, type Selection, serviceSelection } from './selection.ts';
 
 const NO_HEADER = { clusterId: 0n, memberId: 0n, raftTerm: 0 };
@@ -62,7 +62,7 @@ function setup(budget = new MemoryBudget()) {
     selection = serviceSelection({ name: 'orders', zone }),
   ) => {
     const told: (string | number)[] = [];
-    const outlet: Outlet = {
+    const outlet: FeedSink = {
       readyForRevision: () => true,
       hasRoom,
       turns: new Limiter(1),

@@ -13,8 +13,8 @@ import type { Selection } from './selection.ts';
 import { instanceSnapshot, keySnapshot } from './snapshot.ts';
 
 /** Receives a feed's output, in the order in which the client must see it. */
-export interface Outlet {
-  /** Whether another revision may be sent. `behind` is the backlog, which an outlet without credit reports. */
+export interface FeedSink {
+  /** Whether another revision may be sent. `behind` is the backlog, which a sink without credit reports. */
   readyForRevision(behind: number): boolean;
   /** Whether the send buffer has room. */
   readonly hasRoom: boolean;
@@ -62,7 +62,7 @@ const EVICTED = new KvError('TOO_MANY_REQUESTS');
 export class Feed {
   readonly #context: V1Context;
   readonly #selection: Selection;
-  readonly #outlet: Outlet;
+  readonly #sink: FeedSink;
   readonly #options: FeedOptions;
   /** It exists only during a snapshot, because its signal is as large as the rest of an idle feed. */
   #abort: AbortController | undefined;
@@ -76,7 +76,7 @@ export class Feed {
   #encodingBytes = 0;
   #heldCancel: (WatchResponse & { type: 'canceled' }) | undefined;
   /** The next watch's start revision has been verified to exist in this store. */
-  #vouched = false;
+  #isVerified = false;
   /** The store's watch is paused until `resume` is called. */
   #stalled = false;
   #subscribed = false;
@@ -91,15 +91,15 @@ export class Feed {
   /** Accounts for the selection and the token, if they are unusually long. */
   #retained: BudgetShare | undefined;
 
-  constructor(context: V1Context, selection: Selection, outlet: Outlet, options: FeedOptions) {
+  constructor(context: V1Context, selection: Selection, sink: FeedSink, options: FeedOptions) {
     this.#context = context;
     this.#selection = selection;
-    this.#outlet = outlet;
+    this.#sink = sink;
     this.#options = options;
-    this.#held = context.budget.share(outlet.holder, () => this.#evicted());
+    this.#held = context.budget.share(sink.holder, () => this.#evicted());
   }
 
-  /** All events up to this revision have reached the outlet. It is `undefined` during a snapshot. */
+  /** All events up to this revision have reached the sink. It is `undefined` during a snapshot. */
   get delivered(): number | undefined {
     if (!this.#subscribed || this.#snapshotting) return undefined;
     if (this.#pending || this.#encoding || !this.#handle) return this.#delivered;
@@ -145,7 +145,7 @@ export class Feed {
     }
   }
 
-  /** Call this when the outlet may have room again. */
+  /** Call this when the sink may have room again. */
   pump(): void {
     if (this.#closed || this.#encoding) return;
     this.#wake?.();
@@ -158,12 +158,12 @@ export class Feed {
     if (!this.#stalled) return;
     // Without a known backlog there is no lag to report. The next batch, if there is one, asks for credit itself.
     const behind = this.#behind();
-    if (!(behind === 0 ? this.#outlet.hasRoom : this.#outlet.readyForRevision(behind))) return;
+    if (!(behind === 0 ? this.#sink.hasRoom : this.#sink.readyForRevision(behind))) return;
     this.#stalled = false;
     this.#handle?.resume();
   }
 
-  /** Calls the outlet's `progress` once all events up to now have been delivered. */
+  /** Calls the sink's `progress` once all events up to now have been delivered. */
   requestProgress(): void {
     this.#handle?.requestProgress();
   }
@@ -187,7 +187,7 @@ export class Feed {
     const length = span.key.length + (span.rangeEnd?.length ?? 0) + shape.length;
     const bytes = keyCharge(length) + headerCharge([this.#options.call.token ?? '']);
     if (bytes === 0 || this.#closed) return true;
-    this.#retained ??= this.#context.budget.share(this.#outlet.holder, () => this.#end(EVICTED));
+    this.#retained ??= this.#context.budget.share(this.#sink.holder, () => this.#end(EVICTED));
     return this.#retained.hold(bytes);
   }
 
@@ -201,7 +201,7 @@ export class Feed {
     this.#handle = this.#context.api.watch(
       request,
       (response) => this.#take(response, startRevision),
-      this.#context.watchCall({ ...this.#options.call, caller: { ...this.#outlet.holder, over: false } }),
+      this.#context.watchCall({ ...this.#options.call, caller: { ...this.#sink.holder, over: false } }),
     );
   }
 
@@ -213,12 +213,12 @@ export class Feed {
         this.#created(startRevision, response.header);
         return true;
       case 'events':
-        if (this.#outlet.readyForRevision(this.#behind())) return this.#takeBatch(response.batch);
+        if (this.#sink.readyForRevision(this.#behind())) return this.#takeBatch(response.batch);
         this.#stalled = true;
         return 'later';
       case 'progress':
         this.#delivered = Math.max(this.#delivered, revisionOf(response.header));
-        this.#outlet.progress(this.#delivered);
+        this.#sink.progress(this.#delivered);
         return true;
       case 'canceled':
         if (this.#pending || this.#encoding) this.#heldCancel = response;
@@ -236,7 +236,7 @@ export class Feed {
       return this.#deliver({ revisions, at: 0, last: batch.lastRevision });
     this.#encoding = encoding;
     this.#encodingBytes = 0;
-    const rest = pace.run(this.#outlet.holder, this.#encode());
+    const rest = pace.run(this.#sink.holder, this.#encode());
     if (rest === undefined) return this.#pending === undefined;
     rest.then(() => this.pump()).catch((thrown) => this.#end(KvError.from(thrown)));
     // The first steps may have been too much for the budget.
@@ -267,16 +267,16 @@ export class Feed {
     // The store may even have been replaced between the snapshot and the watch.
     if (this.#isReplaced(header)) return;
     const current = revisionOf(header);
-    if (startRevision > current + 1 && !this.#vouched) {
+    if (startRevision > current + 1 && !this.#isVerified) {
       this.#handle?.cancel();
-      void this.#judge(startRevision - 1);
+      void this.#verifyCursor(startRevision - 1);
       return;
     }
-    this.#vouched = false;
+    this.#isVerified = false;
     if (this.#subscribed) return;
     this.#subscribed = true;
     this.#delivered = startRevision === 0 ? current : startRevision - 1;
-    this.#outlet.subscribed('resume', this.#delivered, current > this.#delivered ? current : undefined);
+    this.#sink.subscribed('resume', this.#delivered, current > this.#delivered ? current : undefined);
     const far = current - this.#delivered > this.#context.limits.replayRevisions;
     if (!far || !this.#options.coalesce) return;
     this.#handle?.cancel();
@@ -287,15 +287,15 @@ export class Feed {
    * Handles a cursor that is ahead of this member. Either the member lags, or the store started over and the watch
    * would stay silent until it reached that revision. A linearizable read tells which.
    */
-  async #judge(position: number): Promise<void> {
+  async #verifyCursor(position: number): Promise<void> {
     try {
       const { call } = this.#options;
       const newest = await this.#context
         .newest(this.#selection.span.key, call)
         .finally(() => call.caller?.hold?.(0));
       if (this.#closed || this.#isReplaced(newest)) return;
-      this.#vouched = position <= revisionOf(newest);
-      if (this.#vouched) this.#watch(position + 1);
+      this.#isVerified = position <= revisionOf(newest);
+      if (this.#isVerified) this.#watch(position + 1);
       else this.#repair('epoch', formatCursor(this.#epoch, position), revisionOf(newest));
     } catch (thrown) {
       this.#end(KvError.from(thrown));
@@ -312,13 +312,13 @@ export class Feed {
   #deliver({ revisions, at, last }: Pending): boolean {
     this.#keep(undefined);
     for (let i = at; i < revisions.length; i++) {
-      if (!this.#outlet.readyForRevision(this.#behind())) {
+      if (!this.#sink.readyForRevision(this.#behind())) {
         this.#keep({ revisions, at: i, last });
         this.#stalled = true;
         return false;
       }
       const encoded = revisions[i] as EncodedRevision;
-      this.#outlet.revision(encoded);
+      this.#sink.revision(encoded);
       this.#delivered = encoded.rev;
     }
     this.#delivered = Math.max(this.#delivered, last);
@@ -376,7 +376,7 @@ export class Feed {
 
   /** By default the gap ends at the newest known revision, which for a new feed is that of its snapshot. */
   #repair(reason: GapReason, from: string, to?: number): void {
-    const tell = (revision: number) => this.#outlet.gap(reason, from, to ?? revision);
+    const tell = (revision: number) => this.#sink.gap(reason, from, to ?? revision);
     if (this.#subscribed) tell(this.#newest);
     void this.#snapshot(true, this.#subscribed ? undefined : tell);
   }
@@ -411,7 +411,7 @@ export class Feed {
       hold(0);
     };
     const owner = Object.assign(
-      streamCaller(this.#outlet.holder, () => this.#closed),
+      streamCaller(this.#sink.holder, () => this.#closed),
       { hold },
     );
     this.#abort = new AbortController();
@@ -429,18 +429,18 @@ export class Feed {
       revision = slice.revision;
       if (!this.#subscribed) {
         this.#subscribed = true;
-        this.#outlet.subscribed('snapshot', revision);
+        this.#sink.subscribed('snapshot', revision);
         onSubscribed?.(revision);
       }
       const steps = slice.steps(
-        (text, more) => this.#closed || this.#outlet.snapshot(revision, text, more, replace),
+        (text, more) => this.#closed || this.#sink.snapshot(revision, text, more, replace),
       );
       await this.#context.pace.run(owner, steps);
       return slice.more && !this.#closed;
     };
     hold(0);
     try {
-      while (await this.#outlet.turns.run(undefined, () => sendSlice().finally(() => hold(0)))) {}
+      while (await this.#sink.turns.run(undefined, () => sendSlice().finally(() => hold(0)))) {}
     } finally {
       this.#held.hold(0);
       this.#abort = undefined;
@@ -450,7 +450,7 @@ export class Feed {
   }
 
   async #room(): Promise<void> {
-    while (!this.#closed && !this.#outlet.hasRoom) {
+    while (!this.#closed && !this.#sink.hasRoom) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
@@ -462,7 +462,7 @@ export class Feed {
     this.close();
     this.#isCutOff = error.code === 'NO_LEADER';
     if (error.code === 'FOREIGN_EPOCH')
-      this.#outlet.replaced(new KvError('WATCH_CANCELED', { detail: REPLACED }));
-    else this.#outlet.end(error);
+      this.#sink.replaced(new KvError('WATCH_CANCELED', { detail: REPLACED }));
+    else this.#sink.end(error);
   }
 }

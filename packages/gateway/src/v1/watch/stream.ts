@@ -8,7 +8,7 @@ import type { ClusterWatch } from '../context/cluster-state.ts';
 import type { V1Context } from '../context/context.ts';
 import { formatCursor } from '../params/cursors.ts';
 import type { EncodedRevision } from './encode.ts';
-import { Feed, type FeedOptions, type Outlet } from './feed.ts';
+import { Feed, type FeedOptions, type FeedSink } from './feed.ts';
 import type { Selection } from './selection.ts';
 
 export type StreamFormat = 'sse' | 'ndjson';
@@ -57,7 +57,7 @@ export interface StreamOwner {
   remove(stream: HttpWatch): void;
 }
 
-export class HttpWatch implements Outlet {
+export class HttpWatch implements FeedSink {
   readonly #context: V1Context;
   readonly #cluster: ClusterWatch;
   readonly #request: StreamRequest;
@@ -199,11 +199,11 @@ export class HttpWatch implements Outlet {
   #startCluster(): void {
     this.#stopCluster = this.#cluster.listen({
       call: () => this.#request.call,
-      told: (state) => {
+      onState: (state) => {
         this.#unsentState = { t: 'cluster', ...state };
         this.#sendState();
       },
-      refused: (error) => this.end(error),
+      onRefused: (error) => this.end(error),
     });
   }
 

@@ -10,7 +10,7 @@ import {
   type WatchSelection,
 } from '@muster/contract';
 import type { WebSocket } from 'ws';
-import { cutAnswerIn } from '../../http/open-requests.ts';
+import { abortResponseIn } from '../../http/open-requests.ts';
 import { badRequest, problemOf } from '../../http/problem-details.ts';
 import { emptyReply, type Reply } from '../../http/reply.ts';
 import { holderIn } from '../../http/request-body.ts';
@@ -18,7 +18,7 @@ import { Outboxes } from '../../outbox/outbox.ts';
 import type { ClusterWatch } from '../context/cluster-state.ts';
 import { revisionOf, type V1Context } from '../context/context.ts';
 import type { Observers } from '../observers/observers.ts';
-import { requireFitting } from '../params/allowed-params.ts';
+import { requireAllowedParams } from '../params/allowed-params.ts';
 import { parseCursor } from '../params/cursors.ts';
 import { keyOfQuery, SPAN_PARAMETERS, spanOfQuery } from '../params/keys.ts';
 import { namespaceOf } from '../routes/services.ts';
@@ -86,7 +86,7 @@ export class WatchGateway implements StreamOwner {
     // cluster's state is most useful on a cut-off member, so it needs no leader.
     const { call } = request;
     const { header } = await this.#context.api.status(
-      selection === 'cluster' ? this.#context.aloneCall(call) : { ...call, requireLeader: 'lasting' },
+      selection === 'cluster' ? this.#context.leaderlessCall(call) : { ...call, requireLeader: 'lasting' },
     );
     const epoch = this.#context.epochOf(header);
     // A stream starts when it is created, and that of a HEAD response would never be read or cancelled.
@@ -102,7 +102,7 @@ export class WatchGateway implements StreamOwner {
       coalesce: query.coalesce === 'key',
       call: request.call,
       holder,
-      cut: () => cutAnswerIn(request.hono),
+      cut: () => abortResponseIn(request.hono),
     });
     const response = stream.response();
     // Any page may link here, and a browser tab that shows the stream calls nobody.
@@ -174,15 +174,19 @@ function streamSelection(request: WatchRequest): Selection | 'cluster' {
     ]);
   }
   if (query.cluster) {
-    requireFitting(query, 'the cluster’s state', ['cluster']);
+    requireAllowedParams(query, 'the cluster’s state', ['cluster']);
     return 'cluster';
   }
   if (query.service !== undefined) {
-    requireFitting(query, 'a watch of services', ['service', ...SERVICE_PARAMETERS, ...STREAM_PARAMETERS]);
+    requireAllowedParams(query, 'a watch of services', [
+      'service',
+      ...SERVICE_PARAMETERS,
+      ...STREAM_PARAMETERS,
+    ]);
     return checked(serviceQuery(request, query.service));
   }
-  const fitting = [...SPAN_PARAMETERS, 'keysOnly', 'prevKv', 'only', ...STREAM_PARAMETERS];
-  requireFitting(query, 'a watch of keys', fitting);
+  const allowed = [...SPAN_PARAMETERS, 'keysOnly', 'prevKv', 'only', ...STREAM_PARAMETERS];
+  requireAllowedParams(query, 'a watch of keys', allowed);
   const options = pick(query, ['keysOnly', 'prevKv', 'only']);
   const selection = kvSelection(options);
   return { ...selection, span: span ?? { key: key as Uint8Array } };

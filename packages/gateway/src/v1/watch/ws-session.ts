@@ -87,7 +87,7 @@ export class WsSession {
   #bookmarkTimer: Timer | undefined;
   /** Subscriptions for which the client has requested an individual bookmark. */
   readonly #progressAsked = new Set<string>();
-  #turn = 0;
+  #roundRobin = 0;
   #closeTimer: Timer | undefined;
   #token: string | undefined;
 
@@ -205,7 +205,7 @@ export class WsSession {
     const context = this.#context;
     try {
       const caller = streamCaller(this.#hooks.holder, () => this.#ended());
-      const { header } = await context.api.status({ ...context.aloneCall(this.#call()), caller });
+      const { header } = await context.api.status({ ...context.leaderlessCall(this.#call()), caller });
       if (this.#ended()) return;
       this.#epoch = context.epochOf(header);
       this.#newest = revisionOf(header);
@@ -343,7 +343,7 @@ export class WsSession {
     if (this.#ws.isPaused) this.#ws.resume();
     // Each round starts with a different subscription, so that none can starve the others.
     const subscriptions = [...this.#subscriptions.values()];
-    const first = subscriptions.length === 0 ? 0 : this.#turn++ % subscriptions.length;
+    const first = subscriptions.length === 0 ? 0 : this.#roundRobin++ % subscriptions.length;
     for (let i = 0; i < subscriptions.length; i++) {
       subscriptions[(first + i) % subscriptions.length]?.pump();
     }

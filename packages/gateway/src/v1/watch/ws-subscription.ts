@@ -17,7 +17,7 @@ import type { V1Context } from '../context/context.ts';
 import type { Permission } from '../observers/observers.ts';
 import { parseCursor } from '../params/cursors.ts';
 import type { EncodedRevision } from './encode.ts';
-import { Feed, type Outlet } from './feed.ts';
+import { Feed, type FeedSink } from './feed.ts';
 import { kvSelection, type Selection, serviceSelection } from './selection.ts';
 
 export interface SocketSubscription extends Permission {
@@ -72,7 +72,7 @@ export function makeSubscription(
   return new KeySubscription(frame, selection, hooks);
 }
 
-class KeySubscription implements SocketSubscription, Outlet {
+class KeySubscription implements SocketSubscription, FeedSink {
   readonly id: string;
   resumesFrom: number | undefined;
   readonly #hooks: SessionHooks;
@@ -233,11 +233,11 @@ class ClusterSubscription implements SocketSubscription {
   start(): void {
     this.#stop = this.#hooks.cluster.listen({
       call: () => this.#hooks.call(),
-      told: (state) => {
+      onState: (state) => {
         this.#waiting = state;
         this.pump();
       },
-      refused: (error) => {
+      onRefused: (error) => {
         if (error.code === 'USER_EMPTY') return this.#hooks.onRefused();
         // The socket's watches outlive their token, so only this subscription ends.
         this.#hooks.outbox.push(textFrame(encodeFrame({ t: 'end', id: this.id, problem: problemOf(error) })));
