@@ -10,7 +10,7 @@ import { gzipSync } from 'node:zlib';
 import { type Client, connect, type ServiceView } from '@muster/sdk';
 import { Dispatcher, request } from 'undici';
 import { type WebSocket as Peer, WebSocketServer } from 'ws';
-import { FAILURES_IN_ROW } from '../../packages/sdk/src/core/limits.ts';
+import { CONSECUTIVE_FAILURES } from '../../packages/sdk/src/core/limits.ts';
 import type { StartCluster, TestCluster } from './cluster.ts';
 
 let cluster: TestCluster;
@@ -28,7 +28,7 @@ async function service(answer: RequestListener, path = '') {
 }
 
 async function standingAfter(view: ServiceView, call: () => Promise<unknown>): Promise<string> {
-  for (let i = 0; i < FAILURES_IN_ROW; i++) await call();
+  for (let i = 0; i < CONSECUTIVE_FAILURES; i++) await call();
   do await new Promise(setImmediate);
   while (view.explain().instances[0]?.inFlight !== 0);
   return view.explain().instances[0]?.why ?? '';

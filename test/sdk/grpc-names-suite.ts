@@ -126,7 +126,7 @@ export function grpcNamesSuite(startCluster: StartCluster): void {
     for (const close of toClose.splice(0)) close();
   });
 
-  test('calls all in turn, also one that comes, and leaves one that drains without a failed call', async () => {
+  test('calls all instances round-robin, also one that comes, and leaves one that drains without a failed call', async () => {
     const instances = [await instance('orders', 'a'), await instance('orders', 'b')];
     const { who, wait } = client('muster:///orders');
     await answering(who, ['a', 'b']);

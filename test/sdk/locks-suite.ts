@@ -82,8 +82,8 @@ export function locksSuite(startCluster: StartCluster): void {
 
   test('who waits too long is told who has it, and leaves nothing behind', async () => {
     await using held = await muster.lock('busy', { value: 'the holder' });
-    const refused = (turn: Promise<Lock>) =>
-      turn.then(
+    const refused = (waiter: Promise<Lock>) =>
+      waiter.then(
         () => assert.fail('got it'),
         (error) => error,
       );
@@ -140,10 +140,10 @@ export function locksSuite(startCluster: StartCluster): void {
   test('one process can have, and wait for, more locks than a socket has watches', async () => {
     const names = Array.from({ length: MANY }, (_, i) => `many/${i}`);
     const held = await Promise.all(names.map((name) => muster.lock(name, { ttl: '60s' })));
-    const turns = names.map((name) => other.lock(name, { ttl: '60s' }, () => name));
+    const waiters = names.map((name) => other.lock(name, { ttl: '60s' }, () => name));
     for (;;) if ((await muster.kv.list('many/', { pageSize: 1000 })).items.length === 2 * MANY) break;
     await Promise.all(held.map((lock) => lock.release()));
-    assert.deepEqual(await Promise.all(turns), names);
+    assert.deepEqual(await Promise.all(waiters), names);
   });
 
   const next = {

@@ -1,6 +1,6 @@
 import { MusterError } from '@muster/sdk/browser';
 import { render } from 'preact';
-import { home } from './state/base-url.ts';
+import { baseUrl } from './state/base-url.ts';
 import { follow } from './state/store.ts';
 import { Feed } from './views/feed.tsx';
 import { Header } from './views/header.tsx';
@@ -33,7 +33,7 @@ addEventListener('keydown', (event) => {
 });
 
 // Start the requests before rendering, so that the two overlap.
-const following = follow(home);
+const following = follow(baseUrl);
 const root = document.getElementById('app');
 if (root) render(<App />, root);
 following.catch((error) => {

@@ -1,7 +1,7 @@
 import { mkdirSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { Child } from './child.ts';
-import type { MemberPlan, Plan } from './options.ts';
+import type { DemoConfig, MemberConfig } from './options.ts';
 
 const READY_LINE = 'ready to serve client requests';
 const LEADER_TIMEOUT_MS = 2_000;
@@ -14,7 +14,7 @@ const SAMPLES = [
 ] as const;
 
 type DemoOptions = {
-  readonly plan: Plan;
+  readonly config: DemoConfig;
   readonly root: string;
   /** One line for the person at the terminal. */
   readonly say: (line: string) => void;
@@ -23,22 +23,22 @@ type DemoOptions = {
 /** The processes of the demonstration: three members and what registers with them. */
 export class Demo {
   readonly #options: DemoOptions;
-  readonly #members = new Map<MemberPlan, Child>();
+  readonly #members = new Map<MemberConfig, Child>();
   readonly #services: Child[] = [];
   #stopping: Promise<void> | undefined;
 
   constructor(options: DemoOptions) {
     this.#options = options;
-    mkdirSync(options.plan.logDir, { recursive: true });
+    mkdirSync(options.config.logDir, { recursive: true });
   }
 
   get endpoints(): readonly string[] {
-    return this.#options.plan.members.map(clientUrl);
+    return this.#options.config.members.map(clientUrl);
   }
 
   /** Starts all members in parallel, because none is ready until a majority is running. */
   async startMembers(onReady: (name: string) => void): Promise<void> {
-    for (const member of this.#options.plan.members)
+    for (const member of this.#options.config.members)
       this.#members.set(member, this.#spawn(member.name, this.#memberArgs(member), isMemberReady));
     await Promise.all(
       [...this.#members].map(([member, child]) => child.ready.then(() => onReady(member.name))),
@@ -97,12 +97,12 @@ export class Demo {
   }
 
   #spawn(name: string, args: readonly string[], isReady: (line: string) => boolean): Child {
-    const { root, plan, say } = this.#options;
+    const { root, config, say } = this.#options;
     const child: Child = new Child({
       name,
       args,
       cwd: root,
-      logDir: plan.logDir,
+      logDir: config.logDir,
       isReady,
       onNotable: (line) => {
         const text = notable(line);
@@ -117,8 +117,8 @@ export class Demo {
     return child;
   }
 
-  #memberArgs(member: MemberPlan): string[] {
-    const { members, memberFlags } = this.#options.plan;
+  #memberArgs(member: MemberConfig): string[] {
+    const { members, memberFlags } = this.#options.config;
     return [
       'apps/server/src/main.ts',
       `--name=${member.name}`,
@@ -134,11 +134,11 @@ export class Demo {
   }
 }
 
-export function clientUrl(member: MemberPlan): string {
+export function clientUrl(member: MemberConfig): string {
   return `http://127.0.0.1:${member.clientPort}`;
 }
 
-function peerUrl(member: MemberPlan): string {
+function peerUrl(member: MemberConfig): string {
   return `http://127.0.0.1:${member.peerPort}`;
 }
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { SAME_SIGNAL_MS } from '@muster/base';
 import { Listr } from 'listr2';
 import { clientUrl, Demo } from './demo.ts';
-import { type Plan, readPlan, USAGE } from './options.ts';
+import { type DemoConfig, readConfig, USAGE } from './options.ts';
 import { takenPorts } from './ports.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
@@ -13,18 +13,18 @@ const ROOT = join(import.meta.dirname, '../../..');
 /** When the first request to stop came. */
 let stopping: number | undefined;
 
-const plan = readPlan(process.argv.slice(2), process.env, ROOT);
-if (plan === undefined) {
+const config = readConfig(process.argv.slice(2), process.env, ROOT);
+if (config === undefined) {
   console.log(USAGE);
-} else if (typeof plan === 'string') {
-  console.error(`${plan}\n\n${USAGE}`);
+} else if (typeof config === 'string') {
+  console.error(`${config}\n\n${USAGE}`);
   process.exitCode = 2;
 } else {
-  await run(plan);
+  await run(config);
 }
 
-async function run(plan: Plan): Promise<void> {
-  const taken = await takenPorts(plan.members.flatMap((member) => [member.clientPort, member.peerPort]));
+async function run(config: DemoConfig): Promise<void> {
+  const taken = await takenPorts(config.members.flatMap((member) => [member.clientPort, member.peerPort]));
   if (taken.length > 0) {
     console.error(`Cannot start: ${taken.join(', ')}.`);
     console.error(
@@ -33,35 +33,35 @@ async function run(plan: Plan): Promise<void> {
     process.exitCode = 1;
     return;
   }
-  const again = existsSync(join(plan.dataDir, 'm1'));
-  const demo = new Demo({ plan, root: ROOT, say: (line) => console.log(`• ${line}`) });
+  const again = existsSync(join(config.dataDir, 'm1'));
+  const demo = new Demo({ config, root: ROOT, say: (line) => console.log(`• ${line}`) });
   stopOnSignals(demo);
   try {
-    await tasks(demo, plan, again).run();
+    await tasks(demo, config, again).run();
   } catch {
     // The list has shown what failed.
     if (stopping) return;
     await demo.stop();
     process.exit(1);
   }
-  if (!stopping) console.log(await banner(demo, plan));
+  if (!stopping) console.log(await banner(demo, config));
 }
 
-function tasks(demo: Demo, plan: Plan, again: boolean): Listr {
-  const names = plan.members.map((member) => member.name).join(', ');
+function tasks(demo: Demo, config: DemoConfig, again: boolean): Listr {
+  const names = config.members.map((member) => member.name).join(', ');
   return new Listr([
     {
       title: `Members ${names}${again ? ', with their existing data' : ''}`,
       task: async (_context, task) => {
         let ready = 0;
         await demo.startMembers((name) => {
-          task.output = `${name} is ready (${++ready} of ${plan.members.length})`;
+          task.output = `${name} is ready (${++ready} of ${config.members.length})`;
         });
       },
     },
     {
       title: 'Sample services orders (two instances) and payments (one)',
-      skip: () => plan.bare,
+      skip: () => config.bare,
       task: async (_context, task) => {
         await demo.startServices((id) => {
           task.output = `${id} is registered`;
@@ -89,16 +89,16 @@ function stopOnSignals(demo: Demo): void {
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => void onSignal());
 }
 
-async function banner(demo: Demo, plan: Plan): Promise<string> {
-  const [first, second] = plan.members;
+async function banner(demo: Demo, config: DemoConfig): Promise<string> {
+  const [first, second] = config.members;
   const host = first ? clientUrl(first).replace('http://', '') : '';
   const other = second ? clientUrl(second).replace('http://', '') : '';
   const leader = await demo.leader();
   return `
-Muster is up: ${plan.members.length} members${leader ? `, ${leader} leads` : ''}.
+Muster is up: ${config.members.length} members${leader ? `, ${leader} leads` : ''}.
 
   Live page   http://${host}/ui/
-  Data, logs  ${plan.dataDir}
+  Data, logs  ${config.dataDir}
 
 Things to try in another terminal:
 

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readPlan } from './options.ts';
+import { readConfig } from './options.ts';
 
 function planOf(args: readonly string[], env: NodeJS.ProcessEnv = {}) {
-  const plan = readPlan(args, env, '/project');
-  assert(typeof plan === 'object', String(plan));
-  return plan;
+  const config = readConfig(args, env, '/project');
+  assert(typeof config === 'object', String(config));
+  return config;
 }
 
 test('by default the ports are those of a local etcd cluster, and the data is in .muster', () => {
@@ -34,11 +34,15 @@ test('a base port puts all six in a row; arguments go before the environment', (
 
 test('what cannot be is refused with what was expected; help is asked for, not refused', () => {
   for (const port of ['0', '-1', '65535', 'x', '1.5', '']) {
-    assert.match(String(readPlan([`--base-port=${port}`], {}, '/')), /--base-port: expected a number/, port);
+    assert.match(
+      String(readConfig([`--base-port=${port}`], {}, '/')),
+      /--base-port: expected a number/,
+      port,
+    );
   }
-  assert.match(String(readPlan(['prot'], {}, '/')), /prot/);
-  assert.match(String(readPlan(['--name', 'x'], {}, '/')), /--name is set for each member by npm start/);
-  assert.equal(readPlan(['--help'], {}, '/'), undefined);
+  assert.match(String(readConfig(['prot'], {}, '/')), /prot/);
+  assert.match(String(readConfig(['--name', 'x'], {}, '/')), /--name is set for each member by npm start/);
+  assert.equal(readConfig(['--help'], {}, '/'), undefined);
 });
 
 test('flags that are not its own go to the members', () => {

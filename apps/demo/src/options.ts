@@ -1,15 +1,15 @@
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 
-export type MemberPlan = {
+export type MemberConfig = {
   readonly name: string;
   readonly clientPort: number;
   readonly peerPort: number;
   readonly dataDir: string;
 };
 
-export type Plan = {
-  readonly members: readonly MemberPlan[];
+export type DemoConfig = {
+  readonly members: readonly MemberConfig[];
   readonly dataDir: string;
   readonly logDir: string;
   /** Run without the sample services. */
@@ -37,11 +37,11 @@ const OWN = /^(--(base-port|data-dir)(=|$)|--(bare|help)$|-h$)/;
 const DEFAULT_CLIENT_PORTS = [2379, 22379, 32379];
 
 /** Parses arguments and environment. Returns a plan, an error message, or `undefined` if help was requested. */
-export function readPlan(
+export function readConfig(
   args: readonly string[],
   env: NodeJS.ProcessEnv,
   root: string,
-): Plan | string | undefined {
+): DemoConfig | string | undefined {
   const [own, memberFlags] = split(args);
   const taken = memberFlags.find((flag) => SET_HERE.test(flag));
   if (taken !== undefined) return `${taken.split('=')[0]} is set for each member by npm start itself`;

@@ -2,7 +2,7 @@
 
 import { fileURLToPath } from 'node:url';
 import { build } from 'tsdown';
-import { carriedFiles } from './carried-files.ts';
+import { bundleAssets } from './bundle-assets.ts';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 
@@ -30,7 +30,7 @@ export async function bundle({ entries, outDir, platform, types, dependencies }:
     target: 'es2022',
     fixedExtension: false,
     dts: types,
-    plugins: [carriedFiles()],
+    plugins: [bundleAssets()],
     // Keep names readable and stable, since they appear in stack traces and editors.
     hash: false,
     outputOptions: { minifyInternalExports: false },

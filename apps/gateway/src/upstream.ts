@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import type { Clock, Timer } from '@muster/base';
-import { asksForRights } from '@muster/contract';
+import { isAuthError } from '@muster/contract';
 import type { Logger } from '@muster/daemon/logger';
 import {
   CLIENT_LIMITS,
@@ -97,7 +97,7 @@ export class Upstream {
       await this.remote.direct(clientUrl).status({ timeoutMs: PROBE_TIMEOUT_MS });
       return true;
     } catch (error) {
-      return asksForRights(error);
+      return isAuthError(error);
     }
   }
 
@@ -123,10 +123,10 @@ export class Upstream {
       this.#reached({ version });
     } catch (error) {
       if (this.#closed) return;
-      if (asksForRights(error)) this.#reached({});
+      if (isAuthError(error)) this.#reached({});
       else if (this.#reachable !== false)
         this.#log.warn({ error: (error as Error).message }, 'the cluster is unreachable');
-      this.#reachable = asksForRights(error);
+      this.#reachable = isAuthError(error);
     }
     if (this.#closed) return;
     this.#timer = this.#clock.schedule(LOOK_MS, () => void this.#look());

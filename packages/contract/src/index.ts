@@ -1,3 +1,4 @@
+export { isAuthError, NO_SPACE_REMEDY, permitted } from './auth-errors.ts';
 export { ifAbsent, ifLease, ifModRevision } from './compares.ts';
 export {
   CONFIG_VERSIONS_CHARS_MAX,
@@ -55,7 +56,6 @@ export {
 } from './json-codec.ts';
 export { parseServerFrame } from './parse-server-frame.ts';
 export { parseUrl } from './parse-url.ts';
-export { asksForRights, NO_SPACE_REMEDY, permitted } from './refusals.ts';
 export type {
   BatchRequestResource,
   BatchResultResource,

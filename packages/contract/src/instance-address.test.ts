@@ -5,31 +5,40 @@ import { isInstanceHost, isInstanceUrl, isLoopback, isWildcard } from './instanc
 import { decodeStored } from './instance-document.ts';
 import { parseUrl } from './parse-url.ts';
 
-function handedOut(place: string) {
-  const stored = decodeStored(utf8(JSON.stringify({ url: place, address: place })));
+function handedOut(location: string) {
+  const stored = decodeStored(utf8(JSON.stringify({ url: location, address: location })));
   return [stored?.url, stored?.address];
 }
 
 test('a URL or address that a command would read as an option or a pattern is refused', () => {
-  for (const place of ['-v', '{a,b}', 'a{b,c}://d', '[a-b]c://d', '*', '?v']) {
-    assert.deepEqual(handedOut(place), [undefined, undefined], place);
-    assert.equal(isInstanceHost(place), false, place);
+  for (const location of ['-v', '{a,b}', 'a{b,c}://d', '[a-b]c://d', '*', '?v']) {
+    assert.deepEqual(handedOut(location), [undefined, undefined], location);
+    assert.equal(isInstanceHost(location), false, location);
   }
 });
 
 test('a URL whose path curl would send as raw bytes is refused', () => {
-  for (const place of ['gopher://a/', 'GOPHERS://a/', 'dict://a/', 'telnet://a/'])
-    assert.equal(handedOut(place)[0], undefined, place);
+  for (const location of ['gopher://a/', 'GOPHERS://a/', 'dict://a/', 'telnet://a/'])
+    assert.equal(handedOut(location)[0], undefined, location);
 });
 
 test('a URL with a backslash before its path is refused, because parsers disagree about its host', () => {
-  for (const place of ['http://a\\b/', 'http://\\a/']) assert.equal(handedOut(place)[0], undefined, place);
+  for (const location of ['http://a\\b/', 'http://\\a/'])
+    assert.equal(handedOut(location)[0], undefined, location);
   assert.equal(handedOut('http://a/b\\c')[0], 'http://a/b\\c');
 });
 
 test('ordinary URLs and addresses are handed out', () => {
-  for (const place of ['a-b', 'a:80', '::1', '[::1]:80', '[fe80::1%eth0]', 'http://[::1]/?a[]=*', 'a/?b']) {
-    assert.deepEqual(handedOut(place), [place, place]);
+  for (const location of [
+    'a-b',
+    'a:80',
+    '::1',
+    '[::1]:80',
+    '[fe80::1%eth0]',
+    'http://[::1]/?a[]=*',
+    'a/?b',
+  ]) {
+    assert.deepEqual(handedOut(location), [location, location]);
   }
 });
 
@@ -57,7 +66,7 @@ test('an instance whose stored status, health or weight cannot be understood is 
     assert.equal(statusOf(members), 'up', JSON.stringify(members));
 });
 
-test('hosts and ports that only look plain are judged as a URL parser judges them', () => {
+test('hosts and ports that only look plain are read as a URL parser reads them', () => {
   for (const host of ['255.0.10.199', '256.1.1.1', '1.1.1.09', 'a.1', 'a.b-1', 'xn--a', 'a.xn--a', 'a-']) {
     assert.equal(isInstanceHost(host), parseUrl(`http://${host}`) !== undefined, host);
     for (const url of [0, 59_999, 65_535, 65_536].map((port) => `http://${host}:${port}/`))

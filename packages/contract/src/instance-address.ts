@@ -25,9 +25,13 @@ export function isInstanceUrl(url: string): boolean {
 }
 
 /** Whether a stored URL or address is safe to hand out. A direct write to the store bypasses validation. */
-export function isHarmless(place: string): boolean {
-  if (OPTION_OR_PATTERN.test(place) && !BRACKETED_IPV6.test(place)) return false;
-  return !UNSAFE_SCHEMES.test(place) && !SPACE_OR_CONTROL.test(place) && !BACKSLASH_BEFORE_PATH.test(place);
+export function isHarmless(location: string): boolean {
+  if (OPTION_OR_PATTERN.test(location) && !BRACKETED_IPV6.test(location)) return false;
+  return (
+    !UNSAFE_SCHEMES.test(location) &&
+    !SPACE_OR_CONTROL.test(location) &&
+    !BACKSLASH_BEFORE_PATH.test(location)
+  );
 }
 
 /** Whether the address can be the host of a URL. */
@@ -40,11 +44,15 @@ export function isInstanceHost(address: string): boolean {
 }
 
 /** Returns the host of a URL, or a bare host, in the one spelling that an HTTP URL gives it. */
-function canonicalHost(place: string): string {
-  const plain = PLAIN_HOST.test(place) ? place : PLAIN_URL.exec(place)?.[1];
+function canonicalHost(location: string): string {
+  const plain = PLAIN_HOST.test(location) ? location : PLAIN_URL.exec(location)?.[1];
   if (plain !== undefined) return plain;
-  const bare = place.replace(/%.*/, '');
-  const host = URL_BEGINS.test(place) ? parseUrl(place)?.hostname : bare.includes(':') ? `[${bare}]` : bare;
+  const bare = location.replace(/%.*/, '');
+  const host = URL_BEGINS.test(location)
+    ? parseUrl(location)?.hostname
+    : bare.includes(':')
+      ? `[${bare}]`
+      : bare;
   return parseUrl(`http://${host}`)?.hostname ?? '';
 }
 
@@ -63,11 +71,11 @@ export function socketAddress(url: string): string | undefined {
 }
 
 /** Whether a URL or a host has the wildcard address, which a server can listen on but which names no machine. */
-export function isWildcard(place: string): boolean {
-  return /^(0\.0\.0\.0|\[::(ffff:0:0)?\])$/.test(canonicalHost(place));
+export function isWildcard(location: string): boolean {
+  return /^(0\.0\.0\.0|\[::(ffff:0:0)?\])$/.test(canonicalHost(location));
 }
 
 /** Whether a URL or a host means the machine of whoever uses it. Subdomains of `localhost` do too (RFC 6761). */
-export function isLoopback(place: string): boolean {
-  return /^127\.[\d.]+$|^\[::(1|ffff:7f\w\w:\w+)\]$|(^|\.)localhost\.?$/.test(canonicalHost(place));
+export function isLoopback(location: string): boolean {
+  return /^127\.[\d.]+$|^\[::(1|ffff:7f\w\w:\w+)\]$|(^|\.)localhost\.?$/.test(canonicalHost(location));
 }

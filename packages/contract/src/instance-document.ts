@@ -18,7 +18,7 @@ const WEIGHT_MAX = 1_000_000;
 /** The largest registration has about 300 parts. Every reader of a service parses its documents, so they are bounded. */
 export const DOCUMENT_BOUNDS = { depth: 64, parts: 4096 };
 /** A registration has the same limit. Parsing a much longer host name would block the thread. */
-const PLACE_CHARS_MAX = 2048;
+const LOCATION_CHARS_MAX = 2048;
 
 /** The fields that the instance registered, with an operator's overrides kept separately. */
 export type StoredInstance = {
@@ -140,8 +140,8 @@ function isObject(value: unknown): value is Record<string, unknown> {
 function cleaned(from: Record<string, unknown>): StoredInstance {
   const { override, url, address, port, ttl, load, version, zone, etcdNaming, registeredAt, loadReportedAt } =
     from;
-  const hasUrl = url !== '' && isPlace(url);
-  const hasAddress = isPlace(address);
+  const hasUrl = url !== '' && isLocation(url);
+  const hasAddress = isLocation(address);
   // Nobody can call an instance whose URL is invalid. If the URL is dropped, address and port make one.
   const isAddressBad = () => (hasAddress ? Boolean(port) && !isInstanceHost(address) : Boolean(url));
   const isUncallable = hasUrl ? !isInstanceUrl(url) : isAddressBad();
@@ -173,8 +173,8 @@ function cleaned(from: Record<string, unknown>): StoredInstance {
 
 const isLost = (stored: unknown, understood: unknown): boolean => (stored ?? undefined) !== understood;
 
-function isPlace(text: unknown): text is string {
-  return typeof text === 'string' && text.length <= PLACE_CHARS_MAX && isHarmless(text);
+function isLocation(text: unknown): text is string {
+  return typeof text === 'string' && text.length <= LOCATION_CHARS_MAX && isHarmless(text);
 }
 
 /** The bounds also reject JSON numbers such as 1e999, which parse as Infinity. */

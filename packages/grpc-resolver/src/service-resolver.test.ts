@@ -49,11 +49,11 @@ type Told = experimental.StatusOr<experimental.Endpoint[]>;
 /** Starts a resolver on the view and records its updates. */
 async function resolving(t: TestContext, view: ShownView, names = async () => ['billing']) {
   t.mock.timers.enable({ apis: ['setTimeout'] });
-  const told: Told[] = [];
+  const published: Told[] = [];
   const registry = { services: { names } } as unknown as Registry;
   const views = new SharedViews(async () => view as unknown as ServiceView);
   const listener: experimental.ResolverListener = (endpoints) => {
-    told.push(endpoints);
+    published.push(endpoints);
     return true;
   };
   new ServiceResolver({ registry, views }, 'orders', listener, {}).updateResolution();
@@ -61,7 +61,7 @@ async function resolving(t: TestContext, view: ShownView, names = async () => ['
     await new Promise(setImmediate);
     t.mock.timers.tick(ms);
     await new Promise(setImmediate);
-    return told.splice(0);
+    return published.splice(0);
   };
   return settled;
 }
@@ -157,20 +157,20 @@ test('a registry that refuses is asked again, and nothing is said to a channel t
     throw new Error('wrong password');
   });
   const registry = { status: () => ({ state: 'idle' }) } as unknown as Registry;
-  const told: string[] = [];
+  const published: string[] = [];
   const listener: experimental.ResolverListener = (endpoints) => {
-    told.push(endpoints.ok ? '' : endpoints.error.details);
+    published.push(endpoints.ok ? '' : endpoints.error.details);
     return true;
   };
   const resolver = new ServiceResolver({ registry, views }, 'orders', listener, {});
   resolver.updateResolution();
   await new Promise(setImmediate);
-  assert.deepEqual([asked, told], [1, ['wrong password']]);
+  assert.deepEqual([asked, published], [1, ['wrong password']]);
   t.mock.timers.tick(10_000);
   await new Promise(setImmediate);
-  assert.deepEqual([asked, told.length], [2, 2]);
+  assert.deepEqual([asked, published.length], [2, 2]);
   resolver.destroy();
   t.mock.timers.tick(60_000);
   await new Promise(setImmediate);
-  assert.deepEqual([asked, told.length], [2, 2]);
+  assert.deepEqual([asked, published.length], [2, 2]);
 });

@@ -9,10 +9,10 @@ const FIRST_VIEW_MS = 10_000;
 /** The resolver retries this long after a refusal, because permissions and passwords can change. */
 const REFUSED_MS = 10_000;
 /**
- * grpc-js processes all endpoints on every update. The resolver rests this many times as long as an update took, so
+ * grpc-js processes all endpoints on every update. The resolver waits this many times as long as an update took, so
  * that a burst of registrations cannot monopolize the event loop.
  */
-const REST = 4;
+const COOLDOWN_FACTOR = 4;
 /** An error message lists at most this many names. */
 const LISTED_MAX = 20;
 
@@ -30,10 +30,10 @@ export class ServiceResolver implements experimental.Resolver {
   #timer: NodeJS.Timeout | undefined;
   #off = () => {};
   /** The last endpoint list sent to the channel, as JSON, or the reason why it was empty. */
-  #told = '';
+  #published = '';
   /** The addresses that the channel may be connected to. */
   #addresses: readonly string[] = [];
-  #isResting = false;
+  #isCoolingDown = false;
   #isBehind = false;
 
   constructor(
@@ -55,7 +55,7 @@ export class ServiceResolver implements experimental.Resolver {
     if (this.#view) return;
     const joined = this.#views.join(this.#service);
     this.#view = joined;
-    this.#later(FIRST_VIEW_MS, () => this.#fail(this.#lateness()));
+    this.#later(FIRST_VIEW_MS, () => this.#fail(this.#timeoutMessage()));
     joined.then(
       (view) => {
         if (this.#view !== joined) return;
@@ -76,9 +76,9 @@ export class ServiceResolver implements experimental.Resolver {
   destroy(): void {
     clearTimeout(this.#timer);
     this.#off();
-    this.#told = '';
+    this.#published = '';
     this.#addresses = [];
-    this.#isResting = false;
+    this.#isCoolingDown = false;
     const view = this.#view;
     this.#view = undefined;
     if (view) this.#views.leave(this.#service, view);
@@ -91,11 +91,12 @@ export class ServiceResolver implements experimental.Resolver {
 
   #follow(view: ServiceView): void {
     const offChange = view.on('change', ({ changed }) => {
-      // The view has acknowledged the drain, so the instance is about to stop. Drains of one turn still share an update.
+      // The view has acknowledged the drain, so the instance is about to stop. Drains of one event-loop
+      // iteration still share an update.
       const drains = changed.some(
         ({ before, after }) => after.status === 'draining' && before.status !== 'draining',
       );
-      if (drains && this.#isResting) this.#rest(0, view);
+      if (drains && this.#isCoolingDown) this.#coolDown(0, view);
       this.#changed(view);
     });
     const offStale = view.on('stale', () => this.#changed(view));
@@ -109,37 +110,37 @@ export class ServiceResolver implements experimental.Resolver {
   }
 
   #changed(view: ServiceView): void {
-    this.#isBehind = this.#isResting;
-    if (this.#isResting) return;
+    this.#isBehind = this.#isCoolingDown;
+    if (this.#isCoolingDown) return;
     const sinceMs = performance.now();
-    this.#tell(view);
-    this.#rest(REST * (performance.now() - sinceMs), view);
+    this.#publish(view);
+    this.#coolDown(COOLDOWN_FACTOR * (performance.now() - sinceMs), view);
   }
 
-  #rest(ms: number, view: ServiceView): void {
-    this.#isResting = true;
+  #coolDown(ms: number, view: ServiceView): void {
+    this.#isCoolingDown = true;
     this.#later(ms, () => {
-      this.#isResting = false;
+      this.#isCoolingDown = false;
       if (this.#isBehind) this.#changed(view);
     });
   }
 
-  #tell(view: ServiceView): void {
+  #publish(view: ServiceView): void {
     const endpoints = endpointsOf(view.explain());
     // An empty list from a stale view is not trustworthy, so the channel keeps its endpoints.
-    if (endpoints.length === 0 && view.stale && this.#told !== '') return;
+    if (endpoints.length === 0 && view.stale && this.#published !== '') return;
     const text = endpoints.length > 0 ? JSON.stringify(endpoints) : whyNoPick(view);
     // Many changes to an instance leave its endpoint as it is, and every update costs the channel work.
-    if (text === this.#told) return;
-    this.#told = text;
+    if (text === this.#published) return;
+    this.#published = text;
     this.#dropRemoved(endpoints);
-    if (endpoints.length === 0) void this.#tellNobody(view);
+    if (endpoints.length === 0) void this.#publishEmpty(view);
     else this.#answer(experimental.statusOrFromValue([...endpoints]));
   }
 
   /**
    * `pick_first` keeps its connection to a removed address until it has another one, which may be never. Any policy
-   * would keep the last instance while `#tellNobody` asks the registry.
+   * would keep the last instance while `#publishEmpty` asks the registry.
    */
   #dropRemoved(endpoints: readonly experimental.Endpoint[]): void {
     const before = this.#addresses;
@@ -150,23 +151,23 @@ export class ServiceResolver implements experimental.Resolver {
       this.#listener(experimental.statusOrFromValue([]), {}, holding(), '');
   }
 
-  async #tellNobody(view: ServiceView): Promise<void> {
-    const told = this.#told;
-    const why = await this.#whyNobody(view);
-    if (this.#told !== told) return;
+  async #publishEmpty(view: ServiceView): Promise<void> {
+    const published = this.#published;
+    const why = await this.#whyEmpty(view);
+    if (this.#published !== published) return;
     // After an error alone, the channel would keep using its existing connections.
     this.#answer(experimental.statusOrFromValue([]), why);
     this.#fail(why);
   }
 
-  async #whyNobody(view: ServiceView): Promise<string> {
+  async #whyEmpty(view: ServiceView): Promise<string> {
     const message = whyNoPick(view);
     if (view.all.length > 0) return message;
     const names = await this.#registry.services.names().catch(() => undefined);
     return names ? `${message}; ${thereAre(names)}` : message;
   }
 
-  #lateness(): string {
+  #timeoutMessage(): string {
     const now = this.#registry.status();
     const cause = 'cause' in now ? `: ${now.cause}` : '';
     return `the registry did not list the instances of ${this.#service} within ${FIRST_VIEW_MS} ms${cause}`;
@@ -177,7 +178,7 @@ export class ServiceResolver implements experimental.Resolver {
   }
 
   #answer(endpoints: experimental.StatusOr<experimental.Endpoint[]>, note = ''): void {
-    this.#listener(endpoints, {}, this.#hasOwnConfig ? null : EACH_IN_TURN, note);
+    this.#listener(endpoints, {}, this.#hasOwnConfig ? null : ROUND_ROBIN, note);
   }
 }
 
@@ -197,7 +198,7 @@ function thereAre(names: readonly string[]): string {
 }
 
 /** Without a config grpc-js sends everything to the first instance. */
-const EACH_IN_TURN = experimental.statusOrFromValue({
+const ROUND_ROBIN = experimental.statusOrFromValue({
   loadBalancingConfig: [{ round_robin: {} }],
   methodConfig: [],
 });

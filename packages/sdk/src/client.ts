@@ -4,17 +4,17 @@ import { type ConnectionStatus, type Logger, type Off, SILENT_LOGGER } from './c
 import { SOCKET_SHARE_MAX } from './core/limits.ts';
 import { checkEvent, checkOptions, checkWatchable } from './core/options.ts';
 import { createKv, type Kv } from './kv/kv.ts';
-import { LeaseKeeper } from './leases/keep-alive.ts';
+import { KeepAliveManager } from './leases/keep-alive.ts';
 import { createLeases, type Leases } from './leases/leases.ts';
-import { socketFirst } from './leases/socket-renewal.ts';
-import { createServices, type OwnServices, type Services } from './services/services.ts';
+import { renewOverSocket } from './leases/socket-renewal.ts';
+import { createServices, type InternalServices, type Services } from './services/services.ts';
 import { Connection } from './transport/connection.ts';
 import { diagnose, type Explain, PASS_UPGRADES } from './transport/diagnosis.ts';
-import { Endpoints, listOf, MovingEndpoints } from './transport/endpoints.ts';
+import { DynamicEndpoints, Endpoints, listOf } from './transport/endpoints.ts';
 import { type Auth, Login } from './transport/login.ts';
-import { RestCaller } from './transport/rest-client.ts';
-import { CONSOLE, Waits } from './transport/slow-call-warnings.ts';
-import { SocketsOrStreams } from './transport/sse-fallback.ts';
+import { RestClient } from './transport/rest-client.ts';
+import { CONSOLE, SlowCallWarnings } from './transport/slow-call-warnings.ts';
+import { SseFallback } from './transport/sse-fallback.ts';
 import type { Transport } from './transport/transport.ts';
 import { type ClusterView, LiveClusterView } from './watch/cluster-view.ts';
 import { KvWatch, type Watch, type WatchOptions, type WatchSelector } from './watch/kv-watch.ts';
@@ -66,8 +66,8 @@ export interface Client extends AsyncDisposable {
 }
 
 /** The client with the hooks that a platform needs to extend it. */
-export interface OwnClient extends Client {
-  readonly services: OwnServices;
+export interface InternalClient extends Client {
+  readonly services: InternalServices;
 }
 
 /** What a client needs from its runtime. */
@@ -86,59 +86,62 @@ type Platform = {
   /** Reorders the endpoints, so that clients spread over the members. Without it, the first endpoint is preferred. */
   readonly shuffle?: (urls: string[]) => string[];
   /** Lets the platform pause and wake the connection, and make calls of its own. The returned function runs on close. */
-  readonly supervise?: (connection: Connection, caller: RestCaller) => Off;
+  readonly supervise?: (connection: Connection, restClient: RestClient) => Off;
 };
 
-export function createClient(options: ConnectOptions, platform: Platform): OwnClient {
+export function createClient(options: ConnectOptions, platform: Platform): InternalClient {
   const { clock, prng, transport } = platform;
   const logger = options.logger ?? SILENT_LOGGER;
   const { namespace } = options;
-  const { caller, loginCaller, connection, roomy, route, waits } = createChannels(options, platform);
-  sayLosses(connection, waits);
-  const keeper = new LeaseKeeper({ caller, route, clock, prng, logger });
+  const { restClient, loginClient, connection, pickConnection, route, slowCalls } = createChannels(
+    options,
+    platform,
+  );
+  warnOfDisconnects(connection, slowCalls);
+  const keepAlive = new KeepAliveManager({ restClient, route, clock, prng, logger });
   const closers = new Set<() => Promise<void>>();
-  const unsupervise = platform.supervise?.(connection, caller);
+  const unsupervise = platform.supervise?.(connection, restClient);
   const shared = {
     ...platform,
-    caller,
+    restClient,
     connection,
-    roomy,
-    keeper,
+    pickConnection,
+    keepAlive,
     logger,
     warnings: options.logger,
     namespace,
     closers,
-    waits,
+    slowCalls,
   };
   let closing: Promise<void> | undefined;
   const close = async () => {
-    waits.close();
+    slowCalls.close();
     await Promise.all([...closers].map((end) => end()));
     unsupervise?.();
-    keeper.close();
+    keepAlive.close();
     connection.close();
-    caller.close();
-    loginCaller.close();
+    restClient.close();
+    loginClient.close();
     await transport.close();
   };
   const open = () => {
     if (closing) throw closedError('the client');
   };
-  const client: OwnClient = {
-    kv: createKv(caller),
+  const client: InternalClient = {
+    kv: createKv(restClient),
     leases: createLeases(shared),
     services: createServices(shared),
     watch: (selector, watchOptions = {}) => {
       open();
       checkWatchable(selector);
       const watch = new KvWatch(selector, watchOptions, shared);
-      waits.follow(`watch(${JSON.stringify(selector)})`, watch.ready);
+      slowCalls.track(`watch(${JSON.stringify(selector)})`, watch.ready);
       return watch;
     },
     cluster: () => {
       open();
       const view = new LiveClusterView(connection);
-      waits.follow('cluster()', view.answered);
+      slowCalls.track('cluster()', view.answered);
       return view;
     },
     status: () => connection.status,
@@ -164,13 +167,13 @@ function createChannels(options: ConnectOptions, platform: Platform) {
     listOf(named ?? platform.defaultEndpoints()).map((url) => withDefaultHost(String(url).trim()));
   const urls = platform.shuffle?.([...found()]) ?? found();
   const endpoints =
-    named === undefined ? new MovingEndpoints(urls, clock, prng, found) : new Endpoints(urls, clock, prng);
+    named === undefined ? new DynamicEndpoints(urls, clock, prng, found) : new Endpoints(urls, clock, prng);
   const callerOptions = { endpoints, transport, clock, prng, headers };
-  const loginCaller = new RestCaller(callerOptions);
-  const login = options.auth && new Login(options.auth, loginCaller);
-  const caller = new RestCaller({ ...callerOptions, login });
+  const loginClient = new RestClient(callerOptions);
+  const login = options.auth && new Login(options.auth, loginClient);
+  const restClient = new RestClient({ ...callerOptions, login });
   const clientName = options.clientName ?? 'muster-sdk';
-  const sockets = new SocketsOrStreams({
+  const sockets = new SseFallback({
     transport,
     clock,
     onRefused: (endpoint, cause) => {
@@ -183,29 +186,36 @@ function createChannels(options: ConnectOptions, platform: Platform) {
   const connection = open();
   // A connection has no socket without subscriptions, so the further ones need no closing.
   const all = [connection];
-  const roomy = (): Connection => {
+  const pickConnection = (): Connection => {
     if (all.every(({ size }) => size >= SOCKET_SHARE_MAX)) all.push(open());
     return all.find(({ size }) => size < SOCKET_SHARE_MAX) as Connection;
   };
-  const waits = createWaits(connection, endpoints, sockets, warnings, platform);
-  return { caller, loginCaller, connection, roomy, route: socketFirst(connection, endpoints, clock), waits };
+  const slowCalls = createSlowCallWarnings(connection, endpoints, sockets, warnings, platform);
+  return {
+    restClient,
+    loginClient,
+    connection,
+    pickConnection,
+    route: renewOverSocket(connection, endpoints, clock),
+    slowCalls,
+  };
 }
 
-function createWaits(
+function createSlowCallWarnings(
   connection: Connection,
   endpoints: Endpoints,
-  sockets: SocketsOrStreams,
+  sockets: SseFallback,
   logger: Logger,
   platform: Platform,
-): Waits {
+): SlowCallWarnings {
   const { clock, transport } = platform;
-  return new Waits({
+  return new SlowCallWarnings({
     clock,
     logger,
     diagnose: async (error) => {
-      const { trouble, status } = connection;
+      const { lastFailure, status } = connection;
       const current = 'endpoint' in status ? status.endpoint : undefined;
-      const endpoint = trouble?.endpoint ?? current ?? error?.endpoint ?? endpoints.pick();
+      const endpoint = lastFailure?.endpoint ?? current ?? error?.endpoint ?? endpoints.pick();
       if (status.state === 'paused') {
         const cause = 'is not contacted while the page is hidden';
         return { endpoint, cause, remedy: 'Show the page to resume.' };
@@ -213,14 +223,19 @@ function createWaits(
       const streamLimit = sockets.refusing.has(endpoint) ? platform.streamLimit : undefined;
       return {
         endpoint,
-        ...(await diagnose({ endpoint, trouble, error, streamLimit }, transport, clock, platform.explain)),
+        ...(await diagnose(
+          { endpoint, lastFailure, error, streamLimit },
+          transport,
+          clock,
+          platform.explain,
+        )),
       };
     },
   });
 }
 
 /** Watches reconnect by themselves. If that takes long, this logs the same warning as for a waiting call. */
-function sayLosses(connection: Connection, waits: Waits): void {
+function warnOfDisconnects(connection: Connection, slowCalls: SlowCallWarnings): void {
   let wasOpen = false;
   let lost: Deferred<void> | undefined;
   connection.onStatus(({ state }) => {
@@ -228,7 +243,7 @@ function sayLosses(connection: Connection, waits: Waits): void {
     else if (state === 'connecting' || state === 'backoff') {
       if (!wasOpen || lost) return;
       lost = deferred();
-      waits.follow('the socket of watches and views', lost.promise);
+      slowCalls.track('the socket of watches and views', lost.promise);
       return;
     } else if (state !== 'draining') lost?.reject(closedError('the socket'));
     lost = undefined;

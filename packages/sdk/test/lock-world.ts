@@ -3,7 +3,7 @@
  * ttl, and messages are lost, delayed or duplicated. A checker knows the true time and what each process believes.
  */
 import { ManualClock, Prng } from '@muster/base';
-import { type LockAction, type LockEvent, LockSession, type Standing } from '../src/locks/lock-session.ts';
+import { type LockAction, type LockEvent, LockSession, type QueueEntry } from '../src/locks/lock-session.ts';
 
 const TTL_MS = 2_000;
 const RESEND_MS = 300;
@@ -62,7 +62,7 @@ class Registry {
     return key && { createRevision: key.createRevision, isAlone: this.#queue().length === 1 };
   }
 
-  look(lease: number, createRevision: number): { readonly isThere: boolean; readonly before?: Standing } {
+  look(lease: number, createRevision: number): { readonly isThere: boolean; readonly before?: QueueEntry } {
     const older = this.#queue().filter((standing) => standing.createRevision < createRevision);
     const before = older.sort((a, b) => b.createRevision - a.createRevision)[0];
     return { isThere: this.#keys.has(`queue/${lease}`), ...(before && { before }) };
@@ -86,7 +86,7 @@ class Registry {
     this.#changed();
   }
 
-  has({ key, createRevision }: Standing): boolean {
+  has({ key, createRevision }: QueueEntry): boolean {
     return this.#keys.get(key)?.createRevision === createRevision;
   }
 
@@ -101,7 +101,7 @@ class Registry {
     return key;
   }
 
-  #queue(): Standing[] {
+  #queue(): QueueEntry[] {
     return [...this.#keys]
       .filter(([key]) => key.startsWith('queue/'))
       .map(([key, { createRevision }]) => ({ key, createRevision }));
@@ -171,9 +171,9 @@ class Process {
       this.#inbox = [];
       for (const run of inbox) {
         this.#receive(run);
-        this.#world.judge();
+        this.#world.checkExclusion();
       }
-      this.#world.judge();
+      this.#world.checkExclusion();
       if (had && !this.#held) this.#world.tally.lostInPauses++;
     });
   }
@@ -336,11 +336,11 @@ class World {
     const last = this.#given.get(place) ?? 0;
     if (fence <= last) this.tally.wrong.push(`${process.name} got fence ${fence} after ${last}`);
     this.#given.set(place, fence);
-    this.judge();
+    this.checkExclusion();
   }
 
   /** Checks all running processes at one instant. A paused process is checked once it has handled its first input. */
-  judge(): void {
+  checkExclusion(): void {
     const holders = this.#processes.filter((process) => !process.isPaused && process.held);
     const places = new Set(holders.map(({ held }) => held?.place));
     if (places.size === holders.length) return;

@@ -2,7 +2,7 @@
 import { ManualClock, Prng } from '@muster/base';
 import type { Dispatcher } from 'undici';
 import { SILENT_LOGGER } from '../../../packages/sdk/src/core/events.ts';
-import { ServiceCalls } from '../../../packages/sdk/src/node/calls/service-pool.ts';
+import { ServicePool } from '../../../packages/sdk/src/node/calls/service-pool.ts';
 import { type Diff, LiveServiceView } from '../../../packages/sdk/src/services/service-view.ts';
 import { Connection } from '../../../packages/sdk/src/transport/connection.ts';
 import { Endpoints } from '../../../packages/sdk/src/transport/endpoints.ts';
@@ -48,7 +48,7 @@ class Run {
   readonly #clock = new ManualClock();
   readonly #prng: Prng;
   readonly #fleet: Fleet;
-  readonly #service: ServiceCalls;
+  readonly #service: ServicePool;
   readonly #hasAffinity: boolean;
   readonly #perSecond: number;
   /** The ids that the caller has seen as up, and the times at which it saw ids deregister. */
@@ -79,12 +79,7 @@ class Run {
     const view = new LiveServiceView(SERVICE, {}, { ...common, connection });
     const { openPool, probe } = network;
     const names = { list: async () => undefined };
-    this.#service = new ServiceCalls(
-      SERVICE,
-      view,
-      { ...common, openPool, probe, names, zone: zones[0] },
-      {},
-    );
+    this.#service = new ServicePool(SERVICE, view, { ...common, openPool, probe, names, zone: zones[0] }, {});
     view.on('change', (diff) => this.#onChange(diff));
   }
 

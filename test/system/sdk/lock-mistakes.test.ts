@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { serveV1 } from '../../../packages/gateway/test/v1-harness.ts';
-import { Competition } from '../../../packages/sdk/src/locks/lock-manager.ts';
-import { LockRegistry } from '../../../packages/sdk/src/locks/lock-store.ts';
+import { LockManager } from '../../../packages/sdk/src/locks/lock-manager.ts';
+import { LockStore } from '../../../packages/sdk/src/locks/lock-store.ts';
 import { type Client, connect, type Lock, type LockOptions } from '../../../packages/sdk/src/node/index.ts';
 import { until } from '../../support/until.ts';
 
@@ -32,13 +32,13 @@ test('a call that waits for a lock of its own client says so', async (t) => {
 
 /** Runs `interrupt` once, after the next lock has been acquired and before its function is called. */
 function beforeNextRun(t: TestContext, interrupt: (lock: Lock) => unknown): void {
-  const { acquire } = Competition.prototype;
-  async function interrupted(this: Competition, ...given: Parameters<typeof acquire>) {
+  const { acquire } = LockManager.prototype;
+  async function interrupted(this: LockManager, ...given: Parameters<typeof acquire>) {
     const lock = await acquire.apply(this, given);
     await interrupt(lock);
     return lock;
   }
-  t.mock.method(Competition.prototype, 'acquire', interrupted, { times: 1 });
+  t.mock.method(LockManager.prototype, 'acquire', interrupted, { times: 1 });
 }
 
 test('a function is not called with a lock that is already lost', async (t) => {
@@ -80,13 +80,13 @@ test('a call whose lease ends before it joins the queue tries again with a new l
   t.after(() => registry.stop());
   const endpoints = `http://127.0.0.1:${registry.port}`;
   await using muster = connect({ endpoints });
-  const { enter } = LockRegistry.prototype;
-  async function tooLate(this: LockRegistry, ...given: Parameters<typeof enter>) {
+  const { enter } = LockStore.prototype;
+  async function tooLate(this: LockStore, ...given: Parameters<typeof enter>) {
     const revoked = await fetch(`${endpoints}/v1/leases/${given[0].leaseId}`, { method: 'DELETE' });
     assert.ok(revoked.ok, await revoked.text());
     return enter.apply(this, given);
   }
-  t.mock.method(LockRegistry.prototype, 'enter', tooLate, { times: 1 });
+  t.mock.method(LockStore.prototype, 'enter', tooLate, { times: 1 });
   assert.equal(await muster.lock('a', ({ signal }) => signal.aborted), false);
 });
 
@@ -130,11 +130,11 @@ test("a late copy of a holder's request to queue does not close the semaphore", 
   const registry = await serveV1();
   t.after(() => registry.stop());
   await using muster = connect({ endpoints: `127.0.0.1:${registry.port}` });
-  const enter = t.mock.method(LockRegistry.prototype, 'enter');
+  const enter = t.mock.method(LockStore.prototype, 'enter');
   await using _first = await muster.semaphore('s', { places: 2 });
   const [call] = enter.mock.calls;
   assert.ok(call);
-  await (call.this as LockRegistry).enter(call.arguments[0], {});
+  await (call.this as LockStore).enter(call.arguments[0], {});
   await using other = connect({ endpoints: `127.0.0.1:${registry.port}` });
   await using second = await other.semaphore('s', { places: 2, wait: 0 });
   assert.equal(second.place, 1);

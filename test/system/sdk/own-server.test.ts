@@ -14,7 +14,7 @@ import {
   type ServiceView,
   textCodec,
 } from '../../../packages/sdk/src/node/index.ts';
-import { RestCaller } from '../../../packages/sdk/src/transport/rest-client.ts';
+import { RestClient } from '../../../packages/sdk/src/transport/rest-client.ts';
 import { collectGarbage } from '../../support/garbage.ts';
 
 let registry: TestServer;
@@ -225,7 +225,7 @@ test('a failed deregistration is reported without a logger too', async (t) => {
   const register = (id: string) => client.services.register({ name: 'stuck', id, url: 'http://a/' });
   await (await register('a')).close();
   const registration = await register('b');
-  t.mock.method(RestCaller.prototype, 'call', () => Promise.reject(new MusterError('BAD_REQUEST', 'no')));
+  t.mock.method(RestClient.prototype, 'call', () => Promise.reject(new MusterError('BAD_REQUEST', 'no')));
   await registration.close();
   assert.deepEqual(
     warn.mock.calls.map((call) => call.arguments[0]),

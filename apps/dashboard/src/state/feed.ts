@@ -27,7 +27,7 @@ export function linesOfDiff(diff: Diff): FeedDraft[] {
     lines.push({
       kind: 'arrived',
       subject: subjectOf(instance),
-      text: instance.malformed ? MALFORMED : `registered${placeOf(instance)}`,
+      text: instance.malformed ? MALFORMED : `registered${locationOf(instance)}`,
       revision,
     });
   }
@@ -75,7 +75,7 @@ export function addressOf(instance: Instance): string {
   return instance.url?.replace(/^http:\/\/|\/$/g, '') ?? '';
 }
 
-function placeOf(instance: Instance): string {
+function locationOf(instance: Instance): string {
   const address = addressOf(instance);
   return address === '' ? '' : ` at ${address}`;
 }

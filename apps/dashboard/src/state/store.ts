@@ -9,7 +9,7 @@ import {
   type Stale,
 } from '@muster/sdk/browser';
 import { computed, signal } from '@preact/signals';
-import { moveOn } from './failover.ts';
+import { failOver } from './failover.ts';
 import { type FeedDraft, type FeedLine, lineOfChange, linesOfDiff } from './feed.ts';
 import { type Group, groupsOf, type Row } from './groups.ts';
 import { logIn } from './login.ts';
@@ -24,7 +24,7 @@ const GONE_SHOWN_MS = 5_000;
 const RETRY_MS = 2_000;
 const MEMBERS_TIMEOUT_MS = 3_000;
 /** After this long without a connection, the page tries to move to another member. */
-const HOMELESS_MS = 5_000;
+const FAILOVER_AFTER_MS = 5_000;
 
 /** The page's whole state. It is fed by one socket and changed nowhere else. */
 export const status = signal<ConnectionStatus>({ state: 'idle' });
@@ -153,9 +153,9 @@ export async function follow(server: string): Promise<Client> {
     const current = muster.status();
     seeStore(current);
     if (current.state !== 'connecting' && current.state !== 'backoff') connectedAt = performance.now();
-    if (performance.now() - connectedAt < HOMELESS_MS) return;
+    if (performance.now() - connectedAt < FAILOVER_AFTER_MS) return;
     connectedAt = performance.now();
-    void moveOn(server, cluster.value?.members.flatMap((member) => member.clientUrls) ?? []);
+    void failOver(server, cluster.value?.members.flatMap((member) => member.clientUrls) ?? []);
   }, 1_000);
   const readable = who && (await readableServices(server, who).catch(() => undefined));
   const shown = (readable ?? ['*']).map((name) => followServices(muster, name));
@@ -194,7 +194,7 @@ async function followServices(muster: Client, name: string): Promise<void> {
 }
 
 async function followKeys(muster: Client): Promise<void> {
-  // A lasting failure is told once. The page keeps trying, because rights can be granted while it is open.
+  // A lasting failure is told once. The page keeps trying, because permissions can be granted while it is open.
   let told = '';
   for (;;) {
     try {

@@ -1,5 +1,5 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { home } from '../state/base-url.ts';
+import { baseUrl } from '../state/base-url.ts';
 import { addressOf } from '../state/feed.ts';
 import { type Group, type Row, stateOf } from '../state/groups.ts';
 import { filter, loaded, now, rows, services } from '../state/store.ts';
@@ -73,7 +73,7 @@ function Filter() {
 }
 
 function Nothing() {
-  const example = `curl -X PUT ${home}/v1/services/hello/instances/h1 -H 'content-type: application/json' -d '{"address":"127.0.0.1","port":8080,"ttl":"60s"}'`;
+  const example = `curl -X PUT ${baseUrl}/v1/services/hello/instances/h1 -H 'content-type: application/json' -d '{"address":"127.0.0.1","port":8080,"ttl":"60s"}'`;
   return (
     <div class="card nothing">
       <p>{filter.value === '' ? 'No service is registered yet. Try:' : 'Nothing matches the filter.'}</p>

@@ -3,8 +3,8 @@ import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } fr
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { bundle } from '../bundle.ts';
-import { carryPackage } from './carried-packages.ts';
 import type { Published } from './published.ts';
+import { vendorPackage } from './vendored-packages.ts';
 
 const ROOT = fileURLToPath(new URL('../../../..', import.meta.url));
 const REPOSITORY_FILES = ['LICENSE', 'CHANGELOG.md'];
@@ -24,7 +24,7 @@ export async function buildPackage(what: Published, into: string): Promise<strin
   const directory = join(into, what.name.replace(/^@/, '').replace('/', '-'));
   rmSync(directory, { recursive: true, force: true });
   mkdirSync(directory, { recursive: true });
-  const { dependencies, peers = [], carried = {}, platform, from } = what;
+  const { dependencies, peers = [], vendored = {}, platform, from } = what;
   const dist = join(directory, 'dist');
   await bundle({
     entries: Object.fromEntries(
@@ -33,11 +33,11 @@ export async function buildPackage(what: Published, into: string): Promise<strin
     outDir: dist,
     platform,
     types: JSON.stringify(what.exports).includes('.d.ts'),
-    dependencies: [...dependencies, ...peers, ...Object.keys(carried)],
+    dependencies: [...dependencies, ...peers, ...Object.keys(vendored)],
   });
   const compiled: Record<string, string> = {};
-  for (const [name, entry] of Object.entries(carried)) {
-    Object.assign(compiled, await carryPackage(name, entry, join(ROOT, from), dist));
+  for (const [name, entry] of Object.entries(vendored)) {
+    Object.assign(compiled, await vendorPackage(name, entry, join(ROOT, from), dist));
   }
   for (const name of REPOSITORY_FILES) {
     if (existsSync(join(ROOT, name))) cpSync(join(ROOT, name), join(directory, name));

@@ -27,8 +27,8 @@ export type Published = {
   readonly dependencies: readonly string[];
   /** Peer dependencies, at the ranges that the workspace package gives. */
   readonly peers?: readonly string[];
-  /** Maps vendored packages to their entry files: see `carryPackage`. */
-  readonly carried?: Readonly<Record<string, string>>;
+  /** Maps vendored packages to their entry files: see `vendorPackage`. */
+  readonly vendored?: Readonly<Record<string, string>>;
   readonly platform: 'node' | 'neutral';
 };
 
@@ -83,7 +83,7 @@ export const PUBLISHED: readonly Published[] = [
     bin: { musterd: './dist/musterd.js' },
     // A native module cannot be bundled.
     dependencies: ['@node-rs/bcrypt'],
-    carried: { lmdb: 'node-index.js' },
+    vendored: { lmdb: 'node-index.js' },
     platform: 'node',
   },
   {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock, Prng } from '@muster/base';
 import { fc } from '../../../../test/support/fast-check.ts';
-import { FAILURES_IN_ROW, LEFT_OUT } from '../core/limits.ts';
+import { CONSECUTIVE_FAILURES, EJECTION } from '../core/limits.ts';
 import type { Instance } from '../services/service-view.ts';
 import { Balancer } from './balancer.ts';
 import { RetryBudget } from './retry-budget.ts';
@@ -38,10 +38,10 @@ function balancerWith(zone?: string) {
     }
     return counts;
   };
-  const hear = (target: Target, outcome: Parameters<Balancer['heard']>[1], tookMs = 0) => {
+  const hear = (target: Target, outcome: Parameters<Balancer['record']>[1], tookMs = 0) => {
     const sinceMs = clock.nowMs();
     clock.advance(tookMs);
-    balancer.heard(target, outcome, sinceMs);
+    balancer.record(target, outcome, sinceMs);
   };
   /** Returns the balancer's record of this instance. */
   const targetOf = (view: readonly Instance[], id: string) => {
@@ -138,18 +138,18 @@ test('a balancer leaves out at once whoever cannot be reached, and after failure
   const { clock, hear, spread, targetOf } = balancerWith();
   hear(targetOf(view, 'i-0'), 'unreachable');
   const failing = targetOf(view, 'i-1');
-  for (let i = 1; i < FAILURES_IN_ROW; i++) hear(failing, 'failed');
+  for (let i = 1; i < CONSECUTIVE_FAILURES; i++) hear(failing, 'failed');
   assert.deepEqual(Object.keys(spread(view)).sort(), ['i-2', 'i-3']);
   // Errors alone are forgotten sooner than an ejection ends.
   clock.advance(10_000);
   assert.deepEqual(Object.keys(spread(view)).sort(), ['i-1', 'i-2', 'i-3']);
   hear(failing, 'failed');
   assert.deepEqual(Object.keys(spread(view)).sort(), ['i-2', 'i-3']);
-  clock.advance(LEFT_OUT.firstMs);
+  clock.advance(EJECTION.firstMs);
   assert.equal(Object.keys(spread(view)).length, 4);
   // The instance fails again after its ejection, so the next ejection lasts longer.
   hear(targetOf(view, 'i-0'), 'unreachable');
-  clock.advance(LEFT_OUT.firstMs);
+  clock.advance(EJECTION.firstMs);
   assert.equal(spread(view)['i-0'], undefined);
 });
 
@@ -160,7 +160,7 @@ test('a balancer takes back whoever was registered anew, and forgives for an ans
   const longAgo = clock.nowMs();
   clock.advance(100);
   hear(target, 'unreachable');
-  balancer.heard(target, 'answered', longAgo);
+  balancer.record(target, 'answered', longAgo);
   clock.advance(15_000);
   assert.equal(spread(view)['i-0'], undefined);
   hear(target, 'answered');
@@ -253,7 +253,7 @@ test('whatever fails, somebody is called as long as anybody can be, and at most 
           assert.ok(second !== target);
           assert.equal(second !== undefined, callable.length > 1);
           clock.advance(10);
-          balancer.heard(target, outcome, clock.nowMs() - 10);
+          balancer.record(target, outcome, clock.nowMs() - 10);
           const out = balancer.explain(view).instances.filter(({ why }) => why.startsWith('left out'));
           assert.ok(out.length <= up.length / 2);
         }
@@ -394,9 +394,9 @@ test('aborts count as timeouts only if they come one after another, after the sa
     const target = choose(many(1));
     for (const waitedMs of waitsMs) {
       clock.advance(pauseMs);
-      balancer.heard(target, 'aborted', clock.nowMs() - waitedMs);
+      balancer.record(target, 'aborted', clock.nowMs() - waitedMs);
     }
-    return target.isFailing(clock.nowMs());
+    return target.isEjected(clock.nowMs());
   };
   assert.equal(isEjectedAfter([200, 203, 201, 206, 200, 202], 200), true);
   assert.equal(isEjectedAfter([1000, 1900, 1300, 1700, 1100, 1500, 2000], 2000), false);
@@ -408,12 +408,12 @@ test('long polls keep other calls out of their zone only until one has been answ
   const view = [instance('home', { zone: 'a' }), instance('away', { zone: 'b' })];
   const { clock, choose, spread } = balancerWith('a');
   const home = choose(view);
-  for (let i = 0; i < 3; i++) home.asked(clock.nowMs());
+  for (let i = 0; i < 3; i++) home.requestStarted(clock.nowMs());
   clock.advance(500);
   assert.deepEqual(spread(view), { away: 2000 });
   clock.advance(1000);
   assert.equal(choose(view), home);
-  home.asked(clock.nowMs());
+  home.requestStarted(clock.nowMs());
   home.responded();
   clock.advance(500);
   assert.deepEqual(spread(view), { home: 2000 });

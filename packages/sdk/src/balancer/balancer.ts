@@ -2,11 +2,11 @@ import type { Chance, Clock } from '@muster/base';
 import { ERROR_RATE, LATENCY_TOLERANCE } from '../core/limits.ts';
 import type { Instance } from '../services/service-view.ts';
 import { instanceIdentity } from '../watch/item-shapes.ts';
-import { exclusion, GROUPS, type Group, type Plan, planOf } from './priority-set.ts';
-import { ownerOf } from './rendezvous-hash.ts';
+import { buildPrioritySet, exclusion, PRIORITIES, type Priority, type PrioritySet } from './priority-set.ts';
+import { pickByHash } from './rendezvous-hash.ts';
 import type { Candidate } from './retained-view.ts';
 import { type Outcome, Target } from './target.ts';
-import { Draw } from './weighted-set.ts';
+import { WeightedSet } from './weighted-set.ts';
 
 type BalancerOptions = {
   readonly clock: Pick<Clock, 'nowMs'>;
@@ -45,14 +45,14 @@ export type Explanation = {
 };
 
 /**
- * Chooses an instance for each request. It draws two by weight and takes the one expected to respond sooner, preferring
+ * Chooses an instance for each request. It picks two by weight and takes the one expected to respond sooner, preferring
  * the client's zone while that has capacity, and instances without errors. It needs nothing from the registry, so it also works on a stale view.
  */
 export class Balancer {
   readonly #options: BalancerOptions;
-  #shown: readonly Candidate[] = [];
+  #instances: readonly Candidate[] = [];
   #targets = new Map<string, Target>();
-  readonly #plans = new Map<Scheme | undefined, Plan>();
+  readonly #prioritySets = new Map<Scheme | undefined, PrioritySet>();
   /** `explain` describes the choices for the scheme of the last request. */
   #scheme: Scheme | undefined;
   #last: { readonly target: Target; readonly why: () => string } | undefined;
@@ -68,44 +68,50 @@ export class Balancer {
     nowMs = this.#options.clock.nowMs(),
   ): Target | undefined {
     this.#scheme = scheme;
-    const plan = this.#planOf(instances, nowMs, scheme);
-    const among = not ? drawForRetry(plan, not, nowMs) : plan.first;
+    const priorities = this.#prioritiesOf(instances, nowMs, scheme);
+    const among = not ? candidatesForRetry(priorities, not, nowMs) : priorities.first;
     if (!among) return undefined;
-    const { group, draw } = among;
-    if (affinity !== undefined) return this.#owner(affinity, draw, plan, group, nowMs);
-    const usual = group === 'serving' && !not ? this.#nearOrFar(plan) : draw;
-    const target = this.#lessBusy(usual, remarkOn(group), nowMs);
+    const { priority, candidates } = among;
+    if (affinity !== undefined)
+      return this.#chooseByAffinity(affinity, candidates, priorities, priority, nowMs);
+    const usual = priority === 'serving' && !not ? this.#chooseLocality(priorities) : candidates;
+    const target = this.#leastLoaded(usual, remarkOn(priority), nowMs);
     if (not || target.errorRate(nowMs) <= ERROR_RATE.tolerated) return target;
-    const better = reliableOf([usual, plan.groups.get('serving'), plan.groups.get('suspect')], target, nowMs);
+    const better = reliableOf(
+      [usual, priorities.groups.get('serving'), priorities.groups.get('suspect')],
+      target,
+      nowMs,
+    );
     return better
-      ? this.#lessBusy(better, ` in place of ${target.instance.id}, which has errors`, nowMs)
+      ? this.#leastLoaded(better, ` in place of ${target.instance.id}, which has errors`, nowMs)
       : target;
   }
 
   /** Records the outcome of a request that began at `sinceMs`. `latencyMs` is the time until its headers, if they came earlier. */
-  heard(
+  record(
     target: Target,
     outcome: Outcome,
     sinceMs: number,
     latencyMs?: number,
     nowMs = this.#options.clock.nowMs(),
   ): void {
-    if (target.heard(outcome, sinceMs, nowMs, latencyMs ?? nowMs - sinceMs)) this.#plans.clear();
+    if (target.record(outcome, sinceMs, nowMs, latencyMs ?? nowMs - sinceMs)) this.#prioritySets.clear();
   }
 
   explain(instances: readonly Candidate[]): Explanation {
     const nowMs = this.#options.clock.nowMs();
-    const plan = this.#planOf(instances, nowMs, this.#scheme);
-    const groups = new Map<Target, Group>();
-    for (const [group, { targets }] of plan.groups) for (const target of targets) groups.set(target, group);
-    const first = plan.first?.group;
+    const priorities = this.#prioritiesOf(instances, nowMs, this.#scheme);
+    const groups = new Map<Target, Priority>();
+    for (const [priority, { targets }] of priorities.groups)
+      for (const target of targets) groups.set(target, priority);
+    const first = priorities.first?.priority;
     return {
       instances: [...this.#targets.values()].map((target) => ({
         instance: target.instance,
         called: groups.has(target) && groups.get(target) === first,
         why:
           exclusion(target.instance) ??
-          this.#standing(target, groups.get(target), plan, nowMs) + expiry(target.instance),
+          this.#describe(target, groups.get(target), priorities, nowMs) + expiry(target.instance),
         inFlight: target.inFlight,
         latencyMs: target.latencyMs(nowMs),
       })),
@@ -113,19 +119,19 @@ export class Balancer {
     };
   }
 
-  #planOf(instances: readonly Candidate[], nowMs: number, scheme: Scheme | undefined): Plan {
-    if (instances !== this.#shown) this.#show(instances);
-    const known = this.#plans.get(scheme);
+  #prioritiesOf(instances: readonly Candidate[], nowMs: number, scheme: Scheme | undefined): PrioritySet {
+    if (instances !== this.#instances) this.#updateTargets(instances);
+    const known = this.#prioritySets.get(scheme);
     if (known && nowMs < known.untilMs) return known;
     const all = [...this.#targets.values()];
     const fitting = scheme ? all.filter(({ instance }) => URLS_FOR[scheme].test(instance.url ?? '')) : all;
-    let plan = planOf(fitting, this.#options.zone, nowMs);
-    if (plan.groups.size === 0) plan = planOf(all, this.#options.zone, nowMs);
-    this.#plans.set(scheme, plan);
-    return plan;
+    let priorities = buildPrioritySet(fitting, this.#options.zone, nowMs);
+    if (priorities.groups.size === 0) priorities = buildPrioritySet(all, this.#options.zone, nowMs);
+    this.#prioritySets.set(scheme, priorities);
+    return priorities;
   }
 
-  #show(instances: readonly Candidate[]): void {
+  #updateTargets(instances: readonly Candidate[]): void {
     const targets = new Map<string, Target>();
     for (const instance of instances) {
       const identity = instanceIdentity(instance);
@@ -133,34 +139,40 @@ export class Balancer {
       known?.update(instance);
       targets.set(identity, known ?? new Target(instance));
     }
-    this.#shown = instances;
+    this.#instances = instances;
     this.#targets = targets;
-    this.#plans.clear();
+    this.#prioritySets.clear();
   }
 
-  #nearOrFar({ near, far, nearPart }: Plan): Draw {
-    const stays = far === undefined || (near !== undefined && this.#options.prng.float() < nearPart);
-    return (stays ? near : far) as Draw;
+  #chooseLocality({ local, remote, localRatio }: PrioritySet): WeightedSet {
+    const stays = remote === undefined || (local !== undefined && this.#options.prng.float() < localRatio);
+    return (stays ? local : remote) as WeightedSet;
   }
 
   /** A key moves only if its owner has been ejected, or would be if that were not limited to half. */
-  #owner(affinity: string, draw: Draw, plan: Plan, group: Group, nowMs: number): Target {
-    const first = ownerOf(affinity, draw.targets) as Target;
-    const better = first.isFailing(nowMs)
-      ? reliableOf([draw, plan.groups.get('suspect')], first, nowMs)
+  #chooseByAffinity(
+    affinity: string,
+    candidates: WeightedSet,
+    priorities: PrioritySet,
+    priority: Priority,
+    nowMs: number,
+  ): Target {
+    const first = pickByHash(affinity, candidates.targets) as Target;
+    const better = first.isEjected(nowMs)
+      ? reliableOf([candidates, priorities.groups.get('suspect')], first, nowMs)
       : undefined;
-    const target = better ? (ownerOf(affinity, better.targets) as Target) : first;
-    this.#last = { target, why: () => `affinity ${JSON.stringify(affinity)}${remarkOn(group)}` };
+    const target = better ? (pickByHash(affinity, better.targets) as Target) : first;
+    this.#last = { target, why: () => `affinity ${JSON.stringify(affinity)}${remarkOn(priority)}` };
     return target;
   }
 
-  #lessBusy(draw: Draw, remark: string, nowMs: number): Target {
-    const [first, second] = draw.two(this.#options.prng);
+  #leastLoaded(candidates: WeightedSet, remark: string, nowMs: number): Target {
+    const [first, second] = candidates.pickTwo(this.#options.prng);
     if (!second) {
       this.#last = { target: first, why: () => `the only one${remark}` };
       return first;
     }
-    const weight = draw.total / draw.targets.length;
+    const weight = candidates.total / candidates.targets.length;
     const isSecond = isSooner(second, first, weight, nowMs);
     const target = isSecond ? second : first;
     const other = isSecond ? first : second;
@@ -172,19 +184,19 @@ export class Balancer {
     return target;
   }
 
-  #standing(target: Target, group: Group | undefined, plan: Plan, nowMs: number): string {
-    if (!group) return `its url does not fit a request over ${this.#scheme}`;
-    const trouble = `${target.trouble}, for ${Math.ceil((target.failingUntilMs - nowMs) / 1000)} s more`;
-    if (group === 'failing') return `left out after ${trouble}`;
-    if (group !== 'serving') return `${group}: called when no other is left`;
-    if (target.isFailing(nowMs)) return `called less after ${trouble}: half are left out already`;
+  #describe(target: Target, priority: Priority | undefined, priorities: PrioritySet, nowMs: number): string {
+    if (!priority) return `its url does not fit a request over ${this.#scheme}`;
+    const ejectionReason = `${target.ejectionReason}, for ${Math.ceil((target.ejectedUntilMs - nowMs) / 1000)} s more`;
+    if (priority === 'failing') return `left out after ${ejectionReason}`;
+    if (priority !== 'serving') return `${priority}: called when no other is left`;
+    if (target.isEjected(nowMs)) return `called less after ${ejectionReason}: half are left out already`;
     if (target.isStalled(nowMs)) return `called less while its ${target.inFlight} calls get no response`;
     const errorRate = target.errorRate(nowMs);
     if (errorRate > ERROR_RATE.reliable)
       return `called less after errors in ${Math.round(errorRate * 100)} % of its recent calls`;
     const { zone } = this.#options;
-    if (!plan.near || !plan.far) return 'serving';
-    const percent = Math.round(plan.nearPart * 100);
+    if (!priorities.local || !priorities.remote) return 'serving';
+    const percent = Math.round(priorities.localRatio * 100);
     return target.instance.zone === zone
       ? `serving, in the local zone, which gets ${percent} % of the calls`
       : `serving, in another zone: those get ${100 - percent} % of the calls`;
@@ -192,25 +204,33 @@ export class Balancer {
 }
 
 /** A retry prefers any instance that neither fails nor is stalled. */
-function drawForRetry({ groups }: Plan, tried: readonly Target[], nowMs: number): Plan['first'] {
+function candidatesForRetry(
+  { groups }: PrioritySet,
+  tried: readonly Target[],
+  nowMs: number,
+): PrioritySet['first'] {
   const failed = new Set(tried);
   for (const mayFail of [false, true]) {
-    for (const group of GROUPS) {
+    for (const priority of PRIORITIES) {
       const others = groups
-        .get(group)
+        .get(priority)
         ?.targets.filter((one) => !failed.has(one) && (mayFail || one.errorRate(nowMs) < 1));
-      if (others?.length) return { group, draw: new Draw(others) };
+      if (others?.length) return { priority, candidates: new WeightedSet(others) };
     }
   }
   return undefined;
 }
 
-/** Returns the instances that have clearly fewer errors than `target`, from the first draw that has any. */
-function reliableOf(draws: readonly (Draw | undefined)[], target: Target, nowMs: number): Draw | undefined {
+/** Returns the instances that have clearly fewer errors than `target`, from the first set that has any. */
+function reliableOf(
+  sets: readonly (WeightedSet | undefined)[],
+  target: Target,
+  nowMs: number,
+): WeightedSet | undefined {
   const most = Math.min(ERROR_RATE.reliable, target.errorRate(nowMs) - ERROR_RATE.tolerated);
-  for (const draw of new Set(draws)) {
-    const reliable = draw?.targets.filter((one) => one.errorRate(nowMs) <= most);
-    if (reliable?.length) return new Draw(reliable);
+  for (const candidates of new Set(sets)) {
+    const reliable = candidates?.targets.filter((one) => one.errorRate(nowMs) <= most);
+    if (reliable?.length) return new WeightedSet(reliable);
   }
   return undefined;
 }
@@ -222,11 +242,11 @@ function expiry({ suspect, trusted }: Candidate): string {
   return trusted ? kept : '; it has expired in the registry';
 }
 
-const remarkOn = (group: Group) => (group === 'serving' ? '' : `, all of them ${group}`);
+const remarkOn = (priority: Priority) => (priority === 'serving' ? '' : `, all of them ${priority}`);
 
 /** Returns whether `one` is expected to respond before `other`. `weight` is the average weight of all candidates. */
 function isSooner(one: Target, other: Target, weight: number, nowMs: number): boolean {
-  if (one.isFailing(nowMs) !== other.isFailing(nowMs)) return other.isFailing(nowMs);
+  if (one.isEjected(nowMs) !== other.isEjected(nowMs)) return other.isEjected(nowMs);
   const work = ({ inFlight, instance }: Target) => (inFlight * weight) / instance.weight + 1;
   const latency = one.isMeasured ? one.latencyMs(nowMs) : undefined;
   const otherLatency = other.isMeasured ? other.latencyMs(nowMs) : undefined;

@@ -3,22 +3,22 @@ import { isServing, parseUrl } from '@muster/contract';
 import type { Instance } from '../services/service-view.ts';
 import type { Candidate } from './retained-view.ts';
 import type { Target } from './target.ts';
-import { Draw } from './weighted-set.ts';
+import { WeightedSet } from './weighted-set.ts';
 
-/** The groups in order of preference. A group is used only if the earlier ones have no instance left for the request. */
-export const GROUPS = ['serving', 'suspect', 'critical', 'draining', 'failing'] as const;
-export type Group = (typeof GROUPS)[number];
+/** The priority levels, best first. A level is used only if the earlier ones have no instance left for the request. */
+export const PRIORITIES = ['serving', 'suspect', 'critical', 'draining', 'failing'] as const;
+export type Priority = (typeof PRIORITIES)[number];
 
-export type Plan = {
-  readonly groups: ReadonlyMap<Group, Draw>;
-  /** The most preferred group that has instances. */
-  readonly first: { readonly group: Group; readonly draw: Draw } | undefined;
-  /** `near` holds the serving instances in the client's zone, and `far` holds the other serving instances. */
-  readonly near: Draw | undefined;
-  readonly far: Draw | undefined;
+export type PrioritySet = {
+  readonly groups: ReadonlyMap<Priority, WeightedSet>;
+  /** The highest priority level that has instances. */
+  readonly first: { readonly priority: Priority; readonly candidates: WeightedSet } | undefined;
+  /** `local` holds the serving instances in the client's zone, and `remote` holds the other serving instances. */
+  readonly local: WeightedSet | undefined;
+  readonly remote: WeightedSet | undefined;
   /** The fraction of requests that stays in the client's zone. */
-  readonly nearPart: number;
-  /** The plan expires at this time, when the next ejection ends. */
+  readonly localRatio: number;
+  /** The set expires at this time, when the next ejection ends. */
   readonly untilMs: number;
 };
 
@@ -31,30 +31,34 @@ export function exclusion({ status, weight, url }: Instance): string | undefined
   return parseUrl(url) ? undefined : `${url} is not a valid url`;
 }
 
-export function planOf(targets: readonly Target[], zone: string | undefined, nowMs: number): Plan {
+export function buildPrioritySet(
+  targets: readonly Target[],
+  zone: string | undefined,
+  nowMs: number,
+): PrioritySet {
   const callable = targets.filter(({ instance }) => exclusion(instance) === undefined);
-  const failing = leftOut(callable, nowMs);
-  const members = new Map<Group, Target[]>();
+  const failing = ejectedOf(callable, nowMs);
+  const members = new Map<Priority, Target[]>();
   for (const target of callable) {
-    const group = failing.has(target) ? 'failing' : groupOf(target.instance);
-    const others = members.get(group);
+    const priority = failing.has(target) ? 'failing' : priorityOf(target.instance);
+    const others = members.get(priority);
     if (others) others.push(target);
-    else members.set(group, [target]);
+    else members.set(priority, [target]);
   }
   const serving = members.get('serving') ?? [];
-  // If more fail than can be left out, the weights of the zones no longer tell where requests succeed.
-  const heedsZone = !serving.some((target) => target.isFailing(nowMs));
-  const groups = new Map([...members].map(([group, them]) => [group, new Draw(them)]));
-  const group = GROUPS.find((one) => groups.has(one));
+  // If more fail than can be ejected, the weights of the zones no longer tell where requests succeed.
+  const heedsZone = !serving.some((target) => target.isEjected(nowMs));
+  const groups = new Map([...members].map(([priority, them]) => [priority, new WeightedSet(them)]));
+  const priority = PRIORITIES.find((one) => groups.has(one));
   return {
     groups,
-    first: group && { group, draw: groups.get(group) as Draw },
+    first: priority && { priority, candidates: groups.get(priority) as WeightedSet },
     ...zonesOf(serving, callable, heedsZone ? zone : undefined),
-    untilMs: Math.min(...callable.filter((t) => t.isFailing(nowMs)).map((t) => t.failingUntilMs)),
+    untilMs: Math.min(...callable.filter((t) => t.isEjected(nowMs)).map((t) => t.ejectedUntilMs)),
   };
 }
 
-function groupOf(instance: Candidate): Group {
+function priorityOf(instance: Candidate): Priority {
   if (instance.status === 'draining') return 'draining';
   if (!isServing(instance)) return 'critical';
   return instance.suspect && !instance.trusted ? 'suspect' : 'serving';
@@ -64,10 +68,10 @@ function groupOf(instance: Candidate): Group {
  * Returns the ejected instances, preferring those whose ejection ends last. At most half are ejected: when more fail,
  * the cause is probably this client or a shared dependency.
  */
-function leftOut(callable: readonly Target[], nowMs: number): ReadonlySet<Target> {
+function ejectedOf(callable: readonly Target[], nowMs: number): ReadonlySet<Target> {
   const up = callable.filter(({ instance }) => instance.status === 'up');
-  const failing = up.filter((target) => target.isFailing(nowMs));
-  failing.sort((a, b) => b.failingUntilMs - a.failingUntilMs);
+  const failing = up.filter((target) => target.isEjected(nowMs));
+  failing.sort((a, b) => b.ejectedUntilMs - a.ejectedUntilMs);
   return new Set(failing.slice(0, Math.floor(up.length / 2)));
 }
 
@@ -79,13 +83,13 @@ function zonesOf(
   serving: readonly Target[],
   callable: readonly Target[],
   zone: string | undefined,
-): Pick<Plan, 'near' | 'far' | 'nearPart'> {
-  const isNear = ({ instance }: Target) => zone !== undefined && instance.zone === zone;
-  const near = new Draw(serving.filter(isNear));
-  const far = new Draw(serving.filter((target) => !isNear(target)));
-  if (near.targets.length === 0) return { near: undefined, far, nearPart: 0 };
-  if (far.targets.length === 0) return { near, far: undefined, nearPart: 1 };
+): Pick<PrioritySet, 'local' | 'remote' | 'localRatio'> {
+  const isLocal = ({ instance }: Target) => zone !== undefined && instance.zone === zone;
+  const local = new WeightedSet(serving.filter(isLocal));
+  const remote = new WeightedSet(serving.filter((target) => !isLocal(target)));
+  if (local.targets.length === 0) return { local: undefined, remote, localRatio: 0 };
+  if (remote.targets.length === 0) return { local, remote: undefined, localRatio: 1 };
   const zones = new Set(callable.map(({ instance }) => instance.zone)).size;
-  const nearPart = Math.min(1, (near.total / (near.total + far.total)) * zones);
-  return { near, far, nearPart };
+  const localRatio = Math.min(1, (local.total / (local.total + remote.total)) * zones);
+  return { local, remote, localRatio };
 }

@@ -5,7 +5,7 @@ import type { Target } from './target.ts';
  * Returns the instance with the best score for this key. Keys spread in proportion to weight, and when an instance
  * leaves only its own keys move.
  */
-export function ownerOf(key: string, targets: readonly Target[]): Target | undefined {
+export function pickByHash(key: string, targets: readonly Target[]): Target | undefined {
   const hash = hashOf(key);
   let owner: Target | undefined;
   let lowest = Number.POSITIVE_INFINITY;

@@ -1,7 +1,12 @@
 import type { Chance, Clock, Timer } from '@muster/base';
 import { isServing } from '@muster/contract';
 import { Listeners, type Off } from '../core/events.ts';
-import { PROBE_EVERY_MS, PROBES_MISSED_MAX, REGISTRATION_TTL_MS, VACANT_URLS_MAX } from '../core/limits.ts';
+import {
+  PROBE_INTERVAL_MS,
+  PROBES_MISSED_MAX,
+  REGISTRATION_TTL_MS,
+  VACANT_URLS_MAX,
+} from '../core/limits.ts';
 import type { Diff, Instance } from '../services/service-view.ts';
 import { instanceIdentity } from '../watch/item-shapes.ts';
 
@@ -11,7 +16,7 @@ export type Candidate = Instance & { readonly trusted?: true };
 export type Change = Pick<Diff, 'added' | 'changed' | 'removed'>;
 
 /** The part of a service view that calls need. */
-export type Shown = {
+export type InstanceSource = {
   readonly all: readonly Instance[];
   on(event: 'change', listener: (change: Change) => void): Off;
   close(): Promise<void>;
@@ -27,7 +32,7 @@ type RetainedViewOptions = {
   readonly prng: Chance;
   readonly probe: Probe;
   /** Opens the whole service if the view has a filter, because an instance may come back outside the filter. */
-  readonly unfiltered?: (() => Promise<Shown>) | undefined;
+  readonly unfiltered?: (() => Promise<InstanceSource>) | undefined;
 };
 
 type Retained = {
@@ -47,7 +52,7 @@ type Retained = {
 export class RetainedView {
   /** Reports that `all` has changed although the view has not. The changes of one moment are reported together. */
   readonly changes = new Listeners<void>();
-  readonly #view: Shown;
+  readonly #view: InstanceSource;
   readonly #options: RetainedViewOptions;
   /** The retained instances by URL, and their URLs by identity. */
   readonly #retained = new Map<string, Retained>();
@@ -55,12 +60,12 @@ export class RetainedView {
   /** The URLs whose processes have ended, with the times until which a registration of theirs may be left, oldest first. */
   readonly #vacant = new Map<string, number>();
   readonly #off: Off;
-  #unfiltered: Promise<Shown | undefined> | undefined;
+  #unfiltered: Promise<InstanceSource | undefined> | undefined;
   /** This caches `all` for one state of the view. */
   #merged: { readonly of: readonly Instance[]; readonly all: readonly Candidate[] } | undefined;
   #report: Timer | undefined;
 
-  constructor(view: Shown, options: RetainedViewOptions) {
+  constructor(view: InstanceSource, options: RetainedViewOptions) {
     this.#view = view;
     this.#options = options;
     this.#off = view.on('change', (change) => this.#onChange(change));
@@ -126,7 +131,7 @@ export class RetainedView {
     );
   }
 
-  #follow(whole: Shown): Shown {
+  #follow(whole: InstanceSource): InstanceSource {
     this.#supersede(whole.all);
     whole.on('change', ({ added, changed }) =>
       this.#supersede([...added, ...changed.map(({ after }) => after)]),
@@ -152,7 +157,9 @@ export class RetainedView {
       if ((missed === 0) !== (retained.missed === 0)) this.#changed();
       retained.missed = missed;
       // All callers saw the expiry at the same moment, and must not keep probing in step.
-      const timer = clock.schedule(PROBE_EVERY_MS * (0.5 + prng.float()), () => this.#probe(url, retained));
+      const timer = clock.schedule(PROBE_INTERVAL_MS * (0.5 + prng.float()), () =>
+        this.#probe(url, retained),
+      );
       retained.cancel = () => clock.cancel(timer);
     });
   }

@@ -1,5 +1,5 @@
 import type { Clock } from '@muster/base';
-import { RETRY_MEMORY_MS, RETRY_PART, RETRY_RESERVE } from '../core/limits.ts';
+import { RETRY_DECAY_MS, RETRY_RATIO, RETRY_RESERVE } from '../core/limits.ts';
 
 /**
  * Limits retries to a fraction of recent requests, plus a small reserve. Without a limit, an overloaded service would
@@ -36,10 +36,10 @@ export class RetryBudget {
   #pass(): void {
     const nowMs = this.#clock.nowMs();
     const passedMs = nowMs - this.#atMs;
-    const kept = Math.exp(-passedMs / RETRY_MEMORY_MS);
+    const kept = Math.exp(-passedMs / RETRY_DECAY_MS);
     // The requests are assumed to be evenly spaced, so the earlier ones have decayed too.
-    const keptOfCalls = passedMs > 0 ? ((1 - kept) * RETRY_MEMORY_MS) / passedMs : 1;
-    this.#earned = this.#earned * kept + this.#calls * RETRY_PART * keptOfCalls;
+    const keptOfCalls = passedMs > 0 ? ((1 - kept) * RETRY_DECAY_MS) / passedMs : 1;
+    this.#earned = this.#earned * kept + this.#calls * RETRY_RATIO * keptOfCalls;
     this.#reserve = Math.min(RETRY_RESERVE.most, this.#reserve + (passedMs / 1000) * RETRY_RESERVE.perSecond);
     this.#atMs = nowMs;
     this.#calls = 0;

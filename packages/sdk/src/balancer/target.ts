@@ -1,10 +1,10 @@
 import {
+  CLIENT_ERROR_WEIGHT,
+  CONSECUTIVE_FAILURES,
+  EJECTION,
   ERROR_RATE,
   ERROR_WEIGHT,
-  FAILURES_IN_ROW,
-  LATENCY_MEMORY_MS,
-  LEFT_OUT,
-  REFUSAL_PART,
+  LATENCY_DECAY_MS,
   STALL,
   TIMED_ABORT,
 } from '../core/limits.ts';
@@ -41,7 +41,7 @@ export type Outcome =
 const ERRORS: Partial<Record<Outcome, number>> = {
   answered: 0,
   redirected: 0,
-  refused: REFUSAL_PART,
+  refused: CLIENT_ERROR_WEIGHT,
   throttled: 1,
   broken: 1,
   failed: 1,
@@ -53,11 +53,11 @@ const ERRORS: Partial<Record<Outcome, number>> = {
 export class Target {
   instance: Candidate;
   readonly identity: string;
-  /** The hash of `identity`, which `ownerOf` uses. */
+  /** The hash of `identity`, which `pickByHash` uses. */
   readonly hash: number;
   inFlight = 0;
   /** The reason for the last ejection. */
-  trouble = '';
+  ejectionReason = '';
   /** The number of requests since the last response, and the times of the first and the last of them. */
   #unanswered = 0;
   #firstAskedMs = 0;
@@ -66,9 +66,9 @@ export class Target {
   /** The moving average of errors per request, now and at the last error. */
   #errorRate = 0;
   readonly #lastError = { rate: 0, atMs: 0 };
-  #leftOutAtMs = 0;
-  #leftOutUntilMs = 0;
-  #timesLeftOut = 0;
+  #ejectedAtMs = 0;
+  #ejectedUntilMs = 0;
+  #ejections = 0;
   #failures = 0;
   /** Broken responses are counted apart, because the good headers of the next one must not excuse them. */
   #broken = 0;
@@ -87,12 +87,12 @@ export class Target {
     const { createRevision, url } = this.instance;
     this.instance = instance;
     if (instance.createRevision === createRevision && instance.url === url) return;
-    this.#forgive();
+    this.#resetFailures();
     this.#errorRate = this.#lastError.rate = 0;
   }
 
   /** Records that a request begins to wait for its response. */
-  asked(nowMs: number): void {
+  requestStarted(nowMs: number): void {
     if (this.inFlight++ === 0) this.#unanswered = 0;
     if (this.#unanswered++ === 0) this.#firstAskedMs = nowMs;
     this.#lastAskedMs = nowMs;
@@ -105,7 +105,7 @@ export class Target {
 
   /** Whether requests pile up without a response. After an ejection, one request at a time has to prove the instance. */
   isStalled(nowMs: number): boolean {
-    const isOnTrial = this.#timesLeftOut > 0;
+    const isOnTrial = this.#ejections > 0;
     if (this.inFlight === 0 || this.#unanswered < (isOnTrial ? 1 : STALL.requests)) return false;
     // The requests may be long polls, which only a further request can show.
     if (nowMs - this.#lastAskedMs > STALL.trialMs + this.#lastAskedMs - this.#firstAskedMs) return false;
@@ -119,17 +119,17 @@ export class Target {
    * avoided instance is tried again, and the first to recover from a common outage does not attract all requests.
    */
   errorRate(nowMs: number): number {
-    if (this.isFailing(nowMs) || this.isStalled(nowMs)) return 1;
+    if (this.isEjected(nowMs) || this.isStalled(nowMs)) return 1;
     const { rate, atMs } = this.#lastError;
-    return rate && rate * Math.exp((atMs - nowMs) / LATENCY_MEMORY_MS);
+    return rate && rate * Math.exp((atMs - nowMs) / LATENCY_DECAY_MS);
   }
 
-  get failingUntilMs(): number {
-    return this.#leftOutUntilMs;
+  get ejectedUntilMs(): number {
+    return this.#ejectedUntilMs;
   }
 
-  isFailing(nowMs: number): boolean {
-    return nowMs < this.#leftOutUntilMs;
+  isEjected(nowMs: number): boolean {
+    return nowMs < this.#ejectedUntilMs;
   }
 
   /** Returns the average time until response headers. It decays, so that a slow instance is eventually tried again. */
@@ -143,11 +143,11 @@ export class Target {
   }
 
   /** Records the outcome of a request that began at `sinceMs`. Returns whether that started or ended an ejection. */
-  heard(outcome: Outcome, sinceMs: number, nowMs: number, latencyMs: number): boolean {
+  record(outcome: Outcome, sinceMs: number, nowMs: number, latencyMs: number): boolean {
     this.#counted(ERRORS[outcome], nowMs);
     switch (outcome) {
       case 'began':
-        if (!this.isFailing(nowMs)) this.#failures = 0;
+        if (!this.isEjected(nowMs)) this.#failures = 0;
         return false;
       case 'answered':
         this.#measured(latencyMs, nowMs);
@@ -161,7 +161,7 @@ export class Target {
         this.#measuredNoFaster(latencyMs, nowMs);
         return false;
       case 'aborted':
-        if (this.#isTimeout(nowMs - sinceMs, nowMs)) return this.heard('failed', sinceMs, nowMs, latencyMs);
+        if (this.#isTimeout(nowMs - sinceMs, nowMs)) return this.record('failed', sinceMs, nowMs, latencyMs);
         // An aborted request gives a lower bound for the latency.
         this.#measured(nowMs - sinceMs, nowMs);
         return false;
@@ -172,7 +172,7 @@ export class Target {
       case 'unreachable':
       case 'absent':
         this.#failures++;
-        return this.#leaveOut(outcome === 'absent' ? 'it was not at its address' : 'no connection', nowMs);
+        return this.#eject(outcome === 'absent' ? 'it was not at its address' : 'no connection', nowMs);
     }
   }
 
@@ -197,33 +197,33 @@ export class Target {
   }
 
   #failed(inRow: number, what: string, nowMs: number): boolean {
-    if (inRow >= FAILURES_IN_ROW) return this.#leaveOut(`${inRow} ${what} in a row`, nowMs);
+    if (inRow >= CONSECUTIVE_FAILURES) return this.#eject(`${inRow} ${what} in a row`, nowMs);
     if (this.#errorRate < ERROR_RATE.ejected) return false;
-    return this.#leaveOut(`errors in ${Math.round(this.#errorRate * 100)} % of its recent calls`, nowMs);
+    return this.#eject(`errors in ${Math.round(this.#errorRate * 100)} % of its recent calls`, nowMs);
   }
 
   #recovered(sinceMs: number, nowMs: number): boolean {
-    const wasFailing = this.isFailing(nowMs);
+    const wasFailing = this.isEjected(nowMs);
     // A request sent before the ejection does not prove that the instance has recovered.
-    if (wasFailing && sinceMs < this.#leftOutAtMs) return false;
-    this.#forgive();
+    if (wasFailing && sinceMs < this.#ejectedAtMs) return false;
+    this.#resetFailures();
     return wasFailing;
   }
 
-  #leaveOut(trouble: string, nowMs: number): boolean {
-    if (this.isFailing(nowMs)) return false;
-    this.trouble = trouble;
+  #eject(ejectionReason: string, nowMs: number): boolean {
+    if (this.isEjected(nowMs)) return false;
+    this.ejectionReason = ejectionReason;
     this.#lastError.rate = Math.max(this.#lastError.rate, ERROR_RATE.ejected);
-    this.#leftOutAtMs = nowMs;
-    this.#leftOutUntilMs = nowMs + Math.min(LEFT_OUT.firstMs * 2 ** this.#timesLeftOut++, LEFT_OUT.maxMs);
+    this.#ejectedAtMs = nowMs;
+    this.#ejectedUntilMs = nowMs + Math.min(EJECTION.firstMs * 2 ** this.#ejections++, EJECTION.maxMs);
     return true;
   }
 
-  #forgive(): void {
+  #resetFailures(): void {
     this.#failures = 0;
     this.#broken = 0;
-    this.#timesLeftOut = 0;
-    this.#leftOutUntilMs = 0;
+    this.#ejections = 0;
+    this.#ejectedUntilMs = 0;
   }
 
   #measured(tookMs: number, nowMs: number): void {
@@ -239,6 +239,6 @@ export class Target {
   }
 
   #kept(nowMs: number): number {
-    return Math.exp((this.#latencyAtMs - nowMs) / LATENCY_MEMORY_MS);
+    return Math.exp((this.#latencyAtMs - nowMs) / LATENCY_DECAY_MS);
   }
 }

@@ -1,8 +1,8 @@
 import type { Chance } from '@muster/base';
 import type { Target } from './target.ts';
 
-/** Draws instances at random, in proportion to their weights. */
-export class Draw {
+/** Picks instances at random, in proportion to their weights. */
+export class WeightedSet {
   readonly targets: readonly Target[];
   /** The sum of all weights. */
   readonly total: number;
@@ -17,8 +17,8 @@ export class Draw {
     this.total = total;
   }
 
-  /** Draws two different instances. The second is `undefined` if there is only one. */
-  two(chance: Chance): readonly [Target, Target | undefined] {
+  /** Picks two different instances. The second is `undefined` if there is only one. */
+  pickTwo(chance: Chance): readonly [Target, Target | undefined] {
     const first = this.#at(chance.float() * this.total);
     if (this.targets.length === 1) return [this.targets[first] as Target, undefined];
     const from = first === 0 ? 0 : (this.#ends[first - 1] as number);

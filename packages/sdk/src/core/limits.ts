@@ -6,9 +6,9 @@ import { CALLER_RETURN_MS } from '@muster/contract';
 /** The default deadline of a call, including its retries. */
 export const CALL_TIMEOUT_MS = 10_000;
 /** A retryable call without a response after this long, or a third of its timeout, also goes to another member. */
-export const PATIENCE_MS = 3_000;
+export const HEDGE_DELAY_MS = 3_000;
 /** A single endpoint may be a load balancer, so a call can have this many attempts in flight there. */
-export const ATTEMPTS_AT_ONE_MAX = 4;
+export const SINGLE_ENDPOINT_ATTEMPTS_MAX = 4;
 /** The longest request timeout that a server accepts. */
 export const SERVER_TIMEOUT_MAX_MS = 60_000;
 /** The backoff between attempts of one call. */
@@ -21,24 +21,24 @@ export const RESPONSE_BYTES_MAX = 64 * 1024 * 1024;
 /** The time allowed for opening a socket and receiving `welcome`. */
 export const SOCKET_OPEN_TIMEOUT_MS = 5_000;
 /** Some proxies never respond to an upgrade, so event streams are tried after this long. */
-export const SOCKET_ANSWER_MS = 3_000;
+export const UPGRADE_TIMEOUT_MS = 3_000;
 /** On event streams, a WebSocket is tried again after this long. The wait doubles, because browsers log each failure. */
 export const SOCKET_RETRY = { firstMs: 2_000, maxMs: 30_000 } as const;
 /** The heartbeat interval of an event stream, and the silence after which the stream counts as dead. */
 export const STREAM_HEARTBEAT_MS = 15_000;
 export const STREAM_SILENT_MS = 20_000;
 /** The longest wait before a reconnect or a new subscription. */
-const RETURN_WAIT_MAX_MS = 5_000;
+const RECONNECT_DELAY_MAX_MS = 5_000;
 /** The backoff before a reconnect. The first attempt waits at most `firstMs`. */
-export const SOCKET_BACKOFF = { firstMs: 40, maxMs: RETURN_WAIT_MAX_MS } as const;
+export const SOCKET_BACKOFF = { firstMs: 40, maxMs: RECONNECT_DELAY_MAX_MS } as const;
 /** A socket that stays open for this long resets the backoff. */
-export const SOCKET_SOUND_MS = 2_000;
+export const SOCKET_STABLE_MS = 2_000;
 /** The client pings a member whose heartbeat is this late. */
 export const HEARTBEAT_GRACE_MS = 2_000;
 /** The socket counts as dead if a ping gets no response for this long. */
-export const PING_ANSWER_MS = 3_000;
+export const PING_TIMEOUT_MS = 3_000;
 /** The backoff before resubscribing after the server has ended a subscription. */
-export const SUBSCRIBE_BACKOFF = { firstMs: 100, maxMs: RETURN_WAIT_MAX_MS } as const;
+export const SUBSCRIBE_BACKOFF = { firstMs: 100, maxMs: RECONNECT_DELAY_MAX_MS } as const;
 
 /** A member closes the socket, which all subscriptions share, if a frame exceeds 64 KiB (`--max-frame-bytes`). */
 export const SELECTION_BYTES_MAX = 60_000;
@@ -58,7 +58,7 @@ export const KEEPALIVE_BACKOFF = { firstMs: 100, maxMs: 1_000 } as const;
 /** The backoff after a failed registration, which is retried without limit. */
 export const REGISTER_BACKOFF = { firstMs: 100, maxMs: 10_000 } as const;
 /** A registration that stays intact for this long resets its repair backoff. */
-export const REPAIR_CALM_MS = 30_000;
+export const REPAIR_BACKOFF_RESET_MS = 30_000;
 /** A registration remembers this many of its lease ids, to recognize its own late puts. */
 export const OWN_LEASES_MAX = 16;
 /** The first put waits this long for the first health check, and then registers the instance as `starting`. */
@@ -71,7 +71,7 @@ export const LEAVE_WAIT_MS = 1_000;
 export const DEREGISTER_TIMEOUT_MS = 3_000;
 
 /** If a member's name takes longer to resolve, the route to the next member is looked for too. */
-export const ROUTE_PATIENCE_MS = 250;
+export const ROUTE_LOOKUP_MS = 250;
 /** The pause before looking again if there is no route to any member. */
 export const ROUTE_RETRY_MS = 1_000;
 /** A registered server checks at this interval that its host still has the address. */
@@ -86,13 +86,13 @@ export const LAST_CALLS_MS = 50;
 /** A server gets this long to finish its requests in flight. Kubernetes kills a pod after thirty seconds. */
 export const FINISH_MS = 20_000;
 /** A closing server ends its idle connections at this interval. */
-export const IDLE_LOOK_MS = 50;
+export const IDLE_CHECK_MS = 50;
 /** An HTTP health check that takes longer than this counts as `critical`. */
 export const CHECK_TIMEOUT_MS = 3_000;
 /** The duration of one long poll for observers. */
-export const OBSERVERS_HELD_MS = 500;
+export const OBSERVERS_POLL_MS = 500;
 /** If that poll is overdue by this much, the registry counts as unreachable. */
-export const OBSERVERS_LATE_MS = 2_000;
+export const OBSERVERS_GRACE_MS = 2_000;
 
 /** A waiting call logs a warning after the first of these times, and repeats it at the second. */
 export const WAIT_WARN_MS = 3_000;
@@ -105,19 +105,19 @@ export const PROBE_TIMEOUT_MS = 1_000;
  * as suspects.
  */
 export const MASS_LOSS_MIN = 3;
-export const MASS_LOSS_PART = 0.5;
+export const MASS_LOSS_RATIO = 0.5;
 export const MASS_LOSS_WINDOW_MS = 10_000;
 export const SUSPECT_MAX_MS = 60_000;
 /** A caller connects to each expired instance that it retains about this often, and to so many at a time. */
-export const PROBE_EVERY_MS = 15_000;
-export const PROBES_AT_ONCE = 32;
+export const PROBE_INTERVAL_MS = 15_000;
+export const PROBE_CONCURRENCY = 32;
 /** A retained instance is dropped after this many unanswered probes in a row. */
 export const PROBES_MISSED_MAX = 4;
 /**
  * A caller asks who else is registered at so many URLs in one request, and pauses between rounds. The names of one server
  * register within `siblingMs` of each other.
  */
-export const SUCCESSOR_CHECK = { urls: 32, pauseMs: 1_000, siblingMs: 250 } as const;
+export const ADDRESS_REUSE_CHECK = { urls: 32, pauseMs: 1_000, siblingMs: 250 } as const;
 /** A caller remembers at most this many URLs of a service at which it has seen a process end. */
 export const VACANT_URLS_MAX = 1_024;
 
@@ -134,7 +134,7 @@ export const LOCK_CALL_MS = 3_000;
 /** `release` waits this long for the registry, and `close` waits this long for functions that hold a lock. */
 export const LOCK_RELEASE_MS = 3_000;
 /** The page size for reading a lock's queue. A page may include keys to skip, such as those of the lock `a/b` under `a`. */
-export const LOCK_LOOK_ITEMS = 16;
+export const LOCK_PAGE_SIZE = 16;
 /** Locks use at most this many watches per socket. A member allows 256, and the application needs some too. */
 export const LOCK_WATCHES_MAX = 64;
 /** A registration watches its key on another socket if one has this many subscriptions already. */
@@ -145,11 +145,11 @@ export const LOCK_WAITERS_MAX = 10_000;
 export const QUEUE_BACKOFF = { firstMs: 100, maxMs: 5_000 } as const;
 
 /** The time constant with which a measured latency or error rate decays. */
-export const LATENCY_MEMORY_MS = 10_000;
+export const LATENCY_DECAY_MS = 10_000;
 /** An instance counts as slower than another only when it takes more than this many times as long. */
 export const LATENCY_TOLERANCE = 2;
 /** An instance is ejected after this many consecutive failures, or after one failure to connect. */
-export const FAILURES_IN_ROW = 5;
+export const CONSECUTIVE_FAILURES = 5;
 /** The weight of one request in an instance's error rate. */
 export const ERROR_WEIGHT = 0.1;
 /**
@@ -158,7 +158,7 @@ export const ERROR_WEIGHT = 0.1;
  */
 export const ERROR_RATE = { tolerated: 0.15, reliable: 0.25, ejected: 0.45 } as const;
 /** A status from 400 to 499 counts as this fraction of an error, because it is usually the request's fault. */
-export const REFUSAL_PART = 0.2;
+export const CLIENT_ERROR_WEIGHT = 0.2;
 /**
  * An instance is stalled if it has not responded to so many requests, for `ms` and for `latencies` times its latency. It gets
  * another request after `trialMs`, and further ones after doubling pauses.
@@ -167,33 +167,33 @@ export const STALL = { requests: 3, ms: 250, latencies: 4, trialMs: 1_000 } as c
 /** Two aborts come from a timer if they waited at least `leastMs`, equally long within `part`, and ended `apartMs` apart. */
 export const TIMED_ABORT = { leastMs: 50, part: 0.1, apartMs: 10 } as const;
 /** A streamed response or a WebSocket that has lasted this long is a success, however it ends. */
-export const STREAM_SOUND_MS = 5_000;
-const LEFT_OUT_FIRST_MS = 30_000;
+export const STREAM_STABLE_MS = 5_000;
+const EJECTION_FIRST_MS = 30_000;
 /**
  * The duration of an ejection. It outlasts the default ttl of a dead instance, and doubles until the instance responds
  * again.
  */
-export const LEFT_OUT = { firstMs: LEFT_OUT_FIRST_MS, maxMs: 300_000 } as const;
+export const EJECTION = { firstMs: EJECTION_FIRST_MS, maxMs: 300_000 } as const;
 /** The retry budget is this fraction of recent requests, plus a reserve. */
-export const RETRY_PART = 0.2;
-export const RETRY_MEMORY_MS = 10_000;
+export const RETRY_RATIO = 0.2;
+export const RETRY_DECAY_MS = 10_000;
 export const RETRY_RESERVE = { most: 100, perSecond: 10 } as const;
 /** A streamed request body can be retried only if no more than this has been read from it. */
-export const REPEATABLE_BODY_BYTES_MAX = 64 * 1024;
+export const REPLAY_BYTES_MAX = 64 * 1024;
 /** A request that was sent is retried at most this often. */
 export const RETRIES_MAX = 2;
 /** A request tries at most this many ejected instances. */
 export const EJECTED_TRIED_MAX = 10;
 /** If connecting takes longer than this, the request also connects to another instance. RFC 8305 recommends this delay. */
-export const CONNECT_PATIENCE_MS = 250;
+export const CONNECT_ATTEMPT_DELAY_MS = 250;
 /** An instance that accepts no connection within this time is unreachable. */
 export const INSTANCE_CONNECT_TIMEOUT_MS = 3_000;
 /** A new view waits this long for the registry before it starts with the instances of the `cacheFile`. */
-export const CACHE_PATIENCE_MS = 500;
+export const CACHE_FALLBACK_MS = 500;
 /** The `cacheFile` is written at most this often. */
 export const CACHE_WRITE_MS = 1_000;
 /** Calls by name track at most this many services, and evict the least recently used one. */
-export const NAMES_IN_VIEW_MAX = 4_096;
+export const TRACKED_SERVICES_MAX = 4_096;
 /**
  * This many services get their own subscription, and the rest share one. A member allows 256 per socket, and the
  * application needs some too.
@@ -204,25 +204,25 @@ export const CONFIG_RETRY_MS = 10_000;
 /** The first call to a name waits this long for the registry, and then for the shared view, before it finds nobody. */
 export const NAME_CHECK_MS = 1_000;
 /** The list of service names in error messages is cached for this long. */
-export const NAMES_KNOWN_MS = 1_000;
+export const NAMES_CACHE_MS = 1_000;
 
 // These assertions are marked as pure so that bundlers drop them. They compare constants, so checking them in tests is
 // enough. They read no members of objects, because a bundler would keep those reads.
-/* @__PURE__ */ assert(PATIENCE_MS < CALL_TIMEOUT_MS, 'there must be time left to ask another member');
+/* @__PURE__ */ assert(HEDGE_DELAY_MS < CALL_TIMEOUT_MS, 'there must be time left to ask another member');
 /* @__PURE__ */ assert(
-  SOCKET_ANSWER_MS < SOCKET_OPEN_TIMEOUT_MS,
+  UPGRADE_TIMEOUT_MS < SOCKET_OPEN_TIMEOUT_MS,
   'there must be time left for event streams',
 );
 /* @__PURE__ */ assert(
-  3 * OBSERVERS_HELD_MS < OBSERVERS_HELD_MS + OBSERVERS_LATE_MS,
+  3 * OBSERVERS_POLL_MS < OBSERVERS_POLL_MS + OBSERVERS_GRACE_MS,
   'a long poll ends before it would be hedged',
 );
-/* @__PURE__ */ assert(RETURN_WAIT_MAX_MS < CALLER_RETURN_MS, 'a caller returns while drains expect it');
+/* @__PURE__ */ assert(RECONNECT_DELAY_MAX_MS < CALLER_RETURN_MS, 'a caller returns while drains expect it');
 /* @__PURE__ */ assert(DRAIN_MS + FINISH_MS < 30_000, 'a shutdown fits the grace period of Kubernetes');
 /* @__PURE__ */ assert(2 * LEAVE_WAIT_MS < DEREGISTER_TIMEOUT_MS, 'there must be time left to delete it');
 /* @__PURE__ */ assert(LEASE_TTL_MIN_MS <= REGISTRATION_TTL_MS, 'the default ttl is one that is allowed');
 /* @__PURE__ */ assert(MASS_LOSS_WINDOW_MS < SUSPECT_MAX_MS, 'a suspect outlives the mass-loss window');
 /* @__PURE__ */ assert(
-  REGISTRATION_TTL_MS < LEFT_OUT_FIRST_MS,
+  REGISTRATION_TTL_MS < EJECTION_FIRST_MS,
   'a dead instance expires before its ejection ends',
 );

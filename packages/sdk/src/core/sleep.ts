@@ -1,7 +1,7 @@
 import type { Clock } from '@muster/base';
 
 /** Resolves after `ms`, or at once when the signal fires. */
-export function pause(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {
+export function sleep(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {
   if (ms <= 0 || signal?.aborted) return Promise.resolve();
   return new Promise((resolve) => {
     const done = () => {

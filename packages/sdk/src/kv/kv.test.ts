@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { ManualClock, Prng } from '@muster/base';
 import { type Answer, FakeTransport } from '../../test/fake-transport.ts';
 import { Endpoints } from '../transport/endpoints.ts';
-import { RestCaller } from '../transport/rest-client.ts';
+import { RestClient } from '../transport/rest-client.ts';
 import { TransportError } from '../transport/transport.ts';
 import { jsonCodec } from './codec.ts';
 import { createKv, type PutOptions } from './kv.ts';
@@ -18,7 +18,7 @@ async function putThroughABreak(options: PutOptions<string>) {
       ? Promise.reject(new TransportError('ECONNRESET', true))
       : { status: 200, body: { modRevision: 9 } };
   const endpoints = new Endpoints(['a:1', 'b:1'], clock, prng);
-  const kv = createKv(new RestCaller({ endpoints, transport, clock, prng, headers: {} }));
+  const kv = createKv(new RestClient({ endpoints, transport, clock, prng, headers: {} }));
   const outcome = await kv.put('key', 'value', options).then(
     ({ modRevision }) => modRevision,
     ({ ambiguous }) => (ambiguous ? 'ambiguous' : 'failed'),
@@ -37,12 +37,12 @@ test('a write that is aborted or closed after it was sent is ambiguous, and a re
     const prng = new Prng(3);
     const transport = new FakeTransport();
     const endpoints = new Endpoints(['a:1'], clock, prng);
-    const caller = new RestCaller({ endpoints, transport, clock, prng, headers: {} });
-    const kv = createKv(caller);
+    const restClient = new RestClient({ endpoints, transport, clock, prng, headers: {} });
+    const kv = createKv(restClient);
     const controller = new AbortController();
     const { signal } = controller;
     transport.respond = () => {
-      if (transport.requests.length === 2) code === 'CLOSED' ? caller.close() : controller.abort();
+      if (transport.requests.length === 2) code === 'CLOSED' ? restClient.close() : controller.abort();
       return new Promise(() => {});
     };
     const sent = Promise.all([
@@ -72,7 +72,7 @@ test('text with half a character is refused, not sent as another text', async ()
   const transport = new FakeTransport();
   transport.respond = () => ({ status: 200, body: { modRevision: 9, items: [] } });
   const endpoints = new Endpoints(['a:1'], clock, prng);
-  const kv = createKv(new RestCaller({ endpoints, transport, clock, prng, headers: {} }));
+  const kv = createKv(new RestClient({ endpoints, transport, clock, prng, headers: {} }));
   const refusal = { code: 'BAD_REQUEST', message: /surrogate/ };
   await assert.rejects(kv.put('key', 'half \ud83d'), refusal);
   await assert.rejects(kv.get('\udc00'), refusal);
@@ -95,7 +95,7 @@ test('a change that others are always faster with ends when its time is over', a
     return method === 'GET' ? { status: 200, body: entry } : { status: 412, body: {} };
   };
   const endpoints = new Endpoints(['a:1'], clock, prng);
-  const kv = createKv(new RestCaller({ endpoints, transport, clock, prng, headers: {} }));
+  const kv = createKv(new RestClient({ endpoints, transport, clock, prng, headers: {} }));
   const change = (value: string | null) => `${value}+`;
   await assert.rejects(kv.update('k', change, { timeout: '2s' }), { code: 'PRECONDITION_FAILED' });
   assert.equal(clock.nowMs(), 2000);
@@ -135,7 +135,7 @@ test('a proxy that repeats PUT and DELETE applies no write twice', async () => {
     return { status: 200, body: { modRevision: 9 } };
   };
   const endpoints = new Endpoints(['proxy:1'], clock, prng);
-  const kv = createKv(new RestCaller({ endpoints, transport, clock, prng, headers: {} }));
+  const kv = createKv(new RestClient({ endpoints, transport, clock, prng, headers: {} }));
   for (const options of [{}, { ifAbsent: true }, { ifRevision: 1 }, { ttl: '5s' }] as const)
     await kv.put('key', 'value', options);
   await kv.update('key', () => 'value');
@@ -150,7 +150,7 @@ function answering(answer: Answer) {
   transport.respond = ({ url }) =>
     url.includes('//a') ? answer : { status: 404, body: { code: 'KEY_NOT_FOUND' } };
   const endpoints = new Endpoints(['a:1', 'b:1'], clock, prng);
-  return createKv(new RestCaller({ endpoints, transport, clock, prng, headers: {} }));
+  return createKv(new RestClient({ endpoints, transport, clock, prng, headers: {} }));
 }
 
 test('the 404 of a proxy or of a wrong path does not pass for a missing key', async () => {

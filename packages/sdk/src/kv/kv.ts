@@ -12,11 +12,11 @@ import {
   CALL_OPTIONS,
   type CallOptions,
   type CallResult,
-  JSON_BOTH_WAYS,
+  JSON_HEADERS,
   jsonOf,
-  type RestCaller,
+  type RestClient,
 } from '../transport/rest-client.ts';
-import type { Repeat } from '../transport/retry.ts';
+import type { RetryPolicy } from '../transport/retry.ts';
 import { type Codec, type RawValue, rawCodec, textCodec } from './codec.ts';
 import { type Entry, entryOf, type Key } from './entry.ts';
 
@@ -156,30 +156,30 @@ export interface Kv {
   txn(txn: Txn, options?: TxnOptions): Promise<TxnResult>;
 }
 
-const JSON_HEADERS = { accept: 'application/json' } as const;
+const ACCEPT_JSON = { accept: 'application/json' } as const;
 const GET_OPTIONS = { ...CALL_OPTIONS, codec: 1, at: 1, consistency: 1 } as const;
 const DEFAULT_CODEC = textCodec as Codec<unknown>;
 
-export function createKv(caller: RestCaller): Kv {
+export function createKv(restClient: RestClient): Kv {
   const kv: Kv = {
-    get: (key, options = {}) => get(caller, key, options),
-    put: (key, value, options = {}) => put(caller, key, value, options),
-    delete: (key, options = {}) => remove(caller, key, options),
-    list: (selection, options = {}) => list(caller, selection, options),
-    update: (key, change, options = {}) => update(kv, key, change, options, caller.deadline(options)),
-    txn: (txn, options = {}) => commit(caller, txn, options),
+    get: (key, options = {}) => get(restClient, key, options),
+    put: (key, value, options = {}) => put(restClient, key, value, options),
+    delete: (key, options = {}) => remove(restClient, key, options),
+    list: (selection, options = {}) => list(restClient, selection, options),
+    update: (key, change, options = {}) => update(kv, key, change, options, restClient.deadline(options)),
+    txn: (txn, options = {}) => commit(restClient, txn, options),
   };
   return kv;
 }
 
-async function get<T>(caller: RestCaller, key: Key, options: GetOptions<T>): Promise<Entry<T> | null> {
+async function get<T>(restClient: RestClient, key: Key, options: GetOptions<T>): Promise<Entry<T> | null> {
   checkOptions('kv.get', options, GET_OPTIONS);
   const query = readQuery(keyQuery(key), options);
-  const response = await caller.call(
+  const response = await restClient.call(
     {
       method: 'GET',
       path: `/v1/kv?${query}`,
-      headers: JSON_HEADERS,
+      headers: ACCEPT_JSON,
       repeat: 'safe',
       accept: ['KEY_NOT_FOUND'],
     },
@@ -191,7 +191,12 @@ async function get<T>(caller: RestCaller, key: Key, options: GetOptions<T>): Pro
 
 const epochIn = (response: CallResult): string | undefined => response.header('x-store-epoch');
 
-async function put<T>(caller: RestCaller, key: Key, value: T, options: PutOptions<T>): Promise<PutResult> {
+async function put<T>(
+  restClient: RestClient,
+  key: Key,
+  value: T,
+  options: PutOptions<T>,
+): Promise<PutResult> {
   checkOptions('kv.put', options, {
     ...CALL_OPTIONS,
     codec: 1,
@@ -205,12 +210,12 @@ async function put<T>(caller: RestCaller, key: Key, value: T, options: PutOption
   // The server refuses whatever has no id, such as a promise of a lease.
   if (lease !== undefined) query.set('lease', (lease as { id?: string } | null)?.id ?? (lease as string));
   if (options.ttl !== undefined) query.set('ttl', `${Math.ceil(durationMs(options.ttl, 'ttl') / 1000)}s`);
-  const response = await caller.call(
+  const response = await restClient.call(
     {
       method: 'POST',
       path: `/v1/put?${query}`,
       headers: {
-        ...JSON_HEADERS,
+        ...ACCEPT_JSON,
         'content-type': 'application/octet-stream',
         ...conditionHeaders(options),
       },
@@ -225,13 +230,13 @@ async function put<T>(caller: RestCaller, key: Key, value: T, options: PutOption
   return { revision, modRevision, ...definedOf({ created, createRevision, version, leaseId, epoch }) };
 }
 
-async function remove(caller: RestCaller, key: Key, options: ConditionOptions): Promise<boolean> {
+async function remove(restClient: RestClient, key: Key, options: ConditionOptions): Promise<boolean> {
   checkOptions('kv.delete', options, { ...CALL_OPTIONS, ifRevision: 1 });
-  const response = await caller.call(
+  const response = await restClient.call(
     {
       method: 'POST',
       path: `/v1/delete?${keyQuery(key)}`,
-      headers: { ...JSON_HEADERS, ...conditionHeaders(options) },
+      headers: { ...ACCEPT_JSON, ...conditionHeaders(options) },
       repeat: repeatOf(options),
       accept: ['KEY_NOT_FOUND'],
     },
@@ -245,7 +250,7 @@ async function remove(caller: RestCaller, key: Key, options: ConditionOptions): 
   return false;
 }
 
-function list<T>(caller: RestCaller, selection: Selection, options: ListOptions<T>): Listing<T> {
+function list<T>(restClient: RestClient, selection: Selection, options: ListOptions<T>): Listing<T> {
   checkOptions('kv.list', options, { ...GET_OPTIONS, pageSize: 1, keysOnly: 1 });
   const query = readQuery(selectionQuery(selection), options);
   if (options.pageSize !== undefined) query.set('limit', String(options.pageSize));
@@ -256,8 +261,8 @@ function list<T>(caller: RestCaller, selection: Selection, options: ListOptions<
       // The cursor contains the revision.
       query.delete('at');
     }
-    const response = await caller.call(
-      { method: 'GET', path: `/v1/kv?${query}`, headers: JSON_HEADERS, repeat: 'safe' },
+    const response = await restClient.call(
+      { method: 'GET', path: `/v1/kv?${query}`, headers: ACCEPT_JSON, repeat: 'safe' },
       options,
     );
     const wire = jsonOf<KeyPage>(response);
@@ -318,15 +323,15 @@ async function update<T>(
   }
 }
 
-async function commit(caller: RestCaller, txn: Txn, options: TxnOptions): Promise<TxnResult> {
+async function commit(restClient: RestClient, txn: Txn, options: TxnOptions): Promise<TxnResult> {
   checkOptions('kv.txn', options, { ...CALL_OPTIONS, epoch: 1 });
   const reads = [...(txn.then ?? []), ...(txn.else ?? [])].every((op) => 'get' in op);
-  const response: CallResult = await caller.call(
+  const response: CallResult = await restClient.call(
     {
       method: 'POST',
       path: '/v1/txn',
       headers: {
-        ...JSON_BOTH_WAYS,
+        ...JSON_HEADERS,
         ...(options.epoch !== undefined && { 'x-store-epoch': options.epoch }),
       },
       body: JSON.stringify(txn),
@@ -414,7 +419,7 @@ function requireCharacters(text: RawValue, name: string): void {
 }
 
 /** Revisions never repeat, so `ifRevision` succeeds at most once. `ifAbsent` can succeed again after a delete. */
-function repeatOf({ ifAbsent, ifRevision }: PutOptions): Repeat {
+function repeatOf({ ifAbsent, ifRevision }: PutOptions): RetryPolicy {
   return ifAbsent !== true && ifRevision ? 'conditional' : 'once';
 }
 

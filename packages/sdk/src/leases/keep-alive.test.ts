@@ -4,9 +4,9 @@ import { ManualClock, Prng } from '@muster/base';
 import { FakeTransport, settle } from '../../test/fake-transport.ts';
 import { SILENT_LOGGER } from '../core/events.ts';
 import { Endpoints } from '../transport/endpoints.ts';
-import { RestCaller } from '../transport/rest-client.ts';
+import { RestClient } from '../transport/rest-client.ts';
 import { TransportError } from '../transport/transport.ts';
-import { LeaseKeeper } from './keep-alive.ts';
+import { KeepAliveManager } from './keep-alive.ts';
 import { LeaseSession, type LossReason } from './lease-session.ts';
 
 function setup(urls: readonly string[] = ['a:1', 'b:1']) {
@@ -14,8 +14,8 @@ function setup(urls: readonly string[] = ['a:1', 'b:1']) {
   const prng = new Prng(1);
   const transport = new FakeTransport();
   const endpoints = new Endpoints(urls, clock, prng);
-  const caller = new RestCaller({ endpoints, transport, clock, prng, headers: {} });
-  const keeper = new LeaseKeeper({ caller, clock, prng, logger: SILENT_LOGGER });
+  const restClient = new RestClient({ endpoints, transport, clock, prng, headers: {} });
+  const keepAlive = new KeepAliveManager({ restClient, clock, prng, logger: SILENT_LOGGER });
   const ttls = new Map<string, number>();
   const lost = new Map<string, LossReason>();
   const renewals: string[][] = [];
@@ -27,7 +27,7 @@ function setup(urls: readonly string[] = ['a:1', 'b:1']) {
   const add = (id: string, ttlSeconds: number) => {
     ttls.set(id, ttlSeconds);
     const session = new LeaseSession(ttlSeconds * 1000, clock.nowMs());
-    keeper.add({ id, session, onLost: (reason) => lost.set(id, reason) });
+    keepAlive.add({ id, session, onLost: (reason) => lost.set(id, reason) });
     return session;
   };
   /** Advances time in small steps, so that responses arrive in between. */
@@ -37,7 +37,7 @@ function setup(urls: readonly string[] = ['a:1', 'b:1']) {
       await settle();
     }
   };
-  return { clock, transport, keeper, ttls, lost, renewals, add, pass };
+  return { clock, transport, keepAlive, ttls, lost, renewals, add, pass };
 }
 
 test('leases are renewed together at a third of their time and never lost while that works', async () => {

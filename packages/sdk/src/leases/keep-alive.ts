@@ -1,8 +1,8 @@
 import { backoffDelayMs, type Chance, type Clock, type Timer } from '@muster/base';
 import type { KeepAliveResult, KeptAlive } from '@muster/contract';
 import type { Logger } from '../core/events.ts';
-import { KEEPALIVE_BACKOFF, KEEPALIVE_IDS_MAX, PATIENCE_MS, RENEW_AFTER } from '../core/limits.ts';
-import { JSON_BOTH_WAYS, jsonOf, type RestCaller } from '../transport/rest-client.ts';
+import { HEDGE_DELAY_MS, KEEPALIVE_BACKOFF, KEEPALIVE_IDS_MAX, RENEW_AFTER } from '../core/limits.ts';
+import { JSON_HEADERS, jsonOf, type RestClient } from '../transport/rest-client.ts';
 import type { LeaseSession, LossReason } from './lease-session.ts';
 import type { RenewalRoute } from './socket-renewal.ts';
 
@@ -14,8 +14,8 @@ export type KeptLease = {
   onLost(reason: LossReason): void;
 };
 
-type LeaseKeeperOptions = {
-  readonly caller: RestCaller;
+type KeepAliveOptions = {
+  readonly restClient: RestClient;
   /** Default: HTTP. */
   readonly route?: RenewalRoute;
   readonly clock: Clock;
@@ -24,18 +24,18 @@ type LeaseKeeperOptions = {
 };
 
 /** Leases due within this fraction of their ttl are renewed early, so that they share one request. */
-const TOGETHER = 1 / 6;
+const BATCH_RATIO = 1 / 6;
 /** After this fraction of the shortest ttl without a response, the renewal also goes to another member. */
-const PATIENCE_PART = 1 / 10;
-/** A member may hold a renewal for this fraction of the patience, to pass it on with those of other clients. */
-const LINGER_PART = 1 / 6;
+const HEDGE_RATIO = 1 / 10;
+/** A member may hold a renewal for this fraction of the hedge delay, to pass it on with those of other clients. */
+const LINGER_RATIO = 1 / 6;
 
 /**
  * Renews a client's leases in batches. It also detects pauses of the process, from a late timer or from a wall clock
  * that advanced while the monotonic clock was suspended.
  */
-export class LeaseKeeper {
-  readonly #options: LeaseKeeperOptions;
+export class KeepAliveManager {
+  readonly #options: KeepAliveOptions;
   readonly #leases = new Map<string, KeptLease>();
   #timer: Timer | undefined;
   #dueAtMs = Number.POSITIVE_INFINITY;
@@ -47,7 +47,7 @@ export class LeaseKeeper {
   #wallOffsetMs: number;
   #closed = false;
 
-  constructor(options: LeaseKeeperOptions) {
+  constructor(options: KeepAliveOptions) {
     this.#options = options;
     this.#wallOffsetMs = this.#offset();
   }
@@ -108,7 +108,7 @@ export class LeaseKeeper {
     const now = this.#options.clock.nowMs();
     if (this.#closed || now < this.#notBeforeMs) return;
     const due = [...this.#leases.values()]
-      .filter((lease) => this.#renewAtMs(lease) - lease.session.ttlMs * TOGETHER <= now)
+      .filter((lease) => this.#renewAtMs(lease) - lease.session.ttlMs * BATCH_RATIO <= now)
       .slice(0, KEEPALIVE_IDS_MAX);
     if (due.some((lease) => this.#renewAtMs(lease) <= now)) void this.#renew(due);
   }
@@ -120,23 +120,23 @@ export class LeaseKeeper {
   }
 
   async #renew(leases: readonly KeptLease[]): Promise<void> {
-    const { caller, route, clock, prng, logger } = this.#options;
+    const { restClient, route, clock, prng, logger } = this.#options;
     const sentAtMs = clock.nowMs();
     const shortestMs = Math.min(...leases.map(({ session }) => session.ttlMs));
     for (const lease of leases) this.#sentAtMs.set(lease, sentAtMs);
     const ids = leases.map((lease) => lease.id);
-    const patienceMs = Math.min(PATIENCE_MS, shortestMs * PATIENCE_PART);
-    const lingerMs = route ? Math.floor(patienceMs * LINGER_PART) : 0;
+    const hedgeDelayMs = Math.min(HEDGE_DELAY_MS, shortestMs * HEDGE_RATIO);
+    const lingerMs = route ? Math.floor(hedgeDelayMs * LINGER_RATIO) : 0;
     const overHttp = async () => {
-      const response = await caller.call(
+      const response = await restClient.call(
         {
           method: 'POST',
           path: '/v1/leases/keepalive',
           lacksRevision: true,
-          headers: JSON_BOTH_WAYS,
+          headers: JSON_HEADERS,
           body: JSON.stringify({ ids }),
           repeat: 'safe',
-          patienceMs,
+          hedgeDelayMs,
         },
         // A later response would not prove that the lease is still alive.
         { timeout: shortestMs },
@@ -144,7 +144,7 @@ export class LeaseKeeper {
       return jsonOf<KeepAliveResult>(response).results;
     };
     try {
-      const results = await (route?.(ids, { patienceMs, lingerMs }, overHttp) ?? overHttp());
+      const results = await (route?.(ids, { hedgeDelayMs, lingerMs }, overHttp) ?? overHttp());
       this.#failures = 0;
       this.#notBeforeMs = 0;
       // Clients that were answered together renew together, so that they wake their member only once.

@@ -2,16 +2,16 @@ import { type Clock, type Deferred, deferred } from '@muster/base';
 import { idToHex, type LeaseResource } from '@muster/contract';
 import { type Duration, durationMs } from '../core/duration.ts';
 import { MusterError } from '../core/errors.ts';
-import { LEASE_TTL_MIN_MS, PATIENCE_MS } from '../core/limits.ts';
+import { HEDGE_DELAY_MS, LEASE_TTL_MIN_MS } from '../core/limits.ts';
 import { checkOptions } from '../core/options.ts';
 import {
   CALL_OPTIONS,
   type CallOptions,
-  JSON_BOTH_WAYS,
+  JSON_HEADERS,
   jsonOf,
-  type RestCaller,
+  type RestClient,
 } from '../transport/rest-client.ts';
-import type { LeaseKeeper } from './keep-alive.ts';
+import type { KeepAliveManager } from './keep-alive.ts';
 import { LeaseSession, type LossReason } from './lease-session.ts';
 
 /** A lease that is kept alive until it is revoked or lost. */
@@ -36,8 +36,8 @@ export interface Leases {
 }
 
 type LeasesOptions = {
-  readonly caller: RestCaller;
-  readonly keeper: LeaseKeeper;
+  readonly restClient: RestClient;
+  readonly keepAlive: KeepAliveManager;
   readonly clock: Clock;
   readonly randomId: () => bigint;
 };
@@ -57,16 +57,16 @@ export function ttlSeconds(ttl: Duration): number {
 
 async function grant(options: LeasesOptions, ttl: Duration, callOptions: CallOptions): Promise<Lease> {
   checkOptions('leases.grant', callOptions, CALL_OPTIONS);
-  const { caller, keeper } = options;
+  const { restClient, keepAlive } = options;
   const { id, ttlMs, sentAtMs } = await requestLease(options, ttl, callOptions);
-  const lease = new KeptAliveLease(id, new LeaseSession(ttlMs, sentAtMs), caller, keeper);
-  keeper.add(lease);
+  const lease = new KeptAliveLease(id, new LeaseSession(ttlMs, sentAtMs), restClient, keepAlive);
+  keepAlive.add(lease);
   return lease;
 }
 
 /** The client chooses the id, so that it can safely retry a grant whose response was lost. */
 export async function requestLease(
-  { caller, clock, randomId }: Omit<LeasesOptions, 'keeper'>,
+  { restClient, clock, randomId }: Omit<LeasesOptions, 'keepAlive'>,
   ttl: Duration,
   callOptions: CallOptions,
 ): Promise<{ readonly id: string; readonly ttlMs: number; readonly sentAtMs: number }> {
@@ -74,16 +74,16 @@ export async function requestLease(
   const seconds = ttlSeconds(ttl);
   const sentAtMs = clock.nowMs();
   const renewMs = (seconds * 1000) / 3;
-  const response = await caller.call(
+  const response = await restClient.call(
     {
       method: 'POST',
       path: '/v1/leases',
-      headers: JSON_BOTH_WAYS,
+      headers: JSON_HEADERS,
       body: JSON.stringify({ id, ttl: seconds }),
       repeat: 'safe',
       accept: ['LEASE_EXISTS'],
       // The ttl counts from now, so a silent member must not use up a short one.
-      patienceMs: renewMs < PATIENCE_MS ? renewMs : undefined,
+      hedgeDelayMs: renewMs < HEDGE_DELAY_MS ? renewMs : undefined,
     },
     callOptions,
   );
@@ -97,16 +97,16 @@ export async function requestLease(
 class KeptAliveLease implements Lease {
   readonly id: string;
   readonly session: LeaseSession;
-  readonly #caller: RestCaller;
-  readonly #keeper: LeaseKeeper;
+  readonly #restClient: RestClient;
+  readonly #keepAlive: KeepAliveManager;
   readonly #lost: Deferred<LossReason> = deferred();
   readonly #abort = new AbortController();
 
-  constructor(id: string, session: LeaseSession, caller: RestCaller, keeper: LeaseKeeper) {
+  constructor(id: string, session: LeaseSession, restClient: RestClient, keepAlive: KeepAliveManager) {
     this.id = id;
     this.session = session;
-    this.#caller = caller;
-    this.#keeper = keeper;
+    this.#restClient = restClient;
+    this.#keepAlive = keepAlive;
   }
 
   get ttlMs(): number {
@@ -128,9 +128,9 @@ class KeptAliveLease implements Lease {
 
   async revoke(options: CallOptions = {}): Promise<void> {
     checkOptions('revoke', options, CALL_OPTIONS);
-    this.#keeper.remove(this.id);
+    this.#keepAlive.remove(this.id);
     if (this.session.lose('revoked')) this.onLost('revoked');
-    await revokeLease(this.#caller, this.id, options);
+    await revokeLease(this.#restClient, this.id, options);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -139,13 +139,13 @@ class KeptAliveLease implements Lease {
 }
 
 export async function revokeLease(
-  caller: RestCaller,
+  restClient: RestClient,
   id: string,
   options: CallOptions,
-  patienceMs?: number,
+  hedgeDelayMs?: number,
 ): Promise<void> {
-  await caller.call(
-    { method: 'DELETE', path: `/v1/leases/${id}`, repeat: 'safe', accept: ['LEASE_NOT_FOUND'], patienceMs },
+  await restClient.call(
+    { method: 'DELETE', path: `/v1/leases/${id}`, repeat: 'safe', accept: ['LEASE_NOT_FOUND'], hedgeDelayMs },
     options,
   );
 }

@@ -6,16 +6,16 @@ import type { Endpoints } from '../transport/endpoints.ts';
 /** Chooses how a renewal travels. It settles like `overHttp`, unless another way succeeds first. */
 export type RenewalRoute = (
   ids: readonly string[],
-  times: { readonly patienceMs: number; readonly lingerMs: number },
+  times: { readonly hedgeDelayMs: number; readonly lingerMs: number },
   overHttp: () => Promise<readonly KeptAlive[]>,
 ) => Promise<readonly KeptAlive[]>;
 
 /**
- * Renews on the client's socket if that is open and free, and its server knows how. After any problem, or `patienceMs`
+ * Renews on the client's socket if that is open and free, and its server knows how. After any problem, or `hedgeDelayMs`
  * of silence, the renewal also goes over HTTP, which logs in again and tries the other members.
  */
-export function socketFirst(connection: Connection, endpoints: Endpoints, clock: Clock): RenewalRoute {
-  return (ids, { patienceMs, lingerMs }, overHttp) => {
+export function renewOverSocket(connection: Connection, endpoints: Endpoints, clock: Clock): RenewalRoute {
+  return (ids, { hedgeDelayMs, lingerMs }, overHttp) => {
     const link = connection.status.state === 'open' && connection.link();
     if (!link || link.onRenewed || ids.length > (link.welcome?.limits.leases ?? 0)) return overHttp();
     return new Promise((resolve, reject) => {
@@ -30,7 +30,7 @@ export function socketFirst(connection: Connection, endpoints: Endpoints, clock:
         if (!isOverHttp) overHttp().then(resolve, reject);
         isOverHttp = true;
       };
-      const timer = clock.schedule(patienceMs, () => giveUp(true));
+      const timer = clock.schedule(hedgeDelayMs, () => giveUp(true));
       const off = connection.onStatus(() => giveUp(false));
       link.onRenewed = (frame) => {
         link.onRenewed = undefined;

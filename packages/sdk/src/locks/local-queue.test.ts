@@ -3,17 +3,18 @@ import { test } from 'node:test';
 import { queryObjects } from 'node:v8';
 import { ManualClock } from '@muster/base';
 import { settle } from '../../test/fake-transport.ts';
-import { LocalLine } from './local-queue.ts';
+import { LocalQueue } from './local-queue.ts';
 
 test('calls that give up are not kept while the first one waits, and the others keep their order', async () => {
   const clock = new ManualClock();
-  const line = new LocalLine(clock);
-  const turn = (waitMs: number) => line.turn('job', waitMs, new AbortController().signal);
-  const first = await turn(1);
-  const second = turn(60_000);
+  const queue = new LocalQueue(clock);
+  const waitUntilFirst = (waitMs: number) =>
+    queue.waitUntilFirst('job', waitMs, new AbortController().signal);
+  const first = await waitUntilFirst(1);
+  const second = waitUntilFirst(60_000);
   const before = queryObjects(Promise, { format: 'count' });
   for (let i = 0; i < 1_000; i++) {
-    const late = turn(1);
+    const late = waitUntilFirst(1);
     clock.advance(1);
     assert.equal(await late, undefined);
   }
@@ -22,7 +23,7 @@ test('calls that give up are not kept while the first one waits, and the others 
   assert.ok(kept < 100, `${kept} promises were kept`);
 
   let isThirdIn = false;
-  void turn(60_000).then((leave) => (isThirdIn = leave !== undefined));
+  void waitUntilFirst(60_000).then((leave) => (isThirdIn = leave !== undefined));
   first?.();
   const leave = await second;
   await settle();

@@ -2,13 +2,13 @@ import { type Clock, type Deferred, deferred, type Timer } from '@muster/base';
 import { errorOf, MusterError } from '../core/errors.ts';
 import type { Logger } from '../core/events.ts';
 import { CALL_TIMEOUT_MS, LOCK_CALL_MS, LOCK_RELEASE_MS, LOCK_WATCH_AFTER_MS } from '../core/limits.ts';
-import { pause } from '../core/sleep.ts';
-import type { LeaseKeeper } from '../leases/keep-alive.ts';
+import { sleep } from '../core/sleep.ts';
+import type { KeepAliveManager } from '../leases/keep-alive.ts';
 import type { LossReason } from '../leases/lease-session.ts';
 import { revokeLease } from '../leases/leases.ts';
-import type { RestCaller } from '../transport/rest-client.ts';
+import type { RestClient } from '../transport/rest-client.ts';
 import { type LockAction, type LockEvent, LockSession } from './lock-session.ts';
-import type { Contender, LockRegistry } from './lock-store.ts';
+import type { Contender, LockStore } from './lock-store.ts';
 
 /** A lock that is held, until it is released or lost. */
 export interface Lock extends AsyncDisposable {
@@ -29,10 +29,10 @@ export interface Lock extends AsyncDisposable {
   release(): Promise<void>;
 }
 
-export type AttemptParts = {
-  readonly registry: LockRegistry;
-  readonly caller: RestCaller;
-  readonly keeper: LeaseKeeper;
+export type LockAttemptOptions = {
+  readonly store: LockStore;
+  readonly restClient: RestClient;
+  readonly keepAlive: KeepAliveManager;
   readonly clock: Clock;
   readonly logger: Logger;
 };
@@ -41,8 +41,8 @@ export type AttemptParts = {
 type Outcome = 'held' | 'late' | 'lost';
 
 /** Performs the actions of a `LockSession` and reports the results to it. The holder sees this object as the `Lock`. */
-export class Attempt implements Lock {
-  readonly #parts: AttemptParts;
+export class LockAttempt implements Lock {
+  readonly #parts: LockAttemptOptions;
   readonly #contender: Contender;
   readonly #deadlineMs: number;
   readonly #session: LockSession;
@@ -61,7 +61,7 @@ export class Attempt implements Lock {
 
   /** @param deadlineMs when to give up waiting */
   constructor(
-    parts: AttemptParts,
+    parts: LockAttemptOptions,
     contender: Contender,
     lease: { readonly ttlMs: number; readonly sentAtMs: number },
     deadlineMs: number,
@@ -70,8 +70,8 @@ export class Attempt implements Lock {
     this.#contender = contender;
     this.#deadlineMs = deadlineMs;
     this.#session = new LockSession({ ...lease, hasPlaces: contender.places !== undefined });
-    watchful(this.#held.signal, () => this.check());
-    parts.keeper.add({
+    checkOnRead(this.#held.signal, () => this.check());
+    parts.keepAlive.add({
       id: contender.leaseId,
       session: this.#session.lease,
       onLost: () => this.check(),
@@ -93,7 +93,7 @@ export class Attempt implements Lock {
   /** Joins the queue and waits. Rejects if a request fails. Unless the outcome is `held`, the caller must call `release`. */
   async wait(onQueued?: () => void): Promise<Outcome> {
     this.#after(
-      this.#parts.registry.enter(this.#contender, this.#callOptions()).then((entered) => {
+      this.#parts.store.enter(this.#contender, this.#callOptions()).then((entered) => {
         onQueued?.();
         return { type: 'entered', ...entered };
       }),
@@ -103,7 +103,7 @@ export class Attempt implements Lock {
 
   /** Checks the lease against the clock, because timers fire late after a pause. */
   check(): void {
-    this.#tell({ type: 'time' });
+    this.#handle({ type: 'time' });
   }
 
   /** Runs periodically. It checks the lease, and watches the key of a held lock unless it does so already. */
@@ -113,7 +113,7 @@ export class Attempt implements Lock {
     if (!isHeld || this.#isWatched) return;
     this.#isWatched = true;
     const { fence, place } = this;
-    const deleted = this.#parts.registry.untilDeleted(this.#contender, fence, place, this.#over.signal);
+    const deleted = this.#parts.store.untilDeleted(this.#contender, fence, place, this.#over.signal);
     this.#after(deleted.then(() => ({ type: 'deleted' })));
     deleted.catch(() => (this.#isWatched = false));
   }
@@ -131,7 +131,7 @@ export class Attempt implements Lock {
   }
 
   release(): Promise<void> {
-    this.#tell({ type: 'left' });
+    this.#handle({ type: 'left' });
     return this.#ended.promise;
   }
 
@@ -148,41 +148,41 @@ export class Attempt implements Lock {
     return this.release();
   }
 
-  #tell(event: LockEvent): void {
-    for (const action of this.#session.next(event, this.#parts.clock.nowMs())) this.#carryOut(action);
+  #handle(event: LockEvent): void {
+    for (const action of this.#session.next(event, this.#parts.clock.nowMs())) this.#perform(action);
   }
 
   #after(event: Promise<LockEvent>): void {
     event.then(
-      (known) => this.#tell(known),
+      (known) => this.#handle(known),
       (error) => {
         // The registry can report the end of the lease before a timer or a renewal notices it.
-        if (errorOf(error).code === 'LEASE_NOT_FOUND') this.#tell({ type: 'deleted' });
+        if (errorOf(error).code === 'LEASE_NOT_FOUND') this.#handle({ type: 'deleted' });
         else this.#outcome.reject(error);
       },
     );
   }
 
-  #carryOut(action: LockAction): void {
-    const { registry, clock } = this.#parts;
+  #perform(action: LockAction): void {
+    const { store, clock } = this.#parts;
     const contender = this.#contender;
     const { signal } = this.#over;
     const moved: LockEvent = { type: 'moved' };
     switch (action.type) {
       case 'look': {
-        const looked = registry.look(contender, action.createRevision, this.#callOptions());
+        const looked = store.look(contender, action.createRevision, this.#callOptions());
         return this.#after(looked.then((seen) => ({ type: 'looked', ...seen })));
       }
       case 'takePlace': {
-        const taken = registry.takePlace(contender, action.createRevision, this.#callOptions());
+        const taken = store.takePlace(contender, action.createRevision, this.#callOptions());
         return this.#after(taken.then((got) => (got ? { type: 'taken', ...got } : { type: 'full' })));
       }
       case 'awaitLeaving':
-        this.#startPatience();
-        return this.#after(registry.untilGone(action.of, signal).then(() => moved));
+        this.#startWaitTimer();
+        return this.#after(store.untilGone(action.of, signal).then(() => moved));
       case 'awaitPlace':
-        this.#startPatience();
-        return this.#after(registry.untilPlace(contender, signal).then(() => moved));
+        this.#startWaitTimer();
+        return this.#after(store.untilPlace(contender, signal).then(() => moved));
       case 'hold':
         this.fence = action.fence;
         this.place = action.place;
@@ -190,7 +190,7 @@ export class Attempt implements Lock {
         this.#timer = clock.schedule(LOCK_WATCH_AFTER_MS, () => this.tick());
         return this.#outcome.resolve('held');
       case 'lose':
-        this.#parts.keeper.remove(contender.leaseId);
+        this.#parts.keepAlive.remove(contender.leaseId);
         this.#held.abort(lossError(contender.name, action.reason, this.#session.lease.ttlMs, this.#why));
         return this.#outcome.resolve('lost');
       case 'revoke':
@@ -199,7 +199,7 @@ export class Attempt implements Lock {
   }
 
   /** `wait` limits only the wait for other holders, so a free lock can be acquired even with `wait: 0`. */
-  #startPatience(): void {
+  #startWaitTimer(): void {
     if (this.#timer || this.#deadlineMs === Number.POSITIVE_INFINITY) return;
     const { clock } = this.#parts;
     const leftMs = Math.max(0, this.#deadlineMs - clock.nowMs());
@@ -217,27 +217,27 @@ export class Attempt implements Lock {
 
   /** Revokes the lease, retrying in the background until it would expire anyway. */
   async #revoke(): Promise<void> {
-    const { caller, clock } = this.#parts;
+    const { restClient, clock } = this.#parts;
     this.#cancelTimer();
     this.#over.abort(0);
     const isDone = new AbortController();
     let failure: string | undefined = `no member answered within ${LOCK_RELEASE_MS / 1000} s`;
     const timeout = this.#session.lease.ttlMs;
     // The process may exit when the wait below ends, so other members must be asked well before that.
-    void revokeLease(caller, this.#contender.leaseId, { timeout }, LOCK_RELEASE_MS / 3)
+    void revokeLease(restClient, this.#contender.leaseId, { timeout }, LOCK_RELEASE_MS / 3)
       .then(
         () => (failure = undefined),
         (error) => (failure = errorOf(error).message),
       )
       .then(() => isDone.abort(0));
-    await pause(clock, LOCK_RELEASE_MS, isDone.signal);
+    await sleep(clock, LOCK_RELEASE_MS, isDone.signal);
     this.#ended.resolve();
     if (failure) this.warnUnreleased(failure);
   }
 }
 
 /** Makes `aborted` and `throwIfAborted` call `look` first, so that they do not depend on a timer. */
-function watchful(signal: AbortSignal, look: () => void): void {
+function checkOnRead(signal: AbortSignal, look: () => void): void {
   const { get } = Object.getOwnPropertyDescriptor(AbortSignal.prototype, 'aborted') as {
     get(): boolean;
   };

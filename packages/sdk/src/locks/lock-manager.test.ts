@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { deferred, ManualClock, Prng } from '@muster/base';
 import { type Answer, FakeTransport, settle } from '../../test/fake-transport.ts';
-import { pause } from '../core/sleep.ts';
+import { sleep } from '../core/sleep.ts';
 import { Endpoints } from '../transport/endpoints.ts';
-import { RestCaller } from '../transport/rest-client.ts';
-import { Competition, type CompetitionOptions } from './lock-manager.ts';
-import { LockRegistry } from './lock-store.ts';
+import { RestClient } from '../transport/rest-client.ts';
+import { LockManager, type LockManagerOptions } from './lock-manager.ts';
+import { LockStore } from './lock-store.ts';
 import { createLocks } from './locks.ts';
 
 function setup() {
@@ -14,28 +14,28 @@ function setup() {
   const prng = new Prng(1);
   const transport = new FakeTransport();
   const endpoints = new Endpoints(['a:1', 'b:1', 'c:1'], clock, prng);
-  const caller = new RestCaller({ endpoints, transport, clock, prng, headers: {} });
+  const restClient = new RestClient({ endpoints, transport, clock, prng, headers: {} });
   const warnings: string[] = [];
-  const competition = new Competition({
-    client: {} as CompetitionOptions['client'],
+  const manager = new LockManager({
+    client: {} as LockManagerOptions['client'],
     open: () => assert.fail('no socket is needed'),
-    caller,
+    restClient,
     clock,
     prng,
     randomId: () => 1n,
-    logger: { info() {}, warn: (line) => warnings.push(line) },
+    logger: { info() {}, warn: (queue) => warnings.push(queue) },
     self: 'test',
     whileBusy: () => () => {},
   });
   transport.respond = () => ({ status: 201, body: { grantedTtl: 15 } });
-  return { clock, transport, competition, warnings };
+  return { clock, transport, manager, warnings };
 }
 
 /** Holds a lock through member `a`, and then freezes the given members. */
 async function holding(t: TestContext, frozen: string, work: (clock: ManualClock) => Promise<void>) {
-  t.mock.method(LockRegistry.prototype, 'enter', async () => ({ createRevision: 2, isAlone: true }));
-  const { clock, transport, competition, warnings } = setup();
-  void competition.hold({ name: 'job' }, () => work(clock));
+  t.mock.method(LockStore.prototype, 'enter', async () => ({ createRevision: 2, isAlone: true }));
+  const { clock, transport, manager, warnings } = setup();
+  void manager.hold({ name: 'job' }, () => work(clock));
   await settle();
   let isRevoked = false;
   transport.respond = ({ url, method }) => {
@@ -46,30 +46,30 @@ async function holding(t: TestContext, frozen: string, work: (clock: ManualClock
   /** Returns what is known at the moment at which the process would exit. */
   const close = async () => {
     let known: { isRevoked: boolean; warnings: string[] } | undefined;
-    void competition.close().then(() => (known = { isRevoked, warnings: [...warnings] }));
+    void manager.close().then(() => (known = { isRevoked, warnings: [...warnings] }));
     for (await settle(); !known; await settle()) clock.advance(100);
     return known;
   };
-  return { competition, close };
+  return { manager, close };
 }
 
 test('closing releases a lock past frozen members, also if its function takes most of its time', async (t) => {
   for (const frozen of ['a', 'ab', 'ac']) {
     for (const workMs of [100, 2_900]) {
-      const { close } = await holding(t, frozen, (clock) => pause(clock, workMs));
+      const { close } = await holding(t, frozen, (clock) => sleep(clock, workMs));
       assert.deepEqual(await close(), { isRevoked: true, warnings: [] }, `${frozen}, ${workMs} ms`);
     }
   }
 });
 
 test('a signal during the closing waits for the release too', async (t) => {
-  const { competition, close } = await holding(t, 'a', (clock) => pause(clock, 100));
-  void competition.close();
+  const { manager, close } = await holding(t, 'a', (clock) => sleep(clock, 100));
+  void manager.close();
   assert.equal((await close()).isRevoked, true);
 });
 
 test('a lock that could not be released is reported', async (t) => {
-  const unreachable = await holding(t, 'abc', (clock) => pause(clock, 100));
+  const unreachable = await holding(t, 'abc', (clock) => sleep(clock, 100));
   assert.deepEqual((await unreachable.close()).warnings, [
     'Muster: the lock job was not released, so others may have to wait for its ttl of 15 s: no member answered within 3 s',
   ]);
@@ -80,24 +80,24 @@ test('a lock that could not be released is reported', async (t) => {
 });
 
 test('closing just as the lease for a lock arrives does not wait for the holder of that lock', async (t) => {
-  t.mock.method(LockRegistry.prototype, 'enter', () => deferred<never>().promise);
+  t.mock.method(LockStore.prototype, 'enter', () => deferred<never>().promise);
   for (let steps = 0; steps < 60; steps++) {
-    const { competition } = setup();
+    const { manager } = setup();
     const ended: string[] = [];
-    competition.hold({ name: 'job' }).catch((error) => ended.push(error.code));
+    manager.hold({ name: 'job' }).catch((error) => ended.push(error.code));
     for (let i = 0; i < steps; i++) await Promise.resolve();
-    void competition.close().then(() => ended.push('done'));
+    void manager.close().then(() => ended.push('done'));
     await settle();
     assert.deepEqual(ended.sort(), ['CLOSED', 'done'], `after ${steps} steps`);
   }
 });
 
 test('a lock that is deleted just after its acquisition is not reported a second late', async (t) => {
-  t.mock.method(LockRegistry.prototype, 'enter', async () => ({ createRevision: 2, isAlone: true }));
-  const watched = t.mock.method(LockRegistry.prototype, 'untilDeleted', async () => {});
-  const { clock, competition } = setup();
-  await competition.hold({ name: 'brief' }, () => {});
-  const { signal } = await competition.acquire({ name: 'job' });
+  t.mock.method(LockStore.prototype, 'enter', async () => ({ createRevision: 2, isAlone: true }));
+  const watched = t.mock.method(LockStore.prototype, 'untilDeleted', async () => {});
+  const { clock, manager } = setup();
+  await manager.hold({ name: 'brief' }, () => {});
+  const { signal } = await manager.acquire({ name: 'job' });
   clock.advance(20);
   await settle();
   assert.equal(signal.reason?.code, 'LOCK_LOST');
@@ -105,21 +105,21 @@ test('a lock that is deleted just after its acquisition is not reported a second
 });
 
 test('a holder whose watch was refused still learns that its key is deleted', async (t) => {
-  t.mock.method(LockRegistry.prototype, 'enter', async () => ({ createRevision: 2, isAlone: true }));
-  const watched = t.mock.method(LockRegistry.prototype, 'untilDeleted', async () => {});
+  t.mock.method(LockStore.prototype, 'enter', async () => ({ createRevision: 2, isAlone: true }));
+  const watched = t.mock.method(LockStore.prototype, 'untilDeleted', async () => {});
   watched.mock.mockImplementationOnce(() => Promise.reject(new Error('refused')));
-  const { clock, competition } = setup();
-  const { signal } = await competition.acquire({ name: 'job' });
+  const { clock, manager } = setup();
+  const { signal } = await manager.acquire({ name: 'job' });
   for (let ticks = 0; ticks < 2; ticks++, await settle()) clock.advance(1_000);
   assert.equal(signal.reason?.code, 'LOCK_LOST');
 });
 
 test('a candidate for leader outlasts a full store', async (t) => {
-  t.mock.method(LockRegistry.prototype, 'enter', async () => ({ createRevision: 2, isAlone: true }));
-  const { clock, transport, competition, warnings } = setup();
+  t.mock.method(LockStore.prototype, 'enter', async () => ({ createRevision: 2, isAlone: true }));
+  const { clock, transport, manager, warnings } = setup();
   const withRoom = transport.respond;
   transport.respond = () => ({ status: 507, body: { code: 'NO_SPACE', detail: 'full', retryable: false } });
-  const led = createLocks(competition.options)
+  const led = createLocks(manager.options)
     .leader('job', () => 'led')
     .catch((error) => error.code);
   await settle();
@@ -130,14 +130,14 @@ test('a candidate for leader outlasts a full store', async (t) => {
 });
 
 test('a call that is aborted at once leaves the lock to the next', async (t) => {
-  t.mock.method(LockRegistry.prototype, 'enter', async () => ({ createRevision: 2, isAlone: true }));
-  const { competition } = setup();
+  t.mock.method(LockStore.prototype, 'enter', async () => ({ createRevision: 2, isAlone: true }));
+  const { manager } = setup();
   const stop = new AbortController();
-  const aborted = competition.acquire({ name: 'job', signal: stop.signal });
+  const aborted = manager.acquire({ name: 'job', signal: stop.signal });
   stop.abort();
   await assert.rejects(aborted, { code: 'ABORTED' });
   let isHeld = false;
-  void competition.acquire({ name: 'job' }).then(() => (isHeld = true));
+  void manager.acquire({ name: 'job' }).then(() => (isHeld = true));
   await settle();
   assert.equal(isHeld, true);
 });

@@ -12,21 +12,21 @@ import {
   WAIT_REPEAT_MS,
   WAIT_WARN_MS,
 } from '../core/limits.ts';
-import { pause } from '../core/sleep.ts';
-import { LeaseKeeper } from '../leases/keep-alive.ts';
+import { sleep } from '../core/sleep.ts';
+import { KeepAliveManager } from '../leases/keep-alive.ts';
 import { requestLease } from '../leases/leases.ts';
-import type { RestCaller } from '../transport/rest-client.ts';
-import { LocalLine } from './local-queue.ts';
-import { Attempt, type AttemptParts, type Lock } from './lock-attempt.ts';
-import { LockRegistry, textOf } from './lock-store.ts';
-import { steadyClock } from './suspend-aware-clock.ts';
-import { Watchers } from './watch-pool.ts';
+import type { RestClient } from '../transport/rest-client.ts';
+import { LocalQueue } from './local-queue.ts';
+import { type Lock, LockAttempt, type LockAttemptOptions } from './lock-attempt.ts';
+import { LockStore, textOf } from './lock-store.ts';
+import { suspendAwareClock } from './suspend-aware-clock.ts';
+import { WatchPool } from './watch-pool.ts';
 
-export type CompetitionOptions = {
+export type LockManagerOptions = {
   readonly client: Pick<Client, 'kv' | 'watch'>;
   /** Opens another connection when one socket cannot carry all the watches. */
   readonly open: () => Pick<Client, 'watch' | 'close'>;
-  readonly caller: RestCaller;
+  readonly restClient: RestClient;
   readonly clock: Clock;
   readonly prng: Chance;
   readonly randomId: () => bigint;
@@ -38,9 +38,9 @@ export type CompetitionOptions = {
 };
 
 /** A contender logs a warning after losing its position in the queue this many times. */
-const LOSSES_TOLD = 3;
+const WARN_AFTER_LOSSES = 3;
 
-type Wanted = {
+type LockRequest = {
   readonly name: string;
   readonly places?: number;
   readonly ttl?: Duration;
@@ -52,15 +52,15 @@ type Wanted = {
 };
 
 /** Manages all locks that one client holds or waits for. */
-export class Competition {
-  readonly options: CompetitionOptions;
-  readonly #parts: AttemptParts;
-  readonly #watchers: Watchers;
-  readonly #line: LocalLine;
+export class LockManager {
+  readonly options: LockManagerOptions;
+  readonly #parts: LockAttemptOptions;
+  readonly #watchers: WatchPool;
+  readonly #localQueue: LocalQueue;
   /** The waiting calls, oldest first. */
-  readonly #waiting = new Map<AbortController, { readonly line: string; readonly sinceMs: number }>();
+  readonly #waiting = new Map<AbortController, { readonly queue: string; readonly sinceMs: number }>();
   /** An attempt stays here until it has been released. */
-  readonly #attempts = new Set<Attempt>();
+  readonly #attempts = new Set<LockAttempt>();
   /** The locks whose functions are running. */
   readonly #running = new Set<Lock>();
   #tick: Timer | undefined;
@@ -70,19 +70,19 @@ export class Competition {
   #isClosed = false;
   #closing: Promise<void> | undefined;
 
-  constructor(options: CompetitionOptions) {
-    const { client, caller, prng, open, logger } = options;
-    const clock = steadyClock(options.clock);
-    const keeper = new LeaseKeeper({ caller, clock, prng, logger: SILENT_LOGGER });
+  constructor(options: LockManagerOptions) {
+    const { client, restClient, prng, open, logger } = options;
+    const clock = suspendAwareClock(options.clock);
+    const keepAlive = new KeepAliveManager({ restClient, clock, prng, logger: SILENT_LOGGER });
     this.options = options;
-    this.#watchers = new Watchers(client, open);
-    const registry = new LockRegistry(client.kv, caller, this.#watchers);
-    this.#parts = { registry, caller, keeper, clock, logger };
-    this.#line = new LocalLine(clock);
+    this.#watchers = new WatchPool(client, open);
+    const store = new LockStore(client.kv, restClient, this.#watchers);
+    this.#parts = { store, restClient, keepAlive, clock, logger };
+    this.#localQueue = new LocalQueue(clock);
   }
 
-  get registry(): LockRegistry {
-    return this.#parts.registry;
+  get store(): LockStore {
+    return this.#parts.store;
   }
 
   /** Whether the function of any lock is running. */
@@ -98,18 +98,18 @@ export class Competition {
    * Acquires the lock and runs `run` under it, or returns the lock if there is no `run`. Other code or a pause of the
    * process can come between the two steps. If the lock is lost there, the call queues again for the rest of its `wait`.
    */
-  async hold<T>(wanted: Wanted, run?: (lock: Lock) => T | Promise<T>): Promise<T | Lock> {
+  async hold<T>(request: LockRequest, run?: (lock: Lock) => T | Promise<T>): Promise<T | Lock> {
     const sinceMs = this.#parts.clock.nowMs();
     for (;;) {
-      const lock = await this.acquire(wanted, sinceMs);
+      const lock = await this.acquire(request, sinceMs);
       if (!lock.signal.aborted) return run ? this.during(lock, run) : lock;
       await lock.release();
     }
   }
 
   /** @param sinceMs the time from which `wait` counts */
-  async acquire(wanted: Wanted, sinceMs: number = this.#parts.clock.nowMs()): Promise<Attempt> {
-    const { name, wait, signal } = wanted;
+  async acquire(request: LockRequest, sinceMs: number = this.#parts.clock.nowMs()): Promise<LockAttempt> {
+    const { name, wait, signal } = request;
     if (typeof name !== 'string' || name === '' || !name.isWellFormed()) {
       throw new MusterError(
         'BAD_REQUEST',
@@ -118,20 +118,24 @@ export class Competition {
     }
     const waitMs = wait === undefined ? Number.POSITIVE_INFINITY : durationMs(wait, 'wait');
     const deadlineMs = sinceMs + waitMs;
-    const line = lineOf(wanted);
+    const queue = queueOf(request);
     const over = new AbortController();
     const onAbort = () => over.abort(abortedError(signal as AbortSignal));
-    this.#waiting.set(over, { line, sinceMs });
+    this.#waiting.set(over, { queue, sinceMs });
     signal?.addEventListener('abort', onAbort, { once: true });
     if (signal?.aborted) onAbort();
     if (this.#isClosed) over.abort(closedError('the client'));
     let leave: (() => void) | undefined;
     try {
       over.signal.throwIfAborted();
-      leave = await this.#line.turn(line, deadlineMs - this.#parts.clock.nowMs(), over.signal);
+      leave = await this.#localQueue.waitUntilFirst(
+        queue,
+        deadlineMs - this.#parts.clock.nowMs(),
+        over.signal,
+      );
       over.signal.throwIfAborted();
-      if (!leave) throw await this.#lockedError(wanted);
-      return await this.#compete(wanted, deadlineMs, over.signal);
+      if (!leave) throw await this.#lockedError(request);
+      return await this.#waitInQueue(request, deadlineMs, over.signal);
     } finally {
       leave?.();
       this.#waiting.delete(over);
@@ -160,7 +164,7 @@ export class Competition {
 
   async #close(why: string): Promise<void> {
     this.#isClosed = true;
-    const { clock, keeper } = this.#parts;
+    const { clock, keepAlive } = this.#parts;
     for (const over of this.#waiting.keys()) over.abort(closedError('the client'));
     for (const attempt of this.#attempts) {
       attempt.stop(why);
@@ -168,7 +172,7 @@ export class Competition {
     }
     const isDone = new AbortController();
     void Promise.all([...this.#attempts].map(({ ended }) => ended)).then(() => isDone.abort(0));
-    await pause(clock, LOCK_RELEASE_MS, isDone.signal);
+    await sleep(clock, LOCK_RELEASE_MS, isDone.signal);
     const releases: Promise<void>[] = [];
     for (const attempt of this.#attempts) {
       if (this.#running.has(attempt)) {
@@ -179,34 +183,34 @@ export class Competition {
     }
     // A function that has returned late still gets the whole time for its release.
     await Promise.all(releases);
-    keeper.close();
+    keepAlive.close();
     await this.#watchers.close();
     if (this.#tick) clock.cancel(this.#tick);
   }
 
   /** Waits for the lock, and rejoins at the end of the queue if its position is lost. */
-  async #compete(wanted: Wanted, deadlineMs: number, over: AbortSignal): Promise<Attempt> {
+  async #waitInQueue(request: LockRequest, deadlineMs: number, over: AbortSignal): Promise<LockAttempt> {
     const { clock } = this.#parts;
     for (let losses = 0; ; losses++) {
       // The registry may be too busy to renew leases, and an immediate retry would add to its load.
-      if (losses > 0) await pause(clock, backoffDelayMs(QUEUE_BACKOFF, losses - 1, this.options.prng), over);
-      if (losses === LOSSES_TOLD) {
-        const text = `Muster: lock ${wanted.name}: its place in the queue was lost ${losses} times. A longer \`ttl\` may help`;
+      if (losses > 0) await sleep(clock, backoffDelayMs(QUEUE_BACKOFF, losses - 1, this.options.prng), over);
+      if (losses === WARN_AFTER_LOSSES) {
+        const text = `Muster: lock ${request.name}: its place in the queue was lost ${losses} times. A longer \`ttl\` may help`;
         this.options.logger.warn(text);
       }
-      const attempt = await this.#begin(wanted, deadlineMs, over);
+      const attempt = await this.#begin(request, deadlineMs, over);
       const stop = () => attempt.stop();
       over.addEventListener('abort', stop, { once: true });
       let isHeld = false;
       try {
         // The listener misses an abort that came just after the lease was granted.
         over.throwIfAborted();
-        const outcome = await attempt.wait(wanted.onQueued);
+        const outcome = await attempt.wait(request.onQueued);
         over.throwIfAborted();
         isHeld = outcome === 'held';
         if (isHeld) return attempt;
         const isLate = clock.nowMs() >= deadlineMs;
-        if (outcome === 'late' || isLate) throw await this.#lockedError(wanted);
+        if (outcome === 'late' || isLate) throw await this.#lockedError(request);
       } finally {
         over.removeEventListener('abort', stop);
         if (!isHeld) void attempt.release();
@@ -214,16 +218,21 @@ export class Competition {
     }
   }
 
-  async #begin(wanted: Wanted, deadlineMs: number, over: AbortSignal): Promise<Attempt> {
-    const { name, places, ttl = LOCK_TTL_MS } = wanted;
+  async #begin(request: LockRequest, deadlineMs: number, over: AbortSignal): Promise<LockAttempt> {
+    const { name, places, ttl = LOCK_TTL_MS } = request;
     const { randomId, self } = this.options;
     const { clock } = this.#parts;
-    const value = wanted.value ?? `${self}, since ${new Date(clock.wallMs()).toISOString()}`;
+    const value = request.value ?? `${self}, since ${new Date(clock.wallMs()).toISOString()}`;
     const lease = await requestLease({ ...this.#parts, randomId }, ttl, { signal: over }).catch((error) => {
       over.throwIfAborted();
       throw error;
     });
-    const attempt = new Attempt(this.#parts, { name, places, leaseId: lease.id, value }, lease, deadlineMs);
+    const attempt = new LockAttempt(
+      this.#parts,
+      { name, places, leaseId: lease.id, value },
+      lease,
+      deadlineMs,
+    );
     this.#attempts.add(attempt);
     this.#idle ??= this.options.whileBusy();
     void attempt.ended.then(() => {
@@ -242,28 +251,28 @@ export class Competition {
     this.#tick ??= clock.schedule(LOCK_TICK_MS, () => {
       this.#tick = undefined;
       for (const attempt of this.#attempts) attempt.tick();
-      this.#warnOfOwn();
+      this.#warnOfDeadlock();
       if (this.#attempts.size > 0 && !this.#isClosed) this.#watchClock();
     });
   }
 
   /** Warns of a possible deadlock. Locks are not reentrant, so a function that asks for its own lock waits forever. */
-  #warnOfOwn(): void {
+  #warnOfDeadlock(): void {
     const nowMs = this.#parts.clock.nowMs();
     if (nowMs < this.#silentUntilMs) return;
     const full = new Map<string, string>();
     const taken = new Map<string, number>();
     for (const { name, places, fence } of this.#attempts) {
       if (fence === 0) continue;
-      const line = lineOf({ name, places });
-      const count = (taken.get(line) ?? 0) + 1;
-      taken.set(line, count);
+      const queue = queueOf({ name, places });
+      const count = (taken.get(queue) ?? 0) + 1;
+      taken.set(queue, count);
       if (count === (places ?? 1))
-        full.set(line, places === undefined ? `the lock ${name}` : `a place of ${name}`);
+        full.set(queue, places === undefined ? `the lock ${name}` : `a place of ${name}`);
     }
-    for (const { line, sinceMs } of this.#waiting.values()) {
+    for (const { queue, sinceMs } of this.#waiting.values()) {
       if (nowMs - sinceMs < WAIT_WARN_MS) return;
-      const what = full.get(line);
+      const what = full.get(queue);
       if (!what) continue;
       this.#silentUntilMs = nowMs + WAIT_REPEAT_MS;
       const waiting = `a call has been waiting for ${what} for ${Math.round((nowMs - sinceMs) / 1000)} s`;
@@ -275,9 +284,9 @@ export class Competition {
     }
   }
 
-  async #lockedError({ name, places, wait = 0 }: Wanted): Promise<MusterError> {
+  async #lockedError({ name, places, wait = 0 }: LockRequest): Promise<MusterError> {
     const calls = { timeout: LOCK_CALL_MS };
-    const holder = await this.registry.holder({ name, places }, calls).catch(() => undefined);
+    const holder = await this.store.holder({ name, places }, calls).catch(() => undefined);
     const who = holder && (textOf(holder.value) || `the holder of lease ${holder.leaseId}`);
     const what =
       places === undefined ? `the lock ${name} is taken` : `all ${places} places of ${name} are taken`;
@@ -288,5 +297,5 @@ export class Competition {
 }
 
 /** Returns the key of the local queue that a call waits in. */
-const lineOf = ({ name, places }: Pick<Wanted, 'name'> & { readonly places?: number | undefined }) =>
+const queueOf = ({ name, places }: Pick<LockRequest, 'name'> & { readonly places?: number | undefined }) =>
   JSON.stringify([name, places]);

@@ -9,13 +9,13 @@ class LockLease extends LeaseSession {
 }
 
 /** An entry in a lock's queue. */
-export type Standing = { readonly key: string; readonly createRevision: number };
+export type QueueEntry = { readonly key: string; readonly createRevision: number };
 
 export type LockEvent =
   /** The contender's key was written. */
   | { readonly type: 'entered'; readonly createRevision: number; readonly isAlone: boolean }
   /** The queue was read. `before` is the predecessor, and `isThere` tells whether the contender's key still exists. */
-  | { readonly type: 'looked'; readonly isThere: boolean; readonly before: Standing | undefined }
+  | { readonly type: 'looked'; readonly isThere: boolean; readonly before: QueueEntry | undefined }
   /** The contender has taken a place of the semaphore. */
   | { readonly type: 'taken'; readonly fence: number; readonly place: number }
   /** The predecessor has left, or a place may be free. */
@@ -31,7 +31,7 @@ export type LockEvent =
 
 export type LockAction =
   | { readonly type: 'look'; readonly createRevision: number }
-  | { readonly type: 'awaitLeaving'; readonly of: Standing }
+  | { readonly type: 'awaitLeaving'; readonly of: QueueEntry }
   | { readonly type: 'takePlace'; readonly createRevision: number }
   | { readonly type: 'awaitPlace' }
   | { readonly type: 'hold'; readonly fence: number; readonly place: number }

@@ -1,13 +1,13 @@
 import { TextMap, utf8Text } from '@muster/base';
 import type { KeyPage } from '@muster/contract';
-import { LOCK_LOOK_ITEMS } from '../core/limits.ts';
+import { LOCK_PAGE_SIZE } from '../core/limits.ts';
 import { type RawValue, rawCodec } from '../kv/codec.ts';
 import { type Entry, entryOf } from '../kv/entry.ts';
 import type { Kv } from '../kv/kv.ts';
-import { type CallOptions, jsonOf, type RestCaller } from '../transport/rest-client.ts';
+import { type CallOptions, jsonOf, type RestClient } from '../transport/rest-client.ts';
 import type { WatchSelector } from '../watch/kv-watch.ts';
-import type { Standing } from './lock-session.ts';
-import type { Watchers } from './watch-pool.ts';
+import type { QueueEntry } from './lock-session.ts';
+import type { WatchPool } from './watch-pool.ts';
 
 /** A request for a lock, or for a place in a semaphore. */
 export type Contender = {
@@ -27,14 +27,14 @@ type Present = TextMap<Entry<RawValue>>;
  * `NAME/LEASE`, with the lease in hex, ordered by create revision. A semaphore queues under `NAME/queue=LEASE`, and the
  * head of that queue takes a key such as `NAME/place=0`. A further slash would put these keys into the queue of another lock.
  */
-export class LockRegistry {
+export class LockStore {
   readonly #kv: Kv;
-  readonly #caller: RestCaller;
-  readonly #watchers: Watchers;
+  readonly #restClient: RestClient;
+  readonly #watchers: WatchPool;
 
-  constructor(kv: Kv, caller: RestCaller, watchers: Watchers) {
+  constructor(kv: Kv, restClient: RestClient, watchers: WatchPool) {
     this.#kv = kv;
-    this.#caller = caller;
+    this.#restClient = restClient;
     this.#watchers = watchers;
   }
 
@@ -46,7 +46,7 @@ export class LockRegistry {
     contender: Contender,
     options: CallOptions,
   ): Promise<{ readonly createRevision: number; readonly isAlone: boolean }> {
-    const { key, queue } = placeInQueue(contender);
+    const { key, queue } = queueKeyOf(contender);
     const { leaseId: lease, value } = contender;
     const { results } = await this.#kv.txn(
       {
@@ -66,10 +66,10 @@ export class LockRegistry {
     contender: Contender,
     createRevision: number,
     options: CallOptions,
-  ): Promise<{ readonly isThere: boolean; readonly before: Standing | undefined }> {
-    const { key, queue } = placeInQueue(contender);
+  ): Promise<{ readonly isThere: boolean; readonly before: QueueEntry | undefined }> {
+    const { key, queue } = queueKeyOf(contender);
     let isThere = false;
-    for await (const found of this.#standing(queue, 'desc', options, createRevision)) {
+    for await (const found of this.#queueEntries(queue, 'desc', options, createRevision)) {
       if (found.key !== key) return { isThere, before: found };
       isThere = found.createRevision === createRevision;
     }
@@ -90,7 +90,7 @@ export class LockRegistry {
     const place = freePlace(contender, taken);
     if (place === places) return undefined;
     const key = prefix + place;
-    const queued = placeInQueue(contender).key;
+    const queued = queueKeyOf(contender).key;
     const answer = await this.#kv.txn(
       {
         if: [
@@ -109,17 +109,17 @@ export class LockRegistry {
   }
 
   /** A key that was written without its lease is gone too, because other contenders no longer count it. */
-  untilGone({ key, createRevision }: Standing, signal: AbortSignal): Promise<void> {
+  untilGone({ key, createRevision }: QueueEntry, signal: AbortSignal): Promise<void> {
     const isGone = (present: Present): boolean => {
       const entry = present.get(key);
-      return entry?.createRevision !== createRevision || !standsIn(key.replace(/[^/=]*$/, ''))(entry);
+      return entry?.createRevision !== createRevision || !isQueueEntry(key.replace(/[^/=]*$/, ''))(entry);
     };
     return this.#until({ key }, isGone, signal);
   }
 
   /** Resolves when the holder's key is deleted. */
   untilDeleted(contender: Contender, fence: number, place: number, signal: AbortSignal): Promise<void> {
-    const key = contender.places === undefined ? placeInQueue(contender).key : placesOf(contender) + place;
+    const key = contender.places === undefined ? queueKeyOf(contender).key : placesOf(contender) + place;
     return this.untilGone({ key, createRevision: fence }, signal);
   }
 
@@ -134,14 +134,15 @@ export class LockRegistry {
     options: CallOptions,
   ): Promise<Entry<RawValue> | undefined> {
     const prefix = places === undefined ? `${name}/` : placesOf({ name });
-    for await (const found of this.#standing(prefix, 'asc', options)) return found;
+    for await (const found of this.#queueEntries(prefix, 'asc', options)) return found;
     return undefined;
   }
 
   /** Resolves when the holder of the lock or its value changes. */
   untilOther(name: string, holder: Entry<RawValue> | undefined): Promise<void> {
     const prefix = `${name}/`;
-    if (!holder) return this.#until({ prefix }, (present) => [...present.values()].some(standsIn(prefix)));
+    if (!holder)
+      return this.#until({ prefix }, (present) => [...present.values()].some(isQueueEntry(prefix)));
     const { key, modRevision } = holder;
     return this.#until({ key }, (present) => present.get(key)?.modRevision !== modRevision);
   }
@@ -170,31 +171,31 @@ export class LockRegistry {
    * Yields the entries of a queue by create revision. If the first page does not suffice, it starts over with all keys:
    * a next page could not continue by revision, because any number of keys can share one.
    */
-  async *#standing(
+  async *#queueEntries(
     prefix: string,
     order: 'asc' | 'desc',
     options: CallOptions,
     newest = Number.MAX_SAFE_INTEGER,
   ): AsyncGenerator<Entry<RawValue>> {
-    const query = new URLSearchParams({ prefix, sort: 'create', order, limit: String(LOCK_LOOK_ITEMS) });
+    const query = new URLSearchParams({ prefix, sort: 'create', order, limit: String(LOCK_PAGE_SIZE) });
     if (order === 'desc') query.set('maxCreateRevision', String(newest));
-    const response = await this.#caller.call(
+    const response = await this.#restClient.call(
       { method: 'GET', path: `/v1/kv?${query}`, headers: { accept: 'application/json' }, repeat: 'safe' },
       options,
     );
     const { items, more } = jsonOf<KeyPage>(response);
-    yield* items.map((item) => entryOf(item, rawCodec)).filter(standsIn(prefix));
+    yield* items.map((item) => entryOf(item, rawCodec)).filter(isQueueEntry(prefix));
     if (!more) return;
     const all: Entry<RawValue>[] = [];
     for await (const entry of this.#kv.list(prefix, { ...options, codec: rawCodec })) {
-      if (standsIn(prefix)(entry) && entry.createRevision <= newest) all.push(entry);
+      if (isQueueEntry(prefix)(entry) && entry.createRevision <= newest) all.push(entry);
     }
     all.sort((a, b) => a.createRevision - b.createRevision);
     yield* order === 'asc' ? all : all.reverse();
   }
 }
 
-function placeInQueue({ name, places, leaseId }: Contender): {
+function queueKeyOf({ name, places, leaseId }: Contender): {
   readonly queue: string;
   readonly key: string;
 } {
@@ -217,7 +218,7 @@ const mayHaveMoved = (text: string, { version, value }: Entry<RawValue>) =>
  * Tells queue entries from other keys under the same prefix, such as nested locks or instances registered with
  * `etcdNaming`.
  */
-const standsIn =
+const isQueueEntry =
   (prefix: string) =>
   (entry: Entry<RawValue>): boolean => {
     const last = entry.key.slice(prefix.length);

@@ -3,11 +3,11 @@ import type { Duration } from '../core/duration.ts';
 import { errorOf, MusterError } from '../core/errors.ts';
 import { QUEUE_BACKOFF } from '../core/limits.ts';
 import { checkOptions } from '../core/options.ts';
-import { pause } from '../core/sleep.ts';
+import { sleep } from '../core/sleep.ts';
 import type { RawValue } from '../kv/codec.ts';
 import type { Entry } from '../kv/entry.ts';
-import type { Attempt, Lock } from './lock-attempt.ts';
-import { Competition, type CompetitionOptions } from './lock-manager.ts';
+import type { Lock, LockAttempt } from './lock-attempt.ts';
+import { LockManager, type LockManagerOptions } from './lock-manager.ts';
 import { textOf } from './lock-store.ts';
 
 type CommonOptions = {
@@ -87,45 +87,45 @@ export function optionsAndRun<O extends object, T>(
 }
 
 export function createLocks(
-  options: CompetitionOptions,
+  options: LockManagerOptions,
 ): Locks & { close(why?: string): Promise<void>; isRunning(): boolean } {
-  const competition = new Competition(options);
+  const manager = new LockManager(options);
   const locks: Locks = {
     lock: async <T>(name: string, given?: LockOptions | Run<T>, last?: Run<T>) => {
       const [what, run] = optionsAndRun('lock', given, last);
       checkOptions('lock', what, LOCK_OPTIONS);
-      return competition.hold({ ...what, name }, run);
+      return manager.hold({ ...what, name }, run);
     },
     semaphore: async <T>(name: string, given: SemaphoreOptions, last?: Run<T>) => {
       const [what, run] = optionsAndRun('semaphore', given, last);
       checkOptions('semaphore', what, { ...LOCK_OPTIONS, places: 1 });
       checkPlaces(name, what.places);
-      return competition.hold({ ...what, name }, run);
+      return manager.hold({ ...what, name }, run);
     },
     leader: async <T>(name: string, given: LeaderOptions | Run<T>, last?: Run<T>) => {
       const [what, run] = optionsAndRun('leader', given, last);
       checkOptions('leader', what, { ttl: 1, value: 1, signal: 1 });
-      if (run) return lead(competition, { ...what, name }, run);
+      if (run) return lead(manager, { ...what, name }, run);
       throw new MusterError('BAD_REQUEST', `leader ${name}: expected a function to run while it leads`);
     },
     holderOf: (name) => {
-      const now = async () => holderIn(await competition.registry.holder({ name, places: undefined }, {}));
+      const now = async () => holderIn(await manager.store.holder({ name, places: undefined }, {}));
       return {
         then: (onHolder, onError) => now().then(onHolder, onError),
-        [Symbol.asyncIterator]: () => holders(competition, name),
+        [Symbol.asyncIterator]: () => holders(manager, name),
       };
     },
   } as Locks;
-  return { ...locks, close: (why) => competition.close(why), isRunning: () => competition.isRunning };
+  return { ...locks, close: (why) => manager.close(why), isRunning: () => manager.isRunning };
 }
 
 type Candidate = LeaderOptions & { readonly name: string };
 
-async function lead<T>(competition: Competition, who: Candidate, run: Run<T>): Promise<T | undefined> {
+async function lead<T>(manager: LockManager, who: Candidate, run: Run<T>): Promise<T | undefined> {
   const { name, signal } = who;
   const history = { wasAccepted: false };
   for (;;) {
-    const lock = await campaign(competition, who, history);
+    const lock = await campaign(manager, who, history);
     if (!lock) return undefined;
     const stop = () => {
       const reason: unknown = signal?.reason;
@@ -143,14 +143,12 @@ async function lead<T>(competition: Competition, who: Candidate, run: Run<T>): P
       }
     };
     try {
-      const result = await competition.during(lock, watched);
+      const result = await manager.during(lock, watched);
       if (!isLost) return result;
     } catch (error) {
       if (!isLost) throw error;
-      if (competition.isClosed || signal?.aborted) return undefined;
-      competition.options.logger.warn(
-        `Muster: leader ${name}: this process is a candidate again after ${error}`,
-      );
+      if (manager.isClosed || signal?.aborted) return undefined;
+      manager.options.logger.warn(`Muster: leader ${name}: this process is a candidate again after ${error}`);
     } finally {
       signal?.removeEventListener('abort', stop);
     }
@@ -162,24 +160,24 @@ async function lead<T>(competition: Competition, who: Candidate, run: Run<T>): P
  * fires.
  */
 async function campaign(
-  competition: Competition,
+  manager: LockManager,
   who: Candidate,
   history: { wasAccepted: boolean },
-): Promise<Attempt | undefined> {
-  const { clock, prng, logger } = competition.options;
+): Promise<LockAttempt | undefined> {
+  const { clock, prng, logger } = manager.options;
   const onQueued = () => {
     history.wasAccepted = true;
   };
   for (let failures = 0; ; failures++) {
     try {
-      return await competition.acquire({ ...who, onQueued });
+      return await manager.acquire({ ...who, onQueued });
     } catch (thrown) {
       const error = errorOf(thrown);
-      if (competition.isClosed || who.signal?.aborted) return undefined;
+      if (manager.isClosed || who.signal?.aborted) return undefined;
       if (!isTemporary(error, history.wasAccepted)) throw error;
       if (failures === 0)
         logger.warn(`Muster: leader ${who.name}: cannot join the election yet; retrying: ${error}`);
-      await pause(clock, backoffDelayMs(QUEUE_BACKOFF, failures, prng), who.signal);
+      await sleep(clock, backoffDelayMs(QUEUE_BACKOFF, failures, prng), who.signal);
     }
   }
 }
@@ -193,25 +191,25 @@ function isTemporary({ retryable, code, status }: MusterError, wasAccepted: bool
 }
 
 /** Yields each new holder, retrying through outages, until the client is closed. */
-async function* holders(competition: Competition, name: string): AsyncGenerator<Holder | null> {
-  const { registry, options } = competition;
+async function* holders(manager: LockManager, name: string): AsyncGenerator<Holder | null> {
+  const { store, options } = manager;
   let told: Entry<RawValue> | undefined | null = null;
   let hasWarned = false;
-  for (let failures = 0; !competition.isClosed; failures++) {
+  for (let failures = 0; !manager.isClosed; failures++) {
     try {
-      const found = await registry.holder({ name, places: undefined }, {});
+      const found = await store.holder({ name, places: undefined }, {});
       failures = 0;
       hasWarned = false;
       if (told === null || told?.modRevision !== found?.modRevision) yield holderIn(found);
       told = found;
-      await registry.untilOther(name, found);
+      await store.untilOther(name, found);
     } catch (thrown) {
       const error = errorOf(thrown);
-      if (competition.isClosed) return;
+      if (manager.isClosed) return;
       if (!isTemporary(error, told !== null)) throw error;
       if (!error.retryable && !hasWarned) options.logger.warn(`Muster: holderOf ${name}: retrying: ${error}`);
       hasWarned ||= !error.retryable;
-      await pause(options.clock, backoffDelayMs(QUEUE_BACKOFF, failures, options.prng));
+      await sleep(options.clock, backoffDelayMs(QUEUE_BACKOFF, failures, options.prng));
     }
   }
 }

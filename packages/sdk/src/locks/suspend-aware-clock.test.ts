@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '@muster/base';
-import { steadyClock } from './suspend-aware-clock.ts';
+import { suspendAwareClock } from './suspend-aware-clock.ts';
 
 test('time counts for which the machine slept, and nothing else that happens to the wall clock', () => {
   const clock = new ManualClock();
   let setMs = 0;
   const { wallMs } = clock;
   clock.wallMs = () => wallMs.call(clock) + setMs;
-  const steady = steadyClock(clock);
+  const steady = suspendAwareClock(clock);
   clock.advance(1_000);
   assert.equal(steady.nowMs(), 1_000);
   setMs += 60_000;
@@ -24,7 +24,7 @@ test('time counts for which the machine slept, and nothing else that happens to 
 
 test('a process that is interrupted while it reads the two clocks has not slept', () => {
   const clock = new ManualClock();
-  const steady = steadyClock(clock);
+  const steady = suspendAwareClock(clock);
   const { nowMs, wallMs } = clock;
   let reads = 0;
   // The process pauses between the first two clock readings.

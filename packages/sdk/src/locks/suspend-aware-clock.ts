@@ -1,13 +1,13 @@
 import type { Clock } from '@muster/base';
 
 /** Smaller jumps of the wall clock are treated as adjustments or rounding. */
-const LEAP_MS = 50;
+const JUMP_MS = 50;
 
 /**
  * Returns a clock that includes the time that the machine slept, by following forward jumps of the wall clock. Its
  * timers do not include that time, so users must poll it.
  */
-export function steadyClock(clock: Clock): Clock {
+export function suspendAwareClock(clock: Clock): Clock {
   const ahead = (): number => {
     const wallMs = clock.wallMs();
     return wallMs - clock.nowMs();
@@ -18,7 +18,7 @@ export function steadyClock(clock: Clock): Clock {
   let aheadMs = surelyAhead();
   const nowMs = (): number => {
     const leapMs = surelyAhead() - aheadMs;
-    if (leapMs > LEAP_MS) sleptMs += leapMs;
+    if (leapMs > JUMP_MS) sleptMs += leapMs;
     aheadMs += leapMs;
     return clock.nowMs() + sleptMs;
   };

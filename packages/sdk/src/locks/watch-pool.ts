@@ -8,7 +8,7 @@ type Watching = Pick<Client, 'watch' | 'close'>;
  * Opens the watches of locks. A member limits the watches per socket, so locks that need many get extra sockets and
  * leave room for the application's watches.
  */
-export class Watchers {
+export class WatchPool {
   readonly #first: Pick<Client, 'watch'>;
   readonly #open: () => Watching;
   readonly #others = new Map<Watching, number>();

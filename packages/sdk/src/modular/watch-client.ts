@@ -19,7 +19,7 @@ import {
 import { Connection } from '../transport/connection.ts';
 import { Endpoints, listOf } from '../transport/endpoints.ts';
 import type { Tokens } from '../transport/login.ts';
-import { SocketsOrStreams } from '../transport/sse-fallback.ts';
+import { SseFallback } from '../transport/sse-fallback.ts';
 import type { Transport } from '../transport/transport.ts';
 import { KvWatch, type Watch, type WatchOptions, type WatchSelector } from '../watch/kv-watch.ts';
 
@@ -120,7 +120,7 @@ export function bearer(ask: () => string | Promise<string>): Tokens {
 
 /** Falls back to server-sent events if WebSockets are blocked: `createWatchClient({ fallback: eventStreams })`. */
 export function eventStreams(logger: Logger): Sockets {
-  return new SocketsOrStreams({
+  return new SseFallback({
     transport: createBrowserTransport(),
     clock: browserClock,
     onRefused: (endpoint, cause) =>

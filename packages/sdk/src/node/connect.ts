@@ -6,16 +6,16 @@ import { MusterError } from '../core/errors.ts';
 import { checkOptions } from '../core/options.ts';
 import { randomId } from '../core/random-id.ts';
 import type { Instance } from '../services/service-view.ts';
-import type { RestCaller } from '../transport/rest-client.ts';
+import type { RestClient } from '../transport/rest-client.ts';
 import { CONSOLE } from '../transport/slow-call-warnings.ts';
 import { type InstanceTls, tlsOfInstances } from './calls/instance-tls.ts';
 import { CacheFile } from './discovery/cache-file.ts';
-import { withRelisting } from './list-retry.ts';
+import { withListRetry } from './list-retry.ts';
 import { type Client, withLocks } from './lock-client.ts';
 import { authOf, type Tls, tlsOf } from './process/environment.ts';
 import { nodeClock } from './process/node-clock.ts';
 import { registryOf } from './process/project.ts';
-import { withCalls } from './service-client.ts';
+import { withServiceCalls } from './service-client.ts';
 import { explainFailure } from './transport/network-errors.ts';
 import { createUndiciTransport } from './transport/undici-transport.ts';
 
@@ -61,7 +61,7 @@ export function connect(options: ConnectOptions = {}): Client {
   const auth = options.auth ?? authOf(env);
   const tls = options.tls ?? tlsOf(env);
   const prng = new Prng(String(randomId()));
-  const open = (supervise: (caller: RestCaller) => void = () => {}) =>
+  const open = (supervise: (restClient: RestClient) => void = () => {}) =>
     createClient(
       { clientName: programName(), ...common, ...(auth && { auth }) },
       {
@@ -73,19 +73,19 @@ export function connect(options: ConnectOptions = {}): Client {
         explain: explainFailure,
         keyMap: TextMap,
         defaultEndpoints: registry?.members ?? (() => ''),
-        supervise: (_connection, caller) => {
-          supervise(caller);
+        supervise: (_connection, restClient) => {
+          supervise(restClient);
           return () => {};
         },
       },
     );
-  let caller: RestCaller | undefined;
+  let restClient: RestClient | undefined;
   const client = open((made) => {
-    caller = made;
+    restClient = made;
   });
-  Object.assign(client, { kv: withRelisting(client.kv) });
-  const parts = { caller: caller as unknown as RestCaller, prng, logger };
-  return withLocks(withCalls(client, { ...parts, ...calls }), {
+  Object.assign(client, { kv: withListRetry(client.kv) });
+  const parts = { restClient: restClient as unknown as RestClient, prng, logger };
+  return withLocks(withServiceCalls(client, { ...parts, ...calls }), {
     ...parts,
     randomId,
     self,

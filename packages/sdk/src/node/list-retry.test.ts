@@ -4,8 +4,8 @@ import { ManualClock, Prng } from '@muster/base';
 import { FakeTransport } from '../../test/fake-transport.ts';
 import { createKv, type ListOptions } from '../kv/kv.ts';
 import { Endpoints } from '../transport/endpoints.ts';
-import { RestCaller } from '../transport/rest-client.ts';
-import { withRelisting } from './list-retry.ts';
+import { RestClient } from '../transport/rest-client.ts';
+import { withListRetry } from './list-retry.ts';
 
 /** Keys with their mod revisions. */
 type State = Readonly<Record<string, number>>;
@@ -33,7 +33,7 @@ async function listed(states: readonly State[], options: ListOptions<string> = {
     return { status: 200, body: { items: all.slice(from, from + 2), ...next } };
   };
   const endpoints = new Endpoints(['a:1'], clock, prng);
-  const kv = withRelisting(createKv(new RestCaller({ endpoints, transport, clock, prng, headers: {} })));
+  const kv = withListRetry(createKv(new RestClient({ endpoints, transport, clock, prng, headers: {} })));
   let keys = '';
   try {
     for await (const { key } of kv.list('', options)) keys += key;

@@ -7,7 +7,7 @@ import type { Kv } from '../kv/kv.ts';
 /** A listing gives up after this many attempts in a row that brought no new entry. */
 const ATTEMPTS_MAX = 5;
 
-export function withRelisting(kv: Kv): Kv {
+export function withListRetry(kv: Kv): Kv {
   return {
     ...kv,
     list(selection, options) {
@@ -15,7 +15,7 @@ export function withRelisting(kv: Kv): Kv {
       if (options?.at) return listing;
       return {
         then: listing.then,
-        [Symbol.asyncIterator]: () => relisted(() => kv.list(selection, options)),
+        [Symbol.asyncIterator]: () => listWithRetry(() => kv.list(selection, options)),
       };
     },
   };
@@ -25,7 +25,7 @@ export function withRelisting(kv: Kv): Kv {
  * Lists again after a compaction, and skips the entries that were delivered. If those are unchanged, the whole is the
  * selection at the new revision. They are if as many come first again, none is newer, and the last one is the same.
  */
-async function* relisted<T>(list: () => AsyncIterable<Entry<T>>): AsyncGenerator<Entry<T>> {
+async function* listWithRetry<T>(list: () => AsyncIterable<Entry<T>>): AsyncGenerator<Entry<T>> {
   let delivered = 0;
   let newest = 0;
   let last: Entry<T> | undefined;
@@ -35,7 +35,7 @@ async function* relisted<T>(list: () => AsyncIterable<Entry<T>>): AsyncGenerator
     try {
       for await (const entry of list()) {
         if (toSkip > 0) {
-          if (entry.modRevision > newest || (toSkip === 1 && placeOf(entry) !== placeOf(last)))
+          if (entry.modRevision > newest || (toSkip === 1 && identityOf(entry) !== identityOf(last)))
             break attempts;
           toSkip--;
           continue;
@@ -59,5 +59,5 @@ async function* relisted<T>(list: () => AsyncIterable<Entry<T>>): AsyncGenerator
   throw new MusterError('READ_OVERTAKEN', message, { retryable: true, cause });
 }
 
-const placeOf = (entry: Entry<unknown> | undefined): string =>
+const identityOf = (entry: Entry<unknown> | undefined): string =>
   JSON.stringify([entry?.epoch, entry?.key, entry?.keyBytes]);

@@ -10,7 +10,7 @@ import { closedError, errorOf, MusterError } from '../core/errors.ts';
 import { Listeners, type Logger, type Off } from '../core/events.ts';
 import { CONFIG_RETRY_MS } from '../core/limits.ts';
 import { checkEvent } from '../core/options.ts';
-import { pause } from '../core/sleep.ts';
+import { sleep } from '../core/sleep.ts';
 import { type RawValue, rawCodec, type StandardIssue, type StandardSchema } from '../kv/codec.ts';
 import type { Watch } from '../watch/kv-watch.ts';
 import { nodeClock } from './process/node-clock.ts';
@@ -173,7 +173,7 @@ class FollowedConfig<T> implements LiveConfig<T> {
         const error = errorOf(thrown);
         if (error.code === 'CLOSED') return;
         this.#logger.warn(`Muster: ${this.#key} cannot be watched; keeping its last value: ${error.message}`);
-        await pause(nodeClock, CONFIG_RETRY_MS, this.#closed.signal);
+        await sleep(nodeClock, CONFIG_RETRY_MS, this.#closed.signal);
       }
     }
   }

@@ -1,29 +1,29 @@
 import { once } from 'node:events';
-import type { CompetitionOptions } from '../locks/lock-manager.ts';
+import type { LockManagerOptions } from '../locks/lock-manager.ts';
 import { createLocks, type LeaderOptions, type Locks, optionsAndRun, type Run } from '../locks/locks.ts';
-import { withEither } from './process/any-signal.ts';
+import { withAnySignal } from './process/any-signal.ts';
 import { nodeClock } from './process/node-clock.ts';
 import {
   beforeEnd,
   interruptible,
   onShutdown,
   onWorkerDisconnect,
+  SHUTDOWN_REASON,
   SIGNALS,
-  TOLD_TO_STOP,
 } from './process/shutdown-hooks.ts';
 import type { Client as CallingClient } from './service-client.ts';
 
 /** A client of a Muster cluster. It connects on first use. */
 export interface Client extends CallingClient, Locks {}
 
-type Options = Omit<CompetitionOptions, 'client' | 'clock' | 'whileBusy'>;
+type Options = Omit<LockManagerOptions, 'client' | 'clock' | 'whileBusy'>;
 
 /** Adds locks and leaders to a client. */
 export function withLocks(client: CallingClient, options: Options): Client {
   // Locks are released before the process exits, so that others need not wait for the ttl.
   const whileBusy = () =>
     beforeEnd(SIGNALS, async (cut) => {
-      await Promise.race([closeLocks(TOLD_TO_STOP), cut.aborted || once(cut, 'abort')]);
+      await Promise.race([closeLocks(SHUTDOWN_REASON), cut.aborted || once(cut, 'abort')]);
     });
   const {
     close: closeLocks,
@@ -61,9 +61,9 @@ async function untilShutdown<T>(
   lead: (options: LeaderOptions) => Promise<T>,
 ): Promise<T> {
   const stop = new AbortController();
-  const led = withEither(stop.signal, options.signal, (signal) => lead({ ...options, signal }));
+  const led = withAnySignal(stop.signal, options.signal, (signal) => lead({ ...options, signal }));
   // This hook does not wait. The hook that releases all locks gives the function time to return.
-  const off = onShutdown(SIGNALS, async () => stop.abort(TOLD_TO_STOP));
+  const off = onShutdown(SIGNALS, async () => stop.abort(SHUTDOWN_REASON));
   try {
     return await led;
   } finally {

@@ -2,7 +2,7 @@
 import type { Chance } from '@muster/base';
 import { type Dispatcher, Pool } from 'undici';
 import type { Explanation } from '../balancer/balancer.ts';
-import type { Client as CommonClient, OwnClient } from '../client.ts';
+import type { Client as CommonClient, InternalClient } from '../client.ts';
 import { MusterError } from '../core/errors.ts';
 import type { Logger, Off } from '../core/events.ts';
 import { INSTANCE_CONNECT_TIMEOUT_MS } from '../core/limits.ts';
@@ -10,20 +10,20 @@ import { checkEvent } from '../core/options.ts';
 import type { StandardSchema } from '../kv/codec.ts';
 import type { ServiceView as CommonView, DiscoverOptions, Instance } from '../services/service-view.ts';
 import type { Services as CommonServices } from '../services/services.ts';
-import type { RestCaller } from '../transport/rest-client.ts';
+import type { RestClient } from '../transport/rest-client.ts';
 import { DECODING, type Decoded, isCorrupt } from './calls/decompression-errors.ts';
 import { installDispatch } from './calls/global-dispatcher.ts';
 import type { TlsOfInstance } from './calls/instance-tls.ts';
-import { CallsByName, serviceIn } from './calls/name-dispatcher.ts';
+import { NameDispatcher, serviceIn } from './calls/name-dispatcher.ts';
 import { ServiceNames } from './calls/no-instance-error.ts';
-import type { CallOptions, ServiceCalls } from './calls/service-pool.ts';
+import type { CallOptions, ServicePool } from './calls/service-pool.ts';
 import type { CacheFile } from './discovery/cache-file.ts';
 import { tcpProbe } from './discovery/tcp-probe.ts';
-import { FollowedServices } from './discovery/view-manager.ts';
+import { ViewManager } from './discovery/view-manager.ts';
 import { type LiveConfig, liveConfig } from './live-config.ts';
 import { nodeClock } from './process/node-clock.ts';
 import { interruptible } from './process/shutdown-hooks.ts';
-import { type RegisterOptions, type Registration, registrar } from './registration/register.ts';
+import { createRegister, type RegisterOptions, type Registration } from './registration/register.ts';
 
 export type Affinity = {
   /**
@@ -88,7 +88,7 @@ export interface Client extends Omit<CommonClient, 'services'> {
 }
 
 type Options = {
-  readonly caller: RestCaller;
+  readonly restClient: RestClient;
   readonly prng: Chance;
   readonly zone: string | undefined;
   readonly tlsOf: TlsOfInstance;
@@ -98,10 +98,10 @@ type Options = {
 };
 
 /** Extends a client and its views with calls to services. */
-export function withCalls(client: OwnClient, options: Options): Client {
-  const { caller, tlsOf, namespace, logger } = options;
-  const names = new ServiceNames(caller);
-  const followed = new FollowedServices(
+export function withServiceCalls(client: InternalClient, options: Options): Client {
+  const { restClient, tlsOf, namespace, logger } = options;
+  const names = new ServiceNames(restClient);
+  const followed = new ViewManager(
     { ...options, discover: client.services.discover },
     { ...options, clock: nodeClock, openPool: poolsWith(tlsOf), probe: tcpProbe(), names },
   );
@@ -112,11 +112,11 @@ export function withCalls(client: OwnClient, options: Options): Client {
     const status = client.status();
     return 'cause' in status ? `: ${status.cause}` : '';
   };
-  let made: CallsByName | undefined;
-  const byName = () => (made ??= new CallsByName({ open, openShared, trouble }));
+  let made: NameDispatcher | undefined;
+  const byName = () => (made ??= new NameDispatcher({ open, openShared, trouble }));
   const installed = new Set<Off>();
   const { close } = client;
-  const register = registrar(client.services, caller, { client, namespace, logger });
+  const register = createRegister(client.services, restClient, { client, namespace, logger });
   const services: Services = {
     register: (what) =>
       what?.shutdown === false ? register(what) : interruptible('register', register(what)),
@@ -129,7 +129,7 @@ export function withCalls(client: OwnClient, options: Options): Client {
       return callable(view, name, calls, byName);
     },
   };
-  const called = Object.assign(client as Omit<OwnClient, 'services'>, {
+  const called = Object.assign(client as Omit<InternalClient, 'services'>, {
     services,
     fetch: fetchThrough(
       (input) => input,
@@ -163,12 +163,7 @@ function poolsWith(tlsOf: TlsOfInstance) {
 
 const isByName = (origin: unknown) => serviceIn(origin) !== undefined;
 
-function callable(
-  view: CommonView,
-  name: string,
-  calls: ServiceCalls,
-  byName: () => Dispatcher,
-): ServiceView {
+function callable(view: CommonView, name: string, calls: ServicePool, byName: () => Dispatcher): ServiceView {
   // Host names are lowercase and allow fewer characters than service names.
   const host = /^[a-z0-9._-]+$/.test(name) ? name : 'service';
   const dispatch: Dispatcher['dispatch'] = (request, handler) =>

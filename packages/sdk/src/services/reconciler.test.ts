@@ -4,10 +4,10 @@ import { deferred, ManualClock, Prng } from '@muster/base';
 import type { KvEvent } from '@muster/contract';
 import { type Answer, FakeTransport, settle } from '../../test/fake-transport.ts';
 import { SILENT_LOGGER } from '../core/events.ts';
-import { LeaseKeeper } from '../leases/keep-alive.ts';
+import { KeepAliveManager } from '../leases/keep-alive.ts';
 import { Connection } from '../transport/connection.ts';
 import { Endpoints } from '../transport/endpoints.ts';
-import { RestCaller } from '../transport/rest-client.ts';
+import { RestClient } from '../transport/rest-client.ts';
 import { TransportError } from '../transport/transport.ts';
 import { Reconciler } from './reconciler.ts';
 
@@ -57,7 +57,7 @@ function setup() {
   const prng = new Prng(1);
   const transport = new FakeTransport();
   const endpoints = new Endpoints(['a:1', 'b:1'], clock, prng);
-  const caller = new RestCaller({ endpoints, transport, clock, prng, headers: {} });
+  const restClient = new RestClient({ endpoints, transport, clock, prng, headers: {} });
   const logger = SILENT_LOGGER;
   const connection = new Connection({
     endpoints,
@@ -68,7 +68,7 @@ function setup() {
     headers: {},
     clientName: 't',
   });
-  const keeper = new LeaseKeeper({ caller, clock, prng, logger });
+  const keepAlive = new KeepAliveManager({ restClient, clock, prng, logger });
   const registry = fakeRegistry(transport);
   let ids = 0n;
   type Answered = 'passing' | 'critical';
@@ -76,9 +76,9 @@ function setup() {
   const reconciler = new Reconciler(
     { name: 'orders', id: 'o1', ttlSeconds: 15, document: { status: 'up' }, health: () => health },
     {
-      caller,
-      roomy: () => connection,
-      keeper,
+      restClient,
+      pickConnection: () => connection,
+      keepAlive,
       clock,
       prng,
       logger,

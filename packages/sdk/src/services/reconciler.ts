@@ -18,10 +18,10 @@ import {
   REGISTER_BACKOFF,
   REGISTER_TIMEOUT_MS,
 } from '../core/limits.ts';
-import type { KeptLease, LeaseKeeper } from '../leases/keep-alive.ts';
+import type { KeepAliveManager, KeptLease } from '../leases/keep-alive.ts';
 import { LeaseSession } from '../leases/lease-session.ts';
 import type { Connection } from '../transport/connection.ts';
-import { JSON_BOTH_WAYS, jsonOf, type RestCaller } from '../transport/rest-client.ts';
+import { JSON_HEADERS, jsonOf, type RestClient } from '../transport/rest-client.ts';
 import { CONSOLE } from '../transport/slow-call-warnings.ts';
 import { KV_SHAPE } from '../watch/item-shapes.ts';
 import { Subscription } from '../watch/subscription.ts';
@@ -42,10 +42,10 @@ export type RegistrationEvent = {
 export type Health = 'passing' | 'warning' | 'critical' | 'unknown';
 
 export type RegistrarOptions = {
-  readonly caller: RestCaller;
+  readonly restClient: RestClient;
   /** Returns a connection that has room for another subscription. */
-  readonly roomy: () => Connection;
-  readonly keeper: LeaseKeeper;
+  readonly pickConnection: () => Connection;
+  readonly keepAlive: KeepAliveManager;
   readonly clock: Clock;
   readonly prng: Chance;
   readonly logger: Logger;
@@ -67,7 +67,7 @@ type Desired = {
 
 type Waiter = { readonly version: number; readonly done: Deferred<void> };
 
-/** Connects a `RegistrationSession`, which makes the decisions, to requests, timers, the lease keeper and a watch. */
+/** Connects a `RegistrationSession`, which makes the decisions, to requests, timers, the keep-alive manager and a watch. */
 export class Reconciler {
   readonly name: string;
   readonly id: string;
@@ -153,7 +153,7 @@ export class Reconciler {
   }
 
   #perform(action: RegistrationAction): void {
-    const { clock, keeper } = this.#options;
+    const { clock, keepAlive } = this.#options;
     switch (action.type) {
       case 'put':
         return void this.#put(this.#withVerdict(action.body));
@@ -167,7 +167,7 @@ export class Reconciler {
       case 'keep-lease':
         return this.#keep(action.leaseId, action.ttlMs, action.sentAtMs);
       case 'drop-lease':
-        return keeper.remove(action.leaseId);
+        return keepAlive.remove(action.leaseId);
       case 'settle':
         return this.#settle(action.version, action.error);
       case 'state':
@@ -184,18 +184,18 @@ export class Reconciler {
   async #put(body: InstancePut): Promise<void> {
     let outcome: RegistrationInput;
     try {
-      const response = await this.#options.caller.call(
+      const response = await this.#options.restClient.call(
         {
           method: 'POST',
           path: this.#path(),
           headers: {
-            ...JSON_BOTH_WAYS,
+            ...JSON_HEADERS,
             'x-timeout': `${REGISTER_TIMEOUT_MS}ms`,
           },
           body: JSON.stringify(body),
           repeat: 'safe',
           // A drain waits only briefly for this put.
-          patienceMs: body.status === 'draining' ? LEAVE_WAIT_MS / 2 : undefined,
+          hedgeDelayMs: body.status === 'draining' ? LEAVE_WAIT_MS / 2 : undefined,
         },
         { signal: this.#noMorePuts.signal },
       );
@@ -224,14 +224,14 @@ export class Reconciler {
   async #delete(timeoutMs: number): Promise<void> {
     this.#noMorePuts.abort();
     try {
-      await this.#options.caller.call(
+      await this.#options.restClient.call(
         {
           method: 'DELETE',
           path: `${this.#path()}?leaseId=${this.leaseId}`,
           repeat: 'safe',
           accept: ['NOT_FOUND', 'INSTANCE_EXPIRED', 'CONFLICT', 'LEASE_NOT_FOUND'],
           // This leaves time to try other members if the first one hangs.
-          patienceMs: timeoutMs / 3,
+          hedgeDelayMs: timeoutMs / 3,
         },
         { timeout: timeoutMs },
       );
@@ -248,7 +248,7 @@ export class Reconciler {
       session: new LeaseSession(ttlMs, sentAtMs),
       onLost: (reason) => this.#handle({ type: 'lease-lost', reason }),
     };
-    this.#options.keeper.add(this.#kept);
+    this.#options.keepAlive.add(this.#kept);
   }
 
   #settle(upTo: number, error: MusterError | undefined): void {
@@ -270,11 +270,11 @@ export class Reconciler {
   }
 
   #watchOwnKey(): Subscription<KvItem, KvEvent> {
-    const { roomy, clock, prng, warnings = CONSOLE, namespace = DEFAULT_NAMESPACE } = this.#options;
+    const { pickConnection, clock, prng, warnings = CONSOLE, namespace = DEFAULT_NAMESPACE } = this.#options;
     const key = servicesPrefix(namespace, this.name) + this.id;
     const selection = { kv: { key, keysOnly: true } };
     return new Subscription(
-      { connection: roomy(), clock, selection, shape: KV_SHAPE, snapshot: true, keepItems: false },
+      { connection: pickConnection(), clock, selection, shape: KV_SHAPE, snapshot: true, keepItems: false },
       {
         onBatch: (batch) => {
           const { epoch, rev } = batch.at;

@@ -6,7 +6,7 @@ import {
   OWN_LEASES_MAX,
   REGISTER_BACKOFF,
   REGISTER_TIMEOUT_MS,
-  REPAIR_CALM_MS,
+  REPAIR_BACKOFF_RESET_MS,
 } from '../core/limits.ts';
 import type { LossReason } from '../leases/lease-session.ts';
 
@@ -269,7 +269,7 @@ export class RegistrationSession {
   #repair(cause: string): void {
     this.#lose(cause);
     this.#needsPut = true;
-    if (this.#nowMs - this.#confirmedAtMs >= REPAIR_CALM_MS) this.#repairs = 0;
+    if (this.#nowMs - this.#confirmedAtMs >= REPAIR_BACKOFF_RESET_MS) this.#repairs = 0;
     if (this.#repairs++ > 0) this.#backOff(this.#repairs);
   }
 

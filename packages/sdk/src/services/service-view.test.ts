@@ -69,7 +69,7 @@ test('a refused login ends a view that waits for its first answer, and no other'
   assert.deepEqual(known.ids, ['a', 'b']);
 });
 
-test('a view whose right is taken away keeps what it knows, and goes on when it is given back', async () => {
+test('a view whose permission is taken away keeps what it knows, and goes on when it is given back', async () => {
   const known = setup();
   const { view, transport, clock } = known;
   known.begin(['a']);

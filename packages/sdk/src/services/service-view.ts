@@ -2,7 +2,7 @@ import { type Clock, type Deferred, deferred, type Timer } from '@muster/base';
 import type { InstanceStatus, ServiceEvent, Instance as WireInstance } from '@muster/contract';
 import { abortedError, closedError, MusterError } from '../core/errors.ts';
 import { Listeners, type Logger, type Off } from '../core/events.ts';
-import { MASS_LOSS_MIN, MASS_LOSS_PART, MASS_LOSS_WINDOW_MS, SUSPECT_MAX_MS } from '../core/limits.ts';
+import { MASS_LOSS_MIN, MASS_LOSS_RATIO, MASS_LOSS_WINDOW_MS, SUSPECT_MAX_MS } from '../core/limits.ts';
 import { checkEvent, checkOptions } from '../core/options.ts';
 import type { Connection } from '../transport/connection.ts';
 import { instanceIdentity, SERVICE_SHAPE } from '../watch/item-shapes.ts';
@@ -67,7 +67,7 @@ export interface ServiceView extends AsyncDisposable {
 }
 
 /** A view that also tells the platform which store its `revision` belongs to. */
-export type OwnView = ServiceView & { readonly epoch: string };
+export type InternalView = ServiceView & { readonly epoch: string };
 
 type ServiceViewOptions = {
   readonly connection: Connection;
@@ -94,7 +94,7 @@ export async function discover(
   name: string,
   wanted: DiscoverOptions,
   options: ServiceViewOptions,
-): Promise<OwnView> {
+): Promise<InternalView> {
   checkName(name);
   checkOptions('discover', wanted, { status: 1, zone: 1, tag: 1, version: 1, calls: 1, signal: 1 });
   const { signal, ...filter } = wanted;
@@ -114,7 +114,7 @@ export function checkName(name: unknown): void {
   throw new MusterError('BAD_REQUEST', `name: expected a service such as orders; got ${name}`);
 }
 
-export class LiveServiceView implements OwnView {
+export class LiveServiceView implements InternalView {
   epoch = '';
   readonly #clock: Clock;
   readonly #live = new Map<string, Instance>();
@@ -300,7 +300,7 @@ export class LiveServiceView implements OwnView {
     const removed = new Map(diff.removed.map((gone) => [gone.instance, gone]));
     for (const gone of diff.removed) {
       const { live, lost, pending } = this.#count(gone.instance, 0, 0);
-      if (gone.reason !== 'expired' || lost < MASS_LOSS_MIN || lost <= (lost + live) * MASS_LOSS_PART)
+      if (gone.reason !== 'expired' || lost < MASS_LOSS_MIN || lost <= (lost + live) * MASS_LOSS_RATIO)
         continue;
       for (const { instance, goneAtMs } of pending) {
         const suspect: Instance = { ...instance, suspect: true };

@@ -5,13 +5,19 @@ import { abortedError, MusterError } from '../core/errors.ts';
 import type { Off } from '../core/events.ts';
 import { DEREGISTER_TIMEOUT_MS, LEAVE_WAIT_MS, REGISTRATION_TTL_MS, WAIT_WARN_MS } from '../core/limits.ts';
 import { checkEvent, checkOptions, checkWatchable, definedOf } from '../core/options.ts';
-import { pause } from '../core/sleep.ts';
+import { sleep } from '../core/sleep.ts';
 import { ttlSeconds } from '../leases/leases.ts';
 import type { Connection } from '../transport/connection.ts';
-import { CONSOLE, type Waits } from '../transport/slow-call-warnings.ts';
+import { CONSOLE, type SlowCallWarnings } from '../transport/slow-call-warnings.ts';
 import { type Health, Reconciler, type RegistrarOptions, type RegistrationEvent } from './reconciler.ts';
 import type { RegistrationState } from './registration-session.ts';
-import { checkName, type DiscoverOptions, discover, type OwnView, type ServiceView } from './service-view.ts';
+import {
+  checkName,
+  type DiscoverOptions,
+  discover,
+  type InternalView,
+  type ServiceView,
+} from './service-view.ts';
 
 /** The fields of an instance that `update` can change. */
 export type InstanceDescription = {
@@ -72,7 +78,7 @@ export interface Registration extends AsyncDisposable {
 }
 
 /** A registration with a hook for the platform's shutdown steps. */
-export interface OwnRegistration extends Registration {
+export interface InternalRegistration extends Registration {
   /** `meanwhile` runs between marking and deregistering. Its signal fires if the registration is closed. */
   drain(meanwhile?: (cut: AbortSignal) => Promise<void>): Promise<void>;
 }
@@ -87,19 +93,19 @@ export interface Services {
   discover(name: string, options?: DiscoverOptions): Promise<ServiceView>;
 }
 
-export interface OwnServices extends Services {
+export interface InternalServices extends Services {
   /** `begun` receives the registration before it is confirmed. */
   register(
     options: RegisterOptions,
-    begun?: (registration: OwnRegistration) => void,
-  ): Promise<OwnRegistration>;
-  discover(name: string, options?: DiscoverOptions): Promise<OwnView>;
+    begun?: (registration: InternalRegistration) => void,
+  ): Promise<InternalRegistration>;
+  discover(name: string, options?: DiscoverOptions): Promise<InternalView>;
 }
 
 type ServicesOptions = RegistrarOptions & {
   /** The functions to run when the client closes. */
   readonly closers: Set<() => Promise<void>>;
-  readonly waits: Waits;
+  readonly slowCalls: SlowCallWarnings;
   readonly connection: Connection;
 };
 
@@ -127,7 +133,7 @@ export const REGISTER_OPTIONS = {
   signal: 1,
 } as const;
 
-export function createServices(options: ServicesOptions): OwnServices {
+export function createServices(options: ServicesOptions): InternalServices {
   return {
     register: async (what, begun) =>
       calledHere(`register(${JSON.stringify(what.name)})`, register(what, options, begun)),
@@ -135,7 +141,7 @@ export function createServices(options: ServicesOptions): OwnServices {
       checkWatchable(name, filter);
       const call = `discover(${JSON.stringify(name)})`;
       const view = discover(name, filter, options).then((loaded) => warnIfStale(name, loaded, options));
-      return calledHere(call, options.waits.follow(call, view));
+      return calledHere(call, options.slowCalls.track(call, view));
     },
   };
 }
@@ -143,9 +149,9 @@ export function createServices(options: ServicesOptions): OwnServices {
 /** Calls by name have no `stale` to look at. A lost connection has its own warning. */
 function warnIfStale(
   name: string,
-  view: OwnView,
+  view: InternalView,
   { clock, connection, warnings = CONSOLE }: ServicesOptions,
-): OwnView {
+): InternalView {
   let timer: Timer | undefined;
   let wasOpen = true;
   const check = () => {
@@ -181,8 +187,8 @@ function calledHere<T>(call: string, answer: Promise<T>): Promise<T> {
 async function register(
   what: RegisterOptions,
   options: ServicesOptions,
-  begun?: (registration: OwnRegistration) => void,
-): Promise<OwnRegistration> {
+  begun?: (registration: InternalRegistration) => void,
+): Promise<InternalRegistration> {
   const { name, id, ttl = REGISTRATION_TTL_MS, health, healthEvery, signal, ...description } = what;
   checkName(name);
   checkOptions('services.register', what, REGISTER_OPTIONS);
@@ -211,8 +217,8 @@ async function register(
   try {
     const call = `register(${JSON.stringify(name)})`;
     const confirmed = Promise.race([givenUp.promise, reconciler.nextConfirmation()]);
-    await options.waits.follow(call, confirmed, () => reconciler.lastError);
-    void options.waits.follow(`the watch of ${call}`, reconciler.watched.promise);
+    await options.slowCalls.track(call, confirmed, () => reconciler.lastError);
+    void options.slowCalls.track(`the watch of ${call}`, reconciler.watched.promise);
   } catch (error) {
     const closed = registration.close();
     // After an abort, the cleanup runs in the background, because the registry may be unreachable.
@@ -233,7 +239,7 @@ function documentOf(what: InstanceDescription): Omit<InstancePut, 'ttl' | 'lease
   };
 }
 
-class ReconciledRegistration implements OwnRegistration {
+class ReconciledRegistration implements InternalRegistration {
   readonly #reconciler: Reconciler;
   readonly #options: ServicesOptions;
   readonly #close = () => this.close();
@@ -275,7 +281,7 @@ class ReconciledRegistration implements OwnRegistration {
     checkOptions('update', part, DESCRIPTION);
     const changed = this.#reconciler.change(documentOf(part));
     const call = `update of ${this.name}/${this.id}`;
-    return this.#options.waits.follow(call, changed, () => this.#reconciler.lastError);
+    return this.#options.slowCalls.track(call, changed, () => this.#reconciler.lastError);
   }
 
   drain(meanwhile?: (cut: AbortSignal) => Promise<void>): Promise<void> {
@@ -314,6 +320,6 @@ class ReconciledRegistration implements OwnRegistration {
       .catch(() => {})
       .finally(() => marked.abort());
     // A lost registration must not come back as `up`, but its confirmation is not worth waiting for.
-    if (state === 'registered') await pause(this.#options.clock, LEAVE_WAIT_MS, marked.signal);
+    if (state === 'registered') await sleep(this.#options.clock, LEAVE_WAIT_MS, marked.signal);
   }
 }

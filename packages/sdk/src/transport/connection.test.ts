@@ -132,7 +132,7 @@ test('a member that froze is left within 20 seconds; one that speaks every heart
   assert.equal(silent.closed, 4408);
 });
 
-test('frames that waited while the process stood still count before silence is judged', () => {
+test('frames that waited while the process stood still are read before the check for silence', () => {
   const { clock, transport, connection } = setup();
   connection.attach(new Recorder());
   const { socket } = transport;

@@ -2,10 +2,10 @@ import { backoffDelayMs, type Chance, type Clock, type Timer } from '@muster/bas
 import type { ClientFrame, ServerFrame, SubFrame } from '@muster/contract';
 import { closedError, type MusterError, type ProblemLike } from '../core/errors.ts';
 import { type ConnectionStatus, Listeners, type Logger, type Off } from '../core/events.ts';
-import { SOCKET_BACKOFF, SOCKET_SOUND_MS, SUBSCRIBE_BACKOFF } from '../core/limits.ts';
+import { SOCKET_BACKOFF, SOCKET_STABLE_MS, SUBSCRIBE_BACKOFF } from '../core/limits.ts';
 import type { Endpoints } from './endpoints.ts';
 import type { Tokens } from './login.ts';
-import { type LinkHandlers, SocketLink } from './socket-session.ts';
+import { type SessionHandlers, SocketSession } from './socket-session.ts';
 import { type Transport, UPGRADE } from './transport.ts';
 
 /** A frame that names a subscription. */
@@ -40,7 +40,7 @@ export type Attachment = {
 };
 
 /** The last failure of a socket or of a subscription on it. */
-export type Trouble = {
+export type SocketFailure = {
   readonly endpoint: string;
   readonly cause: string;
   readonly opened: boolean;
@@ -62,22 +62,22 @@ type ConnectionOptions = {
 type State =
   | { readonly kind: 'idle' }
   | { readonly kind: 'paused' }
-  | { readonly kind: 'connecting'; readonly link: SocketLink }
-  | { readonly kind: 'open'; readonly link: SocketLink; readonly sinceMs: number }
+  | { readonly kind: 'connecting'; readonly link: SocketSession }
+  | { readonly kind: 'open'; readonly link: SocketSession; readonly sinceMs: number }
   /** `link` still delivers; `next` is the socket that will follow it, once it is being opened. */
   | {
       readonly kind: 'draining';
-      readonly link: SocketLink;
+      readonly link: SocketSession;
       readonly sinceMs: number;
       /** Whether `next` may go to the same member. */
       readonly mayStay: boolean;
-      next?: SocketLink | undefined;
+      next?: SocketSession | undefined;
       timer?: Timer | undefined;
     }
   | { readonly kind: 'backoff'; readonly timer: Timer; readonly delayMs: number; readonly cause: string }
   | { readonly kind: 'closed' };
 
-type Slot = { id: string | undefined; timer: Timer | undefined; attempts: number };
+type SubscriberState = { id: string | undefined; timer: Timer | undefined; attempts: number };
 
 /**
  * Manages the socket that all subscriptions of a client share. The socket exists only while there are subscriptions.
@@ -85,7 +85,7 @@ type Slot = { id: string | undefined; timer: Timer | undefined; attempts: number
  */
 export class Connection {
   readonly #options: ConnectionOptions;
-  readonly #slots = new Map<Subscriber, Slot>();
+  readonly #subscribers = new Map<Subscriber, SubscriberState>();
   readonly #byId = new Map<string, Subscriber>();
   readonly #listeners = new Listeners<ConnectionStatus>();
   #state: State = { kind: 'idle' };
@@ -96,7 +96,7 @@ export class Connection {
   #wasRefused = false;
   #nextId = 0;
   #revision = 0;
-  #trouble: Trouble | undefined;
+  #lastFailure: SocketFailure | undefined;
 
   constructor(options: ConnectionOptions) {
     this.#options = options;
@@ -122,12 +122,12 @@ export class Connection {
 
   /** The number of subscriptions. */
   get size(): number {
-    return this.#slots.size;
+    return this.#subscribers.size;
   }
 
   /** This is `undefined` while the connection is healthy. */
-  get trouble(): Trouble | undefined {
-    return this.#trouble;
+  get lastFailure(): SocketFailure | undefined {
+    return this.#lastFailure;
   }
 
   onStatus(listener: (status: ConnectionStatus) => void): Off {
@@ -136,16 +136,16 @@ export class Connection {
 
   attach(subscriber: Subscriber): Attachment {
     if (this.#state.kind === 'closed') throw closedError('the client');
-    this.#slots.set(subscriber, { id: undefined, timer: undefined, attempts: 0 });
+    this.#subscribers.set(subscriber, { id: undefined, timer: undefined, attempts: 0 });
     const link = this.link();
     if (link) this.#subscribe(subscriber, link);
     else if (this.#state.kind === 'idle') this.#dial();
     return {
-      send: (frame) => this.#slots.get(subscriber)?.id !== undefined && this.link()?.send(frame),
+      send: (frame) => this.#subscribers.get(subscriber)?.id !== undefined && this.link()?.send(frame),
       subscribe: () => {
-        const slot = this.#slots.get(subscriber);
+        const entry = this.#subscribers.get(subscriber);
         const live = this.link();
-        if (live && slot?.id === undefined && !slot?.timer) this.#subscribe(subscriber, live);
+        if (live && entry?.id === undefined && !entry?.timer) this.#subscribe(subscriber, live);
       },
       close: () => this.#detach(subscriber),
     };
@@ -154,7 +154,7 @@ export class Connection {
   /** Closes the socket until `resume`. Hidden pages use this. */
   pause(): void {
     if (this.#state.kind === 'closed' || this.#state.kind === 'paused') return;
-    this.#letGo('paused');
+    this.#closeSockets('paused');
     this.#setState({ kind: 'paused' });
   }
 
@@ -162,7 +162,7 @@ export class Connection {
     if (this.#state.kind !== 'paused') return;
     this.#setState({ kind: 'idle' });
     this.#attempt = 0;
-    if (this.#slots.size > 0) this.#dial();
+    if (this.#subscribers.size > 0) this.#dial();
   }
 
   /** Skips the current backoff, or checks that the socket is alive. Call it when the network may have changed. */
@@ -178,25 +178,25 @@ export class Connection {
 
   close(): void {
     if (this.#state.kind === 'closed') return;
-    this.#letGo('closed');
+    this.#closeSockets('closed');
     this.#setState({ kind: 'closed' });
-    const subscribers = [...this.#slots.keys()];
-    this.#slots.clear();
+    const subscribers = [...this.#subscribers.keys()];
+    this.#subscribers.clear();
     for (const subscriber of subscribers) subscriber.closed();
     this.#listeners.clear();
   }
 
   #detach(subscriber: Subscriber): void {
-    const slot = this.#slots.get(subscriber);
-    if (!slot) return;
-    this.#slots.delete(subscriber);
-    if (slot.timer) this.#options.clock.cancel(slot.timer);
-    if (slot.id !== undefined) {
-      this.#byId.delete(slot.id);
-      this.link()?.send({ t: 'unsub', id: slot.id });
+    const entry = this.#subscribers.get(subscriber);
+    if (!entry) return;
+    this.#subscribers.delete(subscriber);
+    if (entry.timer) this.#options.clock.cancel(entry.timer);
+    if (entry.id !== undefined) {
+      this.#byId.delete(entry.id);
+      this.link()?.send({ t: 'unsub', id: entry.id });
     }
-    if (this.#slots.size > 0 || this.#state.kind === 'closed' || this.#state.kind === 'paused') return;
-    this.#letGo('idle');
+    if (this.#subscribers.size > 0 || this.#state.kind === 'closed' || this.#state.kind === 'paused') return;
+    this.#closeSockets('idle');
     this.#setState({ kind: 'idle' });
   }
 
@@ -204,21 +204,21 @@ export class Connection {
     this.#setState({ kind: 'connecting', link: this.#open([]) });
   }
 
-  #open(avoid: readonly string[]): SocketLink {
+  #open(avoid: readonly string[]): SocketSession {
     const endpoint = this.#options.endpoints.pick(new Set(avoid));
-    const handlers: LinkHandlers = {
+    const handlers: SessionHandlers = {
       onWelcome: () => this.#adopt(link),
       onFrame: (frame) => this.#onFrame(link, frame),
       onGone: (cause) => this.#onGone(link, cause),
       onRefused: (error) => {
-        for (const subscriber of [...this.#slots.keys()]) subscriber.refused?.(error);
+        for (const subscriber of [...this.#subscribers.keys()]) subscriber.refused?.(error);
       },
     };
-    const link: SocketLink = new SocketLink({ ...this.#options, endpoint }, handlers);
+    const link: SocketSession = new SocketSession({ ...this.#options, endpoint }, handlers);
     return link;
   }
 
-  #adopt(link: SocketLink): void {
+  #adopt(link: SocketSession): void {
     const state = this.#state;
     const wanted =
       state.kind === 'connecting' ? state.link : state.kind === 'draining' ? state.next : undefined;
@@ -228,28 +228,28 @@ export class Connection {
     this.#revision = link.welcome?.rev ?? 0;
     this.#progressed = false;
     this.#wasRefused = false;
-    this.#trouble = undefined;
+    this.#lastFailure = undefined;
     // A planned move is not reported as a loss. The subscriptions simply resume on the new socket.
     if (before) this.#unbind();
     this.#setState({ kind: 'open', link, sinceMs: this.#options.clock.nowMs() });
     before?.close('moved');
-    for (const subscriber of [...this.#slots.keys()]) this.#subscribe(subscriber, link);
+    for (const subscriber of [...this.#subscribers.keys()]) this.#subscribe(subscriber, link);
   }
 
-  #subscribe(subscriber: Subscriber, link: SocketLink): void {
-    const slot = this.#slots.get(subscriber);
-    if (!slot || !link.welcome) return;
-    if (slot.timer) this.#options.clock.cancel(slot.timer);
-    slot.timer = undefined;
+  #subscribe(subscriber: Subscriber, link: SocketSession): void {
+    const entry = this.#subscribers.get(subscriber);
+    if (!entry || !link.welcome) return;
+    if (entry.timer) this.#options.clock.cancel(entry.timer);
+    entry.timer = undefined;
     const id = `s${++this.#nextId}`;
     const frame = subscriber.subscribe(id, link.welcome.epoch);
     if (!frame) return;
-    slot.id = id;
+    entry.id = id;
     this.#byId.set(id, subscriber);
     link.send(frame);
   }
 
-  #onFrame(link: SocketLink, frame: ServerFrame): void {
+  #onFrame(link: SocketSession, frame: ServerFrame): void {
     if (link !== this.link()) return;
     if (frame.t === 'goaway')
       this.#drain(this.#options.prng.float() * frame.afterMs, frame.reason === UPGRADE);
@@ -265,28 +265,28 @@ export class Connection {
     else for (const subscriber of [...this.#byId.values()]) subscriber.bookmark(rev);
   }
 
-  #onNamed(link: SocketLink, frame: NamedFrame): void {
+  #onNamed(link: SocketSession, frame: NamedFrame): void {
     const subscriber = this.#byId.get(frame.id);
-    const slot = subscriber && this.#slots.get(subscriber);
-    if (!slot) return;
+    const entry = subscriber && this.#subscribers.get(subscriber);
+    if (!entry) return;
     const isData = frame.t === 'ev' || frame.t === 'snap';
     if (isData) this.#revision = Math.max(this.#revision, frame.rev);
     const problem = frame.t === 'end' ? frame.problem : undefined;
-    if (problem && link.tokenRefused(problem.status)) return this.#again(subscriber, slot, link, true);
+    if (problem && link.tokenRefused(problem.status)) return this.#resubscribe(subscriber, entry, link, true);
     const verdict = subscriber.receive(frame);
     // The frame may have closed the subscriber.
-    if (!this.#slots.has(subscriber)) return;
+    if (!this.#subscribers.has(subscriber)) return;
     if (verdict === 'ok') {
-      if (isData || frame.t === 'cluster') slot.attempts = 0;
+      if (isData || frame.t === 'cluster') entry.attempts = 0;
       if (isData) {
         this.#progressed = true;
-        this.#trouble = undefined;
+        this.#lastFailure = undefined;
       }
     } else if (verdict === 'again') {
-      this.#trouble = { endpoint: link.endpoint, cause: 'the watch was ended', opened: true, problem };
-      this.#again(subscriber, slot, link);
+      this.#lastFailure = { endpoint: link.endpoint, cause: 'the watch was ended', opened: true, problem };
+      this.#resubscribe(subscriber, entry, link);
       // A 503 means that the member is cut off from its cluster, which affects all subscriptions.
-      if (problem?.status === 503) this.#moveOn(link);
+      if (problem?.status === 503) this.#failOver(link);
     } else {
       this.#options.logger.warn('leaving a member that breaks the protocol', {
         endpoint: link.endpoint,
@@ -297,28 +297,33 @@ export class Connection {
   }
 
   /** Resubscribes after a pause. A login follows the pause, because any change of users or roles ends a JWT. */
-  #again(subscriber: Subscriber, slot: Slot, link: SocketLink, needsLogin?: boolean): void {
+  #resubscribe(
+    subscriber: Subscriber,
+    entry: SubscriberState,
+    link: SocketSession,
+    needsLogin?: boolean,
+  ): void {
     const { clock, prng } = this.#options;
-    const id = slot.id as string;
+    const id = entry.id as string;
     this.#byId.delete(id);
-    slot.id = undefined;
+    entry.id = undefined;
     link.send({ t: 'unsub', id });
     const subscribe = (error?: MusterError): void => {
-      if (slot.timer !== timer) return;
+      if (entry.timer !== timer) return;
       if (error?.status === 401) subscriber.refused?.(error);
       if (error) subscriber.detached(`login failed: ${error.message}`);
       this.#subscribe(subscriber, link);
     };
-    const delayMs = backoffDelayMs(SUBSCRIBE_BACKOFF, slot.attempts++, prng);
+    const delayMs = backoffDelayMs(SUBSCRIBE_BACKOFF, entry.attempts++, prng);
     // The loss of the link clears this timer.
     const timer = clock.schedule(delayMs, () =>
       needsLogin ? link.authorize().then(subscribe, subscribe) : subscribe(),
     );
-    slot.timer = timer;
+    entry.timer = timer;
   }
 
   /** Leaves a member that cannot serve. A single endpoint is dialled again, because it may be a load balancer. */
-  #moveOn(link: SocketLink): void {
+  #failOver(link: SocketSession): void {
     const { endpoints, prng } = this.#options;
     const state = this.#state;
     if (state.kind !== 'open') return;
@@ -330,8 +335,8 @@ export class Connection {
 
   /** Resets the backoff if the socket delivered data or stayed open for a while, and increases it otherwise. */
   #countLoss(sinceMs: number): void {
-    const sound = this.#progressed || this.#options.clock.nowMs() - sinceMs >= SOCKET_SOUND_MS;
-    this.#attempt = sound ? 0 : this.#attempt + 1;
+    const wasStable = this.#progressed || this.#options.clock.nowMs() - sinceMs >= SOCKET_STABLE_MS;
+    this.#attempt = wasStable ? 0 : this.#attempt + 1;
   }
 
   /** Opens the next socket before closing the current one, so that delivery does not pause. */
@@ -353,11 +358,11 @@ export class Connection {
     });
   }
 
-  #onGone(link: SocketLink, cause: string): void {
+  #onGone(link: SocketSession, cause: string): void {
     const { clock, endpoints, prng } = this.#options;
     const state = this.#state;
     const { endpoint, opened, problem } = link;
-    this.#trouble = { endpoint, cause, opened, problem };
+    this.#lastFailure = { endpoint, cause, opened, problem };
     if (state.kind === 'draining' && link === state.next) {
       endpoints.failed(endpoint);
       state.next = undefined;
@@ -387,15 +392,15 @@ export class Connection {
   /** Detaches all subscriptions from the socket. A planned move gives no `cause`, and subscribers are not notified of it. */
   #unbind(cause?: string): void {
     this.#byId.clear();
-    for (const [subscriber, slot] of [...this.#slots]) {
-      if (slot.timer) this.#options.clock.cancel(slot.timer);
-      slot.timer = undefined;
-      if (cause !== undefined && slot.id !== undefined) subscriber.detached(cause);
-      slot.id = undefined;
+    for (const [subscriber, entry] of [...this.#subscribers]) {
+      if (entry.timer) this.#options.clock.cancel(entry.timer);
+      entry.timer = undefined;
+      if (cause !== undefined && entry.id !== undefined) subscriber.detached(cause);
+      entry.id = undefined;
     }
   }
 
-  #letGo(cause: string): void {
+  #closeSockets(cause: string): void {
     const state = this.#state;
     if (state.kind === 'backoff') this.#options.clock.cancel(state.timer);
     if (state.kind === 'draining') {
@@ -407,7 +412,7 @@ export class Connection {
   }
 
   /** Returns the socket that delivers at present. */
-  link(): SocketLink | undefined {
+  link(): SocketSession | undefined {
     const state = this.#state;
     return state.kind === 'open' || state.kind === 'draining' ? state.link : undefined;
   }

@@ -5,12 +5,12 @@ import { type Answer, FakeTransport, settle } from '../../test/fake-transport.ts
 import { explainTo } from '../browser/network-errors.ts';
 import { MusterError } from '../core/errors.ts';
 import { explainFailure } from '../node/transport/network-errors.ts';
-import type { Trouble } from './connection.ts';
+import type { SocketFailure } from './connection.ts';
 import { diagnose } from './diagnosis.ts';
 import { type HttpResponse, TransportError } from './transport.ts';
 
 const MEMBER = '{"etcdserver":"3.7.4"}';
-const UNOPENED: Trouble = {
+const UNOPENED: SocketFailure = {
   endpoint: 'x',
   cause: 'closed with 1006',
   opened: false,
@@ -23,7 +23,7 @@ type Case = {
   readonly answer?: string | readonly [number, string];
   /** The responses of a reachable member, by path. */
   readonly also?: Readonly<Record<string, readonly [number, string]>>;
-  readonly trouble?: Trouble;
+  readonly lastFailure?: SocketFailure;
   readonly error?: MusterError;
   readonly page?: string;
 };
@@ -47,7 +47,7 @@ async function ask(given: Case): Promise<string> {
     return { status: answer[0], body: utf8(answer[1]), header: () => undefined };
   };
   const explain = page === undefined ? explainFailure : explainTo(page);
-  const symptoms = { endpoint, trouble: undefined, error: undefined, ...rest };
+  const symptoms = { endpoint, lastFailure: undefined, error: undefined, ...rest };
   const { cause, remedy } = await diagnose(symptoms, transport, new ManualClock(), explain);
   return `${cause}. ${remedy}`;
 }
@@ -73,12 +73,12 @@ test('what keeps a call waiting is told in words, with its code and what mends i
     [{ answer: [403, '--cors=http://b allows them\n'] }, /^refuses this client \(403\)\. --cors=http:\/\/b/],
     [{ answer: [502, '<html>'] }, /^is not ready to serve \(502\)\./],
     [{ answer: [200, '<html>'] }, /^answers, but is not a member \(200\)/],
-    [{ trouble: UNOPENED }, /^is reachable again\./],
-    [{ trouble: UNOPENED, also: ill('RAFT NO LEADER') }, /has no leader\. A majority/],
-    [{ trouble: UNOPENED, also: { '/v1/status': [404, ''] } }, /^is etcd.*Put Muster's gateway/],
+    [{ lastFailure: UNOPENED }, /^is reachable again\./],
+    [{ lastFailure: UNOPENED, also: ill('RAFT NO LEADER') }, /has no leader\. A majority/],
+    [{ lastFailure: UNOPENED, also: { '/v1/status': [404, ''] } }, /^is etcd.*Put Muster's gateway/],
     [{ also: ill('ALARM CORRUPT') }, /not healthy: ALARM CORRUPT\./],
-    [{ trouble: { ...UNOPENED, problem: problem('USER_EMPTY', 401) } }, /\(USER_EMPTY\).*auth/],
-    [{ trouble: { ...UNOPENED, problem: problem('AUTH_FAILED', 401) } }, /\(AUTH_FAILED\)\. Check name/],
+    [{ lastFailure: { ...UNOPENED, problem: problem('USER_EMPTY', 401) } }, /\(USER_EMPTY\).*auth/],
+    [{ lastFailure: { ...UNOPENED, problem: problem('AUTH_FAILED', 401) } }, /\(AUTH_FAILED\)\. Check name/],
     [{ error: MusterError.fromProblem(problem('NO_LEADER', 503), 503) }, /no \(NO_LEADER\)\. A majority/],
     [{}, /^is reachable, but has not answered yet/],
   ];
@@ -89,7 +89,7 @@ test('a member that stands still is told from one that is away', async () => {
   const transport = new FakeTransport();
   transport.respond = () => deferred<Answer>().promise;
   const clock = new ManualClock();
-  const symptoms = { endpoint: 'http://a:1', trouble: undefined, error: undefined };
+  const symptoms = { endpoint: 'http://a:1', lastFailure: undefined, error: undefined };
   const told = diagnose(symptoms, transport, clock, explainFailure);
   await settle();
   clock.advance(1_000);

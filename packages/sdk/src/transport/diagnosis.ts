@@ -1,7 +1,7 @@
 import { type Clock, utf8Text } from '@muster/base';
 import { MusterError, type ProblemLike } from '../core/errors.ts';
 import { PROBE_TIMEOUT_MS } from '../core/limits.ts';
-import type { Trouble } from './connection.ts';
+import type { SocketFailure } from './connection.ts';
 import type { HttpResponse, Transport } from './transport.ts';
 
 /** Tells a person why a member is not responding and how to fix it. */
@@ -15,7 +15,7 @@ export type Diagnosis = {
 type Symptoms = {
   readonly endpoint: string;
   /** How the last socket to the endpoint ended. */
-  readonly trouble: Trouble | undefined;
+  readonly lastFailure: SocketFailure | undefined;
   /** The last error of the call that is being retried. */
   readonly error: MusterError | undefined;
   /** The platform's limit on event streams, if it has one and the client uses them at this endpoint. */
@@ -62,7 +62,7 @@ export async function diagnose(
     const wrong = ofAnswer(await get('/version'));
     if (wrong) return wrong;
     isThere = true;
-    const problem = symptoms.trouble?.problem ?? symptoms.error?.problem;
+    const problem = symptoms.lastFailure?.problem ?? symptoms.error?.problem;
     return problem
       ? ofProblem(problem)
       : (ofHealth(await get('/health')) ?? (await ofSymptoms(symptoms, get)));
@@ -114,10 +114,10 @@ function ofHealth({ status, body }: HttpResponse): Diagnosis | undefined {
 
 /** Diagnoses from the client's last errors, because the member itself is healthy. */
 async function ofSymptoms(
-  { trouble, error }: Symptoms,
+  { lastFailure, error }: Symptoms,
   get: (path: string) => Promise<HttpResponse>,
 ): Promise<Diagnosis> {
-  if (trouble && !trouble.opened) {
+  if (lastFailure && !lastFailure.opened) {
     if ((await get('/v1/status')).status === 404) {
       return {
         cause: 'is etcd, or hides /v1 (404)',
@@ -127,7 +127,7 @@ async function ofSymptoms(
     // A proxy that blocks WebSockets cannot be the cause, because event streams would have taken over.
     return { cause: 'is reachable again', remedy: 'The client retries within seconds.' };
   }
-  const text = error?.message ?? trouble?.cause;
+  const text = error?.message ?? lastFailure?.cause;
   return {
     cause: text === undefined ? 'is reachable, but has not answered yet' : `is reachable, but: ${text}`,
     remedy: 'See the log of the member.',

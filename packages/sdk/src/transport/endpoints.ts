@@ -59,7 +59,7 @@ export class Endpoints {
 }
 
 /** Endpoints whose URLs are looked up again after a failure. This is a subclass so that pages need not ship it. */
-export class MovingEndpoints extends Endpoints {
+export class DynamicEndpoints extends Endpoints {
   readonly #lookAgain: () => readonly string[];
   /** Whether an endpoint has failed and none has responded since. */
   #isLost = false;

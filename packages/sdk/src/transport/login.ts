@@ -1,6 +1,6 @@
 import type { LoginRequest, LoginResult } from '@muster/contract';
 import { errorOf } from '../core/errors.ts';
-import { jsonOf, type RestCaller } from './rest-client.ts';
+import { jsonOf, type RestClient } from './rest-client.ts';
 
 /**
  * A user name and password, with which the client logs in as needed, or a token that it cannot renew. The client reads
@@ -21,7 +21,7 @@ export interface Tokens {
  * share one login.
  */
 export class Login implements Tokens {
-  readonly #caller: RestCaller;
+  readonly #restClient: RestClient;
   readonly #auth: Auth;
   #token: string | undefined;
   #known = false;
@@ -29,10 +29,10 @@ export class Login implements Tokens {
   #accepted: string | undefined;
   #running: Promise<string | undefined> | undefined;
 
-  /** `caller` makes calls without a token. */
-  constructor(auth: Auth, caller: RestCaller) {
+  /** `restClient` makes calls without a token. */
+  constructor(auth: Auth, restClient: RestClient) {
     this.#auth = auth;
-    this.#caller = caller;
+    this.#restClient = restClient;
   }
 
   async token(): Promise<string | undefined> {
@@ -55,7 +55,7 @@ export class Login implements Tokens {
 
   async #login({ name, password }: LoginRequest): Promise<string | undefined> {
     try {
-      const response = await this.#caller.call({
+      const response = await this.#restClient.call({
         method: 'POST',
         path: '/v1/auth/login',
         headers: { 'content-type': 'application/json' },

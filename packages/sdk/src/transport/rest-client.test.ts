@@ -3,9 +3,9 @@ import { test } from 'node:test';
 import { ManualClock, Prng } from '@muster/base';
 import { type Answer, FakeTransport, settle } from '../../test/fake-transport.ts';
 import { MusterError } from '../core/errors.ts';
-import { Endpoints, MovingEndpoints } from './endpoints.ts';
-import { type CallOptions, type CallResult, RestCaller } from './rest-client.ts';
-import type { Repeat } from './retry.ts';
+import { DynamicEndpoints, Endpoints } from './endpoints.ts';
+import { type CallOptions, type CallResult, RestClient } from './rest-client.ts';
+import type { RetryPolicy } from './retry.ts';
 import { TransportError } from './transport.ts';
 
 const NO_LEADER: Answer = { status: 503, body: { code: 'NO_LEADER', retryable: true } };
@@ -22,7 +22,7 @@ const broken = () => Promise.reject(new TransportError('ECONNRESET', true));
 
 /** Makes a call against members that give these responses in order and then repeat the last one. */
 async function call(
-  repeat: Repeat,
+  repeat: RetryPolicy,
   answers: (Answer | ((clock: ManualClock) => Promise<Answer>))[],
   options: CallOptions = {},
   urls = ['a:1', 'b:1', 'c:1'],
@@ -31,14 +31,14 @@ async function call(
   const prng = new Prng(3);
   const transport = new FakeTransport();
   const endpoints = new Endpoints(urls, clock, prng);
-  const caller = new RestCaller({ endpoints, transport, clock, prng, headers: {} });
+  const restClient = new RestClient({ endpoints, transport, clock, prng, headers: {} });
   let n = 0;
   transport.respond = () => {
     const answer = answers[Math.min(n++, answers.length - 1)] as (typeof answers)[0];
     return typeof answer === 'function' ? answer(clock) : answer;
   };
   let outcome: CallResult | MusterError | undefined;
-  caller.call({ method: 'POST', path: '/v1/x', repeat }, options).then(
+  restClient.call({ method: 'POST', path: '/v1/x', repeat }, options).then(
     (result) => {
       outcome = result;
     },
@@ -155,7 +155,7 @@ test('silent members do not use up a short deadline while another one is healthy
 });
 
 test('a single endpoint may be a load balancer, so it is asked again while a frozen member has the call', async () => {
-  const through = (repeat: Repeat, answers: Parameters<typeof call>[1], options = {}) =>
+  const through = (repeat: RetryPolicy, answers: Parameters<typeof call>[1], options = {}) =>
     call(repeat, answers, options, ['proxy:1']);
   for (const repeat of ['safe', 'conditional'] as const) {
     const { result } = await through(repeat, [silence, NO_LEADER, silence, FINE]);
@@ -218,10 +218,10 @@ test('a call goes on where the registry has moved to', async () => {
   const prng = new Prng(3);
   const transport = new FakeTransport();
   let urls = ['a:1', 'b:1'];
-  const endpoints = new MovingEndpoints(urls, clock, prng, () => urls);
-  const caller = new RestCaller({ endpoints, transport, clock, prng, headers: {} });
-  const answerTo = async (repeat: Repeat) => {
-    const answer = caller.call({ method: 'GET', path: '/v1/x', repeat });
+  const endpoints = new DynamicEndpoints(urls, clock, prng, () => urls);
+  const restClient = new RestClient({ endpoints, transport, clock, prng, headers: {} });
+  const answerTo = async (repeat: RetryPolicy) => {
+    const answer = restClient.call({ method: 'GET', path: '/v1/x', repeat });
     for (let i = 0; i < 60; i++) await settle().then(() => clock.advance(100));
     return (await answer).endpoint;
   };

@@ -9,16 +9,16 @@ import {
   REQUEST_TIMEOUT,
 } from '../core/errors.ts';
 import {
-  ATTEMPTS_AT_ONE_MAX,
   CALL_BACKOFF,
   CALL_TIMEOUT_MS,
-  PATIENCE_MS,
+  HEDGE_DELAY_MS,
   SERVER_TIMEOUT_MAX_MS,
+  SINGLE_ENDPOINT_ATTEMPTS_MAX,
 } from '../core/limits.ts';
-import { pause } from '../core/sleep.ts';
+import { sleep } from '../core/sleep.ts';
 import type { Endpoints } from './endpoints.ts';
 import type { Login } from './login.ts';
-import { afterFailure, mayHaveActed, type Repeat, retryAfterMs } from './retry.ts';
+import { decideRetry, mayHaveApplied, type RetryPolicy, retryAfterMs } from './retry.ts';
 import { type HttpRequest, type HttpResponse, type Transport, TransportError } from './transport.ts';
 
 /** Options that every call to the registry accepts. */
@@ -37,10 +37,10 @@ export type CallOptions = {
 export const CALL_OPTIONS = { timeout: 1, signal: 1, idempotent: 1 } as const;
 
 /** The headers of a call that sends and receives JSON. */
-export const JSON_BOTH_WAYS = { accept: 'application/json', 'content-type': 'application/json' } as const;
+export const JSON_HEADERS = { accept: 'application/json', 'content-type': 'application/json' } as const;
 
 /** Calls share this abort reason, because a stack trace is costly. With a falsy one, undici would still send the request. */
-const OVER = /* @__PURE__ */ new Error('aborted');
+const CALL_ENDED = /* @__PURE__ */ new Error('aborted');
 
 type CallSpec = {
   /**
@@ -52,13 +52,13 @@ type CallSpec = {
   readonly path: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string | Uint8Array;
-  readonly repeat: Repeat;
+  readonly repeat: RetryPolicy;
   /**
-   * After this long without a response, the request also goes to another member. Default: `PATIENCE_MS`. It is cut
+   * After this long without a response, the request also goes to another member. Default: `HEDGE_DELAY_MS`. It is cut
    * to a third of the call's timeout, so that two silent members leave time for a third. A call that sets it is in a
    * hurry, so its further attempts do not queue behind other calls.
    */
-  readonly patienceMs?: number | undefined;
+  readonly hedgeDelayMs?: number | undefined;
   /** The codes of problems that are returned instead of thrown. A status would not do, since a proxy can send any. */
   readonly accept?: readonly MusterErrorCode[];
   /** The response does not name a revision, by which a member is otherwise recognised. */
@@ -71,7 +71,7 @@ export type CallResult = HttpResponse & {
   readonly repeated: boolean;
 };
 
-type CallerOptions = {
+type RestClientOptions = {
   readonly endpoints: Endpoints;
   readonly transport: Transport;
   readonly clock: Clock;
@@ -92,16 +92,16 @@ type Attempt =
     };
 
 /** An attempt in flight. Its outcome names it, because an endpoint can have several. */
-type Flight = Promise<Attempt & { readonly flight: Flight }>;
+type PendingAttempt = Promise<Attempt & { readonly pending: PendingAttempt }>;
 
 /** The state that all attempts of one call share. */
-type Course = {
+type CallState = {
   readonly spec: CallSpec;
-  readonly repeat: Repeat;
+  readonly repeat: RetryPolicy;
   readonly timeoutMs: number;
   readonly deadlineMs: number;
   /** Fires when the call ends for any reason, and aborts its attempts. */
-  readonly over: AbortSignal;
+  readonly callSignal: AbortSignal;
   /** The application's signal. */
   readonly signal: AbortSignal | undefined;
 };
@@ -111,13 +111,13 @@ type Course = {
  * attempt is hedged rather than cancelled: the request also goes to another member, and the first response wins. A call
  * therefore survives both a frozen member and a slow cluster.
  */
-export class RestCaller {
-  readonly #options: CallerOptions;
+export class RestClient {
+  readonly #options: RestClientOptions;
   /** Each call in flight has a controller here, so that `close` can abort it. */
   readonly #active = new Set<AbortController>();
   #closed = false;
 
-  constructor(options: CallerOptions) {
+  constructor(options: RestClientOptions) {
     this.#options = options;
   }
 
@@ -131,14 +131,14 @@ export class RestCaller {
     const timeoutMs = durationMs(options.timeout ?? CALL_TIMEOUT_MS, 'timeout');
     const repeat = spec.repeat === 'once' && options.idempotent === true ? 'safe' : spec.repeat;
     const controller = new AbortController();
-    const end = () => controller.abort(OVER);
+    const end = () => controller.abort(CALL_ENDED);
     const timer = clock.schedule(timeoutMs, end);
     this.#active.add(controller);
     signal?.addEventListener('abort', end, { once: true });
     const deadlineMs = clock.nowMs() + timeoutMs;
     try {
       this.#throwIfEnded(spec, signal);
-      return await this.#run({ spec, repeat, timeoutMs, deadlineMs, over: controller.signal, signal });
+      return await this.#run({ spec, repeat, timeoutMs, deadlineMs, callSignal: controller.signal, signal });
     } finally {
       end();
       clock.cancel(timer);
@@ -160,13 +160,15 @@ export class RestCaller {
     for (const controller of this.#active) controller.abort();
   }
 
-  async #run(course: Course): Promise<CallResult> {
+  async #run(state: CallState): Promise<CallResult> {
     const { clock, endpoints } = this.#options;
-    const { spec, repeat, timeoutMs, deadlineMs, over } = course;
+    const { spec, repeat, timeoutMs, deadlineMs, callSignal } = state;
     const { length: members } = endpoints.urls;
-    const patienceMs =
-      repeat === 'once' ? Number.POSITIVE_INFINITY : Math.min(spec.patienceMs ?? PATIENCE_MS, timeoutMs / 3);
-    const asked = new Map<Flight, string>();
+    const hedgeDelayMs =
+      repeat === 'once'
+        ? Number.POSITIVE_INFINITY
+        : Math.min(spec.hedgeDelayMs ?? HEDGE_DELAY_MS, timeoutMs / 3);
+    const inFlight = new Map<PendingAttempt, string>();
     const tried = new Set<string>();
     let failures = 0;
     let ambiguous = false;
@@ -179,70 +181,75 @@ export class RestCaller {
     /** The time until the next attempt. */
     let waitMs = 0;
     for (;;) {
-      const attempt = await first(clock, asked.keys(), waitMs, over);
-      const inDoubt = (ambiguous || asked.size > 0) && repeat !== 'safe';
-      this.#throwIfEnded(spec, course.signal, inDoubt);
+      const attempt = await firstToFinish(clock, inFlight.keys(), waitMs, callSignal);
+      const inDoubt = (ambiguous || inFlight.size > 0) && repeat !== 'safe';
+      this.#throwIfEnded(spec, state.signal, inDoubt);
       if (attempt?.ok) {
-        return { ...attempt.response, endpoint: attempt.endpoint, repeated: ambiguous || asked.size > 1 };
+        return { ...attempt.response, endpoint: attempt.endpoint, repeated: ambiguous || inFlight.size > 1 };
       }
       if (attempt === undefined) {
         if (latest !== undefined) endpoints.failed(latest);
-        if (refusal) throw inDoubtAfter(refusal);
-        if (over.aborted) {
-          if (!failed) throw overdue(course, [...new Set(asked.values())]);
-          throw inDoubtAfter(failed, inDoubt);
+        if (refusal) throw markAmbiguous(refusal);
+        if (callSignal.aborted) {
+          if (!failed) throw deadlineError(state, [...new Set(inFlight.values())]);
+          throw markAmbiguous(failed, inDoubt);
         }
         // If the deadline cuts a late retry short, the error before it says more than that there was no answer.
         if (deadlineMs - clock.nowMs() > timeoutMs / 2) failed = undefined;
         latest = endpoints.pick(tried);
         tried.add(latest);
-        const urgent = asked.size > 0 && spec.patienceMs !== undefined;
-        const flight: Flight = this.#attempt(course, latest, urgent).then((ended) => ({ ...ended, flight }));
-        asked.set(flight, latest);
+        const urgent = inFlight.size > 0 && spec.hedgeDelayMs !== undefined;
+        const pending: PendingAttempt = this.#attempt(state, latest, urgent).then((ended) => ({
+          ...ended,
+          pending,
+        }));
+        inFlight.set(pending, latest);
         waitMs =
-          asked.size < (members > 1 ? members : ATTEMPTS_AT_ONE_MAX) ? patienceMs : Number.POSITIVE_INFINITY;
+          inFlight.size < (members > 1 ? members : SINGLE_ENDPOINT_ATTEMPTS_MAX)
+            ? hedgeDelayMs
+            : Number.POSITIVE_INFINITY;
         continue;
       }
-      asked.delete(attempt.flight);
+      inFlight.delete(attempt.pending);
       latest = undefined;
       const { error, maybeSent } = attempt;
       const failure = { maybeSent, retryable: error.retryable, code: error.code };
-      const verdict = afterFailure(repeat, failure, ambiguous || asked.size > 0);
-      ambiguous ||= mayHaveActed(failure);
-      const delayMs = Math.max(attempt.pauseMs, this.#pause(tried, failures++));
+      const verdict = decideRetry(repeat, failure, ambiguous || inFlight.size > 0);
+      ambiguous ||= mayHaveApplied(failure);
+      const delayMs = Math.max(attempt.pauseMs, this.#backoffMs(tried, failures++));
       const late = clock.nowMs() + delayMs >= deadlineMs;
-      if (asked.size > 0 && (refusal || late || verdict === 'fail-ambiguous')) {
+      if (inFlight.size > 0 && (refusal || late || verdict === 'fail-ambiguous')) {
         // An earlier attempt may still succeed.
         if (verdict === 'fail-ambiguous') refusal ??= error;
-        waitMs = refusal ? PATIENCE_MS : Number.POSITIVE_INFINITY;
+        waitMs = refusal ? HEDGE_DELAY_MS : Number.POSITIVE_INFINITY;
       } else if (refusal) {
-        throw inDoubtAfter(refusal);
+        throw markAmbiguous(refusal);
       } else if (verdict === 'again' && !late) {
-        if (tried.size >= members) forget(tried, asked);
+        if (tried.size >= members) startRound(tried, inFlight);
         failed = error;
         waitMs = delayMs;
       } else {
-        throw inDoubtAfter(error, verdict === 'fail-ambiguous' || (late && ambiguous && repeat !== 'safe'));
+        throw markAmbiguous(error, verdict === 'fail-ambiguous' || (late && ambiguous && repeat !== 'safe'));
       }
     }
   }
 
   /** The next endpoint is tried at once. Backoff starts only after all of them have failed. */
-  #pause(tried: ReadonlySet<string>, failures: number): number {
+  #backoffMs(tried: ReadonlySet<string>, failures: number): number {
     const { endpoints, prng } = this.#options;
     const { length: members } = endpoints.urls;
     return tried.size < members ? 0 : backoffDelayMs(CALL_BACKOFF, Math.floor(failures / members), prng);
   }
 
   /** Never rejects. */
-  async #attempt(course: Course, endpoint: string, urgent: boolean): Promise<Attempt> {
+  async #attempt(state: CallState, endpoint: string, urgent: boolean): Promise<Attempt> {
     const { login } = this.#options;
     try {
       const token = await login?.token();
-      const outcome = await this.#send(course, endpoint, token, urgent);
+      const outcome = await this.#send(state, endpoint, token, urgent);
       // A request with a rejected token had no effect, so it is safe to resend with a new token.
       if (outcome.ok || !login?.refused(token, outcome.error.status)) return outcome;
-      return await this.#send(course, endpoint, await login.token(), urgent);
+      return await this.#send(state, endpoint, await login.token(), urgent);
     } catch (thrown) {
       // The login failed, so the request had no effect.
       return { ok: false, endpoint, error: errorOf(thrown), maybeSent: false, pauseMs: 0 };
@@ -250,7 +257,7 @@ export class RestCaller {
   }
 
   async #send(
-    { spec, deadlineMs, over }: Course,
+    { spec, deadlineMs, callSignal }: CallState,
     endpoint: string,
     token: string | undefined,
     urgent: boolean,
@@ -268,36 +275,36 @@ export class RestCaller {
           ...(token !== undefined && { authorization: `Bearer ${token}` }),
         },
         ...(spec.body !== undefined && { body: spec.body }),
-        signal: over,
+        signal: callSignal,
         urgent,
       });
-      return this.#judge(spec, endpoint, response);
+      return this.#checkResponse(spec, endpoint, response);
     } catch (thrown) {
-      if (!over.aborted) endpoints.failed(endpoint);
+      if (!callSignal.aborted) endpoints.failed(endpoint);
       return failedAttempt(thrown, endpoint);
     }
   }
 
-  #judge(spec: CallSpec, endpoint: string, response: HttpResponse): Attempt {
+  #checkResponse(spec: CallSpec, endpoint: string, response: HttpResponse): Attempt {
     const { endpoints } = this.#options;
     const { status } = response;
     const isOk = status >= 200 && status < 300;
     const problem = isOk ? undefined : objectOf(utf8Text(response.body));
     // A stale endpoint or a wrong route may lead to a server that agrees to everything.
-    const isAstray = isOk
+    const isNotMember = isOk
       ? !spec.lacksRevision && !response.header('x-store-revision')
       : status === 404 && !problem?.code;
-    if (status >= 500 || isAstray) endpoints.failed(endpoint);
+    if (status >= 500 || isNotMember) endpoints.failed(endpoint);
     else endpoints.succeeded(endpoint);
-    if (isOk ? !isAstray : spec.accept?.includes(problem?.code as MusterErrorCode))
+    if (isOk ? !isNotMember : spec.accept?.includes(problem?.code as MusterErrorCode))
       return { ok: true, endpoint, response };
-    const told = isAstray
+    const details = isNotMember
       ? {
           title: `${endpoint} answers ${status}, but not as a member: check endpoints and the routes of any proxy`,
         }
       : // A member refuses a host name in plain text, which names the flag.
         { ...(status === 421 && { title: utf8Text(response.body).trim() }), ...problem };
-    const error = MusterError.fromProblem(told, status, endpoint, codeOfStatus(status));
+    const error = MusterError.fromProblem(details, status, endpoint, codeOfStatus(status));
     return {
       ok: false,
       endpoint,
@@ -309,49 +316,49 @@ export class RestCaller {
   }
 
   #throwIfEnded({ method, path }: CallSpec, signal: AbortSignal | undefined, inDoubt = false): void {
-    if (signal?.aborted) throw inDoubtAfter(abortedError(signal), inDoubt);
+    if (signal?.aborted) throw markAmbiguous(abortedError(signal), inDoubt);
     if (this.#closed) {
       const text = `${method} ${path}: the client was closed. Is an await missing?`;
-      throw inDoubtAfter(new MusterError('CLOSED', text), inDoubt);
+      throw markAmbiguous(new MusterError('CLOSED', text), inDoubt);
     }
   }
 }
 
 /** Resolves with the first attempt to finish, or with `undefined` after `waitMs` or when the call ends. */
-async function first(
+async function firstToFinish(
   clock: Clock,
-  attempts: Iterable<Flight>,
+  attempts: Iterable<PendingAttempt>,
   waitMs: number,
-  over: AbortSignal,
-): Promise<Awaited<Flight> | undefined> {
+  callSignal: AbortSignal,
+): Promise<Awaited<PendingAttempt> | undefined> {
   const known = new AbortController();
-  const patience = pause(clock, waitMs, AbortSignal.any([known.signal, over]));
+  const timeout = sleep(clock, waitMs, AbortSignal.any([known.signal, callSignal]));
   try {
-    return await Promise.race([...attempts, patience.then(() => undefined)]);
+    return await Promise.race([...attempts, timeout.then(() => undefined)]);
   } finally {
     known.abort(0);
   }
 }
 
 /** Returns the error marked as `ambiguous`, unless `inDoubt` is false. */
-function inDoubtAfter(error: MusterError, inDoubt = true): MusterError {
+function markAmbiguous(error: MusterError, inDoubt = true): MusterError {
   if (error.ambiguous || !inDoubt) return error;
   const { code, message, cause } = error;
   const options = { ...error, ambiguous: true, ...(cause !== undefined && { cause }) };
   return new MusterError(code, `${message} (the write may have been carried out)`, options);
 }
 
-function overdue({ repeat, timeoutMs }: Course, asked: readonly string[]): MusterError {
-  const [endpoint] = asked;
-  const text = `no answer from ${asked.join(', ')} within ${Math.round(timeoutMs)} ms`;
+function deadlineError({ repeat, timeoutMs }: CallState, inFlight: readonly string[]): MusterError {
+  const [endpoint] = inFlight;
+  const text = `no answer from ${inFlight.join(', ')} within ${Math.round(timeoutMs)} ms`;
   const error = new MusterError('DEADLINE', text, { retryable: true, ...(endpoint && { endpoint }) });
-  return inDoubtAfter(error, repeat !== 'safe');
+  return markAmbiguous(error, repeat !== 'safe');
 }
 
 /** Starts another round over the members, skipping those that still have an attempt in flight. */
-function forget(tried: Set<string>, asked: ReadonlyMap<Flight, string>): void {
+function startRound(tried: Set<string>, inFlight: ReadonlyMap<PendingAttempt, string>): void {
   tried.clear();
-  for (const endpoint of asked.values()) tried.add(endpoint);
+  for (const endpoint of inFlight.values()) tried.add(endpoint);
 }
 
 /** Parses the body as JSON. Its shape is checked by the contract's tests, not at run time. */

@@ -8,13 +8,13 @@ import type { HttpResponse } from './transport.ts';
  *   unknown outcome is marked `ambiguous`, because that attempt may have caused it.
  * - `once`: the call must not be resent if the server may have received it.
  */
-export type Repeat = 'safe' | 'conditional' | 'once';
+export type RetryPolicy = 'safe' | 'conditional' | 'once';
 
 /**
  * These codes mean that the request had no effect, so even a `once` call can be retried. Timeouts and leader changes
  * are not among them, because the proposal may still be committed.
  */
-const REFUSED_UNTOUCHED: ReadonlySet<string> = new Set([
+const NOT_APPLIED: ReadonlySet<string> = new Set([
   'NO_LEADER',
   'NOT_LEADER',
   'TOO_MANY_REQUESTS',
@@ -28,7 +28,7 @@ const REFUSED_UNTOUCHED: ReadonlySet<string> = new Set([
 ]);
 
 /** These failures are final, but the write may have been applied. As in etcd, the write that reaches the quota is. */
-const FINAL_IN_DOUBT: ReadonlySet<string> = new Set(['NO_SPACE', 'INTERNAL']);
+const FINAL_AMBIGUOUS: ReadonlySet<string> = new Set(['NO_SPACE', 'INTERNAL']);
 
 type AttemptFailure = {
   /** Whether the server may have received the request. */
@@ -37,23 +37,23 @@ type AttemptFailure = {
   readonly code: string;
 };
 
-type RetryVerdict = 'again' | 'fail' | 'fail-ambiguous';
+type RetryDecision = 'again' | 'fail' | 'fail-ambiguous';
 
 /** Decides what follows a failed attempt. `ambiguousBefore` means that an earlier attempt may have been applied. */
-export function afterFailure(
-  repeat: Repeat,
+export function decideRetry(
+  repeat: RetryPolicy,
   failure: AttemptFailure,
   ambiguousBefore: boolean,
-): RetryVerdict {
-  const touched = failure.maybeSent && !REFUSED_UNTOUCHED.has(failure.code);
+): RetryDecision {
+  const touched = failure.maybeSent && !NOT_APPLIED.has(failure.code);
   if (failure.retryable && (!touched || repeat !== 'once')) return 'again';
-  const inDoubt = (touched && (failure.retryable || FINAL_IN_DOUBT.has(failure.code))) || ambiguousBefore;
+  const inDoubt = (touched && (failure.retryable || FINAL_AMBIGUOUS.has(failure.code))) || ambiguousBefore;
   return repeat !== 'safe' && inDoubt ? 'fail-ambiguous' : 'fail';
 }
 
 /** Returns whether the call may have been applied despite this failure. */
-export function mayHaveActed(failure: AttemptFailure): boolean {
-  return failure.maybeSent && failure.retryable && !REFUSED_UNTOUCHED.has(failure.code);
+export function mayHaveApplied(failure: AttemptFailure): boolean {
+  return failure.maybeSent && failure.retryable && !NOT_APPLIED.has(failure.code);
 }
 
 /** Returns the `Retry-After` header in milliseconds, or 0 if it is not a number of seconds. */

@@ -8,10 +8,10 @@ type Wait = {
   readonly what: string;
   readonly sinceMs: number;
   readonly error: (() => MusterError | undefined) | undefined;
-  told: boolean;
+  warned: boolean;
 };
 
-type WaitsOptions = {
+type SlowCallOptions = {
   readonly clock: Clock;
   readonly logger: Logger;
   /** Called once per warning, with the last error of the waiting call. It must not reject. */
@@ -28,24 +28,24 @@ export const CONSOLE: Logger = {
  * Tracks calls that have no deadline, such as `discover`. After a few seconds it logs which call is waiting and why. It
  * repeats that once a minute, and logs when the wait ends.
  */
-export class Waits {
-  readonly #options: WaitsOptions;
+export class SlowCallWarnings {
+  readonly #options: SlowCallOptions;
   /** The waiting calls, oldest first. */
   readonly #waiting = new Set<Wait>();
   #timer: Timer | undefined;
-  #asking = false;
-  #toldAtMs = Number.NEGATIVE_INFINITY;
+  #isDiagnosing = false;
+  #warnedAtMs = Number.NEGATIVE_INFINITY;
   #closed = false;
 
-  constructor(options: WaitsOptions) {
+  constructor(options: SlowCallOptions) {
     this.#options = options;
   }
 
   /** Tracks `promise` and returns it. */
-  follow<T>(what: string, promise: Promise<T>, error?: () => MusterError | undefined): Promise<T> {
-    const wait: Wait = { what, sinceMs: this.#options.clock.nowMs(), error, told: false };
+  track<T>(what: string, promise: Promise<T>, error?: () => MusterError | undefined): Promise<T> {
+    const wait: Wait = { what, sinceMs: this.#options.clock.nowMs(), error, warned: false };
     this.#waiting.add(wait);
-    this.#plan();
+    this.#scheduleWarning();
     promise.then(
       () => this.#end(wait, true),
       () => this.#end(wait, false),
@@ -64,38 +64,38 @@ export class Waits {
     if (!this.#waiting.delete(wait)) return;
     if (this.#waiting.size === 0) this.#stopTimer();
     // A failure needs no log line, because the call itself rejects.
-    if (!wait.told || !answered || [...this.#waiting].some(({ told }) => told)) return;
+    if (!wait.warned || !answered || [...this.#waiting].some(({ warned }) => warned)) return;
     this.#options.logger.info(`Muster: ${wait.what} was answered after ${this.#secondsSince(wait)} s`);
   }
 
-  #plan(): void {
+  #scheduleWarning(): void {
     const [oldest] = this.#waiting;
-    if (this.#timer || this.#asking || this.#closed || !oldest) return;
+    if (this.#timer || this.#isDiagnosing || this.#closed || !oldest) return;
     const { clock } = this.#options;
-    const dueAtMs = Math.max(oldest.sinceMs + WAIT_WARN_MS, this.#toldAtMs + WAIT_REPEAT_MS);
+    const dueAtMs = Math.max(oldest.sinceMs + WAIT_WARN_MS, this.#warnedAtMs + WAIT_REPEAT_MS);
     this.#timer = clock.schedule(Math.max(0, dueAtMs - clock.nowMs()), () => {
       this.#timer = undefined;
-      void this.#tell();
+      void this.#warn();
     });
   }
 
-  async #tell(): Promise<void> {
+  async #warn(): Promise<void> {
     const first = this.#due()[0];
     if (first) {
-      this.#asking = true;
+      this.#isDiagnosing = true;
       const { endpoint, cause, remedy } = await this.#options.diagnose(first.error?.());
-      this.#asking = false;
+      this.#isDiagnosing = false;
       const due = this.#due();
       const [oldest] = due;
       if (oldest) {
-        for (const wait of due) wait.told = true;
-        this.#toldAtMs = this.#options.clock.nowMs();
+        for (const wait of due) wait.warned = true;
+        this.#warnedAtMs = this.#options.clock.nowMs();
         const others = due.length === 1 ? '' : ` (and ${due.length - 1} more)`;
         const waiting = `${oldest.what}${others} has been waiting for ${this.#secondsSince(oldest)} s`;
         this.#options.logger.warn(`Muster: ${waiting}: ${endpoint} ${cause}. ${remedy}`, { endpoint });
       }
     }
-    this.#plan();
+    this.#scheduleWarning();
   }
 
   #due(): Wait[] {

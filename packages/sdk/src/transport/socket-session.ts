@@ -10,14 +10,14 @@ import {
   WATCH_VERSION,
 } from '@muster/contract';
 import { MusterError, type ProblemLike } from '../core/errors.ts';
-import { HEARTBEAT_GRACE_MS, PING_ANSWER_MS, SOCKET_OPEN_TIMEOUT_MS } from '../core/limits.ts';
+import { HEARTBEAT_GRACE_MS, PING_TIMEOUT_MS, SOCKET_OPEN_TIMEOUT_MS } from '../core/limits.ts';
 import type { Tokens } from './login.ts';
 import type { Socket, Transport } from './transport.ts';
 
 export type Welcome = Extract<ServerFrame, { readonly t: 'welcome' }>;
 type Renewed = Extract<ServerFrame, { readonly t: 'renewed' }>;
 
-export type LinkHandlers = {
+export type SessionHandlers = {
   onWelcome(): void;
   /** Receives every frame except `welcome`, `renewed` and `pong`. */
   onFrame(frame: ServerFrame): void;
@@ -27,7 +27,7 @@ export type LinkHandlers = {
   onRefused(error: MusterError): void;
 };
 
-type LinkOptions = {
+type SessionOptions = {
   readonly endpoint: string;
   readonly transport: Pick<Transport, 'openSocket'>;
   readonly clock: Clock;
@@ -37,10 +37,10 @@ type LinkOptions = {
 };
 
 /** Manages one socket: the deadline for opening it, the handshake, pings, and the detection of silence. */
-export class SocketLink {
+export class SocketSession {
   declare readonly endpoint: string;
   readonly #clock: Clock;
-  readonly #handlers: LinkHandlers;
+  readonly #handlers: SessionHandlers;
   readonly #socket: Socket;
   declare welcome: Welcome | undefined;
   #gone = false;
@@ -54,12 +54,12 @@ export class SocketLink {
   #lastHeardMs = 0;
   #lastSentMs = 0;
   /** Whether the member has been silent since the watchdog's ping. */
-  #asked = false;
+  #isPingPending = false;
   readonly #login: Tokens | undefined;
   /** The token that was sent last. */
   #token: string | undefined;
 
-  constructor(options: LinkOptions, handlers: LinkHandlers) {
+  constructor(options: SessionOptions, handlers: SessionHandlers) {
     this.endpoint = options.endpoint;
     this.#clock = options.clock;
     this.#handlers = handlers;
@@ -117,13 +117,13 @@ export class SocketLink {
 
   /** Checks now whether the member has been silent for too long. Call it when a tab or a laptop wakes up. */
   check(): void {
-    if (this.welcome && this.#silentFor() >= this.#quietMs() + PING_ANSWER_MS) this.#failSilent();
+    if (this.welcome && this.#silentFor() >= this.#quietMs() + PING_TIMEOUT_MS) this.#failSilent();
   }
 
   #onMessage(text: string): void {
     if (this.#gone) return;
     this.#lastHeardMs = this.#clock.nowMs();
-    this.#asked = false;
+    this.#isPingPending = false;
     const parsed = parseServerFrame(text);
     if (!parsed.ok) return this.fail(`sent an invalid frame: ${parsed.pointer} ${parsed.expected} expected`);
     const { frame } = parsed;
@@ -133,13 +133,13 @@ export class SocketLink {
       if (frame.problem.status === 401 && !this.tokenRefused(401))
         this.#handlers.onRefused(MusterError.fromProblem(frame.problem));
     } else if ((frame.t === 'welcome') === (this.welcome !== undefined)) {
-      this.fail(`sent ${frame.t} out of turn`);
+      this.fail(`sent ${frame.t} out of order`);
       return;
     }
     if (frame.t === 'welcome') {
       this.welcome = frame;
       this.#clock.cancel(this.#timer);
-      this.#watch(this.#quietMs());
+      this.#startWatchdog(this.#quietMs());
       this.#handlers.onWelcome();
     } else if (frame.t === 'renewed') this.onRenewed?.(frame);
     else this.#handlers.onFrame(frame);
@@ -162,21 +162,21 @@ export class SocketLink {
   }
 
   /** The check is deferred so that frames which arrived during an event loop stall are read first. */
-  #watch(delayMs: number): void {
-    this.#timer = this.#clock.schedule(delayMs, () => this.#clock.defer(() => this.#judgeSilence()));
+  #startWatchdog(delayMs: number): void {
+    this.#timer = this.#clock.schedule(delayMs, () => this.#clock.defer(() => this.#checkSilence()));
   }
 
-  #judgeSilence(): void {
+  #checkSilence(): void {
     if (this.#gone) return;
     const leftMs = this.#quietMs() - this.#silentFor();
     if (leftMs > 0) {
-      this.#watch(leftMs);
-    } else if (this.#asked) {
+      this.#startWatchdog(leftMs);
+    } else if (this.#isPingPending) {
       this.#failSilent();
     } else {
-      this.#asked = true;
+      this.#isPingPending = true;
       this.#ping();
-      this.#watch(PING_ANSWER_MS);
+      this.#startWatchdog(PING_TIMEOUT_MS);
     }
   }
 

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { deferred, ManualClock } from '@muster/base';
 import type { ClientFrame, ServerFrame } from '@muster/contract';
 import { FakeTransport, settle } from '../../test/fake-transport.ts';
-import { SocketsOrStreams } from './sse-fallback.ts';
+import { SseFallback } from './sse-fallback.ts';
 
 const STATUS = { status: 200, body: { epoch: 'e1', revision: 7 } };
 
@@ -12,7 +12,7 @@ function setup() {
   const transport = new FakeTransport();
   transport.respond = () => STATUS;
   const told: string[] = [];
-  const sockets = new SocketsOrStreams({
+  const sockets = new SseFallback({
     transport,
     clock,
     onRefused: (endpoint, cause) => told.push(`${endpoint} ${cause}`),

@@ -7,12 +7,12 @@ import { type ClientFrame, type ServerFrame, type SubFrame, WATCH_VERSION } from
 import { errorOf, objectOf } from '../core/errors.ts';
 import {
   RESPONSE_BYTES_MAX,
-  SOCKET_ANSWER_MS,
   SOCKET_RETRY,
   STREAM_HEARTBEAT_MS,
   STREAM_SILENT_MS,
+  UPGRADE_TIMEOUT_MS,
 } from '../core/limits.ts';
-import { pause } from '../core/sleep.ts';
+import { sleep } from '../core/sleep.ts';
 import { type HttpStream, type Socket, type SocketHandlers, type Transport, UPGRADE } from './transport.ts';
 
 type Headers = Readonly<Record<string, string>>;
@@ -29,7 +29,7 @@ const PROBLEM_CHARS_MAX = 64 * 1024;
 const LOST = 1006;
 
 /** Opens a WebSocket, or falls back to event streams for as long as the upgrade is blocked. */
-export class SocketsOrStreams implements Pick<Transport, 'openSocket'> {
+export class SseFallback implements Pick<Transport, 'openSocket'> {
   readonly #options: Options;
   /** The endpoints at which the last connection fell back to event streams. */
   readonly refusing = new Set<string>();
@@ -63,7 +63,7 @@ export class SocketsOrStreams implements Pick<Transport, 'openSocket'> {
         onClose: (code, reason) => {
           end();
           if (opened) handlers.onClose(code, reason);
-          else void instead(mayRepeat, code, reason);
+          else void fallBack(mayRepeat, code, reason);
         },
       });
       const giveUp = async (): Promise<void> => {
@@ -71,9 +71,9 @@ export class SocketsOrStreams implements Pick<Transport, 'openSocket'> {
         await isServing(transport, endpoint, headers, signal);
         if (opened || isOver) return;
         socket.close();
-        void instead(false, LOST, 'no answer to the upgrade');
+        void fallBack(false, LOST, 'no answer to the upgrade');
       };
-      const timer = clock.schedule(SOCKET_ANSWER_MS, giveUp);
+      const timer = clock.schedule(UPGRADE_TIMEOUT_MS, giveUp);
       return {
         send: (text) => socket.send(text),
         close: (code, reason) => {
@@ -83,7 +83,7 @@ export class SocketsOrStreams implements Pick<Transport, 'openSocket'> {
       };
     };
 
-    const instead = async (mayRepeat: boolean, code: number, reason: string): Promise<void> => {
+    const fallBack = async (mayRepeat: boolean, code: number, reason: string): Promise<void> => {
       const isThere = await isServing(transport, endpoint, headers, signal);
       if (signal.aborted) return;
       if (!isThere) return handlers.onClose(code, reason);
@@ -119,7 +119,7 @@ async function probe(
 ): Promise<void> {
   let socket: Socket | undefined;
   for (let waitMs: number = SOCKET_RETRY.firstMs; ; waitMs = Math.min(2 * waitMs, SOCKET_RETRY.maxMs)) {
-    await pause(clock, waitMs, signal);
+    await sleep(clock, waitMs, signal);
     socket?.close();
     if (signal.aborted) return;
     socket = open({
@@ -147,8 +147,8 @@ async function isServing(
     const get = (path: string) =>
       transport.request({ method: 'GET', url: `${endpoint}${path}`, headers, signal });
     const { status, body } = await get('/v1/status');
-    const said = objectOf(utf8Text(body));
-    const isMember = status === 200 ? 'epoch' in said : status === 401 && 'code' in said;
+    const parsed = objectOf(utf8Text(body));
+    const isMember = status === 200 ? 'epoch' in parsed : status === 401 && 'code' in parsed;
     return isMember && (await get('/readyz')).status === 200;
   } catch {
     return false;
@@ -215,10 +215,10 @@ class EventStreams implements Socket {
   send(text: string): void {
     const frame = JSON.parse(text) as ClientFrame;
     if (frame.t === 'auth') this.#headers = { ...this.#headers, authorization: `Bearer ${frame.token}` };
-    else if (frame.t === 'hello') this.#greet().catch(this.#lose);
-    else if (frame.t === 'sub') this.#subscribe(frame).catch(this.#lose);
+    else if (frame.t === 'hello') this.#handshake().catch(this.#fail);
+    else if (frame.t === 'sub') this.#subscribe(frame).catch(this.#fail);
     else if (frame.t === 'unsub') this.#end(frame.id);
-    else if (frame.t === 'ping') this.#say({ t: 'pong', n: frame.n });
+    else if (frame.t === 'ping') this.#emit({ t: 'pong', n: frame.n });
     else if (frame.t === 'ack') {
       const stream = this.#streams.get(frame.id);
       if (!stream) return;
@@ -234,11 +234,11 @@ class EventStreams implements Socket {
     for (const id of [...this.#streams.keys()]) this.#end(id);
   }
 
-  #say(frame: ServerFrame): void {
+  #emit(frame: ServerFrame): void {
     this.#options.handlers.onMessage(JSON.stringify(frame));
   }
 
-  readonly #lose = (reason: unknown): void => {
+  readonly #fail = (reason: unknown): void => {
     if (this.#options.closed.signal.aborted) return;
     this.close();
     this.#options.handlers.onClose(LOST, errorOf(reason).message);
@@ -251,24 +251,24 @@ class EventStreams implements Socket {
     stream?.wake();
   }
 
-  async #greet(): Promise<void> {
+  async #handshake(): Promise<void> {
     const { transport, endpoint, closed } = this.#options;
     const { signal } = closed;
     const url = `${endpoint}/v1/status`;
     const { status, body } = await transport.request({ method: 'GET', url, headers: this.#headers, signal });
     if (signal.aborted) return;
-    const said = objectOf(utf8Text(body)) as { readonly epoch?: string; readonly revision?: number };
-    if (said.epoch === undefined || said.revision === undefined) {
-      this.#say({ t: 'err', problem: said } as ServerFrame);
-      return this.#lose(`answered ${status}`);
+    const parsed = objectOf(utf8Text(body)) as { readonly epoch?: string; readonly revision?: number };
+    if (parsed.epoch === undefined || parsed.revision === undefined) {
+      this.#emit({ t: 'err', problem: parsed } as ServerFrame);
+      return this.#fail(`answered ${status}`);
     }
-    this.#epoch = said.epoch;
-    this.#say({
+    this.#epoch = parsed.epoch;
+    this.#emit({
       t: 'welcome',
       v: WATCH_VERSION,
       session: 'streams',
-      epoch: said.epoch,
-      rev: said.revision,
+      epoch: parsed.epoch,
+      rev: parsed.revision,
       heartbeatMs: STREAM_HEARTBEAT_MS,
       limits: { subs: 0, frameBytes: 0, credit: 0 },
     });
@@ -289,7 +289,7 @@ class EventStreams implements Socket {
       });
       if (response.status !== 200) await this.#refused(id, response);
       // A proxy may route this request to another cluster, or the store may have been restored in the meantime.
-      else if (response.header('x-store-epoch') !== this.#epoch) this.#lose('another store answers');
+      else if (response.header('x-store-epoch') !== this.#epoch) this.#fail('another store answers');
       else await this.#follow(id, stream, response);
     } catch (error) {
       if (!signal.aborted) throw error;
@@ -305,9 +305,9 @@ class EventStreams implements Socket {
       if (body.length > PROBLEM_CHARS_MAX) break;
     }
     const problem = objectOf(body);
-    if (!('code' in problem)) return this.#lose(`answered ${response.status}`);
+    if (!('code' in problem)) return this.#fail(`answered ${response.status}`);
     if (!this.#streams.delete(id)) return;
-    this.#say({ t: 'end', id, problem } as ServerFrame);
+    this.#emit({ t: 'end', id, problem } as ServerFrame);
   }
 
   async #follow(id: string, stream: Stream, response: HttpStream): Promise<void> {
@@ -326,18 +326,18 @@ class EventStreams implements Socket {
           });
         }
         if (signal.aborted) return;
-        this.#hear(id, stream, event);
+        this.#onEvent(id, stream, event);
       }
     }
     // A stream that finished with an `end` event has been removed already.
-    if (!signal.aborted && this.#streams.has(id)) this.#lose('the event stream was cut');
+    if (!signal.aborted && this.#streams.has(id)) this.#fail('the event stream was cut');
   }
 
-  #hear(id: string, stream: Stream, event: string): void {
+  #onEvent(id: string, stream: Stream, event: string): void {
     const [, name = '', members] = /event: (\w+)\ndata: \{(.*)$/s.exec(event) ?? [];
     const t = FRAMES[name];
     // A comment line serves as a heartbeat.
-    if (t === undefined) return this.#say({ t: 'pong', n: 0 });
+    if (t === undefined) return this.#emit({ t: 'pong', n: 0 });
     const [, rev, part, parts] = /^"rev":(\d+)(?:,"part":\[(\d+),(\d+)\])?/.exec(members as string) ?? [];
     if (t === 'ev' && part === parts) stream.unread.push(Number(rev));
     if (t === 'gap') stream.unread = [];
@@ -349,7 +349,7 @@ class EventStreams implements Socket {
   async #read(response: HttpStream): Promise<Uint8Array | undefined> {
     const { clock } = this.#options;
     const silent = `nothing heard for ${STREAM_SILENT_MS / 1000} s`;
-    const timer = clock.schedule(STREAM_SILENT_MS, () => this.#lose(silent));
+    const timer = clock.schedule(STREAM_SILENT_MS, () => this.#fail(silent));
     try {
       return await response.read();
     } finally {

@@ -87,14 +87,14 @@ export class Subscription<I, E> implements Subscriber {
   subscribe(id: string, epoch: string): SubFrame | undefined {
     // A planned move does not detach the session, and `consumed` subscribes only a detached one.
     const frame = this.#session.full ? void this.#session.detach() : this.#session.subscribe(id, epoch);
-    this.#tellStatus();
+    this.#reportStatus();
     return frame;
   }
 
   detached(cause: string): void {
     if (this.#closed) return;
     this.#session.detach();
-    this.#tellStatus(cause);
+    this.#reportStatus(cause);
   }
 
   refused(error: MusterError): void {
@@ -105,7 +105,7 @@ export class Subscription<I, E> implements Subscriber {
     this.#fail(closedError('the client'));
   }
 
-  #tellStatus(cause?: string): void {
+  #reportStatus(cause?: string): void {
     this.#handlers.onStatus?.(this.#session.status, cause);
   }
 
@@ -133,7 +133,7 @@ export class Subscription<I, E> implements Subscriber {
           this.#handlers.onBookmark?.(output.at);
           break;
         case 'status':
-          this.#tellStatus();
+          this.#reportStatus();
           break;
         case 'send':
           this.#attachment.send(output.frame);
@@ -141,7 +141,7 @@ export class Subscription<I, E> implements Subscriber {
         case 'violation':
           return { violation: output.detail };
         case 'ended':
-          if (output.error.retryable) this.#tellStatus(output.error.message);
+          if (output.error.retryable) this.#reportStatus(output.error.message);
           else this.#handlers.onFailed(output.error);
           return 'again';
       }

@@ -119,7 +119,7 @@ test('a dead instance is not kept because an unregistered program has taken its 
   await rest('PUT', 'a', { url: `http://127.0.0.1:${port}`, ttl: 3 });
   const view = await client().services.discover('orders');
   await assert.rejects(view.fetch('/'), { message: 'fetch failed' });
-  await listen((_, response) => response.end('stranger'), port);
+  await listen((_, response) => response.end('another service'), port);
   await until(() => view.all.length === 0);
   await assert.rejects(view.fetch('/'), { code: 'NO_INSTANCE' });
 });

@@ -1,6 +1,6 @@
 import { schedulerOf } from '@muster/admission';
 import { deferred, type Timer } from '@muster/base';
-import { asksForRights, type ClusterState, idToHex, KvError, type MemberResource } from '@muster/contract';
+import { type ClusterState, idToHex, isAuthError, KvError, type MemberResource } from '@muster/contract';
 import type { CallOptions, MemberInfo } from '@muster/kv';
 import { revisionOf, type V1Context, type V1Deps } from './context.ts';
 
@@ -170,7 +170,7 @@ export class ClusterWatch {
     try {
       return await this.#readAs(own);
     } catch (thrown) {
-      if (token === undefined || !asksForRights(thrown)) throw thrown;
+      if (token === undefined || !isAuthError(thrown)) throw thrown;
       return this.#readAs({ ...own, token });
     }
   }

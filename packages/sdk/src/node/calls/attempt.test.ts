@@ -14,15 +14,15 @@ function isLeftOutAfter(code: string, name = 'Error'): boolean {
     hasBodyFailed: false,
     isBodyWhole: true,
     connected: () => true,
-    goesOn: () => false,
+    tryNext: () => false,
     settled() {},
   };
-  new Attempt({ clock: nodeClock, heard: balancer.heard.bind(balancer) }, target, owner, 0).failed(
+  new Attempt({ clock: nodeClock, record: balancer.record.bind(balancer) }, target, owner, 0).failed(
     { code, name },
     false,
     false,
   );
-  return target.isFailing(nodeClock.nowMs());
+  return target.isEjected(nodeClock.nowMs());
 }
 
 test('an IPv6 instance is left out by a caller that has no IPv6 address', () => {

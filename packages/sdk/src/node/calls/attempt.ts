@@ -8,18 +8,18 @@ import type { Decoding } from './decompression-errors.ts';
 import { type Ending, type ResponseHeaders, ResponseProgress } from './response-progress.ts';
 
 /** These errors mean that the request is invalid, so a retry on another instance would fail too. */
-const OWN_MISTAKES: ReadonlySet<unknown> = new Set([
+const INVALID_REQUEST_CODES: ReadonlySet<unknown> = new Set([
   'UND_ERR_INVALID_ARG',
   'UND_ERR_NOT_SUPPORTED',
   'UND_ERR_REQ_CONTENT_LENGTH_MISMATCH',
 ]);
 /** While a request is being sent, errors with these names come from a body that cannot be encoded or read. */
-const BODY_MISTAKES: ReadonlySet<unknown> = new Set(['TypeError', 'NotReadableError']);
+const INVALID_BODY_NAMES: ReadonlySet<unknown> = new Set(['TypeError', 'NotReadableError']);
 /**
  * These errors mean that this machine is out of descriptors or buffers, so they do not count against the instance.
  * EADDRNOTAVAIL does count, because it depends on the destination: there is no local address or port for it.
  */
-const OWN_TROUBLE: ReadonlySet<unknown> = new Set(['EMFILE', 'ENFILE', 'ENOBUFS']);
+const LOCAL_RESOURCE_CODES: ReadonlySet<unknown> = new Set(['EMFILE', 'ENFILE', 'ENOBUFS']);
 /** The codes of undici's `bodyTimeout`, and of the timeouts of libraries such as axios. */
 const TIMEOUTS: ReadonlySet<unknown> = new Set(['UND_ERR_BODY_TIMEOUT', 'ETIMEDOUT']);
 
@@ -31,7 +31,7 @@ export function codeOf(error: unknown): unknown {
 }
 
 /** The call that an attempt belongs to. */
-type Owner = {
+type ParentCall = {
   /** The source of the request's body has failed, for example because it is an upload that was abandoned. */
   readonly hasBodyFailed: boolean;
   /** The body can be sent again from its start. */
@@ -42,31 +42,31 @@ type Owner = {
    * Called after a failure without a response. Returns whether the request goes on at another instance, in which case
    * the error is not reported.
    */
-  goesOn(failed: Attempt, retry: 'unsent' | 'sent' | 'never'): boolean;
+  tryNext(failed: Attempt, retry: 'unsent' | 'sent' | 'never'): boolean;
   /** Called when no further attempt can follow. */
   settled(): void;
 };
 
 /** The service that an attempt reports to. */
-type Service = { readonly clock: Pick<Clock, 'nowMs'> } & Pick<Balancer, 'heard'>;
+type Service = { readonly clock: Pick<Clock, 'nowMs'> } & Pick<Balancer, 'record'>;
 
 /** One request to one instance. It reports its outcome to the balancer. */
 export class Attempt {
   readonly target: Target;
   readonly sinceMs: number;
   readonly #service: Service;
-  readonly #owner: Owner;
+  readonly #call: ParentCall;
   readonly #decoding: Decoding | undefined;
   #state: 'connecting' | 'overtaken' | 'sent' | 'misdirected' = 'connecting';
   #response: ResponseProgress | undefined;
 
-  constructor(service: Service, target: Target, owner: Owner, sinceMs: number, decoding?: Decoding) {
+  constructor(service: Service, target: Target, call: ParentCall, sinceMs: number, decoding?: Decoding) {
     this.target = target;
     this.#service = service;
-    this.#owner = owner;
+    this.#call = call;
     this.#decoding = decoding;
     this.sinceMs = sinceMs;
-    target.asked(this.sinceMs);
+    target.requestStarted(this.sinceMs);
   }
 
   /**
@@ -74,7 +74,7 @@ export class Attempt {
    * the new connection in undici's pool.
    */
   connected(): void {
-    if (this.#owner.connected(this)) return;
+    if (this.#call.connected(this)) return;
     this.#state = 'overtaken';
     throw new Error('the request went to another instance');
   }
@@ -93,16 +93,16 @@ export class Attempt {
     if (response.isMisdirected) {
       this.#state = 'misdirected';
       // If the body is gone, the 421 is passed on, and `fetch` repeats the request if it still has the body.
-      if (this.#owner.isBodyWhole) throw misdirected(this.target.instance);
+      if (this.#call.isBodyWhole) throw misdirected(this.target.instance);
     }
     this.#response = response;
     this.target.responded();
-    this.#heard(
+    this.#record(
       this.#state === 'misdirected' ? 'absent' : status < 500 ? 'began' : 'failed',
       response.latencyMs,
       nowMs,
     );
-    this.#owner.settled();
+    this.#call.settled();
   }
 
   /** Records that a part of the body has arrived. */
@@ -150,24 +150,28 @@ export class Attempt {
     const wasSent = this.#state === 'sent';
     // Every failure to connect has a code. A `URIError` comes from encoding the query.
     const isMalformed = wasSent
-      ? !this.#response && BODY_MISTAKES.has(name)
+      ? !this.#response && INVALID_BODY_NAMES.has(name)
       : this.#state === 'connecting' && (code === undefined || name === 'URIError');
-    const isOwn = isAborted || isMalformed || OWN_MISTAKES.has(code) || this.#owner.hasBodyFailed;
+    const isOwn = isAborted || isMalformed || INVALID_REQUEST_CODES.has(code) || this.#call.hasBodyFailed;
     const isTimeout = name === 'TimeoutError' || TIMEOUTS.has(code);
     if (this.#response) {
-      const ending: Ending = isTimeout ? 'timeout' : isOwn || OWN_TROUBLE.has(code) ? 'cancelled' : 'cut';
+      const ending: Ending = isTimeout
+        ? 'timeout'
+        : isOwn || LOCAL_RESOURCE_CODES.has(code)
+          ? 'cancelled'
+          : 'cut';
       this.#ended(this.#response.incomplete(ending, isPaused, nowMs));
       return false;
     }
-    if (this.#state === 'overtaken' || (isAborted && !wasSent)) this.#heard('unclear');
-    else if (isAborted) this.#heard(isTimeout ? 'failed' : 'aborted');
-    else if (this.#state === 'misdirected' || (!wasSent && code === 'ECONNREFUSED')) this.#heard('absent');
-    else if (!isOwn && !OWN_TROUBLE.has(code)) this.#heard(wasSent ? 'failed' : 'unreachable');
-    return this.#owner.goesOn(this, isOwn ? 'never' : wasSent ? 'sent' : 'unsent');
+    if (this.#state === 'overtaken' || (isAborted && !wasSent)) this.#record('unclear');
+    else if (isAborted) this.#record(isTimeout ? 'failed' : 'aborted');
+    else if (this.#state === 'misdirected' || (!wasSent && code === 'ECONNREFUSED')) this.#record('absent');
+    else if (!isOwn && !LOCAL_RESOURCE_CODES.has(code)) this.#record(wasSent ? 'failed' : 'unreachable');
+    return this.#call.tryNext(this, isOwn ? 'never' : wasSent ? 'sent' : 'unsent');
   }
 
-  #heard(outcome: Outcome, latencyMs?: number, nowMs?: number): void {
-    this.#service.heard(this.target, outcome, this.sinceMs, latencyMs, nowMs);
+  #record(outcome: Outcome, latencyMs?: number, nowMs?: number): void {
+    this.#service.record(this.target, outcome, this.sinceMs, latencyMs, nowMs);
   }
 
   #ended(outcome: Outcome | undefined, nowMs?: number): void {
@@ -176,8 +180,8 @@ export class Attempt {
     const { latencyMs, status } = this.#response;
     // After a redirect, the body that `fetch` returns is not this one.
     if (this.#decoding && outcome !== 'broken' && status < 300 && this.#response.isEncoded) {
-      void this.#decoding().then((isCorrupt) => this.#heard(isCorrupt ? 'broken' : outcome, latencyMs));
-    } else this.#heard(outcome, latencyMs, nowMs);
+      void this.#decoding().then((isCorrupt) => this.#record(isCorrupt ? 'broken' : outcome, latencyMs));
+    } else this.#record(outcome, latencyMs, nowMs);
   }
 }
 

@@ -8,10 +8,10 @@ import { Attempt } from './attempt.ts';
 import { underBasePath } from './base-path.ts';
 import type { Wait } from './connect-timer.ts';
 import { DECODING, type Decoded } from './decompression-errors.ts';
-import { fail, relay } from './forwarding-handler.ts';
-import { RepeatableBody } from './replayable-body.ts';
+import { fail, forwardingHandler } from './forwarding-handler.ts';
+import { ReplayableBody } from './replayable-body.ts';
 import { hasIdempotencyKey, headerList } from './request-headers.ts';
-import type { CallOptions, ServiceCalls } from './service-pool.ts';
+import type { CallOptions, ServicePool } from './service-pool.ts';
 
 /** These methods are idempotent (RFC 9110, 9.2.2). */
 const IDEMPOTENT: ReadonlySet<string> = new Set([
@@ -34,13 +34,13 @@ const withLast = <T>(list: readonly T[], last: T): readonly T[] =>
  * safe. Several attempts may be connecting at a time, but only the first that connects sends the request.
  */
 export class Call {
-  readonly #service: ServiceCalls;
+  readonly #service: ServicePool;
   readonly #options: CallOptions;
   readonly #handler: Dispatcher.DispatchHandler;
   readonly #scheme: Scheme;
   /** The last value names the service and the instance's host. undici copies the list, so attempts can share it. */
   readonly #headers: string[];
-  readonly #body: RepeatableBody;
+  readonly #body: ReplayableBody;
   #tried: readonly Target[] = NONE;
   /** The attempts that may still send the request or are doing so. */
   #attempts: readonly Attempt[] = NONE;
@@ -49,7 +49,7 @@ export class Call {
   #wait: Wait | undefined;
 
   constructor(
-    service: ServiceCalls,
+    service: ServicePool,
     scheme: Scheme,
     options: CallOptions,
     handler: Dispatcher.DispatchHandler,
@@ -59,7 +59,7 @@ export class Call {
     this.#handler = handler;
     this.#scheme = scheme;
     this.#headers = headerList(options.headers);
-    this.#body = new RepeatableBody(options.body);
+    this.#body = new ReplayableBody(options.body);
   }
 
   send(target: Target, nowMs = this.#service.clock.nowMs()): void {
@@ -95,7 +95,7 @@ export class Call {
     this.#attempts = withLast(this.#attempts, attempt);
     this.#wait?.end();
     if (this.#body.isWhole) this.#wait = this.#service.connectTimer.start(this, attempt.sinceMs);
-    pool.dispatch(options as Dispatcher.DispatchOptions, relay(this.#handler, attempt, prefix));
+    pool.dispatch(options as Dispatcher.DispatchOptions, forwardingHandler(this.#handler, attempt, prefix));
   }
 
   get hasBodyFailed(): boolean {
@@ -117,7 +117,7 @@ export class Call {
     return true;
   }
 
-  goesOn(failed: Attempt, retry: 'unsent' | 'sent' | 'never'): boolean {
+  tryNext(failed: Attempt, retry: 'unsent' | 'sent' | 'never'): boolean {
     if (!this.#attempts.includes(failed)) return true;
     this.#attempts = retry === 'never' ? [] : this.#attempts.filter((other) => other !== failed);
     if ((retry !== 'never' && this.#sendAgain(retry === 'sent')) || this.#attempts.length > 0) return true;
@@ -152,7 +152,7 @@ export class Call {
   #next(): Target | undefined {
     const { affinity } = this.#options;
     const next = this.#service.choose({ scheme: this.#scheme, affinity, not: this.#tried });
-    const isEjected = next?.isFailing(this.#service.clock.nowMs());
+    const isEjected = next?.isEjected(this.#service.clock.nowMs());
     return isEjected && this.#ejectedTried++ >= EJECTED_TRIED_MAX ? undefined : next;
   }
 

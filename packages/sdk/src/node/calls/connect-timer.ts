@@ -1,5 +1,5 @@
 import type { Clock, Timer } from '@muster/base';
-import { CONNECT_PATIENCE_MS } from '../../core/limits.ts';
+import { CONNECT_ATTEMPT_DELAY_MS } from '../../core/limits.ts';
 
 /** One call's wait for a connection. The waits of a service form a ring, oldest first. */
 export class Wait {
@@ -39,7 +39,7 @@ export class ConnectTimer {
     wait.next = this.#ring;
     wait.previous = this.#ring.previous;
     wait.previous.next = this.#ring.previous = wait;
-    this.#timer ??= this.#clock.schedule(CONNECT_PATIENCE_MS, this.#fire);
+    this.#timer ??= this.#clock.schedule(CONNECT_ATTEMPT_DELAY_MS, this.#fire);
     return wait;
   }
 
@@ -50,7 +50,7 @@ export class ConnectTimer {
   readonly #fire = (): void => {
     const nowMs = this.#clock.nowMs();
     for (let wait = this.#ring.next; wait.call; wait = this.#ring.next) {
-      const leftMs = wait.sinceMs + CONNECT_PATIENCE_MS - nowMs;
+      const leftMs = wait.sinceMs + CONNECT_ATTEMPT_DELAY_MS - nowMs;
       if (leftMs > 0.001) {
         this.#timer = this.#clock.schedule(leftMs, this.#fire);
         return;

@@ -1,6 +1,6 @@
 /**
- * Relays events from a pool to the request's handler. Handlers have one interface up to undici 7 (Node 24) and another
- * from undici 8 (Node 26). The pools of undici 7 accept both. Each kind has its own relay, because translating would
+ * Forwards events from a pool to the request's handler. Handlers have one interface up to undici 7 (Node 24) and another
+ * from undici 8 (Node 26). The pools of undici 7 accept both. Each kind has its own class, because translating would
  * lose the raw headers.
  */
 import type { Socket } from 'node:net';
@@ -17,10 +17,10 @@ type HeadersOf<Method extends 'onResponseStart' | 'onResponseEnd'> = Parameters<
 >[Method extends 'onResponseStart' ? 2 : 1];
 
 /** `prefix` is the path of the instance's URL, without a trailing slash. */
-export function relay(handler: Handler, attempt: Attempt, prefix: string): Handler {
+export function forwardingHandler(handler: Handler, attempt: Attempt, prefix: string): Handler {
   return handler.onRequestStart
-    ? new Relay(handler, attempt, prefix)
-    : new OldRelay(handler as OldHandler, attempt, prefix);
+    ? new ForwardingHandler(handler, attempt, prefix)
+    : new LegacyForwardingHandler(handler as LegacyHandler, attempt, prefix);
 }
 
 /** Reports an error to a handler of either kind that has received no event yet. */
@@ -38,7 +38,7 @@ const NOTHING_TO_CONTROL: Controller = {
   resume() {},
 };
 
-class Relay implements Handler {
+class ForwardingHandler implements Handler {
   readonly #to: Handler;
   readonly #attempt: Attempt;
   readonly #prefix: string;
@@ -67,7 +67,7 @@ class Relay implements Handler {
 
   /** undici calls this method, although its types omit it. */
   onResponseStarted(): void {
-    (this.#to as OldHandler).onResponseStarted?.();
+    (this.#to as LegacyHandler).onResponseStarted?.();
   }
 
   onResponseStart(
@@ -102,7 +102,7 @@ class Relay implements Handler {
 }
 
 /** The handler interface of undici 6 and 7, whose own types are incomplete. */
-type OldHandler = {
+type LegacyHandler = {
   onConnect(abort: (reason?: Error) => void, context?: unknown): void;
   onResponseStarted?(): void;
   onHeaders(status: number, headers: Buffer[], resume: () => void, text: string): boolean;
@@ -114,14 +114,14 @@ type OldHandler = {
   onRequestSent?(): void;
 };
 
-class OldRelay implements OldHandler {
-  readonly #to: OldHandler;
+class LegacyForwardingHandler implements LegacyHandler {
+  readonly #to: LegacyHandler;
   readonly #attempt: Attempt;
   readonly #prefix: string;
   #isAborted = false;
   #isPaused = false;
 
-  constructor(to: OldHandler, attempt: Attempt, prefix: string) {
+  constructor(to: LegacyHandler, attempt: Attempt, prefix: string) {
     this.#to = to;
     this.#attempt = attempt;
     this.#prefix = prefix;

@@ -1,10 +1,10 @@
 import { Limiter } from '@muster/admission';
 import { Dispatcher } from 'undici';
 import { closedError, MusterError } from '../../core/errors.ts';
-import { CALL_TIMEOUT_MS, NAMES_ALONE_MAX, NAMES_IN_VIEW_MAX } from '../../core/limits.ts';
+import { CALL_TIMEOUT_MS, NAMES_ALONE_MAX, TRACKED_SERVICES_MAX } from '../../core/limits.ts';
 import { fail } from './forwarding-handler.ts';
 import { globalDispatch } from './global-dispatcher.ts';
-import type { CallOptions, ServiceCalls } from './service-pool.ts';
+import type { CallOptions, ServicePool } from './service-pool.ts';
 
 /** Extracts `orders` from `http://orders.muster`. A port is ignored, because each instance has its own. */
 export function serviceIn(origin: unknown): string | undefined {
@@ -15,22 +15,22 @@ type Named = {
   /** The sequence number of the last request to this service, for eviction. */
   lastCall: number;
   /** This is absent until the instances are known. */
-  calls?: ServiceCalls;
-  readonly opened: Promise<ServiceCalls>;
+  calls?: ServicePool;
+  readonly opened: Promise<ServicePool>;
 };
 
-type CallsByNameOptions = {
+type NameDispatcherOptions = {
   /** Resolves when the instances are known. */
-  readonly open: (service: string, signal: AbortSignal) => Promise<ServiceCalls>;
+  readonly open: (service: string, signal: AbortSignal) => Promise<ServicePool>;
   /** Works like `open`, but uses the shared view of all services. */
-  readonly openShared: (service: string, signal: AbortSignal) => Promise<ServiceCalls>;
+  readonly openShared: (service: string, signal: AbortSignal) => Promise<ServicePool>;
   /** Returns why the registry is unreachable, if that is known. */
   readonly trouble: () => string;
 };
 
 /** Routes requests for `http://<service>.muster/…` to an instance, and all other requests to the global dispatcher. */
-export class CallsByName extends Dispatcher {
-  readonly #options: CallsByNameOptions;
+export class NameDispatcher extends Dispatcher {
+  readonly #options: NameDispatcherOptions;
   readonly #others = globalDispatch();
   readonly #services = new Map<string, Named>();
   #calls = 0;
@@ -42,7 +42,7 @@ export class CallsByName extends Dispatcher {
   readonly #opening = new Limiter(NAMES_ALONE_MAX / 2);
   #isEnded = false;
 
-  constructor(options: CallsByNameOptions) {
+  constructor(options: NameDispatcherOptions) {
     super();
     this.#options = options;
   }
@@ -99,7 +99,7 @@ export class CallsByName extends Dispatcher {
     return service;
   }
 
-  async #firstView(name: string): Promise<ServiceCalls> {
+  async #firstView(name: string): Promise<ServicePool> {
     const signal = AbortSignal.timeout(CALL_TIMEOUT_MS);
     try {
       return await this.#instancesOf(name, signal);
@@ -110,7 +110,7 @@ export class CallsByName extends Dispatcher {
     }
   }
 
-  async #instancesOf(name: string, signal: AbortSignal): Promise<ServiceCalls> {
+  async #instancesOf(name: string, signal: AbortSignal): Promise<ServicePool> {
     const { open, openShared } = this.#options;
     if (this.#maySeeAll && this.#services.size >= NAMES_ALONE_MAX) {
       try {
@@ -126,7 +126,7 @@ export class CallsByName extends Dispatcher {
 
   /** Evicts the least recently used services. The bound matters because names may come from untrusted input, as in a proxy. */
   #makeRoom(wanted: number): void {
-    const surplus = this.#services.size + wanted - (this.#maySeeAll ? NAMES_IN_VIEW_MAX : NAMES_ALONE_MAX);
+    const surplus = this.#services.size + wanted - (this.#maySeeAll ? TRACKED_SERVICES_MAX : NAMES_ALONE_MAX);
     if (surplus <= 0) return;
     const byAge = [...this.#services].sort(([, a], [, b]) => a.lastCall - b.lastCall);
     for (const [oldest] of byAge.slice(0, surplus)) this.#forget(oldest);

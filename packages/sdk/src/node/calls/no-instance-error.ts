@@ -1,15 +1,15 @@
 import type { ServiceList } from '@muster/contract';
 import type { Explanation } from '../../balancer/balancer.ts';
 import { MusterError } from '../../core/errors.ts';
-import { NAMES_KNOWN_MS } from '../../core/limits.ts';
-import { jsonOf, type RestCaller } from '../../transport/rest-client.ts';
+import { NAMES_CACHE_MS } from '../../core/limits.ts';
+import { jsonOf, type RestClient } from '../../transport/rest-client.ts';
 import { nodeClock } from '../process/node-clock.ts';
 
 /** An error message lists at most this many instances or names. */
 const LISTED_MAX = 20;
 
 /** Builds the `NO_INSTANCE` error. `names` lists the registered services, if they are known. */
-export function nobodyToCall(
+export function noInstanceError(
   service: string,
   { instances }: Explanation,
   names?: readonly string[],
@@ -37,26 +37,26 @@ function listed(items: readonly string[]): string {
 
 /** Caches the names of all services for error messages, so that a burst of failures causes only one request. */
 export class ServiceNames {
-  readonly #caller: RestCaller;
-  #asked: { readonly atMs: number; readonly names: Promise<readonly string[] | undefined> } | undefined;
+  readonly #restClient: RestClient;
+  #cached: { readonly atMs: number; readonly names: Promise<readonly string[] | undefined> } | undefined;
 
-  constructor(caller: RestCaller) {
-    this.#caller = caller;
+  constructor(restClient: RestClient) {
+    this.#restClient = restClient;
   }
 
   /** Resolves with `undefined` if the request fails. */
   list(): Promise<readonly string[] | undefined> {
     const nowMs = nodeClock.nowMs();
-    if (!this.#asked || nowMs - this.#asked.atMs > NAMES_KNOWN_MS) {
-      this.#asked = { atMs: nowMs, names: this.ask(NAMES_KNOWN_MS).catch(() => undefined) };
+    if (!this.#cached || nowMs - this.#cached.atMs > NAMES_CACHE_MS) {
+      this.#cached = { atMs: nowMs, names: this.ask(NAMES_CACHE_MS).catch(() => undefined) };
     }
-    return this.#asked.names;
+    return this.#cached.names;
   }
 
   async ask(timeout?: number): Promise<readonly string[]> {
     const path = '/v1/services?consistency=serializable';
     const request = { method: 'GET', path, repeat: 'safe' } as const;
-    const answer = await this.#caller.call(request, timeout === undefined ? {} : { timeout });
+    const answer = await this.#restClient.call(request, timeout === undefined ? {} : { timeout });
     return jsonOf<ServiceList>(answer).services.map(({ name }) => name);
   }
 }

@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { deferred } from '@muster/base';
-import { REPEATABLE_BODY_BYTES_MAX } from '../../core/limits.ts';
-import { RepeatableBody } from './replayable-body.ts';
+import { REPLAY_BYTES_MAX } from '../../core/limits.ts';
+import { ReplayableBody } from './replayable-body.ts';
 
-const LARGE = REPEATABLE_BODY_BYTES_MAX + 1;
+const LARGE = REPLAY_BYTES_MAX + 1;
 
 /** A body whose chunks have these sizes. */
-function bodyOf(...sizes: (number | Promise<number>)[]): RepeatableBody {
+function bodyOf(...sizes: (number | Promise<number>)[]): ReplayableBody {
   async function* chunks() {
     for (const size of sizes) yield new Uint8Array(await size);
   }
-  return new RepeatableBody(chunks() as never);
+  return new ReplayableBody(chunks() as never);
 }
 
 const readerOf = (body: unknown) => (body as AsyncIterable<Uint8Array>)[Symbol.asyncIterator]();
@@ -55,5 +55,5 @@ test('a body beyond the limit is sent whole, but only once', async () => {
 
 test('a body that can be read twice is whole without a recording', () => {
   for (const body of [new ArrayBuffer(1), new Blob(['a']), new FormData()])
-    assert.equal(new RepeatableBody(body as never).isWhole, true);
+    assert.equal(new ReplayableBody(body as never).isWhole, true);
 });

@@ -1,13 +1,13 @@
 import type { Readable } from 'node:stream';
 import { assert } from '@muster/base';
 import type { Dispatcher } from 'undici';
-import { REPEATABLE_BODY_BYTES_MAX } from '../../core/limits.ts';
+import { REPLAY_BYTES_MAX } from '../../core/limits.ts';
 
 type Body = Dispatcher.DispatchOptions['body'];
 type Source = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
 /** The body of a request that may have to be sent to another instance. */
-export class RepeatableBody {
+export class ReplayableBody {
   readonly #body: Body;
   readonly #recording: Recording | undefined;
   readonly #isInMemory: boolean;
@@ -73,7 +73,7 @@ class Recording {
   /** This is taken at the first read, because it locks a web stream. */
   #chunks: AsyncIterator<Uint8Array> | Iterator<Uint8Array> | undefined;
   #head: Link | undefined = {};
-  #bytesLeft = REPEATABLE_BODY_BYTES_MAX;
+  #bytesLeft = REPLAY_BYTES_MAX;
   #lastReader: object | undefined;
   #isReleased = false;
   #hasLastReaderQuit = false;

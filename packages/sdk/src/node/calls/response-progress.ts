@@ -1,5 +1,5 @@
 import type { Outcome } from '../../balancer/target.ts';
-import { STREAM_SOUND_MS } from '../../core/limits.ts';
+import { STREAM_STABLE_MS } from '../../core/limits.ts';
 import { MISDIRECTED, SERVICE_HEADER } from './misdirected.ts';
 
 /** Headers as either kind of handler gets them: by lowercase name, or as a list of alternating names and values. */
@@ -83,9 +83,9 @@ export class ResponseProgress {
     const flowedMs = this.heardMs - this.#beganMs;
     const silentMs = nowMs - this.heardMs;
     const isLabelled = this.isWebSocket || STREAM_TYPES.test(this.#header('content-type') ?? '');
-    const isStream = !hasLength && (isLabelled || flowedMs >= STREAM_SOUND_MS);
+    const isStream = !hasLength && (isLabelled || flowedMs >= STREAM_STABLE_MS);
     // Every stream ends somehow, and proxies often cut those that have lasted.
-    if (isStream && (ending !== 'cut' || nowMs - this.#beganMs >= STREAM_SOUND_MS)) return this.complete;
+    if (isStream && (ending !== 'cut' || nowMs - this.#beganMs >= STREAM_STABLE_MS)) return this.complete;
     if (ending === 'cancelled') {
       if (isPaused || silentMs <= this.latencyMs + flowedMs) return this.complete;
       // The caller had been waiting. Without a length, it may have been following a quiet stream.

@@ -1,7 +1,12 @@
 import type { Chance, Clock } from '@muster/base';
 import type { Dispatcher } from 'undici';
 import { Balancer, type ChoiceOptions, type Explanation, type Scheme } from '../../balancer/balancer.ts';
-import { type Candidate, type Probe, RetainedView, type Shown } from '../../balancer/retained-view.ts';
+import {
+  type Candidate,
+  type InstanceSource,
+  type Probe,
+  RetainedView,
+} from '../../balancer/retained-view.ts';
 import { RetryBudget } from '../../balancer/retry-budget.ts';
 import type { Outcome, Target } from '../../balancer/target.ts';
 import { closedError, MusterError } from '../../core/errors.ts';
@@ -12,7 +17,7 @@ import { Call, schemeOf } from './call.ts';
 import { ConnectTimer } from './connect-timer.ts';
 import { fail } from './forwarding-handler.ts';
 import { qualifiedName } from './misdirected.ts';
-import { nobodyToCall, type ServiceNames } from './no-instance-error.ts';
+import { noInstanceError, type ServiceNames } from './no-instance-error.ts';
 
 export type CallOptions = Dispatcher.DispatchOptions & {
   /** Requests with the same key go to the same instance while it is serving. */
@@ -33,7 +38,7 @@ type Connections = {
 type Pool = Pick<Dispatcher, 'dispatch'> & { close(): unknown };
 
 /** Time, chance and the network come in here, so that `test/sim/calls` can run the calls on virtual time. */
-export type ServiceCallsOptions = {
+export type ServicePoolOptions = {
   readonly clock: Clock;
   readonly prng: Chance;
   readonly openPool: (origin: string, instance: Instance) => Pool;
@@ -45,10 +50,10 @@ export type ServiceCallsOptions = {
 };
 
 /** Asks for a `RetainedView`. */
-export type Retention = { readonly unfiltered?: (() => Promise<Shown>) | undefined };
+export type Retention = { readonly unfiltered?: (() => Promise<InstanceSource>) | undefined };
 
 /** Sends calls to the instances of a view, and holds the connections to them. */
-export class ServiceCalls {
+export class ServicePool {
   readonly clock: Clock;
   readonly budget: RetryBudget;
   readonly connectTimer: ConnectTimer;
@@ -56,9 +61,9 @@ export class ServiceCalls {
   readonly suspects = new Listeners<readonly Instance[]>();
   readonly ended = new Listeners<void>();
   readonly #name: string;
-  readonly #view: Shown;
+  readonly #view: InstanceSource;
   readonly #retained: RetainedView | undefined;
-  readonly #options: ServiceCallsOptions;
+  readonly #options: ServicePoolOptions;
   readonly #balancer: Balancer;
   /** The connection pools, by instance identity. */
   readonly #connections = new Map<string, Connections>();
@@ -66,7 +71,7 @@ export class ServiceCalls {
   #isTrusting = false;
   #isEnded = false;
 
-  constructor(name: string, view: Shown, options: ServiceCallsOptions, retention?: Retention) {
+  constructor(name: string, view: InstanceSource, options: ServicePoolOptions, retention?: Retention) {
     this.clock = options.clock;
     this.budget = new RetryBudget(options.clock);
     this.connectTimer = new ConnectTimer(options.clock);
@@ -97,9 +102,9 @@ export class ServiceCalls {
     return this.#balancer.choose(this.instances, options);
   }
 
-  /** Records an outcome, as `Balancer.heard` does. */
-  heard(target: Target, outcome: Outcome, sinceMs: number, latencyMs?: number, nowMs?: number): void {
-    this.#balancer.heard(target, outcome, sinceMs, latencyMs, nowMs);
+  /** Records an outcome, as `Balancer.record` does. */
+  record(target: Target, outcome: Outcome, sinceMs: number, latencyMs?: number, nowMs?: number): void {
+    this.#balancer.record(target, outcome, sinceMs, latencyMs, nowMs);
     if (outcome === 'absent') this.#retained?.ended(target.instance);
   }
 
@@ -140,7 +145,7 @@ export class ServiceCalls {
     if (target) this.#begin(scheme, options, handler)?.send(target, nowMs);
     else {
       const named = this.instances.length > 0 ? Promise.resolve(undefined) : this.#options.names.list();
-      void named.then((names) => fail(handler, nobodyToCall(this.#name, this.explain(), names)));
+      void named.then((names) => fail(handler, noInstanceError(this.#name, this.explain(), names)));
     }
     return true;
   }
@@ -156,7 +161,7 @@ export class ServiceCalls {
 
   pick(options: { readonly affinity?: string | undefined }): Instance {
     const target = this.choose(options);
-    if (!target) throw nobodyToCall(this.#name, this.explain());
+    if (!target) throw noInstanceError(this.#name, this.explain());
     return target.instance;
   }
 
@@ -176,7 +181,7 @@ export class ServiceCalls {
       this.#connections.set(identity, opened);
       return opened;
     } catch (error) {
-      this.heard(target, 'unreachable', this.clock.nowMs());
+      this.record(target, 'unreachable', this.clock.nowMs());
       throw error;
     }
   }

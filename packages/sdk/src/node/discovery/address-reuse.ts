@@ -1,16 +1,16 @@
 import type { Timer } from '@muster/base';
 import { type InstancesAtUrls, socketAddress } from '@muster/contract';
-import { PROBE_EVERY_MS, RENEW_AFTER, SUCCESSOR_CHECK } from '../../core/limits.ts';
+import { ADDRESS_REUSE_CHECK, PROBE_INTERVAL_MS, RENEW_AFTER } from '../../core/limits.ts';
 import type { Instance } from '../../services/service-view.ts';
-import { jsonOf, type RestCaller } from '../../transport/rest-client.ts';
-import type { ServiceCalls } from '../calls/service-pool.ts';
+import { jsonOf, type RestClient } from '../../transport/rest-client.ts';
+import type { ServicePool } from '../calls/service-pool.ts';
 import { nodeClock } from '../process/node-clock.ts';
 
 /**
  * Asks the registry whether another instance has the address of a suspect, and ends the suspect if so. A probe cannot
  * tell, because the successor accepts connections too. If the registry does not respond or refuses, the suspects stay.
  */
-export function watchSuccessors(calls: ServiceCalls, caller: RestCaller): void {
+export function watchAddressReuse(calls: ServicePool, restClient: RestClient): void {
   /** The URLs that were asked for, with the time of that, and since when another instance has been seen there. */
   let asked = new Map<string, { readonly atMs: number; readonly sharedSinceMs: number | undefined }>();
   let suspects: readonly Instance[] = [];
@@ -23,11 +23,11 @@ export function watchSuccessors(calls: ServiceCalls, caller: RestCaller): void {
     asked = new Map([...asked].filter(([url]) => urls.has(url)));
     const isDue = ({ url = '' }: Instance) => {
       const last = asked.get(url);
-      return !last || last.sharedSinceMs !== undefined || atMs - last.atMs >= PROBE_EVERY_MS;
+      return !last || last.sharedSinceMs !== undefined || atMs - last.atMs >= PROBE_INTERVAL_MS;
     };
     for (const due = suspects.filter(isDue); due.length > 0; ) {
-      const some = due.splice(0, SUCCESSOR_CHECK.urls);
-      const registered = await registeredAt(some, caller);
+      const some = due.splice(0, ADDRESS_REUSE_CHECK.urls);
+      const registered = await registeredAt(some, restClient);
       for (const suspect of some) {
         const { url = '' } = suspect;
         const others = registered.filter((one) => socketAddress(one.url ?? '') === socketAddress(url));
@@ -37,7 +37,7 @@ export function watchSuccessors(calls: ServiceCalls, caller: RestCaller): void {
         asked.set(url, { atMs, sharedSinceMs: others.length > 0 ? sharedSinceMs : undefined });
       }
     }
-    timer = suspects.length > 0 ? nodeClock.schedule(SUCCESSOR_CHECK.pauseMs, check) : undefined;
+    timer = suspects.length > 0 ? nodeClock.schedule(ADDRESS_REUSE_CHECK.pauseMs, check) : undefined;
     isBusy = timer !== undefined;
     if (!isBusy) asked.clear();
   };
@@ -53,17 +53,20 @@ export function watchSuccessors(calls: ServiceCalls, caller: RestCaller): void {
 
 /** Another name of the suspect's own server was registered at about the same time, and expires soon after it. */
 function isSuccessor(other: Instance, { registeredAt = '', ttl = 0 }: Instance, outlivedMs: number): boolean {
-  if (Date.parse(other.registeredAt ?? '') - Date.parse(registeredAt) > SUCCESSOR_CHECK.siblingMs)
+  if (Date.parse(other.registeredAt ?? '') - Date.parse(registeredAt) > ADDRESS_REUSE_CHECK.siblingMs)
     return true;
   const longerSeconds = Math.max(0, (other.ttl ?? 0) - ttl);
   return outlivedMs > (longerSeconds + ttl * RENEW_AFTER) * 1000;
 }
 
-async function registeredAt(suspects: readonly Instance[], caller: RestCaller): Promise<readonly Instance[]> {
+async function registeredAt(
+  suspects: readonly Instance[],
+  restClient: RestClient,
+): Promise<readonly Instance[]> {
   const query = suspects.map(({ url = '' }) => `url=${encodeURIComponent(`tcp://${socketAddress(url)}`)}`);
   try {
     const path = `/v1/instances?${query.join('&')}`;
-    return jsonOf<InstancesAtUrls>(await caller.call({ method: 'GET', path, repeat: 'safe' })).instances;
+    return jsonOf<InstancesAtUrls>(await restClient.call({ method: 'GET', path, repeat: 'safe' })).instances;
   } catch {
     return [];
   }

@@ -6,8 +6,8 @@ import { DEFAULT_NAMESPACE } from '@muster/contract';
 import type { Candidate } from '../../balancer/retained-view.ts';
 import { MusterError } from '../../core/errors.ts';
 import type { Logger } from '../../core/events.ts';
-import { CACHE_WRITE_MS, NAMES_IN_VIEW_MAX } from '../../core/limits.ts';
-import { pause } from '../../core/sleep.ts';
+import { CACHE_WRITE_MS, TRACKED_SERVICES_MAX } from '../../core/limits.ts';
+import { sleep } from '../../core/sleep.ts';
 import type { Instance, InstanceFilter } from '../../services/service-view.ts';
 import { nodeClock } from '../process/node-clock.ts';
 
@@ -93,15 +93,16 @@ export class CacheFile {
       }
       const written = [...this.#changed].filter(([key]) => views.has(key));
       this.#changed.clear();
-      const text = JSON.stringify({ format: FORMAT, views: [...views].slice(-NAMES_IN_VIEW_MAX) });
+      const text = JSON.stringify({ format: FORMAT, views: [...views].slice(-TRACKED_SERVICES_MAX) });
       const restMs = Math.max(CACHE_WRITE_MS, REST * (nodeClock.nowMs() - sinceMs));
       await this.#replace(text);
       // The pause differs between processes that started together, and may just have overwritten each other's views.
-      await pause(nodeClock, restMs * (1 + Math.random() / 2), this.#closed.signal);
+      await sleep(nodeClock, restMs * (1 + Math.random() / 2), this.#closed.signal);
       if (this.#closed.signal.aborted) continue;
       const kept = await this.#read();
       for (const [key, current] of written)
-        if (kept.size > 0 && kept.size < NAMES_IN_VIEW_MAX && !kept.has(key)) this.#changed.set(key, current);
+        if (kept.size > 0 && kept.size < TRACKED_SERVICES_MAX && !kept.has(key))
+          this.#changed.set(key, current);
     }
     this.#writing = undefined;
   }

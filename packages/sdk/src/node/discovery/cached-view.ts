@@ -1,15 +1,15 @@
 import { errorOf } from '../../core/errors.ts';
 import { Listeners, type Logger, type Off } from '../../core/events.ts';
-import { CACHE_PATIENCE_MS, CONFIG_RETRY_MS } from '../../core/limits.ts';
+import { CACHE_FALLBACK_MS, CONFIG_RETRY_MS } from '../../core/limits.ts';
 import { checkEvent } from '../../core/options.ts';
-import { pause } from '../../core/sleep.ts';
-import type { Diff, DiscoverOptions, Instance, OwnView, Stale } from '../../services/service-view.ts';
+import { sleep } from '../../core/sleep.ts';
+import type { Diff, DiscoverOptions, Instance, InternalView, Stale } from '../../services/service-view.ts';
 import type { Endpoints } from '../../transport/endpoints.ts';
 import { instanceIdentity } from '../../watch/item-shapes.ts';
 import { nodeClock } from '../process/node-clock.ts';
 import type { CacheFile, Saved } from './cache-file.ts';
 
-export type Discover = (name: string, options: DiscoverOptions) => Promise<OwnView>;
+export type Discover = (name: string, options: DiscoverOptions) => Promise<InternalView>;
 
 /** Returns a `discover` that starts from the file if the registry does not list the instances soon. */
 export function withCache(
@@ -28,15 +28,16 @@ export function withCache(
     const open = () => discover(name, { ...filter, signal: closed.signal });
     const live = open();
     const settled = new AbortController();
-    const cached = pause(nodeClock, waiting > 0 ? 0 : CACHE_PATIENCE_MS, settled.signal).then(() =>
+    const cached = sleep(nodeClock, waiting > 0 ? 0 : CACHE_FALLBACK_MS, settled.signal).then(() =>
       settled.signal.aborted ? undefined : cache.load(name, filter),
     );
-    const first = await Promise.race([live, cached.then<Saved | OwnView>((saved) => saved ?? live)]).finally(
-      () => {
-        settled.abort(0);
-        signal?.removeEventListener('abort', abort);
-      },
-    );
+    const first = await Promise.race([
+      live,
+      cached.then<Saved | InternalView>((saved) => saved ?? live),
+    ]).finally(() => {
+      settled.abort(0);
+      signal?.removeEventListener('abort', abort);
+    });
     if (!('savedAt' in first)) return first;
     const view = new CachedView(
       first,
@@ -56,7 +57,7 @@ export function withCache(
 }
 
 /** Whether the view shows the store that the instances were saved from, and not one that was wiped or restored since. */
-export const isSameStore = (view: OwnView, { epoch, revision }: Saved): boolean =>
+export const isSameStore = (view: InternalView, { epoch, revision }: Saved): boolean =>
   view.epoch === epoch && view.revision >= revision;
 
 /** A wiped store and another cluster, such as that of staging, differ only in their addresses. */
@@ -64,18 +65,18 @@ export const isSameCluster = ({ urls }: Endpoints, { endpoints }: Saved): boolea
   urls.some((url) => endpoints.includes(url));
 
 /** Returns the saved instances that the view lacks. */
-export function missingFrom(view: OwnView, saved: Saved): readonly Instance[] {
+export function missingFrom(view: InternalView, saved: Saved): readonly Instance[] {
   const shown = new Set(view.all.map(instanceIdentity));
   return saved.instances.filter((instance) => !shown.has(instanceIdentity(instance)));
 }
 
 /** Shows saved instances as a stale view until the live view has loaded, and is that view from then on. */
-class CachedView implements OwnView {
+class CachedView implements InternalView {
   readonly #closed: AbortController;
   readonly #changes = new Listeners<Diff>();
   readonly #staleness = new Listeners<Stale>();
-  #shown: Pick<OwnView, 'instances' | 'all' | 'stale' | 'revision' | 'epoch'>;
-  #live: OwnView | undefined;
+  #shown: Pick<InternalView, 'instances' | 'all' | 'stale' | 'revision' | 'epoch'>;
+  #live: InternalView | undefined;
   readonly #saved: Saved;
   readonly #isOwnCluster: boolean;
 
@@ -138,7 +139,11 @@ class CachedView implements OwnView {
   }
 
   /** Resolves when the live view has taken over, or either was closed. A refusal may be mended, so it is retried. */
-  async follow(first: Promise<OwnView>, open: () => Promise<OwnView>, logger: Logger): Promise<void> {
+  async follow(
+    first: Promise<InternalView>,
+    open: () => Promise<InternalView>,
+    logger: Logger,
+  ): Promise<void> {
     const { signal } = this.#closed;
     for (let opening = first; ; opening = open()) {
       try {
@@ -154,7 +159,7 @@ class CachedView implements OwnView {
     }
   }
 
-  #switchTo(live: OwnView): void {
+  #switchTo(live: InternalView): void {
     const saved = this.#saved;
     const before = new Map(this.all.map((instance) => [instanceIdentity(instance), instance]));
     const added = live.all.filter((instance) => !before.has(instanceIdentity(instance)));

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { putJson, serveV1 } from '../../../../gateway/test/v1-harness.ts';
 import { NAMES_ALONE_MAX } from '../../core/limits.ts';
-import { RestCaller } from '../../transport/rest-client.ts';
+import { RestClient } from '../../transport/rest-client.ts';
 import { Subscription } from '../../watch/subscription.ts';
 import { connect } from '../index.ts';
 
@@ -21,8 +21,8 @@ test('the first call to a service finds it although the view of all services lag
     held.push(() => receive.call(this, frame));
     return 'ok';
   });
-  const { call } = RestCaller.prototype;
-  async function thenCatchUp(this: RestCaller, ...given: Parameters<typeof call>) {
+  const { call } = RestClient.prototype;
+  async function thenCatchUp(this: RestClient, ...given: Parameters<typeof call>) {
     const response = await call.apply(this, given);
     setImmediate(() => {
       lag.mock.restore();
@@ -30,7 +30,7 @@ test('the first call to a service finds it although the view of all services lag
     });
     return response;
   }
-  t.mock.method(RestCaller.prototype, 'call', thenCatchUp);
+  t.mock.method(RestClient.prototype, 'call', thenCatchUp);
   await registry.ask('/v1/services/late/instances/a', putJson({ url, ttl: 60 }));
   assert.equal((await muster.fetch('http://late.muster/v1/services')).status, 200);
 });

@@ -1,9 +1,9 @@
 import type { InstanceList } from '@muster/contract';
-import type { Change, Shown } from '../../balancer/retained-view.ts';
+import type { Change, InstanceSource } from '../../balancer/retained-view.ts';
 import { NAME_CHECK_MS } from '../../core/limits.ts';
-import { pause } from '../../core/sleep.ts';
+import { sleep } from '../../core/sleep.ts';
 import type { Diff, Instance, ServiceView } from '../../services/service-view.ts';
-import { jsonOf, type RestCaller } from '../../transport/rest-client.ts';
+import { jsonOf, type RestClient } from '../../transport/rest-client.ts';
 import { nodeClock } from '../process/node-clock.ts';
 
 /**
@@ -31,22 +31,22 @@ export class SharedView {
    * A subscription of its own would start with all instances that are registered by now, but this view may lag. So if it
    * has none, this asks the registry, and waits for the view if there are some. It never rejects.
    */
-  async catchUp(service: string, caller: RestCaller): Promise<void> {
+  async catchUp(service: string, restClient: RestClient): Promise<void> {
     const isShown = () => (this.#services.get(service)?.all.length ?? 0) > 0;
     if (isShown()) return;
     const path = `/v1/services/${encodeURIComponent(service)}/instances`;
-    const isRegistered = await caller
+    const isRegistered = await restClient
       .call({ method: 'GET', path, repeat: 'safe' }, { timeout: NAME_CHECK_MS })
       .then((answer) => jsonOf<InstanceList>(answer).instances.length > 0)
       .catch(() => false);
     if (!isRegistered || isShown()) return;
     const shown = new AbortController();
     const off = this.#view.on('change', () => isShown() && shown.abort(0));
-    await pause(nodeClock, NAME_CHECK_MS, shown.signal);
+    await sleep(nodeClock, NAME_CHECK_MS, shown.signal);
     off();
   }
 
-  of(service: string): Shown {
+  of(service: string): InstanceSource {
     const part = this.#partOf(service);
     return {
       get all() {

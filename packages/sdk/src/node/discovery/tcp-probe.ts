@@ -2,12 +2,12 @@ import { connect } from 'node:net';
 import { Limiter } from '@muster/admission';
 import { parseUrl, portOf } from '@muster/contract';
 import type { Probe, ProbeResult } from '../../balancer/retained-view.ts';
-import { INSTANCE_CONNECT_TIMEOUT_MS, PROBES_AT_ONCE } from '../../core/limits.ts';
+import { INSTANCE_CONNECT_TIMEOUT_MS, PROBE_CONCURRENCY } from '../../core/limits.ts';
 import { codeOf } from '../calls/attempt.ts';
 
 /** Returns a probe that opens TCP connections, a bounded number at a time. */
 export function tcpProbe(): Probe {
-  const turns = new Limiter(PROBES_AT_ONCE);
+  const turns = new Limiter(PROBE_CONCURRENCY);
   return (url, done) => {
     const cancelled = new AbortController();
     const { signal } = cancelled;

@@ -1,38 +1,38 @@
-import type { Shown } from '../../balancer/retained-view.ts';
+import type { InstanceSource } from '../../balancer/retained-view.ts';
 import type { Logger } from '../../core/events.ts';
-import type { DiscoverOptions, InstanceFilter, OwnView } from '../../services/service-view.ts';
-import type { RestCaller } from '../../transport/rest-client.ts';
-import { type Retention, ServiceCalls, type ServiceCallsOptions } from '../calls/service-pool.ts';
-import { watchSuccessors } from './address-reuse.ts';
+import type { DiscoverOptions, InstanceFilter, InternalView } from '../../services/service-view.ts';
+import type { RestClient } from '../../transport/rest-client.ts';
+import { type Retention, ServicePool, type ServicePoolOptions } from '../calls/service-pool.ts';
+import { watchAddressReuse } from './address-reuse.ts';
 import type { CacheFile } from './cache-file.ts';
 import { type Discover, isSameCluster, isSameStore, missingFrom, withCache } from './cached-view.ts';
 import { SharedView } from './shared-view.ts';
 
 type Parts = {
   readonly discover: Discover;
-  readonly caller: RestCaller;
+  readonly restClient: RestClient;
   readonly cache: CacheFile | undefined;
   readonly logger: Logger;
 };
 
 /** Opens the views of a client together with their calls, and keeps the `cacheFile` up to date. */
-export class FollowedServices {
+export class ViewManager {
   readonly #parts: Parts;
-  readonly #options: ServiceCallsOptions;
+  readonly #options: ServicePoolOptions;
   readonly #discover: Discover;
-  readonly #open = new Set<ServiceCalls>();
+  readonly #open = new Set<ServicePool>();
   #shared: Promise<SharedView> | undefined;
 
-  constructor(parts: Parts, options: ServiceCallsOptions) {
+  constructor(parts: Parts, options: ServicePoolOptions) {
     this.#parts = parts;
     this.#options = options;
     this.#discover = parts.cache
-      ? withCache(parts.discover, parts.cache, parts.caller.endpoints, parts.logger)
+      ? withCache(parts.discover, parts.cache, parts.restClient.endpoints, parts.logger)
       : parts.discover;
   }
 
   /** Resolves when the instances are known. */
-  async open(name: string, how: DiscoverOptions): Promise<{ view: OwnView; calls: ServiceCalls }> {
+  async open(name: string, how: DiscoverOptions): Promise<{ view: InternalView; calls: ServicePool }> {
     const view = await this.#discover(name, how);
     const { signal: _, calls: isCalled, ...filter } = how;
     const saved = await this.#parts.cache?.load(name, filter);
@@ -40,14 +40,14 @@ export class FollowedServices {
     const unfiltered = hasFilter ? () => this.#parts.discover(name, { calls: false }) : undefined;
     const calls = this.#callsOf(name, view, isCalled && name !== '*' ? { unfiltered } : undefined);
     // The registry has not removed instances that it does not know, or that had expired before.
-    if (saved && isSameCluster(this.#parts.caller.endpoints, saved))
+    if (saved && isSameCluster(this.#parts.restClient.endpoints, saved))
       calls.retain(missingFrom(view, saved).filter(({ suspect }) => suspect || !isSameStore(view, saved)));
     this.#keepSaved(name, filter, view, calls);
     return { view, calls };
   }
 
   /** Works like `open`, but uses the one view of all services. */
-  async openShared(name: string, signal: AbortSignal): Promise<ServiceCalls> {
+  async openShared(name: string, signal: AbortSignal): Promise<ServicePool> {
     this.#shared ??= this.#discover('*', { signal, calls: true }).then((view) => {
       this.#keepSaved('*', {}, view);
       return new SharedView(view);
@@ -57,7 +57,7 @@ export class FollowedServices {
       if (this.#shared === opened) this.#shared = undefined;
       throw error;
     });
-    await shared.catchUp(name, this.#parts.caller);
+    await shared.catchUp(name, this.#parts.restClient);
     return this.#callsOf(name, shared.of(name), {});
   }
 
@@ -67,20 +67,20 @@ export class FollowedServices {
     for (const calls of this.#open) calls.close();
   }
 
-  #callsOf(name: string, view: Shown, retention: Retention | undefined): ServiceCalls {
-    const calls = new ServiceCalls(name, view, this.#options, retention);
+  #callsOf(name: string, view: InstanceSource, retention: Retention | undefined): ServicePool {
+    const calls = new ServicePool(name, view, this.#options, retention);
     this.#open.add(calls);
-    if (retention) watchSuccessors(calls, this.#parts.caller);
+    if (retention) watchAddressReuse(calls, this.#parts.restClient);
     calls.ended.add(() => this.#open.delete(calls));
     return calls;
   }
 
-  #keepSaved(name: string, filter: InstanceFilter, view: OwnView, calls?: ServiceCalls): void {
+  #keepSaved(name: string, filter: InstanceFilter, view: InternalView, calls?: ServicePool): void {
     const { cache } = this.#parts;
     if (!cache) return;
     const current = () => ({
       savedAt: view.stale ? view.stale.since.getTime() : Date.now(),
-      endpoints: this.#parts.caller.endpoints.urls,
+      endpoints: this.#parts.restClient.endpoints.urls,
       epoch: view.epoch,
       revision: view.revision,
       instances: calls?.instances ?? view.all,

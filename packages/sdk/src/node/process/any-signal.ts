@@ -2,7 +2,7 @@
  * Runs `run` with a signal that fires when either of the two does. Unlike `AbortSignal.any`, it leaves nothing behind on
  * the application's signal, which may live as long as the process.
  */
-export async function withEither<T>(
+export async function withAnySignal<T>(
   own: AbortSignal,
   given: AbortSignal | undefined,
   run: (signal: AbortSignal) => Promise<T>,

@@ -146,13 +146,15 @@ export type Registry = {
 export function registryOf(env: NodeJS.ProcessEnv): Registry {
   const folders = foldersHere();
   const found = () => noteOf(folders)?.urls;
-  const strangerAt = (port: string) => {
+  const otherProjectAt = (port: string) => {
     const directory = holderOf(port)?.directory;
     return directory === undefined || folders.includes(directory) ? undefined : directory;
   };
   const refusal = (port: string) => {
-    const stranger = found() && strangerAt(port);
-    return stranger && `is the registry of another project, ${stranger}, and this project's own is off`;
+    const otherProject = found() && otherProjectAt(port);
+    return (
+      otherProject && `is the registry of another project, ${otherProject}, and this project's own is off`
+    );
   };
   const named = env.MUSTER_ENDPOINTS;
   const urls = found();
@@ -160,10 +162,10 @@ export function registryOf(env: NodeJS.ProcessEnv): Registry {
   if (named && (named !== urls?.join() || urls.some((url) => refusal(new URL(url).port)))) {
     return { members: () => named, refusal: () => undefined, notice: undefined };
   }
-  const stranger = urls ? undefined : strangerAt(new URL(USUAL_URL).port);
+  const otherProject = urls ? undefined : otherProjectAt(new URL(USUAL_URL).port);
   const notice =
-    stranger &&
-    `${USUAL_URL} is the registry of another project, ${stranger}. It is used because ${folders[0]} never had one: ` +
+    otherProject &&
+    `${USUAL_URL} is the registry of another project, ${otherProject}. It is used because ${folders[0]} never had one: ` +
       '`npx --no-install musterd` starts one there, and MUSTER_ENDPOINTS selects another';
   return { members: () => found()?.join() ?? USUAL_URL, refusal, notice };
 }

@@ -14,7 +14,7 @@ type Hook = {
 };
 
 export const SIGNALS = ['SIGTERM', 'SIGINT'] as const;
-export const TOLD_TO_STOP = 'this process was told to stop';
+export const SHUTDOWN_REASON = 'this process was told to stop';
 
 /** Marks the SDK's listeners, so that several copies of the SDK do not mistake each other for the application. */
 const OURS = Symbol.for('muster.shutdown');
@@ -81,7 +81,7 @@ export async function interruptible<T>(
     if (!wasToldToStop || !isInterruption(error)) throw error;
     if (stopping?.endsHere && !mustUnwind()) await sleep(INTERRUPTED_MS);
     throw (error as MusterError).code === 'CLOSED'
-      ? new MusterError('CLOSED', `${call}: ${TOLD_TO_STOP}`)
+      ? new MusterError('CLOSED', `${call}: ${SHUTDOWN_REASON}`)
       : error;
   } finally {
     off?.();

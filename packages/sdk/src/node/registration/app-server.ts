@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { deferred } from '@muster/base';
 import { isWildcard } from '@muster/contract';
 import { abortedError, MusterError } from '../../core/errors.ts';
-import { CHECK_TIMEOUT_MS, IDLE_LOOK_MS } from '../../core/limits.ts';
+import { CHECK_TIMEOUT_MS, IDLE_CHECK_MS } from '../../core/limits.ts';
 import type { Health } from '../../services/reconciler.ts';
 import { interfaceWith } from './local-address.ts';
 
@@ -21,9 +21,9 @@ export type NodeServer = {
 export type BoundAddress = { readonly address: string; readonly family: string; readonly port: number };
 
 /** What a registration does when its server is closed or the process is told to stop. */
-type Duty = {
+type CloseHook = {
   readonly leave: () => Promise<void>;
-  /** Duties with equal `steps` stop the server in the same way. */
+  /** Hooks with equal `steps` stop the server in the same way. */
   readonly steps: readonly unknown[];
   /** Whether the instance is gone, and no shutdown is running for it. */
   readonly isIdle: () => boolean;
@@ -31,12 +31,12 @@ type Duty = {
   readonly off: () => void;
 };
 
-/** For each server, its original `close` and the duties of its registrations, oldest first. */
-const guards = new WeakMap<Server, { readonly close: Server['close']; readonly duties: Duty[] }>();
+/** For each server, its original `close` and the hooks of its registrations, oldest first. */
+const guards = new WeakMap<Server, { readonly close: Server['close']; readonly hooks: CloseHook[] }>();
 
-export class OwnServer {
+export class AppServer {
   readonly #server: Server & Partial<Pick<http.Server, 'closeIdleConnections' | 'closeAllConnections'>>;
-  #duty: Duty | undefined;
+  #hook: CloseHook | undefined;
 
   constructor(given: NodeServer) {
     const server = given as Server;
@@ -67,33 +67,33 @@ export class OwnServer {
     this.#server.prependListener('request', tell);
   }
 
-  /** Stops accepting connections. Resolves when the requests in flight have finished, or after `patienceMs`. */
-  async finish(patienceMs: number): Promise<void> {
+  /** Stops accepting connections. Resolves when the requests in flight have finished, or after `timeoutMs`. */
+  async finish(timeoutMs: number): Promise<void> {
     const server = this.#server;
     const closed = deferred<void>();
-    closeAfter(server, this.#duty, () => closed.resolve());
+    closeAfter(server, this.#hook, () => closed.resolve());
     // A keep-alive connection would otherwise stay open after its last response.
-    const idle = setInterval(() => server.closeIdleConnections?.(), IDLE_LOOK_MS);
+    const idle = setInterval(() => server.closeIdleConnections?.(), IDLE_CHECK_MS);
     const late = setTimeout(() => {
       server.closeAllConnections?.();
       closed.resolve();
-    }, patienceMs);
+    }, timeoutMs);
     await closed.promise;
     clearInterval(idle);
     clearTimeout(late);
   }
 
   /** Makes `server.close()` drain first, because many programs call it as soon as they get SIGTERM. */
-  beforeClose(duty: Duty): void {
+  beforeClose(hook: CloseHook): void {
     const server = this.#server;
     if (!guards.has(server)) guard(server);
-    this.#duty = duty;
-    guards.get(server)?.duties.push(duty);
+    this.#hook = hook;
+    guards.get(server)?.hooks.push(hook);
     dropNeedless(server);
   }
 
   /** Call this when the instance is gone. A signal still stops the server gracefully, as long as it listens. */
-  retire({ off }: Duty): void {
+  retire({ off }: CloseHook): void {
     if (this.#server.listening) this.#server.once('close', off);
     else off();
     dropNeedless(this.#server);
@@ -119,29 +119,29 @@ export class OwnServer {
 
 /** Replaces the server's `close`, once for all its registrations. */
 function guard(server: Server): void {
-  guards.set(server, { close: server.close.bind(server), duties: [] });
+  guards.set(server, { close: server.close.bind(server), hooks: [] });
   server.close = (done) => {
     closeAfter(server, undefined, done);
     return server;
   };
 }
 
-/** Closes the server after the duties that are older than `own`, or after all. Each of them waits for the one before. */
-function closeAfter(server: Server, own: Duty | undefined, done?: (error?: Error) => void): void {
-  const { close, duties = [] } = guards.get(server) ?? {};
-  const before = duties[(own ? duties.indexOf(own) : duties.length) - 1];
+/** Closes the server after the hooks that are older than `own`, or after all. Each of them waits for the one before. */
+function closeAfter(server: Server, own: CloseHook | undefined, done?: (error?: Error) => void): void {
+  const { close, hooks = [] } = guards.get(server) ?? {};
+  const before = hooks[(own ? hooks.indexOf(own) : hooks.length) - 1];
   if (own && !before) close?.(done);
   else void Promise.resolve(before?.leave()).then(() => (server.listening ? close?.(done) : done?.()));
 }
 
-/** Drops each idle duty that another one repeats, so that a server can be registered any number of times. */
+/** Drops each idle hook that another one repeats, so that a server can be registered any number of times. */
 function dropNeedless(server: Server): void {
-  const duties = guards.get(server)?.duties ?? [];
-  for (const duty of duties.filter((each) => each.isIdle())) {
-    if (!duties.some((other) => other !== duty && isDeepStrictEqual(other.steps, duty.steps))) continue;
-    duties.splice(duties.indexOf(duty), 1);
-    server.off('close', duty.off);
-    duty.off();
+  const hooks = guards.get(server)?.hooks ?? [];
+  for (const hook of hooks.filter((each) => each.isIdle())) {
+    if (!hooks.some((other) => other !== hook && isDeepStrictEqual(other.steps, hook.steps))) continue;
+    hooks.splice(hooks.indexOf(hook), 1);
+    server.off('close', hook.off);
+    hook.off();
   }
 }
 

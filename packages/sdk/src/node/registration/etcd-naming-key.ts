@@ -6,7 +6,7 @@ import { type RawValue, rawCodec } from '../../kv/codec.ts';
 import type { InstanceDescription, Registration } from '../../services/services.ts';
 import type { Watch } from '../../watch/kv-watch.ts';
 
-export type ResolverKeyParts = {
+export type EtcdNamingKeyOptions = {
   readonly client: Client;
   readonly namespace: string | undefined;
   readonly logger: Logger;
@@ -16,12 +16,12 @@ export type ResolverKeyParts = {
  * Watches the key that `etcdNaming` gives an instance, and registers again when it is missing, because nothing else
  * creates it. If the key is rightly absent, as during an operator's drain, that registration changes nothing.
  */
-export class ResolverKey {
+export class EtcdNamingKey {
   readonly #registration: Registration;
-  readonly #parts: ResolverKeyParts;
+  readonly #parts: EtcdNamingKeyOptions;
   #watch: Watch<RawValue> | undefined;
 
-  constructor(registration: Registration, parts: ResolverKeyParts) {
+  constructor(registration: Registration, parts: EtcdNamingKeyOptions) {
     this.#registration = registration;
     this.#parts = parts;
     registration.on('state', ({ state }) => {

@@ -5,15 +5,15 @@ import { errorOf } from '../../core/errors.ts';
 import {
   DRAIN_MS,
   LAST_CALLS_MS,
-  OBSERVERS_HELD_MS,
-  OBSERVERS_LATE_MS,
+  OBSERVERS_GRACE_MS,
+  OBSERVERS_POLL_MS,
   STOP_LINGER_MS,
 } from '../../core/limits.ts';
 import { checkOptions } from '../../core/options.ts';
-import { pause } from '../../core/sleep.ts';
-import type { OwnRegistration } from '../../services/services.ts';
-import { jsonOf, type RestCaller } from '../../transport/rest-client.ts';
-import { withEither } from '../process/any-signal.ts';
+import { sleep } from '../../core/sleep.ts';
+import type { InternalRegistration } from '../../services/services.ts';
+import { jsonOf, type RestClient } from '../../transport/rest-client.ts';
+import { withAnySignal } from '../process/any-signal.ts';
 import { nodeClock } from '../process/node-clock.ts';
 import { settingMs } from './validation.ts';
 
@@ -43,24 +43,24 @@ export type Work = {
 
 type Wait = {
   /** The longest wait for observers. */
-  readonly patienceMs: number;
+  readonly observersMs: number;
   /** With `undefined`, the instance lingers briefly unless all callers are known to have seen the drain. */
   readonly lingerMs: number | undefined;
 };
 
 /** Shuts an instance down in order: it waits for callers to see the drain, stops the work, and deregisters. */
-export class Departure {
-  readonly #leave: OwnRegistration['drain'];
-  readonly #registration: OwnRegistration;
-  readonly #caller: RestCaller;
+export class GracefulShutdown {
+  readonly #leave: InternalRegistration['drain'];
+  readonly #registration: InternalRegistration;
+  readonly #restClient: RestClient;
   readonly #work: Work | undefined;
   #stopped: Promise<void> | undefined;
   #left: Promise<DrainReport> | undefined;
 
-  constructor(registration: OwnRegistration, caller: RestCaller, work?: Work) {
+  constructor(registration: InternalRegistration, restClient: RestClient, work?: Work) {
     this.#leave = registration.drain.bind(registration);
     this.#registration = registration;
-    this.#caller = caller;
+    this.#restClient = restClient;
     this.#work = work;
   }
 
@@ -68,9 +68,9 @@ export class Departure {
     checkOptions('drain', options, { waitForObservers: 1, timeout: 1, linger: 1, stop: 1, signal: 1 });
     const { waitForObservers = false, timeout = DRAIN_MS, linger = 0, stop, signal } = options;
     const timeoutMs = durationMs(timeout, 'timeout');
-    const wait = { patienceMs: waitForObservers ? timeoutMs : 0, lingerMs: settingMs(linger, 'linger') };
-    this.#left ??= this.#depart((closed) =>
-      withEither(closed, signal, async (cut) => {
+    const wait = { observersMs: waitForObservers ? timeoutMs : 0, lingerMs: settingMs(linger, 'linger') };
+    this.#left ??= this.#drainAndDeregister((closed) =>
+      withAnySignal(closed, signal, async (cut) => {
         const report = await this.#waitFor(wait, cut);
         if (stop && !cut.aborted) await ended(stop, cut);
         return report;
@@ -80,14 +80,14 @@ export class Departure {
   }
 
   /**
-   * Runs when the process gets a signal or the server is closed. `patience` cuts it short. Closing the client does so
-   * only if no `patience` is given, because many programs close their client on SIGTERM while they still have requests
+   * Runs when the process gets a signal or the server is closed. `forced` cuts it short. Closing the client does so
+   * only if no `forced` is given, because many programs close their client on SIGTERM while they still have requests
    * to finish.
    */
-  async shutDown(wait: Wait, patience?: AbortSignal): Promise<void> {
-    patience?.addEventListener('abort', () => void this.#registration.close(), { once: true });
-    this.#left ??= this.#depart(async (closed) => {
-      const cut = patience ?? closed;
+  async shutDown(wait: Wait, forced?: AbortSignal): Promise<void> {
+    forced?.addEventListener('abort', () => void this.#registration.close(), { once: true });
+    this.#left ??= this.#drainAndDeregister(async (closed) => {
+      const cut = forced ?? closed;
       this.#work?.announceEnd?.();
       const report = await this.#waitFor(wait, cut);
       await this.#stopNow(cut);
@@ -95,10 +95,10 @@ export class Departure {
     });
     await this.#left;
     // An earlier `drain` deregistered the instance without stopping its work.
-    await this.#stopNow(patience);
+    await this.#stopNow(forced);
   }
 
-  async #depart(meanwhile: (cut: AbortSignal) => Promise<DrainReport>): Promise<DrainReport> {
+  async #drainAndDeregister(meanwhile: (cut: AbortSignal) => Promise<DrainReport>): Promise<DrainReport> {
     let report = nothingKnown('the observers were not queried');
     await this.#leave(async (cut) => {
       report = await meanwhile(cut);
@@ -106,29 +106,29 @@ export class Departure {
     return report;
   }
 
-  async #waitFor({ patienceMs, lingerMs }: Wait, cut: AbortSignal): Promise<DrainReport> {
+  async #waitFor({ observersMs, lingerMs }: Wait, cut: AbortSignal): Promise<DrainReport> {
     const sinceMs = nodeClock.nowMs();
     // Callers cannot see a drain that the registry has not recorded, so waiting for them would be pointless.
-    const isTold = this.#registration.state === 'draining';
-    const report = isTold ? await this.#observers(patienceMs, cut) : nothingKnown(UNCONFIRMED);
-    const leastMs = lingerMs ?? (this.#work && isTold && !report.allSeen ? STOP_LINGER_MS : 0);
+    const isConfirmed = this.#registration.state === 'draining';
+    const report = isConfirmed ? await this.#observers(observersMs, cut) : nothingKnown(UNCONFIRMED);
+    const leastMs = lingerMs ?? (this.#work && isConfirmed && !report.allSeen ? STOP_LINGER_MS : 0);
     const leftMs = leastMs - (nodeClock.nowMs() - sinceMs);
-    await pause(nodeClock, Math.max(leftMs, report.seen > 0 ? LAST_CALLS_MS : 0), cut);
+    await sleep(nodeClock, Math.max(leftMs, report.seen > 0 ? LAST_CALLS_MS : 0), cut);
     return report;
   }
 
   /** Waits for the observers in short polls, so that one frozen member cannot block the drain. */
-  async #observers(patienceMs: number, cut: AbortSignal): Promise<DrainReport> {
-    const endMs = nodeClock.nowMs() + patienceMs;
+  async #observers(observersMs: number, cut: AbortSignal): Promise<DrainReport> {
+    const endMs = nodeClock.nowMs() + observersMs;
     const path = `/v1/services/${encodeURIComponent(this.#registration.name)}/observers`;
     let report = nothingKnown('the observers were not queried');
     let revision = '';
-    for (let leftMs = patienceMs; leftMs > 0 && !cut.aborted; leftMs = endMs - nodeClock.nowMs()) {
-      const heldMs = Math.ceil(Math.min(leftMs, OBSERVERS_HELD_MS));
+    for (let leftMs = observersMs; leftMs > 0 && !cut.aborted; leftMs = endMs - nodeClock.nowMs()) {
+      const heldMs = Math.ceil(Math.min(leftMs, OBSERVERS_POLL_MS));
       try {
-        const answer = await this.#caller.call(
+        const answer = await this.#restClient.call(
           { method: 'GET', path: `${path}?wait=${heldMs}ms${revision}`, repeat: 'safe' },
-          { timeout: heldMs + OBSERVERS_LATE_MS, signal: cut },
+          { timeout: heldMs + OBSERVERS_GRACE_MS, signal: cut },
         );
         const { service: _, revision: asked, ...found } = jsonOf<ObserverList>(answer);
         report = found;
@@ -140,7 +140,7 @@ export class Departure {
       if (report.waiting > 0 || report.reconnecting) continue;
       if (!report.memberSilent) break;
       // The callers of that member go on calling until they have moved, and the registry does not hold a poll for them.
-      await pause(nodeClock, Math.min(OBSERVERS_HELD_MS, endMs - nodeClock.nowMs()), cut);
+      await sleep(nodeClock, Math.min(OBSERVERS_POLL_MS, endMs - nodeClock.nowMs()), cut);
     }
     return report;
   }

@@ -5,8 +5,8 @@ import { once } from 'node:events';
 import { isIPv4 } from 'node:net';
 import os from 'node:os';
 import { isLoopback } from '@muster/contract';
-import { ROUTE_PATIENCE_MS, ROUTE_RETRY_MS, WAIT_REPEAT_MS, WAIT_WARN_MS } from '../../core/limits.ts';
-import { pause } from '../../core/sleep.ts';
+import { ROUTE_LOOKUP_MS, ROUTE_RETRY_MS, WAIT_REPEAT_MS, WAIT_WARN_MS } from '../../core/limits.ts';
+import { sleep } from '../../core/sleep.ts';
 import type { Endpoints } from '../../transport/endpoints.ts';
 import { nodeClock } from '../process/node-clock.ts';
 import { sharedLookup } from '../transport/dns-lookup.ts';
@@ -26,7 +26,7 @@ type Search = {
  * Resolves with the local address of a route to any member, which is a loopback address only if no other is found. It
  * waits until there is a route.
  */
-export async function ownAddress({
+export async function localAddress({
   endpoints,
   isIpv4,
   signal,
@@ -50,10 +50,10 @@ export async function ownAddress({
       if (isSettled() || signal?.aborted) break;
       const answered = new AbortController();
       void ask(endpoint).then(() => answered.abort(0));
-      await pause(nodeClock, ROUTE_PATIENCE_MS, answered.signal);
+      await sleep(nodeClock, ROUTE_LOOKUP_MS, answered.signal);
       if (!answered.signal.aborted) endpoints.failed(endpoint);
     }
-    if (found === undefined) await pause(nodeClock, ROUTE_RETRY_MS, signal);
+    if (found === undefined) await sleep(nodeClock, ROUTE_RETRY_MS, signal);
     throwIfOver();
     if (found !== undefined) return found;
     if (nodeClock.nowMs() < warnAtMs) continue;

@@ -9,16 +9,16 @@ import {
   type RegisterOptions as CommonOptions,
   type Registration as CommonRegistration,
   type InstanceDescription,
-  type OwnRegistration,
-  type OwnServices,
+  type InternalRegistration,
+  type InternalServices,
   REGISTER_OPTIONS,
 } from '../../services/services.ts';
-import type { RestCaller } from '../../transport/rest-client.ts';
+import type { RestClient } from '../../transport/rest-client.ts';
 import { qualifiedName, serveName } from '../calls/misdirected.ts';
 import { onShutdown, SIGNALS } from '../process/shutdown-hooks.ts';
-import { healthAt, type NodeServer, OwnServer } from './app-server.ts';
-import { ResolverKey, type ResolverKeyParts } from './etcd-naming-key.ts';
-import { Departure, type DrainOptions, type DrainReport, type Work } from './graceful-shutdown.ts';
+import { AppServer, healthAt, type NodeServer } from './app-server.ts';
+import { EtcdNamingKey, type EtcdNamingKeyOptions } from './etcd-naming-key.ts';
+import { type DrainOptions, type DrainReport, GracefulShutdown, type Work } from './graceful-shutdown.ts';
 import { ServerUrl } from './server-url.ts';
 import { checkDescription, checkSegment, intervalMs, settingMs } from './validation.ts';
 
@@ -73,7 +73,11 @@ export interface Registration extends Omit<CommonRegistration, 'drain'> {
 
 const SHUTDOWN_OPTIONS = { signals: 1, drain: 1, linger: 1, finish: 1, stop: 1 } as const;
 
-export function registrar(services: OwnServices, caller: RestCaller, parts: ResolverKeyParts) {
+export function createRegister(
+  services: InternalServices,
+  restClient: RestClient,
+  parts: EtcdNamingKeyOptions,
+) {
   const { logger } = parts;
   return async (what: RegisterOptions): Promise<Registration> => {
     const { server, check, shutdown, ...common } = what;
@@ -83,25 +87,25 @@ export function registrar(services: OwnServices, caller: RestCaller, parts: Reso
     checkOptions('services.register', what, { ...REGISTER_OPTIONS, server: 1, check: 1, shutdown: 1 });
     checkDescription(`register ${what.name}`, what);
     if (what.healthEvery !== undefined) intervalMs(what.healthEvery, 'healthEvery');
-    const leaving = leavingOf(shutdown);
-    const own = server && new OwnServer(server);
+    const times = shutdownTimesOf(shutdown);
+    const own = server && new AppServer(server);
     const derived =
       own && what.url === undefined
-        ? new ServerUrl(own, what, { ...parts, endpoints: caller.endpoints })
+        ? new ServerUrl(own, what, { ...parts, endpoints: restClient.endpoints })
         : undefined;
-    let departure: Departure | undefined;
-    const begin = async (served: (begun: OwnRegistration) => void) => {
+    let graceful: GracefulShutdown | undefined;
+    const begin = async (served: (begun: InternalRegistration) => void) => {
       const url = what.url ?? (derived && (await derived.first()));
       const all = { ...common, ...(url !== undefined && { url }), ...(check && checked(check, what, own)) };
       return services.register(all, (begun) => {
         served(begun);
-        departure = departing(begun, { caller, shutdown, leaving, own });
+        graceful = setUpShutdown(begun, { restClient, shutdown, times, own });
       });
     };
     const registration = await serving(what, parts.namespace, begin);
     warnOfLoss(registration, logger);
-    const resolverKey = new ResolverKey(registration, parts);
-    resolverKey.follow(what.etcdNaming);
+    const namingKey = new EtcdNamingKey(registration, parts);
+    namingKey.follow(what.etcdNaming);
     const update = registration.update.bind(registration);
     derived?.follow(registration, update);
     return Object.assign(registration, {
@@ -109,9 +113,9 @@ export function registrar(services: OwnServices, caller: RestCaller, parts: Reso
         checkDescription('update', part);
         if (part.url !== undefined) derived?.stop();
         await update(part);
-        resolverKey.follow(part.etcdNaming);
+        namingKey.follow(part.etcdNaming);
       },
-      drain: (options?: DrainOptions) => (departure as Departure).drain(options),
+      drain: (options?: DrainOptions) => (graceful as GracefulShutdown).drain(options),
     });
   };
 }
@@ -120,8 +124,8 @@ export function registrar(services: OwnServices, caller: RestCaller, parts: Reso
 async function serving(
   { name, server, url = '', port }: RegisterOptions,
   namespace: string | undefined,
-  register: (served: (begun: OwnRegistration) => void) => Promise<OwnRegistration>,
-): Promise<OwnRegistration> {
+  register: (served: (begun: InternalRegistration) => void) => Promise<InternalRegistration>,
+): Promise<InternalRegistration> {
   const end = serveName(qualifiedName(namespace, name), server, port ?? portOf(url));
   let hasBegun = false;
   return register((begun) => {
@@ -148,23 +152,23 @@ function warnOfLoss(registration: CommonRegistration, logger: Logger): void {
   });
 }
 
-type Leaving = {
-  readonly patienceMs: number;
+type ShutdownTimes = {
+  readonly observersMs: number;
   readonly lingerMs: number | undefined;
   readonly finishMs: number;
 };
 
-function leavingOf(shutdown: RegisterOptions['shutdown']): Leaving {
+function shutdownTimesOf(shutdown: RegisterOptions['shutdown']): ShutdownTimes {
   const { drain = DRAIN_MS, linger, finish = FINISH_MS } = shutdown || {};
   if (shutdown) checkOptions('shutdown', shutdown, SHUTDOWN_OPTIONS);
   return {
-    patienceMs: settingMs(drain, 'drain'),
+    observersMs: settingMs(drain, 'drain'),
     lingerMs: linger === undefined ? undefined : settingMs(linger, 'linger'),
     finishMs: settingMs(finish, 'finish'),
   };
 }
 
-function checked(check: Check, { name, url, health }: RegisterOptions, own: OwnServer | undefined) {
+function checked(check: Check, { name, url, health }: RegisterOptions, own: AppServer | undefined) {
   if (typeof check !== 'object') {
     const expected = "expected a value such as { http: '/healthz', every: '5s' }";
     throw new MusterError('BAD_REQUEST', `check: ${expected}, got ${JSON.stringify(check)}`);
@@ -180,40 +184,40 @@ function checked(check: Check, { name, url, health }: RegisterOptions, own: OwnS
   };
 }
 
-function departing(
-  begun: OwnRegistration,
+function setUpShutdown(
+  begun: InternalRegistration,
   options: {
-    readonly caller: RestCaller;
+    readonly restClient: RestClient;
     readonly shutdown: RegisterOptions['shutdown'];
-    readonly leaving: Leaving;
-    readonly own: OwnServer | undefined;
+    readonly times: ShutdownTimes;
+    readonly own: AppServer | undefined;
   },
-): Departure {
-  const { caller, shutdown, leaving, own } = options;
+): GracefulShutdown {
+  const { restClient, shutdown, times, own } = options;
   const { signals = SIGNALS, stop } = shutdown || {};
   const work: Work | undefined = own
     ? {
         announceEnd: () => own.announceEnd(),
         stop: async () => {
-          await own.finish(leaving.finishMs);
+          await own.finish(times.finishMs);
           await stop?.();
         },
       }
     : stop && { stop };
-  const departure = new Departure(begun, caller, work);
-  if (shutdown === false) return departure;
+  const graceful = new GracefulShutdown(begun, restClient, work);
+  if (shutdown === false) return graceful;
   let running = 0;
   const leave = (cut?: AbortSignal) => {
     running++;
-    return departure.shutDown(leaving, cut).finally(() => running--);
+    return graceful.shutDown(times, cut).finally(() => running--);
   };
   const off = onShutdown(signals, leave);
-  const duty = { leave, off, steps: [signals, stop], isIdle: () => begun.state === 'gone' && running === 0 };
-  own?.beforeClose(duty);
+  const hook = { leave, off, steps: [signals, stop], isIdle: () => begun.state === 'gone' && running === 0 };
+  own?.beforeClose(hook);
   begun.on('state', ({ state }) => {
     if (state !== 'gone') return;
-    if (own) own.retire(duty);
+    if (own) own.retire(hook);
     else off();
   });
-  return departure;
+  return graceful;
 }

@@ -5,8 +5,8 @@ import type { Logger } from '../../core/events.ts';
 import { ADDRESS_CHECK_MS, WAIT_WARN_MS } from '../../core/limits.ts';
 import type { RegisterOptions, Registration } from '../../services/services.ts';
 import type { Endpoints } from '../../transport/endpoints.ts';
-import type { BoundAddress, OwnServer } from './app-server.ts';
-import { interfaceWith, ownAddress } from './local-address.ts';
+import type { AppServer, BoundAddress } from './app-server.ts';
+import { interfaceWith, localAddress } from './local-address.ts';
 
 type Parts = {
   readonly client: Pick<Client, 'status'>;
@@ -16,7 +16,7 @@ type Parts = {
 
 /** Derives the URL of a server, and keeps it true when the address of the host changes. */
 export class ServerUrl {
-  readonly #own: OwnServer;
+  readonly #own: AppServer;
   readonly #what: RegisterOptions;
   readonly #parts: Parts;
   readonly #stopped = new AbortController();
@@ -24,7 +24,7 @@ export class ServerUrl {
   #host = '';
   #isMoving = false;
 
-  constructor(own: OwnServer, what: RegisterOptions, parts: Parts) {
+  constructor(own: AppServer, what: RegisterOptions, parts: Parts) {
     this.#own = own;
     this.#what = what;
     this.#parts = parts;
@@ -95,7 +95,7 @@ export class ServerUrl {
       if (this.#parts.client.status().state === 'closed') throw closedError('the client');
       if (!this.#own.isListening) throw closedError('the server');
     };
-    return ownAddress({
+    return localAddress({
       endpoints: this.#parts.endpoints,
       isIpv4: family === 'IPv4',
       signal,

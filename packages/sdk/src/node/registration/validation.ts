@@ -38,7 +38,7 @@ export function checkDescription(call: string, { tags, metadata }: InstanceDescr
   throw new MusterError('BAD_REQUEST', text);
 }
 
-/** The registry judges names and ids, but never sees these: they vanish from the path of a URL. */
+/** The registry checks names and ids, but never sees these: they vanish from the path of a URL. */
 export function checkSegment(option: string, text: string | undefined): void {
   if (text !== '' && text !== '.' && text !== '..') return;
   throw new MusterError(

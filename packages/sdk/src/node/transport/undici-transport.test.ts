@@ -10,7 +10,7 @@ import { Prng } from '@muster/base';
 import { CertificateAuthority } from '../../../../../test/support/certificates.ts';
 import { diagnose } from '../../transport/diagnosis.ts';
 import { Endpoints } from '../../transport/endpoints.ts';
-import { RestCaller } from '../../transport/rest-client.ts';
+import { RestClient } from '../../transport/rest-client.ts';
 import { type Tls, tlsOf } from '../process/environment.ts';
 import { nodeClock } from '../process/node-clock.ts';
 import { explainFailure } from './network-errors.ts';
@@ -47,7 +47,7 @@ test('a wrong scheme and a dead port are told apart', async (t) => {
   const plain = await listen(createServer((_, answer) => answer.end('{"etcdserver":"3.7.4"}')));
   const encrypted = await listen(createTlsServer());
   const ask = async (endpoint: string) => {
-    const symptoms = { endpoint, trouble: undefined, error: undefined };
+    const symptoms = { endpoint, lastFailure: undefined, error: undefined };
     return (await diagnose(symptoms, transport, nodeClock, explainFailure)).cause;
   };
   assert.match(await ask(`http://127.0.0.1:${plain}`), /^is reachable/);
@@ -65,15 +65,20 @@ test('a renewal gets through a load balancer although a frozen member holds ever
   const transport = createUndiciTransport();
   const prng = new Prng(1);
   const endpoints = new Endpoints([`127.0.0.1:${(server.address() as AddressInfo).port}`], nodeClock, prng);
-  const caller = new RestCaller({ endpoints, transport, clock: nodeClock, prng, headers: {} });
+  const restClient = new RestClient({ endpoints, transport, clock: nodeClock, prng, headers: {} });
   t.after(async () => {
-    caller.close();
+    restClient.close();
     await transport.close();
     server.close().closeAllConnections();
   });
   for (let i = 0; i < 40; i++)
-    caller.call({ method: 'POST', path: '/frozen', repeat: 'once' }, { timeout: '1m' }).catch(() => {});
-  const { status } = await caller.call({ method: 'POST', path: '/renew', repeat: 'safe', patienceMs: 10 });
+    restClient.call({ method: 'POST', path: '/frozen', repeat: 'once' }, { timeout: '1m' }).catch(() => {});
+  const { status } = await restClient.call({
+    method: 'POST',
+    path: '/renew',
+    repeat: 'safe',
+    hedgeDelayMs: 10,
+  });
   assert.equal(status, 200);
 });
 

@@ -71,7 +71,7 @@ export function createUndiciTransport(
     connections: CONNECTIONS_PER_ENDPOINT,
     keepAliveMaxTimeout: IDLE_MS,
     maxResponseSize: RESPONSE_BYTES_MAX,
-    // `RestCaller` enforces the deadlines.
+    // `RestClient` enforces the deadlines.
     headersTimeout: 0,
     bodyTimeout: 0,
   };

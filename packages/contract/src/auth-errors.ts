@@ -1,7 +1,7 @@
 import { KvError } from './errors.ts';
 
 /** Whether the error asks for a login or a permission, which shows that the cluster itself is serving. */
-export function asksForRights(thrown: unknown): boolean {
+export function isAuthError(thrown: unknown): boolean {
   const { code } = KvError.from(thrown);
   return code === 'USER_EMPTY' || code === 'PERMISSION_DENIED';
 }
@@ -11,7 +11,7 @@ export async function permitted<T>(asked: Promise<T>): Promise<T | undefined> {
   try {
     return await asked;
   } catch (thrown) {
-    if (asksForRights(thrown)) return undefined;
+    if (isAuthError(thrown)) return undefined;
     throw thrown;
   }
 }

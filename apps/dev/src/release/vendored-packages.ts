@@ -8,7 +8,7 @@ import { join, sep } from 'node:path';
 import { bundle } from '../bundle.ts';
 
 /** Bundles a dependency of `from` into `dist`. Returns its per-platform binary packages. */
-export async function carryPackage(
+export async function vendorPackage(
   name: string,
   entry: string,
   from: string,

@@ -8,9 +8,9 @@ const BESIDE = /new URL\(\s*'(\.[^']+)',\s*import\.meta\.url\s*\)/g;
 const CODE = /\.ts$/;
 
 /** Emits them next to the bundle. TypeScript files are bundled, and folders are copied whole. */
-export function carriedFiles(): Rolldown.Plugin {
+export function bundleAssets(): Rolldown.Plugin {
   return {
-    name: 'carried-files',
+    name: 'bundle-assets',
     transform(code, id) {
       if (!BESIDE.test(code)) return null;
       return code.replace(BESIDE, (_, beside: string) => {
