@@ -1,7 +1,7 @@
 import { Prng } from '@muster/base';
 import { openWal, SnapshotDamaged, WalDamaged } from '@muster/disk';
 import { type MemberInfo, StateMachine } from '@muster/kv';
-import { isUnfilled, localApi, Member, type WalContents } from '@muster/member';
+import { awaitsFirstSnapshot, localApi, Member, type WalContents } from '@muster/member';
 import { GroupInvariants } from '@muster/raft';
 import { SALT_BYTES } from '../../packages/disk/src/wal/record.ts';
 import { simAuth } from '../../packages/member/test/sim-auth.ts';
@@ -319,7 +319,7 @@ export class SimCluster {
 
   /** Returns another member's member list, for a joining member that has no data yet. */
   #joining(node: SimNode): readonly MemberInfo[] | 'unknown' | undefined {
-    if (node.isFounder || !isUnfilled(node.engine)) return undefined;
+    if (node.isFounder || !awaitsFirstSnapshot(node.engine)) return undefined;
     const tables = this.running().map(({ member }) => (member as Member).machine.members());
     const fitting = tables.filter((table) => table.some(({ id }) => id === node.id));
     const table = fitting.length > 0 ? this.#prng.pick(fitting) : [];

@@ -1,6 +1,6 @@
 /** The first word chooses what `musterd` does; without one it serves a member for the project it is called in. */
 import { nearest, printableLines } from '@muster/base';
-import { keepCompiledCode } from '@muster/server/compile-cache';
+import { useCompileCache } from '@muster/server/compile-cache';
 import { Failure } from './failure.ts';
 import { helpText } from './help.ts';
 
@@ -37,7 +37,7 @@ const SERVE = ['start', 'serve', 'up', 'dev'];
 
 export async function musterd(argv: readonly string[]): Promise<void> {
   const [first = '', ...rest] = argv[0] === 'help' ? [...argv.slice(1), '--help'] : argv;
-  keepCompiledCode();
+  useCompileCache();
   try {
     if (/^(-h|--?help)$/.test(first)) process.stdout.write(helpText());
     else if (Object.hasOwn(COMMANDS, first)) await COMMANDS[first]?.(rest);

@@ -11,13 +11,13 @@ export function codeCache({ NODE_COMPILE_CACHE: named, ...env } = process.env): 
   if (named) return named;
   // Prefer systemd's directory, because a service may have no home.
   const [ofService = ''] = (env.CACHE_DIRECTORY ?? '').split(':');
-  const places = [ofService, join(env.XDG_CACHE_HOME || join(home(), '.cache'), 'muster')];
-  const place = places.find((one) => isAbsolute(one) && isOwn(one));
-  return place && join(place, 'code');
+  const candidates = [ofService, join(env.XDG_CACHE_HOME || join(home(), '.cache'), 'muster')];
+  const directory = candidates.find((one) => isAbsolute(one) && isOwn(one));
+  return directory && join(directory, 'code');
 }
 
 /** Enables the compile cache, which speeds up the next start. Node 20 has no such cache. */
-export function keepCompiledCode(): void {
+export function useCompileCache(): void {
   const { enableCompileCache } = nodeModule as {
     readonly enableCompileCache?: (directory: string) => unknown;
   };

@@ -1,7 +1,7 @@
 /** Runs one member: `muster-server [flags]`. */
-import { keepCompiledCode } from './compile-cache.ts';
+import { useCompileCache } from './compile-cache.ts';
 
 // The cache serves only modules that are loaded after this call, so the import below must not be static.
-keepCompiledCode();
+useCompileCache();
 const { runMember } = await import('./run.ts');
 await runMember(process.argv.slice(2), { program: 'muster-server' });

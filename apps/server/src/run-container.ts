@@ -3,10 +3,10 @@ import { readFileSync } from 'node:fs';
 import { checkReady } from '@muster/daemon/health-check';
 import { readCommandLine } from './config/command-line.ts';
 import { configOf } from './config/config.ts';
-import { setAside } from './container/archive-data.ts';
+import { archiveData } from './container/archive-data.ts';
 import { bitnamiDataDir, needsLogin, takeBitnamiVariables } from './container/bitnami.ts';
 import { isUnconfigured, promoteLearners, secure } from './container/housekeeping.ts';
-import { leaveWhenShrunk } from './container/scale-down.ts';
+import { leaveOnScaleDown } from './container/scale-down.ts';
 import { runMember } from './run.ts';
 
 const JOIN = '--join';
@@ -37,12 +37,12 @@ export async function runContainer(argv: readonly string[], program: string): Pr
       !isSecured &&
       (isStrict || isUnconfigured(auth.users().map(({ name }) => name))),
     ...(joins && {
-      place: async (arrival) => {
-        const { placed } = await import('./container/auto-join.ts');
-        return placed(arrival, await admin(password));
+      adjustConfig: async (context) => {
+        const { autoJoin } = await import('./container/auto-join.ts');
+        return autoJoin(context, await admin(password));
       },
       onStarted: ({ inside }, log) => promoteLearners(inside.api, log),
-      onUseless: setAside,
+      onDataRejected: archiveData,
     }),
   });
 }
@@ -99,7 +99,7 @@ export async function leaveContainer(): Promise<void> {
   } = env;
   const others = await admin(takeBitnamiVariables(env));
   try {
-    process.stdout.write(`${await leaveWhenShrunk({ name, host, port }, others)}\n`);
+    process.stdout.write(`${await leaveOnScaleDown({ name, host, port }, others)}\n`);
   } catch (error) {
     // Kubernetes shows it among the events of the pod.
     process.stderr.write(

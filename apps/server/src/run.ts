@@ -15,7 +15,7 @@ import { type Config, configOf } from './config/config.ts';
 import { discovered } from './config/discovery.ts';
 import { helpText } from './config/flags.ts';
 import { versionText } from './config/version.ts';
-import type { Arrival } from './container/auto-join.ts';
+import type { JoinContext } from './container/auto-join.ts';
 import { limitYoungGeneration } from './young-generation.ts';
 
 /** Node 20 lacks this function. */
@@ -26,13 +26,13 @@ type RunOptions = {
   readonly program: string;
   /** Runs first. If it throws, the start fails. */
   readonly prepare?: () => void;
-  readonly place?: (arrival: Arrival) => Promise<Config>;
+  readonly adjustConfig?: (context: JoinContext) => Promise<Config>;
   readonly isAboutToEnable?: ServerOptions['isAboutToEnable'];
   readonly onStarted?: (server: Server, log: Logger) => void;
   /** Called with the addresses for clients once linearizable requests are answered. */
   readonly onServing?: (addresses: readonly string[], server: Server, log: Logger) => void;
   /** Called before the process exits if the cluster will never accept this member's data again. */
-  readonly onUseless?: (config: Config) => void;
+  readonly onDataRejected?: (config: Config) => void;
 };
 
 /** Runs a member until a signal ends the process. If the start fails, it prints the reason and exits. */
@@ -43,7 +43,7 @@ export function runMember(argv: readonly string[], options: RunOptions): Promise
 }
 
 async function start(argv: readonly string[], options: RunOptions): Promise<void> {
-  const { program, place, isAboutToEnable, onStarted, onServing, onUseless } = options;
+  const { program, adjustConfig, isAboutToEnable, onStarted, onServing, onDataRejected } = options;
   options.prepare?.();
   const line = readCommandLine(argv, process.env);
   if (line.values.help || line.values.version) {
@@ -63,7 +63,7 @@ async function start(argv: readonly string[], options: RunOptions): Promise<void
   // Importing the class would load the whole member even for a start that is refused.
   const onFatal = (error: unknown): never =>
     error instanceof Error && error.name === 'DataLost'
-      ? exitWithLostData(error, logger, onUseless && (() => onUseless(config)))
+      ? exitWithLostData(error, logger, onDataRejected && (() => onDataRejected(config)))
       : lifecycle.fatal(error);
   // Importing these late keeps --help, --version and refused starts fast.
   const [compose, { openStorage }] = await Promise.all([
@@ -75,7 +75,7 @@ async function start(argv: readonly string[], options: RunOptions): Promise<void
   let leaving: number | undefined;
   const leave = (status: number): void => {
     leaving = status;
-    lifecycle.stop(status, () => status === 0 && onUseless?.(config));
+    lifecycle.stop(status, () => status === 0 && onDataRejected?.(config));
   };
   let server: Server;
   try {
@@ -83,18 +83,18 @@ async function start(argv: readonly string[], options: RunOptions): Promise<void
       config,
       logger,
       openStorage,
-      place,
+      adjustConfig,
       isAboutToEnable,
       onFatal,
       // Exit with status 0, as etcd does, so that no supervisor restarts the member.
       onRemoved: () => leave(0),
-      onTwin: (reason) => {
+      onDuplicateId: (reason) => {
         logger.error({ reason }, 'another process runs as this member, so this one exits');
         leave(1);
       },
     });
   } catch (error) {
-    if (error instanceof LostMember) onUseless?.(config);
+    if (error instanceof LostMember) onDataRejected?.(config);
     throw error instanceof Error && error.name === 'DataUnusable' ? new StartRefused(error.message) : error;
   }
   lifecycle.server = server;
@@ -112,9 +112,9 @@ async function start(argv: readonly string[], options: RunOptions): Promise<void
   );
 }
 
-function exitWithLostData({ message }: Error, logger: Logger, setAside: (() => void) | undefined): never {
-  const next = setAside ? ': its next start joins the cluster as a new member' : '';
+function exitWithLostData({ message }: Error, logger: Logger, archiveData: (() => void) | undefined): never {
+  const next = archiveData ? ': its next start joins the cluster as a new member' : '';
   logger.fatal({ reason: message }, `the cluster does not accept this member's data, so it exits${next}`);
-  setAside?.();
+  archiveData?.();
   process.exit(1);
 }

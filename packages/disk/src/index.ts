@@ -12,11 +12,11 @@ export {
   verifySnapshot,
 } from './backup/status.ts';
 export { BoltDamaged } from './bolt/format.ts';
-export { type Place, placeOf } from './data-dir/copy-detection.ts';
+export { type CopyDetection, detectCopy } from './data-dir/copy-detection.ts';
 export { type DataDir, type MemberIdentity, openDataDir } from './data-dir/data-dir.ts';
 export { DataDirLocked } from './data-dir/lock.ts';
 export { clusterIdOf, memberIdOf } from './data-dir/member-ids.ts';
-export { openStrays, type StraysFile } from './data-dir/split-peers.ts';
+export { openSplitPeers, type SplitPeersFile } from './data-dir/split-peers.ts';
 export type { Done, DoneWith, Fs, FsFile, OpenMode } from './fs/fs.ts';
 export { isFull } from './fs/fs.ts';
 export { nodeFs } from './fs/node-fs.ts';

@@ -8,7 +8,7 @@ export {
   type PeerMessage,
   type PeerTransport,
   type SnapshotStore,
-  type StorageUpkeep,
+  type StorageMaintenance,
   type Wal,
   type WalBatch,
   type WalContents,
@@ -18,4 +18,4 @@ export { Member } from './main-loop/member.ts';
 export { CorruptionMonitor, type CorruptionOptions } from './maintenance/corruption.ts';
 export { REMOVED_TEXT } from './membership/membership.ts';
 export { decodeRaftMeta, encodeRaftMeta, RAFT_META_KEY } from './replication/raft-meta.ts';
-export { isUnfilled } from './replication/recovery.ts';
+export { awaitsFirstSnapshot } from './replication/recovery.ts';

@@ -11,7 +11,7 @@ export async function codeOf(call: Promise<unknown>): Promise<string> {
   );
 }
 
-/** Adds the users `root` and `ann`, whose passwords are their names, grants ann's rights, and enables authentication. */
+/** Adds the users `root` and `ann`, with their names as passwords, grants ann's permissions, and enables authentication. */
 export async function withUsers(
   cluster: SimCluster,
   granted: readonly (readonly [PermissionType, string, string?])[] = [['readwrite', 'a', 'b']],

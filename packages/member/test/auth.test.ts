@@ -114,7 +114,7 @@ describe('tokens', () => {
       assert.equal(await cluster.wait(codeOf(a.api.authenticate({ name: 'ann', password }))), 'AUTH_FAILED');
   });
 
-  test('outlast a snapshot that changes no rights, but those issued meanwhile need a new login', async () => {
+  test('outlast a snapshot that changes no permissions, but those issued meanwhile need a new login', async () => {
     const cluster = await cluster3(7);
     const leader = await cluster.elect();
     const cut = cluster.members.find((m) => m !== leader) as SimMember;
@@ -191,7 +191,7 @@ describe('a token that has ended', () => {
     return { m, recipes, resign, ann: await login(cluster, m, 'ann') };
   }
 
-  test('costs neither a waiter its place nor an observer its stream', async () => {
+  test('costs neither a waiter its position nor an observer its stream', async () => {
     for (const cluster of [await cluster3(7), await signing(3, 7)]) {
       const { m, recipes, resign, ann } = await led(cluster);
       const leaders = recipes.observe({ name }, ann)[Symbol.asyncIterator]();
@@ -243,8 +243,8 @@ describe('calls', () => {
     ]);
   });
 
-  test('each take the right listed in docs/internals/etcd-behaviour.md#12-services', async (t) => {
-    expectMarks(t, 'member: refusal-checked-against-the-newest-rights');
+  test('each need the permission listed in docs/internals/etcd-behaviour.md#12-services', async (t) => {
+    expectMarks(t, 'member: refusal-checked-against-the-newest-permissions');
     const cluster = await cluster3(11);
     const [a] = cluster.members as [SimMember];
     const { api } = a;
@@ -325,7 +325,7 @@ describe('calls', () => {
     assert.equal(await cluster.wait(codeOf(api.authEnable(ann))), 'PERMISSION_DENIED');
   });
 
-  test('a right taken away is gone on every member for whatever comes later', async () => {
+  test('a permission taken away is gone on every member for whatever comes later', async () => {
     const cluster = await cluster3(12);
     const [a, b, c] = cluster.members as [SimMember, SimMember, SimMember];
     const root = await login(cluster, a, 'root');
@@ -385,7 +385,7 @@ describe('calls', () => {
   });
 
   test('what was asked for without a user and applies after authentication came on is refused', async (t) => {
-    expectMarks(t, 'kv: command-refused-for-its-origin', 'member: change-of-rights-cuts-a-batch');
+    expectMarks(t, 'kv: command-refused-for-its-origin', 'member: change-of-permissions-cuts-a-batch');
     const cluster = new SimCluster(1, 14);
     const [m] = cluster.members as [SimMember];
     await withUsers(cluster);
@@ -518,7 +518,7 @@ describe('watches', () => {
     ]);
   });
 
-  test('see what came before their right ended and nothing after it, though it was given back at once', async () => {
+  test('see what came before their permission ended and nothing after it, though it was given back at once', async () => {
     for (const seed of [31, 32, 33, 34]) {
       const cluster = await cluster3(seed);
       const [a] = cluster.members as [SimMember];
@@ -533,7 +533,7 @@ describe('watches', () => {
       isFull = true;
       const revoke = { role: 'r', key: utf8('a'), rangeEnd: utf8('b') };
       const grant = { name: 'r', permission: permissionOf('readwrite', 'a', 'b') };
-      // These calls would be applied as one batch if they did not change rights.
+      // These calls would be applied as one batch if they did not change permissions.
       const calls = [
         put(leader, 'a1', INTERNAL),
         put(leader, 'a2', INTERNAL),
@@ -573,7 +573,7 @@ describe('watches', () => {
     assert.deepEqual(named, ['created', 'put a@3', 'put a@4']);
   });
 
-  test('a member that got a snapshot in place of the log ends watches whose right went meanwhile', async (t) => {
+  test('a member that got a snapshot in place of the log ends watches whose permission went meanwhile', async (t) => {
     expectMarks(t, 'kv: deleted-role-taken-from-a-user');
     const cluster = await cluster3(36);
     const leader = await cluster.elect();
@@ -630,8 +630,8 @@ describe('watches', () => {
   });
 });
 
-/** etcd 14571: members came apart when rights changed while others wrote. */
-test('members stay equal while rights change under writes, leaders move and members restart', async () => {
+/** etcd 14571: members came apart when permissions changed while others wrote. */
+test('members stay equal while permissions change under writes, leaders move and members restart', async () => {
   for (const seed of [40, 41, 42, 43, 44, 45]) {
     const cluster = new SimCluster(3, seed);
     await withUsers(cluster);
@@ -707,7 +707,11 @@ test('every call with a password is answered in time, whatever became of the has
 });
 
 test('what a user wrote is what the user could write when it was applied', async (t) => {
-  expectMarks(t, 'kv: rights-changed-since-a-caller-was-known', 'member: write-judged-again-by-newer-rights');
+  expectMarks(
+    t,
+    'kv: rights-changed-since-a-caller-was-known',
+    'member: write-checked-again-by-newer-permissions',
+  );
   const cluster = await cluster3(50);
   const leader = await cluster.elect();
   const ann = await login(cluster, leader, 'ann');

@@ -21,7 +21,7 @@ function isolate(cluster: SimCluster, alone: SimMember): void {
   for (const m of cluster.members) if (m !== alone) cluster.network.cut(m.id, alone.id);
 }
 
-/** Returns the first of the members that is without a leader. The steps are short, as is a hand-over. */
+/** Returns the first of the members that is without a leader. The steps are short, as is a leadership transfer. */
 function leaderless(cluster: SimCluster, members: readonly SimMember[]): SimMember {
   for (let ms = 0; ms < 5000; ms++) {
     const found = members.find((m) => m.member?.soft.leader === NONE);
@@ -32,7 +32,7 @@ function leaderless(cluster: SimCluster, members: readonly SimMember[]): SimMemb
 }
 
 /** Makes one call of each kind, and lists those that do not end with the code `expected`. */
-async function deviating(m: SimMember, options: CallOptions, expected: string): Promise<string[]> {
+async function unexpectedOutcomes(m: SimMember, options: CallOptions, expected: string): Promise<string[]> {
   const { api } = m;
   const calls = {
     put: put(m, 'a', options),
@@ -56,7 +56,7 @@ async function deviating(m: SimMember, options: CallOptions, expected: string): 
 const CHANGES: Record<string, (cluster: SimCluster, leader: SimMember) => void> = {
   dies: (cluster, leader) => cluster.crash(leader),
   'falls silent': isolate,
-  'hands over': (_, { id, member }) => member?.leadership.transfer((id % 3n) + 1n, 5000, () => {}),
+  'transfers leadership': (_, { id, member }) => member?.leadership.transfer((id % 3n) + 1n, 5000, () => {}),
 };
 
 for (const requireLeader of [true, 'lasting'] as const) {
@@ -66,7 +66,7 @@ for (const requireLeader of [true, 'lasting'] as const) {
       change(cluster, leader);
       const m = leaderless(cluster, followers);
       const seen = watched(m, 'a', undefined, { requireLeader });
-      assert.deepEqual(await cluster.wait(deviating(m, { requireLeader }, 'ok')), []);
+      assert.deepEqual(await cluster.wait(unexpectedOutcomes(m, { requireLeader }, 'ok')), []);
       await cluster.run(10_000);
       assert.match(seen.join(), /^created,put a@\d+$/);
     });
@@ -76,8 +76,8 @@ for (const requireLeader of [true, 'lasting'] as const) {
     const { cluster, leader } = await started();
     isolate(cluster, leader);
     const m = leaderless(cluster, [leader]);
-    assert.deepEqual(await cluster.wait(deviating(m, { requireLeader }, 'NO_LEADER'), 3100), []);
-    assert.deepEqual(await deviating(m, { requireLeader }, 'NO_LEADER'), []);
+    assert.deepEqual(await cluster.wait(unexpectedOutcomes(m, { requireLeader }, 'NO_LEADER'), 3100), []);
+    assert.deepEqual(await unexpectedOutcomes(m, { requireLeader }, 'NO_LEADER'), []);
     cluster.network.heal();
     await cluster.run(5000);
     assert.equal(

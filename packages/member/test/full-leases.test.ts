@@ -23,7 +23,7 @@ const ids = (m: SimMember) =>
     .map(({ id }) => Number(id))
     .sort((a, b) => a - b);
 
-test('who has no right and grants leases without end keeps nobody from registering', async (t) => {
+test('a client without permissions that grants leases without end keeps nobody from registering', async (t) => {
   expectMarks(t, 'member: unused-lease-ends-for-a-new-one');
   const { cluster, m } = await full();
   await withUsers(cluster, []);

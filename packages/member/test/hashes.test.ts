@@ -32,7 +32,7 @@ test('a burst of hashes opens few views at a time, and another address does not 
   assert.ok(finished.indexOf('other') < 6, `it came after ${finished.indexOf('other')} others`);
 });
 
-test('hashes and defragmentations that wait for a turn are refused if their user has lost the right meanwhile', async (t) => {
+test('hashes and defragmentations that are queued are refused if their user has lost the permission meanwhile', async (t) => {
   const cluster = new SimCluster(1, 92);
   await withUsers(cluster);
   const leader = await cluster.elect();
@@ -44,12 +44,12 @@ test('hashes and defragmentations that wait for a turn are refused if their user
     'view',
     (done: Parameters<typeof view>[0]) => void disk.promise.then(() => view(done)),
   );
-  const upkeep = { async *backup() {}, defragment: () => disk.promise };
+  const maintenance = { async *backup() {}, defragment: () => disk.promise };
   const api = localApi(leader.member as Member, {
     version: '3.6.5',
     quotaBytes: 0,
     auth: cluster.auth,
-    upkeep,
+    maintenance,
   });
   await cluster.wait(api.userGrantRole({ user: 'ann', role: 'root' }, { internal: true }));
   const ann = await login(cluster, leader, 'ann');
@@ -63,16 +63,16 @@ test('hashes and defragmentations that wait for a turn are refused if their user
   assert.deepEqual(await cluster.wait(Promise.all(waiting)), Array(3).fill('PERMISSION_DENIED'));
 });
 
-test('no defragmentation is left waiting after the check of its rights, because those that wait share one', async (t) => {
+test('no defragmentation is left waiting after the check of its permissions, because those that wait share one', async (t) => {
   const cluster = new SimCluster(1, 93);
   const leader = await cluster.elect();
   const disk = deferred<void>();
-  const upkeep = { async *backup() {}, defragment: t.mock.fn(() => disk.promise) };
+  const maintenance = { async *backup() {}, defragment: t.mock.fn(() => disk.promise) };
   const api = localApi(leader.member as Member, {
     version: '3.6.5',
     quotaBytes: 0,
     auth: cluster.auth,
-    upkeep,
+    maintenance,
   });
   const ask = () => codeOf(api.defragment({ internal: true }));
   const asked = [ask()];
@@ -81,5 +81,5 @@ test('no defragmentation is left waiting after the check of its rights, because 
   await cluster.run(10);
   disk.resolve();
   assert.deepEqual(await cluster.wait(Promise.all(asked)), Array(4).fill('ok'));
-  assert.equal(upkeep.defragment.mock.callCount(), 2);
+  assert.equal(maintenance.defragment.mock.callCount(), 2);
 });

@@ -22,7 +22,7 @@ function watchAt(m: SimMember): string[] {
   return told;
 }
 
-test('a leader whose log hangs hands over within seconds, so that leases can be renewed', async (t) => {
+test('a leader whose log hangs transfers leadership within seconds, so that leases can be renewed', async (t) => {
   expectMarks(t, 'member: disk-stalls');
   const { cluster, leader, follower } = await three(81);
   leader.disk.hangs = true;
@@ -31,7 +31,7 @@ test('a leader whose log hangs hands over within seconds, so that leases can be 
   assert.equal((await cluster.wait(follower.api.leaseKeepAlive({ id }))).ttlSeconds, 10);
 });
 
-test('a leader whose data file hangs hands over once it has stopped applying', async (t) => {
+test('a leader whose data file hangs transfers leadership once it has stopped applying', async (t) => {
   const { cluster, leader } = await three(82);
   t.mock.getter(leader.disk.engine, 'pendingBytes', () => Number.POSITIVE_INFINITY);
   t.mock.method(leader.disk.engine, 'flush', () => {});

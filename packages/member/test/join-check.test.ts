@@ -1,10 +1,10 @@
-/** Tests which members may take part with an empty log: see `Admission`. */
+/** Tests which members may take part with an empty log: see `JoinCheck`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectMarks, ManualClock, utf8 } from '@muster/base';
 import { BackendImport } from '@muster/kv';
 import type { NodeId } from '@muster/raft';
-import { Admission } from '../src/membership/join-check.ts';
+import { JoinCheck } from '../src/membership/join-check.ts';
 import { encodeRaftMeta, RAFT_META_KEY } from '../src/replication/raft-meta.ts';
 import { encodeAnswer } from '../src/requests/member-call-codec.ts';
 import { put, SimCluster, type SimMember } from './sim-cluster.ts';
@@ -51,22 +51,22 @@ test('one that begins with an empty log gives those that it does not reach an el
     send: () => true,
     connectedForMs: (peer: NodeId) => (connected.has(peer) ? 1 : undefined),
   };
-  const admission = new Admission(
+  const joinCheck = new JoinCheck(
     standIn({ clock, transport, initialMembers }, { firstRequestId: () => 7, wake: () => admitted++ }),
   );
-  const stranger = encodeAnswer({ type: 'isKnown', known: false, index: 0, voters: [1n, 2n, 3n] });
-  admission.ask();
-  admission.onResponse(2n, 7, stranger);
+  const unknown = encodeAnswer({ type: 'isKnown', known: false, index: 0, voters: [1n, 2n, 3n] });
+  joinCheck.ask();
+  joinCheck.onResponse(2n, 7, unknown);
   clock.advance(999);
-  admission.ask();
+  joinCheck.ask();
   assert.equal(admitted, 0, 'a majority has answered, and one may still know better');
   connected.add(3n);
   clock.advance(5000);
-  admission.ask(3n);
+  joinCheck.ask(3n);
   assert.equal(admitted, 0, 'it is there now, and will be heard');
-  admission.onResponse(3n, 7, stranger);
+  joinCheck.onResponse(3n, 7, unknown);
   assert.equal(admitted, 1);
-  assert.ok(admission.admitted);
+  assert.ok(joinCheck.admitted);
 });
 
 for (let seed = 1; seed <= 20; seed++) {
@@ -128,7 +128,7 @@ for (let seed = 1; seed <= 10; seed++) {
     await cluster.run(500);
     for (const m of cluster.members) cluster.crash(m);
     for (const m of [a, b]) restore(cluster, m);
-    assert.ok(await cluster.run(5000, () => [a, b].every((m) => m.member?.admission.admitted)));
+    assert.ok(await cluster.run(5000, () => [a, b].every((m) => m.member?.joinCheck.admitted)));
     cluster.start(missed);
     // It stops if the new leader reaches it with entries that contradict those that it has committed.
     assert.ok(missed.transport);

@@ -1,4 +1,4 @@
-/** A member that lags must not renew leases or hand out backups by rights that the cluster has taken away. */
+/** A member that lags must not renew leases or hand out backups by permissions that the cluster has taken away. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { utf8 } from '@muster/base';
@@ -16,12 +16,12 @@ async function leased(seed: number) {
   const cluster = new SimCluster(3, seed);
   const leader = await cluster.elect();
   const follower = cluster.members.find((m) => m !== leader) as SimMember;
-  const upkeep = { async *backup() {}, async defragment() {} };
+  const maintenance = { async *backup() {}, async defragment() {} };
   follower.api = localApi(follower.member as Member, {
     version: '3.6.5',
     quotaBytes: 0,
     auth: cluster.auth,
-    upkeep,
+    maintenance,
   });
   await cluster.wait(follower.api.leaseGrant({ id, ttlSeconds: 100 }));
   await cluster.wait(follower.api.put({ key: utf8('a'), value: utf8(''), lease: id }));
@@ -30,7 +30,7 @@ async function leased(seed: number) {
 
 /** The member applies nothing during `change` and for 300 ms after it, but stays in touch with the leader. */
 async function lagBehind(t: TestContext, { member, clock }: SimMember, change: () => Promise<unknown>) {
-  const gate = t.mock.method((member as Member).engineGate, 'open', () => false);
+  const gate = t.mock.method((member as Member).backpressure, 'mayApply', () => false);
   await change();
   clock.schedule(300, () => gate.mock.restore());
 }
@@ -55,7 +55,7 @@ test('a member that lags asks for a login once authentication is on', async (t) 
   assert.deepEqual(await guarded(cluster, follower, {}, {}), ['USER_EMPTY', 'USER_EMPTY', 'USER_EMPTY']);
 });
 
-test('a member that lags honours the rights that remain, and no others', async (t) => {
+test('a member that lags honours the permissions that remain, and no others', async (t) => {
   const { cluster, leader, follower } = await leased(2);
   await withUsers(cluster);
   const [ann, root] = [await login(cluster, follower, 'ann'), await login(cluster, follower, 'root')];
@@ -72,7 +72,7 @@ test('a member that lags honours the rights that remain, and no others', async (
   ]);
 });
 
-test('a renewal does not pass a change of rights that the leader has yet to apply', async (t) => {
+test('a renewal does not pass a change of permissions that the leader has yet to apply', async (t) => {
   const { cluster, leader, follower } = await leased(3);
   await withUsers(cluster);
   const ann = await login(cluster, leader, 'ann');
@@ -90,7 +90,7 @@ test('a member without a majority still gives root a backup, and nobody else', a
   assert.equal(await cluster.wait(backup(follower, {})), 'USER_EMPTY');
 });
 
-test('a watch that finds no room to wait for the newest rights is sent to another member', async () => {
+test('a watch that finds no room to wait for the newest permissions is sent to another member', async () => {
   const cluster = new SimCluster(3, 7, { pendingReadsMax: 1 });
   await withUsers(cluster);
   const leader = await cluster.elect();

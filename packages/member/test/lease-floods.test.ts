@@ -61,7 +61,7 @@ test('leases end as fast as the log takes them', async () => {
   assert.ok(await cluster.run(2500, () => m.member?.machine.leases.size === 0));
 });
 
-test('a lease ends while grants take every place for pending writes', async () => {
+test('a lease ends while grants fill every slot for pending writes', async () => {
   const cluster = new SimCluster(1, 3, { pendingMax: 8 });
   const m = await cluster.elect();
   const { proposer, machine } = m.member as Member;

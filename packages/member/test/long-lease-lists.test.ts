@@ -24,14 +24,14 @@ async function filled() {
     ['read', 'a long key'],
   ]);
   const [ann, root] = [await login(cluster, m, 'ann'), await login(cluster, m, 'root')];
-  const rights = (m.member as Member).machine.auth.rightsOf('ann');
-  assert.ok(rights);
-  return { cluster, api: m.api, ann, root, rights };
+  const permissions = (m.member as Member).machine.auth.rightsOf('ann');
+  assert.ok(permissions);
+  return { cluster, api: m.api, ann, root, permissions };
 }
 
 test('the keys behind a list are checked in steps, and no longer than the client stays', async (t) => {
-  const { cluster, api, ann, root, rights } = await filled();
-  const { mock } = t.mock.method(rights, 'mayRead');
+  const { cluster, api, ann, root, permissions } = await filled();
+  const { mock } = t.mock.method(permissions, 'mayRead');
   const leaving = () => {
     mock.resetCalls();
     const caller = {

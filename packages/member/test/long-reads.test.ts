@@ -59,7 +59,7 @@ test('what a long read has found counts for its client while it goes on, and end
   assert.deepEqual(held, [418, 836, 1254, 1672]);
 });
 
-/** Three members, one of them behind a cut and about to get a snapshot; its long reads take hundreds of turns. */
+/** Three members, one of them behind a cut and about to get a snapshot; its long reads take hundreds of time slices. */
 async function lagging() {
   const cluster = new SimCluster(3, 3, { readStepWeight: 1 });
   const leader = await cluster.elect();

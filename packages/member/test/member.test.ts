@@ -170,7 +170,7 @@ describe('three members', () => {
     }
   });
 
-  test('a leader told to stop hands leadership over first', async () => {
+  test('a leader told to stop transfers leadership first', async () => {
     const cluster = new SimCluster(3, 13);
     const leader = await cluster.elect();
     let stopped = false;

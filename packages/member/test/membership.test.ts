@@ -160,7 +160,7 @@ describe('members', () => {
         code(leader.api.memberAdd({ peerUrls: urls[0] as string[] })),
         code(follower.api.memberAdd({ peerUrls: urls[1] as string[], isLearner: true })),
         code(follower.api.memberUpdate({ id: other.id, peerUrls: urls[2] as string[] })),
-        // Like a change, this write first checks a right, so both are queued in the same turn.
+        // Like a change, this write first checks a permission, so both are queued in the same iteration.
         code(follower.api.alarm({ action: 'deactivate', memberId: 1n, alarm: 'nospace' })),
       ]),
     );
@@ -240,7 +240,11 @@ describe('members', () => {
   });
 
   test('a removed leader lets another lead; it is told, and its data never comes back under its id', async (t) => {
-    expectMarks(t, 'member: leader-hands-over-before-its-own-removal', 'member: writes-wait-for-a-leader');
+    expectMarks(
+      t,
+      'member: leadership-transferred-before-its-own-removal',
+      'member: writes-wait-for-a-leader',
+    );
     const cluster = new SimCluster(3, 46);
     const leader = await cluster.elect();
     await cluster.run(500);
@@ -403,7 +407,7 @@ describe('members', () => {
   });
 
   test('a member that lost its data is refused under its old id, and comes in once it is added anew', async (t) => {
-    expectMarks(t, 'member: raft-message-before-admission');
+    expectMarks(t, 'member: raft-message-before-the-join-check');
     const cluster = new SimCluster(3, 43);
     const leader = await cluster.elect();
     await cluster.run(500);
@@ -471,25 +475,25 @@ describe('members', () => {
     const cluster = new SimCluster(3, 57);
     const leader = await cluster.elect();
     await cluster.run(500);
-    const astray = cluster.members.find((m) => m !== leader) as SimMember;
-    const others = cluster.members.filter((m) => m !== astray);
-    cluster.crash(astray);
+    const split = cluster.members.find((m) => m !== leader) as SimMember;
+    const others = cluster.members.filter((m) => m !== split);
+    cluster.crash(split);
     await cluster.wait(put(leader, 'a', 'newer'));
-    cluster.start(astray, { forceNewCluster: true });
+    cluster.start(split, { forceNewCluster: true });
     await cluster.run(20_000);
     assert.ok(others.every((m) => !m.removed && m.member !== undefined));
     await cluster.wait(put(leader, 'b', '1'));
     assertAgreed(others);
   });
 
-  test('members that have disproved a stray outlive the loss of their majority, and a restart', async (t) => {
+  test('members that have disproved a split peer outlive the loss of their majority, and a restart', async (t) => {
     expectMarks(t, 'member: report-of-removal-disproved');
     const cluster = new SimCluster(3, 57);
     const leader = await cluster.elect();
     await cluster.run(500);
-    const [astray, follower] = cluster.members.filter((m) => m !== leader) as [SimMember, SimMember];
-    cluster.crash(astray);
-    cluster.start(astray, { forceNewCluster: true });
+    const [split, follower] = cluster.members.filter((m) => m !== leader) as [SimMember, SimMember];
+    cluster.crash(split);
+    cluster.start(split, { forceNewCluster: true });
     await cluster.wait(put(leader, 'a', 'newer'));
     await cluster.run(2000);
     cluster.crash(leader);

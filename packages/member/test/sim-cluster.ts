@@ -2,7 +2,7 @@ import { ManualClock, Prng, utf8 } from '@muster/base';
 import type { EtcdApi, MemberInfo } from '@muster/kv';
 import {
   type AuthPorts,
-  isUnfilled,
+  awaitsFirstSnapshot,
   localApi,
   Member,
   type MemberLimits,
@@ -26,7 +26,7 @@ export type SimMember = {
   /** The member has learned of its removal. */
   removed: boolean;
   /** The member keeps these across restarts. */
-  strays?: readonly bigint[];
+  splitPeers?: readonly bigint[];
 };
 
 /** Some members in one process on one manual clock, with a hostile network and disks that forget. */
@@ -102,7 +102,7 @@ export class SimCluster {
     options: Pick<MemberOptions, 'forceNewCluster' | 'isCopy' | 'onCopySettled'> = {},
   ): void {
     // The member crashed before it received any state, so it asks for the members again.
-    if (m.joining && isUnfilled(m.disk.engine)) m.joining = this.#anyTable() ?? m.joining;
+    if (m.joining && awaitsFirstSnapshot(m.disk.engine)) m.joining = this.#anyTable() ?? m.joining;
     m.clock = new PausableClock(this.clock);
     m.transport = new SimTransport(m.id, this.network, m.clock, (id) => this.#diskOf(id));
     m.member = new Member({
@@ -112,9 +112,9 @@ export class SimCluster {
       clientUrls: [`http://127.0.0.1:${2379 + Number(m.id)}`],
       initialMembers: m.joining ? [] : this.#infos,
       ...options,
-      strays: m.strays ?? [],
-      onStrays: (strays) => {
-        m.strays = strays;
+      splitPeers: m.splitPeers ?? [],
+      onSplitPeers: (splitPeers) => {
+        m.splitPeers = splitPeers;
       },
       ...(m.joining && { joining: m.joining }),
       membership: {

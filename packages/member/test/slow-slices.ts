@@ -2,14 +2,14 @@ import { Scheduler } from '@muster/admission';
 import type { Clock } from '@muster/base';
 
 /** Returns a scheduler that runs one step per slice, with pauses in which other things happen. */
-export function slowSlices(clock: Clock, turnMs: number): Scheduler {
+export function slowSlices(clock: Clock, iterationMs: number): Scheduler {
   return new Scheduler(
     {
       nowMs: () => clock.nowMs(),
       wallMs: () => clock.wallMs(),
       schedule: (delayMs, run) => clock.schedule(delayMs, run),
       cancel: (timer) => clock.cancel(timer),
-      defer: (run) => void clock.schedule(turnMs, run),
+      defer: (run) => void clock.schedule(iterationMs, run),
     },
     0,
   );

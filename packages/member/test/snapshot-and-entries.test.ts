@@ -5,7 +5,7 @@ import type { Member } from '../src/index.ts';
 import { decodeRaftMeta, RAFT_META_KEY } from '../src/replication/raft-meta.ts';
 import { put, SimCluster, type SimMember } from './sim-cluster.ts';
 
-test('entries that come in one turn with a snapshot are written to the log behind it', async (t) => {
+test('entries that come in one iteration with a snapshot are written to the log behind it', async (t) => {
   expectMarks(t, 'member: entries-come-with-a-snapshot', 'member: write-not-retried-after-a-snapshot');
   const cluster = new SimCluster(3, 31);
   const leader = await cluster.elect();

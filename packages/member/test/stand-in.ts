@@ -8,8 +8,8 @@ import { MemberState } from '../src/state/member-state.ts';
 
 type Fakes<T> = { readonly [K in keyof T]?: Partial<T[K]> };
 
-class WithoutPump extends MemberState {
-  protected turn(): void {}
+class WithoutLoop extends MemberState {
+  protected runOnce(): void {}
 
   override firstRequestId(): number {
     return 0;
@@ -17,7 +17,7 @@ class WithoutPump extends MemberState {
 }
 
 /**
- * A real `MemberState` for the test of one part: member 1, running, with an empty store and no pump. It has only the
+ * A real `MemberState` for the test of one part: member 1, running, with an empty store and no main loop. It has only the
  * ports in `given` and the parts in `fakes`, so a part that uses anything else throws.
  */
 export function standIn(given: Fakes<MemberOptions> = {}, fakes: Fakes<Member> = {}): Member {
@@ -39,6 +39,6 @@ export function standIn(given: Fakes<MemberOptions> = {}, fakes: Fakes<Member> =
     ...given,
   } as MemberOptions;
   const limits = { ...DEFAULT_LIMITS, ...options.limits };
-  const state: MemberState = new WithoutPump(options, limits, recover(options, limits));
+  const state: MemberState = new WithoutLoop(options, limits, recover(options, limits));
   return Object.assign(state, { phase: 'running' }, fakes) as Member;
 }

@@ -131,8 +131,8 @@ describe('peer codec', () => {
   it('survives arbitrary bytes and flipped bits: a typed refusal, or a message that encodes to the same bytes', () => {
     const flipped = fc.tuple(anyMessage, fc.nat(), fc.nat(7)).map(([message, at, bit]) => {
       const wire = encoded(message);
-      const place = at % wire.length;
-      wire[place] = (wire[place] as number) ^ (1 << bit);
+      const position = at % wire.length;
+      wire[position] = (wire[position] as number) ^ (1 << bit);
       return wire;
     });
     fc.assert(

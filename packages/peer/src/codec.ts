@@ -231,7 +231,7 @@ function encodeAppend(writer: ByteWriter, message: MessageOf<'append'>): void {
   let index = message.prevIndex;
   for (const entry of message.entries) {
     index++;
-    assert(entry.index === index, () => `entry ${entry.index} at the place of ${index}`);
+    assert(entry.index === index, () => `entry ${entry.index} at the position of ${index}`);
     writer.varint(entry.term);
     encodeData(writer, entry);
   }

@@ -36,6 +36,6 @@ export type PeerEnv = {
   readonly isFromPeer: (socket: Socket) => boolean;
   readonly counters: PeerCounters;
   /** Called when a peer has been connected to another process with this id for longer than a restart explains. */
-  readonly onTwin: (reason: string) => void;
+  readonly onDuplicateId: (reason: string) => void;
   readonly onRoundTrip: (peer: NodeId, ms: number) => void;
 };

@@ -133,7 +133,7 @@ export class FramedSocket {
 
   #onData(chunk: Uint8Array): void {
     if (this.#over) {
-      // Reading on lets the last frame arrive without a reset, but a stranger could keep the thread busy that way.
+      // Reading on lets the last frame arrive without a reset, but an unknown client could keep the thread busy that way.
       this.#discardable -= chunk.length;
       if (this.#discardable < 0) this.#socket.destroy();
       return;

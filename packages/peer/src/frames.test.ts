@@ -73,8 +73,8 @@ describe('frames', () => {
     fc.assert(
       fc.property(fc.uint8Array({ minLength: 1, maxLength: 100 }), fc.nat(), fc.nat(7), (body, at, bit) => {
         const stream = frameOf(FRAME.batch, (writer) => writer.raw(body));
-        const place = at % stream.length;
-        stream[place] = (stream[place] as number) ^ (1 << bit);
+        const position = at % stream.length;
+        stream[position] = (stream[position] as number) ^ (1 << bit);
         try {
           assert.deepEqual(read(stream, []), []);
         } catch (error) {

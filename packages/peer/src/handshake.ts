@@ -55,7 +55,7 @@ const REFUSALS = [
   'malformed',
   'removed-sender',
   'other-store',
-  'twin',
+  'duplicate-id',
 ] as const;
 type RefusalCode = (typeof REFUSALS)[number];
 export type Refusal = { readonly code: RefusalCode; readonly reason: string };

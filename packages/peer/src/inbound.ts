@@ -27,7 +27,7 @@ type InboundHost = {
   readonly env: PeerEnv;
   standing(sender: NodeId): 'member' | 'removed' | 'unknown';
   /** Registers an unknown sender from the same cluster. Returns false to refuse it. */
-  acquaint(stranger: NodeId, urls: readonly string[]): boolean;
+  addUnknownPeer(sender: NodeId, urls: readonly string[]): boolean;
   /** Called when a sender's message connection has been accepted. */
   onSender(hello: Hello, address: string | undefined): void;
   /** Called when a sender is left without a message connection: it has ended, or a hello has not led to one. */
@@ -45,7 +45,7 @@ type InboundHost = {
 /** Pongs are not queued behind a peer that does not read them. */
 const PONG_BACKLOG_BYTES = 64 * 1024;
 /** One ping may be late. */
-const TWIN_PINGS = 2;
+const DUPLICATE_PINGS = 2;
 /** Senders whose last refusal is remembered, so that it is logged once. */
 const REFUSALS_REMEMBERED = 64;
 /** At most this many refusals are logged per period, over all senders. */
@@ -124,7 +124,7 @@ export class Inbound {
     return true;
   }
 
-  forgiveSilence(nowMs: number): void {
+  resetIdleTimeout(nowMs: number): void {
     for (const link of this.#bySender.values()) link.lastHeardMs = nowMs;
   }
 
@@ -166,7 +166,9 @@ export class Inbound {
     }
     this.#settle(link);
     const refusal =
-      refusalOf(hello, env.self, () => this.#standing(hello)) ?? this.#twin(hello) ?? this.#busy(hello);
+      refusalOf(hello, env.self, () => this.#standing(hello)) ??
+      this.#duplicateId(hello) ??
+      this.#busy(hello);
     if (refusal) {
       this.#logRefusal(idText(hello.from), refusal);
       link.endWith(encodeRefusal(refusal));
@@ -197,7 +199,7 @@ export class Inbound {
     const { from, urls } = hello;
     const standing = this.#host.standing(from);
     if (standing !== 'unknown' || otherStore(hello, this.#host.env.self)) return standing;
-    return this.#host.acquaint(from, urls) ? 'member' : 'unknown';
+    return this.#host.addUnknownPeer(from, urls) ? 'member' : 'unknown';
   }
 
   /**
@@ -205,18 +207,18 @@ export class Inbound {
    * process's connection has then been silent for a while. The process that answers at the member's URL always wins,
    * because the other one may have connected while it was down.
    */
-  #twin({ from, processId }: Hello): Refusal | undefined {
+  #duplicateId({ from, processId }: Hello): Refusal | undefined {
     const { clock, limits } = this.#host.env;
     const first = this.#bySender.get(from);
     const known = first && this.#hellos.get(first)?.processId;
     if (first === undefined || known === undefined || processId === undefined || known === processId)
       return undefined;
     if (processId === this.#host.processAt(from)) return undefined;
-    if (clock.nowMs() - first.lastHeardMs >= TWIN_PINGS * limits.pingMs) return undefined;
+    if (clock.nowMs() - first.lastHeardMs >= DUPLICATE_PINGS * limits.pingMs) return undefined;
     const reason =
       `member ${idText(from)} is connected already, by another process at ${first.remoteText}: one of the two runs with ` +
       "the other's data or flags. Give it its own --name, --initial-cluster and --data-dir";
-    return { code: 'twin', reason };
+    return { code: 'duplicate-id', reason };
   }
 
   #busy(hello: Hello): Refusal | undefined {
@@ -297,7 +299,7 @@ export class Inbound {
     this.#host.onSenderGone(sender);
   }
 
-  /** Every hello can register a stranger, so one that leads to no message connection must release it too. */
+  /** Every hello can register a sender, so one that leads to no message connection must release it too. */
   #noteIfGone(sender: NodeId): void {
     if (!this.#bySender.has(sender) && !this.#receivers.has(sender)) this.#host.onSenderGone(sender);
   }

@@ -29,7 +29,7 @@ export const PEER_LIMITS = {
   /** A snapshot transfer is aborted after this long without progress. */
   snapshotStallMs: 30_000,
   /** The most connected senders that are not yet in the applied membership. */
-  strangers: 16,
+  unknownPeers: 16,
   /** The most snapshots that are received concurrently. */
   snapshotReceives: 2,
   /** The longest URL, version or reason in a control frame. */

@@ -78,7 +78,7 @@ export class Outbound {
   #attempt = 0;
   #problem = '';
   /** When the peer began to refuse this process because another one has the same id. */
-  #twinSinceMs: number | undefined;
+  #duplicateSinceMs: number | undefined;
   #ping = { number: 0, sentMs: 0 };
   #roundTripMs: number | undefined;
   #sent = { bytes: 0, messages: 0, dropped: 0 };
@@ -187,7 +187,7 @@ export class Outbound {
   }
 
   /** Restarts the silence timeout after this process itself has stalled. */
-  forgiveSilence(nowMs: number): void {
+  resetIdleTimeout(nowMs: number): void {
     if (this.#state.at === 'up') this.#state.link.lastHeardMs = nowMs;
   }
 
@@ -320,7 +320,7 @@ export class Outbound {
       const { code, reason } = answer.refusal;
       state.link.destroy();
       if (code === 'removed-sender') this.#env.emit({ type: 'removed', by: this.peer });
-      if (code === 'twin') this.#onTwin(reason);
+      if (code === 'duplicate-id') this.#onDuplicateId(reason);
       // An unknown sender may become known at any moment. Other refusals will last.
       const delayMs = code === 'unknown-sender' ? undefined : this.#env.limits.refusedRedialMs;
       this.#down({ kind: 'lost', detail: `refused: ${reason}` }, delayMs);
@@ -334,7 +334,7 @@ export class Outbound {
     clock.cancel(timer);
     this.#routes.answeredAt(url);
     if (this.#routes.listed.includes(url)) this.#unanswered = '';
-    this.#twinSinceMs = undefined;
+    this.#duplicateSinceMs = undefined;
     link.trust();
     const queue: Queue = { bytes: 0, messages: 0, batch: undefined, batchMessages: 0, flushing: false };
     const { version: protocol, processId } = welcome;
@@ -344,11 +344,11 @@ export class Outbound {
     this.#report('connected');
   }
 
-  /** Waits before reporting a twin, because the peer may still be connected to this member's previous process. */
-  #onTwin(reason: string): void {
-    const { clock, limits, onTwin } = this.#env;
-    this.#twinSinceMs ??= clock.nowMs();
-    if (clock.nowMs() - this.#twinSinceMs >= limits.silenceMs) onTwin(reason);
+  /** Waits before reporting a duplicate id, because the peer may still be connected to this member's previous process. */
+  #onDuplicateId(reason: string): void {
+    const { clock, limits, onDuplicateId } = this.#env;
+    this.#duplicateSinceMs ??= clock.nowMs();
+    if (clock.nowMs() - this.#duplicateSinceMs >= limits.silenceMs) onDuplicateId(reason);
   }
 
   /** Handles a lost connection or a failed dial. Redials after `delayMs`, or with backoff. */

@@ -29,7 +29,7 @@ export class PeerRoutes {
     return urls.filter((url) => this.listed.includes(url) || this.#mayDial(url));
   }
 
-  /** Returns each of `urls` in turn. */
+  /** Returns each of `urls`, round-robin. */
   next(urls = this.usable): string | undefined {
     if (urls.every((url) => this.#tried.has(url))) this.#tried.clear();
     const next = urls.find((url) => !this.#tried.has(url));

@@ -76,8 +76,8 @@ describe('snapshot transfer', () => {
       assert.match(String(await send(a)), /a snapshot is already on its way to member 2/);
       open();
       assert.equal(await first, undefined);
-      const stranger = new Promise((resolve) => a.transport.sendSnapshot(9n, message, 's-1.snap', resolve));
-      assert.match(String(await stranger), /member 9 is not a peer/);
+      const unknown = new Promise((resolve) => a.transport.sendSnapshot(9n, message, 's-1.snap', resolve));
+      assert.match(String(await unknown), /member 9 is not a peer/);
     });
   });
 

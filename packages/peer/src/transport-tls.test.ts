@@ -95,7 +95,7 @@ describe('the peer transport over TLS', () => {
   });
 
   for (const secure of [true, false]) {
-    const name = `keeps a peer's place while strangers come from many addresses, ${secure ? 'with' : 'without'} TLS`;
+    const name = `keeps a peer's slot while unknown clients come from many addresses, ${secure ? 'with' : 'without'} TLS`;
     it(name, { skip: process.platform !== 'linux' && 'needs all of 127.0.0.0/8' }, async () => {
       const options = {
         ...(secure && { tls: tls(member) }),

@@ -62,27 +62,27 @@ describe('the peer transport', () => {
     });
   });
 
-  it('keeps a process with the id of a member that runs from taking its place', async () => {
+  it('keeps a process with the id of a member that runs from replacing it', async () => {
     const limits = { pingMs: 100, silenceMs: 500, refusedRedialMs: 50 };
     const opened = [
       await Station.open(1n, { limits }),
       await Station.open(2n, { limits }),
-      await Station.open(2n, { limits, seed: 'twin' }),
+      await Station.open(2n, { limits, seed: 'duplicate' }),
     ];
-    await withStations(opened, async (a, b, twin) => {
-      assert.ok(a && b && twin);
+    await withStations(opened, async (a, b, duplicate) => {
+      assert.ok(a && b && duplicate);
       await introduce(a, b);
-      twin.transport.setPeers(new Map([[1n, [a.url]]]));
-      while (!twin.logged.some(({ text }) => text === 'twin')) await sleep(limits.pingMs);
-      for (const station of [a, twin]) {
+      duplicate.transport.setPeers(new Map([[1n, [a.url]]]));
+      while (!duplicate.logged.some(({ text }) => text === 'duplicate')) await sleep(limits.pingMs);
+      for (const station of [a, duplicate]) {
         const told = station.logged.find(({ fields }) =>
           /member 2 is connected already/.test(String(fields.reason)),
         );
         assert.match(String(told?.fields.reason), /127\.0\.0\.1.*--name, --initial-cluster and --data-dir$/);
       }
-      assert.deepEqual([a.count('disconnected'), twin.count('connected')], [0, 0]);
+      assert.deepEqual([a.count('disconnected'), duplicate.count('connected')], [0, 0]);
       b.transport.setPeers(new Map());
-      await twin.event((event) => event.type === 'connected');
+      await duplicate.event((event) => event.type === 'connected');
     });
   });
 
@@ -195,7 +195,7 @@ describe('the peer transport', () => {
     });
   });
 
-  it('does not go on reading what a refused stranger sends', async () => {
+  it('does not go on reading what a refused client sends', async () => {
     // With this pause before it is closed, only the bound on bytes can end the connection.
     await withStations([await Station.open(1n, { limits: { closeMs: 3_600_000 } })], async (a) => {
       const socket = connect({ port: a?.port ?? 0, host: '127.0.0.1', allowHalfOpen: true });
@@ -208,7 +208,7 @@ describe('the peer transport', () => {
     });
   });
 
-  it('writes few lines about hundreds of strangers', async () => {
+  it('writes few lines about hundreds of unknown clients', async () => {
     await withStations([await Station.open(1n)], async (a) => {
       for (let i = 0; i < 50; i++) {
         const socket = connect(a?.port ?? 0, '127.0.0.1');
@@ -226,7 +226,7 @@ describe('the peer transport', () => {
     ['that is refused', 'messages', 5n],
     ['whose snapshot has ended', 'snapshot', 6n],
   ] as const) {
-    it(`frees the place of a stranger ${what}`, async () => {
+    it(`frees the slot of an unknown peer ${what}`, async () => {
       await withStations([await Station.open(1n, { epochs: [6n] })], async (a) => {
         a.transport.setPeers(new Map());
         const socket = connect(a.port, '127.0.0.1').resume();
@@ -239,7 +239,7 @@ describe('the peer transport', () => {
     });
   }
 
-  it('does not log that it accepted a stranger of another store', async () => {
+  it('does not log that it accepted an unknown peer of another store', async () => {
     await withStations([await Station.open(1n, { epochs: [6n] })], async (a) => {
       a.transport.setPeers(new Map());
       const socket = connect(a.port, '127.0.0.1').resume();
@@ -472,7 +472,7 @@ describe('the peer transport', () => {
     });
   });
 
-  it('refuses a frame that has no place among messages', async () => {
+  it('refuses a frame that does not belong among messages', async () => {
     const a = await Station.open(1n);
     await withStations([a, await Station.open(2n)], async (_, b) => {
       await introduce(a, b as Station);

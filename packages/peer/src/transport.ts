@@ -38,7 +38,7 @@ export type TcpPeerTransportOptions = {
   readonly log: Log;
   readonly limits?: Partial<PeerLimits>;
   /** Called when a peer refuses this process because another one runs as the same member. */
-  readonly onTwin?: (reason: string) => void;
+  readonly onDuplicateId?: (reason: string) => void;
   /** Called for every answered ping. */
   readonly onRoundTrip?: (peer: NodeId, ms: number) => void;
 };
@@ -58,7 +58,7 @@ export class TcpPeerTransport implements PeerTransport {
   readonly #inbound: Inbound;
   readonly #outbound = new Map<NodeId, Outbound>();
   /** Senders from this cluster that `setPeers` has not named yet. */
-  readonly #strangers = new Set<NodeId>();
+  readonly #unknownPeers = new Set<NodeId>();
   readonly #senders = new Map<NodeId, SnapshotSender>();
   readonly #servers: Server[] = [];
   #handler: ((event: PeerEvent) => void) | undefined;
@@ -84,7 +84,7 @@ export class TcpPeerTransport implements PeerTransport {
         [...this.#outbound.values()].some(({ hosts }) => hosts.has(remoteAddress)),
       counters: { disconnected: 0, malformed: 0, snapshotsLost: 0 },
       onRoundTrip: options.onRoundTrip ?? (() => {}),
-      onTwin: options.onTwin ?? (() => {}),
+      onDuplicateId: options.onDuplicateId ?? (() => {}),
     };
     this.#inbound = new Inbound({
       env: this.#env,
@@ -94,14 +94,14 @@ export class TcpPeerTransport implements PeerTransport {
       },
       processAt: (member) => this.#outbound.get(member)?.processId,
       clusterInfo: () => this.#clusterInfo(),
-      acquaint: (stranger, urls) => this.#acquaint(stranger, urls.filter(this.#env.mayDial)),
+      addUnknownPeer: (sender, urls) => this.#addUnknownPeer(sender, urls.filter(this.#env.mayDial)),
       onSender: ({ from, urls }, address) => {
         this.#outbound.get(from)?.claim(urls);
         this.#outbound.get(from)?.hosts.add(address);
       },
       onSenderGone: (sender) => {
         this.#outbound.get(sender)?.claim([]);
-        if (this.#strangers.delete(sender)) this.#drop(sender);
+        if (this.#unknownPeers.delete(sender)) this.#drop(sender);
       },
       onPeerGone: (peer, detail) => this.#outbound.get(peer)?.suspect(detail),
       onOtherStore: (peer, reason) => this.#outbound.get(peer)?.reconnect(reason),
@@ -153,8 +153,8 @@ export class TcpPeerTransport implements PeerTransport {
     assert(!this.#closed, 'setPeers after close');
     assert(!peers.has(this.#env.self.id), 'a member is not its own peer');
     for (const id of [...this.#outbound.keys()]) {
-      if (peers.has(id)) this.#strangers.delete(id);
-      else if (!this.#strangers.has(id) || cluster.removed.has(id)) this.#drop(id);
+      if (peers.has(id)) this.#unknownPeers.delete(id);
+      else if (!this.#unknownPeers.has(id) || cluster.removed.has(id)) this.#drop(id);
     }
     for (const [id, urls] of peers) {
       const outbound = this.#outbound.get(id);
@@ -269,21 +269,22 @@ export class TcpPeerTransport implements PeerTransport {
     return [...listed.slice(0, 1), ...advertised.filter((url) => !listed.includes(url)), ...listed.slice(1)];
   }
 
-  #acquaint(stranger: NodeId, urls: readonly string[]): boolean {
-    if (this.#closed || urls.length === 0 || this.#strangers.size >= this.#env.limits.strangers) return false;
+  #addUnknownPeer(sender: NodeId, urls: readonly string[]): boolean {
+    if (this.#closed || urls.length === 0 || this.#unknownPeers.size >= this.#env.limits.unknownPeers)
+      return false;
     this.#env.log.info(
-      { peer: idText(stranger), urls },
+      { peer: idText(sender), urls },
       'accepted a peer that is not in the applied membership yet',
     );
-    this.#strangers.add(stranger);
-    this.#outbound.set(stranger, new Outbound(stranger, urls, this.#env));
+    this.#unknownPeers.add(sender);
+    this.#outbound.set(sender, new Outbound(sender, urls, this.#env));
     return true;
   }
 
   #drop(id: NodeId): void {
     const outbound = this.#outbound.get(id);
     this.#outbound.delete(id);
-    this.#strangers.delete(id);
+    this.#unknownPeers.delete(id);
     outbound?.close('removed', () => {});
     this.#senders.get(id)?.abort('the peer was removed');
   }
@@ -301,8 +302,8 @@ export class TcpPeerTransport implements PeerTransport {
       const nowMs = clock.nowMs();
       // This process stalled, so the peers' data may still be unread in the sockets.
       if (nowMs - dueMs > limits.silenceMs / 2) {
-        this.#inbound.forgiveSilence(nowMs);
-        for (const outbound of this.#outbound.values()) outbound.forgiveSilence(nowMs);
+        this.#inbound.resetIdleTimeout(nowMs);
+        for (const outbound of this.#outbound.values()) outbound.resetIdleTimeout(nowMs);
       }
       this.#inbound.tick(nowMs);
       for (const outbound of this.#outbound.values()) outbound.tick(nowMs);

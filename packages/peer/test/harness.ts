@@ -136,7 +136,7 @@ export class Station {
       prng: new Prng(options.seed ?? `station ${id}`),
       snapshots,
       log,
-      onTwin: (reason) => log.warn({ reason }, 'twin'),
+      onDuplicateId: (reason) => log.warn({ reason }, 'duplicate'),
       ...(options.limits === undefined ? {} : { limits: options.limits }),
     });
     station = new Station(id, transport, snapshots, logged);
@@ -190,7 +190,7 @@ export class Station {
 }
 
 /** Makes the stations each other's peers and waits until all are connected. */
-/** Opens connections to a station until none is left for anybody who only waits his turn, and says nothing on them. */
+/** Opens connections to a station until none is left for anybody who only waits, and says nothing on them. */
 export async function crowd(station: Station): Promise<readonly Socket[]> {
   const { port } = station.transport.addresses[0] as { port: number };
   const sockets = Array.from({ length: 100 }, () => connect(port, '127.0.0.1'));

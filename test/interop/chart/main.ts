@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { type RequestOptions, request } from 'node:https';
 import { join } from 'node:path';
 import { parse, parseAllDocuments } from 'yaml';
-import { leaveWhenShrunk } from '../../../apps/server/src/container/scale-down.ts';
+import { leaveOnScaleDown } from '../../../apps/server/src/container/scale-down.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { goProgram } from '../../support/go.ts';
@@ -79,7 +79,7 @@ try {
   const members = async () => [0, 1, 2].map((i) => ({ id: BigInt(i), name: `my-muster-${i}` }) as never);
   const admin = { members, remove: async (id: bigint) => void left.push(id), addLearner: members };
   const leave = (name: string) =>
-    leaveWhenShrunk({ name, host: '127.0.0.1', port: String(port), account }, admin);
+    leaveOnScaleDown({ name, host: '127.0.0.1', port: String(port), account }, admin);
   assert.equal(await leave('my-muster-2'), 'my-muster-2 will be back');
   const scale = '/apis/apps/v1/namespaces/default/statefulsets/my-muster/scale';
   await call('PATCH', scale, { spec: { replicas: 2 } }, 'application/merge-patch+json');

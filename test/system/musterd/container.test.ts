@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { clusterAdmin } from '../../../apps/server/src/container/cluster-admin.ts';
-import { leaveWhenShrunk } from '../../../apps/server/src/container/scale-down.ts';
+import { leaveOnScaleDown } from '../../../apps/server/src/container/scale-down.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { type Pod, podsOf } from '../../support/pod.ts';
@@ -65,7 +65,7 @@ describe('the pods of a StatefulSet', () => {
     fourth.create();
     await voters(...NAMES, 'muster-3');
     const kubernetes = await startKubernetes();
-    const leave = (name: string) => leaveWhenShrunk({ name, ...kubernetes }, admin);
+    const leave = (name: string) => leaveOnScaleDown({ name, ...kubernetes }, admin);
     assert.equal(await leave('muster-2'), 'muster-2 will be back');
     assert.equal(await leave('muster-3'), 'muster-3 has left the cluster');
     await fourth.delete('SIGTERM');

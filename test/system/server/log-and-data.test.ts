@@ -15,9 +15,9 @@ import { tmpdir } from 'node:os';
 import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createLogger } from '@muster/daemon/logger';
-import { type Done, nodeFs, placeOf } from '@muster/disk';
+import { type Done, detectCopy, nodeFs } from '@muster/disk';
 import { openStorage } from '../../../apps/server/src/compose/storage.ts';
-import { setAside } from '../../../apps/server/src/container/archive-data.ts';
+import { archiveData } from '../../../apps/server/src/container/archive-data.ts';
 
 type Places = { readonly dataDir: string; readonly walDir: string | undefined };
 
@@ -37,9 +37,9 @@ function fresh() {
 async function run(places: Places, meanwhile?: () => unknown): Promise<{ isCopy: boolean }> {
   const storage = await openStorage(places, logger, hooks);
   try {
-    const { place } = await storage.open({ memberId: 1n, clusterId: 2n }, 'a');
+    const { copyDetection } = await storage.open({ memberId: 1n, clusterId: 2n }, 'a');
     await meanwhile?.();
-    return place;
+    return copyDetection;
   } finally {
     await storage.close();
   }
@@ -137,9 +137,9 @@ test('a copy becomes outdated while the member runs, in case that is killed', {
       t.mock.timers.tick(5_000);
       await sleep(1, undefined, { signal: t.signal });
     }
-    assert.equal((await placeOf(places.dataDir)).isCopy, false);
+    assert.equal((await detectCopy(places.dataDir)).isCopy, false);
     copyOver(saved, places);
-    assert.equal((await placeOf(places.dataDir)).isCopy, true);
+    assert.equal((await detectCopy(places.dataDir)).isCopy, true);
   });
 });
 
@@ -214,7 +214,7 @@ test('a container that sets its data aside starts afresh, wherever its log is', 
     const places = { dataDir, walDir: `${dataDir}/${where}` };
     mkdirSync(dataDir);
     await run(places);
-    setAside(places);
+    archiveData(places);
     assert.ok(existsSync(`${dataDir}/removed/member.json`));
     await run(places);
   }

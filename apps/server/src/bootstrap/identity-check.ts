@@ -8,7 +8,7 @@ import { sameUrls } from './peer-urls.ts';
  * Refuses to start with another member's name and peer URLs, since this member would then advertise that member's
  * client URLs. Flags that are merely outdated are tolerated.
  */
-export async function checkEnvironment(
+export async function checkIdentity(
   config: Pick<Config, 'name' | 'dataDir' | 'advertisePeerUrls'>,
   memberId: bigint,
   members: readonly MemberInfo[],

@@ -19,8 +19,8 @@ type JoinedCluster = {
 export type AskMember = (peerUrl: string) => Promise<ClusterInfo>;
 
 /**
- * Asks the other members of `--initial-cluster` in turn until a response matches the flags. Throws `StartRefused` with
- * etcd's message if none does.
+ * Asks the other members of `--initial-cluster` one after another until a response matches the flags. Throws
+ * `StartRefused` with etcd's message if none does.
  */
 export async function joinedCluster(config: Config, ask: AskMember): Promise<JoinedCluster> {
   const others = [...config.initialCluster].filter(([name]) => name !== config.name);

@@ -1,5 +1,5 @@
 import type { Logger } from '@muster/daemon/logger';
-import { isUnfilled } from '@muster/member';
+import { awaitsFirstSnapshot } from '@muster/member';
 import { fetchClusterInfo } from '@muster/peer';
 import { identify, join } from '../bootstrap/bootstrap.ts';
 import type { Startup } from './startup.ts';
@@ -9,7 +9,15 @@ import { openTls } from './tls-identities.ts';
 export type MemberData = Readonly<Awaited<ReturnType<typeof openData>>>;
 
 /** Opens the data directory and the certificates, and determines which member of which cluster this is. */
-export async function openData({ config, logger, runtime, undo, openStorage, place, onFatal }: Startup) {
+export async function openData({
+  config,
+  logger,
+  runtime,
+  undo,
+  openStorage,
+  adjustConfig,
+  onFatal,
+}: Startup) {
   const { clock, metrics } = runtime;
   let logBytes = 0;
   const storage = await openStorage(config, logger, {
@@ -25,16 +33,16 @@ export async function openData({ config, logger, runtime, undo, openStorage, pla
   const tls = openTls(config, logger);
   const ask = (url: string) => fetchClusterInfo(url, { clock, tls: tls.peer });
   const isKnown = storage.identity !== undefined;
-  const placed = (await place?.({ config, isKnown, ask, log: logger })) ?? config;
-  let start = await identify(placed, storage.identity, ask, (text) => logger.warn(text));
+  const adjusted = (await adjustConfig?.({ config, isKnown, ask, log: logger })) ?? config;
+  let start = await identify(adjusted, storage.identity, ask, (text) => logger.warn(text));
   const { identity } = start;
   const parts = await storage.open(identity, config.name);
   await defragmentAtStart(parts, config.bootDefragBytes, logger);
   // An earlier attempt to join ended before any data had arrived.
-  if (start.founding.length === 0 && !start.joining && isUnfilled(parts.engine)) {
-    start = await join(placed, ask, identity);
+  if (start.founding.length === 0 && !start.joining && awaitsFirstSnapshot(parts.engine)) {
+    start = await join(adjusted, ask, identity);
   }
-  if (parts.place.isCopy) {
+  if (parts.copyDetection.isCopy) {
     logger.warn(
       { dataDir: config.dataDir, walDir: config.walDir },
       'the data directory is a copy, which may have forgotten writes: unless the cluster has a leader already, clients are told to read again',
@@ -46,14 +54,14 @@ export async function openData({ config, logger, runtime, undo, openStorage, pla
 
 /** Implements `--bootstrap-defrag-threshold-megabytes`. A threshold of 0 disables it. */
 async function defragmentAtStart(
-  { engine, upkeep }: OpenParts,
+  { engine, maintenance }: OpenParts,
   bytes: number,
   logger: Logger,
 ): Promise<void> {
   const { total, inUse } = engine.size();
   if (bytes === 0 || total - inUse < bytes) return;
   try {
-    await upkeep.defragment();
+    await maintenance.defragment();
     logger.info({ bytesBefore: total, bytesAfter: engine.size().total }, 'defragmented at the start');
   } catch (error) {
     logger.warn({ error: String(error) }, 'the defragmentation at the start failed');

@@ -1,14 +1,14 @@
 import { idText } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Logger } from '@muster/daemon/logger';
-import type { StraysFile } from '@muster/disk';
+import type { SplitPeersFile } from '@muster/disk';
 import { memberIdOf } from '@muster/disk/member-ids';
 import { bindRefusal, tcpAddress } from '@muster/http-server';
 import { StartRefused } from '@muster/http-server/start-refused';
 import { CorruptionMonitor, localApi, Member, type MemberLog, type MemberOptions } from '@muster/member';
 import { TcpPeerTransport } from '@muster/peer';
 import { openAuthPorts } from '../auth/auth-ports.ts';
-import { checkEnvironment } from '../bootstrap/identity-check.ts';
+import { checkIdentity } from '../bootstrap/identity-check.ts';
 import { ETCD_STORAGE_VERSION, ETCD_VERSION, MUSTER_VERSION } from '../config/version.ts';
 import { COUNTS } from './count-limits.ts';
 import type { MemberData } from './data.ts';
@@ -29,12 +29,12 @@ export async function openMember(startup: Startup, data: MemberData, gateway: Ga
   const transport = await openTransport(startup, data, () => member);
   undo.push(() => new Promise((resolve) => transport.close(resolve)));
   member = createMember(startup, data, transport, gateway);
-  await checkEnvironment(config, member.id, member.machine.members());
+  await checkIdentity(config, member.id, member.machine.members());
   const api = localApi(member, {
     version: ETCD_VERSION,
     storageVersion: ETCD_STORAGE_VERSION,
     quotaBytes: config.quotaBytes,
-    upkeep: data.parts.upkeep,
+    maintenance: data.parts.maintenance,
     auth: { ...authPorts, isAboutToEnable: startup.isAboutToEnable },
   });
   const corruption = new CorruptionMonitor(member, {
@@ -46,7 +46,7 @@ export async function openMember(startup: Startup, data: MemberData, gateway: Ga
   return { member, transport, api, corruption };
 }
 
-function saveStrays(file: StraysFile, ids: readonly bigint[], logger: Logger): void {
+function saveSplitPeers(file: SplitPeersFile, ids: readonly bigint[], logger: Logger): void {
   file.save(ids).catch(({ message }: Error) => {
     const text =
       'the file STRAYS cannot be written: stop the member that has --force-new-cluster before this one restarts';
@@ -68,10 +68,10 @@ function createMember(
     initialMembers: start.founding,
     ...(start.joining && { joining: start.joining }),
     forceNewCluster: config.membership.forceNewCluster,
-    isCopy: parts.place.isCopy,
-    onCopySettled: () => void parts.place.settle(),
-    strays: parts.strays.ids,
-    onStrays: (ids) => saveStrays(parts.strays, ids, logger),
+    isCopy: parts.copyDetection.isCopy,
+    onCopySettled: () => void parts.copyDetection.settle(),
+    splitPeers: parts.splitPeers.ids,
+    onSplitPeers: (ids) => saveSplitPeers(parts.splitPeers, ids, logger),
     membership: {
       strictReconfigCheck: config.membership.strictReconfig,
       learnersMax: config.membership.maxLearners,
@@ -112,12 +112,12 @@ function createMember(
 }
 
 async function openTransport(
-  { config, logger, runtime, onTwin }: Startup,
+  { config, logger, runtime, onDuplicateId }: Startup,
   { identity, start, parts, tls }: MemberData,
   member: () => Member | undefined,
 ): Promise<TcpPeerTransport> {
   const isNewcomer = () =>
-    parts.place.isCopy || start.joining !== undefined || member()?.admission.admitted === false;
+    parts.copyDetection.isCopy || start.joining !== undefined || member()?.joinCheck.admitted === false;
   const listen = config.listenPeerUrls.map((url) => ({ ...tcpAddress(url), tls: url.startsWith('https:') }));
   try {
     return await TcpPeerTransport.listen({
@@ -127,13 +127,13 @@ async function openTransport(
       epochs: () => member()?.machine.epochs ?? [],
       listen,
       // A copy of a member's data must not draw that member's traffic to another address.
-      advertised: parts.place.isCopy ? [] : config.advertisePeerUrls,
+      advertised: parts.copyDetection.isCopy ? [] : config.advertisePeerUrls,
       clock: runtime.clock,
       prng: runtime.prng,
       snapshots: parts.snapshotFiles,
       ...(tls.peer && { tls: tls.peer }),
       // If two processes claim one id, only the newcomer exits. The one with the original data keeps running.
-      onTwin: (reason) => isNewcomer() && onTwin?.(reason),
+      onDuplicateId: (reason) => isNewcomer() && onDuplicateId?.(reason),
       onRoundTrip: (peer, ms) => runtime.metrics.observeRoundTrip(idText(peer), ms / 1000),
       log: logger,
     });

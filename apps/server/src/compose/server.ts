@@ -61,7 +61,7 @@ export class Server {
   }
 
   /**
-   * Fails readiness, sends clients elsewhere, hands over leadership, finishes running requests, and then closes the
+   * Fails readiness, sends clients elsewhere, transfers leadership, finishes running requests, and then closes the
    * peer connections and the storage.
    */
   async stop(): Promise<void> {
@@ -76,7 +76,7 @@ export class Server {
     const isAlone = member.machine.members().length === 1;
     // A removed member learns of no more changes, so its watches must move at once.
     const drained = gateway.drain(isAlone || member.removed ? 0 : undefined);
-    await new Promise<void>((resolve) => member.handOver(resolve));
+    await new Promise<void>((resolve) => member.transferLeadership(resolve));
     await port.takeWaiting();
     await Promise.all([drained, port.close(config.shutdownMs, config.shutdownDelayMs)]);
     gateway.close();

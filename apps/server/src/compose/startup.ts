@@ -2,7 +2,7 @@ import type { Runtime } from '@muster/daemon/frontend';
 import type { Logger } from '@muster/daemon/logger';
 import type { AuthPorts } from '@muster/member';
 import type { Config } from '../config/config.ts';
-import type { Arrival } from '../container/auto-join.ts';
+import type { JoinContext } from '../container/auto-join.ts';
 import type { OpenStorage } from './storage.ts';
 
 export type ServerOptions = {
@@ -12,12 +12,12 @@ export type ServerOptions = {
   /** Called on an unrecoverable error. It must end the process. */
   readonly onFatal: (error: Error) => void;
   /** Called if another process runs as this member, and this process started with copied or no data. */
-  readonly onTwin?: (reason: string) => void;
+  readonly onDuplicateId?: (reason: string) => void;
   /** Called when the member is removed from the cluster. It should then be stopped for good. */
   readonly onRemoved: () => void;
   readonly isAboutToEnable?: AuthPorts['isAboutToEnable'];
   /** Adjusts the bootstrap configuration to the running cluster. By default the flags apply unchanged. */
-  readonly place?: ((arrival: Arrival) => Promise<Config>) | undefined;
+  readonly adjustConfig?: ((context: JoinContext) => Promise<Config>) | undefined;
 };
 
 /** The context of every step of the start. Each step adds to `undo` what closes its part if a later step fails. */

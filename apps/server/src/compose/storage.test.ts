@@ -17,8 +17,8 @@ async function opened(t: TestContext) {
     onFatal: (error) => void fatal.push(error),
   });
   t.after(() => storage.close().then(() => rmSync(dataDir, { recursive: true })));
-  const { upkeep } = await storage.open({ memberId: 1n, clusterId: 2n }, 'a');
-  return { dataDir, fatal, logger, upkeep };
+  const { maintenance } = await storage.open({ memberId: 1n, clusterId: 2n }, 'a');
+  return { dataDir, fatal, logger, maintenance };
 }
 
 test('a member whose log is deleted while it runs says so, and names the remedy', {
@@ -36,14 +36,14 @@ test('a member whose log is deleted while it runs says so, and names the remedy'
 });
 
 test('a defragmentation ends the member if it fails after the data file was replaced, and only then', async (t) => {
-  const { fatal, upkeep } = await opened(t);
+  const { fatal, maintenance } = await opened(t);
   const fail = (...args: unknown[]) => (args.at(-1) as Done)(new Error('EIO'));
 
   t.mock.method(nodeFs, 'rename', fail, { times: 1 });
-  await assert.rejects(upkeep.defragment(), /EIO/);
+  await assert.rejects(maintenance.defragment(), /EIO/);
   assert.equal(fatal.length, 0);
 
   t.mock.method(nodeFs, 'syncDirectory', fail, { times: 1 });
-  await assert.rejects(upkeep.defragment(), /EIO/);
+  await assert.rejects(maintenance.defragment(), /EIO/);
   assert.match(String(fatal), /EIO.*check the disk/);
 });

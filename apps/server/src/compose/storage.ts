@@ -3,22 +3,22 @@ import { resolve } from 'node:path';
 import { AssertionFailed } from '@muster/base';
 import type { Logger } from '@muster/daemon/logger';
 import {
+  type CopyDetection,
   type DataDir,
+  detectCopy,
   isFull,
   NameNotDurable,
   openBackups,
   openDataDir,
   openEngine,
   openSnapshotStore,
-  openStrays,
+  openSplitPeers,
   openWal,
-  type Place,
-  placeOf,
-  type StraysFile,
+  type SplitPeersFile,
 } from '@muster/disk';
 import { StartRefused } from '@muster/http-server/start-refused';
 import type { Engine } from '@muster/kv';
-import type { SnapshotStore, StorageUpkeep, Wal, WalContents } from '@muster/member';
+import type { SnapshotStore, StorageMaintenance, Wal, WalContents } from '@muster/member';
 import type { SnapshotFiles } from '@muster/peer';
 import type { Identity } from '../bootstrap/bootstrap.ts';
 import { ETCD_BACKUP_VERSION } from '../config/version.ts';
@@ -26,7 +26,7 @@ import { ETCD_BACKUP_VERSION } from '../config/version.ts';
 /** How often a member checks that its log still exists. */
 const LOG_CHECK_MS = 2_000;
 /** A copy that is younger than this when its member is killed can be put back over the original unnoticed. */
-const PLACE_RENEWAL_MS = 5_000;
+const COPY_MARKER_RENEWAL_MS = 5_000;
 
 export type OpenParts = {
   /** `openViews` counts the open read transactions. */
@@ -35,9 +35,9 @@ export type OpenParts = {
   readonly walContents: WalContents;
   readonly snapshots: SnapshotStore;
   readonly snapshotFiles: SnapshotFiles;
-  readonly upkeep: StorageUpkeep;
-  readonly place: Place;
-  readonly strays: StraysFile;
+  readonly maintenance: StorageMaintenance;
+  readonly copyDetection: CopyDetection;
+  readonly splitPeers: SplitPeersFile;
 };
 
 export type Storage = {
@@ -58,15 +58,15 @@ type StorageHooks = {
 };
 
 export type OpenStorage = (
-  places: { readonly dataDir: string; readonly walDir: string | undefined },
+  paths: { readonly dataDir: string; readonly walDir: string | undefined },
   logger: Logger,
   hooks: StorageHooks,
 ) => Promise<Storage>;
 
 /** Locks the directory, creating it when there is none. Throws `StartRefused` when it cannot be used. */
-export const openStorage: OpenStorage = async (places, logger, hooks) => {
-  const walDir = places.walDir && resolve(places.walDir);
-  const directory = await refusing(openDataDir(resolve(places.dataDir), { walDir }));
+export const openStorage: OpenStorage = async (paths, logger, hooks) => {
+  const walDir = paths.walDir && resolve(paths.walDir);
+  const directory = await refusing(openDataDir(resolve(paths.dataDir), { walDir }));
   const closers: (() => Promise<void>)[] = [() => directory.close()];
   return {
     identity: directory.identity,
@@ -111,7 +111,7 @@ export const openStorage: OpenStorage = async (places, logger, hooks) => {
       clusterVersion: ETCD_BACKUP_VERSION,
       storageVersion: ETCD_BACKUP_VERSION,
     });
-    const upkeep: StorageUpkeep = {
+    const maintenance: StorageMaintenance = {
       backup: (signal) => backups.snapshot(signal),
       defragment: () =>
         snapshots.defragment().catch((error) => {
@@ -123,11 +123,20 @@ export const openStorage: OpenStorage = async (places, logger, hooks) => {
       const { memberId, clusterId } = identity;
       await directory.setIdentity({ memberId, clusterId, name });
     }
-    const place = await placeOf(directory.path, ...(walDir ? [walDir] : []));
-    if (!place.isCopy) await place.settle();
-    closers.push(keepRenewed(place));
-    const strays = await openStrays(directory.path);
-    return { engine, wal, walContents: contents, snapshots, snapshotFiles: snapshots, upkeep, place, strays };
+    const copyDetection = await detectCopy(directory.path, ...(walDir ? [walDir] : []));
+    if (!copyDetection.isCopy) await copyDetection.settle();
+    closers.push(keepRenewed(copyDetection));
+    const splitPeers = await openSplitPeers(directory.path);
+    return {
+      engine,
+      wal,
+      walContents: contents,
+      snapshots,
+      snapshotFiles: snapshots,
+      maintenance,
+      copyDetection,
+      splitPeers,
+    };
   }
 };
 
@@ -154,11 +163,11 @@ function reportLossOfLog(directory: DataDir, logger: Logger): () => Promise<void
 }
 
 /** Returns a function that ends the renewals with a last one. */
-function keepRenewed(place: Place): () => Promise<void> {
-  const timer = setInterval(place.renew, PLACE_RENEWAL_MS).unref();
+function keepRenewed(copyDetection: CopyDetection): () => Promise<void> {
+  const timer = setInterval(copyDetection.renew, COPY_MARKER_RENEWAL_MS).unref();
   return () => {
     clearInterval(timer);
-    return place.renew();
+    return copyDetection.renew();
   };
 }
 

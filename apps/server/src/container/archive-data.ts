@@ -7,7 +7,7 @@ const ASIDE = 'removed';
 const OF_THE_LOG = /\.wal$|^(PAIR|PLACE)(\.tmp)?$/;
 
 /** Moves the data and the log into subdirectories, so that the next start is fresh. */
-export function setAside({ dataDir, walDir }: Pick<Config, 'dataDir' | 'walDir'>): void {
+export function archiveData({ dataDir, walDir }: Pick<Config, 'dataDir' | 'walDir'>): void {
   move(dataDir, (name) => name !== 'lost+found');
   if (walDir !== undefined) move(walDir, (name) => OF_THE_LOG.test(name));
 }

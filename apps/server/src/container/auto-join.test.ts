@@ -4,7 +4,7 @@ import type { Logger } from '@muster/daemon/logger';
 import type { ClusterInfo } from '@muster/peer';
 import { readCommandLine } from '../config/command-line.ts';
 import { configOf } from '../config/config.ts';
-import { placed } from './auto-join.ts';
+import { autoJoin } from './auto-join.ts';
 import type { ClusterAdmin } from './cluster-admin.ts';
 
 const MEMBERS = [1, 2].map((i) => ({
@@ -16,10 +16,10 @@ const MEMBERS = [1, 2].map((i) => ({
 }));
 
 /**
- * Places a member without data whose peer answers only at the second try, and returns what it did. Another process
- * answers `twinAnswers` times at its own peer URL.
+ * Joins a member without data whose peer answers only at the second try, and returns what it did. Another process
+ * answers `duplicateAnswers` times at its own peer URL.
  */
-async function arrive(state: 'new' | 'existing', twinAnswers = 0): Promise<readonly string[]> {
+async function arrive(state: 'new' | 'existing', duplicateAnswers = 0): Promise<readonly string[]> {
   const flags = [
     '--name=m1',
     '--initial-advertise-peer-urls=http://127.0.0.1:2380',
@@ -29,7 +29,7 @@ async function arrive(state: 'new' | 'existing', twinAnswers = 0): Promise<reado
   const done: string[] = [];
   let asked = 0;
   const ask = async (url: string) => {
-    if (url === MEMBERS[0]?.peerUrls[0] ? twinAnswers-- <= 0 : asked++ === 0) throw new Error('away');
+    if (url === MEMBERS[0]?.peerUrls[0] ? duplicateAnswers-- <= 0 : asked++ === 0) throw new Error('away');
     return { members: MEMBERS } as unknown as ClusterInfo;
   };
   const admin: ClusterAdmin = {
@@ -39,7 +39,7 @@ async function arrive(state: 'new' | 'existing', twinAnswers = 0): Promise<reado
   };
   const log = { info: (_: unknown, text: string) => done.push(text), warn() {} } as unknown as Logger;
   const config = configOf(readCommandLine(flags, {}));
-  const { initialClusterState } = await placed({ config, isKnown: false, ask, log }, admin);
+  const { initialClusterState } = await autoJoin({ config, isKnown: false, ask, log }, admin);
   return [...done, initialClusterState];
 }
 

@@ -12,7 +12,7 @@ import type { ClusterAdmin } from './cluster-admin.ts';
 const PAUSE_MS = 1_000;
 
 /** What a member that is about to start knows. */
-export type Arrival = {
+export type JoinContext = {
   readonly config: Config;
   /** The data directory has been used. */
   readonly isKnown: boolean;
@@ -25,15 +25,15 @@ export type Arrival = {
  * new member is added as a learner. So is a member that lost its disk, after its old id has been removed. Retries for
  * as long as the cluster cannot accept the member.
  */
-export async function placed(arrival: Arrival, admin: ClusterAdmin): Promise<Config> {
-  const { config, isKnown, log } = arrival;
+export async function autoJoin(context: JoinContext, admin: ClusterAdmin): Promise<Config> {
+  const { config, isKnown, log } = context;
   let told = '';
   const tell = (why: string) => {
     if (why !== told) log.info({ name: config.name }, why);
     told = why;
   };
   for (;;) {
-    const found = await runningCluster(arrival);
+    const found = await runningCluster(context);
     if (isKnown) return found ? memberOf(config, found.members) : config;
     if (found === undefined) {
       // A first start and a cluster whose other members are away look the same. Only the operator can tell.
@@ -49,7 +49,7 @@ export async function placed(arrival: Arrival, admin: ClusterAdmin): Promise<Con
       if (self && self.clientUrls.length === 0) return memberOf(config, found.members);
       try {
         if (self) {
-          await requireSilence(arrival, found.clusterId);
+          await requireSilence(context, found.clusterId);
           log.warn(
             { member: idText(self.id) },
             'the data of this member is gone: it is replaced by a new one',
@@ -66,7 +66,7 @@ export async function placed(arrival: Arrival, admin: ClusterAdmin): Promise<Con
 }
 
 /** Returns the first response from a member whose cluster has begun to serve. */
-async function runningCluster({ config, ask }: Arrival): Promise<ClusterInfo | undefined> {
+async function runningCluster({ config, ask }: JoinContext): Promise<ClusterInfo | undefined> {
   const others = [...config.initialCluster].filter(([name]) => name !== config.name);
   const asked = others
     .flatMap(([, urls]) => urls)
@@ -79,7 +79,7 @@ async function runningCluster({ config, ask }: Arrival): Promise<ClusterInfo | u
 }
 
 /** Throws if the member runs elsewhere. This process does not listen yet, so an answer is not its own. */
-async function requireSilence({ config, ask }: Arrival, clusterId: bigint): Promise<void> {
+async function requireSilence({ config, ask }: JoinContext, clusterId: bigint): Promise<void> {
   for (const url of config.advertisePeerUrls) {
     const info = await ask(url).catch(() => undefined);
     if (info === undefined || info.clusterId !== clusterId) continue;

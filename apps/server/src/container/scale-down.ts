@@ -22,7 +22,7 @@ type Pod = {
 };
 
 /** Resolves with a description of the outcome. Rejects if Kubernetes or the cluster does not respond in time. */
-export async function leaveWhenShrunk(pod: Pod, admin: ClusterAdmin): Promise<string> {
+export async function leaveOnScaleDown(pod: Pod, admin: ClusterAdmin): Promise<string> {
   const [, set = '', ordinal = ''] = /^(.+)-(\d+)$/.exec(pod.name) ?? [];
   if (set === '') throw new Error(`${pod.name} is not a pod of a StatefulSet`);
   const { spec } = await statefulSet(pod, set);

@@ -1,7 +1,7 @@
 /** Replaces the data directory with memory, for tests. */
 import { KvError } from '@muster/contract';
 import { MemoryEngine } from '@muster/kv';
-import type { SnapshotStore, StorageUpkeep, Wal, WalContents } from '@muster/member';
+import type { SnapshotStore, StorageMaintenance, Wal, WalContents } from '@muster/member';
 import type { SnapshotFiles } from '@muster/peer';
 import { type HardState, MemoryLog } from '@muster/raft';
 import type { Identity } from '../bootstrap/bootstrap.ts';
@@ -26,9 +26,9 @@ export function memoryStorage(): OpenStorage {
         walContents: wal.contents(),
         snapshots: noSnapshots,
         snapshotFiles: noSnapshots,
-        upkeep,
-        place: { isCopy: false, settle: async () => {}, renew: async () => {} },
-        strays: { ids: [], save: async () => {} },
+        maintenance,
+        copyDetection: { isCopy: false, settle: async () => {}, renew: async () => {} },
+        splitPeers: { ids: [], save: async () => {} },
       };
     },
     close: async () => {},
@@ -82,7 +82,7 @@ const noSnapshots: SnapshotStore & SnapshotFiles = {
   receive: refused,
 };
 
-const upkeep: StorageUpkeep = {
+const maintenance: StorageMaintenance = {
   // biome-ignore lint/correctness/useYield: it has none
   async *backup() {
     await refused();

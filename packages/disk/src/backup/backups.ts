@@ -13,7 +13,7 @@ import { atPace, type PacedChunks } from './pace.ts';
 const BACKUPS_MAX = 2;
 /** The chunk size that etcd uses. */
 const CHUNK_BYTES = 32 * 1024;
-/** What is read at once is hashed, encoded and sent in one turn of the event loop. */
+/** What is read at once is hashed, encoded and sent in one event-loop iteration. */
 const READ_BYTES = 128 * 1024;
 /** The longest time for which writing a backup blocks the event loop. */
 const SLICE_MS = 2;

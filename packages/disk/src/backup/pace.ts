@@ -22,12 +22,12 @@ export type PacedChunks = AsyncIterableIterator<SnapshotChunk> & {
 export function atPace(chunks: AsyncGenerator<SnapshotChunk>): PacedChunks {
   let taken = 0;
   let slack = SLACK_BYTES;
-  let readerHasTurn = false;
+  let waitsForReader = false;
   let tooSlow = false;
   let timer: NodeJS.Timeout | undefined;
   const look = (): void => {
     // A disk that keeps the reader waiting is not the reader's fault.
-    if (!readerHasTurn) return;
+    if (!waitsForReader) return;
     slack = Math.min(slack + taken, SLACK_BYTES) - LOOK_BYTES;
     taken = 0;
     tooSlow = slack < 0;
@@ -43,7 +43,7 @@ export function atPace(chunks: AsyncGenerator<SnapshotChunk>): PacedChunks {
     },
     async next() {
       if (tooSlow) throw new KvError('SNAPSHOT_TOO_SLOW');
-      readerHasTurn = false;
+      waitsForReader = false;
       try {
         const result = await chunks.next();
         if (result.done) clearInterval(timer);
@@ -56,7 +56,7 @@ export function atPace(chunks: AsyncGenerator<SnapshotChunk>): PacedChunks {
         clearInterval(timer);
         throw error;
       } finally {
-        readerHasTurn = true;
+        waitsForReader = true;
       }
     },
     return: end,

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { expectMarks } from '@muster/base';
-import { placeOf } from './copy-detection.ts';
+import { detectCopy } from './copy-detection.ts';
 
 test('a directory that was copied is told from one that stayed, until it counts again', async (t) => {
   expectMarks(t, 'disk: copied-directory-noticed');
@@ -14,9 +14,9 @@ test('a directory that was copied is told from one that stayed, until it counts 
   const at = join(parent, 'data');
   const copy = join(parent, 'copy');
   mkdirSync(at);
-  const isCopy = async () => (await placeOf(at)).isCopy;
+  const isCopy = async () => (await detectCopy(at)).isCopy;
   assert.equal(await isCopy(), false, 'an older version, or nobody yet, was there');
-  await (await placeOf(at)).settle();
+  await (await detectCopy(at)).settle();
   assert.equal(await isCopy(), false);
   cpSync(at, copy, { recursive: true, preserveTimestamps: true });
   renameSync(at, `${at}.old`);
@@ -26,7 +26,7 @@ test('a directory that was copied is told from one that stayed, until it counts 
   renameSync(copy, at);
   assert.equal(await isCopy(), true);
   assert.equal(await isCopy(), true, 'also when its member ended before it was settled');
-  await (await placeOf(at)).settle();
+  await (await detectCopy(at)).settle();
   assert.equal(await isCopy(), false);
   writeFileSync(join(at, 'PLACE'), '\0\0\0');
   assert.equal(await isCopy(), false, 'what a power cut left says nothing');

@@ -1,10 +1,10 @@
 import { readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { mark } from '@muster/base';
 
-const PLACE_FILE = 'PLACE';
+const MARKER_FILE = 'PLACE';
 
 /** Tells whether a member's directories are the originals, or one of them is a copy. */
-export interface Place {
+export interface CopyDetection {
   readonly isCopy: boolean;
   /** Accepts the directory as the original from now on. */
   settle(): Promise<void>;
@@ -17,8 +17,8 @@ export interface Place {
  * file `PLACE` holds its own creation time, which a copy cannot preserve. This misses snapshots of whole file systems
  * or machines, and file systems without creation times.
  */
-export async function placeOf(...directories: readonly string[]): Promise<Place> {
-  const paths = directories.map((directory) => `${directory}/${PLACE_FILE}`);
+export async function detectCopy(...directories: readonly string[]): Promise<CopyDetection> {
+  const paths = directories.map((directory) => `${directory}/${MARKER_FILE}`);
   const isCopy = (await Promise.all(paths.map(wasCopied))).includes(true);
   if (isCopy) mark('disk: copied-directory-noticed');
   let isSettled = false;

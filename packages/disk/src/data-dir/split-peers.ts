@@ -2,10 +2,10 @@ import { readFile } from 'node:fs/promises';
 import { writeFileAtomic } from '../fs/fs.ts';
 import { nodeFs } from '../fs/node-fs.ts';
 
-const STRAYS_FILE = 'STRAYS';
+const SPLIT_PEERS_FILE = 'STRAYS';
 
 /** Remembers the peers that left the cluster with `--force-new-cluster`, and falsely report this member's removal. */
-export interface StraysFile {
+export interface SplitPeersFile {
   /** The member ids that the file held when it was opened. */
   readonly ids: readonly bigint[];
   /** Replaces the ids durably. Rejects with the disk's error. */
@@ -13,11 +13,11 @@ export interface StraysFile {
 }
 
 /** The file has one hexadecimal id on each line. A missing or unreadable file names nobody. */
-export async function openStrays(directory: string): Promise<StraysFile> {
-  const text = await readFile(`${directory}/${STRAYS_FILE}`, 'latin1').catch(() => '');
+export async function openSplitPeers(directory: string): Promise<SplitPeersFile> {
+  const text = await readFile(`${directory}/${SPLIT_PEERS_FILE}`, 'latin1').catch(() => '');
   const write = (ids: readonly bigint[]) => {
     const lines = ids.map((id) => `${id.toString(16)}\n`);
-    return writeFileAtomic(nodeFs, directory, STRAYS_FILE, Buffer.from(lines.join('')));
+    return writeFileAtomic(nodeFs, directory, SPLIT_PEERS_FILE, Buffer.from(lines.join('')));
   };
   let last: Promise<unknown> = Promise.resolve();
   return {

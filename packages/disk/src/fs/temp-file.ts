@@ -1,7 +1,7 @@
 import { called, type Fs, type FsFile } from './fs.ts';
 
 /** A temporary file that is renamed once it is complete. */
-export class Draft {
+export class TempFile {
   readonly #fs: Fs;
   readonly #directory: string;
   readonly #file: FsFile;

@@ -22,7 +22,7 @@ engineSuite('LmdbEngine', () => {
   };
 });
 
-test('however many views are asked for, LMDB has places for readers left, and each shows its own commit', async (t) => {
+test('however many views are asked for, LMDB has slots for readers left, and each shows its own commit', async (t) => {
   expectMarks(t, 'disk: closed-while-it-was-read');
   const directory = mkdtempSync(`${tmpdir()}/muster-engine-`);
   const engine = openEngine(directory, { flushDelayMs: 1 });
@@ -81,7 +81,7 @@ test('a view goes on over a file that was replaced', async (t) => {
   rmSync(root, { recursive: true });
 });
 
-test('closed while a file is put in its place, it is closed once that is over', async (t) => {
+test('closed while its file is being replaced, it is closed once that is over', async (t) => {
   expectMarks(t, 'disk: hold-waits-for-a-commit', 'disk: closing-waits-for-a-snapshot');
   const root = mkdtempSync(`${tmpdir()}/muster-engine-`);
   const engine = openEngine(`${root}/kv`);
@@ -105,7 +105,7 @@ test('closed while a file is put in its place, it is closed once that is over', 
 });
 
 test('closed at any moment of a defragmentation, it is closed once that is over', async () => {
-  for (let turns = 0; turns < 12; turns++) {
+  for (let iterations = 0; iterations < 12; iterations++) {
     const root = mkdtempSync(`${tmpdir()}/muster-engine-`);
     const engine = openEngine(`${root}/kv`);
     const store = await openSnapshotStore(`${root}/snap`, engine);
@@ -116,7 +116,7 @@ test('closed at any moment of a defragmentation, it is closed once that is over'
       () => 'done',
       (error: Error) => error.message,
     );
-    for (let turn = 0; turn < turns; turn++) await new Promise((resolve) => setImmediate(resolve));
+    for (let i = 0; i < iterations; i++) await new Promise((resolve) => setImmediate(resolve));
     engine.put('keys', utf8('late'), utf8('x'));
     engine.commit(2);
     await engine.close();

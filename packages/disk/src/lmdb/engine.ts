@@ -192,7 +192,7 @@ export class LmdbEngine implements Engine {
     this.#store.hold(done);
   }
 
-  /** For the snapshot store: ends `hold`. A `replacement` takes the place of the state, and the old one is returned. */
+  /** For the snapshot store: ends `hold`. A `replacement` becomes the state, and the old one is returned. */
   resume(replacement?: Environment): Environment | undefined {
     return this.#store.resume(replacement);
   }

@@ -31,15 +31,15 @@ export function isLong(key: Uint8Array): boolean {
 type Link = { readonly room: Uint8Array; readonly shared: Uint8Array };
 
 /** A key of LMDB. */
-type Place = { readonly table: number; readonly key: Uint8Array };
+type StoredKey = { readonly table: number; readonly key: Uint8Array };
 
 /** How far the tree leads towards a key: the markers passed, and the rest of the key in the last one's room. */
 type Path = {
-  readonly markers: readonly (Place & Link)[];
+  readonly markers: readonly (StoredKey & Link)[];
   readonly room: Uint8Array;
   readonly rest: Uint8Array;
   /** If `rest` is long, the link of its marker, which only other keys share. */
-  readonly stray?: Link | undefined;
+  readonly diverging?: Link | undefined;
 };
 
 /** A room is named after the bytes that lead to it, so it keeps its name when a link above it is split. */
@@ -63,12 +63,12 @@ function linkOf(value: Uint8Array, outer: Uint8Array, chunk: Uint8Array): Link {
   return { room: value.subarray(0, ROOM_BYTES), shared: value.subarray(ROOM_BYTES) };
 }
 
-function putLink(store: Store, { table, key }: Place, { room, shared }: Link): void {
+function putLink(store: Store, { table, key }: StoredKey, { room, shared }: Link): void {
   store.put(table, key, concatBytes(room, shared));
 }
 
 /** Where the marker of a long rest is: in the key's own table for a whole key, or else in `room`. */
-function markerPlace(table: number, key: Uint8Array, room: Uint8Array, rest: Uint8Array): Place {
+function markerKey(table: number, key: Uint8Array, room: Uint8Array, rest: Uint8Array): StoredKey {
   if (rest.length === key.length) return { table, key: markerOf(rest) };
   return { table: OVERFLOW, key: concatBytes(room, markerOf(rest)) };
 }
@@ -78,12 +78,13 @@ function pathOf(store: StoreReader, table: number, key: Uint8Array): Path {
   let room = tableRoom(table);
   let rest = key;
   while (isLong(rest)) {
-    const place = markerPlace(table, key, room, rest);
-    const value = store.get(place.table, place.key);
+    const stored = markerKey(table, key, room, rest);
+    const value = store.get(stored.table, stored.key);
     const link = value && linkOf(value, room, rest.subarray(0, CHUNK_BYTES));
     const behind = rest.subarray(CHUNK_BYTES);
-    if (link === undefined || sideOf(behind, link.shared) !== 0) return { markers, room, rest, stray: link };
-    markers.push({ ...place, ...link });
+    if (link === undefined || sideOf(behind, link.shared) !== 0)
+      return { markers, room, rest, diverging: link };
+    markers.push({ ...stored, ...link });
     room = link.room;
     rest = behind.subarray(link.shared.length);
   }
@@ -102,20 +103,20 @@ export function getLong(store: StoreReader, table: number, key: Uint8Array): Uin
 }
 
 export function putLong(store: Store, table: number, key: Uint8Array, value: Uint8Array): void {
-  let { room, rest, stray } = pathOf(store, table, key);
+  let { room, rest, diverging } = pathOf(store, table, key);
   while (isLong(rest)) {
-    const end = CHUNK_BYTES + shareable(rest.subarray(CHUNK_BYTES), stray?.shared);
+    const end = CHUNK_BYTES + shareable(rest.subarray(CHUNK_BYTES), diverging?.shared);
     const link = { room: roomOf(room, rest.subarray(0, end)), shared: rest.subarray(CHUNK_BYTES, end) };
-    putLink(store, markerPlace(table, key, room, rest), link);
-    if (stray) {
+    putLink(store, markerKey(table, key, room, rest), link);
+    if (diverging) {
       mark('disk: link-of-long-keys-split');
-      const left = stray.shared.subarray(link.shared.length);
-      const place = { table: OVERFLOW, key: concatBytes(link.room, markerOf(left)) };
-      putLink(store, place, { room: stray.room, shared: left.subarray(CHUNK_BYTES) });
+      const left = diverging.shared.subarray(link.shared.length);
+      const stored = { table: OVERFLOW, key: concatBytes(link.room, markerOf(left)) };
+      putLink(store, stored, { room: diverging.room, shared: left.subarray(CHUNK_BYTES) });
     }
     room = link.room;
     rest = rest.subarray(end);
-    stray = undefined;
+    diverging = undefined;
   }
   store.put(OVERFLOW, concatBytes(room, rest), value);
 }

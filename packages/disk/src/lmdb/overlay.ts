@@ -43,9 +43,9 @@ class Packed {
     return last * SLAB_BYTES + at;
   }
 
-  get(place: number): Uint8Array {
-    const slab = this.#slabs[Math.floor(place / SLAB_BYTES)] as Uint8Array;
-    const at = place % SLAB_BYTES;
+  get(position: number): Uint8Array {
+    const slab = this.#slabs[Math.floor(position / SLAB_BYTES)] as Uint8Array;
+    const at = position % SLAB_BYTES;
     return slab.subarray(at + 1, at + 1 + (slab[at] as number));
   }
 }

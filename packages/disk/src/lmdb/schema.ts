@@ -4,7 +4,7 @@ import { statfs } from 'node:fs/promises';
 import { assert, binaryString } from '@muster/base';
 import { TABLES, type Table } from '@muster/kv';
 import { type Database, open, type RootDatabase } from 'lmdb';
-import { isCutShort } from './truncation-check.ts';
+import { isTruncated } from './truncation-check.ts';
 import { copyOf, ValueCodec } from './value-codec.ts';
 
 /** The engine's tables and two internal ones: `overflow` for long keys (see long-keys.ts), `system` for the tag. */
@@ -59,7 +59,7 @@ export function openEnvironment(path: string, mapBytes: number = MAP_BYTES_DEFAU
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   // Only the first opening of a file needs room, and it leaves a lock file behind. Later ones must work on a full disk.
   if (!statSync(path + LOCK_SUFFIX, { throwIfNoEntry: false })?.blocks) checkRoom(statfsSync(directory), 0);
-  if (isCutShort(path, PAGE_BYTES))
+  if (isTruncated(path, PAGE_BYTES))
     throw damaged(`${path} was cut short: it ends at byte ${fileBytes(path)}, before pages that are in use`);
   try {
     return openTables(path, mapBytes);

@@ -12,7 +12,7 @@ import { LAYER_BYTES_MAX, StoreError } from './store.ts';
 const flush = (engine: LmdbEngine): Promise<Error | undefined> =>
   new Promise((resolve) => engine.flush(resolve));
 const number = (n: number): Uint8Array => utf8(String(n).padStart(8, '0'));
-const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+const nextIteration = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 async function withEngine(
   options: OpenEngineOptions,
@@ -31,17 +31,17 @@ async function withEngine(
 test('reads agree with a plain map at every moment of commits in the background', () =>
   withEngine({ flushDelayMs: 0 }, async (engine) => {
     const prng = new Prng(11);
-    const twin = new Map<string, string>();
+    const model = new Map<string, string>();
     const seen = new Set<number>();
     for (let step = 1; step <= 600; step++) {
       for (let i = 0; i < 12; i++) {
         const key = prng.int(0, 3000);
         if (prng.chance(0.25)) {
           engine.delete('keys', number(key));
-          twin.delete(String(key));
+          model.delete(String(key));
         } else {
           engine.put('keys', number(key), utf8(`${step}/${i}`));
-          twin.set(String(key), `${step}/${i}`);
+          model.set(String(key), `${step}/${i}`);
         }
       }
       if (prng.chance(0.8)) engine.commit(step);
@@ -50,17 +50,17 @@ test('reads agree with a plain map at every moment of commits in the background'
       const got = [
         ...engine.iterate('keys', { from: number(Math.min(a, b)), to: number(Math.max(a, b)), reverse }),
       ];
-      const keys = [...twin.keys()].map(Number).filter((k) => k >= Math.min(a, b) && k < Math.max(a, b));
+      const keys = [...model.keys()].map(Number).filter((k) => k >= Math.min(a, b) && k < Math.max(a, b));
       keys.sort((x, y) => (reverse ? y - x : x - y));
       assert.deepEqual(
         got.map(([k, v]) => `${Buffer.from(k)}=${Buffer.from(v)}`),
-        keys.map((k) => `${Buffer.from(number(k))}=${twin.get(String(k))}`),
+        keys.map((k) => `${Buffer.from(number(k))}=${model.get(String(k))}`),
       );
       const probe = prng.int(0, 3000);
       const value = engine.get('keys', number(probe));
-      assert.equal(value && Buffer.from(value).toString(), twin.get(String(probe)));
+      assert.equal(value && Buffer.from(value).toString(), model.get(String(probe)));
       seen.add(engine.flushedTag);
-      if (prng.chance(0.7)) await turn();
+      if (prng.chance(0.7)) await nextIteration();
     }
     assert.ok(seen.size > 20, `only ${seen.size} commits in the background were seen`);
   }));
@@ -114,14 +114,14 @@ test('with no room the flush says so, reads go on, and all is durable once there
       assert.match(error.message, /cannot write .*data\.mdb at the moment/);
       engine.delete('revisions', number(7));
       engine.commit(3);
-      while (errors.length < 4) await turn();
+      while (errors.length < 4) await nextIteration();
       assert.equal(engine.flushedTag, 1);
       assert.equal(engine.get('revisions', number(39))?.[0], 39);
       assert.equal([...engine.iterate('revisions')].length, 39);
     } finally {
       limitFiles('unlimited');
     }
-    while (engine.flushedTag < 3) await turn();
+    while (engine.flushedTag < 3) await nextIteration();
     assert.equal(await flush(engine), undefined);
     await engine.close();
     const again = openEngine(directory);
@@ -150,13 +150,13 @@ test('LMDB is not let into a full disk: what waits is in the way of nothing, and
     engine.commit(1);
     const error = await flush(engine);
     assert.match(String(error), /the disk is full: 4096 bytes are free/);
-    while (errors.length < 3) await turn();
+    while (errors.length < 3) await nextIteration();
     assert.equal(batch.mock.callCount(), 0);
     assert.equal(engine.failure, errors.at(-1));
     assert.equal(Buffer.from(engine.get('keys', utf8('a')) as Uint8Array).toString(), '1');
     full.mock.restore();
     syncBuiltinESMExports();
-    while (engine.flushedTag < 1) await turn();
+    while (engine.flushedTag < 1) await nextIteration();
     assert.equal(engine.failure, undefined);
   });
 });
@@ -209,7 +209,7 @@ for (const count of [5000, 12_000]) {
     }));
 }
 
-test('a very large unit is written while the loop turns, and reads meanwhile see it whole', (t) => {
+test('a very large unit is written while the event loop runs, and reads meanwhile see it whole', (t) => {
   expectMarks(t, 'disk: layer-written-in-slices');
   return withEngine({}, async (engine) => {
     const count = 30_000;
@@ -223,16 +223,16 @@ test('a very large unit is written while the loop turns, and reads meanwhile see
       const flushed = flush(engine).finally(() => {
         done = true;
       });
-      let turns = 0;
-      for (; !done; turns++) {
-        const from = (turns * 997) % (count - 9);
+      let iterations = 0;
+      for (; !done; iterations++) {
+        const from = (iterations * 997) % (count - 9);
         const seen = [...engine.iterate('keys', { from: number(from), to: number(from + 9) })];
         assert.equal(seen.length, text === 'new' ? 6 : 9);
         for (const [, value] of seen) assert.equal(Buffer.from(value).toString(), text);
-        await turn();
+        await nextIteration();
       }
       assert.equal(await flushed, undefined);
-      assert.ok(turns > 20, `${turns} turns`);
+      assert.ok(iterations > 20, `${iterations} iterations`);
     }
     assert.equal([...engine.iterate('keys')].length, (count * 2) / 3);
   });

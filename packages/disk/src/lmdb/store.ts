@@ -57,12 +57,12 @@ export class NameNotDurable extends Error {
 }
 
 /** Whether an error from LMDB or the file system is temporary, so that a retry may succeed. */
-export function isPassing(error: unknown): boolean {
+export function isTransient(error: unknown): boolean {
   const { code } = error as { readonly code?: unknown };
   return RETRYABLE_CODES.includes(code) || isFull(error) || lacksDescriptors(error);
 }
 
-/** What an operator can do about an error that `isPassing`. */
+/** What an operator can do about an error that `isTransient`. */
 export function remedyOf(error: unknown): string {
   const { code } = KvError.from(error);
   if (code === 'TOO_MANY_OPEN_FILES') return 'raise ulimit -n';
@@ -415,7 +415,7 @@ export class Store {
 
   #failed(cause: unknown): void {
     clearTimeout(this.#stall);
-    const retryable = isPassing(cause);
+    const retryable = isTransient(cause);
     if (!retryable) mark('disk: store-fails-for-good');
     const reason = cause instanceof Error ? cause.message : String(cause);
     const { path } = this.#environment;

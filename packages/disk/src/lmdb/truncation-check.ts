@@ -20,7 +20,7 @@ const HAS_TREE = 2;
 type Pages = { readonly count: number; read(page: number): Buffer };
 
 /** Whether the newest commit uses a page beyond the end of the file. A file that is missing or not LMDB's gives false. */
-export function isCutShort(path: string, pageBytes: number): boolean {
+export function isTruncated(path: string, pageBytes: number): boolean {
   if (!statSync(path, { throwIfNoEntry: false })) return false;
   const fd = openSync(path, 'r');
   try {

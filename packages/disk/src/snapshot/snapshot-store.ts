@@ -1,9 +1,9 @@
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { assert, mark, utf8 } from '@muster/base';
 import type { SnapshotStore } from '@muster/member';
 import { called, type Fs, type FsFile, inDirectory, isFull } from '../fs/fs.ts';
 import { nodeFs } from '../fs/node-fs.ts';
-import { Draft } from '../fs/temp-file.ts';
+import { TempFile } from '../fs/temp-file.ts';
 import { inTransaction } from '../lmdb/commit.ts';
 import { DATA_FILE, INSTALL_FILE, type LmdbEngine } from '../lmdb/engine.ts';
 import {
@@ -18,7 +18,7 @@ import {
   TAG_KEY,
   tableNumber,
 } from '../lmdb/schema.ts';
-import { isPassing, NameNotDurable, remedyOf, StoreError } from '../lmdb/store.ts';
+import { isTransient, NameNotDurable, remedyOf, StoreError } from '../lmdb/store.ts';
 import {
   BlockWriter,
   encodeSnapshotHeader,
@@ -79,7 +79,7 @@ export class DiskSnapshotStore implements SnapshotStore {
   }
 
   create(done: Parameters<SnapshotStore['create']>[0]): void {
-    this.#inTurn(() => this.#create()).then(
+    this.#enqueue(() => this.#create()).then(
       (snapshot) => done(undefined, snapshot),
       (error: unknown) => done(asError(error), undefined as never),
     );
@@ -93,9 +93,9 @@ export class DiskSnapshotStore implements SnapshotStore {
   }
 
   install(name: string, done: (error?: Error) => void): void {
-    this.#inTurn(() => this.#install(name)).then(
+    this.#enqueue(() => this.#install(name)).then(
       (old) => {
-        // Call `done` in the same event-loop turn as the switch, so that nobody mixes reads of the old and new state.
+        // Call `done` in the same event-loop iteration as the switch, so that nobody mixes reads of the old and new state.
         // The old environment closes once no view reads it.
         if (old) void this.#engine.retire(old);
         done();
@@ -110,7 +110,7 @@ export class DiskSnapshotStore implements SnapshotStore {
    * together share one run, because snapshots wait in the same queue.
    */
   defragment(): Promise<void> {
-    this.#queuedDefragment ??= this.#inTurn(() => {
+    this.#queuedDefragment ??= this.#enqueue(() => {
       this.#queuedDefragment = undefined;
       return this.#defragment();
     });
@@ -118,14 +118,14 @@ export class DiskSnapshotStore implements SnapshotStore {
   }
 
   prune(last: string): void {
-    void this.#inTurn(() => this.#prune(last)).catch(() => {
+    void this.#enqueue(() => this.#prune(last)).catch(() => {
       // What cannot be removed now is removed next time.
     });
   }
 
   /** Removes all snapshots. A member that starts has no use for those of its last run. */
   clear(): Promise<void> {
-    return this.#inTurn(() => this.#prune(undefined));
+    return this.#enqueue(() => this.#prune(undefined));
   }
 
   path(name: string): string {
@@ -162,25 +162,25 @@ export class DiskSnapshotStore implements SnapshotStore {
   async receive(name: string, size: number): Promise<SnapshotWriter> {
     const target = this.path(name);
     const parser = new SnapshotParser(name);
-    const draft = await this.#draft(target, size);
+    const temp = await this.#createTemp(target, size);
     return {
       write: async (chunk) => {
         parser.push(chunk);
-        await draft.write(chunk);
+        await temp.write(chunk);
       },
       finish: async () => {
         try {
           parser.finish();
-          if (draft.bytes !== size)
-            throw new SnapshotDamaged(`snapshot ${name}: ${draft.bytes} of ${size} bytes`);
+          if (temp.bytes !== size)
+            throw new SnapshotDamaged(`snapshot ${name}: ${temp.bytes} of ${size} bytes`);
         } catch (error) {
           mark('disk: received-snapshot-is-not-whole');
-          await draft.discard();
+          await temp.discard();
           throw error;
         }
-        await draft.publish();
+        await temp.publish();
       },
-      abort: () => draft.discard(),
+      abort: () => temp.discard(),
     };
   }
 
@@ -195,14 +195,14 @@ export class DiskSnapshotStore implements SnapshotStore {
       const number = tag ? decodeNumber(tag) : 0;
       const name = `${String(number).padStart(16, '0')}${SUFFIX}`;
       const raftMeta = (tables[tableNumber('meta')] as StoreDatabase).get(RAFT_META_KEY, at);
-      const draft = await this.#draft(this.path(name), this.#engine.size().inUse);
+      const temp = await this.#createTemp(this.path(name), this.#engine.size().inUse);
       try {
-        await writeSnapshot(draft, number, tables, transaction);
+        await writeSnapshot(temp, number, tables, transaction);
       } catch (error) {
-        await draft.discard();
+        await temp.discard();
         throw error;
       }
-      await draft.publish();
+      await temp.publish();
       return { name, raftMeta: raftMeta ?? new Uint8Array(0) };
     } finally {
       transaction.done();
@@ -233,7 +233,7 @@ export class DiskSnapshotStore implements SnapshotStore {
 
   /** The error of an installation that has changed nothing. */
   #notInstalled(name: string, error: unknown): unknown {
-    if (!isPassing(error)) return error;
+    if (!isTransient(error)) return error;
     const reason = `cannot install snapshot ${name} in ${this.#engine.directory} (${(error as Error).message}): ${remedyOf(error)}`;
     return new StoreError(reason, { retryable: true, cause: error });
   }
@@ -350,7 +350,7 @@ export class DiskSnapshotStore implements SnapshotStore {
     for (const path of paths) await called((done) => this.#fs.remove(path, done));
   }
 
-  #inTurn<T>(run: () => Promise<T>): Promise<T> {
+  #enqueue<T>(run: () => Promise<T>): Promise<T> {
     const result = this.#tail.then(run);
     this.#tail = result.catch(() => {});
     return result;
@@ -365,38 +365,38 @@ export class DiskSnapshotStore implements SnapshotStore {
     });
   }
 
-  async #draft(target: string, bytes: number): Promise<Draft> {
+  async #createTemp(target: string, bytes: number): Promise<TempFile> {
     await this.#ensureRoom(bytes);
     const path = `${target}.${++this.#temporaries}${TEMPORARY}`;
     const file = await called<FsFile>((done) => this.#fs.open(path, 'create', done));
-    return new Draft(this.#fs, this.#directory, file, path, target, this.#onSync);
+    return new TempFile(this.#fs, this.#directory, file, path, target, this.#onSync);
   }
 }
 
 async function writeSnapshot(
-  draft: Draft,
+  temp: TempFile,
   tag: number,
   tables: readonly StoreDatabase[],
   transaction: unknown,
 ): Promise<void> {
   const header = encodeSnapshotHeader(tag);
   const blocks = new BlockWriter(header);
-  await draft.write(header);
+  await temp.write(header);
   let sliceStart = performance.now();
   let looked = 0;
   for (const [number, table] of tables.entries()) {
     if (number === SYSTEM) continue;
     for (const { key, value } of table.getRange({ start: LOWEST, transaction } as never)) {
       blocks.add(number, key as Uint8Array, value);
-      if (blocks.full) await draft.write(blocks.take());
+      if (blocks.full) await temp.write(blocks.take());
       else if (++looked % LOOK_EVERY !== 0 || performance.now() - sliceStart < SLICE_MS) continue;
-      else await nextTurn();
+      else await nextIteration();
       sliceStart = performance.now();
     }
   }
   const rest = blocks.take();
-  if (rest.length > 0) await draft.write(rest);
-  await draft.write(blocks.end());
+  if (rest.length > 0) await temp.write(rest);
+  await temp.write(blocks.end());
 }
 
 /** Writes one chunk's records as one transaction, which is small enough not to block the event loop. */

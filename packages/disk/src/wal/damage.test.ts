@@ -34,7 +34,7 @@ test('a segment that lost its last write is refused, for the next one continues 
 });
 
 test('a record that is whole and cannot stand where it does is refused', async (t) => {
-  expectMarks(t, 'disk: record-in-the-wrong-place');
+  expectMarks(t, 'disk: record-at-the-wrong-offset');
   const fs = new MemoryFs();
   await close((await open(fs)).wal);
   const { bytes } = fileOf(fs, names(fs)[0] as string);
@@ -49,7 +49,7 @@ test('a record that is whole and cannot stand where it does is refused', async (
 });
 
 test('the newest write is missed when the disk put it elsewhere, and not taken for torn', async (t) => {
-  expectMarks(t, 'disk: write-out-of-place');
+  expectMarks(t, 'disk: write-at-the-wrong-offset');
   for (const elsewhere of [SEGMENT_HEADER_BYTES + ROUND_FRAME_BYTES, 4096]) {
     const fs = new MemoryFs();
     const { wal } = await open(fs);

@@ -270,7 +270,7 @@ function scanFrames(state: ReplayState, path: string, bytes: Buffer, header: Seg
       round = n;
     });
     if (wrong) {
-      mark('disk: record-in-the-wrong-place');
+      mark('disk: record-at-the-wrong-offset');
       throw damaged(path, offset, wrong);
     }
     crc = stored;
@@ -332,7 +332,7 @@ function roundBehind(bytes: Buffer, header: SegmentHeader, from: number): boolea
   for (let at = bytes.indexOf(salt, from); at >= 0; at = bytes.indexOf(salt, at + 1)) {
     const round = decodeRound(bytes, header.salt, at);
     const start = at - FRAME_HEADER_BYTES;
-    if (round && round.offset !== start) mark('disk: write-out-of-place');
+    if (round && round.offset !== start) mark('disk: write-at-the-wrong-offset');
     if (round && (round.offset !== start || start > from)) return true;
   }
   return false;

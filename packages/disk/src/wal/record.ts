@@ -7,7 +7,7 @@
  *     payload
  *
  * A length of zero is the end: segments are filled with zeros beforehand. Because every checksum continues the one
- * before, a frame is only valid in its place.
+ * before, a frame is only valid at its position.
  */
 import { crc32c } from '@muster/base';
 import type { Entry, HardState } from '@muster/raft';

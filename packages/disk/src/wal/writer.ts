@@ -408,7 +408,7 @@ export class WalWriter implements Wal {
     if (this.#spare || this.#sparing || this.#closing || offset < header.capacity / 2) return;
     this.#sparing = true;
     const capacity = this.#options.segmentBytes;
-    // Each write takes a turn of the event loop, so small ones alone could not keep up with large entries.
+    // Each write takes an event-loop iteration, so small ones alone could not keep up with large entries.
     const dueBytes = (): number =>
       this.#onSpare ? capacity : SPARE_PACE * (this.#touchedEnd - Math.floor(header.capacity / 2));
     createSpare(this.#fs, { path: this.#sparePath(), capacity, dueBytes }, (_error, spare) => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectMarks } from '@muster/base';
 import type { Member } from '../main-loop/member.ts';
-import { AuthGate } from './authenticator.ts';
+import { Authenticator } from './authenticator.ts';
 
 test('a signed token of a revision that is not applied here yet waits until it is', async (t) => {
   expectMarks(t, 'member: signed-token-of-a-revision-not-applied-yet');
@@ -19,7 +19,7 @@ test('a signed token of a revision that is not applied here yet waits until it i
     recall: (token: string) => ({ username: 'ann', revision: Number(token) }),
   };
   let barriers = 0;
-  const gate = new AuthGate(member, signed, async () => {
+  const gate = new Authenticator(member, signed, async () => {
     barriers++;
     auth.revision = 5;
   });

@@ -8,15 +8,15 @@ import { TokenGuard } from './token-guard.ts';
 const SIMPLE_TOKEN = /^[A-Za-z]{16}\.(\d{1,15})$/;
 
 /** Identifies the client of a request by its token or certificate. */
-export class AuthGate {
+export class Authenticator {
   /** Absent if tokens are simple ones. */
   readonly signed: TokenGuard | undefined;
   readonly #member: Member;
   readonly #barrier: (options: CallOptions) => Promise<void>;
   readonly #isAboutToEnable: AuthPorts['isAboutToEnable'];
-  /** The last entry about rights that was in the log at the start. A client may have had a response for it. */
-  readonly #rightsIndex: number;
-  #knowsRights = false;
+  /** The last entry about permissions that was in the log at the start. A client may have had a response for it. */
+  readonly #authChangeIndex: number;
+  #knowsPermissions = false;
 
   constructor(
     member: Member,
@@ -28,7 +28,7 @@ export class AuthGate {
     this.signed = signed && new TokenGuard(member, signed);
     this.#barrier = barrier;
     this.#isAboutToEnable = isAboutToEnable;
-    this.#rightsIndex = lastChangeOfRights(member);
+    this.#authChangeIndex = lastAuthChange(member);
   }
 
   get enabled(): boolean {
@@ -47,19 +47,21 @@ export class AuthGate {
    */
   identify(options: CallOptions): Origin | Promise<Origin> {
     if (options.internal) return 'internal';
-    this.#knowsRights ||= this.#hasCaughtUp();
-    if (this.#knowsRights) return this.#ofCredentials(options);
+    this.#knowsPermissions ||= this.#hasCaughtUp();
+    if (this.#knowsPermissions) return this.#ofCredentials(options);
     // The wait is internal, because a learner refuses a client's linearizable read.
     return this.#barrier({ ...options, internal: true }).then(() => {
-      this.#knowsRights = true;
+      this.#knowsPermissions = true;
       return this.#ofCredentials(options);
     });
   }
 
-  /** Until a new member has applied its own addition, its state says nothing about the cluster's data or rights. */
+  /** Until a new member has applied its own addition, its state says nothing about the cluster's data or permissions. */
   #hasCaughtUp(): boolean {
     const { id, removed, applied, machine } = this.#member;
-    return applied >= this.#rightsIndex && (removed || machine.members().some((member) => member.id === id));
+    return (
+      applied >= this.#authChangeIndex && (removed || machine.members().some((member) => member.id === id))
+    );
   }
 
   #ofCredentials(options: CallOptions): Origin | Promise<Origin> {
@@ -143,7 +145,7 @@ export class AuthGate {
   }
 }
 
-function lastChangeOfRights({ memoryLog: log, applied }: Member): number {
+function lastAuthChange({ memoryLog: log, applied }: Member): number {
   if (log.lastIndex <= applied) return 0;
   const entries = log.entries(applied + 1, log.lastIndex + 1, Number.POSITIVE_INFINITY);
   return entries.findLast(({ type, data }) => type !== 'config' && changesRights(data))?.index ?? 0;

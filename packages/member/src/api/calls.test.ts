@@ -39,7 +39,7 @@ function withReader() {
 }
 
 test('a right that goes while a watch is judged is gone for the watch, whenever that happens', async (t) => {
-  expectMarks(t, 'kv: watch-revoked', 'member: rights-gone-while-a-watch-waited');
+  expectMarks(t, 'kv: watch-revoked', 'member: permissions-gone-while-a-watch-waited');
   for (let turns = 0; turns < 20; turns++) {
     const { member, machine, clock, revoke } = withReader();
     const claims = { username: 'ann', revision: machine.auth.revision };

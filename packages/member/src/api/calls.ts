@@ -18,7 +18,7 @@ import type { Member } from '../main-loop/member.ts';
 import type { MemberAnswer, MemberCall } from '../requests/member-call-codec.ts';
 import type { WriteDone } from '../requests/pending.ts';
 import type { AuthPorts } from './auth-ports.ts';
-import { AuthGate } from './authenticator.ts';
+import { Authenticator } from './authenticator.ts';
 import { LeaderTurns, type Period } from './leader-turns.ts';
 
 /**
@@ -53,7 +53,7 @@ type Result<T extends ApplyResult['type']> = Extract<ApplyResult, { type: T }>;
 export class Calls {
   readonly member: Member;
   readonly ports: AuthPorts;
-  readonly gate: AuthGate;
+  readonly gate: Authenticator;
   /** These count what waits by client address, so that one address cannot take every place. */
   readonly #reads: Shares;
   readonly #writes: Shares;
@@ -68,7 +68,7 @@ export class Calls {
     this.#writes = new Shares(member.limits.pendingMax);
     this.#memberCalls = new Shares(member.limits.forwardedMax);
     this.#forwarded = new LeaderTurns(member.clock);
-    this.gate = new AuthGate(
+    this.gate = new Authenticator(
       member,
       ports.signedTokens,
       (options) => this.barrier(options),
@@ -91,7 +91,7 @@ export class Calls {
     } catch (error) {
       if (KvError.from(error).code !== 'PERMISSION_DENIED') throw error;
     }
-    mark('member: refusal-checked-against-the-newest-rights');
+    mark('member: refusal-checked-against-the-newest-permissions');
     await this.barrier(options);
     if (this.member.slices.spent) await this.#turn(options);
     return this.#checked(options, origin, check);
@@ -330,7 +330,7 @@ export class Calls {
           if (attempts === ATTEMPTS_WITHOUT_TURN) leave = await this.#turnToRetry(options, endMs);
           now = { ...options, timeoutMs: Math.floor(endMs - clock.nowMs()) };
           if ((now.timeoutMs as number) <= 0 || (options.caller?.over && leave)) throw error;
-          mark('member: write-judged-again-by-newer-rights');
+          mark('member: write-checked-again-by-newer-permissions');
         }
       }
     } finally {

@@ -10,7 +10,7 @@ import {
 } from '@muster/kv';
 import { majority } from '@muster/raft';
 import type { Member } from '../main-loop/member.ts';
-import { enoughAnswer } from '../membership/quorum-probe.ts';
+import { probeQuorum } from '../membership/quorum-probe.ts';
 import {
   type ClusterView,
   checkAdd,
@@ -39,7 +39,7 @@ type Change = VoterChange | Extract<Command, { type: 'memberUpdate' }>;
 export function clusterService(calls: Calls) {
   const { member } = calls;
   const { learnersMax, onlyTls } = member.options.membership;
-  const change = changesInTurn(calls);
+  const change = serializedChanges(calls);
   return {
     async memberList(request = {}, options = {}) {
       if (!calls.ports.legacy) await calls.permit(options, checkUser);
@@ -65,7 +65,7 @@ export function clusterService(calls: Calls) {
       await calls.permit(options, checkRoot);
       calls.admit(options);
       find(member, id);
-      // An earlier change may promote or remove the member while this one waits for its turn.
+      // An earlier change may promote or remove the member while this one is queued.
       return change({ type: 'memberRemove', id }, options, (view) => checkRemove(view, find(member, id)));
     },
 
@@ -108,8 +108,8 @@ function respond(member: Member, members: readonly MemberInfo[]) {
   return { members, header: member.header(undefined) };
 }
 
-/** Changes take turns, so that `check` sees the result of those that arrived before. */
-function changesInTurn(calls: Calls) {
+/** Changes run one at a time, so that `check` sees the result of those that arrived before. */
+function serializedChanges(calls: Calls) {
   const { member } = calls;
   const { strictReconfigCheck } = member.options.membership;
   const turns = new Limiter(1);
@@ -180,13 +180,13 @@ async function requireAnswers(
   const { id } = command;
   if (command.type === 'memberAdd' && (command.isLearner || voters.length === 1)) return;
   if (command.type === 'memberRemove' && !voters.includes(id)) return;
-  if (command.type === 'memberPromote' && !(await enoughAnswer(member, [id], 1, timeoutMs))) {
+  if (command.type === 'memberPromote' && !(await probeQuorum(member, [id], 1, timeoutMs))) {
     throw new KvError('LEARNER_NOT_READY');
   }
   const others = voters.filter((voter) => voter !== id);
   const after = command.type === 'memberRemove' ? others : [...others, id];
   const needed = majority(after.length);
-  if (await enoughAnswer(member, after, needed, timeoutMs)) return;
+  if (await probeQuorum(member, after, needed, timeoutMs)) return;
   const detail = `the change needs ${needed} of ${after.length} voters, but fewer answer and can write: mend or remove those that are down or have a full disk`;
   // etcd's clients get only etcd's text.
   member.options.log('warn', `a change of members was refused: ${detail}`);

@@ -13,7 +13,7 @@ import {
 } from '@muster/kv';
 import type { Calls, Check } from './calls.ts';
 
-/** etcd's KV service. Reads check their right here; for writes `Calls.write` does, with kv's `checkCommand`. */
+/** etcd's KV service. Reads check permissions here; for writes `Calls.write` does, with kv's `checkCommand`. */
 export function kvService(calls: Calls) {
   const { member } = calls;
   return {
@@ -44,7 +44,7 @@ export function kvService(calls: Calls) {
       return calls.withHeader(result.deleteRange);
     },
 
-    /** Needs the rights for every compare and for every operation of both branches. */
+    /** Needs the permissions for every compare and for every operation of both branches. */
     async txn(txn, options = {}) {
       const validated = calls.compute(options, validateTxnSteps(txn, member.limits.txnOpsMax));
       if (validated instanceof Promise) await validated;

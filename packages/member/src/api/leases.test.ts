@@ -1,23 +1,23 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { ManualClock } from '@muster/base';
 import type { KvError } from '@muster/contract';
 import { slowSlices } from '../../test/slow-slices.ts';
 import { standIn } from '../../test/stand-in.ts';
 import { Lessor } from '../leases/lessor.ts';
-import { PeerAnswers } from '../main-loop/peer-call-handler.ts';
+import { PeerCallHandler } from '../main-loop/peer-call-handler.ts';
 import type { MemberAnswer } from '../requests/member-call-codec.ts';
 import type { AuthPorts } from './auth-ports.ts';
 import { Calls } from './calls.ts';
 import { leaseService } from './leases.ts';
 
-/** A follower whose leader answers only when the test says so. With `turnMs`, each turn has time for one task. */
-function follower(turnMs?: number) {
+/** A follower whose leader answers only when the test says so. With `iterationMs`, one task fills an iteration. */
+function follower(iterationMs?: number) {
   const clock = new ManualClock();
   const sent: { readonly id: bigint; answer(): void }[] = [];
   const member = standIn(
-    { clock, ...(turnMs && { slices: slowSlices(clock, turnMs) }) },
+    { clock, ...(iterationMs && { slices: slowSlices(clock, iterationMs) }) },
     {
       memberCalls: {
         callLeader: (call, _, done) => {
@@ -38,10 +38,10 @@ for (const method of ['leaseKeepAlive', 'leaseTimeToLive'] as const) {
     const { sent, api, from } = follower();
     for (let i = 0; i < 600; i++) void api[method]({ id: 1n }, from('many'));
     void api.leaseKeepAlive({ id: 2n }, from('other'));
-    await nextTurn();
+    await nextIteration();
     assert.equal(sent.length, 512);
     for (const { answer } of sent.splice(0, 2)) answer();
-    await nextTurn();
+    await nextIteration();
     assert.equal(sent.at(-1)?.id, 2n);
   });
 }
@@ -51,29 +51,29 @@ test('calls that wait at the leader keep a renewal from it only briefly, and not
   for (let i = 0; i < 512; i++) void api.leaseTimeToLive({ id: 1n }, from('proxy'));
   const hurried = api.leaseKeepAlive({ id: 3n }, { ...from('proxy'), timeoutMs: 10 });
   void api.leaseKeepAlive({ id: 2n }, from('proxy'));
-  await nextTurn();
+  await nextIteration();
   assert.equal(sent.length, 512);
   clock.advance(125);
   await assert.rejects(hurried, { code: 'TIMEOUT' });
   clock.advance(125);
-  await nextTurn();
+  await nextIteration();
   assert.equal(sent.at(-1)?.id, 2n);
 });
 
-test('a follower does not check the rights of all renewals in one turn', async () => {
+test('a follower does not check the permissions of all renewals in one iteration', async () => {
   const { clock, sent, api, from, auth } = follower(1);
   auth.apply({ type: 'userAdd', name: 'root', hashedPassword: 'x', noPassword: false }, 1);
   auth.apply({ type: 'userGrantRole', user: 'root', role: 'root' }, 2);
   auth.apply({ type: 'authEnable' }, 3);
   for (let i = 0; i < 10; i++) void api.leaseKeepAlive({ id: 1n }, { ...from('many'), internal: true });
-  await nextTurn();
+  await nextIteration();
   assert.equal(sent.length, 1);
   clock.advance(1);
-  await nextTurn();
+  await nextIteration();
   assert.equal(sent.length, 2);
 });
 
-/** A leader with the lease 7. Its read rounds end when the test says so, and each turn has time for one task. */
+/** A leader with the lease 7. Its read rounds end when the test says so, and one task fills an event-loop iteration. */
 function leader() {
   const clock = new ManualClock();
   const rounds: ((error: KvError | undefined) => void)[] = [];
@@ -84,7 +84,7 @@ function leader() {
   member.machine.leases.grant(7n, 60);
   const lessor = new Lessor(member);
   lessor.promote();
-  const answers = new PeerAnswers(Object.assign(member, { lessor }));
+  const answers = new PeerCallHandler(Object.assign(member, { lessor }));
   const seen: string[] = [];
   const renew = (username: string) =>
     answers.answer(
@@ -94,7 +94,7 @@ function leader() {
   const pass = async (turns: number) => {
     for (let i = 0; i < turns; i++) {
       clock.advance(1);
-      await nextTurn();
+      await nextIteration();
     }
   };
   return { member, rounds, seen, renew, pass };
@@ -108,17 +108,17 @@ test("the leader checks renewals in slices, where one user's flood is bounded an
   assert.deepEqual(seen.splice(0), ['many TOO_MANY_REQUESTS']);
   await pass(20);
   assert.equal(rounds.length, 20);
-  // After a write, the rights have to be checked again.
+  // After a write, the permissions have to be checked again.
   member.machine.apply({ type: 'put', put: { key: Uint8Array.of(1), lease: 7n } }, 'internal');
   for (const confirm of rounds.slice(0, 10)) confirm(undefined);
-  assert.ok(seen.length <= 1, `${seen.length} renewals in one turn`);
+  assert.ok(seen.length <= 1, `${seen.length} renewals in one iteration`);
   await pass(3);
   assert.ok(seen.includes('other keepAlive'));
   await pass(20);
   assert.equal(seen.filter((each) => each.endsWith('keepAlive')).length, 10);
 });
 
-test('a renewal is denied if its lease gets a forbidden key while the leader confirms its place', async () => {
+test('a renewal is denied if its lease gets a forbidden key while the leader confirms its leadership', async () => {
   const { member, rounds, seen, renew, pass } = leader();
   const { auth } = member.machine;
   for (const name of ['root', 'ann'])

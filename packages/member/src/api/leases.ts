@@ -16,15 +16,15 @@ import type { LeaseCall } from '../requests/member-call-codec.ts';
 import type { Calls, Check } from './calls.ts';
 import { LeaseEviction } from './lease-eviction.ts';
 
-/** The errors of a client that is not logged in, as opposed to a user who lacks a right. */
+/** The errors of a client that is not logged in, as opposed to a user who lacks a permission. */
 const UNIDENTIFIED: ReadonlySet<string> = new Set(['USER_EMPTY', 'INVALID_AUTH_TOKEN', 'AUTH_OLD_REVISION']);
 
 /** The first version of the peer protocol in which a call about a lease names its client. */
 const ORIGIN_SINCE = 4;
-/** How often a call is repeated because the leader knew newer rights than this member. */
-const NEWER_RIGHTS_RETRIES = 3;
+/** How often a call is repeated because the leader knew newer permissions than this member. */
+const STALE_PERMISSIONS_RETRIES = 3;
 
-/** The rights to this many keys are checked in one step. */
+/** The permissions to this many keys are checked in one step. */
 const CHECKED_KEYS = 256;
 /**
  * Lists of more leases than this take turns. A list grows by megabytes in one slice, and that of an evicted client is
@@ -57,7 +57,7 @@ export function leaseService(calls: Calls) {
       return calls.withHeader({});
     },
 
-    /** Needs the same right as `leaseRevoke`. */
+    /** Needs the same permission as `leaseRevoke`. */
     async leaseRevokeUnused({ id }, options = {}) {
       if (!eviction.isSupported) throw new KvError('UNIMPLEMENTED');
       await calls.write({ type: 'leaseRevokeUnused', id }, options, 'leaseRevoke');
@@ -67,7 +67,7 @@ export function leaseService(calls: Calls) {
     async leaseKeepAlive({ id }, options = {}) {
       const permit = () => permitRenewal(calls, id, options);
       const { ttlSeconds } = await calls.forward(options, (deadlineMs) =>
-        byCurrentRights(calls, options, permit, (client) =>
+        withCurrentPermissions(calls, options, permit, (client) =>
           calls.callLeader({ type: 'keepAlive', id, ...client }, options, 'keepAlive', deadlineMs),
         ),
       );
@@ -81,7 +81,7 @@ export function leaseService(calls: Calls) {
         return calls.withHeader({ id, ttlSeconds: -1, grantedTtlSeconds: 0, keys: [] });
       const permit = () => calls.permit(options, checkUser);
       const { ttlSeconds, grantedTtlSeconds } = await calls.forward(options, (deadlineMs) =>
-        byCurrentRights(calls, options, permit, (client) =>
+        withCurrentPermissions(calls, options, permit, (client) =>
           calls.callLeader({ type: 'timeToLive', id, ...client }, options, 'timeToLive', deadlineMs),
         ),
       );
@@ -125,9 +125,9 @@ function permitRenewal(calls: Calls, id: bigint, options: CallOptions): Promise<
 
 /**
  * Calls the leader in the name of the client that `permit` returns. If the leader refuses that client, this member
- * catches up and judges again. A read barrier before every call would make renewals wait for slow writes.
+ * catches up and checks again. A read barrier before every call would make renewals wait for slow writes.
  */
-async function byCurrentRights<T>(
+async function withCurrentPermissions<T>(
   calls: Calls,
   options: CallOptions,
   permit: () => Promise<Origin>,
@@ -140,8 +140,8 @@ async function byCurrentRights<T>(
       return await ask(isNamed ? { origin } : {});
     } catch (error) {
       const { code } = KvError.from(error);
-      const isAboutRights = UNIDENTIFIED.has(code) || code === 'PERMISSION_DENIED';
-      if (!isAboutRights || retries === NEWER_RIGHTS_RETRIES) throw error;
+      const isAuthError = UNIDENTIFIED.has(code) || code === 'PERMISSION_DENIED';
+      if (!isAuthError || retries === STALE_PERMISSIONS_RETRIES) throw error;
     }
     await calls.barrier(options);
   }
@@ -156,7 +156,7 @@ async function listKeys(calls: Calls, id: bigint, options: CallOptions) {
   const checkFirst: Check = (auth, origin) => runSteps(checkReadAll(auth, origin, first));
   function* list({ auth, leases }: StateMachine, origin: Origin): Steps<{ keys?: readonly Uint8Array[] }> {
     if (!leases.has(id)) return {};
-    // The check is created now, so that it goes by the rights at which the client was identified.
+    // The check is created now, so that it goes by the permissions at which the client was identified.
     const check = checkReadAll(auth, origin, () => batchesOf(keys));
     const keys: readonly Uint8Array[] = yield* leases.keysInSteps(id);
     yield* check;

@@ -9,7 +9,7 @@ export type Attempt = {
   readonly firstMs: number;
 };
 
-export type LineRules = {
+export type BackoffRules = {
   /** This many wrong passwords cause no delay. Each further one doubles the delay. */
   readonly free: number;
   /** The number of attempts that are checked concurrently. */
@@ -19,7 +19,7 @@ export type LineRules = {
 
 type Waiting = {
   readonly attempt: Attempt;
-  /** The failures of its source, in a line that several sources share. */
+  /** The failures of its source, in a queue that several sources share. */
   readonly failures: number;
   readonly sinceMs: number;
   readonly begin: () => void;
@@ -31,9 +31,9 @@ type Order = (a: Waiting, b: Waiting) => number;
 const byRepeats: Order = (a, b) => b.attempt.times - a.attempt.times;
 const bySeniority: Order = (a, b) => a.failures - b.failures || a.attempt.firstMs - b.attempt.firstMs;
 
-/** The maximum number of attempts that wait in one line. */
-export const LINE_MAX = 256;
-/** Clients give up after five seconds, so an attempt loses its place then. */
+/** The maximum number of attempts that wait in one queue. */
+export const QUEUE_MAX = 256;
+/** Clients give up after five seconds, so an attempt leaves the queue then. */
 const PATIENCE_MS = 5000;
 const DELAY_MS = 50;
 /** The delay shrinks so that all waiting attempts are checked within this time, down to the minimum below. */
@@ -42,22 +42,22 @@ const CROWDED_DELAY_MS_MIN = 200;
 
 /**
  * Queues login attempts for one name, and slows down with every wrong password. Before the check, only repetition tells
- * a right password from a guess. So the most repeated attempt goes first, and among equals the oldest. But whoever only
- * wants to keep others out can repeat too. So every second turn goes to the source with the fewest failures, and there to
+ * a correct password from a guess. So the most repeated attempt goes first, and among equals the oldest. But whoever only
+ * wants to keep others out can repeat too. So every second check goes to the source with the fewest failures, and there to
  * the attempt that was first sent longest ago.
  */
-export class GuessLine {
+export class LoginBackoff {
   readonly #clock: Clock;
-  readonly #rules: LineRules;
+  readonly #rules: BackoffRules;
   /** The oldest attempt comes first. */
   readonly #waiting: Waiting[] = [];
   #failures = 0;
   #running = 0;
   #nextMs = 0;
   #isTimed = false;
-  #turns = 0;
+  #started = 0;
 
-  constructor(clock: Clock, rules: LineRules) {
+  constructor(clock: Clock, rules: BackoffRules) {
     this.#clock = clock;
     this.#rules = rules;
   }
@@ -79,15 +79,15 @@ export class GuessLine {
     return new Promise((begin, refuse) => {
       this.#waiting.push({ attempt, failures, sinceMs: this.#clock.nowMs(), begin, refuse });
       this.#proceed();
-      if (this.#waiting.length > LINE_MAX) this.#refuseOne();
+      if (this.#waiting.length > QUEUE_MAX) this.#refuseOne();
     });
   }
 
-  /** `wasRight` is `undefined` if the password could not be checked. */
-  leave(wasRight: boolean | undefined): void {
-    assert(this.#running > 0, 'a login attempt left a line that it had not entered');
+  /** `wasCorrect` is `undefined` if the password could not be checked. */
+  leave(wasCorrect: boolean | undefined): void {
+    assert(this.#running > 0, 'a login attempt left a queue that it had not entered');
     this.#running--;
-    if (wasRight === false) {
+    if (wasCorrect === false) {
       this.#failures++;
       this.#nextMs = Math.max(this.#nextMs, this.#clock.nowMs() + this.#delayMs);
     }
@@ -106,7 +106,7 @@ export class GuessLine {
       if (now < this.#nextMs) return this.#wakeAt(this.#nextMs);
       this.#running++;
       this.#nextMs = now + this.#delayMs;
-      this.#take(this.#turns++ % 2 === 0 ? byRepeats : bySeniority).begin();
+      this.#take(this.#started++ % 2 === 0 ? byRepeats : bySeniority).begin();
     }
   }
 

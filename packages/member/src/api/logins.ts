@@ -32,7 +32,7 @@ export class Logins {
   async logIn({ name, password }: Credentials, options: CallOptions): Promise<string> {
     const endMs = this.deadlineMs(options);
     await this.#calls.barrier(options);
-    let right: string | undefined;
+    let verifiedHash: string | undefined;
     // A login starts over if users or roles change before its token is issued.
     do {
       const { enabled, revision } = this.#auth;
@@ -40,9 +40,9 @@ export class Logins {
       const user = this.#auth.user(name);
       if (user?.noPassword) throw new KvError('AUTH_NO_PASSWORD_USER');
       // A retry need not check the password again if the stored hash is unchanged.
-      if (right === undefined || right !== user?.hashedPassword) {
+      if (verifiedHash === undefined || verifiedHash !== user?.hashedPassword) {
         await this.#checkPassword({ name, password }, user?.hashedPassword, endMs, options);
-        right = user?.hashedPassword;
+        verifiedHash = user?.hashedPassword;
         if (this.#auth.revision !== revision) {
           mark('member: users-changed-during-a-password-check');
           continue;
@@ -89,9 +89,13 @@ export class Logins {
     endMs: number,
     { source, caller }: CallOptions,
   ): Promise<void> {
-    let right: boolean;
+    let isCorrect: boolean;
     try {
-      right = await this.#inTime(this.#guard.check(name, password, hashed, source, caller), endMs, source);
+      isCorrect = await this.#inTime(
+        this.#guard.check(name, password, hashed, source, caller),
+        endMs,
+        source,
+      );
     } catch (error) {
       if (KvError.from(error).code === 'TOO_MANY_LOGINS') {
         const text = 'a login was refused unchecked: too many are waiting, or too many before it were wrong';
@@ -99,7 +103,7 @@ export class Logins {
       }
       throw error;
     }
-    if (right) return;
+    if (isCorrect) return;
     // An unknown name is not logged: it may be a password typed into the wrong field.
     this.#calls.ports.log?.('warn', 'a login was refused', {
       ...(hashed === undefined ? {} : { user: name }),

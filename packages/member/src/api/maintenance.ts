@@ -10,7 +10,7 @@ import {
   storeHashOfView,
 } from '@muster/kv';
 import { NONE } from '@muster/raft';
-import type { StorageUpkeep } from '../host/ports.ts';
+import type { StorageMaintenance } from '../host/ports.ts';
 import type { Member } from '../main-loop/member.ts';
 import { hashKeys, hashView } from '../maintenance/hashing.ts';
 import type { Calls } from './calls.ts';
@@ -22,7 +22,7 @@ export type MaintenanceOptions = {
   readonly storageVersion?: string;
   readonly quotaBytes: number;
   /** Without this port, backups and defragmentation fail with `UNIMPLEMENTED`. */
-  readonly upkeep?: StorageUpkeep;
+  readonly maintenance?: StorageMaintenance;
 };
 
 const STORAGE_VERSION_DEFAULT = '3.7.0';
@@ -32,7 +32,7 @@ const SEMVER = /^\d+\.\d+(\.\d+)?$/;
 export function maintenanceService(calls: Calls, settings: MaintenanceOptions) {
   const { member } = calls;
   return {
-    ...storageCalls(calls, settings.upkeep),
+    ...storageCalls(calls, settings.maintenance),
 
     async status(options = {}) {
       await calls.permit(options, checkUser);
@@ -98,8 +98,8 @@ async function refuseIfFull(member: Member, targetId: bigint): Promise<void> {
 /** Each hash keeps a view of the engine open, and those that get theirs together would all begin in one turn. */
 const HASHES_AT_ONCE = 2;
 
-/** These calls go through the whole store. Rights can change while they wait, so each checks them again afterwards. */
-function storageCalls(calls: Calls, upkeep: StorageUpkeep | undefined) {
+/** These calls go through the whole store. Permissions can change while they wait, so each checks them again afterwards. */
+function storageCalls(calls: Calls, maintenance: StorageMaintenance | undefined) {
   const hashes = new Limiter(HASHES_AT_ONCE);
   let defragmenting = { done: Promise.resolve() };
   const inTurn = async <T>(options: CallOptions, hash: () => Promise<T>): Promise<T> => {
@@ -125,13 +125,13 @@ function storageCalls(calls: Calls, upkeep: StorageUpkeep | undefined) {
     async defragment(options = {}) {
       const origin = await calls.permit(options, checkRoot);
       calls.admit(options);
-      if (!upkeep) throw new KvError('UNIMPLEMENTED');
+      if (!maintenance) throw new KvError('UNIMPLEMENTED');
       const earlier = defragmenting;
       await earlier.done.catch(() => {});
       await calls.permit(options, checkRoot, origin);
       try {
-        // One that began after this request serves it too, so nothing is queued beyond the check of rights.
-        if (defragmenting === earlier) defragmenting = { done: upkeep.defragment() };
+        // One that began after this request serves it too, so nothing is queued beyond the check of permissions.
+        if (defragmenting === earlier) defragmenting = { done: maintenance.defragment() };
         await defragmenting.done;
       } catch (error) {
         throw KvError.from(error);
@@ -142,11 +142,11 @@ function storageCalls(calls: Calls, upkeep: StorageUpkeep | undefined) {
     /** Streams a backup, which etcd calls a snapshot. */
     async *snapshot(options = {}) {
       await calls.permit(options, checkRoot);
-      if (!upkeep) throw new KvError('UNIMPLEMENTED');
+      if (!maintenance) throw new KvError('UNIMPLEMENTED');
       await catchUpIfPossible(calls, options);
       await calls.permit(options, checkRoot);
       try {
-        yield* upkeep.backup(options.signal);
+        yield* maintenance.backup(options.signal);
       } catch (error) {
         throw KvError.from(error);
       }
@@ -155,7 +155,7 @@ function storageCalls(calls: Calls, upkeep: StorageUpkeep | undefined) {
 }
 
 /**
- * Waits until this member has the cluster's newest state, and with it the newest rights. It gives up if the member is
+ * Waits until this member has the cluster's newest state, and with it the newest permissions. It gives up if the member is
  * cut off or its disk is full, because a backup is needed most then. The client's timeout must not shorten the wait.
  */
 async function catchUpIfPossible(calls: Calls, { signal }: CallOptions): Promise<void> {

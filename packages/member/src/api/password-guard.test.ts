@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '@muster/base';
 import { KvError } from '@muster/contract';
-import { LINE_MAX } from './login-backoff.ts';
+import { QUEUE_MAX } from './login-backoff.ts';
 import { PasswordGuard, WAITING_MAX, WAITING_PER_SOURCE_MAX } from './password-guard.ts';
 
 /** Returns a hasher that counts its calls and finishes them when the test says so. */
@@ -104,7 +104,7 @@ test('few hashes run at once, few checks wait for a name and not many in all; wh
       ),
     );
   // Four attempts are being checked and do not count as waiting.
-  const asked = LINE_MAX + 4;
+  const asked = QUEUE_MAX + 4;
   for (let i = 0; i < asked + 2; i++) check('ann', `${i}`);
   for (let i = 0; i < WAITING_MAX; i++) check(`user ${i}`);
   await new Promise((resolve) => setImmediate(resolve));

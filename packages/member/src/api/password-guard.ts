@@ -1,7 +1,7 @@
 import { Limiter } from '@muster/admission';
 import { type Clock, networkOf } from '@muster/base';
 import type { PasswordHasher } from './auth-ports.ts';
-import { type Attempt, GuessLine, type LineRules, tooMany } from './login-backoff.ts';
+import { type Attempt, type BackoffRules, LoginBackoff, tooMany } from './login-backoff.ts';
 
 /** This many different passwords may be pending, in total and per source. A check takes about 60 ms of a core. */
 export const WAITING_MAX = 768;
@@ -13,14 +13,14 @@ const REMEMBERED_MS = 10 * 60_000;
 /** A password that was last sent this long ago is not checked. A client that keeps trying keeps its place. */
 const WANTED_MS = 10_000;
 /** The first rules apply to one name from one source, the second to one name from all unknown sources together. */
-const OWN_RULES: LineRules = { free: 3, atOnce: 4, slowestMs: 1000 };
-const STRANGERS_RULES: LineRules = { free: 30, atOnce: 32, slowestMs: 200 };
+const OWN_RULES: BackoffRules = { free: 3, atOnce: 4, slowestMs: 1000 };
+const STRANGERS_RULES: BackoffRules = { free: 30, atOnce: 32, slowestMs: 200 };
 /** Each map of past failures or successes holds this many records, and forgets the oldest first. */
 const RECORDS_MAX = 4096;
 /** Longer names are stored as a digest, because a request can carry megabytes. */
 const NAME_CHARS_MAX = 64;
 
-type Lines = Map<string, GuessLine>;
+type Lines = Map<string, LoginBackoff>;
 type Misses = Map<string, Set<string>>;
 type Sent = Attempt & { lastMs: number };
 type Asked = { readonly attempt: Sent; readonly answer: Promise<boolean> };
@@ -39,7 +39,7 @@ type Question = {
 /**
  * Checks passwords at a bounded rate. Guesses at one name get slower and slower, and only a few hashes run at once. An
  * unknown name takes as long as a known one. Failures count per source, so an attacker cannot lock others out. Many
- * sources together are slowed too, except those from which the user has logged in before. `GuessLine` protects clients
+ * sources together are slowed too, except those from which the user has logged in before. `LoginBackoff` protects clients
  * that share an address with an attacker.
  *
  * Many services share few passwords and log in together when they restart. So identical attempts share one check, and a
@@ -164,12 +164,12 @@ export class PasswordGuard {
   async #inLine(
     lines: Lines,
     key: string,
-    rules: LineRules,
+    rules: BackoffRules,
     attempt: Attempt,
     look: () => Promise<boolean>,
     failuresOfSource = 0,
   ): Promise<boolean> {
-    const line = lines.get(key) ?? new GuessLine(this.#clock, rules);
+    const line = lines.get(key) ?? new LoginBackoff(this.#clock, rules);
     // Inserting the line again makes it the most recently used.
     lines.delete(key);
     lines.set(key, line);
@@ -231,7 +231,7 @@ export class PasswordGuard {
   }
 }
 
-function isSuspect(key: string, lines: Lines, misses: Misses, { free }: LineRules): boolean {
+function isSuspect(key: string, lines: Lines, misses: Misses, { free }: BackoffRules): boolean {
   return lines.get(key)?.isSlowed || (misses.get(key)?.size ?? 0) >= free;
 }
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { WatchHandle } from '@muster/kv';
-import { lateWatch } from './pending-watch.ts';
+import { pendingWatch } from './pending-watch.ts';
 
 function made() {
   const calls: string[] = [];
@@ -13,7 +13,7 @@ function made() {
     nextRevision: 7,
   };
   let begin: () => void = () => {};
-  const late = lateWatch(
+  const late = pendingWatch(
     new Promise((resolve) => {
       begin = () =>
         resolve(() => {

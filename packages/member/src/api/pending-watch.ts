@@ -1,10 +1,10 @@
 import type { WatchHandle } from '@muster/kv';
 
 /**
- * Returns a handle for a watch whose right is still being checked. `begin` must resolve even for a refused watch.
+ * Returns a handle for a watch whose permission is still being checked. `begin` must resolve even for a refused watch.
  * Canceling sets `caller.over`, so that the check can stop.
  */
-export function lateWatch(begin: Promise<() => WatchHandle>, caller = { over: false }): WatchHandle {
+export function pendingWatch(begin: Promise<() => WatchHandle>, caller = { over: false }): WatchHandle {
   let handle: WatchHandle | undefined;
   let wantsProgress = false;
   void begin.then((start) => {

@@ -5,7 +5,7 @@ import { ManualClock } from '@muster/base';
 import type { CallOptions } from '@muster/kv';
 import { collectionWorkOf, HASHED_CHARS_MAX } from '../../../../test/support/collection-work.ts';
 import type { Member } from '../main-loop/member.ts';
-import { AuthGate } from './authenticator.ts';
+import { Authenticator } from './authenticator.ts';
 import { PLACES } from './token-guard.ts';
 
 const ANN = { username: 'ann', revision: 1 };
@@ -34,7 +34,7 @@ function slowGate() {
     recall: (token: string) => (token === 'known' ? ANN : undefined),
     verify: (token: string) => work(token, token === 'valid' ? ANN : undefined),
   };
-  const gate = new AuthGate(member, signed, async () => {});
+  const gate = new Authenticator(member, signed, async () => {});
   const ask = (token: string, options: CallOptions) =>
     Promise.resolve(gate.identify({ ...options, token })).then(
       () => 'admitted',

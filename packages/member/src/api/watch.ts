@@ -12,7 +12,7 @@ import {
 import { ANY_USER_OF_THE_NAME, reasonAgainstWatch, watchReason } from '../apply/watch-permissions.ts';
 import type { Member } from '../main-loop/member.ts';
 import type { Calls, Check } from './calls.ts';
-import { lateWatch } from './pending-watch.ts';
+import { pendingWatch } from './pending-watch.ts';
 
 /** etcd's Watch service. A watch needs read access to its range for as long as it lasts (see `revokeWatches`). */
 export function watchService(calls: Calls) {
@@ -42,10 +42,10 @@ function open(calls: Calls, request: WatchRequest, sink: WatchSink, options: Cal
     reasonAgainstWatch(member.machine.auth, origin, { key, rangeEnd });
   const refuse = (error: unknown) => member.hub.refuse(sink, watchReason(error));
   const startLate = (origin: Origin) => () => {
-    // The right may have been revoked since the check, when there was no watch to cancel yet.
+    // The permission may have been revoked since the check, when there was no watch to cancel yet.
     const reason = reasonAgainst(origin);
     if (reason === undefined) return start(member, request, sink, options, origin);
-    mark('member: rights-gone-while-a-watch-waited');
+    mark('member: permissions-gone-while-a-watch-waited');
     return member.hub.refuse(sink, reason);
   };
   // A stream outlives its watches, so its caller cannot say whether this one is still wanted.
@@ -64,7 +64,7 @@ function open(calls: Calls, request: WatchRequest, sink: WatchSink, options: Cal
     }
     const check: Check = (auth, now) => checkRead(auth, now, key, request.rangeEnd);
     const begin = calls.permit(asking, check, origin).then(startLate, (error) => () => refuse(error));
-    return lateWatch(begin, asking.caller);
+    return pendingWatch(begin, asking.caller);
   } catch (error) {
     return refuse(error);
   }

@@ -8,15 +8,15 @@ import { revokeWatches } from './watch-permissions.ts';
 type Decoded = ReturnType<typeof decodeCommand>;
 type Applied = { readonly decoded: Decoded; readonly outcome: ApplyOutcome };
 
-/** A command that takes more than one turn of the pump. */
+/** A command that takes more than one iteration of the main loop. */
 type Long = { readonly entry: Entry; readonly decoded: Decoded; readonly steps: Steps<ApplyOutcome> };
 
 /**
  * Applies committed entries in order, in batches bounded by time and count. Each batch is one engine unit, together
  * with the index that it reaches. The queue is bounded by raft's flow control and by `applyLagMax`.
  *
- * A long command gets an engine unit of its own and is suspended between turns of the pump, so that other work goes on.
- * Until it is complete, reads see the state before it, and so does a restart after a crash.
+ * A long command gets an engine unit of its own and is suspended between iterations of the main loop, so that other
+ * work goes on. Until it is complete, reads see the state before it, and so does a restart after a crash.
  */
 export class ApplyLoop {
   readonly #member: Applying;
@@ -26,7 +26,7 @@ export class ApplyLoop {
   /** The leases that queued entries revoke, each with the index of the last such entry. */
   readonly #revoked = new IntegerMap<bigint, number>();
   /** The index of the last queued entry that changes users, roles or authentication. */
-  #rightsIndex = 0;
+  #authChangeIndex = 0;
   /** The newest revision that was published to the watch hub. */
   #revision: number;
 
@@ -46,15 +46,15 @@ export class ApplyLoop {
   }
 
   /** Whether a committed entry that is not applied yet changes users, roles or authentication. */
-  get willChangeRights(): boolean {
-    return this.#rightsIndex > this.#member.meta.index;
+  get willChangePermissions(): boolean {
+    return this.#authChangeIndex > this.#member.meta.index;
   }
 
   push(entries: readonly Entry[]): void {
     for (const entry of entries) {
       this.#queue.push(entry);
       if (entry.type === 'config') continue;
-      if (changesRights(entry.data)) this.#rightsIndex = entry.index;
+      if (changesRights(entry.data)) this.#authChangeIndex = entry.index;
       const lease = revokedLease(entry.data);
       if (lease !== undefined) this.#revoked.set(lease, entry.index);
     }
@@ -96,7 +96,7 @@ export class ApplyLoop {
     let { index, term, confState } = meta;
     let long: Long | undefined;
     let watchCost = 0;
-    // A change of rights ends the batch, so that watches are checked before they get later events.
+    // A change of permissions ends the batch, so that watches are checked before they get later events.
     while (this.#head < end && machine.auth.generation === authBefore) {
       const entry = this.#queue[this.#head] as Entry;
       assert(entry.index === index + 1, () => `applying entry ${entry.index} after ${index}`);
@@ -113,7 +113,7 @@ export class ApplyLoop {
       if (watchCost >= 1 || clock.nowMs() >= endMs) break;
     }
     if (machine.auth.generation !== authBefore && this.#head < end)
-      mark('member: change-of-rights-cuts-a-batch');
+      mark('member: change-of-permissions-cuts-a-batch');
     if (index > meta.index) this.#commit({ index, term, confState }, done, authBefore);
     return long ? this.#goOn(long, endMs) : this.#head < this.#queue.length;
   }

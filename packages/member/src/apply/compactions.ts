@@ -1,6 +1,6 @@
 import type { MemberState } from '../state/member-state.ts';
 
-/** Removes history below the compact revision, one slice per turn of the pump. */
+/** Removes history below the compact revision, one slice per iteration of the main loop. */
 export class Compactions {
   readonly #member: MemberState;
   #waiting: (() => void)[] = [];

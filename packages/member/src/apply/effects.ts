@@ -1,7 +1,7 @@
 import type { ApplyOutcome, Command, Origin } from '@muster/kv';
 import type { Lessor } from '../leases/lessor.ts';
 import type { Membership } from '../membership/membership.ts';
-import type { HandOver } from '../replication/leadership-transfer.ts';
+import type { LeadershipTransfer } from '../replication/leadership-transfer.ts';
 import { confChangeSteps } from '../requests/proposer.ts';
 import type { Requesting } from '../requests/requests.ts';
 import { followTokens, type SimpleTokens } from './simple-tokens.ts';
@@ -11,7 +11,7 @@ export type Applying = Requesting & {
   readonly tokens: SimpleTokens;
   readonly lessor: Lessor;
   readonly membership: Membership;
-  readonly leadership: HandOver;
+  readonly leadership: LeadershipTransfer;
 };
 
 /** Updates tokens and lease deadlines. The client of the command may rely on them as soon as it has its response. */

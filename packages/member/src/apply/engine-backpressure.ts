@@ -6,7 +6,7 @@ import type { MemberState } from '../state/member-state.ts';
  * forces a flush. If that fails, new writes are refused while there is still room to apply committed ones, and reads go
  * on. At the full backlog, applying pauses.
  */
-export class EngineGate {
+export class EngineBackpressure {
   readonly #member: MemberState;
   #asking = false;
 
@@ -15,16 +15,16 @@ export class EngineGate {
   }
 
   /** Whether applying pauses for the engine. */
-  get isClosed(): boolean {
+  get isPaused(): boolean {
     return this.#member.engine.pendingBytes > this.#member.limits.engineBacklogBytesMax;
   }
 
-  /** Returns whether another batch may be applied. The pump calls it in every turn, so at least once per tick. */
-  open(): boolean {
+  /** Returns whether another batch may be applied. The main loop calls it in every iteration, so at least once per tick. */
+  mayApply(): boolean {
     const member = this.#member;
     const bytes = member.engine.pendingBytes;
     if (bytes > member.limits.engineBacklogBytesMax / 2 || member.engineFailure) this.#ask();
-    if (!this.isClosed) return true;
+    if (!this.isPaused) return true;
     mark('member: applying-pauses-for-the-engine');
     return false;
   }

@@ -8,7 +8,7 @@ export const TOKENS_MAX = 65_536;
 /** A token is moved to the end of the eviction order at most once in this time. */
 const TOUCH_MS = 1000;
 
-type Token = { readonly username: string; usedMs: number; placedMs: number };
+type Token = { readonly username: string; usedMs: number; movedMs: number };
 
 /**
  * Holds the tokens that log entries install on every member (docs/internals/etcd-behaviour.md#214-auth). They live only
@@ -32,7 +32,7 @@ export class SimpleTokens {
   install(token: string, username: string): void {
     this.#expire();
     const now = this.#clock.nowMs();
-    this.#tokens.set(token, { username, usedMs: now, placedMs: now });
+    this.#tokens.set(token, { username, usedMs: now, movedMs: now });
     for (const oldest of this.#tokens.keys()) {
       if (this.#tokens.size <= TOKENS_MAX) break;
       this.#tokens.delete(oldest);
@@ -49,8 +49,8 @@ export class SimpleTokens {
       return undefined;
     }
     found.usedMs = now;
-    if (now - found.placedMs >= TOUCH_MS) {
-      found.placedMs = now;
+    if (now - found.movedMs >= TOUCH_MS) {
+      found.movedMs = now;
       this.#tokens.delete(token);
       this.#tokens.set(token, found);
     }

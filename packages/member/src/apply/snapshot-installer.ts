@@ -42,7 +42,7 @@ export class SnapshotInstaller {
     this.#member = member;
   }
 
-  /** While this is true the engine and the log do not match, so the pump must not take a Ready. */
+  /** While this is true the engine and the log do not match, so the main loop must not take a Ready. */
   get busy(): boolean {
     return this.#installing;
   }
@@ -115,7 +115,8 @@ export class SnapshotInstaller {
       // The history of another epoch need not continue the one that the watches have seen.
       const isOtherStore = epoch !== undefined && member.machine.epoch !== epoch;
       if (isOtherStore) member.hub.revoke(() => ERRORS.FOREIGN_EPOCH.text);
-      // Clients can read the new state from now on, and the entries that it stands for may have ended tokens and rights.
+      // Clients can read the new state from now on, and the entries that it stands for may have ended tokens and
+      // permissions.
       if (isOtherStore || member.machine.auth.revision !== authRevision) member.tokens.clear();
       revokeWatches(member);
       member.memoryLog.reset(meta.index, meta.term);

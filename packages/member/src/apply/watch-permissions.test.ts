@@ -5,7 +5,7 @@ import { KvError } from '@muster/contract';
 import type { AuthStore } from '@muster/kv';
 import { reasonAgainstWatch } from './watch-permissions.ts';
 
-test('a change of rights makes no error for each of the watches that it ends', (t) => {
+test('a change of permissions makes no error for each of the watches that it ends', (t) => {
   const from = t.mock.method(KvError, 'from');
   const auth = { enabled: true, revision: 2, user: () => undefined, rightsOf: () => undefined };
   const range = { key: utf8('a'), rangeEnd: utf8('b') };

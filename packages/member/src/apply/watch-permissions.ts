@@ -11,7 +11,7 @@ const CODE_NAMES: Readonly<Record<number, string>> = {
 /** The auth revision of a holder who was never identified: a certificate's name while authentication was off. */
 export const ANY_USER_OF_THE_NAME = 0;
 
-/** Cancels every watch whose user has lost the right to read its range, for example with a role. */
+/** Cancels every watch whose user has lost permission to read its range, for example with a role. */
 export function revokeWatches({ hub, machine }: MemberState): void {
   hub.revoke((holder, range) => reasonAgainstWatch(machine.auth, holder, range));
 }
@@ -22,17 +22,17 @@ export function revokeWatches({ hub, machine }: MemberState): void {
  */
 export function watchReason(thrown: unknown): string {
   const { code, row, message } = KvError.from(thrown);
-  // There was no room to wait for the newest rights. The plain text would mean a limit on watches, which is final.
+  // There was no room to wait for the newest permissions. The plain text would mean a limit on watches, which is final.
   if (code === 'TOO_MANY_REQUESTS') return ERRORS.UNAVAILABLE.text;
   if (row.retryable && row.grpc !== GrpcCode.INVALID_ARGUMENT) return message;
   return `rpc error: code = ${CODE_NAMES[row.grpc] ?? 'Unknown'} desc = ${message}`;
 }
 
-/** One change of rights can end all watches in one turn, which would take over a second with an error for each. */
+/** One change of permissions can end all watches at once, which would take over a second with an error for each. */
 const DENIED = watchReason(new KvError('PERMISSION_DENIED'));
 const NO_USER = watchReason(new KvError('USER_EMPTY'));
 
-/** Returns the cancel reason if the current rights forbid the watch. A changed password does not end a watch. */
+/** Returns the cancel reason if the current permissions forbid the watch. A changed password does not end a watch. */
 export function reasonAgainstWatch(
   auth: AuthStore,
   holder: Origin,
@@ -40,8 +40,8 @@ export function reasonAgainstWatch(
 ): string | undefined {
   if (!auth.enabled || holder === 'internal') return undefined;
   if (holder === 'anonymous') return NO_USER;
-  const rights = isReplaced(auth, holder) ? undefined : auth.rightsOf(holder.username);
-  return rights?.mayRead(range.key, range.rangeEnd) ? undefined : DENIED;
+  const permissions = isReplaced(auth, holder) ? undefined : auth.rightsOf(holder.username);
+  return permissions?.mayRead(range.key, range.rangeEnd) ? undefined : DENIED;
 }
 
 /**

@@ -22,9 +22,9 @@ export type MemberOptions = {
   /** With `isCopy`, this is called when the store has a new epoch or another member leads. */
   readonly onCopySettled?: () => void;
   /** These peers were proven to report this member's removal falsely, because they left with `forceNewCluster`. */
-  readonly strays?: readonly NodeId[];
-  /** Gets the new `strays` whenever they change, to keep them for the next start. */
-  readonly onStrays?: (strays: readonly NodeId[]) => void;
+  readonly splitPeers?: readonly NodeId[];
+  /** Gets the new `splitPeers` whenever they change, to keep them for the next start. */
+  readonly onSplitPeers?: (splitPeers: readonly NodeId[]) => void;
   /** One tick of raft, in milliseconds. */
   readonly heartbeatMs: number;
   readonly electionMs: number;

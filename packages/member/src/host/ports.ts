@@ -96,14 +96,14 @@ export interface PeerTransport {
 }
 
 /** Maintains this member's storage. Only `LocalApi` uses this port, so it may return promises. */
-export interface StorageUpkeep {
+export interface StorageMaintenance {
   /** Streams a backup in the format of `AdminApi.snapshot`. */
   backup(signal?: AbortSignal): AsyncIterable<SnapshotChunk>;
   /** Returns unused storage to the file system. Reads and writes go on meanwhile. */
   defragment(): Promise<void>;
 }
 
-/** Stores checksummed snapshots of the whole replicated state, for members that lag. Raft calls them snapshots. */
+/** Stores checksummed snapshots of the whole replicated state, for members that lag. */
 export interface SnapshotStore {
   /**
    * Writes and syncs a new snapshot that holds at least every engine unit committed so far. `raftMeta` is the snapshot's

@@ -1,11 +1,11 @@
 import type { MemberState } from '../state/member-state.ts';
 import { PrefixQueue } from './prefix-queue.ts';
 
-/** Keys take turns by this many of their first bytes. */
+/** Keys are queued fairly by this many of their first bytes. */
 const NAME_BYTES = 256;
-/** One turn of the pump sorts at most this many leases, and takes at most this many from each lane. */
-const TURN_LEASES = 2048;
-/** The revokes of one lane take at most this share of the places for pending writes. */
+/** One iteration of the main loop sorts at most this many leases, and takes at most this many from each lane. */
+const LEASES_AT_ONCE = 2048;
+/** The revokes of one lane take at most this share of the limit on pending writes. */
 const PENDING_SHARE = 0.1;
 
 /** `granter` is the name of the user who granted the lease, or empty if this leader does not know it. */
@@ -26,8 +26,8 @@ const laneOf = <T>(room: number): Lane<T> => ({ waiting: new PrefixQueue(), room
 /**
  * Decides in which order expired leases are revoked, so that nobody's leases keep another's alive. Leases without keys,
  * with few keys, and with many or long keys each have their own room in the log, which is refilled as fast as revokes
- * are applied. Leases with keys take turns by their first key: permissions confine a user to prefixes, and every leader
- * knows the keys, whereas only the leader of the time knows who granted a lease.
+ * are applied. Leases with keys are served round-robin by their first key: permissions confine a user to prefixes, and
+ * every leader knows the keys, whereas only the leader of the time knows who granted a lease.
  */
 export class Expiries<T extends Expired> {
   readonly #member: MemberState;
@@ -37,7 +37,7 @@ export class Expiries<T extends Expired> {
   readonly #keyless: Lane<T>;
   readonly #light: Lane<T>;
   readonly #slow = laneOf<T>(1);
-  /** Failed revokes keep their room until `retry`, or a lasting refusal would keep the pump busy. */
+  /** Failed revokes keep their room until `retry`, or a lasting refusal would keep the main loop busy. */
   #failed: (() => void)[] = [];
 
   constructor(member: MemberState, revoker: Revoker<T>) {
@@ -57,7 +57,7 @@ export class Expiries<T extends Expired> {
     for (const again of this.#failed.splice(0)) again();
   }
 
-  /** Proposes the revokes that there is room for, and wakes the pump if it leaves work for another turn. */
+  /** Proposes the revokes that there is room for, and wakes the main loop if it leaves work for later. */
   release(): void {
     this.#drain(
       this.#unsorted,
@@ -78,7 +78,7 @@ export class Expiries<T extends Expired> {
     const { clock, limits } = this.#member;
     const endMs = clock.nowMs() + limits.applySliceMs;
     for (let taken = 0; !queue.isEmpty && hasRoom(); taken++) {
-      if (taken === TURN_LEASES || (taken > 0 && clock.nowMs() >= endMs)) return this.#member.wake();
+      if (taken === LEASES_AT_ONCE || (taken > 0 && clock.nowMs() >= endMs)) return this.#member.wake();
       const lease = queue.shift() as T;
       if (this.#revoker.isDue(lease)) handle(lease);
     }

@@ -159,7 +159,7 @@ describe('lessor', () => {
     assert.equal(log.length, 0, 'one that is gone is not ended again');
   });
 
-  test('a new leader starts many leases over several turns, and serves each at once', (t) => {
+  test('a new leader starts many leases over several event-loop iterations, and serves each at once', (t) => {
     const { leases, lessor, clock, log, pass } = harness();
     for (let id = 1n; id <= 10_000n; id++) leases.grant(id, id === 9999n ? 2 : 60);
     const { mock } = t.mock.method(clock, 'nowMs');
@@ -188,7 +188,7 @@ describe('lessor', () => {
     assert.ok(leases.list().every((lease) => lease.remainingTtlSeconds > 0));
   });
 
-  test('leases without keys take turns by granter, and by the magnitude of their TTL', () => {
+  test('leases without keys are served round-robin by granter, and by the magnitude of their TTL', () => {
     const { leases, log, lessor, clock, tick } = harness();
     lessor.promote();
     const grant = (id: bigint, ttlSeconds: number, granter: string) =>

@@ -4,7 +4,7 @@ import type { Command, Lease } from '@muster/kv';
 import type { Requesting } from '../requests/requests.ts';
 import { Expiries } from './expiries.ts';
 import { incarnationOf } from './incarnations.ts';
-import { Slots } from './timer-wheel.ts';
+import { TimerWheel } from './timer-wheel.ts';
 
 type Deadline = {
   readonly id: bigint;
@@ -32,7 +32,7 @@ const POSTPONED_MS = 1000;
 const POSTPONED_SPACING_MS = 0.125;
 /** The log counts as stuck once an entry has waited this long for its commit. */
 const STUCK_MS = 500;
-/** A new leader starts this many deadlines in one turn of the event loop. */
+/** A new leader starts this many deadlines in one event-loop iteration. */
 const STARTED_AT_ONCE = 2048;
 /** A leader change may extend a long lease by up to this share of its remaining time. */
 const UNCHECKED_SHARE = 0.01;
@@ -54,7 +54,7 @@ export class Lessor {
   readonly #member: Requesting;
   readonly #deadlines = new IntegerMap<bigint, Deadline>();
   /** Groups deadlines by when they are due. Replaced ones leave at once, since their slot may be years ahead. */
-  readonly #slots = new Slots<Deadline>();
+  readonly #slots = new TimerWheel<Deadline>();
   /** All slots before this one are empty. */
   #slot = 0;
   #expiries: Expiries<Deadline>;
@@ -84,7 +84,7 @@ export class Lessor {
     this.#inheritSome(STARTED_AT_ONCE);
   }
 
-  /** A million leases take a second, so this goes on in later turns. Their time starts later then, which is safe. */
+  /** A million leases take a second, so this continues in later iterations. Starting their time later is safe. */
   #inheritSome(count: number): void {
     const leases = this.#inherited;
     if (leases === undefined) return;
@@ -98,7 +98,7 @@ export class Lessor {
     });
   }
 
-  /** Starts the deadline of an inherited lease if its turn has not come yet. */
+  /** Starts the deadline of an inherited lease that `#inheritSome` has not reached yet. */
   #deadlineOf(id: bigint): Deadline | undefined {
     const known = this.#deadlines.get(id);
     const lease = known === undefined && this.#inherited && this.#member.machine.leases.get(id);
@@ -210,7 +210,7 @@ export class Lessor {
     if (due.length > 0) this.#checkpoint(due, now);
   }
 
-  /** Proposes the revokes of expired leases, as far as there is room. The pump calls it in every turn. */
+  /** Proposes the revokes of expired leases, as far as there is room. The main loop calls it in every iteration. */
   revokeExpired(): void {
     if (this.#primary) this.#expiries.release();
   }

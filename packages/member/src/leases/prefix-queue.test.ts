@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { Prng } from '@muster/base';
 import { PrefixQueue } from './prefix-queue.ts';
 
-test('a flood under one prefix takes every other turn at most, however its names branch', () => {
+test('a flood under one prefix is served every other time at most, however its names branch', () => {
   for (const other of ['/s/orders', '/s/an', '/s/anm', '', 'z']) {
     const queue = new PrefixQueue<string>();
     for (let i = 0; i < 5000; i++) queue.push(`/s/ann${i.toString(i % 2 ? 2 : 36)}`, 'flood');

@@ -1,5 +1,5 @@
-/** Names are not told apart below a branch that gets only one turn in this many, which limits the size of the tree. */
-const RAREST_TURN = 1024;
+/** Names are not told apart below a branch that gets one part in this many, which limits the size of the tree. */
+const SHARE_DIVISOR_MAX = 1024;
 
 type Link<T> = { readonly item: T; next: Link<T> | undefined };
 
@@ -15,8 +15,8 @@ type Branch<T> = {
 const branchOf = <T>(part: string): Branch<T> => ({ part, branches: [], first: undefined, last: undefined });
 
 /**
- * A queue of named items in which prefixes take turns: wherever names diverge, each continuation is served in turn.
- * Any number of items under one prefix therefore takes at most every other turn from an item outside it, and nobody has
+ * A queue of named items that is fair among prefixes: wherever names diverge, the continuations are served round-robin.
+ * Any number of items under one prefix therefore at most alternates with an item outside it, and nobody has
  * to say where that prefix ends. Items of the same name keep their order.
  */
 export class PrefixQueue<T> {
@@ -40,8 +40,8 @@ export class PrefixQueue<T> {
 
   #leafFor(name: string): Branch<T> {
     let node = this.#root;
-    for (let at = 0, turns = 1; ; ) {
-      const initial = turns < RAREST_TURN ? name[at] : undefined;
+    for (let at = 0, divisor = 1; ; ) {
+      const initial = divisor < SHARE_DIVISOR_MAX ? name[at] : undefined;
       const next = node.branches.find(({ part }) => part[0] === initial);
       if (next === undefined) {
         const leaf = branchOf<T>(initial === undefined ? '' : name.slice(at));
@@ -52,7 +52,7 @@ export class PrefixQueue<T> {
       let shared = 1;
       while (shared < next.part.length && next.part[shared] === name[at + shared]) shared++;
       at += shared;
-      turns *= node.branches.length;
+      divisor *= node.branches.length;
       if (shared < next.part.length || (next.first && at < name.length)) split(next, shared);
       else if (next.first) return next;
       node = next;

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '@muster/base';
-import { Slots } from './timer-wheel.ts';
+import { TimerWheel } from './timer-wheel.ts';
 
 type Item = { readonly id: number; slot: number; next: Item | undefined; previous: Item | undefined };
 
 test('slots hold what was added and not removed, in the order of arrival', () => {
   const prng = new Prng(1);
-  const slots = new Slots<Item>();
+  const slots = new TimerWheel<Item>();
   const items = Array.from(
     { length: 12 },
     (_, id): Item => ({ id, slot: 0, next: undefined, previous: undefined }),

@@ -1,13 +1,13 @@
 import { IntegerMap } from '@muster/base';
 
-/** These fields belong to `Slots`. `next` and `previous` are `undefined` while the item is in no slot. */
+/** These fields belong to `TimerWheel`. `next` and `previous` are `undefined` while the item is in no slot. */
 type Slotted<T> = { slot: number; next: T | undefined; previous: T | undefined };
 
 /**
  * Groups items by a number, in the order of their arrival. An item can leave in constant time. Each slot is a ring of
  * its items, because a `Set` for each would double the memory of leases that all end at different times.
  */
-export class Slots<T extends Slotted<T>> {
+export class TimerWheel<T extends Slotted<T>> {
   readonly #firsts = new IntegerMap<number, T>();
 
   /** The item must not be in a slot. */

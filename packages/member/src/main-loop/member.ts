@@ -2,20 +2,20 @@ import { assert, type Timer } from '@muster/base';
 import { NONE, type Ready, type SoftState } from '@muster/raft';
 import { ApplyLoop } from '../apply/apply-loop.ts';
 import { Compactions } from '../apply/compactions.ts';
-import { EngineGate } from '../apply/engine-backpressure.ts';
+import { EngineBackpressure } from '../apply/engine-backpressure.ts';
 import { SimpleTokens } from '../apply/simple-tokens.ts';
 import { SnapshotInstaller } from '../apply/snapshot-installer.ts';
 import { resolveLimits } from '../host/limits.ts';
 import type { MemberOptions } from '../host/options.ts';
 import { Lessor } from '../leases/lessor.ts';
 import { StoreEpoch } from '../maintenance/epoch.ts';
-import { Admission } from '../membership/join-check.ts';
+import { JoinCheck } from '../membership/join-check.ts';
 import { LeaderWatchdog } from '../membership/leader-watchdog.ts';
 import { Membership } from '../membership/membership.ts';
 import { Publisher } from '../membership/publisher.ts';
 import { DiskStalls } from '../replication/disk-stalls.ts';
-import { HandOver } from '../replication/leadership-transfer.ts';
-import { trimLog } from '../replication/log-compaction.ts';
+import { LeadershipTransfer } from '../replication/leadership-transfer.ts';
+import { compactLog } from '../replication/log-compaction.ts';
 import { Persister } from '../replication/persister.ts';
 import { recover } from '../replication/recovery.ts';
 import { SnapshotSender } from '../replication/snapshot-sender.ts';
@@ -24,23 +24,24 @@ import { Proposer } from '../requests/proposer.ts';
 import { ReadBarrier } from '../requests/read-barrier.ts';
 import { failRequests } from '../requests/requests.ts';
 import { MemberState } from '../state/member-state.ts';
-import { PeerAnswers } from './peer-call-handler.ts';
+import { PeerCallHandler } from './peer-call-handler.ts';
 import { onPeerEvent } from './peer-events.ts';
 
-/** Rounds of taking a `Ready` and applying after which a turn yields to the event loop. */
+/** Rounds of taking a `Ready` and applying after which an iteration yields to the event loop. */
 const ROUNDS_MAX = 4;
 
 /**
- * One cluster member: its parts, and the pump that drives them. Clients, peers, the disk and the clock only queue work
- * and call `wake`. A turn then proposes the queued writes, carries out what raft asks for, and applies what is committed.
+ * One cluster member: its parts, and the main loop that drives them. Clients, peers, the disk and the clock only queue work
+ * and call `wake`. An iteration then proposes the queued writes, carries out what raft asks for, and applies what is
+ * committed.
  */
 export class Member extends MemberState {
-  readonly leadership: HandOver = new HandOver(this);
+  readonly leadership: LeadershipTransfer = new LeadershipTransfer(this);
   readonly proposer: Proposer = new Proposer(this, this.leadership);
   readonly reads: ReadBarrier = new ReadBarrier(this);
-  readonly memberCalls: MemberCalls = new MemberCalls(this, new PeerAnswers(this));
+  readonly memberCalls: MemberCalls = new MemberCalls(this, new PeerCallHandler(this));
   readonly lessor: Lessor = new Lessor(this);
-  readonly admission: Admission = new Admission(this);
+  readonly joinCheck: JoinCheck = new JoinCheck(this);
   readonly membership: Membership = new Membership(this);
   readonly publisher: Publisher = new Publisher(this);
   readonly watchdog: LeaderWatchdog = new LeaderWatchdog(this);
@@ -48,7 +49,7 @@ export class Member extends MemberState {
   readonly persister: Persister = new Persister(this);
   readonly snapshotSender: SnapshotSender = new SnapshotSender(this);
   readonly applyLoop: ApplyLoop = new ApplyLoop(this);
-  readonly engineGate: EngineGate = new EngineGate(this);
+  readonly backpressure: EngineBackpressure = new EngineBackpressure(this);
   readonly installer: SnapshotInstaller = new SnapshotInstaller(this);
   readonly compactions: Compactions = new Compactions(this);
   readonly tokens: SimpleTokens = new SimpleTokens(this.clock, this.options.tokenTtlSeconds);
@@ -82,19 +83,19 @@ export class Member extends MemberState {
     this.membership.refresh();
     this.#lastTickMs = this.clock.nowMs();
     this.#scheduleTick();
-    this.admission.start();
+    this.joinCheck.start();
   }
 
   /** Passes leadership to another voter if this member leads. Calls `done` after an election timeout at the latest. */
-  handOver(done: () => void): void {
-    this.leadership.toAnother(done);
+  transferLeadership(done: () => void): void {
+    this.leadership.toSuccessor(done);
     this.wake();
   }
 
-  /** Hands leadership over, fails all waiting requests and flushes the engine. The caller closes the ports. */
+  /** Transfers leadership, fails all waiting requests and flushes the engine. The caller closes the ports. */
   stop(done: () => void): void {
     if (this.phase !== 'running') return done();
-    this.handOver(() => this.installer.whenIdle(() => this.#stop(done)));
+    this.transferLeadership(() => this.installer.whenIdle(() => this.#stop(done)));
   }
 
   #stop(done: () => void): void {
@@ -110,11 +111,11 @@ export class Member extends MemberState {
     });
   }
 
-  protected turn(): void {
+  protected runOnce(): void {
     const { raft, installer, proposer, publisher, applyLoop } = this;
     if (installer.busy) return;
     this.epoch.run();
-    if (publisher.fresh && !this.admission.isWary) publisher.run();
+    if (publisher.fresh && !this.joinCheck.isFreshlyRestored) publisher.run();
     this.lessor.revokeExpired();
     if (this.soft.leader !== NONE) proposer.proposeQueued();
     const startedMs = this.clock.nowMs();
@@ -122,7 +123,7 @@ export class Member extends MemberState {
     for (let round = 1; ; round++) {
       while (raft.hasReady && !installer.busy) this.#onReady(raft.takeReady());
       if (installer.busy) return;
-      const more = this.engineGate.open() && applyLoop.run();
+      const more = this.backpressure.mayApply() && applyLoop.run();
       if (!more && !raft.hasReady) break;
       const isOver = this.clock.nowMs() - startedMs >= 2 * this.limits.applySliceMs;
       if (round === ROUNDS_MAX || isOver || applyLoop.busy) return this.wake();
@@ -130,7 +131,7 @@ export class Member extends MemberState {
     // A long command that the gate has paused still holds the open engine unit.
     if (!applyLoop.busy && this.compactions.step()) this.wake();
     if (this.soft.leader !== NONE && proposer.hasRoom) this.wake();
-    trimLog(this);
+    compactLog(this);
   }
 
   #onReady(ready: Ready): void {
@@ -174,8 +175,8 @@ export class Member extends MemberState {
     const since = now - this.#lastTickMs;
     this.#lastTickMs = now;
     this.counters.onTick(since, this.isLeader);
-    if (this.admission.admitted) this.raft.tick();
-    this.admission.ask();
+    if (this.joinCheck.admitted) this.raft.tick();
+    this.joinCheck.ask();
     this.proposer.expire(now);
     this.proposer.retryUnsent();
     this.reads.sweep(now);
@@ -183,12 +184,12 @@ export class Member extends MemberState {
     this.lessor.tick();
     this.watchdog.tick(now);
     this.membership.tick();
-    if (this.isLeader && this.diskFull !== undefined) this.leadership.giveUp();
+    if (this.isLeader && this.diskFull !== undefined) this.leadership.stepDown();
     this.#diskStalls.tick();
     this.persister.retry();
     this.installer.onTick(now);
     this.epoch.tick();
-    if (!this.installer.busy && !this.admission.isWary) this.publisher.run();
+    if (!this.installer.busy && !this.joinCheck.isFreshlyRestored) this.publisher.run();
     this.wake();
     this.#scheduleTick();
   }

@@ -15,7 +15,7 @@ type LeaderCall = LeaseCall | Extract<MemberCall, { type: 'learnerReady' }>;
  * Answers calls from members, including this one. Only the leader answers about leases. Like etcd 3.6 it first confirms
  * its leadership with a read-index round, so that a deposed leader renews nothing. Many renewals share one round.
  */
-export class PeerAnswers {
+export class PeerCallHandler {
   readonly #member: Member;
   /** The running hashes by revision. A peer that repeats its call shares the running one. */
   readonly #hashes = new Map<number, Promise<HashKvResult>>();
@@ -54,7 +54,7 @@ export class PeerAnswers {
   }
 
   /**
-   * A user's right to a lease is read from its keys, and calls arrive and are confirmed by the hundred. Such checks
+   * A user's permission for a lease is read from its keys, and calls arrive and are confirmed by the hundred. Such checks
    * therefore share the thread's slices, in which users take turns as addresses do.
    */
   #inTurn(call: LeaderCall, done: Done, work: () => void): void {
@@ -84,7 +84,7 @@ export class PeerAnswers {
     this.#member.reads.wait(undefined, confirmed, { isUnaffected });
   }
 
-  /** Returns a function that tells whether all keys and rights are still as they are now. */
+  /** Returns a function that tells whether all keys and permissions are still as they are now. */
   #sinceNow(): () => boolean {
     const { machine } = this.#member;
     const { currentRevision } = machine;
@@ -110,7 +110,7 @@ export class PeerAnswers {
     );
   }
 
-  /** Refuses a client that was identified by other rights than the leader's, or that may not renew the lease. */
+  /** Refuses a client that was identified by other permissions than the leader's, or that may not renew the lease. */
   #refusal({ type, id, origin }: LeaseCall): MemberAnswer | undefined {
     if (origin === undefined) return undefined;
     const { auth, leases } = this.#member.machine;
@@ -124,12 +124,12 @@ export class PeerAnswers {
   }
 
   /**
-   * Whether the lease exists, and the committed entries leave it and all rights as they are. Its renewal then need not
+   * Whether the lease exists, and the committed entries leave it and all permissions as they are. Its renewal then need not
    * wait for a slow write.
    */
   #outlastsQueue(id: bigint): boolean {
     const { machine, applyLoop } = this.#member;
-    return machine.leases.has(id) && !applyLoop.willRevoke(id) && !applyLoop.willChangeRights;
+    return machine.leases.has(id) && !applyLoop.willRevoke(id) && !applyLoop.willChangePermissions;
   }
 
   #sharedHash(revision: number): Promise<HashKvResult> {

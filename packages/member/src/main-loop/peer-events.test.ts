@@ -5,7 +5,7 @@ import { standIn } from '../../test/stand-in.ts';
 import { onPeerEvent } from './peer-events.ts';
 
 test('a proposed membership change that cannot be decoded is left for raft to refuse', (t) => {
-  const member = standIn({}, { admission: { heeds: () => true }, leadership: { beforeChange() {} } });
+  const member = standIn({}, { joinCheck: { acceptsFrom: () => true }, leadership: { beforeChange() {} } });
   const step = t.mock.method(member.raft, 'step', () => {});
   const message = {
     type: 'propose',

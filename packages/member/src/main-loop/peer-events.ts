@@ -6,13 +6,13 @@ import type { Member } from './member.ts';
 /** Routes an event of the peer transport to the part that handles it. */
 export function onPeerEvent(member: Member, event: PeerEvent): void {
   if (member.phase !== 'running') return;
-  const { raft, admission } = member;
+  const { raft, joinCheck } = member;
   switch (event.type) {
     case 'message':
       onMessage(member, event.from, event.message);
       break;
     case 'snapshotReceived':
-      if (!admission.heeds(event.from)) break;
+      if (!joinCheck.acceptsFrom(event.from)) break;
       member.installer.onReceived(event.message.snapshot.index, event.name);
       raft.step(event.message);
       break;
@@ -22,7 +22,7 @@ export function onPeerEvent(member: Member, event: PeerEvent): void {
       member.leadership.onChange();
       break;
     case 'connected':
-      admission.ask(event.peer);
+      joinCheck.ask(event.peer);
       member.membership.onConnected(event.peer);
       break;
     case 'removed':
@@ -36,12 +36,12 @@ function onMessage(member: Member, from: NodeId, message: PeerMessage): void {
   if (message.type === 'raft') return onRaftMessage(member, message.message);
   const { type, id, body } = message;
   if (type === 'request') member.memberCalls.onRequest(from, id, body);
-  else if (!member.admission.onResponse(from, id, body)) member.memberCalls.onResponse(from, id, body);
+  else if (!member.joinCheck.onResponse(from, id, body)) member.memberCalls.onResponse(from, id, body);
 }
 
 function onRaftMessage(member: Member, message: Message): void {
-  const { admission, memoryLog, limits } = member;
-  if (!admission.heeds(message.from)) return mark('member: raft-message-before-admission');
+  const { joinCheck, memoryLog, limits } = member;
+  if (!joinCheck.acceptsFrom(message.from)) return mark('member: raft-message-before-the-join-check');
   // Dropping the entries is the backpressure: the leader waits for an acknowledgement.
   if (message.type === 'append' && message.entries.length > 0 && memoryLog.byteSize > limits.logBytesMax) {
     return mark('member: append-dropped-for-a-full-log');

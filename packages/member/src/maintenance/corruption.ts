@@ -4,7 +4,7 @@ import type { HashKvResult } from '@muster/kv';
 import type { NodeId } from '@muster/raft';
 import type { MemberLog } from '../host/ports.ts';
 import type { Requesting } from '../requests/requests.ts';
-import { type Answer, deviating } from './hash-mismatch.ts';
+import { type Answer, mismatchedMembers } from './hash-mismatch.ts';
 import { hashKeys } from './hashing.ts';
 
 /** An empty store has this revision. */
@@ -89,7 +89,7 @@ export class CorruptionMonitor {
     const others = await Promise.all(this.#others().map((id) => this.#ask(id, at)));
     const answers = [own, ...others.filter((other) => other !== undefined)];
     const comparable = answers.filter(({ result }) => isComparable(own.result, result));
-    for (const id of deviating(comparable, this.#others().length + 1)) await this.#raise(id, at);
+    for (const id of mismatchedMembers(comparable, this.#others().length + 1)) await this.#raise(id, at);
   }
 
   async #checkCompaction(): Promise<void> {

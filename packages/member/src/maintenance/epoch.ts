@@ -49,7 +49,7 @@ export class StoreEpoch {
     return this.#member.options.transport.oldestProtocol() >= KNOWN_SINCE;
   }
 
-  /** Proposes an epoch as soon as this member leads a store without one. The pump calls it in every turn. */
+  /** Proposes an epoch as soon as this member leads a store without one. The main loop calls it in every iteration. */
   run(): void {
     if (this.#member.isLeader && this.#wasElectedWithCopy) this.#mayLackWrites = true;
     if (this.#mayLackWrites && this.#member.soft.leader !== NONE && !this.#member.isLeader)

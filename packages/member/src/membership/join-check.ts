@@ -24,16 +24,16 @@ class DataLost extends Error {
  * So every connected peer must answer, and the others get an election timeout to connect. The voters may also have
  * changed since this member was configured: the newest answer that lists it as a member decides.
  */
-export class Admission {
+export class JoinCheck {
   readonly #member: Host;
   readonly #requestId: number;
   /** The configured voters, and every peer that has connected since. */
   readonly #asked: Set<NodeId>;
-  readonly #strangerTo = new Set<NodeId>();
+  readonly #unknownTo = new Set<NodeId>();
   #view: View;
   #sinceMs: number | undefined;
   #state: 'asking' | 'admitted' | 'refused';
-  #wary: boolean;
+  #freshlyRestored: boolean;
   #hasWarned = false;
 
   constructor(member: Host) {
@@ -45,7 +45,7 @@ export class Admission {
     this.#requestId = member.firstRequestId();
     const isEmpty = member.isBlankAt(member.memoryLog.lastIndex);
     this.#state = isEmpty && this.#asked.size > 0 ? 'asking' : 'admitted';
-    this.#wary = isEmpty && member.machine.epochs.length > 0;
+    this.#freshlyRestored = isEmpty && member.machine.epochs.length > 0;
   }
 
   get admitted(): boolean {
@@ -56,13 +56,13 @@ export class Admission {
    * A restored member has only the epoch that it shares with an earlier restore, until it applies a new one. Until then
    * it asks every peer that connects. It must not publish its URLs meanwhile, or its own cluster would know it too.
    */
-  get isWary(): boolean {
-    return (this.#wary &&= !this.#member.epoch.settled);
+  get isFreshlyRestored(): boolean {
+    return (this.#freshlyRestored &&= !this.#member.epoch.settled);
   }
 
   /** Whether raft may hear from this peer. */
-  heeds(peer: NodeId): boolean {
-    return this.admitted && (!this.isWary || this.#strangerTo.has(peer));
+  acceptsFrom(peer: NodeId): boolean {
+    return this.admitted && (!this.isFreshlyRestored || this.#unknownTo.has(peer));
   }
 
   /** Takes part in raft if the member is admitted, and asks the others if not. A lone voter campaigns at once. */
@@ -78,17 +78,17 @@ export class Admission {
     if (!this.#isAsking) return;
     this.#sinceMs ??= this.#member.clock.nowMs();
     if (connected !== undefined) this.#asked.add(connected);
-    // Another process may have taken the peer's place.
-    if (connected !== undefined && this.admitted) this.#strangerTo.delete(connected);
+    // Another process may have replaced the peer.
+    if (connected !== undefined && this.admitted) this.#unknownTo.delete(connected);
     const body = encodeCall({ type: 'isKnown', id: this.#member.id });
     for (const peer of this.#asked) {
-      if (this.#strangerTo.has(peer)) continue;
+      if (this.#unknownTo.has(peer)) continue;
       this.#member.options.transport.send(peer, { type: 'request', id: this.#requestId, body });
     }
-    this.#judge();
+    this.#decide();
   }
 
-  /** Returns whether the response belongs to the admission request. */
+  /** Returns whether the response belongs to this check's request. */
   onResponse(from: NodeId, id: number, body: Uint8Array): boolean {
     if (id !== this.#requestId) return false;
     const answer = this.#isAsking ? decoded(body) : undefined;
@@ -103,34 +103,34 @@ export class Admission {
       this.#member.options.onFatal(new DataLost(refusalText(this.#member, from)));
       return true;
     }
-    this.#strangerTo.add(from);
+    this.#unknownTo.add(from);
     if (answer.index > this.#view.index && answer.voters.length > 0) {
       mark('member: newer-word-on-who-the-voters-are');
       this.#view = answer;
     }
-    this.#judge();
+    this.#decide();
     return true;
   }
 
   get #isAsking(): boolean {
-    return this.#state === 'asking' || (this.admitted && this.isWary);
+    return this.#state === 'asking' || (this.admitted && this.isFreshlyRestored);
   }
 
   /** This member may have voted in the new cluster by now, so it stays. The transport will soon refuse the peer. */
   #ignore(peer: NodeId): void {
-    this.#strangerTo.delete(peer);
+    this.#unknownTo.delete(peer);
     if (this.#hasWarned) return;
     this.#hasWarned = true;
     const text = 'a peer from an earlier restore of the same backup is ignored: stop it, and restore it too';
     this.#member.options.log('warn', text, { peer: peer.toString(16) });
   }
 
-  #judge(): void {
+  #decide(): void {
     if (this.admitted) return;
     const others = this.#view.voters.filter((id) => id !== this.#member.id);
-    const heard = others.filter((id) => this.#strangerTo.has(id)).length;
+    const heard = others.filter((id) => this.#unknownTo.has(id)).length;
     if (heard < Math.ceil(others.length / 2)) return;
-    const silent = [...this.#asked].filter((id) => !this.#strangerTo.has(id));
+    const silent = [...this.#asked].filter((id) => !this.#unknownTo.has(id));
     if (silent.some((id) => this.#member.isConnected(id))) return;
     const now = this.#member.clock.nowMs();
     if (silent.length > 0 && now - (this.#sinceMs ?? now) < this.#member.options.electionMs) {

@@ -110,7 +110,7 @@ export class LeaderWatchdog {
   }
 
   #onLate(): void {
-    // Nobody is ahead of the only voter, so its watches have no better place.
+    // Nobody is ahead of the only voter, so no other member could serve its watches better.
     if (this.#member.isLeader && this.#member.raft.confState.voters.length === 1) return;
     if (++this.#lateReads !== LATE_READS_MAX) return;
     mark('member: falls-behind-its-leader');

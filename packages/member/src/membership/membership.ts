@@ -17,7 +17,7 @@ export class Membership {
   /** These peers reported the member's removal while a majority still worked with the member. */
   readonly #doubted = new Set<NodeId>();
   /** The reports of these peers were proven false. */
-  readonly #strays: Set<NodeId>;
+  readonly #splitPeers: Set<NodeId>;
   readonly #reported = new Set<NodeId>();
   #isChecking = false;
   #departure: Timer | undefined;
@@ -31,7 +31,7 @@ export class Membership {
 
   constructor(member: Parts) {
     this.#member = member;
-    this.#strays = new Set(member.options.strays);
+    this.#splitPeers = new Set(member.options.splitPeers);
   }
 
   /** Returns the members. A joining member uses the list from its peers until it has received the state. */
@@ -101,7 +101,7 @@ export class Membership {
    * member that is part of a majority does not believe it.
    */
   onToldOfRemoval(peer: NodeId): void {
-    if (this.#strays.has(peer)) return this.#reportStray(peer);
+    if (this.#splitPeers.has(peer)) return this.#reportSplitPeer(peer);
     if (!this.#member.removed) {
       if (!this.#member.watchdog.hasMajority) return this.#believe(peer);
       mark('member: majority-does-not-believe-in-its-removal');
@@ -118,7 +118,7 @@ export class Membership {
   /** A peer that accepts this member again has got its former data back. */
   onConnected(peer: NodeId): void {
     this.#reported.delete(peer);
-    if (this.#strays.delete(peer)) this.#member.options.onStrays?.([...this.#strays]);
+    if (this.#splitPeers.delete(peer)) this.#member.options.onSplitPeers?.([...this.#splitPeers]);
   }
 
   /** Tries to disprove a doubted removal, and believes it if the member loses its majority before that. */
@@ -137,16 +137,16 @@ export class Membership {
       if (error !== undefined || this.#removedMembers().has(this.#member.id)) return;
       mark('member: report-of-removal-disproved');
       this.#doubted.delete(peer);
-      this.#strays.add(peer);
-      this.#member.options.onStrays?.([...this.#strays]);
-      this.#reportStray(peer);
+      this.#splitPeers.add(peer);
+      this.#member.options.onSplitPeers?.([...this.#splitPeers]);
+      this.#reportSplitPeer(peer);
     });
   }
 
-  #reportStray(peer: NodeId): void {
+  #reportSplitPeer(peer: NodeId): void {
     if (this.#reported.has(peer)) return;
     this.#reported.add(peer);
-    this.#member.options.log('error', STRAY_TEXT, { by: peer.toString(16) });
+    this.#member.options.log('error', SPLIT_PEER_TEXT, { by: peer.toString(16) });
   }
 
   #believe(peer: NodeId): void {
@@ -188,6 +188,6 @@ export class Membership {
 /** This is etcd's text. */
 export const REMOVED_TEXT = 'the member has been permanently removed from the cluster';
 
-const STRAY_TEXT =
+const SPLIT_PEER_TEXT =
   'a member says that this one was removed, but there is a majority with it: was that member started with ' +
   '--force-new-cluster? Stop it, empty its data directory, and add it again';

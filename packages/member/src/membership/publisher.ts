@@ -26,7 +26,7 @@ export class Publisher {
 
   run(): void {
     const { soft, applied, machine, proposer, options } = this.#member;
-    // The log must have entries first: `Admission` takes a published member with an empty log for one that lost its data.
+    // The log must have entries first: `JoinCheck` takes a published member with an empty log for one that lost its data.
     if (this.#state !== 'due' || soft.leader === NONE || this.#member.isBlankAt(applied)) return;
     const { id, name, clientUrls } = options;
     const known = machine.members().find((member) => member.id === id);

@@ -5,7 +5,7 @@ import type { Requesting } from '../requests/requests.ts';
  * Resolves with whether `needed` of the members answer within `timeoutMs` that they can write, as soon as that is known.
  * An open connection proves less: that of a frozen process or a dead machine stays up for seconds.
  */
-export function enoughAnswer(
+export function probeQuorum(
   member: Requesting,
   ids: readonly NodeId[],
   needed: number,

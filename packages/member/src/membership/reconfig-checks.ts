@@ -8,7 +8,7 @@ const HEALTHY_MS = 5000;
 /** A learner may be promoted once it has this share of the leader's log (etcd: 90 %). */
 const READY_SHARE = 0.9;
 
-/** Every member stores these URLs, sends them in handshakes and dials them in turn, so their number is bounded. */
+/** Every member stores these URLs, sends them in handshakes and dials them round-robin, so their number is bounded. */
 const URLS_MAX = 16;
 /** A name in the DNS has at most 253 characters. Nothing can be dialled at port 0. */
 const PEER_URL = /^https?:\/\/(?:\[[0-9a-fA-F:.]{2,45}\]|[\p{L}\p{N}._-]{1,253}):(?!0+$)\d{1,5}$/u;

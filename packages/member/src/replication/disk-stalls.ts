@@ -1,11 +1,11 @@
 import { mark } from '@muster/base';
 import type { MemberState } from '../state/member-state.ts';
-import type { HandOver } from './leadership-transfer.ts';
+import type { LeadershipTransfer } from './leadership-transfer.ts';
 
 type Parts = MemberState & {
-  readonly engineGate: { readonly isClosed: boolean };
+  readonly backpressure: { readonly isPaused: boolean };
   readonly installer: { readonly busy: boolean };
-  readonly leadership: HandOver;
+  readonly leadership: LeadershipTransfer;
 };
 
 /** The log stalls if it lacks a committed entry for this long, or for two election timeouts if that is longer. */
@@ -15,9 +15,9 @@ const ENGINE_PATIENCE = 5;
 
 /**
  * Notices a disk that hangs without reporting an error. Heartbeats do not wait for the disk, so a leader with such a
- * disk would keep its place, although it applies nothing and renews no lease. It hands leadership over instead.
+ * disk would stay leader, although it applies nothing and renews no lease. It transfers leadership instead.
  *
- * The log is judged against the majority, so disks that are all equally slow cause no elections. Time is counted in
+ * The log is compared with the majority, so disks that are all equally slow cause no elections. Time is counted in
  * ticks, so a pause of the process is not blamed on the disk.
  */
 export class DiskStalls {
@@ -31,12 +31,12 @@ export class DiskStalls {
   }
 
   tick(): void {
-    const { raft, memoryLog, engine, engineGate, installer, options, isLeader, diskFull } = this.#member;
+    const { raft, memoryLog, engine, backpressure, installer, options, isLeader, diskFull } = this.#member;
     if (installer.busy || diskFull !== undefined) return;
     const patience = Math.ceil(Math.max(LOG_STALL_MS, 2 * options.electionMs) / options.heartbeatMs);
     const { flushedTag } = engine;
     const logIsLate = this.#log.tick(memoryLog.lastIndex, raft.status().commit, patience);
-    const wanted = engineGate.isClosed ? flushedTag + 1 : flushedTag;
+    const wanted = backpressure.isPaused ? flushedTag + 1 : flushedTag;
     const engineIsLate = this.#engine.tick(flushedTag, wanted, ENGINE_PATIENCE * patience);
     if (logIsLate || engineIsLate) {
       mark('member: disk-stalls');
@@ -44,7 +44,7 @@ export class DiskStalls {
       if (!this.#isReported)
         options.log('warn', 'the disk is slow or hangs, so this member falls behind: check it', { waitsFor });
       this.#isReported = true;
-      if (isLeader) this.#member.leadership.giveUp();
+      if (isLeader) this.#member.leadership.stepDown();
     } else if (this.#isReported && !this.#log.isWaiting && !this.#engine.isWaiting) {
       this.#isReported = false;
       options.log('info', 'the disk has caught up');

@@ -2,21 +2,23 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectMarks, ManualClock } from '@muster/base';
 import { standIn } from '../../test/stand-in.ts';
-import { HandOver } from './leadership-transfer.ts';
+import { LeadershipTransfer } from './leadership-transfer.ts';
 
 test('a transfer whose target goes away is over at once, not when its time is', (t) => {
   expectMarks(t, 'member: successor-went-away');
   const clock = new ManualClock();
   const raft = { id: 1n, leader: 1n, transferLeadership: () => ({ accepted: true }) as const };
   const up = new Set([2n, 3n]);
-  const handOver = new HandOver(standIn({ clock }, { raft, isConnected: (peer: bigint) => up.has(peer) }));
+  const leadership = new LeadershipTransfer(
+    standIn({ clock }, { raft, isConnected: (peer: bigint) => up.has(peer) }),
+  );
   const outcomes: boolean[] = [];
-  handOver.transfer(2n, 5000, (leads) => outcomes.push(leads));
+  leadership.transfer(2n, 5000, (leads) => outcomes.push(leads));
   up.delete(3n);
-  handOver.onChange();
+  leadership.onChange();
   assert.deepEqual(outcomes, []);
   up.delete(2n);
-  handOver.onChange();
+  leadership.onChange();
   assert.deepEqual(outcomes, [false]);
   clock.advance(5000);
   assert.deepEqual(outcomes, [false]);

@@ -3,9 +3,9 @@ import { type ConfChangeStep, NONE, type NodeId, type PeerStatus } from '@muster
 import type { MemberState } from '../state/member-state.ts';
 
 /** Transfers leadership to another voter. */
-export class HandOver {
+export class LeadershipTransfer {
   readonly #member: MemberState;
-  #givingUp = false;
+  #steppingDown = false;
   readonly #waiting = new Set<() => void>();
 
   constructor(member: MemberState) {
@@ -35,37 +35,37 @@ export class HandOver {
   }
 
   /** Transfers to the best successor if this member leads. Calls `done` after an election timeout at the latest. */
-  toAnother(done: () => void): void {
+  toSuccessor(done: () => void): void {
     const target = this.#member.raft.role === 'leader' ? this.#successor() : undefined;
     if (target === undefined) return done();
     const to = target.toString(16);
-    this.#member.options.log('info', 'handing leadership over', { to });
+    this.#member.options.log('info', 'transferring leadership', { to });
     this.transfer(target, this.#member.options.electionMs, (leads) => {
-      if (!leads) this.#member.options.log('warn', 'leadership was not handed over', { to });
+      if (!leads) this.#member.options.log('warn', 'leadership was not transferred', { to });
       done();
     });
   }
 
   /**
-   * A leader hands over before its own removal, and its successor proposes the change. Otherwise it could leave before
-   * the others know that the change is committed, and they could not elect a leader without it.
+   * A leader transfers leadership before its own removal, and its successor proposes the change. Otherwise it could
+   * leave before the others know that the change is committed, and they could not elect a leader without it.
    */
   beforeChange(steps: readonly ConfChangeStep[]): void {
     const { id, role } = this.#member.raft;
     if (role !== 'leader' || !steps.some(({ type, node }) => type === 'remove' && node === id)) return;
     const target = this.#successor();
     if (target === undefined) return;
-    mark('member: leader-hands-over-before-its-own-removal');
+    mark('member: leadership-transferred-before-its-own-removal');
     this.#member.raft.transferLeadership(target);
   }
 
-  /** Hands over because the disk hangs, or has no room for the log or for a snapshot that a peer needs. */
-  giveUp(): void {
-    if (this.#givingUp) return;
+  /** Transfers leadership because the disk hangs, or has no room for the log or for a snapshot that a peer needs. */
+  stepDown(): void {
+    if (this.#steppingDown) return;
     mark('member: leader-with-a-full-disk-gives-up');
-    this.#givingUp = true;
-    this.toAnother(() => {
-      this.#givingUp = false;
+    this.#steppingDown = true;
+    this.toSuccessor(() => {
+      this.#steppingDown = false;
     });
   }
 

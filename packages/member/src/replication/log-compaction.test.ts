@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { EMPTY_CONF_STATE } from '@muster/raft';
 import { standIn } from '../../test/stand-in.ts';
-import { trimLog } from './log-compaction.ts';
+import { compactLog } from './log-compaction.ts';
 
 const KB = 1000;
 const CATCH_UP_BYTES = 40 * KB;
@@ -26,7 +26,7 @@ function largestLog(connectedForMs: number | undefined): number {
     log.append([{ index: log.lastIndex + 1, term: 1, type: 'normal', data: new Uint8Array(KB) }]);
     engine.commit(log.lastIndex);
     engine.flush(() => {});
-    trimLog(member);
+    compactLog(member);
     largest = Math.max(largest, log.byteSize);
   }
   return largest;

@@ -11,7 +11,7 @@ const BACK_MS = 5000;
  * Drops old log entries, keeping enough for followers that lag a little. It never drops entries above the engine's
  * flushed index, because a restart replays them. It is cheap when there is nothing to do.
  */
-export function trimLog(member: MemberState & { readonly snapshotSender: SnapshotSender }): void {
+export function compactLog(member: MemberState & { readonly snapshotSender: SnapshotSender }): void {
   const { memoryLog: log, limits, engine, snapshotSender } = member;
   const flushed = engine.flushedTag;
   const entries = flushed - log.compactedIndex;

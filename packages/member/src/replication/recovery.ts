@@ -78,7 +78,7 @@ export function openRaftState(
 /**
  * Returns true for a joining member that has received no state yet, and so has to ask its peers for the members again.
  */
-export function isUnfilled(engine: EngineReader): boolean {
+export function awaitsFirstSnapshot(engine: EngineReader): boolean {
   const stored = engine.get('meta', RAFT_META_KEY);
   if (stored === undefined) return true;
   const { index, confState } = decodeRaftMeta(stored);
@@ -92,7 +92,7 @@ export function isUnfilled(engine: EngineReader): boolean {
  * @throws DataUnusable if the member was removed
  */
 function startAlone(start: Recovered, { id: self, engine }: MemberOptions): Recovered {
-  if (isUnfilled(engine)) return start;
+  if (awaitsFirstSnapshot(engine)) return start;
   mark('member: goes-on-alone');
   const { log, machine } = start;
   const meta = start.resetLog ? start.meta : appliedWhole(start, engine);

@@ -79,18 +79,18 @@ test('a snapshot is removed when its last transfer ends, also if that fails', ()
 });
 
 test('a leader without room for a snapshot lets another member lead, but only once', () => {
-  let handOvers = 0;
+  let transfers = 0;
   const member = standIn(
     {
       snapshots: { create: (done) => done(new Error('the disk is full'), undefined as never) },
       clock: new ManualClock(),
     },
-    { leadership: { giveUp: () => void handOvers++ }, memberCalls: withRoom },
+    { leadership: { stepDown: () => void transfers++ }, memberCalls: withRoom },
   );
   const sender = new SnapshotSender(member);
   const afterEach = Array.from({ length: 7 }, () => {
     sender.send({ type: 'snapshot', from: 1n, to: 2n, term: 3, snapshot: meta });
-    return handOvers;
+    return transfers;
   });
   assert.deepEqual(afterEach, [0, 0, 1, 1, 1, 1, 1]);
 });

@@ -2,17 +2,17 @@ import { backoffDelayMs, mark } from '@muster/base';
 import type { Message, NodeId, SnapshotMeta } from '@muster/raft';
 import type { MemberCalls } from '../requests/member-calls.ts';
 import type { MemberState } from '../state/member-state.ts';
-import type { HandOver } from './leadership-transfer.ts';
+import type { LeadershipTransfer } from './leadership-transfer.ts';
 import { decodeRaftMeta } from './raft-meta.ts';
 
 type SnapshotMessage = Message & { readonly type: 'snapshot' };
-type Parts = MemberState & { readonly leadership: HandOver; readonly memberCalls: MemberCalls };
+type Parts = MemberState & { readonly leadership: LeadershipTransfer; readonly memberCalls: MemberCalls };
 type Snapshot = { readonly name: string; readonly meta: SnapshotMeta };
 type SnapshotDone = (outcome: Snapshot | Error) => void;
 
 /** The backoff between attempts to send to one peer. */
 const RETRY = { firstMs: 100, maxMs: 10_000 } as const;
-/** A leader that fails this often to create a snapshot hands over. It does so only once, since its peers may fail too. */
+/** A leader that fails this often to create a snapshot transfers leadership, but only once, since its peers may fail too. */
 const NOT_CREATED_MAX = 3;
 
 /**
@@ -110,7 +110,7 @@ export class SnapshotSender {
     this.#member.options.snapshots.create((error, snapshot) => {
       const outcome = error ?? { name: snapshot.name, meta: decodeRaftMeta(snapshot.raftMeta) };
       this.#notCreated = error ? this.#notCreated + 1 : 0;
-      if (this.#notCreated === NOT_CREATED_MAX) this.#member.leadership.giveUp();
+      if (this.#notCreated === NOT_CREATED_MAX) this.#member.leadership.stepDown();
       const waiters = this.#waiters;
       this.#waiters = [];
       for (const waiter of waiters) waiter(outcome);

@@ -4,7 +4,7 @@ import type { HashKvResult, Origin } from '@muster/kv';
 
 /**
  * A request from member to member that bypasses the log. Only the leader answers `keepAlive`, `timeToLive` and
- * `learnerReady`; any member answers the others. `Admission` explains `isKnown`.
+ * `learnerReady`; any member answers the others. `JoinCheck` explains `isKnown`.
  */
 export type MemberCall =
   | LeaseCall
@@ -17,7 +17,7 @@ export type MemberCall =
   /** One gateway asks another. The bytes are opaque to the members. */
   | { readonly type: 'gateway'; readonly question: Uint8Array };
 
-/** With `origin`, the leader checks the client's right again, because the member that calls may lag. */
+/** With `origin`, the leader checks the client's permission again, because the member that calls may lag. */
 export type LeaseCall = { readonly id: bigint; readonly origin?: Exclude<Origin, 'internal'> } & (
   | { readonly type: 'keepAlive' }
   | { readonly type: 'timeToLive' }

@@ -6,7 +6,7 @@ import type { NodeId } from '@muster/raft';
 import { standIn } from '../../test/stand-in.ts';
 import type { PeerMessage } from '../host/ports.ts';
 import { Lessor } from '../leases/lessor.ts';
-import { PeerAnswers } from '../main-loop/peer-call-handler.ts';
+import { PeerCallHandler } from '../main-loop/peer-call-handler.ts';
 import { hashKeys } from '../maintenance/hashing.ts';
 import { encodeAnswer, type MemberAnswer } from './member-call-codec.ts';
 import { MemberCalls } from './member-calls.ts';
@@ -60,7 +60,7 @@ function answering() {
   member.machine.leases.grant(7n, 60);
   const lessor = new Lessor(member);
   lessor.promote();
-  const answers = new PeerAnswers(Object.assign(member, { lessor }));
+  const answers = new PeerCallHandler(Object.assign(member, { lessor }));
   return { member, answers, lessor, confirm: () => asked.shift()?.(undefined) };
 }
 

@@ -71,7 +71,7 @@ function before(answer: () => ConfChangeResult, limits: Partial<MemberLimits> = 
   return { member, clock, batches, proposer, errors, submit };
 }
 
-test('a batch is no larger than its bounds, and all that waits goes in one turn', () => {
+test('a batch is no larger than its bounds, and all that waits goes in one iteration', () => {
   const byCount = before(() => ({ accepted: true }), { proposalBatchMax: 2 });
   for (let i = 0; i < 5; i++) byCount.submit();
   byCount.proposer.proposeQueued();

@@ -7,7 +7,7 @@ import { HeavyWrites } from './heavy-writes.ts';
 import { type PendingWrite, PendingWrites, type WriteDone } from './pending.ts';
 
 type Done = (error: KvError | undefined) => void;
-/** It hears of a membership change just before raft does, so that a leader can hand over before its own removal. */
+/** It hears of a membership change just before raft does, so that a leader can step down before its own removal. */
 type Leadership = { beforeChange(steps: readonly ConfChangeStep[]): void };
 /** `origin` says in whose name the command runs; the default is the member's own. For `keptBytes`, see `quotaAllows`. */
 type WriteOptions = Partial<

@@ -19,7 +19,7 @@ function setUp(options: { countMax?: number } = {}) {
   return { barrier, asked, soft, results, add };
 }
 
-test('all the reads of one turn share a round', () => {
+test('all the reads of one iteration share a round', () => {
   const { barrier, asked, results, add } = setUp();
   add();
   add();

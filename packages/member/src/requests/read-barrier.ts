@@ -21,8 +21,8 @@ const MEMBERS = 7;
 type Round = { readonly context: number; readonly startedMs: number; readonly waiters: ReadWaiter[] };
 
 /**
- * Makes reads linearizable (Raft thesis, section 6.4). All reads of one turn of the pump share a read-index round, and
- * rounds may overlap. An unanswered round is repeated, which is safe because a later index is never too old.
+ * Makes reads linearizable (Raft thesis, section 6.4). All reads of one iteration of the main loop share a read-index
+ * round, and rounds may overlap. An unanswered round is repeated, which is safe because a later index is never too old.
  */
 export class ReadBarrier {
   readonly #member: MemberState;
@@ -85,7 +85,7 @@ export class ReadBarrier {
 
   /** Completes the reads that need not wait for the entries up to `index`, and returns the others. */
   #withoutUnaffected(waiters: ReadWaiter[], index: number): ReadWaiter[] {
-    // Only the entries that raft has handed over can be judged.
+    // Only the entries that raft has delivered can be checked.
     if (index > this.#member.committed) return waiters;
     const waiting: ReadWaiter[] = [];
     const free: ReadWaiter[] = [];

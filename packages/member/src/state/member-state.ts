@@ -45,7 +45,7 @@ export abstract class MemberState {
   readonly hub: WatchHub;
   readonly counters: Counters;
 
-  /** The pump writes these two. */
+  /** The main loop writes these two. */
   phase: 'new' | 'running' | 'stopping' | 'stopped' = 'new';
   soft: SoftState;
   /** `Persister` keeps the newest term, vote and commit index here. They may not be durable yet. */
@@ -57,11 +57,11 @@ export abstract class MemberState {
   committed: number;
   /** `Membership` sets this once the member knows that it was removed from the cluster. */
   removed = false;
-  /** `Persister`, `EngineGate` and `SnapshotInstaller` each set one of these while the disk refuses their writes. */
+  /** `Persister`, `EngineBackpressure` and `SnapshotInstaller` each set one while the disk refuses their writes. */
   logFailure: Error | undefined;
   engineFailure: Error | undefined;
   snapshotFailure: Error | undefined;
-  #turnScheduled = false;
+  #runScheduled = false;
 
   constructor(options: MemberOptions, limits: MemberLimits, { machine, log, hardState, meta }: Recovered) {
     this.options = options;
@@ -95,18 +95,18 @@ export abstract class MemberState {
     this.counters = new Counters(options);
   }
 
-  /** Does all the work that has been queued since the last turn. */
-  protected abstract turn(): void;
+  /** Does all the work that has been queued since the last iteration. */
+  protected abstract runOnce(): void;
 
-  /** Schedules a turn of the pump. All calls before that turn share it, which is what batches writes and reads. */
+  /** Schedules an iteration of the main loop. All calls before it share it, which is what batches writes and reads. */
   wake(): void {
-    if (this.#turnScheduled || this.phase === 'new' || this.phase === 'stopped') return;
-    this.#turnScheduled = true;
+    if (this.#runScheduled || this.phase === 'new' || this.phase === 'stopped') return;
+    this.#runScheduled = true;
     this.clock.defer(() => {
-      this.#turnScheduled = false;
+      this.#runScheduled = false;
       if (this.phase === 'stopped') return;
       try {
-        this.turn();
+        this.runOnce();
       } catch (error) {
         this.options.onFatal(error as Error);
       }
