@@ -6,12 +6,12 @@ import { stringify } from 'yaml';
 import { readCommandLine, refusalText, StartRefused } from '../../apps/server/src/config/command-line.ts';
 import { configOf } from '../../apps/server/src/config/config.ts';
 import { FLAGS } from '../../apps/server/src/config/flag-table.ts';
-import { IDLE, REFUSED } from '../../apps/server/src/config/flags.ts';
+import { IGNORED, REFUSED } from '../../apps/server/src/config/unsupported-flags.ts';
 import { temporaryDirectory } from '../support/at-exit.ts';
 import { type Json, mutateBytes, mutateJson } from './mutate.ts';
 import { checkWords } from './target.ts';
 
-const NAMES = [...Object.keys(FLAGS), ...Object.keys(FLAGS), ...Object.keys(IDLE), ...Object.keys(REFUSED)];
+const NAMES = [...Object.keys(FLAGS), ...Object.keys(FLAGS), ...Object.keys(IGNORED), ...Object.keys(REFUSED)];
 const VALUES = [
   ...[
     '',

@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import { KvError } from '@muster/contract';
 import type { EtcdApi, PutRequest, SnapshotChunk, TxnRequest } from '@muster/kv';
 import type { EtcdClient } from './client/connect.ts';
-import { judge } from './commands/check/perf.ts';
+import { evaluate } from './commands/check/perf.ts';
 import { run } from './run.ts';
 import { memoryIo } from './testing/memory-io.ts';
 
@@ -245,9 +245,9 @@ test('the completion of bash knows the place in the tree', async () => {
   assert.equal(complete('musterctl', 'get', '-w', 'js'), 'json');
 });
 
-test('check perf judges throughput, the slowest request and the deviation', () => {
+test('check perf evaluates throughput, the slowest request and the deviation', () => {
   const good = { writes: 9_000, seconds: 60, slowest: 0.1, stddev: 0.01, errors: new Map<string, number>() };
-  assert.deepEqual(judge(good, 150), {
+  assert.deepEqual(evaluate(good, 150), {
     lines: [
       'PASS: Throughput is 151 writes/s',
       'PASS: Slowest request took 0.100000s',
@@ -256,7 +256,7 @@ test('check perf judges throughput, the slowest request and the deviation', () =
     ],
     passed: true,
   });
-  const bad = judge({ ...good, writes: 100, slowest: 2, errors: new Map([['gone', 3]]) }, 150);
+  const bad = evaluate({ ...good, writes: 100, slowest: 2, errors: new Map([['gone', 3]]) }, 150);
   assert.equal(bad.passed, false);
   assert.deepEqual(bad.lines.slice(0, 3), [
     'FAIL: too many errors',

@@ -61,7 +61,7 @@ export async function startGateway(values: FlagValues, log: Logger): Promise<Run
     async stop() {
       failReadiness();
       await delay(values['shutdown-delay']);
-      await port.takeWaiting();
+      await port.acceptBacklog();
       // A gateway cannot know whether there are others. If not, its clients have no service until it has restarted.
       const { sockets, streams } = v1.stats();
       const drained = gateway.drain(Math.min(limits.goawayJitterMs, DRAIN_MIN_MS + sockets + streams));

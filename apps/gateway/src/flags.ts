@@ -50,7 +50,7 @@ const FLAGS = {
   key: flag(parseText, '', 'PEM file of its key.'),
   'server-name': flag(parseText, '', "Name expected in the members' certificates instead of their address."),
   'insecure-skip-tls-verify': flag(parseBoolean, 'false', 'Do not verify the members. For tests.'),
-  balance: flag(balance, 'sticky', 'sticky stays with one healthy member; round-robin uses all in turn.'),
+  balance: flag(balance, 'sticky', 'sticky stays with one healthy member; round-robin rotates over all.'),
   'dial-timeout': flag(duration, '5s', 'How long a call waits for a connection to a member.'),
   'keepalive-time': flag(duration, '10s', 'Idle time before a member is pinged. 0 never pings.'),
   'keepalive-timeout': flag(duration, '6s', 'Time a member has to answer a ping.'),
@@ -65,7 +65,7 @@ const FLAGS = {
   'shutdown-delay': flag(
     duration,
     '0s',
-    'Time to keep serving after /readyz has begun to fail, so that load balancers can turn away first.',
+    'Time to keep serving after /readyz has begun to fail, so that load balancers can stop sending first.',
   ),
   'shutdown-timeout': flag(duration, '10s', 'How long running requests may take when the gateway stops.'),
   'log-level': flag(level, 'info', 'debug, info, warn or error.'),

@@ -45,7 +45,7 @@ for (const [version, warnings] of [
   ['3.5.21', 1],
   ['3.7.4', 0],
 ] as const) {
-  test(`etcd ${version} causes ${warnings} warnings about its checks of rights`, async (t) => {
+  test(`etcd ${version} causes ${warnings} warnings about its checks of permissions`, async (t) => {
     const line = readCommandLine(['--endpoints=http://127.0.0.1:1'], {});
     assert.ok(line.action === 'run');
     const warned: string[] = [];

@@ -28,7 +28,7 @@ const UNKNOWN = '0.0.0';
  * (docs/internals/etcd-behaviour.md).
  */
 const LOSES_DELETIONS = /^3\.(?:[0-3]\.|4\.(?:[12]?\d|3[0-3])\b|5\.(?:\d|1[0-5])\b)/;
-const CHECKS_FEWER_RIGHTS = /^3\.[0-5]\./;
+const CHECKS_FEWER_PERMISSIONS = /^3\.[0-5]\./;
 
 /** How many watches, and how many tokens with streams, fit a heap of `mib`. These limits have no flags. */
 export const countsFor = (mib: number) => ({
@@ -111,7 +111,7 @@ export class Upstream {
     this.#renewTls();
     try {
       const { version, storageVersion } = await this.remote.api.status({ timeoutMs: LOOK_TIMEOUT_MS });
-      if (CHECKS_FEWER_RIGHTS.test(version) && !CHECKS_FEWER_RIGHTS.test(this.#version.server)) {
+      if (CHECKS_FEWER_PERMISSIONS.test(version) && !CHECKS_FEWER_PERMISSIONS.test(this.#version.server)) {
         this.#log.warn(
           { version },
           'this etcd does not protect everything with its users and roles, and the gateway adds no checks: ' +

@@ -3,7 +3,7 @@ import { credentialsFrom, passwordOf, reloading } from '@muster/base';
 import { main } from '@muster/cli/main';
 import { type Registry, registryOf } from '@muster/sdk/project';
 import { Failure } from './failure.ts';
-import { endpoints, strangerText } from './project.ts';
+import { endpoints, foreignRegistryText } from './project.ts';
 
 const LOGIN = ['user', 'password', 'token'] as const;
 /** Settings that belong together. If a flag or musterctl variable sets one, `MUSTER_*` is ignored for its group. */
@@ -31,7 +31,7 @@ export async function ctl(args: readonly string[]): Promise<void> {
   process.argv.splice(2, process.argv.length, ...args);
   const guard = {
     onOpen: () => checkOwner(registry),
-    refusal: (url: string) => strangerText(registry, [url]),
+    refusal: (url: string) => foreignRegistryText(registry, [url]),
   };
   const isLoginNamed = LOGIN.some((name) => isNamed(name, args, process.env));
   const credentials = isLoginNamed ? undefined : credentialsFrom(env.MUSTER_USER, password, token);
@@ -43,8 +43,8 @@ const secret = (name: string) =>
 
 /** Refuses to use another project's registry that has taken over this project's port. */
 function checkOwner(registry: Registry): void {
-  const stranger = strangerText(registry);
-  if (stranger) throw new Error(stranger);
+  const foreign = foreignRegistryText(registry);
+  if (foreign) throw new Error(foreign);
   if (registry.notice) process.stderr.write(`warning: ${registry.notice}\n`);
 }
 

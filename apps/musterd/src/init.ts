@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { nearest } from '@muster/base';
 import { MUSTER_VERSION } from '@muster/server/version';
 import { Failure } from './failure.ts';
-import { isFromNpm } from './origin.ts';
+import { isFromNpm } from './install-source.ts';
 
 /** Templates for an installation from npm. */
 const OWN = new URL('../deploy/', import.meta.url);

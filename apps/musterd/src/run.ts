@@ -7,16 +7,16 @@ import { isLoopback } from '@muster/contract';
 import type { Registration } from '@muster/sdk';
 import { Failure } from './failure.ts';
 import { addressTowards, answers, freePort, isFinishing } from './ports.ts';
-import { Program } from './program.ts';
+import { Program } from './process-group.ts';
 import {
+  checkPermission,
   checkServiceName,
   openRegistry,
   parsedBy,
   REGISTRY_FLAGS,
   type Registry,
   refusalText,
-  tryRight,
-} from './registry.ts';
+} from './registry-client.ts';
 import { onStop } from './stop-signals.ts';
 
 const USAGE =
@@ -59,7 +59,7 @@ export async function run(args: readonly string[]): Promise<void> {
   const wanted = wantedOf(args);
   const registry = await openRegistry(wanted.registry);
   const { muster } = registry;
-  await refuseStranger(registry, wanted.name);
+  await checkAccess(registry, wanted.name);
   if (wanted.port !== undefined && (await answers(`http://localhost:${wanted.port}`))) {
     const mend = 'end that one, or choose another port';
     throw new Failure(`port ${wanted.port} is in use by another program: ${mend}`);
@@ -131,11 +131,11 @@ function withPort(command: readonly string[], port: number): string[] {
 }
 
 /** Fails before the program starts if the registry refuses the login, the permission or the certificate. */
-async function refuseStranger(registry: Registry, name: string): Promise<void> {
+async function checkAccess(registry: Registry, name: string): Promise<void> {
   if ((await addressesOf(registry)).length === 0) return;
   const { muster } = registry;
   try {
-    await tryRight(muster, name, 'readwrite', LOGIN_TIMEOUT_MS);
+    await checkPermission(muster, name, 'readwrite', LOGIN_TIMEOUT_MS);
   } catch (error) {
     const refusal = await refusalText(error, name, 'readwrite');
     if (refusal === undefined) return;
@@ -145,8 +145,8 @@ async function refuseStranger(registry: Registry, name: string): Promise<void> {
 }
 
 /** Returns this machine's addresses on the routes to the members that answer. Loopback addresses come last. */
-async function addressesOf({ members, stranger }: Registry): Promise<readonly string[]> {
-  if (stranger()) return [];
+async function addressesOf({ members, foreign }: Registry): Promise<readonly string[]> {
+  if (foreign()) return [];
   const found = (await Promise.all(members().map(addressTowards))).filter((one) => one !== undefined);
   return [...new Set(found)].sort((a, b) => Number(isLoopback(a)) - Number(isLoopback(b)));
 }
@@ -221,9 +221,9 @@ function register(
   return registering;
 }
 
-function silenceOf({ members, stranger }: Registry): string {
+function silenceOf({ members, foreign }: Registry): string {
   return (
-    stranger() ?? `no registry answers at ${members().join(', ')}. Start one with: npx --no-install musterd`
+    foreign() ?? `no registry answers at ${members().join(', ')}. Start one with: npx --no-install musterd`
   );
 }
 

@@ -6,10 +6,10 @@ import { nearest } from '@muster/base';
 import { type CommandLine, readCommandLine, refusalText, StartRefused } from '@muster/server/command-line';
 import { codeCache } from '@muster/server/compile-cache';
 import { versionText } from '@muster/server/version';
+import { type MemberPlan, OWN_FLAGS, planOf, USUAL_PORT, type Wanted, wantedOf } from './cluster-plan.ts';
 import { Failure } from './failure.ts';
 import { helpText } from './help.ts';
-import { Member } from './member.ts';
-import { type MemberPlan, OWN_FLAGS, planOf, USUAL_PORT, type Wanted, wantedOf } from './plan.ts';
+import { Member } from './member-process.ts';
 import { Project, userOf } from './project.ts';
 import { onStop } from './stop-signals.ts';
 

@@ -6,14 +6,14 @@ import { isInstanceUrl, isServing } from '@muster/contract';
 import { MusterError } from '@muster/sdk';
 import { Failure } from './failure.ts';
 import {
+  checkPermission,
   checkServiceName,
   firstServices,
   openRegistry,
   parsedBy,
   REGISTRY_FLAGS,
   refusalText,
-  tryRight,
-} from './registry.ts';
+} from './registry-client.ts';
 
 const USAGE = 'musterd url NAME [--user NAME]';
 const HELP = 'Prints the URL of a healthy instance of service NAME.';
@@ -29,14 +29,14 @@ export async function url(args: readonly string[]): Promise<void> {
   checkServiceName(name);
   // Silence the SDK's warnings: this command reports errors itself.
   const logger = { info() {}, warn() {} };
-  const { members: found, stranger, notice, muster } = await openRegistry(values, { logger });
+  const { members: found, foreign, notice, muster } = await openRegistry(values, { logger });
   const members = found();
   if (notice) process.stderr.write(`${notice}\n`);
   try {
-    const elsewhere = stranger();
+    const elsewhere = foreign();
     if (elsewhere) throw new Failure(elsewhere);
     // Probe first: this fails with a reason where `discover` would keep waiting.
-    await tryRight(muster, name, 'read', TIMEOUT_MS);
+    await checkPermission(muster, name, 'read', TIMEOUT_MS);
     const view = await muster.services.discover(name, { signal: AbortSignal.timeout(TIMEOUT_MS) });
     // The URL is untrusted and will end up in a command line.
     const healthy = view.instances.filter(

@@ -58,7 +58,7 @@ export async function openFrontend(runtime: Runtime, options: FrontendOptions) {
   const connections = connectionsThatFit(limits.connections, descriptorLimit(), log.warn.bind(log));
   const http = {
     request: gateway.listener,
-    short: gateway.fastPath,
+    fastPath: gateway.fastPath,
     upgrade: gateway.upgrade,
     shouldUpgrade: gateway.serverOptions.shouldUpgradeCallback,
   };

@@ -1,6 +1,6 @@
 import type { RequestListener } from 'node:http';
 
-/** Fails `/readyz`, so that load balancers turn away from a stopping server, and passes all other requests to `next`. */
+/** Fails `/readyz`, so that load balancers avoid a stopping server, and passes all other requests to `next`. */
 export function failingReadiness(next: RequestListener, role: string): RequestListener {
   return (req, res) => {
     if (!/^(?:\w+:\/\/[^/]*)?\/readyz(?:[/?]|$)/.test(req.url ?? '')) return next(req, res);

@@ -1,7 +1,7 @@
 import type { Clock } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
+import { CallFailure } from './call-failure.ts';
 import type { EndpointChannel } from './channel.ts';
-import { CallFailure } from './failure.ts';
 
 type Waiter = { readonly wake: () => void };
 
@@ -16,7 +16,7 @@ export class Balancer {
   readonly #allows: (channel: EndpointChannel) => boolean;
   readonly #waiters = new Set<Waiter>();
   #channels: readonly EndpointChannel[] = [];
-  #turn = 0;
+  #cursor = 0;
   #closed = false;
 
   constructor(
@@ -39,18 +39,18 @@ export class Balancer {
     return this.#channels;
   }
 
-  /** Replaces the endpoints. `turn` is the index of the one to try first, unless the one whose turn it was stays. */
-  use(channels: readonly EndpointChannel[], turn = this.#turn): void {
-    const kept = channels.indexOf(this.#channels[this.#turn] as EndpointChannel);
+  /** Replaces the endpoints. `cursor` is the index of the one to try first, unless the one that was next stays. */
+  use(channels: readonly EndpointChannel[], cursor = this.#cursor): void {
+    const kept = channels.indexOf(this.#channels[this.#cursor] as EndpointChannel);
     this.#channels = channels;
-    this.#turn = kept < 0 ? turn : kept;
+    this.#cursor = kept < 0 ? cursor : kept;
     this.wake();
   }
 
-  /** Gives the turn to `to`, if `from` has it. */
+  /** Makes `to` the next endpoint, if `from` is that now. */
   pass(from: EndpointChannel, to: EndpointChannel): void {
-    if (this.#channels[this.#turn] === from && this.#channels.includes(to))
-      this.#turn = this.#channels.indexOf(to);
+    if (this.#channels[this.#cursor] === from && this.#channels.includes(to))
+      this.#cursor = this.#channels.indexOf(to);
   }
 
   /** Wakes the waiting calls after a connection has opened or closed. */
@@ -68,15 +68,15 @@ export class Balancer {
     const { length } = this.#channels;
     let second: EndpointChannel | undefined;
     for (let i = 0; i < length; i++) {
-      const channel = this.#channels[(this.#turn + i) % length] as EndpointChannel;
+      const channel = this.#channels[(this.#cursor + i) % length] as EndpointChannel;
       if (!this.#allows(channel)) continue;
       if (channel.healthy) {
-        this.#turn = (this.#turn + i + (this.#sticky ? 0 : 1)) % length;
+        this.#cursor = (this.#cursor + i + (this.#sticky ? 0 : 1)) % length;
         return channel;
       }
       if (channel.ready) second ??= channel;
     }
-    if (second) this.#turn = (this.#channels.indexOf(second) + 1) % length;
+    if (second) this.#cursor = (this.#channels.indexOf(second) + 1) % length;
     return second;
   }
 

@@ -3,21 +3,21 @@ import { ERRORS, GrpcCode } from '@muster/contract';
 import type { Method } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 import type { Balancer } from './balancer.ts';
+import { CallFailure } from './call-failure.ts';
 import type { EndpointChannel, Sending } from './channel.ts';
-import { CallFailure } from './failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
-import { TokenTrials } from './token-trials.ts';
-import type { Tokens } from './tokens.ts';
+import type { TokenProvider } from './token-provider.ts';
+import { TokenVerifier } from './token-verifier.ts';
 
 /** Sends calls to an available member, and retries them where that is safe. */
 export class CallSender {
   readonly balancer: Balancer;
-  readonly tokens: Tokens;
+  readonly tokens: TokenProvider;
   readonly clock: Clock;
   readonly prng: Prng;
-  readonly #trials = new TokenTrials();
+  readonly #trials = new TokenVerifier();
 
-  constructor(balancer: Balancer, tokens: Tokens, clock: Clock, prng: Prng) {
+  constructor(balancer: Balancer, tokens: TokenProvider, clock: Clock, prng: Prng) {
     this.balancer = balancer;
     this.tokens = tokens;
     this.clock = clock;
@@ -80,7 +80,7 @@ export class CallSender {
       } catch (thrown) {
         const failure = asFailure(thrown);
         const mayRetry = repeatable && (leftMs() ?? Number.POSITIVE_INFINITY) > CLIENT_LIMITS.silenceMs;
-        if (channel) judgeCall(channel, failure, mayRetry, options);
+        if (channel) recordCallFailure(channel, failure, mayRetry, options);
         if (this.tokens.renewable(options, failure) && authTries++ < CLIENT_LIMITS.authTriesMax) {
           this.tokens.forget(token);
           if (authTries > 1) await this.pause(CLIENT_LIMITS.retryPauseMs, options?.signal);
@@ -132,7 +132,7 @@ const deadline = () => new CallFailure(GrpcCode.DEADLINE_EXCEEDED, 'context dead
  * therefore only has the member checked, and a short one says nothing at all. A read that the member gave up early must
  * be retried elsewhere, so that does count.
  */
-function judgeCall(
+function recordCallFailure(
   channel: EndpointChannel,
   failure: CallFailure,
   mayRetry: boolean,
@@ -141,12 +141,16 @@ function judgeCall(
   const { caller, timeoutMs = Number.POSITIVE_INFINITY, signal } = options;
   const isLate =
     failure.code === GrpcCode.DEADLINE_EXCEEDED || (!mayRetry && failure.message === ERRORS.TIMEOUT.text);
-  if (!isLate || caller === undefined) judge(channel, failure, signal);
+  if (!isLate || caller === undefined) recordFailure(channel, failure, signal);
   else if (timeoutMs >= CLIENT_LIMITS.silenceMs && !failure.notSent) channel.doubt();
 }
 
 /** Updates an endpoint's health. A member that cannot serve or misses the deadline is avoided until it answers again. */
-export function judge(channel: EndpointChannel, failure: CallFailure, signal: AbortSignal | undefined): void {
+export function recordFailure(
+  channel: EndpointChannel,
+  failure: CallFailure,
+  signal: AbortSignal | undefined,
+): void {
   if (signal?.aborted || failure.isLoginRefusal) return;
   const late = failure.code === GrpcCode.DEADLINE_EXCEEDED && !failure.notSent;
   if (failure.unavailable || failure.byLearner || failure.byUnfitMember || late) channel.failed();

@@ -10,8 +10,8 @@ import { KvError } from '@muster/contract';
 import { encodeFramed, METHODS } from '@muster/etcd';
 import { NodeClock } from '@muster/http-server/clock';
 import { CertificateAuthority } from '../../../test/support/certificates.ts';
-import { judge } from './call-sender.ts';
-import { Certificates } from './certificates.ts';
+import { recordFailure } from './call-sender.ts';
+import { CertificateProvider } from './certificate-provider.ts';
 import { type CallTurns, EndpointChannel } from './channel.ts';
 import { parseEndpoint } from './endpoint.ts';
 import type { ClientTls } from './options.ts';
@@ -119,7 +119,7 @@ test('a write that waits for its turn at a frozen member may go to another, and 
     parseEndpoint(`127.0.0.1:${(server.address() as AddressInfo).port}`),
     {
       clock: new NodeClock(),
-      certificates: new Certificates({}),
+      certificates: new CertificateProvider({}),
       serverName: undefined,
       keepaliveTimeMs: 0,
       keepaliveTimeoutMs: 0,
@@ -142,6 +142,6 @@ test('a write that waits for its turn at a frozen member may go to another, and 
   await assert.rejects(waiting, { unavailable: true, notSent: true });
   const late = await put(0).catch((failure) => failure);
   assert.equal(late.toKvError().code, 'DEADLINE');
-  judge(channel, late, undefined);
+  recordFailure(channel, late, undefined);
   assert.deepEqual([channel.ready, channel.healthy], [true, false]);
 });

@@ -14,9 +14,9 @@ import { type Clock, deferred, type Steps, type Timer } from '@muster/base';
 import { ANY_EPOCH, EPOCH_METADATA, GrpcCode, KvError } from '@muster/contract';
 import { type Codec, encode, METHODS, type Method } from '@muster/etcd';
 import type { Caller, RangeRequest, ResponseHeader, TxnRequest } from '@muster/kv';
-import type { Certificates } from './certificates.ts';
+import { CallFailure, failureOf } from './call-failure.ts';
+import type { CertificateProvider } from './certificate-provider.ts';
 import type { Endpoint } from './endpoint.ts';
-import { CallFailure, failureOf } from './failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 
 /** grpc-js always sends a server name in its TLS hello, and Node 26 refuses to send an IP address as one. */
@@ -61,7 +61,7 @@ export type ChannelSettings = {
   readonly turns?: (() => CallTurns) | undefined;
   readonly onConnection?: (() => void) | undefined;
   readonly clock: Clock;
-  readonly certificates: Certificates;
+  readonly certificates: CertificateProvider;
   /** The name that the servers' certificates are checked against, instead of the endpoint's own. */
   readonly serverName: string | undefined;
   readonly keepaliveTimeMs: number;

@@ -18,9 +18,9 @@ export const CLIENT_LIMITS = {
   stallGraceMs: 300,
   /** After that no endpoint is left in this way for so long, because a flood would follow to each member in turn. */
   stallPauseMs: 10_000,
-  /** This many tokens, of at most this length, are remembered for each connection as having been judged by etcd. */
-  judgedTokensMax: 4_096,
-  judgedTokenCharsMax: 2_048,
+  /** This many tokens, of at most this length, are remembered for each connection as having been verified by etcd. */
+  verifiedTokensMax: 4_096,
+  verifiedTokenCharsMax: 2_048,
   /**
    * A write goes on for this long after its client has gone, which outlasts an election, because its outcome decides what
    * has to be cleaned up. It is canceled then, because the ranges in a transaction can keep a member busy for minutes.

@@ -5,7 +5,7 @@ import { KvError } from '@muster/contract';
 import { METHOD_ROWS, type Method } from '@muster/etcd';
 import type { CallOptions, ConcurrencyApi, EtcdApi } from '@muster/kv';
 import type { CallSender } from './call-sender.ts';
-import type { KeepAlives } from './keep-alives.ts';
+import type { KeepAlives } from './lease-keep-alives.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import { streamed } from './server-stream.ts';
 import type { WatchClient } from './watch-client.ts';

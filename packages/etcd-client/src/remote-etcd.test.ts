@@ -11,11 +11,11 @@ import { utf8 } from '@muster/base';
 import { ERRORS, KvError } from '@muster/contract';
 import { encode, METHODS, NO_HEADER } from '@muster/etcd';
 import { stressTimeLimit } from '../../../test/support/stress.ts';
+import { failureOf, kvErrorOf } from './call-failure.ts';
 import { parseEndpoint } from './endpoint.ts';
-import { failureOf, kvErrorOf } from './failure.ts';
 import type { ConnectOptions } from './options.ts';
 import { connectEtcd, type RemoteEtcd } from './remote-etcd.ts';
-import { answersProgressTruly } from './watch-client.ts';
+import { reportsProgressReliably } from './watch-client.ts';
 
 test('endpoints as they are written', () => {
   const target = (url: string) => {
@@ -46,9 +46,9 @@ test('endpoints as they are written', () => {
 });
 
 test('which servers tell progress truly', () => {
-  const truly = ['3.4.25', '3.4.40', '3.5.8', '3.6.0', '3.6.0-rc.1', '4.0.0'].map(answersProgressTruly);
+  const truly = ['3.4.25', '3.4.40', '3.5.8', '3.6.0', '3.6.0-rc.1', '4.0.0'].map(reportsProgressReliably);
   assert.deepEqual(new Set(truly), new Set([true]));
-  const not = ['3.4.23', '3.5.7', '3.3.27', '2.3.8', '', 'unknown'].map(answersProgressTruly);
+  const not = ['3.4.23', '3.5.7', '3.3.27', '2.3.8', '', 'unknown'].map(reportsProgressReliably);
   assert.deepEqual(new Set(not), new Set([false]));
 });
 
@@ -169,7 +169,7 @@ test('a call is sent once for a client that has left, because it may clean up af
   assert.equal(calls.length, 1);
 });
 
-test("a login that found no place is repeated, unless it is a client's, which decides that itself", async (t) => {
+test("a login that found no slot is repeated, unless it is a client's, which decides that itself", async (t) => {
   const refusals = Array.from({ length: 3 }, () => unavailable(ERRORS.TOO_MANY_LOGINS.text));
   const { calls, remote, close } = await serve('/etcdserverpb.Auth/Authenticate', refusals);
   t.after(close);

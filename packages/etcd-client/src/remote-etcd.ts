@@ -4,16 +4,16 @@ import { NodeClock } from '@muster/http-server/clock';
 import type { CallOptions, ConcurrencyApi, EtcdApi, RangeRequest } from '@muster/kv';
 import { Balancer } from './balancer.ts';
 import { CallSender } from './call-sender.ts';
-import { Certificates } from './certificates.ts';
+import { CertificateProvider } from './certificate-provider.ts';
 import { type ChannelSettings, EndpointChannel } from './channel.ts';
 import { isSecure, parseEndpoint } from './endpoint.ts';
-import { EndpointChecks, refusedConnections } from './endpoint-checks.ts';
-import { KeepAlives } from './keep-alives.ts';
+import { EndpointHealthChecker, refusedConnections } from './endpoint-health.ts';
+import { KeepAlives } from './lease-keep-alives.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import type { ClientTls, ConnectOptions } from './options.ts';
 import { remoteApi, remoteConcurrency } from './remote-api.ts';
 import { streamed } from './server-stream.ts';
-import { Tokens } from './tokens.ts';
+import { TokenProvider } from './token-provider.ts';
 import { WatchClient } from './watch-client.ts';
 
 /** A client of a remote cluster. */
@@ -71,9 +71,9 @@ class RemoteCluster implements RemoteEtcd {
   readonly #clock: Clock;
   readonly #prng: Prng;
   readonly #settings: ChannelSettings;
-  readonly #certificates: Certificates;
+  readonly #certificates: CertificateProvider;
   readonly #channels = new Map<string, EndpointChannel>();
-  readonly #checks: EndpointChecks;
+  readonly #checks: EndpointHealthChecker;
   readonly #isRefused: (channel: EndpointChannel) => boolean;
   readonly #main: Access;
   readonly #direct = new Map<string, Access>();
@@ -84,7 +84,7 @@ class RemoteCluster implements RemoteEtcd {
     this.#options = options;
     this.#clock = options.clock ?? new NodeClock();
     this.#prng = options.prng ?? new Prng(crypto.randomUUID());
-    this.#certificates = new Certificates(options.tls ?? {});
+    this.#certificates = new CertificateProvider(options.tls ?? {});
     this.#settings = {
       clock: this.#clock,
       certificates: this.#certificates,
@@ -97,7 +97,7 @@ class RemoteCluster implements RemoteEtcd {
     if (options.endpoints.length === 0) throw new TypeError('endpoints: expected at least one');
     const { log, onForeignEndpoint = (text: string) => log?.warn({}, text) } = options;
     this.#isRefused = refusedConnections(options.refusal, onForeignEndpoint);
-    this.#checks = new EndpointChecks(
+    this.#checks = new EndpointHealthChecker(
       this.#clock,
       () => this.#wake(),
       onForeignEndpoint,
@@ -187,7 +187,7 @@ class RemoteCluster implements RemoteEtcd {
     );
     const sender = new CallSender(
       balancer,
-      new Tokens(balancer, this.#options, this.#clock),
+      new TokenProvider(balancer, this.#options, this.#clock),
       this.#clock,
       this.#prng,
     );

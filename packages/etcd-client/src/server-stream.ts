@@ -1,8 +1,8 @@
 import type { ClientReadableStream, ServiceError } from '@grpc/grpc-js';
 import type { Method } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
+import { failureOf } from './call-failure.ts';
 import type { CallSender } from './call-sender.ts';
-import { failureOf } from './failure.ts';
 
 /**
  * Yields the responses of a server stream, reading no faster than they are consumed. The stream opens on the first

@@ -2,13 +2,13 @@ import type { ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
 import type { Clock, Timer } from '@muster/base';
 import { IntegerMap } from '@muster/base';
 import type { WatchMessage, WatchStreamRequest } from '@muster/etcd';
-import { type CallFailure, failureOf } from './failure.ts';
+import { type CallFailure, failureOf } from './call-failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import type { Pausable } from './read-turns.ts';
 import type { RemoteWatch } from './remote-watch.ts';
 
 /** A watch's slot on a stream. `watch` is cleared when the watch leaves. */
-type Place = {
+type Entry = {
   watch: RemoteWatch | undefined;
   id: bigint | undefined;
   /** How many requests for progress the stream had sent before the watch's create request. */
@@ -48,10 +48,10 @@ export class SharedWatchStream {
   readonly #stream: ClientDuplexStream<WatchStreamRequest, WatchMessage>;
   readonly #clock: Clock;
   readonly #hooks: WatchStreamHooks;
-  readonly #places = new Map<RemoteWatch, Place>();
-  readonly #byId = new IntegerMap<bigint, Place>();
-  readonly #waiting: Place[] = [];
-  readonly #creating: Place[] = [];
+  readonly #entries = new Map<RemoteWatch, Entry>();
+  readonly #byId = new IntegerMap<bigint, Entry>();
+  readonly #waiting: Entry[] = [];
+  readonly #creating: Entry[] = [];
   #progressTimer: Timer | undefined;
   #progressRequests = 0;
   /** At most this many responses to those are still to come. Servers drop some requests, so it may be fewer. */
@@ -79,29 +79,29 @@ export class SharedWatchStream {
   }
 
   get size(): number {
-    return this.#places.size;
+    return this.#entries.size;
   }
 
   has(watch: RemoteWatch): boolean {
-    return this.#places.has(watch);
+    return this.#entries.has(watch);
   }
 
   /** With `isUrgent`, the watch is created before those that wait. */
   add(watch: RemoteWatch, isUrgent = false): void {
-    const place: Place = { watch, id: undefined, requestsBefore: 0, withheld: 0, doubt: undefined };
-    this.#places.set(watch, place);
-    if (isUrgent) this.#waiting.unshift(place);
-    else this.#waiting.push(place);
+    const entry: Entry = { watch, id: undefined, requestsBefore: 0, withheld: 0, doubt: undefined };
+    this.#entries.set(watch, entry);
+    if (isUrgent) this.#waiting.unshift(entry);
+    else this.#waiting.push(entry);
     this.#create();
   }
 
   remove(watch: RemoteWatch): void {
-    const place = this.#places.get(watch);
-    if (!place) return;
-    this.#places.delete(watch);
-    place.watch = undefined;
-    if (place.id !== undefined) this.#cancel(place.id);
-    if (this.#places.size === 0) this.#hooks.onEmpty();
+    const entry = this.#entries.get(watch);
+    if (!entry) return;
+    this.#entries.delete(watch);
+    entry.watch = undefined;
+    if (entry.id !== undefined) this.#cancel(entry.id);
+    if (this.#entries.size === 0) this.#hooks.onEmpty();
   }
 
   /** Requests progress, and repeats the request while any watch on the stream still waits for it. */
@@ -126,10 +126,10 @@ export class SharedWatchStream {
   #progress(header: WatchMessage['header']): void {
     this.#unanswered = Math.max(0, this.#unanswered - 1);
     let isUseful = false;
-    for (const place of this.#byId.values()) {
-      if (this.#isOvertaken(place, header) || place.watch?.progress(header, true, this.progressTrusted)) {
+    for (const entry of this.#byId.values()) {
+      if (this.#isOvertaken(entry, header) || entry.watch?.progress(header, true, this.progressTrusted)) {
         isUseful = true;
-        this.#advanced(place, header);
+        this.#advanced(entry, header);
       }
     }
     if (isUseful && !this.#closed) this.#askAgainIn(CLIENT_LIMITS.progressPauseMs);
@@ -139,18 +139,18 @@ export class SharedWatchStream {
    * Whether a progress response may be older than the watch, and so says nothing about its history. etcd sends
    * `created` through a queue of its own, which overtakes the responses that wait behind events.
    */
-  #isOvertaken(place: Place, { revision = 0 }: WatchMessage['header']): boolean {
-    const { doubt } = place;
+  #isOvertaken(entry: Entry, { revision = 0 }: WatchMessage['header']): boolean {
+    const { doubt } = entry;
     if (doubt === undefined) return false;
     if (revision <= doubt.createdRevision && doubt.responsesMax-- > 0) return true;
-    this.#endDoubt(place);
+    this.#endDoubt(entry);
     return false;
   }
 
   /** The server has sent something that is newer than the watch, so it has dealt with all requests from before. */
-  #endDoubt(place: Place): void {
-    place.doubt = undefined;
-    this.#unanswered = Math.min(this.#unanswered, this.#progressRequests - place.requestsBefore);
+  #endDoubt(entry: Entry): void {
+    entry.doubt = undefined;
+    this.#unanswered = Math.min(this.#unanswered, this.#progressRequests - entry.requestsBefore);
   }
 
   close(): void {
@@ -162,18 +162,18 @@ export class SharedWatchStream {
 
   #create(): void {
     while (this.#creating.length < CLIENT_LIMITS.watchCreatesInFlight) {
-      const place = this.#waiting.shift();
-      if (!place) return;
-      const { watch } = place;
+      const entry = this.#waiting.shift();
+      if (!entry) return;
+      const { watch } = entry;
       if (!watch) continue;
-      this.#creating.push(place);
-      place.requestsBefore = this.#progressRequests;
+      this.#creating.push(entry);
+      entry.requestsBefore = this.#progressRequests;
       const overlap = watch.startRevision > 1 && this.overlaps?.() ? 1 : 0;
       const start = watch.startRevision - overlap;
       // A server reports no progress on a stream while one of its watches starts in the future. So such a watch starts
       // at the present, and drops the early events itself.
-      place.withheld = start > this.#revision ? start : 0;
-      const request = { ...watch.request, startRevision: start - place.withheld };
+      entry.withheld = start > this.#revision ? start : 0;
+      const request = { ...watch.request, startRevision: start - entry.withheld };
       this.#write({ type: 'create', watch: request, watchId: 0n, fragment: true });
     }
   }
@@ -192,55 +192,55 @@ export class SharedWatchStream {
     if (answer.created) return this.#created(answer);
     const { header, events = [] } = answer;
     if (answer.watchId === -1n && !answer.canceled && events.length === 0) return this.#progress(header);
-    const place = this.#byId.get(answer.watchId);
+    const entry = this.#byId.get(answer.watchId);
     if (answer.canceled) {
       this.#byId.delete(answer.watchId);
-      if (place?.watch) this.#canceled(place.watch, answer);
+      if (entry?.watch) this.#canceled(entry.watch, answer);
       return;
     }
-    if (!place?.watch) return;
-    if (place.doubt !== undefined) this.#endDoubt(place);
-    if (events.length === 0 && !answer.fragment) place.watch.progress(header, false, true);
-    else place.watch.events(header, events, answer.fragment ?? false);
-    this.#advanced(place, header);
+    if (!entry?.watch) return;
+    if (entry.doubt !== undefined) this.#endDoubt(entry);
+    if (events.length === 0 && !answer.fragment) entry.watch.progress(header, false, true);
+    else entry.watch.events(header, events, answer.fragment ?? false);
+    this.#advanced(entry, header);
   }
 
-  #advanced({ watch }: Place, header: WatchMessage['header']): void {
+  #advanced({ watch }: Entry, header: WatchMessage['header']): void {
     if (watch && !this.#closed) this.#hooks.onAdvanced?.(watch, header);
   }
 
   #created(answer: WatchMessage): void {
-    const place = this.#creating.shift();
+    const entry = this.#creating.shift();
     this.#create();
-    if (!place) return;
-    const { watch } = place;
+    if (!entry) return;
+    const { watch } = entry;
     if (answer.canceled) {
       if (watch) this.#canceled(watch, answer);
       return;
     }
-    place.id = answer.watchId;
-    this.#byId.set(answer.watchId, place);
+    entry.id = answer.watchId;
+    this.#byId.set(answer.watchId, entry);
     this.#hooks.onCreated();
     if (!watch) return this.#cancel(answer.watchId);
     const { revision: createdRevision = 0, epoch } = answer.header;
-    if (place.withheld > 0 && place.withheld <= createdRevision) {
+    if (entry.withheld > 0 && entry.withheld <= createdRevision) {
       // The start lay in the past after all, so the watch needs history.
-      place.watch = undefined;
+      entry.watch = undefined;
       this.#cancel(answer.watchId);
       return this.add(watch);
     }
     // A server that reports an epoch is Muster, which keeps the order.
     if (epoch === undefined && watch.startRevision > 0 && watch.startRevision <= createdRevision)
-      place.doubt = { createdRevision, responsesMax: this.#unanswered };
+      entry.doubt = { createdRevision, responsesMax: this.#unanswered };
     watch.created(answer.header);
-    this.#advanced(place, answer.header);
+    this.#advanced(entry, answer.header);
     if (watch.wantsProgress) this.requestProgress();
   }
 
   #canceled(watch: RemoteWatch, answer: WatchMessage): void {
-    this.#places.delete(watch);
+    this.#entries.delete(watch);
     this.#hooks.onCanceled(watch, answer);
-    if (this.#places.size === 0) this.#hooks.onEmpty();
+    if (this.#entries.size === 0) this.#hooks.onEmpty();
   }
 
   #end(failure: CallFailure): void {
@@ -248,6 +248,6 @@ export class SharedWatchStream {
     this.#closed = true;
     if (this.#progressTimer) this.#clock.cancel(this.#progressTimer);
     this.#stream.cancel();
-    this.#hooks.onEnd(failure, [...this.#places.keys()]);
+    this.#hooks.onEnd(failure, [...this.#entries.keys()]);
   }
 }

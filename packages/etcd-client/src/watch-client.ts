@@ -3,10 +3,10 @@ import { backoffDelayMs, networkOf, type Timer } from '@muster/base';
 import { ERRORS, GrpcCode } from '@muster/contract';
 import { METHODS, NO_HEADER, type WatchMessage } from '@muster/etcd';
 import type { Caller, CallOptions, WatchHandle, WatchRequest, WatchSink } from '@muster/kv';
-import { asFailure, type CallSender, judge } from './call-sender.ts';
+import { CallFailure } from './call-failure.ts';
+import { asFailure, type CallSender, recordFailure } from './call-sender.ts';
 import type { EndpointChannel, Sending } from './channel.ts';
 import { CrowdedRanges } from './crowded-ranges.ts';
-import { CallFailure } from './failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import type { ConnectOptions } from './options.ts';
 import { ReadTurns } from './read-turns.ts';
@@ -349,7 +349,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
         onEnd: (failure, watches) => {
           endTurn();
           this.#streams.delete(stream);
-          judge(channel, failure, this.#abort.signal);
+          recordFailure(channel, failure, this.#abort.signal);
           this.#failed(failure, watches, sending.token);
         },
         onEmpty: () => {
@@ -490,14 +490,14 @@ async function trustsProgress(channel: EndpointChannel, sending: Sending): Promi
   try {
     const timeoutMs = CLIENT_LIMITS.dialTimeoutMs;
     const { version } = await channel.unary(METHODS.status, {}, { ...sending, timeoutMs });
-    return answersProgressTruly(version);
+    return reportsProgressReliably(version);
   } catch {
     return false;
   }
 }
 
 /** Exported for its test. */
-export function answersProgressTruly(version: string): boolean {
+export function reportsProgressReliably(version: string): boolean {
   const [major = 0, minor = 0, patch = 0] = version.split(/[.+-]/).map(Number);
   if (major !== 3) return major > 3;
   if (minor === 4) return patch >= 25;

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import type { BudgetShare, MemoryBudget } from '@muster/admission';
 import { EMPTY_BYTES } from '@muster/base';
 import type { ResponseHeader, WatchResponse, WatchSink } from '@muster/kv';
-import type { CallFailure } from './failure.ts';
+import type { CallFailure } from './call-failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import { bytesOf, type EventsResponse, type RemoteWatch } from './remote-watch.ts';
 

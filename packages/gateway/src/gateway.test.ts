@@ -573,10 +573,10 @@ test('requests that come at once are answered over many turns, and a health chec
 test('a fault while a request is routed ends its connection, and not the process', async (t) => {
   const originPolicy = new OriginPolicy();
   const { gateway, errors } = testGateway({ originPolicy });
-  const { listener: request, fastPath: short, upgrade, serverOptions } = gateway;
+  const { listener: request, fastPath, upgrade, serverOptions } = gateway;
   const port = await ClientPort.open({
     urls: ['http://127.0.0.1:0'],
-    http: { request, short, upgrade, shouldUpgrade: serverOptions.shouldUpgradeCallback },
+    http: { request, fastPath, upgrade, shouldUpgrade: serverOptions.shouldUpgradeCallback },
     places: new Places(100),
     limits: gatewayLimits(),
   });

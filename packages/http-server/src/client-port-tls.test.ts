@@ -7,7 +7,7 @@ import { request as requestHttps } from 'node:https';
 import { connect as connectTcp, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { before, describe, it } from 'node:test';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
 import { temporaryDirectory } from '../../../test/support/at-exit.ts';
 import { CertificateAuthority, type KeyPair } from '../../../test/support/certificates.ts';
@@ -595,7 +595,7 @@ describe('the client port with TLS', () => {
 });
 
 describe('a crowd of TLS handshakes', () => {
-  it('is served a few in each turn of the event loop, even if all begin at one moment', async () => {
+  it('is served a few in each event-loop iteration, even if all begin at one moment', async () => {
     const crowd = 120;
     const files = new CertificateAuthority().issue({ name: 'server' });
     const tls = new TlsIdentity({
@@ -613,7 +613,7 @@ describe('a crowd of TLS handshakes', () => {
       const number = Number(port.addresses[0]?.split(':')[1]);
       const sockets = Array.from({ length: crowd }, () => connectTcp(number, '127.0.0.1'));
       await Promise.all(sockets.map((socket) => once(socket, 'connect')));
-      while (port.connections < crowd) await nextTurn();
+      while (port.connections < crowd) await nextIteration();
       let secured = 0;
       const clients = sockets.map((socket) =>
         connect({ socket, rejectUnauthorized: false }, () => secured++),
@@ -624,8 +624,11 @@ describe('a crowd of TLS handshakes', () => {
       };
       const first = Promise.all(clients.map(ask));
       for (let before = 0; served < crowd; before = secured) {
-        await nextTurn();
-        assert.ok(secured - before <= crowd / 3, `${secured - before} handshakes in one turn`);
+        await nextIteration();
+        assert.ok(
+          secured - before <= crowd / 3,
+          `${secured - before} handshakes in one event-loop iteration`,
+        );
       }
       await first;
       await Promise.all(clients.map(ask));

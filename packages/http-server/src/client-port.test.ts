@@ -268,7 +268,7 @@ describe('the client port', () => {
     await withPort(async (port, number) => {
       const socket = await dial(number);
       await until(() => port.connections === 1);
-      // Real timers run between the immediates of one turn and the I/O of the next.
+      // Real timers run between the immediates of one event-loop iteration and the I/O of the next.
       await new Promise((resolve) => setImmediate(resolve));
       socket.write('GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n');
       advance();

@@ -13,17 +13,17 @@ import { MemoryBudget } from '@muster/admission';
 import { assert } from '@muster/base';
 import { bind, bindAddress } from './connections/bind.ts';
 import type { Places } from './connections/connection-limiter.ts';
-import { closeServers, takeWaiting } from './connections/graceful-close.ts';
-import { sniff } from './connections/protocol-detection.ts';
+import { acceptBacklog, closeServers } from './connections/graceful-close.ts';
+import { detectProtocol } from './connections/protocol-detection.ts';
 import { InputTurns } from './connections/read-pacing.ts';
 import { takeListener } from './connections/take-listener.ts';
-import { ShortConnection, type ShortHandler, type ShortWayOptions } from './http1/fast-path.ts';
+import { FastPathConnection, type FastPathHandler, type FastPathOptions } from './http1/fast-path.ts';
 import { Http2Connection, type ServerStream } from './http2/connection.ts';
 import { refuse, serveRequest } from './http2/http1-compat.ts';
 import { Http2Code } from './http2/protocol.ts';
 import { shutDown } from './http2/shutdown.ts';
 import { NodeClock } from './process/node-clock.ts';
-import { guardTls } from './tls/acceptor.ts';
+import { acceptTls } from './tls/acceptor.ts';
 import type { TlsIdentity } from './tls/identity.ts';
 
 /** Handles the port's HTTP requests, of both HTTP versions. */
@@ -31,7 +31,7 @@ export type HttpHandler = {
   /** The port looks this up for every request, so its owner can replace it. */
   request(req: IncomingMessage, res: ServerResponse): void;
   /** Is offered small, plain HTTP/1.1 requests before `node:http` has parsed them. */
-  readonly short?: ShortHandler | undefined;
+  readonly fastPath?: FastPathHandler | undefined;
   upgrade(req: IncomingMessage, socket: Duplex, head: Buffer): void;
   /** Chooses the upgrade offers that go to `upgrade`. Other offers are ignored and the request is served as usual. */
   readonly shouldUpgrade: (req: IncomingMessage) => boolean;
@@ -87,7 +87,7 @@ export class ClientPort {
   readonly #behind: Server[] = [];
   /** The HTTP/2 connections that have not been told to shut down. */
   readonly #http2 = new Set<Http2Connection>();
-  readonly #short = new Set<ShortConnection>();
+  readonly #fastPathConnections = new Set<FastPathConnection>();
   readonly #sockets = new Set<Socket>();
   /** The connections whose protocol is not known yet. */
   readonly #undecided = new Set<Socket>();
@@ -128,8 +128,8 @@ export class ClientPort {
   }
 
   /** Accepts the kernel's backlog, which `close` would reset. Call it immediately before `close`. */
-  takeWaiting(): Promise<void> {
-    return takeWaiting(this.#servers);
+  acceptBacklog(): Promise<void> {
+    return acceptBacklog(this.#servers);
   }
 
   /**
@@ -141,7 +141,7 @@ export class ClientPort {
     const cut = setTimeout(() => this.destroy(), graceMs);
     const sweep = () => {
       for (const server of [...this.#servers, ...this.#behind]) server.closeIdleConnections();
-      for (const connection of this.#short) connection.closeIfIdle();
+      for (const connection of this.#fastPathConnections) connection.closeIfIdle();
       for (const socket of this.#undecided) socket.destroy();
     };
     const closed = closeServers(this.#servers, graceMs, sweep, lingerMs);
@@ -254,7 +254,7 @@ export class ClientPort {
       this.#undecided.add(socket);
       socket.once('close', () => this.#undecided.delete(socket));
       const inTurn = (work: () => void) => this.#inputs.open(socket, work);
-      sniff(socket, { timeoutMs: this.#options.limits.headersTimeoutMs, inTurn }, (what) => {
+      detectProtocol(socket, { timeoutMs: this.#options.limits.headersTimeoutMs, inTurn }, (what) => {
         // Only Node's HTTP/1.1 server handles half-closed connections. The others would leak them.
         if (what !== 'http1') socket.allowHalfOpen = false;
         this.#undecided.delete(socket);
@@ -282,11 +282,11 @@ export class ClientPort {
       if (socket.alpnProtocol === 'h2') this.#serveHttp2(socket);
       else this.#inputs.serve(socket, serveHttp1);
     };
-    guardTls(server, tls, serve, { admit: (socket) => this.#admit(socket), budget: this.#budget });
+    acceptTls(server, tls, serve, { admit: (socket) => this.#admit(socket), budget: this.#budget });
     return server;
   }
 
-  /** Returns the reader of HTTP/1.1 connections, which tries the short way before `parse`. */
+  /** Returns the reader of HTTP/1.1 connections, which tries the fast path before `parse`. */
   #http1(parse: (socket: Socket) => void): (socket: Socket) => void {
     const { http, limits, places } = this.#options;
     const passOn = (socket: Socket): void => {
@@ -294,18 +294,18 @@ export class ClientPort {
       // Without a second listener, Node's parser would bypass the socket's events, and with them the pacing.
       socket.on('data', () => {});
     };
-    if (http?.short === undefined) return passOn;
-    const options: ShortWayOptions = {
-      serve: http.short,
+    if (http?.fastPath === undefined) return passOn;
+    const options: FastPathOptions = {
+      serve: http.fastPath,
       passOn,
       isClosing: () => this.#closing,
-      all: this.#short,
+      all: this.#fastPathConnections,
       budget: this.#budget,
       headerBytes: limits.headerBytes,
       firstMs: Math.ceil(limits.headersTimeoutMs / 10),
       keepAliveMs: KEEP_ALIVE_MS,
     };
-    return (socket) => void new ShortConnection(socket, places.of(socket), options);
+    return (socket) => void new FastPathConnection(socket, places.of(socket), options);
   }
 
   #serveHttp2(socket: Socket): void {
@@ -393,8 +393,8 @@ type ClientError = Partial<NodeJS.ErrnoException> & {
 };
 
 /**
- * Node would refuse these two itself, but only in their turn. Behind an endless stream, their unread bodies would pause
- * the connection for ever, and no handler would know.
+ * Node would refuse these two itself, but only after the earlier requests. Behind an endless stream, their unread
+ * bodies would pause the connection for ever, and no handler would know.
  */
 const NO_HOST: ClientError = { reason: 'a request of HTTP/1.1 needs a Host header' };
 const BAD_EXPECT: ClientError = { code: 'BAD_EXPECT', reason: 'Expect can only be 100-continue' };

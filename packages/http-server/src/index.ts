@@ -7,7 +7,7 @@ export { Http2Code } from './http2/protocol.ts';
 export type { RequestHeaders } from './http2/request-head.ts';
 export type { StreamListener } from './http2/stream.ts';
 export { connectionsThatFit, descriptorLimit } from './process/descriptor-limit.ts';
-export { guardTls } from './tls/acceptor.ts';
+export { acceptTls } from './tls/acceptor.ts';
 export { tlsReason } from './tls/alerts.ts';
 export { TlsIdentity, type TlsIdentityOptions } from './tls/identity.ts';
 export { selfSigned } from './tls/self-signed.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { MemoryBudget } from '@muster/admission';
 import { HTTP2_PREFACE, http2Fields, http2Frame } from '../../../test/support/http2-frames.ts';
 import { type ConnectionOptions, Http2Connection, type ServerStream } from '../src/http2/connection.ts';
@@ -68,7 +68,7 @@ export class RawClient {
     if (frames.length > 0) this.socket.push(Buffer.concat(frames));
     for (let seen = -1; seen !== this.#progress; ) {
       seen = this.#progress;
-      for (let turn = 0; turn < 3; turn++) await nextTurn();
+      for (let i = 0; i < 3; i++) await nextIteration();
     }
   }
 

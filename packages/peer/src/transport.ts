@@ -3,7 +3,7 @@ import { createServer as createTlsServer, Server as TlsServer } from 'node:tls';
 import type { Clock, Log, Prng, Timer } from '@muster/base';
 import { assert, idText } from '@muster/base';
 import type { TlsIdentity } from '@muster/http-server';
-import { guardTls } from '@muster/http-server';
+import { acceptTls } from '@muster/http-server';
 import type { PeerEvent, PeerMessage, PeerTransport } from '@muster/member';
 import type { NodeId } from '@muster/raft';
 import { encodeClusterInfo } from './cluster-info.ts';
@@ -258,7 +258,7 @@ export class TcpPeerTransport implements PeerTransport {
       places.of(socket)?.leave();
       this.#inbound.accept(socket);
     };
-    guardTls(server, tls, accept, { admit, isExpected: this.#env.isFromPeer, trustsClients: true });
+    acceptTls(server, tls, accept, { admit, isExpected: this.#env.isFromPeer, trustsClients: true });
     return server;
   }
 

@@ -1,8 +1,8 @@
 /**
  * The queue of a lock or an election, run by the client as in etcdctl
- * (docs/internals/etcd-behaviour.md#211-lock-and-election). The members' own `Lock` and `Campaign` give up the place,
- * possibly much later, when the call to them breaks. Here every step can be repeated at any member, so the place lasts
- * as long as the lease.
+ * (docs/internals/etcd-behaviour.md#211-lock-and-election). The members' own `Lock` and `Campaign` give up the
+ * position, possibly much later, when the call to them breaks. Here every step can be repeated at any member, so the
+ * position lasts as long as the lease.
  */
 import { concatBytes, prefixEnd, utf8 } from '@muster/base';
 import { epochOf, ifAbsent } from '@muster/contract';
@@ -35,7 +35,7 @@ export async function acquire(
   try {
     const prefix = concatBytes(name, utf8('/'));
     const kv = await enter(client, session, concatBytes(prefix, utf8(session.lease.toString(16))), value);
-    const won = { kv, header: await turn(client, session, prefix, kv) };
+    const won = { kv, header: await waitUntilFirst(client, session, prefix, kv) };
     // A restore can bring back a former holder.
     void guard(client, session, won, olderThan(kv, prefix));
     return { session, won };
@@ -75,7 +75,7 @@ function olderThan(own: KeyValue, prefix: Uint8Array): RangeRequest {
 }
 
 /** Waits until no older key is left under the prefix. */
-async function turn(client: EtcdClient, session: Session, prefix: Uint8Array, own: KeyValue) {
+async function waitUntilFirst(client: EtcdClient, session: Session, prefix: Uint8Array, own: KeyValue) {
   const { ended } = session;
   const older: RequestOp = { type: 'range', range: olderThan(own, prefix) };
   const itself: RequestOp = { type: 'range', range: { key: own.key, keysOnly: true } };

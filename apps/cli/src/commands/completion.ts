@@ -53,17 +53,17 @@ function bash(name: string, nodes: readonly Node[]): string {
   });
   return `${HEAD('bash', name)}source <(${name} completion bash)
 ${own}() {
-  local cur=\${COMP_WORDS[COMP_CWORD]} prev=\${COMP_WORDS[COMP_CWORD-1]} place='' word words flags i
+  local cur=\${COMP_WORDS[COMP_CWORD]} prev=\${COMP_WORDS[COMP_CWORD-1]} cmdpath='' word words flags i
   for ((i = 1; i < COMP_CWORD; i++)); do
     word=\${COMP_WORDS[i]}
     case $word in -*|=) continue ;; esac
     case " ${[...new Set(nodes.slice(1).map(({ path }) => path.join(' ')))].join(' | ')} " in
-      *" \${place:+$place }$word "*) place=\${place:+$place }$word ;;
+      *" \${cmdpath:+$cmdpath }$word "*) cmdpath=\${cmdpath:+$cmdpath }$word ;;
     esac
   done
   case $prev in
 ${valueCases(nodes)}  esac
-  case $place in
+  case $cmdpath in
 ${cases.join('\n')}
     *) words=''; flags='' ;;
   esac
@@ -147,18 +147,18 @@ function zsh(name: string, nodes: readonly Node[], describe: boolean): string {
       .join(' ');
     return `    '${path.join(' ')}') commands=(${commands}); options=(${options}) ;;`;
   });
-  const places = nodes.slice(1).map(({ path }) => `'${path.join(' ')}'`);
+  const paths = nodes.slice(1).map(({ path }) => `'${path.join(' ')}'`);
   return `#compdef ${name}
 ${HEAD('zsh', name)}source <(${name} completion zsh)
 ${own}() {
-  local place='' word
-  local -a commands options places
-  places=(${places.join(' ')})
+  local cmdpath='' word
+  local -a commands options paths
+  paths=(${paths.join(' ')})
   for word in \${words[2,CURRENT-1]}; do
     [[ $word == -* ]] && continue
-    (( \${places[(Ie)\${place:+$place }$word]} )) && place="\${place:+$place }$word"
+    (( \${paths[(Ie)\${cmdpath:+$cmdpath }$word]} )) && cmdpath="\${cmdpath:+$cmdpath }$word"
   done
-  case $place in
+  case $cmdpath in
 ${cases.join('\n')}
   esac
   if [[ \${words[CURRENT]} == -* ]]; then

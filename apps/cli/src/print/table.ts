@@ -6,8 +6,8 @@ export function formatTable({ head, rows: given }: TableView): string {
   const rows = given.map((row) => row.map(printable));
   const widths = head.map((title, i) => Math.max(width(title), ...rows.map((row) => width(row[i] ?? ''))));
   const rule = `+${widths.map((size) => '-'.repeat(size + 2)).join('+')}+\n`;
-  const line = (cells: readonly string[], place: (cell: string, size: number) => string) =>
-    `|${widths.map((size, i) => ` ${place(cells[i] ?? '', size)} `).join('|')}|\n`;
+  const line = (cells: readonly string[], align: (cell: string, size: number) => string) =>
+    `|${widths.map((size, i) => ` ${align(cells[i] ?? '', size)} `).join('|')}|\n`;
   const body = rows.map((row) => line(row, right)).join('');
   return rule + line(head, centered) + rule + body + (rows.length > 0 ? rule : '');
 }

@@ -11,7 +11,7 @@ import { ClientPorts } from './client-ports.ts';
 
 const http: HttpHandler = {
   request: (req, res) => void res.end(`answer to ${req.url}`),
-  short(req, _body, res) {
+  fastPath(req, _body, res) {
     if (req.method !== 'POST') return false;
     res.writeHead(202, ['Content-Length', '0']);
     res.end();
@@ -50,7 +50,7 @@ async function status(url: string, path: string): Promise<number | string> {
   }
 }
 
-/** The status of a POST that is sent in one piece, as the short way wants it. */
+/** The status of a POST that is sent in one piece, as the fast path wants it. */
 async function postStatus(url: string, path: string): Promise<number> {
   const socket = connect(Number(new URL(url).port), '127.0.0.1');
   socket.write(`POST ${path} HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\n{}`);

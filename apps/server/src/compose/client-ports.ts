@@ -69,8 +69,8 @@ export class ClientPorts {
     };
   }
 
-  async takeWaiting(): Promise<void> {
-    await Promise.all(this.#ports.map((port) => port.takeWaiting()));
+  async acceptBacklog(): Promise<void> {
+    await Promise.all(this.#ports.map((port) => port.acceptBacklog()));
   }
 
   /** See `ClientPort.close`. */

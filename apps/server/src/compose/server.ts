@@ -77,7 +77,7 @@ export class Server {
     // A removed member learns of no more changes, so its watches must move at once.
     const drained = gateway.drain(isAlone || member.removed ? 0 : undefined);
     await new Promise<void>((resolve) => member.transferLeadership(resolve));
-    await port.takeWaiting();
+    await port.acceptBacklog();
     await Promise.all([drained, port.close(config.shutdownMs, config.shutdownDelayMs)]);
     gateway.close();
     await new Promise<void>((resolve) => member.stop(resolve));

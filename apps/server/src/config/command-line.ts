@@ -5,7 +5,15 @@ import { BadBoolean, BadValue, withoutPassword } from '@muster/daemon/flags';
 import { StartRefused } from '@muster/http-server/start-refused';
 import { readConfigFile } from './config-file.ts';
 import { FLAGS, type FlagName, type FlagValues, FORMER_NAMES, type MemberFlag } from './flag-table.ts';
-import { envOf, helpText, IDLE, IDLE_BOOLEANS, knownNames, PROGRAM, REFUSED } from './flags.ts';
+import {
+  envOf,
+  helpText,
+  IGNORED,
+  IGNORED_BOOLEANS,
+  knownNames,
+  PROGRAM,
+  REFUSED,
+} from './unsupported-flags.ts';
 
 export { StartRefused };
 
@@ -83,8 +91,8 @@ function readFile(path: string): CommandLine {
       given.add(name);
     } else if (Object.hasOwn(REFUSED, key)) {
       if (text !== '') throw refusedFor(`${path}: ${key}`, REFUSED[key] as string);
-    } else if (Object.hasOwn(IDLE, key)) {
-      warnings.push(`${path}: ${key} has no effect here: ${IDLE[key]}`);
+    } else if (Object.hasOwn(IGNORED, key)) {
+      warnings.push(`${path}: ${key} has no effect here: ${IGNORED[key]}`);
     } else {
       warnings.push(`${path}: ${key} is not known${suggestion(key, '')}`);
     }
@@ -129,7 +137,8 @@ function readArguments(argv: readonly string[], warnings: string[]): Source {
     const text = equals >= 0 ? body.slice(equals + 1) : takesNext ? (argv[++i] as string) : 'true';
     if (name === 'h') texts.set('help', 'true');
     else if (tableName(name) !== undefined) texts.set(tableName(name) as FlagName, text);
-    else if (Object.hasOwn(IDLE, name)) warnings.push(`flag --${name} has no effect here: ${IDLE[name]}`);
+    else if (Object.hasOwn(IGNORED, name))
+      warnings.push(`flag --${name} has no effect here: ${IGNORED[name]}`);
     else if (Object.hasOwn(REFUSED, name)) throw refusedFor(`flag --${name}`, REFUSED[name] as string);
     else throw misused(`flag provided but not defined: -${name}`, suggestion(name, '--'));
   }
@@ -137,13 +146,13 @@ function readArguments(argv: readonly string[], warnings: string[]): Source {
 }
 
 function isKnown(name: string): boolean {
-  return tableName(name) !== undefined || Object.hasOwn(IDLE, name) || Object.hasOwn(REFUSED, name);
+  return tableName(name) !== undefined || Object.hasOwn(IGNORED, name) || Object.hasOwn(REFUSED, name);
 }
 
 function isBoolean(name: string): boolean {
   const known = tableName(name);
   if (known !== undefined) return FLAGS[known].boolean;
-  return !isKnown(name) || IDLE_BOOLEANS.has(name);
+  return !isKnown(name) || IGNORED_BOOLEANS.has(name);
 }
 
 /** Parses a value. `refusal` words the error, which differs for flags, variables and files. */
@@ -177,7 +186,7 @@ const SECRET = /PASSWORD|SECRET|TOKEN|KEY/;
 function checkVariables(env: Environment, warnings: string[]): void {
   const known = new Set(variablesOf().map(([variable]) => variable));
   const refused = new Map(Object.entries(REFUSED).map(([name, why]) => [envOf(name, false), why]));
-  const idle = new Map(Object.entries(IDLE).map(([name, why]) => [envOf(name, false), why]));
+  const idle = new Map(Object.entries(IGNORED).map(([name, why]) => [envOf(name, false), why]));
   for (const [name, text] of Object.entries(env)) {
     if (!/^(ETCD|MUSTER)_/.test(name) || text === undefined || text === '') continue;
     if (known.has(name) || FOREIGN_VARIABLES.has(name)) continue;

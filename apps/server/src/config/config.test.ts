@@ -7,7 +7,7 @@ import { temporaryDirectory } from '../../../../test/support/at-exit.ts';
 import { readCommandLine, refusalText } from './command-line.ts';
 import { type Config, configOf } from './config.ts';
 import { FLAGS, FORMER_NAMES, type MemberFlag } from './flag-table.ts';
-import { envOf, helpText, IDLE, IDLE_BOOLEANS, REFUSED as REFUSED_NAMES } from './flags.ts';
+import { envOf, helpText, IGNORED, IGNORED_BOOLEANS, REFUSED as REFUSED_NAMES } from './unsupported-flags.ts';
 
 const CLIENTS = '--listen-client-urls=http://127.0.0.1:21410 --advertise-client-urls=http://127.0.0.1:21410';
 
@@ -299,8 +299,8 @@ describe('flags', () => {
   });
 
   it('take flags of etcd that mean nothing here, with a warning that says why', () => {
-    for (const [name, why] of Object.entries(IDLE)) {
-      const forms = IDLE_BOOLEANS.has(name)
+    for (const [name, why] of Object.entries(IGNORED)) {
+      const forms = IGNORED_BOOLEANS.has(name)
         ? [[`--${name}`], [`--${name}=false`]]
         : [[`--${name}=x`], [`--${name}`, 'x']];
       for (const form of forms) {
@@ -573,7 +573,7 @@ describe('the table', () => {
     for (const [name, flag] of Object.entries<MemberFlag<unknown>>(FLAGS)) {
       assert.doesNotThrow(() => flag.parse(flag.fallback), name);
       assert.ok(help.includes(`--${name} '${flag.fallback}'`), name);
-      assert.ok(![IDLE, REFUSED_NAMES, FORMER_NAMES].some((table) => Object.hasOwn(table, name)), name);
+      assert.ok(![IGNORED, REFUSED_NAMES, FORMER_NAMES].some((table) => Object.hasOwn(table, name)), name);
       assert.match(envOf(name, flag.own), flag.own ? /^MUSTER_[A-Z_]+$/ : /^ETCD_[A-Z_]+$/);
     }
   });

@@ -412,7 +412,7 @@ export const FLAGS = {
     'Other',
     parseDelay,
     '0s',
-    'Time to keep serving after /readyz has begun to fail, so that load balancers can turn away first.',
+    'Time to keep serving after /readyz has begun to fail, so that load balancers can stop sending first.',
   ),
   'shutdown-timeout': own(
     'Other',

@@ -306,13 +306,13 @@ describe('calls that end early', () => {
     await rig.close();
   });
 
-  test('deadlines that pass together end their calls over several turns', async () => {
+  test('deadlines that pass together end their calls over several event-loop iterations', async () => {
     const clock = new ManualClock();
     let spentMs = 0;
     const nowMs = clock.nowMs.bind(clock);
     clock.nowMs = () => nowMs() + spentMs;
-    const turns: (() => void)[] = [];
-    clock.defer = (work) => void turns.push(work);
+    const deferredWork: (() => void)[] = [];
+    clock.defer = (work) => void deferredWork.push(work);
     const opened = deferred<void>();
     let open = 0;
     const observer = {
@@ -327,10 +327,10 @@ describe('calls that end early', () => {
     await opened.promise;
     clock.advance(1000);
     const openAtFirst = open;
-    for (const work of turns) work();
+    for (const work of deferredWork) work();
     const openAtLast = open;
     await rig.close();
-    assert.ok(openAtFirst >= 15, `${20 - openAtFirst} calls of 1 ms each ended in one turn`);
+    assert.ok(openAtFirst >= 15, `${20 - openAtFirst} calls of 1 ms each ended in one event-loop iteration`);
     assert.equal(openAtLast, 0);
   });
 
@@ -468,7 +468,7 @@ describe('keepalive', () => {
     await exchange(rig.session, PUT, put('a'));
     const closed = once(rig.session, 'close');
     clock.advance(1000);
-    clock.advance(100); // in the same turn: no acknowledgement can have come
+    clock.advance(100); // in the same event-loop iteration: no acknowledgement can have come
     await closed;
     await rig.close();
   });
@@ -487,10 +487,10 @@ describe('health', () => {
 
   test('what the server says of itself is told, and what it refuses with', async () => {
     const answers = ['notServing', new KvError('LEARNER_UNSUPPORTED'), 'serving'] as const;
-    let turn = 0;
+    let calls = 0;
     const rig = await startGrpc({
       health: () => {
-        const now = answers[turn++ % answers.length] as (typeof answers)[number];
+        const now = answers[calls++ % answers.length] as (typeof answers)[number];
         if (now instanceof KvError) throw now;
         return now;
       },

@@ -1,7 +1,7 @@
 /** Tests that what an open call keeps of its request counts against the memory budget. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { MemoryBudget } from '@muster/admission';
 import { deferred, utf8 } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
@@ -132,13 +132,13 @@ test('an observer is charged for the values that wait for it, and for none that 
   const call = new RawCall(rig.session, observe.path);
   call.send(observe.request, { name: utf8('e') });
   await call.next(observe.response);
-  while (rig.budget.used > 0) await nextTurn();
+  while (rig.budget.used > 0) await nextIteration();
   call.stream.pause();
   for (let i = 1; i <= 10; i++) await put(i);
-  while (rig.budget.used < 7e6) await nextTurn();
+  while (rig.budget.used < 7e6) await nextIteration();
   call.stream.resume();
   for (let i = 1; i <= 10; i++) assert.equal((await call.next(observe.response)).kv.value[0], i);
-  while (rig.budget.used > 0) await nextTurn();
+  while (rig.budget.used > 0) await nextIteration();
 });
 
 test('the result of a streamed range is charged until its client has read it', async (t) => {
@@ -150,10 +150,10 @@ test('the result of a streamed range is charged until its client has read it', a
   call.stream.pause();
   assert.ok(rig.budget.used > 9e6, `${rig.budget.used} bytes are charged`);
   call.stream.close();
-  while (rig.budget.used > 0) await nextTurn();
+  while (rig.budget.used > 0) await nextIteration();
 });
 
-test('observers that one write wakes are served over several turns of the event loop', async (t) => {
+test('observers that one write wakes are served over several event-loop iterations', async (t) => {
   const rig = await start(t, { budget: new MemoryBudget(50e6) });
   await rig.api.put({ key: utf8('e/1'), value: utf8('first') });
   const calls = Array.from({ length: 40 }, () => new RawCall(rig.session, observe.path));
@@ -166,8 +166,11 @@ test('observers that one write wakes are served over several turns of the event 
   });
   void rig.api.put({ key: utf8('e/1'), value: utf8('second') });
   for (let before = 0; before < calls.length; before = mock.callCount()) {
-    await nextTurn();
-    assert.ok(mock.callCount() - before <= 10, `${mock.callCount() - before} responses in one turn`);
+    await nextIteration();
+    assert.ok(
+      mock.callCount() - before <= 10,
+      `${mock.callCount() - before} responses in one event-loop iteration`,
+    );
   }
 });
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { setImmediate as turn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { Scheduler } from '@muster/admission';
 import { ManualClock, type Steps } from '@muster/base';
 import type { TxnRequest } from '@muster/kv';
@@ -55,7 +55,7 @@ async function decode(leavesIn?: number) {
     (answer) => (outcome = answer),
     (error) => (outcome = error.code),
   );
-  for (; outcome === undefined; await turn()) clock.runDeferred();
+  for (; outcome === undefined; await nextIteration()) clock.runDeferred();
   return { outcome, held };
 }
 

@@ -45,7 +45,7 @@ function pairsOf(op: ResponseOp): readonly KeyValue[] {
   return op.type === 'put' && op.put.prevKv ? [op.put.prevKv] : [];
 }
 
-/** Judges the operations and pairs at all depths together. */
+/** Counts the operations and pairs at all depths together. */
 export function isShortTxn(result: TxnResult, isShort: (kvs: readonly KeyValue[]) => boolean): boolean {
   let items = 0;
   const all: KeyValue[] = [];

@@ -83,7 +83,7 @@ function inParts<T>(codec: ResponseCodec<T>, { name, property, type }: Field): P
     for (let from = 0, to = 0; from < items.length; from = to) {
       for (let bytes = 0; to < items.length && to - from < STEP_ITEMS && bytes < SHORT_BYTES; to++)
         bytes += lengthOf(items[to]);
-      // Hundreds of responses can start in one turn, and each has its first step at once.
+      // Hundreds of responses can start in one event-loop iteration, and each has its first step at once.
       yield;
       const part = encode(codec, { [property]: items.slice(from, to) } as T);
       parts.push(part);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { setImmediate as turn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { deferred, ManualClock } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { createRoutes, type StreamRoute } from '../routes.ts';
@@ -50,7 +50,7 @@ function server() {
 
   async function answerAll(): Promise<void> {
     for (const { answer } of asked.splice(0)) answer();
-    await turn();
+    await nextIteration();
   }
   return { asked, open, answerAll };
 }
@@ -61,10 +61,10 @@ test('the renewals of one stream do not wait for each other, and their responses
   assert.equal(asked.length, 3);
   asked[2]?.answer();
   asked[1]?.answer();
-  await turn();
+  await nextIteration();
   assert.deepEqual(seen, []);
   asked[0]?.answer();
-  await turn();
+  await nextIteration();
   assert.deepEqual(seen, [1n, 2n, 3n, 'end']);
 });
 
@@ -74,11 +74,11 @@ test('a failed renewal ends the stream after the responses before it, and no mor
   const begun = asked.length;
   asked[3]?.answer();
   asked[2]?.deny();
-  await turn();
+  await nextIteration();
   asked[0]?.answer();
-  await turn();
+  await nextIteration();
   asked[1]?.answer();
-  await turn();
+  await nextIteration();
   assert.deepEqual(seen, [1n, 2n, 'etcdserver: permission denied']);
   assert.equal(asked.length, begun);
 });

@@ -72,7 +72,7 @@ export class KeepAliveSession<In, Out> implements StreamSession<In> {
     if (this.ready) this.#stream.resumeInput();
   }
 
-  /** Renewals that are under way cannot be called off, so they keep their place in the window until they end. */
+  /** Renewals that are under way cannot be called off, so they keep their slot in the window until they end. */
   close(): void {
     this.#closed = true;
   }

@@ -10,7 +10,7 @@ const REST_MS = 1000;
  * Watches that lag by different amounts never meet like that under steady writes. A hold therefore fixes the revision,
  * and later events wait until every watch has reached it.
  */
-export class ProgressHold<W> {
+export class ProgressBarrier<W> {
   /** The revision that will be reported, while there is a hold. */
   revision: number | undefined;
   /** The watches that may still have events up to `revision`. */

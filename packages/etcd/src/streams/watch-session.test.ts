@@ -18,7 +18,7 @@ const whole = (out: Out): Buffer => (Buffer.isBuffer(out) ? out : Buffer.concat(
 
 /** Each reading of this clock takes a millisecond, so that a slice has a fixed number of steps. */
 class TickingClock extends ManualClock {
-  readonly turns: (() => void)[] = [];
+  readonly deferred: (() => void)[] = [];
   #readings = 0;
 
   override nowMs(): number {
@@ -26,7 +26,7 @@ class TickingClock extends ManualClock {
   }
 
   override defer(run: () => void): void {
-    this.turns.push(run);
+    this.deferred.push(run);
   }
 }
 
@@ -96,16 +96,16 @@ for (const [name, encoding] of Object.entries<Encoding<unknown, Out>>({
   protobuf: PROTOBUF_FRAMES,
 })) {
   for (const fragment of [false, true]) {
-    test(`a long batch is encoded over several turns, to the same bytes: ${name}${fragment ? ' in fragments' : ''}`, async () => {
+    test(`a long batch is encoded over several event-loop iterations, to the same bytes: ${name}${fragment ? ' in fragments' : ''}`, async () => {
       const watch = open(encoding, fragment);
       let encoded = 0;
       assert.equal(watch.sink({ type: 'events', header: HEADER, batch: longBatch(() => encoded++) }), false);
       assert.equal(watch.sink({ type: 'events', header: HEADER, batch: longBatch() }), 'later');
       while (watch.sent.length === 0) {
-        assert.ok(encoded < EVENTS / 2, `one turn encoded ${encoded} events`);
+        assert.ok(encoded < EVENTS / 2, `one iteration encoded ${encoded} events`);
         assert.equal(watch.resumed, 0);
         encoded = 0;
-        watch.clock.turns.shift()?.();
+        watch.clock.deferred.shift()?.();
         await new Promise(setImmediate);
       }
       const atOnce = fragment
@@ -266,7 +266,7 @@ test('a watch that a member could not begin in time fails its stream, so that th
   assert.throws(() => sink(refusal), /request timed out/);
 });
 
-test('a watch at a member that stops, or is too busy to check rights, fails its stream with a code that is retried', () => {
+test('a watch at a member that stops, or is too busy to check permissions, fails its stream with a code that is retried', () => {
   for (const { text } of [ERRORS.STOPPED, ERRORS.UNAVAILABLE]) {
     const { sink } = open(PROTOBUF_FRAMES as Encoding<unknown, Out>, false);
     const refusal = { type: 'canceled', header: HEADER, compactRevision: 0, reason: text } as const;
@@ -312,7 +312,7 @@ test('a client may ask for progress for hours while its watch waits for a future
   }
 });
 
-test('a stream with very many watches cancels them over several turns when it closes', async () => {
+test('a stream with very many watches cancels them over several event-loop iterations when it closes', async () => {
   const clock = new TickingClock();
   const count = 5000;
   let canceled = 0;
@@ -326,6 +326,6 @@ test('a stream with very many watches cancels them over several turns when it cl
   for (let i = 0; i < count; i++) session.message(new Uint8Array());
   session.close();
   assert.ok(canceled < count / 2, `${canceled} at once`);
-  for (const turn of clock.turns) await turn();
+  for (const work of clock.deferred) await work();
   assert.equal(canceled, count);
 });

@@ -7,7 +7,7 @@ import { statusOf, tooManyRequests } from '../messages/status.ts';
 import { splitInSteps, type WatchMessage, type WatchStreamRequest } from '../protobuf/watch.ts';
 import type { Encoding } from '../rpc/encoding.ts';
 import { METHODS } from '../rpc/methods.ts';
-import { ProgressHold } from './progress-barrier.ts';
+import { ProgressBarrier } from './progress-barrier.ts';
 import type { Backend, CallStream, StreamSession } from './session.ts';
 
 /** A stream that closes cancels this many of its watches in one step. 180,000 at once took 0.7 s. */
@@ -31,8 +31,8 @@ type CreateRequest = WatchStreamRequest & { readonly type: 'create' };
 /** The id in responses that belong to no watch: a refused creation, or the progress of the whole stream. */
 const NO_WATCH_ID = -1n;
 /**
- * A learner serves no watches, and another member may be stopping, or unable to catch up with the rights. Clients take a
- * refused watch as final, but try another member when the whole stream fails.
+ * A learner serves no watches, and another member may be stopping, or unable to catch up with the permissions. Clients
+ * take a refused watch as final, but try another member when the whole stream fails.
  */
 const TRY_ELSEWHERE = ['LEARNER_UNSUPPORTED', 'TIMEOUT', 'STOPPED', 'UNAVAILABLE'] as const;
 /**
@@ -57,7 +57,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
   readonly #unasked = new Set<Watcher>();
   /** The watches that are paused by backpressure. */
   readonly #stalled: WaitQueue<Watcher>;
-  readonly #hold: ProgressHold<Watcher>;
+  readonly #hold: ProgressBarrier<Watcher>;
   /** True if progress was requested during the hold, whose revision is too old for that request. */
   #isAskedAgain = false;
   #nextId = 0n;
@@ -84,7 +84,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
     // ends.
     const { signal: _, ...lasting } = stream.options;
     this.#options = lasting;
-    this.#hold = new ProgressHold(backend.clock);
+    this.#hold = new ProgressBarrier(backend.clock);
     this.#stalled = new WaitQueue<Watcher>(
       backend.clock,
       () => this.#hasRoom,
@@ -297,7 +297,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
     this.#isEncoding = true;
     if (!this.#charge(charge)) return;
     try {
-      // Without this, each of the streams that get the batch would use a slice of the current turn.
+      // Without this, each of the streams that get the batch would use a slice of the current event-loop iteration.
       await slices.turn();
       const messages = await slices.run(this.#encodeLong(watcher, response));
       if (!this.#closed) this.#charge(-charge);

@@ -39,7 +39,7 @@ async function open(t: TestContext, isShort: boolean, max = 1_000_000) {
   const port = await ClientPort.open({
     urls: ['http://127.0.0.1:0'],
     http: {
-      short: isShort ? gateway.fastPath : undefined,
+      fastPath: isShort ? gateway.fastPath : undefined,
       request(req, res) {
         parsed.push(req.url);
         gateway.listener(req, res);

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import { type Refusals, UNDIVIDED_RESERVE, withheldFrom } from '@muster/admission';
 import { networkOf } from '@muster/base';
-import { connectionCame } from '../process/deferred-work.ts';
+import { noteAccepted } from '../process/deferred-work.ts';
 
 /** This share of the places is a reserve for addresses that hold few. */
 const KEPT_SHARE = 0.1;
@@ -76,7 +76,7 @@ export class Places {
 
   /** Takes a place until the socket closes. If it returns false, the caller must close the socket. */
   admit(socket: Socket): boolean {
-    connectionCame();
+    noteAccepted();
     const from = networkOf(socket.remoteAddress ?? 'unix');
     if (!this.#hasRoom(this.#holders.get(from), from)) return false;
     // Look the holder up again, because making room may have removed it.

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { closeServers, takeWaiting } from './graceful-close.ts';
+import { acceptBacklog, closeServers } from './graceful-close.ts';
 
 test('clients in the backlog of a closing server are answered, even if its process stalls', async () => {
   const server = createServer((socket) => socket.end('answer')).listen(0, '127.0.0.1');
@@ -13,12 +13,12 @@ test('clients in the backlog of a closing server are answered, even if its proce
   const answers = clients.map((client) => text(client).catch((error) => String(error)));
   await Promise.all(clients.map((client) => once(client, 'connect')));
   server.once('connection', () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 250));
-  await takeWaiting([server]);
+  await acceptBacklog([server]);
   await closeServers([server], 5_000, () => {});
   assert.deepEqual(new Set(await Promise.all(answers)), new Set(['answer']));
 });
 
-test('a client that connects during a long last turn is accepted too', async () => {
+test('a client that connects during a long last event-loop iteration is accepted too', async () => {
   const server = createServer((socket) => socket.end('answer')).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;
@@ -29,7 +29,7 @@ test('a client that connects during a long last turn is accepted too', async () 
     };
     setImmediate(() => setImmediate(connectAndWork));
   });
-  await takeWaiting([server]);
+  await acceptBacklog([server]);
   await closeServers([server], 5_000, () => {});
   assert.equal(await answer, 'answer');
 });

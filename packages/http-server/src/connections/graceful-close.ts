@@ -1,5 +1,5 @@
 import { Server } from 'node:net';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { deferred } from '@muster/base';
 
 /** The least time that idle connections stay open after the server has stopped listening. */
@@ -9,10 +9,10 @@ const SWEEP_MS = 10;
 
 /** The time limit for accepting a backlog that never empties. */
 const BACKLOG_MS = 2000;
-/** The time limit for waiting for a short turn, which a busy process may never have. */
+/** The time limit for waiting for a short iteration, which a busy process may never have. */
 const CALM_MS = 200;
-/** During a longer turn of the event loop, a client may well have connected unseen. */
-const SHORT_TURN_MS = 0.1;
+/** During a longer iteration of the event loop, a client may well have connected unseen. */
+const SHORT_ITERATION_MS = 0.1;
 
 /**
  * Stops listening and resolves when all connections are closed. `sweep` closes the idle ones, but only after a delay: a
@@ -51,19 +51,19 @@ export async function closeServers(
  * Accepts connections until the kernel's backlog is empty. Closing the port would reset them, although their clients
  * may already have sent a request.
  */
-export async function takeWaiting(servers: readonly Server[]): Promise<void> {
-  let quietTurns = 0;
+export async function acceptBacklog(servers: readonly Server[]): Promise<void> {
+  let quietIterations = 0;
   const came = () => {
-    quietTurns = 0;
+    quietIterations = 0;
   };
   for (const server of servers) server.on('connection', came);
-  // The first turn may already be past its poll for connections, so two quiet turns are needed.
-  for (const beganMs = performance.now(); quietTurns < 2 && performance.now() - beganMs < BACKLOG_MS; ) {
-    quietTurns++;
+  // The first iteration may already be past its poll for connections, so two quiet iterations are needed.
+  for (const beganMs = performance.now(); quietIterations < 2 && performance.now() - beganMs < BACKLOG_MS; ) {
+    quietIterations++;
     const startMs = performance.now();
-    await nextTurn();
-    const wasLong = performance.now() - startMs > SHORT_TURN_MS;
-    if (wasLong && startMs - beganMs < CALM_MS) quietTurns = Math.min(quietTurns, 1);
+    await nextIteration();
+    const wasLong = performance.now() - startMs > SHORT_ITERATION_MS;
+    if (wasLong && startMs - beganMs < CALM_MS) quietIterations = Math.min(quietIterations, 1);
   }
   for (const server of servers) server.off('connection', came);
 }

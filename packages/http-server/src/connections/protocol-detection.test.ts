@@ -3,12 +3,12 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { test } from 'node:test';
-import { setImmediate as turn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { deferred } from '@muster/base';
-import { sniff } from './protocol-detection.ts';
+import { detectProtocol } from './protocol-detection.ts';
 
 for (const length of [10, 1_000_000]) {
-  test(`${length} bytes and the end that arrive while a connection waits for its turn all reach its reader`, async (t) => {
+  test(`${length} bytes and the end that arrive while a connection waits for its time slice all reach its reader`, async (t) => {
     const server = createServer({ allowHalfOpen: true }).listen(0, '127.0.0.1');
     t.after(() => server.close());
     await once(server, 'listening');
@@ -18,9 +18,9 @@ for (const length of [10, 1_000_000]) {
     t.after(() => [client.destroy(), socket.destroy()]);
     const asked = deferred<() => void>();
     const sniffed = deferred<string>();
-    sniff(socket, { timeoutMs: 60_000, inTurn: asked.resolve }, sniffed.resolve);
+    detectProtocol(socket, { timeoutMs: 60_000, inTurn: asked.resolve }, sniffed.resolve);
     const work = await asked.promise;
-    for (let i = 0; i < 20; i++) await turn();
+    for (let i = 0; i < 20; i++) await nextIteration();
     assert.ok(socket.bytesRead < 200_000, 'what it holds meanwhile is bounded');
     work();
     assert.equal(await sniffed.promise, 'http2');

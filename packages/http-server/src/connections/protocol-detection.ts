@@ -15,18 +15,17 @@ type Sniffed = 'http1' | 'http2' | 'tls' | 'late';
 
 type SniffOptions = {
   readonly timeoutMs: number;
-  /** Runs `work` now or in a later turn of the event loop. */
+  /** Runs `work` now or in a later event-loop iteration. */
   readonly inTurn: (work: () => void) => void;
 };
 
 /**
  * Detects a connection's protocol from its first bytes, puts them back, and calls `done`. The result is `late` after
- * `timeoutMs`. If the connection ends first, `done` is not called.
- *
- * Node delivers the first bytes of thousands of connections in one turn. They are taken before they enter the stream,
- * because its events would cost several times as much as the read itself.
+ * `timeoutMs`. If the connection ends first, `done` is not called.  Node delivers the first bytes of thousands of
+ * connections in one event-loop iteration. They are taken before they enter the stream, because its events would cost
+ * several times as much as the read itself.
  */
-export function sniff(
+export function detectProtocol(
   socket: Socket,
   { timeoutMs, inTurn }: SniffOptions,
   done: (what: Sniffed) => void,

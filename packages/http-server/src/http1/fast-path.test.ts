@@ -7,26 +7,26 @@ import { deferred, Prng } from '@muster/base';
 import { until } from '../../../../test/support/until.ts';
 import { ClientPort } from '../client-port.ts';
 import { Places } from '../connections/connection-limiter.ts';
-import type { ShortHandler, ShortResponse } from './fast-path.ts';
-import { ShortHeadParser } from './head-parser.ts';
+import type { FastPathHandler, FastPathResponse } from './fast-path.ts';
+import { HeadParser } from './head-parser.ts';
 
 const post = (body: string, headers = ''): string =>
   `POST /v3/kv HTTP/1.1\r\nHost: x\r\n${headers}Content-Length: ${body.length}\r\n\r\n${body}`;
 
-function answer(res: ShortResponse, text: string): true {
+function answer(res: FastPathResponse, text: string): true {
   res.writeHead(200, ['Content-Length', String(text.length)]);
   res.end(text);
   return true;
 }
 
-const echo: ShortHandler = (_, body, res) => answer(res, `<short ${body}>`);
+const echo: FastPathHandler = (_, body, res) => answer(res, `<fast ${body}>`);
 
-async function open(t: TestContext, short: ShortHandler | undefined, budget?: MemoryBudget) {
+async function open(t: TestContext, fastPath: FastPathHandler | undefined, budget?: MemoryBudget) {
   const parsed: object[] = [];
   const port = await ClientPort.open({
     urls: ['http://127.0.0.1:0'],
     http: {
-      short,
+      fastPath,
       async request(req, res) {
         const body = Buffer.concat(await req.toArray().catch(() => []));
         parsed.push({
@@ -72,7 +72,7 @@ class Client {
   }
 }
 
-test('plain requests take the short way until one does not, and their responses look like those of Node', async (t) => {
+test('plain requests take the fast path until one does not, and their responses look like those of Node', async (t) => {
   const { dial } = await open(t, (req, body, res) => String(body) !== 'no' && echo(req, body, res));
   const unusual: Record<string, readonly [string, ...string[]]> = {
     declined: [post('no'), '<node no>'],
@@ -87,7 +87,7 @@ test('plain requests take the short way until one does not, and their responses 
   };
   for (const [name, [request, ...expected]] of Object.entries(unusual)) {
     const client = dial();
-    for (const body of ['a', 'aa']) assert.deepEqual(await client.ask(post(body)), [`<short ${body}>`]);
+    for (const body of ['a', 'aa']) assert.deepEqual(await client.ask(post(body)), [`<fast ${body}>`]);
     assert.deepEqual(await client.ask(request, expected.length), expected, name);
     assert.deepEqual(await client.ask(post('z')), ['<node z>'], name);
     const heads = client.text.split(/<.*?>/).map((head) => head.replace(/\d+/g, '0').split('\r\n').sort());
@@ -122,7 +122,7 @@ test('a request that arrives in two parts, or has too long a head, is left to No
   const { dial } = await open(t, echo);
   const client = dial();
   await client.ask(post('a'));
-  // The second part would be a request of its own for a parser that had lost its place.
+  // The second part would be a request of its own for a parser that had lost its position.
   const request = post(post('b'));
   client.socket.write(request.slice(0, -post('b').length));
   await dial().ask(post('c'));
@@ -135,7 +135,7 @@ test('a request that arrives in two parts, or has too long a head, is left to No
   assert.match(long.text, /^HTTP\/1.1 431/);
 });
 
-test('whatever head the short way accepts, Node reads in the same way', async (t) => {
+test('whatever head the fast path accepts, Node reads in the same way', async (t) => {
   const { dial, parsed } = await open(t, undefined);
   const client = dial();
   const prng = new Prng(1);
@@ -172,7 +172,7 @@ test('whatever head the short way accepts, Node reads in the same way', async (t
     'Cookie: a',
     'TE: a',
   );
-  const parser = new ShortHeadParser();
+  const parser = new HeadParser();
   const starts = ['POST /v3/kv', 'GET /v1/kv/a%20b?c=d,e', 'PUT /v1/kv/A.b', 'PATCH /', 'DELETE /a:b'];
   const seen = new Set<string>();
   for (let i = 0; i < 20_000 && seen.size < 300; i++) {
@@ -183,12 +183,12 @@ test('whatever head the short way accepts, Node reads in the same way', async (t
       const at = prng.int(0, head.length);
       head = head.slice(0, at) + prng.pick(bits) + head.slice(at + prng.int(0, 1));
     }
-    const short = parser.parse(head);
-    if (short === undefined || seen.has(head)) continue;
+    const fastPath = parser.parse(head);
+    if (fastPath === undefined || seen.has(head)) continue;
     seen.add(head);
     client.text = '';
-    await client.ask(`${head}\r\n\r\n${'b'.repeat(short.bodyBytes)}`);
-    assert.deepEqual(parsed.splice(0), [short], JSON.stringify(head));
+    await client.ask(`${head}\r\n\r\n${'b'.repeat(fastPath.bodyBytes)}`);
+    assert.deepEqual(parsed.splice(0), [fastPath], JSON.stringify(head));
   }
   assert.equal(seen.size, 300);
 });
@@ -213,12 +213,12 @@ test('a request that is sent before the last response has left waits for it', as
     await until(() => client.bodies.length >= count);
   }
   await until(() => client.bodies.length === 4);
-  assert.deepEqual(client.bodies, ['<short a>', '<short b>', '<node c>', '<node d>']);
+  assert.deepEqual(client.bodies, ['<fast a>', '<fast b>', '<node c>', '<node d>']);
 });
 
 test('a long response is chunked, counts against the budget while unread, and ends with its client', async (t) => {
   const budget = new MemoryBudget();
-  const asked = deferred<ShortResponse>();
+  const asked = deferred<FastPathResponse>();
   const { dial } = await open(
     t,
     (_req, _body, res) => {
@@ -242,8 +242,8 @@ test('a long response is chunked, counts against the budget while unread, and en
   assert.deepEqual([res.destroyed, budget.used], [true, 0]);
 });
 
-test('only an idle connection loses its place, and a closing port lets a busy one finish', async (t) => {
-  const asked = deferred<ShortResponse>();
+test('only an idle connection loses its slot, and a closing port lets a busy one finish', async (t) => {
+  const asked = deferred<FastPathResponse>();
   const { port, dial } = await open(t, (req, body, res) => {
     if (String(body) === 'now') return echo(req, body, res);
     asked.resolve(res);

@@ -8,23 +8,23 @@ import { STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 import type { BudgetShare, MemoryBudget } from '@muster/admission';
 import type { Place } from '../connections/connection-limiter.ts';
-import { type ShortHead, ShortHeadParser } from './head-parser.ts';
+import { type Head, HeadParser } from './head-parser.ts';
 
 /** A request without its body. The names of its headers are in lower case. */
-type ShortRequest = Omit<ShortHead, 'bodyBytes'> & { readonly socket: Socket };
+type FastPathRequest = Omit<Head, 'bodyBytes'> & { readonly socket: Socket };
 
 type Chunk = string | Uint8Array;
 
 /** Returns false, without any effect, if `node:http` should serve the request instead. */
-export type ShortHandler = (req: ShortRequest, body: Buffer, res: ShortResponse) => boolean;
+export type FastPathHandler = (req: FastPathRequest, body: Buffer, res: FastPathResponse) => boolean;
 
-export type ShortWayOptions = {
-  readonly serve: ShortHandler;
+export type FastPathOptions = {
+  readonly serve: FastPathHandler;
   /** Gives the socket to `node:http`. */
   readonly passOn: (socket: Socket) => void;
   readonly isClosing: () => boolean;
-  /** The connections that use the short way. Each adds and removes itself. */
-  readonly all: Set<ShortConnection>;
+  /** The connections that use the fast path. Each adds and removes itself. */
+  readonly all: Set<FastPathConnection>;
   readonly budget: MemoryBudget;
   readonly headerBytes: number;
   /** A connection that sends nothing for this long at first is passed on, so that Node's deadline applies to it. */
@@ -42,16 +42,16 @@ const KEEP_ALIVE_MARGIN_MS = 1000;
 const COPIED_BYTES = 2048;
 const HEAD_END = Buffer.from('\r\n\r\n');
 
-/** One connection, for as long as all its requests take the short way. It serves them one at a time. */
-export class ShortConnection {
+/** One connection, for as long as all its requests take the fast path. It serves them one at a time. */
+export class FastPathConnection {
   readonly socket: Socket;
-  readonly options: ShortWayOptions;
+  readonly options: FastPathOptions;
   readonly #place: Place | undefined;
-  #response: ShortResponse | undefined;
+  #response: FastPathResponse | undefined;
   /** Input that arrived before the last response was sent. The socket is paused meanwhile. */
   #early: Buffer | undefined;
   #share: BudgetShare | undefined;
-  readonly #heads = new ShortHeadParser();
+  readonly #heads = new HeadParser();
   readonly #listeners = {
     data: (piece: Buffer) => this.#take(piece),
     // As in `node:http`, a client that has stopped sending counts as gone.
@@ -67,7 +67,7 @@ export class ShortConnection {
   #isOver = false;
   #bytesRead = 0;
 
-  constructor(socket: Socket, place: Place | undefined, options: ShortWayOptions) {
+  constructor(socket: Socket, place: Place | undefined, options: FastPathOptions) {
     this.socket = socket;
     this.options = options;
     this.#place = place;
@@ -119,7 +119,7 @@ export class ShortConnection {
     const head = this.#heads.parse(piece.toString('latin1', 0, headEnd));
     if (head?.bodyBytes !== piece.length - bodyAt) return false;
     const req = { method: head.method, url: head.url, headers: head.headers, socket: this.socket };
-    this.#response = new ShortResponse(this);
+    this.#response = new FastPathResponse(this);
     if (!this.options.serve(req, piece.subarray(bodyAt), this.#response)) return false;
     if (this.#bytesRead === 0) this.socket.setTimeout(this.options.keepAliveMs + KEEP_ALIVE_MARGIN_MS);
     this.#bytesRead += piece.length;
@@ -153,15 +153,15 @@ export class ShortConnection {
 }
 
 /** The part of Node's `ServerResponse` that a unary call needs. It emits `drain`, and `close` if the client leaves. */
-export class ShortResponse extends EventEmitter {
+export class FastPathResponse extends EventEmitter {
   headersSent = false;
-  readonly #connection: ShortConnection;
+  readonly #connection: FastPathConnection;
   /** The head, until it leaves with the first part of the body. */
   #head = '';
   #isChunked = true;
   #isLast = false;
 
-  constructor(connection: ShortConnection) {
+  constructor(connection: FastPathConnection) {
     super();
     this.#connection = connection;
   }

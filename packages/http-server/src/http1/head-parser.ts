@@ -1,7 +1,7 @@
 /** Recognises a strict subset of HTTP/1.1 request heads (RFC 9112), which every parser reads in the same way. */
 import { setMember } from '@muster/base';
 
-export type ShortHead = {
+export type Head = {
   readonly method: string;
   readonly url: string;
   readonly headers: Readonly<Record<string, string | undefined>>;
@@ -16,15 +16,15 @@ const LENGTH = /^(?:0|[1-9]\d{0,3})$/;
 /** These headers change how a request is framed or answered, or Node gives them a special form. */
 const UNUSUAL = new Set(['transfer-encoding', 'expect', 'upgrade', 'proxy-connection', 'set-cookie']);
 
-type Fields = Pick<ShortHead, 'headers' | 'bodyBytes'>;
+type Fields = Pick<Head, 'headers' | 'bodyBytes'>;
 
 /** Parses the heads of one connection. It remembers the last header fields, which the next request usually repeats. */
-export class ShortHeadParser {
+export class HeadParser {
   #text = '';
   #fields: Fields | undefined;
 
   /** `text` ends before the line break of its last header. Returns `undefined` for anything unusual, valid or not. */
-  parse(text: string): ShortHead | undefined {
+  parse(text: string): Head | undefined {
     const line = REQUEST_LINE.exec(text);
     if (line === null) return undefined;
     const rest = text.slice(line[0].length);
@@ -43,7 +43,7 @@ function parseFields(text: string): Fields | undefined {
   for (const line of text.split('\r\n')) {
     const field = FIELD.exec(line);
     const name = field?.[1]?.toLowerCase();
-    // This also turns away `constructor`, which every object has.
+    // This also rejects `constructor`, which every object has.
     if (name === undefined || UNUSUAL.has(name) || name in headers) return undefined;
     setMember(headers, name, field?.[2]);
   }

@@ -126,7 +126,7 @@ describe('requests', () => {
 });
 
 describe('responses', () => {
-  it('of one turn leave in one write', async (t) => {
+  it('of one event-loop iteration leave in one write', async (t) => {
     const client = open(t);
     await client.greet(...ids(50).map((id) => headers(id, Flag.END_STREAM)));
     const before = client.writes;
@@ -180,7 +180,7 @@ describe('responses', () => {
     assert.ok(client.of(FrameType.DATA).length < 200);
   });
 
-  it('take turns, so that a short one does not wait for a long one', async (t) => {
+  it('are sent round-robin, so that a short one does not wait for a long one', async (t) => {
     const client = open(t);
     await client.greet(...WIDE_OPEN, headers(1), headers(3));
     const [long, short] = client.served as [Served, Served];
@@ -188,7 +188,7 @@ describe('responses', () => {
     short.stream.write(Buffer.alloc(10));
     await client.send();
     assert.ok(client.of(FrameType.DATA).findIndex(({ streamId }) => streamId === 3) < 12);
-    assert.ok(client.writes > 100, 'the long one is copied in many turns');
+    assert.ok(client.writes > 100, 'the long one is copied in many event-loop iterations');
     assert.deepEqual([client.body(1).length, long.events], [20_000_000, ['drain']]);
   });
 
@@ -345,22 +345,22 @@ describe('the end of a connection', { timeout: 30_000 }, () => {
   });
 });
 
-it('closes the many streams of a lost connection over several turns', (t) => {
-  const turns: (() => void)[] = [];
+it('closes the many streams of a lost connection over several event-loop iterations', (t) => {
+  const deferredWork: (() => void)[] = [];
   const later = (work: () => void) => {
-    turns.push(work);
+    deferredWork.push(work);
     return () => {};
   };
   const client = open(t, { later, concurrentStreams: 1000 });
   const requests = ids(1000).map((id) => headers(id, 0));
   client.socket.emit('data', Buffer.concat([HTTP2_PREFACE, http2Frame(FrameType.SETTINGS, 0), ...requests]));
   let closed = 0;
-  turns.push(() => client.connection.destroy());
-  for (const work of turns) {
+  deferredWork.push(() => client.connection.destroy());
+  for (const work of deferredWork) {
     work();
     const before = closed;
     closed = client.served.filter(({ stream }) => stream.closed).length;
-    assert.ok(closed - before <= 64, `${closed - before} streams in one turn`);
+    assert.ok(closed - before <= 64, `${closed - before} streams in one event-loop iteration`);
   }
   assert.equal(closed, 1000);
 });

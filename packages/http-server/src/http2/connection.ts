@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 import type { BudgetShare, Holder, MemoryBudget } from '@muster/admission';
 import { HASHED_CHARS_MAX, IntegerMap } from '@muster/base';
-import { ControlFrames } from './control-frame-limiter.ts';
+import { ControlFrameLimiter } from './control-frame-limiter.ts';
 import { type FieldBlock, FieldBlockReader, listBytesMax } from './field-block.ts';
 import { FrameReader, protocolError, unpadded } from './frame-reader.ts';
 import { FrameWriter } from './frame-writer.ts';
@@ -61,7 +61,7 @@ type Events = {
   idle: [];
   /** The client has sent a ping, which has been acknowledged. */
   ping: [];
-  /** The connection serves nothing any more. If it had many streams, most are closed in later turns. */
+  /** The connection serves nothing any more. If it had many streams, most are closed in later event-loop iterations. */
   close: [];
 };
 
@@ -80,7 +80,7 @@ export class Http2Connection extends EventEmitter<Events> implements StreamHost 
   readonly #reader = new FrameReader();
   readonly #blocks = new FieldBlockReader();
   readonly #hpack = new HpackDecoder();
-  readonly #control: ControlFrames;
+  readonly #control: ControlFrameLimiter;
   readonly #share: BudgetShare;
   readonly #streams = new IntegerMap<number, ServerStream>();
   readonly #recentResets = new Set<number>();
@@ -108,7 +108,7 @@ export class Http2Connection extends EventEmitter<Events> implements StreamHost 
     this.#share = this.budget.share({ ...this.holder, connection: socket }, () => this.destroy());
     this.#writer = new FrameWriter(socket, () => this.#outputChanged());
     this.sender = new Sender(this.#writer);
-    this.#control = new ControlFrames({
+    this.#control = new ControlFrameLimiter({
       bytesSent: () => this.#writer.totalBytes,
       nowMs: () => performance.now(),
     });

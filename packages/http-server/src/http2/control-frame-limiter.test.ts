@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { HTTP2_PREFACE, http2Frame } from '../../../../test/support/http2-frames.ts';
-import { ControlFrames } from './control-frame-limiter.ts';
+import { ControlFrameLimiter } from './control-frame-limiter.ts';
 import { FrameReader } from './frame-reader.ts';
 import type { ConnectionError, Frame } from './protocol.ts';
 
@@ -19,7 +19,7 @@ function send(
   openedMs?: number,
 ) {
   const on = { sent: 0, ms: 0 };
-  const control = new ControlFrames({ bytesSent: () => on.sent, nowMs: () => on.ms });
+  const control = new ControlFrameLimiter({ bytesSent: () => on.sent, nowMs: () => on.ms });
   const reader = new FrameReader();
   reader.push(HTTP2_PREFACE);
   try {

@@ -23,7 +23,7 @@ const MISTAKE_ANSWER_BYTES = 36;
  * Limits the rate of a client's settings, pings, priorities, window updates and resets. They cost as much as small
  * requests, but the request limits do not cover them.
  */
-export class ControlFrames {
+export class ControlFrameLimiter {
   readonly #connection: { bytesSent(): number; nowMs(): number };
   #frames = 0;
   #answerBytes = 0;

@@ -1,7 +1,10 @@
 import type { Socket } from 'node:net';
 import { Flag, FRAME_HEADER_BYTES, type Frame, FrameType, PAYLOAD_BYTES_MAX } from './protocol.ts';
 
-/** Response bodies wait in their streams while this much output is unsent. It also bounds the copying in one turn. */
+/**
+ * Response bodies wait in their streams while this much output is unsent. It also bounds the copying in one event-loop
+ * iteration.
+ */
 const ROOM_BYTES = 128 * 1024;
 /** An HPACK instruction: the dynamic table has the size 0. */
 const NO_TABLE = Buffer.from([0x20]);

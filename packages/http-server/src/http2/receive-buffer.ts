@@ -6,7 +6,7 @@ const BLOCK_BYTES = 16 * 1024;
  * Buffers a request's body while its handler is paused. The bytes are copied into blocks, because a small view would
  * keep a whole read buffer alive. The blocks are charged to the client.
  */
-export class UnreadInput {
+export class ReceiveBuffer {
   readonly #share: BudgetShare;
   readonly #blocks: Buffer[] = [];
   /** The bytes in the last block. All others are full. */

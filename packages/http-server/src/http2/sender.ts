@@ -43,7 +43,10 @@ export class Sender {
     this.#waiting.delete(stream);
   }
 
-  /** Call this when room may have appeared. Sending goes on in a later turn, so a fast reader cannot keep the thread. */
+  /**
+   * Call this when room may have appeared. Sending goes on in a later event-loop iteration, so a fast reader cannot
+   * keep the thread.
+   */
   wake(): void {
     if (this.#scheduled || this.#waiting.size === 0 || !this.#hasRoom) return;
     this.#scheduled = true;

@@ -77,7 +77,7 @@ async function connected(t: TestContext) {
   t.after(() => port.destroy());
   const socket = connect(Number(port.addresses[0]?.split(':')[1]), '127.0.0.1');
   await once(socket, 'connect');
-  await port.takeWaiting();
+  await port.acceptBacklog();
   return { close: () => void port.close(60_000), socket, ...record(socket) };
 }
 

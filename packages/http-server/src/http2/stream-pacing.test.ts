@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect } from 'node:http2';
 import { test } from 'node:test';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { MemoryBudget } from '@muster/admission';
 import { deferred } from '@muster/base';
 import { ClientPort } from '../client-port.ts';
@@ -12,7 +12,7 @@ import { Http2Stream, type StreamHost } from './stream.ts';
 
 const STREAMS = 200;
 
-test('streams that resume together do not get their buffered input in one turn of the event loop', async (t) => {
+test('streams that resume together do not get their buffered input in one event-loop iteration', async (t) => {
   const streams: ServerStream[] = [];
   let delivered = 0;
   const [opened, ignore] = [deferred<void>(), () => {}];
@@ -42,12 +42,12 @@ test('streams that resume together do not get their buffered input in one turn o
   open();
   await opened.promise;
   for (const stream of streams) stream.resume();
-  await nextTurn();
-  assert.ok(delivered < STREAMS / 2, `${delivered} streams in one turn`);
-  while (delivered < STREAMS) await nextTurn(undefined, { signal: t.signal });
+  await nextIteration();
+  assert.ok(delivered < STREAMS / 2, `${delivered} streams in one event-loop iteration`);
+  while (delivered < STREAMS) await nextIteration(undefined, { signal: t.signal });
 });
 
-test('a stream that closes does not stay in the queue for its turn', () => {
+test('a stream that closes does not stay in the queue for its time slice', () => {
   const queue = new Set<() => void>();
   const host: Partial<StreamHost> = {
     holder: { address: '', connection: {} },

@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import type { BudgetShare, Holder, MemoryBudget } from '@muster/admission';
 import { assert } from '@muster/base';
 import { Flag, FrameType, Http2Code, NO_BYTES, UINT31_MAX, uint32s } from './protocol.ts';
-import { UnreadInput } from './receive-buffer.ts';
+import { ReceiveBuffer } from './receive-buffer.ts';
 import type { RequestHead, RequestHeaders } from './request-head.ts';
 import type { Sender } from './sender.ts';
 
@@ -38,7 +38,7 @@ export type StreamHost = {
   /** Does the same because of a client's mistake, of which it may make only so many. */
   failStream(id: number, code: number): void;
   forgetStream(id: number): void;
-  /** Runs `work` when it is this connection's turn. Returns the function that withdraws it. */
+  /** Runs `work` in this connection's next time slice. Returns the function that withdraws it. */
   later(work: () => void): () => void;
 };
 
@@ -63,8 +63,8 @@ export class Http2Stream<Connection extends StreamHost = StreamHost> {
   #consumedBytes = 0;
   #request: 'open' | 'received' | 'delivered';
   #paused = false;
-  #unread: UnreadInput | undefined;
-  /** Set while a delivery of unread input waits for its turn. */
+  #unread: ReceiveBuffer | undefined;
+  /** Set while a delivery of unread input waits for its time slice. */
   #withdrawDelivery: (() => void) | undefined;
 
   /** The send window, relative to the client's initial window, which its settings may change at any time. */
@@ -164,7 +164,7 @@ export class Http2Stream<Connection extends StreamHost = StreamHost> {
     this.#paused = true;
   }
 
-  /** Buffered input follows in later turns, never from inside this call. */
+  /** Buffered input follows in later event-loop iterations, never from inside this call. */
   resume(): void {
     this.#paused = false;
     if (this.#withdrawDelivery !== undefined || this.#unread?.isEmpty !== false) return;
@@ -187,7 +187,7 @@ export class Http2Stream<Connection extends StreamHost = StreamHost> {
     this.#consumed(frameBytes - data.length);
     if (data.length > 0) {
       if (!this.#paused && this.#unread?.isEmpty !== false) this.#deliver(data);
-      else (this.#unread ??= new UnreadInput(this.#share())).push(data);
+      else (this.#unread ??= new ReceiveBuffer(this.#share())).push(data);
     }
     this.maybeDeliverEnd();
     if (isLast && this.#response === 'sent') this.close();

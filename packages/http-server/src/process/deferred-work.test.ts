@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { Places } from '../connections/connection-limiter.ts';
-import { connectionCame, deferWork } from './deferred-work.ts';
+import { deferWork, noteAccepted } from './deferred-work.ts';
 
 const CLIENTS = 100;
 
@@ -35,9 +35,9 @@ async function piecesDuringBurst(t: TestContext, acceptMs: number): Promise<numb
   return pieces;
 }
 
-test('who connects does not wait for a turn full of work behind each connection that another opened', async (t) => {
+test('who connects does not wait for an iteration full of work behind each connection that another opened', async (t) => {
   const pieces = await piecesDuringBurst(t, 1);
-  // The clients themselves take turns to begin.
+  // The clients themselves need some iterations to begin.
   assert.ok(pieces < CLIENTS / 4, `${pieces} pieces of work came between ${CLIENTS} connections`);
   assert.ok(pieces > CLIENTS / 20, `${pieces} pieces of work: it waits for connections without end`);
 });
@@ -47,34 +47,40 @@ test('while accepting is quick, it goes on for 10 ms, so that it outruns a flood
   assert.ok(pieces < CLIENTS / 20, `${pieces} pieces of work came between ${CLIENTS} connections`);
 });
 
-/** Counts the turns that deferred work waits while each turn accepts a connection and takes `turnMs(turn)`. */
-async function turnsSkipped(t: TestContext, turnMs: (turn: number) => number): Promise<number> {
-  // Whatever an earlier test has begun ends within these turns.
-  for (let i = 0; i < 4; i++) await nextTurn();
+/**
+ * Counts the iterations that deferred work waits while each iteration accepts a connection and takes
+ * `iterationMs(iteration)`.
+ */
+async function iterationsSkipped(
+  t: TestContext,
+  iterationMs: (iteration: number) => number,
+): Promise<number> {
+  // Whatever an earlier test has begun ends within these iterations.
+  for (let i = 0; i < 4; i++) await nextIteration();
   let nowMs = 0;
   const clock = t.mock.method(performance, 'now', () => nowMs);
   let isDone = false;
   deferWork(() => {
     isDone = true;
   });
-  let turns = 0;
-  for (; !isDone && turns < 1000; turns++) {
-    connectionCame();
-    nowMs += turnMs(turns);
-    await nextTurn();
+  let iterations = 0;
+  for (; !isDone && iterations < 1000; iterations++) {
+    noteAccepted();
+    nowMs += iterationMs(iterations);
+    await nextIteration();
   }
   clock.mock.restore();
-  return turns - 1;
+  return iterations - 1;
 }
 
-test('a long turn that reads the responses to earlier work does not use up the time for accepting', async (t) => {
-  assert.equal(await turnsSkipped(t, (turn) => (turn === 2 ? 20 : 0.125)), 81);
+test('a long iteration that reads the responses to earlier work does not use up the time for accepting', async (t) => {
+  assert.equal(await iterationsSkipped(t, (iteration) => (iteration === 2 ? 20 : 0.125)), 81);
 });
 
-test('connections that never stop coming do not starve deferred work, however long the turns are', async (t) => {
-  assert.equal(await turnsSkipped(t, () => 0.125), 80);
-  assert.equal(await turnsSkipped(t, () => 50), 16);
-  assert.equal(await turnsSkipped(t, (turn) => (turn % 2 === 0 ? 0.125 : 50)), 32);
+test('connections that never stop coming do not starve deferred work, however long the iterations are', async (t) => {
+  assert.equal(await iterationsSkipped(t, () => 0.125), 80);
+  assert.equal(await iterationsSkipped(t, () => 50), 16);
+  assert.equal(await iterationsSkipped(t, (iteration) => (iteration % 2 === 0 ? 0.125 : 50)), 32);
 });
 
 test('work that is put off keeps its order, and its promises come before the next', async () => {

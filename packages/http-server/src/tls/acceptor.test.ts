@@ -11,7 +11,7 @@ import { connect, createServer } from 'node:tls';
 import { promisify } from 'node:util';
 import { temporaryDirectory } from '../../../../test/support/at-exit.ts';
 import { CertificateAuthority, type KeyPair } from '../../../../test/support/certificates.ts';
-import { guardTls } from './acceptor.ts';
+import { acceptTls } from './acceptor.ts';
 import { TlsIdentity } from './identity.ts';
 
 /** Longer than the identity waits between two looks at its files. */
@@ -22,7 +22,7 @@ test('every server of an identity shows the renewed certificate, whoever saw fir
   const servers = await Promise.all(
     [1, 2].map(async () => {
       const server = createServer(identity.serverOptions);
-      guardTls(server, identity, (socket) => socket.end());
+      acceptTls(server, identity, (socket) => socket.end());
       server.listen(0, '127.0.0.1');
       await once(server, 'listening');
       return server;
@@ -44,7 +44,7 @@ test('an expected client does not wait behind the handshakes of many other addre
 }, async () => {
   const { identity } = renewable();
   const server = createServer(identity.serverOptions);
-  guardTls(server, identity, () => {}, { isExpected: ({ remoteAddress }) => remoteAddress === '127.0.0.1' });
+  acceptTls(server, identity, () => {}, { isExpected: ({ remoteAddress }) => remoteAddress === '127.0.0.1' });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const { port } = server.address() as AddressInfo;
   const hello = await new Promise<Buffer>((write) => connect({ socket: new Duplex({ read() {}, write }) }));
@@ -134,7 +134,7 @@ test('what the other side has against a certificate is said in words', {
   );
   warnings.length = 0;
   const server = createServer(identity.serverOptions);
-  guardTls(server, identity, (socket) => socket.end());
+  acceptTls(server, identity, (socket) => socket.end());
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;

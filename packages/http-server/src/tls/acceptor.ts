@@ -5,7 +5,7 @@ import type { BudgetShare, MemoryBudget } from '@muster/admission';
 import { InputTurns } from '../connections/read-pacing.ts';
 import { takeListener } from '../connections/take-listener.ts';
 import { NodeClock } from '../process/node-clock.ts';
-import { Ciphertext } from './ciphertext-stream.ts';
+import { CiphertextStream } from './ciphertext-stream.ts';
 import { HandshakeScreen } from './handshake-screen.ts';
 import type { TlsIdentity } from './identity.ts';
 
@@ -28,7 +28,7 @@ const ORDINARY_BYTES = 16 * 1024;
  * `admitted` replaces the server's own `secureConnection` listener. The server must have been created with the
  * identity's `serverOptions`.
  */
-export function guardTls(
+export function acceptTls(
   server: Server,
   identity: TlsIdentity,
   admitted: (socket: TLSSocket) => void,
@@ -66,7 +66,7 @@ class GuardedConnection {
   readonly #admitted: (socket: TLSSocket) => void;
   /** A closed socket no longer knows these. */
   readonly #addresses: Partial<Socket>;
-  readonly #stream: Ciphertext;
+  readonly #stream: CiphertextStream;
   #screen: HandshakeScreen | undefined;
   /** The client's certificates, until the handshake is over. */
   #shown: readonly X509Certificate[] = [];
@@ -86,11 +86,11 @@ class GuardedConnection {
     this.#addresses = { remoteAddress, remotePort, remoteFamily, localAddress, localPort } as Partial<Socket>;
     const check = identity.chainCheck;
     this.#screen = new HandshakeScreen(check && ((chain) => check((this.#shown = chain))));
-    this.#stream = new Ciphertext(socket, (chunk) => this.#filter(chunk));
+    this.#stream = new CiphertextStream(socket, (chunk) => this.#filter(chunk));
     socket.once('close', () => share?.hold(0));
   }
 
-  start(server: Server, startTls: (stream: Ciphertext, server: Server) => void): void {
+  start(server: Server, startTls: (stream: CiphertextStream, server: Server) => void): void {
     const stream = this.#stream;
     // Node does not say which TLS socket it made for a stream, so each connection gets its own view of the server.
     const view: Server = Object.create(server, {

@@ -39,7 +39,7 @@ const REMEDY = {
     'connections are refused until then: check the clocks of this machine and of the one that signed it',
 } as const;
 
-export class Validity {
+export class ExpiryMonitor {
   readonly #watched: readonly Watched[];
   readonly #name: string;
   readonly #log: Log;

@@ -7,7 +7,7 @@ type Done = (error?: Error | null) => void;
  * The stream between a TCP socket and Node's TLS. Given the socket itself, TLS would read it in native code, where
  * nothing can look at the input or limit the time spent on it.
  */
-export class Ciphertext extends Duplex {
+export class CiphertextStream extends Duplex {
   readonly #socket: Socket;
 
   /** `filter` gets every chunk of input, and returns what TLS is to read now. */

@@ -5,12 +5,12 @@ import { readFileSync } from 'node:fs';
 import { type AddressInfo, connect as connectTcp } from 'node:net';
 import { Duplex } from 'node:stream';
 import { type TestContext, test } from 'node:test';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { type ConnectionOptions, connect, createServer, type TLSSocket } from 'node:tls';
 import { deflateSync } from 'node:zlib';
 import { MemoryBudget } from '@muster/admission';
 import { CertificateAuthority, type KeyPair } from '../../../../test/support/certificates.ts';
-import { guardTls } from './acceptor.ts';
+import { acceptTls } from './acceptor.ts';
 import { chainRefusal } from './chain.ts';
 import { HandshakeScreen } from './handshake-screen.ts';
 import { TlsIdentity } from './identity.ts';
@@ -47,7 +47,7 @@ async function serve(t: TestContext, requireCertificate = true, budget = new Mem
     log: { info() {}, warn: ({ reason }) => void events.emit('outcome', reason) },
   });
   const server = createServer(identity.serverOptions);
-  guardTls(server, identity, (socket) => events.emit('outcome', 'admitted', socket), { budget });
+  acceptTls(server, identity, (socket) => events.emit('outcome', 'admitted', socket), { budget });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   t.after(() => server.close());
   const { port } = server.address() as AddressInfo;
@@ -71,9 +71,9 @@ function shown(pair: KeyPair, ...behind: readonly string[]): ConnectionOptions {
 test('a chain of an unknown authority is refused before OpenSSL has checked its signatures', async (t) => {
   const { identity, outcome } = await serve(t);
   const verified = t.mock.method(identity, 'admits');
-  const stranger = shown(other.issue({ name: 'stranger' }), other.cert);
+  const unknown = shown(other.issue({ name: 'unknown' }), other.cert);
   for (const version of VERSIONS) {
-    assert.match(await outcome({ ...stranger, ...version }), /an authority that is not trusted/);
+    assert.match(await outcome({ ...unknown, ...version }), /an authority that is not trusted/);
     assert.match(await outcome({ ...shown(ann), ...version }), /an unknown authority/);
   }
   assert.equal(verified.mock.callCount(), 0);
@@ -99,10 +99,10 @@ test('a genuine chain may be untidy, but nothing foreign may come before its aut
   );
 });
 
-test('a listed authority whose own issuer is not listed cannot bring in a chain of strangers', () => {
+test('a listed authority whose own issuer is not listed cannot bring in a chain of unknown issuers', () => {
   const parsed = (file: string) => new X509Certificate(readFileSync(file));
-  const [top, listed, stranger] = [parsed(root.cert), parsed(middle.cert), parsed(other.cert)];
-  assert.match(chainRefusal([listed, stranger], [listed], Date.now()) ?? '', /not trusted/);
+  const [top, listed, unknown] = [parsed(root.cert), parsed(middle.cert), parsed(other.cert)];
+  assert.match(chainRefusal([listed, unknown], [listed], Date.now()) ?? '', /not trusted/);
   assert.equal(chainRefusal([listed], [top, listed], Date.now()), undefined);
   assert.equal(chainRefusal([top], [top], Date.now()), undefined);
 });
@@ -113,7 +113,7 @@ test('a handshake is understood if it arrives byte by byte, and after a second h
     const tcp = connectTcp({ port, host: '127.0.0.1', noDelay: true });
     t.after(() => tcp.destroy());
     const write = async (chunk: Buffer): Promise<void> => {
-      for (const byte of chunk) await nextTurn(tcp.write(Buffer.of(byte)));
+      for (const byte of chunk) await nextIteration(tcp.write(Buffer.of(byte)));
     };
     const socket = new Duplex({ read() {}, write: (chunk, _, done) => void write(chunk).then(() => done()) });
     tcp.on('data', (chunk) => socket.push(chunk)).on('error', () => {});
@@ -130,9 +130,9 @@ test('large handshakes are charged, and those that no real client sends are refu
   assert.match(await outcome({ ALPNProtocols }), /the TLS hello has \d+ bytes, and at most 16384/);
   const tcp = connectTcp(port, '127.0.0.1');
   tcp.write(record(message(1, Buffer.alloc(12_000)).subarray(0, 100)));
-  while (budget.used < 12_000) await nextTurn();
+  while (budget.used < 12_000) await nextIteration();
   tcp.destroy();
-  while (budget.used > 0) await nextTurn();
+  while (budget.used > 0) await nextIteration();
   const hosts = Array.from({ length: 700 }, (_, i) => `${String(i).padEnd(50, 'x')}.example`);
   const mutual = await serve(t);
   assert.match(await mutual.outcome(shown(root.issue({ name: 'wide', hosts }))), /chain has \d+ bytes/);
@@ -142,7 +142,7 @@ test('large handshakes are charged, and those that no real client sends are refu
   );
 });
 
-test('records that are slow to read are spread over turns of the event loop', async (t) => {
+test('records that are slow to read are spread over event-loop iterations', async (t) => {
   const { events, dial } = await serve(t, false);
   const client = dial({});
   const [, socket] = (await once(events, 'outcome')) as [string, TLSSocket];
@@ -156,8 +156,8 @@ test('records that are slow to read are spread over turns of the event loop', as
   client.setMaxSendFragment(512);
   client.write(Buffer.alloc(512 * records));
   for (let before = 0; read < records; before = read) {
-    await nextTurn();
-    assert.ok(read - before <= records / 2, `${read - before} records in one turn`);
+    await nextIteration();
+    assert.ok(read - before <= records / 2, `${read - before} records in one event-loop iteration`);
   }
 });
 

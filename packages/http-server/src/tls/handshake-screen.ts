@@ -5,7 +5,7 @@
 import type { X509Certificate } from 'node:crypto';
 import zlib from 'node:zlib';
 import { CERTIFICATES_MAX, certificateOf } from './chain.ts';
-import { RecordOpener } from './record-decryptor.ts';
+import { RecordDecryptor } from './record-decryptor.ts';
 
 const Content = { changeCipherSpec: 20, alert: 21, handshake: 22, encrypted: 23 } as const;
 const Message = { clientHello: 1, certificate: 11, compressedCertificate: 25 } as const;
@@ -47,7 +47,7 @@ export class HandshakeScreen {
   /** The part of a handshake message that has arrived, and its announced size. */
   #message = EMPTY;
   #messageBytes = 0;
-  #opener: RecordOpener | undefined;
+  #opener: RecordDecryptor | undefined;
   #secret: { readonly bytes: Buffer; readonly suite: () => string } | undefined;
 
   /** Without `check`, the server asks for no certificate, and only hellos are read. */
@@ -101,7 +101,7 @@ export class HandshakeScreen {
     // This is early data for an earlier server's session, which OpenSSL skips.
     if (this.#check === undefined) return;
     if (this.#secret === undefined) throw new HandshakeRefused(MALFORMED);
-    this.#opener ??= new RecordOpener(this.#secret.bytes, this.#secret.suite());
+    this.#opener ??= new RecordDecryptor(this.#secret.bytes, this.#secret.suite());
     const inner = this.#opener.open(record.subarray(0, RECORD_HEAD_BYTES), body);
     if (inner?.type === Content.handshake) this.#readMessages(inner.content);
     else if (inner?.type !== Content.alert) throw new HandshakeRefused(MALFORMED);

@@ -16,7 +16,7 @@ import { LogThrottle } from '@muster/base';
 import { StartRefused } from '../process/start-refused.ts';
 import { AddressCheck } from './address-check.ts';
 import { tlsReason } from './alerts.ts';
-import { type CertificateFile, Validity } from './certificate-expiry.ts';
+import { type CertificateFile, ExpiryMonitor } from './certificate-expiry.ts';
 import { chainRefusal, VERIFY_REASONS } from './chain.ts';
 import { cipherList, opensslCipher } from './cipher-suites.ts';
 import { type ChainCheck, HandshakeRefused } from './handshake-screen.ts';
@@ -77,7 +77,7 @@ type Loaded = {
   readonly client: SecureContext;
   readonly authorities: readonly X509Certificate[];
   readonly revocations: Revocations;
-  readonly validity: Validity;
+  readonly validity: ExpiryMonitor;
 };
 
 const PEM_CERTIFICATE = /-----BEGIN [A-Z0-9 ]*CERTIFICATE-----[\s\S]*?-----END [A-Z0-9 ]*CERTIFICATE-----/g;
@@ -324,7 +324,7 @@ export class TlsIdentity {
         client,
         authorities,
         revocations,
-        validity: new Validity(certificates, dated, this.#name, this.#log),
+        validity: new ExpiryMonitor(certificates, dated, this.#name, this.#log),
       };
     } catch (error) {
       const files = Object.values(this.#files).join(', ');
@@ -392,7 +392,7 @@ function subjectOf(certificate: PeerCertificate): Readonly<Record<string, unknow
   };
 }
 
-/** Reads only the names, because a stranger's key may be costly even to print. */
+/** Reads only the names, because an unknown client's key may be costly even to print. */
 function unverifiedSubjectOf(certificate: X509Certificate): Readonly<Record<string, unknown>> {
   const commonName = (name = '') => [...name.matchAll(/^CN=(.{0,256})/gm)].at(-1)?.[1] ?? '';
   return {

@@ -12,7 +12,7 @@ const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
 
 /** Decrypts the TLS 1.3 records of one traffic secret, in order (RFC 8446, sections 5.2 and 7.3). */
-export class RecordOpener {
+export class RecordDecryptor {
   readonly #cipher: CipherGCMTypes;
   readonly #key: Buffer;
   readonly #iv: Buffer;

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { connect, createServer, type TLSSocket } from 'node:tls';
 import { CertificateAuthority, type KeyPair, VALIDITY_MS } from '../../../../test/support/certificates.ts';
-import { guardTls } from './acceptor.ts';
+import { acceptTls } from './acceptor.ts';
 import { TlsIdentity } from './identity.ts';
 
 const POLICY = {
@@ -42,7 +42,7 @@ async function serve(t: TestContext) {
     log: { info() {}, warn: ({ subject }) => void closed.push(subject) },
   });
   const server = createServer(identity.serverOptions);
-  guardTls(server, identity, (socket) => socket.pipe(socket));
+  acceptTls(server, identity, (socket) => socket.pipe(socket));
   await once(server.listen(0, '127.0.0.1'), 'listening');
   t.after(() => server.close());
   const open = ({ cert, key }: KeyPair) => {

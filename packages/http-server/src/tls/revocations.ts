@@ -99,8 +99,8 @@ function signedLength(bytes: Buffer): number {
  */
 function newestFirst(lists: readonly string[]): string[] {
   return lists
-    .map((pem, place) => ({ pem, place, number: numberOf(pem) }))
-    .sort((a, b) => Number(b.number - a.number) || b.place - a.place)
+    .map((pem, index) => ({ pem, index, number: numberOf(pem) }))
+    .sort((a, b) => Number(b.number - a.number) || b.index - a.index)
     .map(({ pem }) => pem);
 }
 

@@ -39,7 +39,7 @@ export const checkPerf: Run<typeof PERF_FLAGS> = async (call) => {
   await checkEmpty(client, call.flags.prefix, call.signal);
   const result = await measure(call, client, load);
   await cleanUp(call, client);
-  const { lines, passed } = judge(result, load.perSecond);
+  const { lines, passed } = evaluate(result, load.perSecond);
   for (const line of lines) call.io.out(`${line}\n`);
   if (!passed) throw new Failure('', Exit.ERROR);
 };
@@ -98,7 +98,7 @@ class Spread {
   }
 }
 
-export function judge(
+export function evaluate(
   { writes, seconds, slowest, stddev, errors }: PerfResult,
   wantedPerSecond: number,
 ): { readonly lines: readonly string[]; readonly passed: boolean } {

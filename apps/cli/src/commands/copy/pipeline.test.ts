@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { setImmediate as turn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { Prng } from '@muster/base';
 import { Pipeline } from './pipeline.ts';
 
@@ -21,8 +21,9 @@ class Destination {
   async send({ revision }: { revision: number }): Promise<boolean> {
     this.sent++;
     this.widest = Math.max(this.widest, ++this.#underWay);
-    if (this.#prng.chance(this.#trouble)) for (let i = this.#prng.int(1, 4); i > 0; i--) await turn();
-    await turn();
+    if (this.#prng.chance(this.#trouble))
+      for (let i = this.#prng.int(1, 4); i > 0; i--) await nextIteration();
+    await nextIteration();
     this.#underWay--;
     if ((this.taken.at(-1) ?? 0) !== revision - 1) return false;
     this.taken.push(revision);

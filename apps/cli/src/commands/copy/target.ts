@@ -11,7 +11,7 @@ const TRIES_MAX = 20;
 const RETRY_MS = 250;
 
 /** Decides whether a change is written over `found`, which the destination has and which differs from its outcome. */
-type Judge = (change: Change, found: KeyValue | undefined) => Promise<boolean>;
+type ChangeFilter = (change: Change, found: KeyValue | undefined) => Promise<boolean>;
 
 /**
  * Writes changes to the destination together with the marker, so that each is applied once. Every write is conditional
@@ -33,17 +33,17 @@ export class ImportTarget {
   }
 
   /**
-   * Reads the keys and writes what `judge` admits. Changes that do not fit into the marker's transaction are written
-   * first. Repeating them is harmless.
+   * Reads the keys and writes the changes that `admits` accepts. Changes that do not fit into the marker's transaction
+   * are written first. Repeating them is harmless.
    */
-  async apply(all: readonly Change[], marker: Marker, judge: Judge): Promise<void> {
+  async apply(all: readonly Change[], marker: Marker, admits: ChangeFilter): Promise<void> {
     const changes = this.#withoutMarker(all);
     let room = this.#opsMax - 1;
     for (let from = 0; ; ) {
       const part = changes.slice(from, from + room);
       const isLast = from + room >= changes.length;
       try {
-        await this.#commit(part, isLast ? marker : undefined, judge);
+        await this.#commit(part, isLast ? marker : undefined, admits);
         if (isLast) break;
         from += room;
       } catch (error) {
@@ -97,7 +97,7 @@ export class ImportTarget {
   }
 
   /** Starts over if a client writes one of the keys meanwhile, or if the outcome is unknown. */
-  async #commit(changes: readonly Change[], marker: Marker | undefined, judge: Judge): Promise<void> {
+  async #commit(changes: readonly Change[], marker: Marker | undefined, admits: ChangeFilter): Promise<void> {
     const next = marker && this.#marker.encode(marker);
     for (let attempt = 1; attempt <= TRIES_MAX; attempt++) {
       try {
@@ -110,7 +110,7 @@ export class ImportTarget {
         const admitted: Change[] = [];
         const compares: Compare[] = [];
         for (const [i, change] of changes.entries()) {
-          if (isSame(found[i], change.after) || !(await judge(change, found[i]))) continue;
+          if (isSame(found[i], change.after) || !(await admits(change, found[i]))) continue;
           admitted.push(change);
           const operand = { kind: 'mod', number: found[i]?.modRevision ?? 0 } as const;
           compares.push({ key: change.key, target: 'mod', result: 'equal', operand });

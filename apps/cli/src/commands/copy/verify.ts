@@ -16,7 +16,7 @@ export type Pair = {
 };
 
 /** The create revisions of one key in both clusters. */
-type Place = { readonly theirs: number; readonly ours: number };
+type Position = { readonly theirs: number; readonly ours: number };
 
 type Comparison = {
   /** The number of the destination's keys, and the SHA-256 of them and their values. */
@@ -55,7 +55,7 @@ export async function compareClusters(
 ): Promise<Comparison> {
   const hash = createHash('sha256');
   const length = Buffer.alloc(8);
-  const queues = new TextMap<Place[]>();
+  const queues = new TextMap<Position[]>();
   const result = {
     keys: 0,
     differences: 0,
@@ -88,7 +88,7 @@ export async function compareClusters(
   }
   for (const [directory, queue] of queues) {
     queue.sort((a, b) => a.theirs - b.theirs || a.ours - b.ours);
-    const overtaker = queue.find((place, i) => i > 0 && place.ours < (queue[i - 1] as Place).ours);
+    const overtaker = queue.find((position, i) => i > 0 && position.ours < (queue[i - 1] as Position).ours);
     if (!overtaker) continue;
     const text = `the leased keys in ${keyText(fromBinaryString(directory))} have another order at the destination`;
     differs(text, queue[0]?.theirs);

@@ -103,7 +103,7 @@ export class ImportWriter {
     const restored = new Set<Change>();
     for (const changes of creations(kvs).values()) {
       await this.#target.apply(changes, this.marker, async (change, found) => {
-        const isAdmitted = await this.#judge(change, found);
+        const isAdmitted = await this.#admits(change, found);
         if (isAdmitted) restored.add(change);
         return isAdmitted;
       });
@@ -121,7 +121,9 @@ export class ImportWriter {
     return ids.filter((id) => this.#leases.stateOf(id) === 'live');
   }
 
-  /** A key that comes back under the id of its former lease is deleted first, so that it loses its place in a queue. */
+  /**
+   * A key that comes back under the id of its former lease is deleted first, so that it loses its position in a queue.
+   */
   async #deleteFormer(changes: readonly Change[]): Promise<void> {
     if (this.#skipped.size === 0) return;
     const former: Change[] = [];
@@ -151,10 +153,10 @@ export class ImportWriter {
   }
 
   #apply({ changes, marker }: Step): Promise<void> {
-    return this.#target.apply(changes, marker, (change, found) => this.#judge(change, found));
+    return this.#target.apply(changes, marker, (change, found) => this.#admits(change, found));
   }
 
-  async #judge({ key, before, after }: Change, found: KeyValue | undefined): Promise<boolean> {
+  async #admits({ key, before, after }: Change, found: KeyValue | undefined): Promise<boolean> {
     const leases = this.#leases;
     const keep = (reason: string) => {
       this.#warn(

@@ -3,7 +3,7 @@ import { EventEmitter } from 'node:events';
 import { test } from 'node:test';
 import { ManualClock } from '@muster/base';
 import type { CallOptions } from '@muster/kv';
-import { KeepAlives } from './keep-alives.ts';
+import { KeepAlives } from './lease-keep-alives.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 
 test("streams that are open for many tokens do not fail another token's renewal", async () => {

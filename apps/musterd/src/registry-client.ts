@@ -4,7 +4,7 @@ import { DEFAULT_NAMESPACE, servicesPrefix } from '@muster/contract';
 import { type Client, type ConnectOptions, connect, MusterError } from '@muster/sdk';
 import { registryOf } from '@muster/sdk/project';
 import { Failure } from './failure.ts';
-import { endpoints, strangerText } from './project.ts';
+import { endpoints, foreignRegistryText } from './project.ts';
 
 /** Each stands for the variable of its name, such as MUSTER_CACERT. */
 export const REGISTRY_FLAGS = {
@@ -51,7 +51,7 @@ export type Registry = {
   /** Returns the current URLs. The project's registry may restart on another port. */
   readonly members: () => readonly string[];
   /** Returns an error message if another project has taken the registry's port. */
-  readonly stranger: () => string | undefined;
+  readonly foreign: () => string | undefined;
   /** Says whose registry it is, if it is another project's. */
   readonly notice: string | undefined;
   readonly muster: Client;
@@ -74,29 +74,29 @@ export async function openRegistry(flags: RegistryFlags, options: ConnectOptions
   }
   const found = registryOf(env);
   const members = () => endpoints(found);
-  const stranger = () => strangerText(found);
+  const foreign = () => foreignRegistryText(found);
   try {
     const muster = connect(options);
     // If the port is another project's, leave child programs to find the registry themselves.
-    if (!stranger()) env.MUSTER_ENDPOINTS = members().join(',');
-    return { members, stranger, notice: found.notice, muster };
+    if (!foreign()) env.MUSTER_ENDPOINTS = members().join(',');
+    return { members, foreign, notice: found.notice, muster };
   } catch (error) {
     if (error instanceof MusterError) throw new Failure(error.message, 2);
     throw error;
   }
 }
 
-type Right = 'read' | 'readwrite';
+type Permission = 'read' | 'readwrite';
 
 /** Checks that the client has a permission on a service, without changing anything. Rejects if it does not. */
-export async function tryRight(
+export async function checkPermission(
   muster: Client,
   service: string,
-  right: Right,
+  permission: Permission,
   timeout: number,
 ): Promise<void> {
   const key = keysOf(service);
-  if (right === 'read') {
+  if (permission === 'read') {
     await muster.kv.list({ prefix: key }, { keysOnly: true, pageSize: 1, timeout });
     return;
   }
@@ -116,7 +116,7 @@ const LOGIN =
 export async function refusalText(
   error: unknown,
   service: string,
-  right: Right,
+  permission: Permission,
 ): Promise<string | undefined> {
   const user = process.env.MUSTER_USER?.replace(/:.*/s, '') ?? '';
   const who = user === '' ? 'this token' : `user ${user}`;
@@ -130,8 +130,8 @@ export async function refusalText(
       return `the registry refuses this token, which may have expired: set MUSTER_TOKEN to a new one, or ${LOGIN}`;
     case 'PERMISSION_DENIED':
       return (
-        `${who} has no role with the permission ${right} on ${keysOf(service)}, which root can grant: ` +
-        `musterd ctl role grant-permission ROLE ${right} ${keysOf(service)} --prefix`
+        `${who} has no role with the permission ${permission} on ${keysOf(service)}, which root can grant: ` +
+        `musterd ctl role grant-permission ROLE ${permission} ${keysOf(service)} --prefix`
       );
     case 'DEADLINE':
     case 'CONNECTION_LOST':

@@ -3,8 +3,8 @@ import { ERRORS } from '@muster/contract';
 import { METHODS } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 import type { Balancer } from './balancer.ts';
+import { CallFailure } from './call-failure.ts';
 import type { EndpointChannel, Sending } from './channel.ts';
-import { CallFailure } from './failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import type { ClientCredentials, ConnectOptions } from './options.ts';
 
@@ -39,7 +39,7 @@ const sendable = (token: string) => (SENDABLE.test(token) ? token : INVALID_TOKE
 type UserCredentials = Extract<ClientCredentials, { readonly password: string }>;
 
 /** Chooses each call's token: the caller's own, or else that of the configured user, who logs in when needed. */
-export class Tokens {
+export class TokenProvider {
   readonly #balancer: Balancer;
   readonly #credentials: ClientCredentials | undefined;
   readonly #clock: Clock;

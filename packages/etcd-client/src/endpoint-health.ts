@@ -2,11 +2,11 @@ import type { ServiceError } from '@grpc/grpc-js';
 import type { Clock, Timer } from '@muster/base';
 import { METHODS, type WatchMessage } from '@muster/etcd';
 import type { ResponseHeader } from '@muster/kv';
-import { asFailure, judge } from './call-sender.ts';
+import { failureOf } from './call-failure.ts';
+import { asFailure, recordFailure } from './call-sender.ts';
 import { type EndpointChannel, PROBE } from './channel.ts';
-import { failureOf } from './failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
-import { probe, Stalls } from './stalls.ts';
+import { probe, StallDetector } from './stall-detector.ts';
 
 /** Clusters that were founded with equal flags have equal ids, and only their epochs differ. */
 type Store = Pick<ResponseHeader, 'clusterId' | 'epoch'>;
@@ -33,19 +33,24 @@ const SENDING = { token: undefined, requireLeader: false, timeoutMs: CLIENT_LIMI
  * Each new connection is asked which store it serves, and only the endpoints of one store are used. An endpoint that
  * has failed a call is healthy again when it answers a read. docs/operating/gateway.md has the rules.
  */
-export class EndpointChecks {
+export class EndpointHealthChecker {
   readonly #clock: Clock;
   readonly #onChange: () => void;
   readonly #report: (text: string) => void;
-  readonly #stalls: Stalls;
+  readonly #stalls: StallDetector;
   #known = new Map<EndpointChannel, Known>();
   #home: Store | undefined;
   /** Until this fires, the first choice waits for endpoints that could change it. */
   #patience: Timer | undefined;
   #again: Timer | undefined;
 
-  constructor(clock: Clock, onChange: () => void, report: (text: string) => void, pass: Stalls['pass']) {
-    this.#stalls = new Stalls(clock, pass);
+  constructor(
+    clock: Clock,
+    onChange: () => void,
+    report: (text: string) => void,
+    pass: StallDetector['pass'],
+  ) {
+    this.#stalls = new StallDetector(clock, pass);
     this.#clock = clock;
     this.#onChange = onChange;
     this.#report = report;
@@ -211,15 +216,15 @@ export function refusedConnections(
   refusal: ((url: string) => string | undefined) | undefined,
   report: (text: string) => void,
 ): (channel: EndpointChannel) => boolean {
-  const judged = new WeakMap<EndpointChannel, { connection: number; reason: string | undefined }>();
+  const checked = new WeakMap<EndpointChannel, { connection: number; reason: string | undefined }>();
   return (channel) => {
     if (!refusal || !channel.ready) return false;
-    if (judged.get(channel)?.connection !== channel.connection) {
+    if (checked.get(channel)?.connection !== channel.connection) {
       const reason = refusal(channel.endpoint.url);
-      judged.set(channel, { connection: channel.connection, reason });
+      checked.set(channel, { connection: channel.connection, reason });
       if (reason !== undefined) report(reason);
     }
-    return judged.get(channel)?.reason !== undefined;
+    return checked.get(channel)?.reason !== undefined;
   };
 }
 
@@ -249,7 +254,7 @@ function askForStore(channel: EndpointChannel): Promise<Store | undefined> {
       call.cancel();
     });
     call.on('error', (error: ServiceError) => {
-      judge(channel, failureOf(error), undefined);
+      recordFailure(channel, failureOf(error), undefined);
       resolve(undefined);
     });
     call.on('end', () => resolve(undefined));
@@ -258,13 +263,13 @@ function askForStore(channel: EndpointChannel): Promise<Store | undefined> {
   });
 }
 
-/** A refusal for lack of rights counts as an answer. */
+/** A refusal for lack of permission counts as an answer. */
 async function tryRead(channel: EndpointChannel): Promise<void> {
   try {
     await channel.unary(METHODS.range, PROBE, { ...SENDING, requireLeader: true });
     channel.succeeded();
   } catch (thrown) {
-    judge(channel, asFailure(thrown), undefined);
+    recordFailure(channel, asFailure(thrown), undefined);
   }
 }
 
@@ -272,6 +277,6 @@ async function tryRead(channel: EndpointChannel): Promise<void> {
 async function checkDoubted(channel: EndpointChannel, known: Known): Promise<void> {
   if (known.isProbed || !channel.healthy) return;
   known.isProbed = true;
-  await probe(channel).catch((thrown) => judge(channel, asFailure(thrown), undefined));
+  await probe(channel).catch((thrown) => recordFailure(channel, asFailure(thrown), undefined));
   known.isProbed = false;
 }

@@ -9,7 +9,7 @@ import { CLIENT_LIMITS } from './limits.ts';
  * Leaves a member that is frozen or cut off before short leases expire. When calls stall there, every endpoint is sent
  * one read. The callers' own calls are not sent twice, so a cluster that is merely slow gets hardly any more load.
  */
-export class Stalls {
+export class StallDetector {
   /** Tells the balancer which endpoint has answered, and so has every write that the stalled one acknowledged. */
   readonly pass: (from: EndpointChannel, to: EndpointChannel) => void;
   readonly #clock: Clock;
@@ -17,7 +17,7 @@ export class Stalls {
   readonly #running = new Map<EndpointChannel, () => void>();
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
 
-  constructor(clock: Clock, pass: Stalls['pass']) {
+  constructor(clock: Clock, pass: StallDetector['pass']) {
     this.#clock = clock;
     this.pass = pass;
   }
@@ -60,7 +60,7 @@ export class Stalls {
 }
 
 /**
- * Resolves if the member is in touch with a leader. The read has no caller and so waits for no turn. It needs no leader
+ * Resolves if the member is in touch with a leader. The read has no caller and so needs no permit. It needs no leader
  * yet, and so is answered as soon as an election ends. It has no token, which could have expired at this member.
  */
 export async function probe(channel: EndpointChannel, signal?: AbortSignal): Promise<EndpointChannel> {

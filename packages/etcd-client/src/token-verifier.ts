@@ -1,17 +1,17 @@
 import { ERRORS, GrpcCode } from '@muster/contract';
 import { METHODS } from '@muster/etcd';
+import { CallFailure } from './call-failure.ts';
 import { type EndpointChannel, PROBE, type Sending } from './channel.ts';
-import { CallFailure } from './failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 
 const LOCAL_PROBE = { ...PROBE, serializable: true } as const;
 
 /**
- * etcd has no time limit for judging a token, and a gateway's call keeps its turn meanwhile. So a client's token that is
- * new to a connection is first tried on a read that has a short deadline. Muster's members need no such care.
+ * etcd has no time limit for verifying a token, and a gateway's call keeps its permit meanwhile. So a client's token
+ * that is new to a connection is first tried on a read that has a short deadline. Muster's members need no such care.
  */
-export class TokenTrials {
-  readonly #judged = new WeakMap<
+export class TokenVerifier {
+  readonly #verified = new WeakMap<
     EndpointChannel,
     { readonly connection: number; readonly tokens: Set<string> }
   >();
@@ -20,17 +20,17 @@ export class TokenTrials {
   before(channel: EndpointChannel, sending: Sending): Promise<void> | undefined {
     const { token, caller } = sending;
     if (!token || caller === undefined || channel.hasEpoch) return undefined;
-    let judged = this.#judged.get(channel);
-    if (judged?.connection !== channel.connection) {
-      judged = { connection: channel.connection, tokens: new Set() };
-      this.#judged.set(channel, judged);
+    let verified = this.#verified.get(channel);
+    if (verified?.connection !== channel.connection) {
+      verified = { connection: channel.connection, tokens: new Set() };
+      this.#verified.set(channel, verified);
     }
-    const { tokens } = judged;
+    const { tokens } = verified;
     if (tokens.has(token)) return undefined;
     return isAccepted(channel, sending).then((accepted) => {
-      if (!accepted || token.length > CLIENT_LIMITS.judgedTokenCharsMax) return;
+      if (!accepted || token.length > CLIENT_LIMITS.verifiedTokenCharsMax) return;
       const [oldest] = tokens.add(token);
-      if (tokens.size > CLIENT_LIMITS.judgedTokensMax) tokens.delete(oldest as string);
+      if (tokens.size > CLIENT_LIMITS.verifiedTokensMax) tokens.delete(oldest as string);
     });
   }
 }
@@ -45,7 +45,7 @@ async function isAccepted(channel: EndpointChannel, sending: Sending): Promise<b
     if (!(thrown instanceof CallFailure)) throw thrown;
     const { code, message } = thrown;
     if (code === GrpcCode.DEADLINE_EXCEEDED) {
-      const text = `${channel.endpoint.url} did not judge the token within ${timeoutMs} ms: try again, or log in again`;
+      const text = `${channel.endpoint.url} did not verify the token within ${timeoutMs} ms: try again, or log in again`;
       throw new CallFailure(code, text, true, false);
     }
     if (thrown.unavailable || code === GrpcCode.CANCELLED)

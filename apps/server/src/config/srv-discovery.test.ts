@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { readCommandLine } from './command-line.ts';
 import { configOf } from './config.ts';
-import { discovered, type Resolver } from './discovery.ts';
+import { discovered, type Resolver } from './srv-discovery.ts';
 
 const RECORDS: Readonly<Record<string, readonly { name: string; port: number }[]>> = {
   '_etcd-server._tcp.example.com': [

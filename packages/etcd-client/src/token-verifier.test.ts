@@ -36,12 +36,12 @@ async function serve(t: TestContext, metadata = {}) {
 }
 
 test(
-  'a write or renewal whose token etcd does not judge is not sent, and does not wait for ever',
+  'a write or renewal whose token etcd does not verify is not sent, and does not wait for ever',
   LIMIT,
   async (t) => {
     const { api, calls } = await serve(t);
     const options = { caller, token: 'slow' };
-    const late = { code: 'DEADLINE', detail: /did not judge the token/ };
+    const late = { code: 'DEADLINE', detail: /did not verify the token/ };
     await Promise.all([
       assert.rejects(api.put(pair, options), late),
       assert.rejects(api.leaseKeepAlive({ id: 1n }, options), late),

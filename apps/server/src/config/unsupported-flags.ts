@@ -2,7 +2,7 @@
 import { FLAG_GROUPS, FLAGS, FORMER_NAMES, type MemberFlag } from './flag-table.ts';
 
 /** These etcd flags are accepted so that existing configurations work. Each entry says why it has no effect. */
-export const IDLE: Readonly<Record<string, string>> = {
+export const IGNORED: Readonly<Record<string, string>> = {
   'initial-election-tick-advance': 'a member that starts waits as long as any other',
   'max-snapshots': 'as many snapshots are kept as are needed',
   'max-wals': 'as much of the log is kept as is needed',
@@ -57,7 +57,7 @@ export const IDLE: Readonly<Record<string, string>> = {
   'discovery-proxy': 'there is no discovery service',
 };
 
-export const IDLE_BOOLEANS: ReadonlySet<string> = new Set([
+export const IGNORED_BOOLEANS: ReadonlySet<string> = new Set([
   'initial-election-tick-advance',
   'pre-vote',
   'enable-v2',
@@ -101,7 +101,7 @@ export const REFUSED: Readonly<Record<string, string>> = {
 
 /** Lists all flag names, including former, ignored and refused ones. */
 export function knownNames(): readonly string[] {
-  return [FLAGS, FORMER_NAMES, IDLE, REFUSED].flatMap((table) => Object.keys(table));
+  return [FLAGS, FORMER_NAMES, IGNORED, REFUSED].flatMap((table) => Object.keys(table));
 }
 
 /** The environment variable of a flag. */

@@ -3,9 +3,9 @@ import { type Clock, type Deferred, deferred, IntegerMap, type Timer } from '@mu
 import { GrpcCode } from '@muster/contract';
 import { METHODS } from '@muster/etcd';
 import type { CallOptions, WithHeader } from '@muster/kv';
+import { CallFailure, failureOf } from './call-failure.ts';
 import type { CallSender } from './call-sender.ts';
 import type { EndpointChannel, Sending } from './channel.ts';
-import { CallFailure, failureOf } from './failure.ts';
 import { CLIENT_LIMITS, type ClientCounts } from './limits.ts';
 
 type Renewal = WithHeader<{ readonly id: bigint; readonly ttlSeconds: number }>;

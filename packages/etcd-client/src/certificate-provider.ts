@@ -8,7 +8,7 @@ type CaListener = Parameters<experimental.CertificateProvider['addCaCertificateL
 type IdentityListener = Parameters<experimental.CertificateProvider['addIdentityCertificateListener']>[0];
 
 /** Provides certificates to grpc-js, so that each new connection uses the latest ones. */
-export class Certificates implements experimental.CertificateProvider {
+export class CertificateProvider implements experimental.CertificateProvider {
   readonly #caListeners = new Set<CaListener>();
   readonly #identityListeners = new Set<IdentityListener>();
   #tls: ClientTls;
