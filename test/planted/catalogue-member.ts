@@ -20,8 +20,9 @@ export const MEMBER: readonly Planted[] = [
       {
         file: APPLY_LOOP,
         find: '    commitAt(member.engine, member.machine, meta);\n',
+        // The engine refuses a tag that goes back, which would end a member that replays the batch in smaller ones.
         replace:
-          "    member.engine.put('meta', RAFT_META_KEY, encodeRaftMeta(before));\n    member.machine.flushMeta();\n    member.engine.commit(meta.index);\n",
+          "    member.engine.put('meta', RAFT_META_KEY, encodeRaftMeta(before));\n    member.machine.flushMeta();\n    member.engine.commit(Math.max(meta.index, member.engine.flushedTag));\n",
       },
     ],
     oracle: ['store-hash', 'linearizability', 'durability'],

@@ -25,6 +25,8 @@ export const READS: readonly Planted[] = [
         find: 'return s.reads.canStart && s.log.term(s.log.committed) === s.term;',
         replace: 'return s.reads.canStart;',
       },
+      // A follower stops when it gets such a read index, which would end the run before any client reads stale data.
+      { file: 'packages/raft/src/follower.ts', find: 'checkCommitted(s, m.index, m.term);', replace: '' },
     ],
     oracle: ['linearizability'],
   },
