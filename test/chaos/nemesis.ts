@@ -5,7 +5,7 @@ import { DISK_FAULTS } from './faults/disk-faults.ts';
 import { type Fault, SKIPPED } from './faults/fault.ts';
 import { NETWORK_FAULTS } from './faults/network-faults.ts';
 import { PROCESS_FAULTS } from './faults/process-faults.ts';
-import { UPKEEP } from './faults/upkeep.ts';
+import { UPKEEP } from './faults/maintenance.ts';
 import { wait } from './workloads/pace.ts';
 
 export const FAULTS: Readonly<Record<string, Fault>> = {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Prng } from '@muster/base';
 import { connectEtcd, type RemoteEtcd } from '@muster/etcd-client';
 import { request } from 'undici';
-import { judgeHistory } from '../linearizability/judge.ts';
+import { judgeHistory } from '../linearizability/checker.ts';
 import { putKey } from '../support/etcd-json.ts';
 import type { Cluster } from './cluster.ts';
 import type { Door } from './doors/door.ts';

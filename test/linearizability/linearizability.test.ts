@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BAD, BAD_BY_REVISIONS } from './bad-histories.ts';
 import { GOOD } from './good-histories.ts';
-import { type JudgeOptions, judgeHistory } from './judge.ts';
+import { type JudgeOptions, judgeHistory } from './checker.ts';
 import { historyOf } from './notation.ts';
 
 const WAYS: readonly NonNullable<JudgeOptions['revisions']>[] = ['checked', 'ignored'];

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Prng } from '@muster/base';
 import { type Claims, ClaimsOverTime } from './claims.ts';
 import { type Choice, CrashDisk, type DiskState, momentsOf, partText, secures } from './crash-disk.ts';
-import { type Finding, judge, type Truth } from './judge.ts';
+import { type Finding, judge, type Truth } from './checker.ts';
 import { type Moment, Moments } from './moments.ts';
 import { isLockFile, type Recording } from './recording.ts';
 import type { Founder, Outcome } from './recovery.ts';

@@ -3,7 +3,7 @@ import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Claims } from './claims.ts';
 import { materialize, type Violation } from './explore.ts';
-import { type Finding, judge, type Truth } from './judge.ts';
+import { type Finding, judge, type Truth } from './checker.ts';
 import type { Founder, Outcome } from './recovery.ts';
 import type { RecoveryPool } from './recovery-pool.ts';
 

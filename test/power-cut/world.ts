@@ -8,7 +8,7 @@ import { type MusterMember, makeMember, statusOf } from '../support/muster.ts';
 import { freePorts } from '../support/ports.ts';
 import { SERVER_SOURCES } from '../support/programs.ts';
 import { playedOut } from './crash-disk.ts';
-import type { Truth } from './judge.ts';
+import type { Truth } from './checker.ts';
 import { sourcesEnv } from './planted.ts';
 import { isLockFile, Recorder, type Recording } from './recording.ts';
 import { DATA_DIR, type Founder } from './recovery.ts';

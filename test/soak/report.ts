@@ -1,6 +1,6 @@
 /** What a soak prints: a row a minute, and a summary. */
 import { machine } from '../bench/report.ts';
-import { type Judged, merged, type SoakRun, type Verdict } from './judge.ts';
+import { type Judged, merged, type SoakRun, type Verdict } from './checker.ts';
 import { type Interval, LATENCIES, type LatencyKind, type MemberSample } from './samples.ts';
 import { MEMBERS, RATES, type SoakSettings } from './settings.ts';
 

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { type MusterCluster, startMuster } from '../support/muster.ts';
 import { disturb, disturbancesIn } from './disturbances.ts';
 import { Generators } from './generators.ts';
-import { judge, type SoakRun, type Verdict } from './judge.ts';
+import { judge, type SoakRun, type Verdict } from './checker.ts';
 import { newRow, rowHead, summary } from './report.ts';
 import { type Interval, MachineLoad, sampleMember } from './samples.ts';
 import { MEMBERS, type Plan, planOf, type SoakSettings } from './settings.ts';

@@ -6,7 +6,7 @@ import { LongReads } from './long-reads.ts';
 import { Caretaker, Changes } from './membership.ts';
 import { Register } from './register.ts';
 import { Tallies } from './tallies.ts';
-import { bulkWrites, bursts, compactions, leaderMoves } from './upkeep.ts';
+import { bulkWrites, bursts, compactions, leaderMoves } from './maintenance.ts';
 import { Watchers } from './watchers.ts';
 
 /** All workloads. Each name seeds the choice whether a run has it, so adding one does not change other choices. */

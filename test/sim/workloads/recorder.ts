@@ -1,5 +1,5 @@
 import type { KeyValue } from '@muster/kv';
-import { judgeHistory } from '../../linearizability/judge.ts';
+import { judgeHistory } from '../../linearizability/checker.ts';
 import { ask } from '../../model/ask.ts';
 import type { Answer, Operation } from '../../model/history.ts';
 import type { SimClient } from '../client.ts';

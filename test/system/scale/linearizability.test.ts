@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { Prng } from '@muster/base';
 import { isLinearizable } from '../../linearizability/exhaustive.ts';
 import { describe } from '../../linearizability/explain.ts';
-import { judgeHistory } from '../../linearizability/judge.ts';
+import { judgeHistory } from '../../linearizability/checker.ts';
 import { changed, randomHistory, type Shape } from '../../linearizability/random-histories.ts';
 import { stressTimeLimit } from '../../support/stress.ts';
 

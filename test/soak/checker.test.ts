@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { Prng } from '@muster/base';
 import { Histogram } from './histogram.ts';
-import { judge, type SoakRun } from './judge.ts';
+import { judge, type SoakRun } from './checker.ts';
 import { type Counts, type Interval, LATENCIES, type LatencyKind, type MemberSample } from './samples.ts';
 
 const MIB = 1024 * 1024;
