@@ -3,16 +3,16 @@ import { Prng } from '@muster/base';
 import type { Cluster } from './cluster.ts';
 import { DISK_FAULTS } from './faults/disk-faults.ts';
 import { type Fault, SKIPPED } from './faults/fault.ts';
+import { MAINTENANCE } from './faults/maintenance.ts';
 import { NETWORK_FAULTS } from './faults/network-faults.ts';
 import { PROCESS_FAULTS } from './faults/process-faults.ts';
-import { UPKEEP } from './faults/maintenance.ts';
 import { wait } from './workloads/pace.ts';
 
 export const FAULTS: Readonly<Record<string, Fault>> = {
   ...NETWORK_FAULTS,
   ...PROCESS_FAULTS,
   ...DISK_FAULTS,
-  ...UPKEEP,
+  ...MAINTENANCE,
 };
 
 /** Mean pause between two faults of one lane. */

@@ -65,7 +65,7 @@ export class Report {
   }
 
   /** A kind of fault that was injected and never felt is a violation of its own. */
-  judgeFaults(): void {
+  checkFaults(): void {
     for (const [kind, { injected, bitten }] of this.faults) {
       if (bitten * 2 < injected) {
         this.violated('fault', `${kind} was injected ${injected} times and felt only ${bitten} times`);

@@ -1,10 +1,10 @@
-/** One round: clients and faults together, then none of the faults, and then everything is judged. */
+/** One round: clients and faults together, then none of the faults, and then everything is checked. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Prng } from '@muster/base';
 import { connectEtcd, type RemoteEtcd } from '@muster/etcd-client';
 import { request } from 'undici';
-import { judgeHistory } from '../linearizability/checker.ts';
+import { checkHistory } from '../linearizability/checker.ts';
 import { putKey } from '../support/etcd-json.ts';
 import type { Cluster } from './cluster.ts';
 import type { Door } from './doors/door.ts';
@@ -13,9 +13,9 @@ import { JsonDoor } from './doors/json-door.ts';
 import { RestDoor } from './doors/rest-door.ts';
 import { SdkDoor } from './doors/sdk-door.ts';
 import { KnownRevisions } from './oracles/known-revisions.ts';
-import { judgeRegisters } from './oracles/registers.ts';
-import { judgeHashes, judgeLiveness, judgeMemory } from './oracles/store.ts';
-import { judgeWatches } from './oracles/watch.ts';
+import { checkRegisters } from './oracles/registers.ts';
+import { checkHashes, checkLiveness, checkMemory } from './oracles/store.ts';
+import { checkWatches } from './oracles/watch.ts';
 import { AckLog } from './workloads/ack-log.ts';
 import { GrpcWatcher, SdkWatcher } from './workloads/client-watchers.ts';
 import { LeaseKeepers } from './workloads/lease-keepers.ts';
@@ -55,7 +55,7 @@ export async function runRound(options: RoundOptions): Promise<AckLog> {
     await options.faults();
     report.note('the faults are over');
     await cluster.restore();
-    report.peak('longest recovery, ms', await judgeLiveness(cluster, LIVE_BOUND_MS));
+    report.peak('longest recovery, ms', await checkLiveness(cluster, LIVE_BOUND_MS));
     await Promise.all([
       clients.settle(prefix),
       acks.stop(),
@@ -65,29 +65,29 @@ export async function runRound(options: RoundOptions): Promise<AckLog> {
     await Promise.all([clients.close(), acks.stop()]);
   }
   await acks.check();
-  await judgeHashes(cluster, clients.newestRevision);
-  judgeMemory(cluster);
-  judgeHistories(options, clients);
+  await checkHashes(cluster, clients.newestRevision);
+  checkMemory(cluster);
+  checkHistories(options, clients);
   return acks;
 }
 
-function judgeHistories({ cluster: { report }, number, dir }: RoundOptions, clients: Clients): void {
+function checkHistories({ cluster: { report }, number, dir }: RoundOptions, clients: Clients): void {
   const histories = [...clients.registers.histories];
   const records = clients.watchers.map(({ record }) => record);
   const before = report.violations.length;
   const history = histories.flatMap(([, operations]) => operations);
   const known = new KnownRevisions(records, history);
-  report.count('operations judged', history.length);
+  report.count('operations checked', history.length);
   if (!known.isWholeUpTo(clients.newestRevision)) report.count('rounds with history that no watcher saw');
-  for (const text of judgeRegisters(history, known).slice(0, TOLD)) report.violated('linearizability', text);
+  for (const text of checkRegisters(history, known).slice(0, TOLD)) report.violated('linearizability', text);
   for (const [group, operations] of histories) {
-    const judgement = judgeHistory(operations, { attemptsMax: 100_000 });
-    report.count(`histories by the search for an order: ${judgement.verdict}`);
-    if (judgement.verdict === 'violation') {
-      report.violated('linearizability', `${group}: ${judgement.explanation}`);
+    const result = checkHistory(operations, { attemptsMax: 100_000 });
+    report.count(`histories by the search for an order: ${result.verdict}`);
+    if (result.verdict === 'violation') {
+      report.violated('linearizability', `${group}: ${result.explanation}`);
     }
   }
-  for (const text of judgeWatches(records, known).slice(0, TOLD)) report.violated('watch', text);
+  for (const text of checkWatches(records, known).slice(0, TOLD)) report.violated('watch', text);
   for (const { segments, resumes, gaps } of records) {
     const deliveries = segments.flatMap((segment) => segment.deliveries);
     report.count('watch revisions delivered', deliveries.filter(({ type }) => type === 'events').length);

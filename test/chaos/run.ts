@@ -9,7 +9,7 @@ import type { WorldOptions } from './sandbox.ts';
 import type { AckLog } from './workloads/ack-log.ts';
 import { Registrations } from './workloads/registrations.ts';
 
-/** Of faults; what is judged afterwards takes about half as long again. */
+/** Of faults; what is checked afterwards takes about half as long again. */
 const ROUND_MS = 60_000;
 const REGISTRATIONS = 8;
 const SMOKE = ['partition', 'kill'];
@@ -50,7 +50,7 @@ export async function runChaos(options: WorldOptions, report: Report): Promise<v
     }
     // Nothing that a later round did took anything of an earlier one.
     if (rounds.length > 1) for (const acks of rounds) await acks.check();
-    if (!options.smoke) report.judgeFaults();
+    if (!options.smoke) report.checkFaults();
     for (const [name, packets] of Object.entries(await cluster.network.totals())) {
       report.count(`packets ${name}`, packets);
     }

@@ -1,6 +1,6 @@
 /**
  * Who may do what once users count: each call of etcd's protocol by somebody without a token, with a bad one, as a user
- * without any right, and as root. What is not said is `USUAL`. What etcd 3.7.5 answers is what Muster answers, unless
+ * without any permission, and as root. What is not said is `USUAL`. What etcd 3.7.5 answers is what Muster answers, unless
  * `muster` says otherwise, with the reason.
  */
 import type { DescMethod, DescService } from '@bufbuild/protobuf';
@@ -11,7 +11,7 @@ import { Auth, Cluster, KV, Lease, Maintenance, Watch } from '../../packages/etc
 export const CALLERS = ['nobody', 'badToken', 'powerless', 'root'] as const;
 type Answers = Readonly<Record<(typeof CALLERS)[number], string>>;
 
-export type RightsRow = {
+export type PermissionsRow = {
   readonly method: DescMethod;
   /** Under `/v3/`; there is none for calls that are gRPC's alone. */
   readonly path: string | undefined;
@@ -40,10 +40,10 @@ function row(
   service: DescService,
   name: string,
   path: string | undefined,
-  request: RightsRow['request'] = {},
+  request: PermissionsRow['request'] = {},
   said: Partial<Answers> = {},
   deviation?: Deviation,
-): RightsRow {
+): PermissionsRow {
   const method = service.methods.find((each) => each.name === name);
   if (method === undefined) throw new TypeError(`${service.typeName} has no ${name}`);
   const etcd = { ...USUAL, ...said };
@@ -196,7 +196,7 @@ const recipes = [
 ];
 
 /** In this order: later rows need what root did in earlier ones. The last one ends it all. */
-export const RIGHTS: readonly RightsRow[] = [
+export const PERMISSIONS: readonly PermissionsRow[] = [
   ...keyValue,
   ...leases,
   ...recipes,

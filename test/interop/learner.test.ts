@@ -5,7 +5,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { Client, credentials, makeGenericClientConstructor } from '@grpc/grpc-js';
-import { RIGHTS } from '../conformance/permissions-table.ts';
+import { PERMISSIONS } from '../conformance/permissions-table.ts';
 import { temporaryDirectory } from '../support/at-exit.ts';
 import { Child } from '../support/child.ts';
 import { debianProgram } from '../support/debian.ts';
@@ -112,7 +112,7 @@ describe('learners of Muster and of etcd 3.7.5', { skip: newest === undefined, t
         pairs.map(async ({ addresses }) => {
           const client = new Client(addresses[1], credentials.createInsecure());
           const answers = await Promise.all(
-            RIGHTS.map(async ({ method, request }) => {
+            PERMISSIONS.map(async ({ method, request }) => {
               const answer = await firstAnswer(client, method, request);
               if ('code' in answer) return `${method.name}: ${answer.code} ${answer.text}`;
               const { canceled, cancelReason } = answer.message as {

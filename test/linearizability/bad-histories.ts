@@ -37,7 +37,7 @@ export const BAD: Readonly<Record<string, string>> = {
   'two that created the same key, each the first': `
     0-3 if x.version=0 then put x=a: yes #2
     1-2 if x.create=0 then put x=b: yes #3`,
-  'a transaction judged by the first of its comparisons': `
+  'a transaction decided by the first of its comparisons': `
     0-1 put x=a #2
     0-1 put y=b #3
     2-3 if x.value=a & y.value=z then put x=c: yes #4`,

@@ -9,7 +9,7 @@ import { byRevision } from './revision-order.ts';
 import { Search, type SearchOptions } from './search.ts';
 import { stepsOf, type Timed } from './steps.ts';
 
-type Judgement =
+type CheckResult =
   | { readonly verdict: 'ok'; readonly attempts: number }
   | { readonly verdict: 'violation'; readonly attempts: number; readonly explanation: string }
   /** The bound was reached first. */
@@ -19,7 +19,7 @@ type Judgement =
 const ATTEMPTS_MAX = 1_000_000;
 const ATTEMPTS_SOON = 20;
 
-export type JudgeOptions = {
+export type CheckOptions = {
   /**
    * `checked`: every revision in an answer must be right, which also leaves little to search. `ignored`: only what was
    * read, written, compared and counted has to agree.
@@ -33,33 +33,33 @@ export type JudgeOptions = {
   readonly attemptsSoon?: number;
 };
 
-export function judgeHistory(
+export function checkHistory(
   history: readonly Operation[],
   {
     revisions = 'checked',
     whole = false,
     attemptsMax = ATTEMPTS_MAX,
     attemptsSoon = ATTEMPTS_SOON,
-  }: JudgeOptions = {},
-): Judgement {
+  }: CheckOptions = {},
+): CheckResult {
   const limits = { attemptsMax, attemptsSoon };
   const order = byRevision(history, whole);
-  const claimed: Judgement = order.contradiction
+  const claimed: CheckResult = order.contradiction
     ? { verdict: 'violation', attempts: 0, explanation: order.contradiction }
-    : judgeGroups(groupsOf(order.timed, 'ordered'), { ...limits, revisionsWithin: order.revisionsWithin });
+    : checkGroups(groupsOf(order.timed, 'ordered'), { ...limits, revisionsWithin: order.revisionsWithin });
   // An order that agrees with all revisions also does with none of them.
   if (revisions === 'checked' || claimed.verdict === 'ok') return claimed;
-  return judgeGroups(groupsOf(history.map(byClock), 'whole'), limits);
+  return checkGroups(groupsOf(history.map(byClock), 'whole'), limits);
 }
 
-function judgeGroups(
+function checkGroups(
   groups: readonly (readonly Timed[])[],
   { attemptsSoon, ...options }: SearchOptions & { readonly attemptsSoon: number },
-): Judgement {
+): CheckResult {
   const budget = new Budget(options);
   let undecided = false;
   for (const group of groups) {
-    const verdict = judgeGroup(group, budget, attemptsSoon);
+    const verdict = checkGroup(group, budget, attemptsSoon);
     if (typeof verdict === 'object') {
       return { verdict: 'violation', attempts: budget.attempts, explanation: verdict.explanation };
     }
@@ -71,7 +71,7 @@ function judgeGroups(
 type Verdict = 'ok' | 'undecided' | { readonly explanation: string };
 
 /** Most that is right is soon found to be, and most that is wrong shows where there is less to search. */
-function judgeGroup(group: readonly Timed[], budget: Budget, attemptsSoon: number): Verdict {
+function checkGroup(group: readonly Timed[], budget: Budget, attemptsSoon: number): Verdict {
   const soon = budget.search(group, { attemptsMax: attemptsSoon * group.length });
   if (soon !== 'undecided') return soon;
   for (const part of [...groupsOf(group, 'loose'), group]) {

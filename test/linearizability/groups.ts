@@ -1,5 +1,5 @@
 /**
- * Keys that can be judged apart: each alone being linearizable, all are (Herlihy and Wing 1990). Keys that operations
+ * Keys that can be checked apart: each alone being linearizable, all are (Herlihy and Wing 1990). Keys that operations
  * touch together stay together, as far as that matters.
  */
 import type { Operation } from '../model/history.ts';
@@ -11,7 +11,7 @@ export function keysOf({ compare = [], success, failure = [] }: Operation): stri
 
 /**
  * `whole`: what an operation touches stays together.
- * `ordered`: the answered operations have their places in one order already. Then a transaction can be judged key by key,
+ * `ordered`: the answered operations have their places in one order already. Then a transaction can be checked key by key,
  * each part at its place, unless what it did to one key hangs on another in a way that its answer does not tell.
  * `loose`: every key by itself. What is wrong then is wrong, but not all that is wrong shows.
  */

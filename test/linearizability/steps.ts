@@ -5,7 +5,7 @@ import type { Branch, Cell, Effect, KeyCompare, Tables } from './key-state.ts';
 
 /** An operation with the stretch of time in which it took effect, by whichever clock the order goes. */
 export type Timed = {
-  /** As it was asked and answered; what is judged may be a part of it. */
+  /** As it was asked and answered; what is checked may be a part of it. */
   readonly whole: Operation;
   readonly operation: Operation;
   readonly call: number;

@@ -1,4 +1,4 @@
-/** What clients asked of a store and were answered: what the simulator and the chaos run record and the checkers judge. */
+/** What clients asked of a store and were answered: what the simulator and the chaos run record and the checkers read. */
 
 export type Compare = {
   readonly key: string;

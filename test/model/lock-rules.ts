@@ -11,7 +11,7 @@ export type Hold = {
 export type FencedWrite = { readonly revision: number; readonly token: number };
 
 /** What is wrong, in words: two holders at one time, tokens that do not grow, or one that wrote after a later one. */
-export function judgeLock(holds: readonly Hold[], writes: readonly FencedWrite[]): string[] {
+export function checkLock(holds: readonly Hold[], writes: readonly FencedWrite[]): string[] {
   const wrong: string[] = [];
   for (const [one, next] of pairs(holds.toSorted((a, b) => a.from - b.from))) {
     const words = `${JSON.stringify(one)} and ${JSON.stringify(next)}`;

@@ -20,7 +20,7 @@ export const LEASES: readonly Planted[] = [
   },
   {
     id: 'lease-expired-by-a-followers-clock',
-    what: 'A member that leads no longer goes on judging leases by its own clock.',
+    what: 'A member that leads no longer goes on expiring leases by its own clock.',
     source:
       'etcd-io/etcd#12528: an old leader revoked leases; Gray, Cheriton, "Leases" (SOSP 1989), section 5',
     edits: [

@@ -33,7 +33,7 @@ export const STORE: readonly Planted[] = [
   },
   {
     id: 'compares-after-the-first-ignored',
-    what: 'A transaction is judged by its first compare alone.',
+    what: 'A transaction is decided by its first compare alone.',
     source: 'etcd API: the compares are a conjunction',
     edits: [
       {

@@ -10,7 +10,7 @@ export type Finding = { readonly fault: Fault; readonly text: string };
 export type Truth = Reference & Pick<StoreModel, 'keysAt' | 'revoked'>;
 
 /** What is wrong with what was found, or `undefined`. */
-export function judge(outcome: Outcome, claims: Claims, truth: Truth): Finding | undefined {
+export function check(outcome: Outcome, claims: Claims, truth: Truth): Finding | undefined {
   if ('refused' in outcome) return { fault: 'refused', text: outcome.refused };
   const lost = lossOf(outcome, claims, truth);
   if (lost !== undefined) return { fault: 'lost', text: lost };

@@ -1,10 +1,10 @@
-/** Goes through a recording, cuts the power at every point, and has states of each opened and judged. */
+/** Goes through a recording, cuts the power at every point, and has states of each opened and checked. */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Prng } from '@muster/base';
+import { check, type Finding, type Truth } from './checker.ts';
 import { type Claims, ClaimsOverTime } from './claims.ts';
 import { type Choice, CrashDisk, type DiskState, momentsOf, partText, secures } from './crash-disk.ts';
-import { type Finding, judge, type Truth } from './checker.ts';
 import { type Moment, Moments } from './moments.ts';
 import { isLockFile, type Recording } from './recording.ts';
 import type { Founder, Outcome } from './recovery.ts';
@@ -36,7 +36,7 @@ export type Violation = Finding & {
 export type Explored = {
   /** Moments at which the power was cut. */
   readonly points: number;
-  /** States built; one that is possible at several points is judged at each, and opened once. */
+  /** States built; one that is possible at several points is checked at each, and opened once. */
   readonly built: number;
   readonly opened: number;
   /** Of those opened, by what was under way when the power went. */
@@ -125,7 +125,7 @@ class Explorer {
       if (known) {
         // The same files later: more has been promised.
         known.claims = claims;
-        this.#judge(known, { choice, disk });
+        this.#check(known, { choice, disk });
         continue;
       }
       if (this.#known.size >= share * this.#points) break;
@@ -154,17 +154,17 @@ class Explorer {
       .then((outcome) => {
         known.outcome = outcome;
         rmSync(root, { recursive: true, force: true });
-        this.#judge(known, state);
+        this.#check(known, state);
       })
       .finally(() => this.#running.delete(done));
     this.#running.add(done);
     while (this.#running.size > 2 * pool.size) await Promise.race(this.#running);
   }
 
-  #judge(known: Known, { choice, disk }: State): void {
+  #check(known: Known, { choice, disk }: State): void {
     const { outcome, claims } = known;
     if (!outcome || known.reported || this.#over) return;
-    const finding = judge(outcome, claims, this.#e.truth);
+    const finding = check(outcome, claims, this.#e.truth);
     if (!finding) return;
     known.reported = true;
     this.#violations.push({ ...finding, claims, disk, choice: choiceText(choice, this.#e.recording) });

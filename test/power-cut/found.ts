@@ -1,9 +1,9 @@
 /** Violations on the disk, to be looked at and opened again: files, what was promised, and what is true. */
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { check, type Finding, type Truth } from './checker.ts';
 import type { Claims } from './claims.ts';
 import { materialize, type Violation } from './explore.ts';
-import { type Finding, judge, type Truth } from './checker.ts';
 import type { Founder, Outcome } from './recovery.ts';
 import type { RecoveryPool } from './recovery-pool.ts';
 
@@ -33,5 +33,5 @@ export async function reopen(
   mkdirSync(scratch, { recursive: true });
   cpSync(join(directory, STATE_DIR), scratch, { recursive: true });
   const outcome = await pool.recover({ root: scratch, founders, goOn: true });
-  return { claims, outcome, finding: judge(outcome, claims, truth) };
+  return { claims, outcome, finding: check(outcome, claims, truth) };
 }

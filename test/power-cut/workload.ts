@@ -82,7 +82,7 @@ export class Workload {
     return (await post(this.#url, '/v3/kv/range', { ...EVERYTHING, ...options })) as Range;
   }
 
-  async upkeep(what: 'defragment' | 'snapshot'): Promise<void> {
+  async maintenance(what: 'defragment' | 'snapshot'): Promise<void> {
     const response = await fetch(`${this.#url}/v3/maintenance/${what}`, { method: 'POST', body: '{}' });
     await response.arrayBuffer();
     if (!response.ok) throw new Error(`${what} answered ${response.status}`);

@@ -7,8 +7,8 @@ import { post } from '../support/etcd-json.ts';
 import { type MusterMember, makeMember, statusOf } from '../support/muster.ts';
 import { freePorts } from '../support/ports.ts';
 import { SERVER_SOURCES } from '../support/programs.ts';
-import { playedOut } from './crash-disk.ts';
 import type { Truth } from './checker.ts';
+import { playedOut } from './crash-disk.ts';
 import { sourcesEnv } from './planted.ts';
 import { isLockFile, Recorder, type Recording } from './recording.ts';
 import { DATA_DIR, type Founder } from './recovery.ts';
@@ -78,11 +78,11 @@ type Cast = Pick<WorldOptions, 'steps' | 'extent'> & {
 async function live({ founder, learner, workload, steps, extent }: Cast): Promise<void> {
   const withLearner = extent === 'learner';
   await founder.start();
-  await Promise.all([workload.run(steps), workload.upkeep('defragment')]);
+  await Promise.all([workload.run(steps), workload.maintenance('defragment')]);
   if (withLearner) {
     await post(founder.url, '/v3/cluster/member/add', { peerURLs: [learner.peerUrl], isLearner: true });
     await learner.start();
-    const working = Promise.all([workload.run(steps), workload.upkeep('snapshot')]);
+    const working = Promise.all([workload.run(steps), workload.maintenance('snapshot')]);
     await learner.caughtUpWith(founder);
     await learner.stop('SIGKILL');
     await working;

@@ -39,7 +39,7 @@ export class Roster {
   /** Called after every step of a member. */
   observe(node: SimNode, member: Member): void {
     const { raft } = member;
-    if (raft.role === 'leader' && member.soft.term > this.#ledTerm) this.#judgeElection(node, member);
+    if (raft.role === 'leader' && member.soft.term > this.#ledTerm) this.#checkElection(node, member);
     const conf = raft.confState;
     if (conf === node.conf) return;
     node.conf = conf;
@@ -108,7 +108,7 @@ export class Roster {
   }
 
   /** A leader has the durable votes of a majority of the voters, and of nobody else (5.2, thesis 4.2.1). */
-  #judgeElection({ id, conf }: SimNode, member: Member): void {
+  #checkElection({ id, conf }: SimNode, member: Member): void {
     const { term } = member.soft;
     this.#ledTerm = term;
     const hasVoted = (voter: bigint) => {

@@ -102,7 +102,7 @@ class Run {
     await this.#demand('clients see all there is', isSettled);
     if (cluster.over) return;
     cluster.note(`well again after ${cluster.scheduler.now - startMs} ms`);
-    this.#judge(() => {
+    this.#check(() => {
       for (const workload of this.#workloads) workload.check?.(end);
       for (const node of members) this.#compareHash(node.id);
     });
@@ -174,7 +174,7 @@ class Run {
   #look(): void {
     this.#cluster.scheduler.at(LOOK_MS, () => {
       if (this.#cluster.over) return;
-      this.#judge(() => {
+      this.#check(() => {
         for (const node of this.#comparable()) this.#compareHash(node.id);
       });
       this.#look();
@@ -206,7 +206,7 @@ class Run {
     this.#hashes.set(member.applied, { id, hash });
   }
 
-  #judge(run: () => void): void {
+  #check(run: () => void): void {
     if (this.#cluster.over) return;
     try {
       run();

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { Prng } from '@muster/base';
+import { check, type SoakRun } from './checker.ts';
 import { Histogram } from './histogram.ts';
-import { judge, type SoakRun } from './checker.ts';
 import { type Counts, type Interval, LATENCIES, type LatencyKind, type MemberSample } from './samples.ts';
 
 const MIB = 1024 * 1024;
@@ -98,17 +98,17 @@ const COUNTS: Counts = {
 };
 
 function assertFound(twist: Twist, ...patterns: readonly RegExp[]): void {
-  const { findings } = judge(madeUpRun(twist));
+  const { findings } = check(madeUpRun(twist));
   assert.equal(findings.length, patterns.length, JSON.stringify(findings));
   for (const [i, pattern] of patterns.entries()) assert.match(findings[i] as string, pattern);
 }
 
-describe('the judge of a soak', () => {
-  it('passes twenty minutes that are flat but for noise, and leaves nothing of them unjudged', () => {
+describe('the checker of a soak', () => {
+  it('passes twenty minutes that are flat but for noise, and leaves nothing of them unchecked', () => {
     for (let seed = 0; seed < 20; seed++) {
-      const { findings, notJudged, judged } = judge(madeUpRun({ seed }));
-      assert.deepEqual([findings, notJudged], [[], []], `seed ${seed}`);
-      assert.equal(judged.length, 3 * 4 + LATENCIES.length);
+      const { findings, notChecked, checked } = check(madeUpRun({ seed }));
+      assert.deepEqual([findings, notChecked], [[], []], `seed ${seed}`);
+      assert.equal(checked.length, 3 * 4 + LATENCIES.length);
     }
   });
 
@@ -142,7 +142,7 @@ describe('the judge of a soak', () => {
     assertFound({ member });
   });
 
-  it('does not judge what happens around faults, nor the warm-up after them', () => {
+  it('does not check what happens around faults, nor the warm-up after them', () => {
     const member = (seconds: number) => ({ anonymousBytes: Math.min(0, seconds / 2.6 - 200) * MIB });
     assertFound({ member, counts: (seconds) => (seconds < 500 ? { live: 600, failed: 7 } : {}) });
   });
@@ -151,9 +151,9 @@ describe('the judge of a soak', () => {
     const latencyMs = (seconds: number, kind: LatencyKind): number =>
       kind === 'delivery' ? 5 + seconds / 20 : 5;
     assertFound({ latencyMs }, /^delivery: p99 grew steadily, by \d+\.\d ms/);
-    const { findings, notJudged } = judge(madeUpRun({ latencyMs, othersBusy: 0.3 }));
+    const { findings, notChecked } = check(madeUpRun({ latencyMs, othersBusy: 0.3 }));
     assert.deepEqual(findings, []);
-    assert.match(notJudged.join(), /^latencies: other programs kept 30% of the machine busy$/);
+    assert.match(notChecked.join(), /^latencies: other programs kept 30% of the machine busy$/);
   });
 
   it('finds what was not there', () => {
@@ -168,12 +168,12 @@ describe('the judge of a soak', () => {
   });
 
   it('passes on every violation, and says when a run is too short for more', () => {
-    const { findings, notJudged } = judge(madeUpRun({ minutes: 10, violations: ['5 came after 3'] }));
+    const { findings, notChecked } = check(madeUpRun({ minutes: 10, violations: ['5 came after 3'] }));
     assert.deepEqual(findings, ['5 came after 3']);
-    assert.deepEqual(notJudged, ['growth: 1 calm minutes are too few']);
+    assert.deepEqual(notChecked, ['growth: 1 calm minutes are too few']);
     const uncollected = madeUpRun({ member: (seconds) => ({ collections: -seconds }) });
     assert.deepEqual(
-      judge(uncollected).notJudged,
+      check(uncollected).notChecked,
       ['m1', 'm2', 'm3'].map((name) => `${name}: memory, which was collected too seldom`),
     );
   });

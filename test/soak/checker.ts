@@ -13,8 +13,8 @@ export type SoakRun = {
   readonly violations: readonly string[];
 };
 
-/** A quantity over the part of the run that was judged. */
-export type Judged = Trend & {
+/** A quantity over the part of the run that was checked. */
+export type Checked = Trend & {
   /** A member's name with what was measured of it, or a kind of latency. */
   readonly what: string;
   readonly unit: string;
@@ -24,19 +24,19 @@ export type Judged = Trend & {
 };
 
 export type Verdict = {
-  readonly judged: readonly Judged[];
-  /** Of the judged part. */
+  readonly checked: readonly Checked[];
+  /** Of the checked part. */
   readonly minutes: number;
   /** Empty: passed. */
   readonly findings: readonly string[];
   /** What this run cannot tell, and why. */
-  readonly notJudged: readonly string[];
+  readonly notChecked: readonly string[];
 };
 
 /** After the last fault and after the start: compiled code, pools, caches, and connections that find their way back. */
 const WARM_UP_SECONDS = 120;
 /** In less time no leak is told from garbage. */
-const JUDGED_SECONDS_MIN = 480;
+const CHECKED_SECONDS_MIN = 480;
 /** Latencies say something about the members only while others leave them the machine's CPUs. */
 const OTHERS_BUSY_MAX = 0.1;
 /** Of all that there are to be, as many must have been there at every look at a calm run. */
@@ -76,19 +76,19 @@ const MEASURES: readonly Measure[] = [
   { what: 'descriptors', unit: '', read: (s) => s.descriptors, part: 0.02, least: 25, of: median },
   { what: 'disk', unit: 'MB', read: (s) => s.diskBytes / MIB, part: 0.1, least: 64, of: least },
 ];
-/** Collections of a whole heap in the part that is judged: with fewer, garbage that waits for the next looks like a leak. */
+/** Collections of a whole heap in the part that is checked: with fewer, garbage that waits for the next looks like a leak. */
 const COLLECTIONS_MIN = 2;
 /** From so many on, the looks that follow them are a series of their own. */
 const COLLECTIONS_ENOUGH = 5;
 const LATENCY = { unit: 'ms', part: 0.5, least: 5 } as const;
 
-export function judge({ intervals, violations, watchers, registrations }: SoakRun): Verdict {
+export function check({ intervals, violations, watchers, registrations }: SoakRun): Verdict {
   const calm = calmPart(intervals);
   const seconds = (calm.at(-1)?.atSeconds ?? 0) - (calm[0]?.atSeconds ?? 0);
   const findings = [...violations];
-  if (seconds < JUDGED_SECONDS_MIN) {
-    const notJudged = [`growth: ${(seconds / 60).toFixed(0)} calm minutes are too few`];
-    return { judged: [], minutes: seconds / 60, findings, notJudged };
+  if (seconds < CHECKED_SECONDS_MIN) {
+    const notChecked = [`growth: ${(seconds / 60).toFixed(0)} calm minutes are too few`];
+    return { checked: [], minutes: seconds / 60, findings, notChecked };
   }
   const missing = LATENCIES.filter((kind) => merged(calm, kind).total === 0);
   findings.push(...missing.map((kind) => `${kind}: never happened`));
@@ -96,21 +96,21 @@ export function judge({ intervals, violations, watchers, registrations }: SoakRu
   // Now and then a whole client is away.
   const registered = ({ counts }: Interval): number => counts.registered + PER_CLIENT;
   findings.push(...absent('registrations', registrations, calm, registered));
-  const notJudged: string[] = [];
-  const judged = memberTrends(calm, notJudged);
+  const notChecked: string[] = [];
+  const checked = memberTrends(calm, notChecked);
   const others = median(calm.map(({ othersBusy }) => othersBusy));
   if (others > OTHERS_BUSY_MAX) {
-    notJudged.push(`latencies: other programs kept ${(others * 100).toFixed(0)}% of the machine busy`);
+    notChecked.push(`latencies: other programs kept ${(others * 100).toFixed(0)}% of the machine busy`);
   } else {
-    judged.push(...latencyTrends(calm));
+    checked.push(...latencyTrends(calm));
     const total = (read: (counts: Interval['counts']) => number): number =>
       calm.reduce((sum, { counts }) => sum + read(counts), 0);
     const [failed, repairs] = [total((counts) => counts.failed), total((counts) => counts.repairs)];
     if (failed > 0) findings.push(`${failed} requests failed with no fault near`);
     if (repairs > 0) findings.push(`${repairs} registrations had to be put back with no fault near`);
   }
-  findings.push(...judged.filter(({ grows }) => grows).map((trend) => growing(trend, seconds)));
-  return { judged, minutes: seconds / 60, findings, notJudged };
+  findings.push(...checked.filter(({ grows }) => grows).map((trend) => growing(trend, seconds)));
+  return { checked, minutes: seconds / 60, findings, notChecked };
 }
 
 /** From when the last fault is over and everything is warm. */
@@ -129,20 +129,20 @@ function absent(
   return least < wanted * PRESENT_PART ? [`only ${least} of ${wanted} ${what} were there`] : [];
 }
 
-function memberTrends(calm: readonly Interval[], notJudged: string[]): Judged[] {
+function memberTrends(calm: readonly Interval[], notChecked: string[]): Checked[] {
   const names = new Set(calm.flatMap(({ members }) => members.map(({ name }) => name)));
   return [...names].flatMap((name) => {
     const samples = calm.flatMap(({ members }) => members.filter((member) => member.name === name));
     if (samples.length < VALUES) return [];
-    const trend = (measure: Measure, looks: readonly MemberSample[]): Judged => {
+    const trend = (measure: Measure, looks: readonly MemberSample[]): Checked => {
       const values = inParts(looks, VALUES).map((stretch) => measure.of(stretch.map(measure.read)));
-      return judged(`${name}: ${measure.what}`, measure, values);
+      return checked(`${name}: ${measure.what}`, measure, values);
     };
     const trends = MEASURES.map((measure) => trend(measure, samples));
     const looks = collected(samples);
     const collections = new Set(looks).size;
     if (collections < COLLECTIONS_MIN) {
-      notJudged.push(`${name}: memory, which was collected too seldom`);
+      notChecked.push(`${name}: memory, which was collected too seldom`);
       return trends;
     }
     const sharp = collections >= COLLECTIONS_ENOUGH && looks.length >= VALUES;
@@ -161,10 +161,10 @@ function collected(samples: readonly MemberSample[]): MemberSample[] {
   return looks;
 }
 
-function latencyTrends(calm: readonly Interval[]): Judged[] {
+function latencyTrends(calm: readonly Interval[]): Checked[] {
   const stretches = inParts(calm, VALUES);
   return LATENCIES.map((kind) =>
-    judged(
+    checked(
       `${kind}: p99`,
       LATENCY,
       stretches.map((stretch) => merged(stretch, kind).percentile(0.99)),
@@ -172,16 +172,16 @@ function latencyTrends(calm: readonly Interval[]): Judged[] {
   );
 }
 
-type Limits = Pick<Judged, 'unit'> & Pick<Measure, 'part' | 'least'>;
+type Limits = Pick<Checked, 'unit'> & Pick<Measure, 'part' | 'least'>;
 
-function judged(what: string, limits: Limits, values: readonly number[]): Judged {
+function checked(what: string, limits: Limits, values: readonly number[]): Checked {
   const trend = trendOf(values);
   const allowed = Math.max(trend.median * limits.part, limits.least);
   const grows = trend.rise > RISE_MAX && trend.growth > allowed;
   return { ...trend, what, unit: limits.unit, allowed, grows };
 }
 
-function growing({ what, unit, growth, allowed }: Judged, seconds: number): string {
+function growing({ what, unit, growth, allowed }: Checked, seconds: number): string {
   const by = `${growth.toFixed(1)} ${unit}`.trim();
   return `${what} grew steadily, by ${by} in ${(seconds / 60).toFixed(0)} minutes; at most ${allowed.toFixed(0)} is allowed`;
 }

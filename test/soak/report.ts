@@ -1,6 +1,6 @@
 /** What a soak prints: a row a minute, and a summary. */
 import { machine } from '../bench/report.ts';
-import { type Judged, merged, type SoakRun, type Verdict } from './checker.ts';
+import { type Checked, merged, type SoakRun, type Verdict } from './checker.ts';
 import { type Interval, LATENCIES, type LatencyKind, type MemberSample } from './samples.ts';
 import { MEMBERS, RATES, type SoakSettings } from './settings.ts';
 
@@ -128,13 +128,13 @@ function totals({ intervals }: SoakRun): string[] {
   ];
 }
 
-function findings({ findings: found, notJudged }: Verdict): string[] {
+function findings({ findings: found, notChecked }: Verdict): string[] {
   const lines = found.length === 0 ? [] : ['Findings:', '', ...found.map((text) => `- ${text}`), ''];
-  return notJudged.length === 0 ? lines : [...lines, `Not judged: ${notJudged.join('; ')}.`, ''];
+  return notChecked.length === 0 ? lines : [...lines, `Not checked: ${notChecked.join('; ')}.`, ''];
 }
 
-function growth({ judged, minutes }: Verdict): string[] {
-  if (judged.length === 0) return [];
+function growth({ checked, minutes }: Verdict): string[] {
+  if (checked.length === 0) return [];
   return [
     `Growth in the ${minutes.toFixed(0)} calm minutes at the end, at the pace of the third that grew least, and how far ` +
       'the order of values is from chance (above 3: it rises). Of heap and ' +
@@ -142,12 +142,12 @@ function growth({ judged, minutes }: Verdict): string[] {
     '',
     line(['what', 'median', 'growth', 'allowed', 'rise']),
     line(Array.from({ length: 5 }, () => '---')),
-    ...judged.map(growthRow),
+    ...checked.map(growthRow),
     '',
   ];
 }
 
-function growthRow({ what, unit, median, growth: grown, allowed, rise }: Judged): string {
+function growthRow({ what, unit, median, growth: grown, allowed, rise }: Checked): string {
   const [mean, by, most] = [median, grown, allowed].map((value) => `${value.toFixed(1)} ${unit}`.trim());
   return line([what, mean as string, by as string, most as string, rise.toFixed(1)]);
 }

@@ -1,9 +1,9 @@
 /** One soak: members, load, disturbances and measures, from the start to the verdict. */
 import { readFileSync } from 'node:fs';
 import { type MusterCluster, startMuster } from '../support/muster.ts';
+import { check, type SoakRun, type Verdict } from './checker.ts';
 import { disturb, disturbancesIn } from './disturbances.ts';
 import { Generators } from './generators.ts';
-import { judge, type SoakRun, type Verdict } from './checker.ts';
 import { newRow, rowHead, summary } from './report.ts';
 import { type Interval, MachineLoad, sampleMember } from './samples.ts';
 import { MEMBERS, type Plan, planOf, type SoakSettings } from './settings.ts';
@@ -103,7 +103,7 @@ class Soak {
     if (this.#violationsLeftOut > 0) this.#violations.push(`and ${this.#violationsLeftOut} more`);
     const { watchers, registrations } = settings;
     const run = { watchers, registrations, intervals: this.#intervals, violations: this.#violations };
-    const verdict = judge(run);
+    const verdict = check(run);
     const logs = new Map(this.#cluster.members.map((member) => [member.name, member.log()]));
     return { run, verdict, summary: summary({ settings, command, run, verdict, notes: this.#notes }), logs };
   }

@@ -28,6 +28,6 @@ test(`a partition and a kill between real members (SEED=${seed})`, {
     assert.match(output, new RegExp(`${kind} +1 \\(1 felt\\)`), output);
   }
   assert.match(output, /violations\n {2}none/, output);
-  const judged = Number(/operations judged +(\d+)/.exec(output)?.[1]);
-  assert.ok(judged > 100, `only ${judged} operations judged:\n${output}`);
+  const checked = Number(/operations checked +(\d+)/.exec(output)?.[1]);
+  assert.ok(checked > 100, `only ${checked} operations checked:\n${output}`);
 });

@@ -112,7 +112,7 @@ async function replaced(context: FaultContext, machine: Machine, asLearner: bool
   return `${former} -> ${machine.member}`;
 }
 
-export const UPKEEP: Readonly<Record<string, Fault>> = {
+export const MAINTENANCE: Readonly<Record<string, Fault>> = {
   compaction,
   defragmentation,
   backup,

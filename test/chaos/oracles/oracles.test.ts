@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import type { Answer, Operation } from '../../model/history.ts';
 import { WatchRecord } from '../workloads/watch-record.ts';
 import { KnownRevisions } from './known-revisions.ts';
-import { judgeRegisters } from './registers.ts';
-import { judgeWatches } from './watch.ts';
+import { checkRegisters } from './registers.ts';
+import { checkWatches } from './watch.ts';
 
 const KEY = 'r1/0-1/1';
 const OTHER = 'r1/0-1/2';
@@ -35,9 +35,9 @@ function watcher(
   return record;
 }
 
-function judge(history: readonly Operation[], ...records: readonly WatchRecord[]): string {
+function check(history: readonly Operation[], ...records: readonly WatchRecord[]): string {
   const known = new KnownRevisions(records, history);
-  return [...judgeRegisters(history, known), ...judgeWatches(records, known)].join('\n');
+  return [...checkRegisters(history, known), ...checkWatches(records, known)].join('\n');
 }
 
 const ABC = [
@@ -55,7 +55,7 @@ test('a history that is right, with a write whose fate only watchers know', () =
     put(8, 'c', 4),
     get(10, 4, 'c'),
   ];
-  assert.equal(judge(history, watcher('w', ...ABC), watcher('v', ...ABC)), '');
+  assert.equal(check(history, watcher('w', ...ABC), watcher('v', ...ABC)), '');
 });
 
 const BAD: readonly {
@@ -91,12 +91,12 @@ const BAD: readonly {
 ];
 
 for (const { name, found, history } of BAD) {
-  test(`found: ${name}`, () => assert.match(judge(history, watcher('w', ...ABC)), found));
+  test(`found: ${name}`, () => assert.match(check(history, watcher('w', ...ABC)), found));
 }
 
 test('found: a write that took effect twice', () => {
   const twice = watcher('w', [2, 'a'], [3, 'b'], [4, 'a']);
-  assert.match(judge([put(0, 'a', 2), put(2, 'b', 3)], twice), /a was written to .* at 2 and at 4/);
+  assert.match(check([put(0, 'a', 2), put(2, 'b', 3)], twice), /a was written to .* at 2 and at 4/);
 });
 
 test('found: a comparison that did not hold and was taken for true', () => {
@@ -106,23 +106,23 @@ test('found: a comparison that did not hold and was taken for true', () => {
     answer: { revision: 4, succeeded: true, results: [{ type: 'put' }] },
   };
   assert.match(
-    judge([put(0, 'a', 2), put(2, 'b', 3), cas], watcher('w', ...ABC)),
+    check([put(0, 'a', 2), put(2, 'b', 3), cas], watcher('w', ...ABC)),
     /the comparison is false at 3/,
   );
 });
 
 test('found: watchers that skip, repeat, go back, tear, and contradict', () => {
   const history = [put(0, 'a', 2), put(2, 'b', 3), put(4, 'c', 4)];
-  assert.match(judge(history, watcher('w', [2, 'a'], [4, 'c'])), /w, from 2 to 4, skipped 3/);
+  assert.match(check(history, watcher('w', [2, 'a'], [4, 'c'])), /w, from 2 to 4, skipped 3/);
   assert.match(
-    judge(history, watcher('w', [2, 'a'], [2, 'a'], [3, 'b'], [4, 'c'])),
+    check(history, watcher('w', [2, 'a'], [2, 'a'], [3, 'b'], [4, 'c'])),
     /got revision 2 after 2/,
   );
-  assert.match(judge(history, watcher('w', [2, 'a'], [4, 'c'], [3, 'b'])), /got revision 3 after 4/);
-  assert.match(judge(history, watcher('w', [2, 'a'], [3, 'x'], [4, 'c'])), /revision 3: .*"x".*"b"/);
+  assert.match(check(history, watcher('w', [2, 'a'], [4, 'c'], [3, 'b'])), /got revision 3 after 4/);
+  assert.match(check(history, watcher('w', [2, 'a'], [3, 'x'], [4, 'c'])), /revision 3: .*"x".*"b"/);
   const bookmark = watcher('w', [2, 'a']);
   bookmark.progress(4);
-  assert.match(judge(history, bookmark), /skipped 3/);
+  assert.match(check(history, bookmark), /skipped 3/);
   const torn = watcher('w', [2, 'a'], [3, 'b'], [4, 'c']);
   torn.events(5, [{ type: 'put', key: KEY, value: 'd' }]);
   const whole = watcher('v', ...ABC);
@@ -137,13 +137,13 @@ test('found: watchers that skip, repeat, go back, tear, and contradict', () => {
       { type: 'put', key: OTHER, value: 'e' },
     ],
   };
-  assert.match(judge([...history, both], torn, whole), /revision 5/);
+  assert.match(check([...history, both], torn, whole), /revision 5/);
 });
 
-test('a watcher whose history was compacted is judged from where it goes on', () => {
+test('a watcher whose history was compacted is checked from where it goes on', () => {
   const gap = watcher('w', [2, 'a']);
   gap.gap(4);
   gap.events(4, [{ type: 'put', key: KEY, value: 'c' }]);
   const history = [put(0, 'a', 2), put(2, 'b', 3), put(4, 'c', 4)];
-  assert.equal(judge(history, gap, watcher('v', ...ABC)), '');
+  assert.equal(check(history, gap, watcher('v', ...ABC)), '');
 });

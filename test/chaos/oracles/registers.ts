@@ -6,20 +6,20 @@ import type { Answer, Compare, Operation, Seen } from '../../model/history.ts';
 import { eventsOf, type KnownRevisions } from './known-revisions.ts';
 
 /** What is wrong, in words. */
-export function judgeRegisters(history: readonly Operation[], known: KnownRevisions): string[] {
+export function checkRegisters(history: readonly Operation[], known: KnownRevisions): string[] {
   return [
-    ...judgeTime(history),
-    ...judgeWrites(history, known),
+    ...checkTime(history),
+    ...checkWrites(history, known),
     ...history.flatMap((operation) => {
       const { answer } = operation;
       if (!answer || !known.isWholeUpTo(answer.revision)) return [];
-      return judgeAnswer(operation, answer, known).map((text) => `${text} in ${JSON.stringify(operation)}`);
+      return checkAnswer(operation, answer, known).map((text) => `${text} in ${JSON.stringify(operation)}`);
     }),
   ];
 }
 
 /** What began after an answer comes after it; a write strictly. */
-function judgeTime(history: readonly Operation[]): string[] {
+function checkTime(history: readonly Operation[]): string[] {
   const wrong: string[] = [];
   const answered = history.filter(({ answer }) => answer !== undefined);
   const returns = answered.toSorted((a, b) => a.return - b.return);
@@ -44,7 +44,7 @@ function revisionOf(operation: Operation | undefined): number {
 }
 
 /** Every write took effect once at most, and none that was refused. */
-function judgeWrites(history: readonly Operation[], known: KnownRevisions): string[] {
+function checkWrites(history: readonly Operation[], known: KnownRevisions): string[] {
   const wrong: string[] = [];
   const asked = new Set<string>();
   for (const { success, failure = [] } of history) {
@@ -63,7 +63,7 @@ function judgeWrites(history: readonly Operation[], known: KnownRevisions): stri
   return wrong;
 }
 
-function judgeAnswer(operation: Operation, answer: Answer, known: KnownRevisions): string[] {
+function checkAnswer(operation: Operation, answer: Answer, known: KnownRevisions): string[] {
   const wrong: string[] = [];
   const { compare = [], success, failure = [] } = operation;
   const before = eventsOf(operation).length > 0 ? answer.revision - 1 : answer.revision;

@@ -10,7 +10,7 @@ const MEMORY_MIB_MAX = 700;
 const BACK = [0, 1, 50, 400];
 
 /** Every member takes a write and serves a linearizable read within the bound. Answers how long it took, in ms. */
-export async function judgeLiveness(cluster: Cluster, boundMs: number): Promise<number> {
+export async function checkLiveness(cluster: Cluster, boundMs: number): Promise<number> {
   const started = performance.now();
   await Promise.all(cluster.machines.map((machine) => serves(cluster, machine, started + boundMs)));
   return performance.now() - started;
@@ -35,7 +35,7 @@ async function serves(cluster: Cluster, machine: Machine, end: number): Promise<
 }
 
 /** Members that have applied the same have the same. */
-export async function judgeHashes(cluster: Cluster, newest: number): Promise<void> {
+export async function checkHashes(cluster: Cluster, newest: number): Promise<void> {
   for (const back of BACK) {
     const revision = newest - back;
     if (revision < 2) continue;
@@ -62,7 +62,7 @@ async function hashAt(machine: Machine, revision: number): Promise<string> {
   }
 }
 
-export function judgeMemory(cluster: Cluster): void {
+export function checkMemory(cluster: Cluster): void {
   for (const machine of cluster.machines) {
     const mib = machine.memoryMib();
     if (mib <= MEMORY_MIB_MAX) continue;

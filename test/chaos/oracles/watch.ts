@@ -3,14 +3,14 @@ import type { Segment, WatchRecord } from '../workloads/watch-record.ts';
 import type { KnownRevisions } from './known-revisions.ts';
 
 /** What is wrong, in words. */
-export function judgeWatches(records: readonly WatchRecord[], known: KnownRevisions): string[] {
+export function checkWatches(records: readonly WatchRecord[], known: KnownRevisions): string[] {
   const each = records.flatMap(({ watcher, segments }) =>
-    segments.flatMap((segment) => judgeSegment(watcher, segment, known)),
+    segments.flatMap((segment) => checkSegment(watcher, segment, known)),
   );
   return [...known.contradictions, ...each];
 }
 
-function judgeSegment(watcher: string, { start, deliveries }: Segment, known: KnownRevisions): string[] {
+function checkSegment(watcher: string, { start, deliveries }: Segment, known: KnownRevisions): string[] {
   const wrong: string[] = [];
   const seen = new Set<number>();
   let position = start - 1;

@@ -102,7 +102,7 @@ export class LeaseKeepers {
         this.#report.count('lease renewals');
         return true;
       }
-      this.#judge(lease, valid, 'a renewal found no lease');
+      this.#check(lease, valid, 'a renewal found no lease');
       return false;
     } catch {
       this.#report.count('lease renewals unknown');
@@ -116,14 +116,14 @@ export class LeaseKeepers {
     try {
       const { kvs } = await this.#api.range({ key: lease.key }, CALL);
       if (kvs.length > 0) return false;
-      this.#judge(lease, valid, 'its key is gone');
+      this.#check(lease, valid, 'its key is gone');
       return true;
     } catch {
       return false;
     }
   }
 
-  #judge(lease: TrackedLease, valid: number, what: string): void {
+  #check(lease: TrackedLease, valid: number, what: string): void {
     const early = valid - performance.now();
     if (early > 0)
       this.#report.violated('lease', `${lease.name} expired ${early.toFixed(0)} ms early: ${what}`);

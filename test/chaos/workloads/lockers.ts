@@ -2,7 +2,7 @@
 import { type Prng, utf8, utf8Text } from '@muster/base';
 import type { ConcurrencyApi, EtcdApi } from '@muster/kv';
 import { LeaseTerm } from '../../model/lease-term.ts';
-import { type FencedWrite, type Hold, judgeLock } from '../../model/lock-rules.ts';
+import { checkLock, type FencedWrite, type Hold } from '../../model/lock-rules.ts';
 import type { Report } from '../report.ts';
 import { wait } from './pace.ts';
 
@@ -38,7 +38,7 @@ export class Lockers {
   async stop(): Promise<void> {
     this.#running = false;
     await Promise.all(this.#workers);
-    this.#judge();
+    this.#check();
   }
 
   async #work(path: LockPath, client: number, prng: Prng): Promise<void> {
@@ -86,8 +86,8 @@ export class Lockers {
     this.#writes.push({ revision: header.revision as number, token });
   }
 
-  #judge(): void {
-    for (const text of judgeLock(this.#holds, this.#writes)) {
+  #check(): void {
+    for (const text of checkLock(this.#holds, this.#writes)) {
       this.#report.violated('lock', `${utf8Text(this.#name)}: ${text}`);
     }
   }

@@ -307,7 +307,7 @@ describe('the dashboard', { skip: CHROMIUM === undefined }, () => {
     await fresh.close();
   });
 
-  test('a user with rights on one service sees that one', async () => {
+  test('a user with permissions for one service sees that one', async () => {
     const origin = cluster.endpoints[1] as string;
     const base64 = (text: string) => Buffer.from(text).toString('base64');
     const call = async (path: string, body: object, headers = {}) => {
@@ -340,7 +340,7 @@ describe('the dashboard', { skip: CHROMIUM === undefined }, () => {
     await fresh.getByText('1 service, 1 instance').waitFor();
     await fresh.close();
 
-    // With rights on all services the page also asks for the keys. It tells of the refusal once.
+    // With permissions for all services the page also asks for the keys. It tells of the refusal once.
     const all = { permType: 0, key: base64(`${services}/`), range_end: base64(`${services}0`) };
     await call('/v3/auth/role/grant', { name: 'reader', perm: all }, asRoot);
     const wider = await browser.newPage();

@@ -1,4 +1,4 @@
-/** Users, roles, rights and members over JSON: the same requests to the real etcd and to a running member. */
+/** Users, roles, permissions and members over JSON: the same requests to the real etcd and to a running member. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { type Answer, ask } from '../../../packages/gateway/test/gateway-harness.ts';
@@ -85,7 +85,7 @@ describe('etcd and Muster', { skip: etcdBinary === undefined }, () => {
     await call('role/delete', { role: 'nobody' });
   });
 
-  test('rights', async () => {
+  test('permissions', async () => {
     await call('role/add', { name: 'root' });
     await call('user/grant', { user: 'root', role: 'root' });
     await call('enable');

@@ -5,7 +5,7 @@ import { create, toJson } from '@bufbuild/protobuf';
 import * as grpc from '@grpc/grpc-js';
 import { request as ask } from 'undici';
 import { WebSocket } from 'ws';
-import { CALLERS, RIGHTS, type RightsRow } from '../../conformance/permissions-table.ts';
+import { CALLERS, PERMISSIONS, type PermissionsRow } from '../../conformance/permissions-table.ts';
 import { startEtcd } from '../../support/etcd.ts';
 import { base64, post } from '../../support/etcd-json.ts';
 import { goProgram } from '../../support/go.ts';
@@ -19,12 +19,12 @@ const SILENCE_MS = 1_000;
 const etcd = goProgram('etcd-3.7.5');
 
 for (const way of ['grpc', 'json', 'socket'] as const) {
-  describe(`rights over ${way}`, () => {
+  describe(`permissions over ${way}`, () => {
     test('etcd 3.7.5 answers as the table says', { skip: etcd === undefined }, async () => {
       const server = await startEtcd(etcd as string, ['--bcrypt-cost=4']);
       try {
         // Over sockets it answers calls with one request only when no more can come, which a socket never says.
-        const rows = RIGHTS.filter(
+        const rows = PERMISSIONS.filter(
           ({ method }) => way !== 'socket' || method.methodKind === 'bidi_streaming',
         );
         await compare(server.url, way, rows, (row) => row.etcd);
@@ -37,7 +37,7 @@ for (const way of ['grpc', 'json', 'socket'] as const) {
       const muster = await startMuster(1, { flags: ['--bcrypt-cost=4'] });
       try {
         const url = muster.endpoints[0] as string;
-        await compare(url, way, RIGHTS, (row) => (way === 'grpc' ? row.musterGrpc : row.muster));
+        await compare(url, way, PERMISSIONS, (row) => (way === 'grpc' ? row.musterGrpc : row.muster));
       } finally {
         await muster.close();
       }
@@ -48,8 +48,8 @@ for (const way of ['grpc', 'json', 'socket'] as const) {
 async function compare(
   url: string,
   way: Way,
-  rows: readonly RightsRow[],
-  expected: (row: RightsRow) => RightsRow['etcd'],
+  rows: readonly PermissionsRow[],
+  expected: (row: PermissionsRow) => PermissionsRow['etcd'],
 ): Promise<void> {
   await addUsers(url);
   const tokens = [undefined, 'nonsense.1', await login(url, 'powerless', 'p'), await login(url, 'root', 'r')];
@@ -85,7 +85,7 @@ async function login(url: string, name: string, password: string): Promise<strin
 type Asked = {
   readonly url: string;
   readonly client: grpc.Client;
-  readonly row: RightsRow;
+  readonly row: PermissionsRow;
   readonly token: Token;
 };
 

@@ -67,7 +67,7 @@ with client.lock("py/lock", ttl=10) as lock:
     # A second acquire cannot be tried: with Debian's tenacity this client fails as soon as it has to wait.
     assert client.put_if_not_exists(lock.key, "no") is False
 
-# cluster and upkeep
+# cluster and maintenance
 members = list(client.members)
 assert len(members) == 1 and members[0].client_urls, members
 status = client.status()

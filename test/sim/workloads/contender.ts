@@ -54,7 +54,7 @@ export class Contender {
         if (!place) return session.close(() => over(false));
         const from = this.#client.nowMs;
         this.#hold(session, place, this.#client.prng.int(0, 4), () => {
-          this.#judgeHold(session, place, from);
+          this.#checkHold(session, place, from);
           this.#leave(session, place, isPatient, () => over(true));
         });
       });
@@ -112,7 +112,7 @@ export class Contender {
         (api) => recipe.act(api, place, `${this.#number} ${acts}`),
         (outcome) => {
           if (outcome.type === 'ok' && outcome.value !== undefined) {
-            this.#judgeAct(place, outcome.value);
+            this.#checkAct(place, outcome.value);
           }
           this.#hold(session, place, acts - 1, done);
         },
@@ -121,7 +121,7 @@ export class Contender {
   }
 
   /** Checks that a guarded write succeeded only for the first in the queue. */
-  #judgeAct(place: Place, revision: number): void {
+  #checkAct(place: Place, revision: number): void {
     const { record, writes } = this.#contest;
     writes.push({ revision, token: place.createRevision });
     const first = record.firstAt(revision);
@@ -133,7 +133,7 @@ export class Contender {
   }
 
   /** The place was kept as long as the client could count on its lease. */
-  #judgeHold(session: Session, place: Place, from: number): void {
+  #checkHold(session: Session, place: Place, from: number): void {
     const { record, holds } = this.#contest;
     const to = Math.min(this.#client.nowMs, session.term.validUntil);
     if (from < to) holds.push({ client: this.#number, from, to, token: place.createRevision });

@@ -54,12 +54,12 @@ export class ElectionObserver {
     for await (const { kv, header } of leaders) {
       // This observation was abandoned for a newer one.
       if (this.#client.cluster.over || look !== this.#looks) return;
-      this.#judge(kv, header.revision as number, isFirst);
+      this.#check(kv, header.revision as number, isFirst);
       isFirst = false;
     }
   }
 
-  #judge(kv: KeyValue, revision: number, mayRepeat: boolean): void {
+  #check(kv: KeyValue, revision: number, mayRepeat: boolean): void {
     const { history } = this.#client.cluster;
     const key = binaryString(kv.key);
     const leader = this.#record.firstAt(revision);

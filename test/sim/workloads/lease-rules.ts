@@ -25,7 +25,7 @@ export class LeaseRules {
   }
 
   /** `isThere` says of a lease whether the store still has it. */
-  judge(history: readonly Revision[], isThere: (id: bigint) => boolean): void {
+  check(history: readonly Revision[], isThere: (id: bigint) => boolean): void {
     for (const revision of history) this.#follow(revision);
     for (const [id, { revokedBy }] of this.#leases) {
       if (revokedBy === undefined || this.#keysOf(id).size === 0) continue;

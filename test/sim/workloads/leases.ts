@@ -63,7 +63,7 @@ export class Leases implements Workload {
   check(): void {
     const { history } = this.#cluster;
     const rules = new LeaseRules(PREFIX, this.#granted);
-    rules.judge(history.between(2, history.newest), (id) => this.#isThere(id));
+    rules.check(history.between(2, history.newest), (id) => this.#isThere(id));
   }
 
   /** Returns a lease that still exists, and forgets those found to be gone. */
@@ -165,14 +165,14 @@ export class Leases implements Workload {
         if (answer.ttlSeconds < left) {
           this.#fail(lease.id, `was said to have ${answer.ttlSeconds} s, with ${left} s to count on`);
         }
-        this.#judgeKeys(lease, new Set(answer.keys.map(binaryString)), before);
+        this.#checkKeys(lease, new Set(answer.keys.map(binaryString)), before);
         done(true);
       },
     );
   }
 
   /** Keys that were attached from before the question to after the answer are among those listed. */
-  #judgeKeys(lease: Lease, listed: ReadonlySet<string>, before: number): void {
+  #checkKeys(lease: Lease, listed: ReadonlySet<string>, before: number): void {
     const { history } = this.#cluster;
     const missing = lease.keys.find((key) => {
       const kv = history.at(key, before);

@@ -1,4 +1,4 @@
-import { judgeLock } from '../../model/lock-rules.ts';
+import { checkLock } from '../../model/lock-rules.ts';
 import { SimClient } from '../client.ts';
 import type { SimCluster } from '../cluster.ts';
 import { Violation } from '../violation.ts';
@@ -68,7 +68,7 @@ class Competition implements Workload {
   }
 
   check(): void {
-    const [wrong] = judgeLock(this.#contest.holds, this.#contest.writes);
+    const [wrong] = checkLock(this.#contest.holds, this.#contest.writes);
     if (wrong !== undefined) this.#fail(wrong);
   }
 

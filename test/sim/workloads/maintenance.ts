@@ -10,7 +10,7 @@ const BULK_BYTES_MAX = 1500;
 const CALL_MS = 4000;
 
 /** Something that is asked for now and then, and whose answer does not matter. */
-class Upkeep implements Workload {
+class Maintenance implements Workload {
   readonly #client: SimClient;
   readonly #ask: (client: SimClient) => void;
   readonly #everyMs: number;
@@ -31,7 +31,7 @@ class Upkeep implements Workload {
 }
 
 export function compactions(cluster: SimCluster): Workload {
-  return new Upkeep(cluster, 'compactions', (client) => {
+  return new Maintenance(cluster, 'compactions', (client) => {
     const node = client.pickNode();
     const revision = (node.member?.machine.currentRevision ?? 0) - client.prng.int(0, 20);
     if (revision <= 0) return;
@@ -56,12 +56,12 @@ export function bulkWrites(cluster: SimCluster): Workload {
       () => {},
     );
   };
-  return new Upkeep(cluster, 'bulk writes', write, BULK_EVERY_MS);
+  return new Maintenance(cluster, 'bulk writes', write, BULK_EVERY_MS);
 }
 
 /** Sends bursts of writes to the leader, so that a partition leaves it with a long uncommitted tail. */
 export function bursts(cluster: SimCluster): Workload {
-  return new Upkeep(cluster, 'bursts', (client) => {
+  return new Maintenance(cluster, 'bursts', (client) => {
     const node = cluster.leader ?? client.pickNode();
     const count = client.prng.int(3, 30);
     for (let i = 0; i < count; i++) {
@@ -76,7 +76,7 @@ export function bursts(cluster: SimCluster): Workload {
 }
 
 export function leaderMoves(cluster: SimCluster): Workload {
-  return new Upkeep(cluster, 'leader moves', (client) => {
+  return new Maintenance(cluster, 'leader moves', (client) => {
     const { leader, nodes } = cluster;
     const targetId = client.prng.pick(nodes).id;
     if (!leader) return;

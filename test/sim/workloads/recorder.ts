@@ -1,5 +1,5 @@
 import type { KeyValue } from '@muster/kv';
-import { judgeHistory } from '../../linearizability/checker.ts';
+import { checkHistory } from '../../linearizability/checker.ts';
 import { ask } from '../../model/ask.ts';
 import type { Answer, Operation } from '../../model/history.ts';
 import type { SimClient } from '../client.ts';
@@ -17,7 +17,7 @@ export class Recorder {
   readonly calls: RegisterCalls;
   readonly #cluster: SimCluster;
   readonly #history: Operation[] = [];
-  /** Writes that may still be under way when everything is judged. */
+  /** Writes that may still be under way when everything is checked. */
   readonly #open = new Set<Operation>();
   /** The newest revision in any response. */
   #newest = 0;
@@ -85,7 +85,7 @@ export class Recorder {
     this.#markedAt = this.#cluster.scheduler.steps;
   }
 
-  judge({ kvs, readAt }: End): void {
+  check({ kvs, readAt }: End): void {
     const last: Operation = {
       client: 0,
       call: this.#markedAt,
@@ -95,9 +95,9 @@ export class Recorder {
       label: 'the last read',
     };
     const history = [...this.#history, ...this.#open, ...this.#applied(), last];
-    const judgement = judgeHistory(history, { whole: true, attemptsMax: ATTEMPTS_MAX });
-    if (judgement.verdict === 'violation') throw new Violation('linearizability', judgement.explanation);
-    if (judgement.verdict === 'undecided') this.#undecided++;
+    const result = checkHistory(history, { whole: true, attemptsMax: ATTEMPTS_MAX });
+    if (result.verdict === 'violation') throw new Violation('linearizability', result.explanation);
+    if (result.verdict === 'undecided') this.#undecided++;
   }
 
   /** Returns the keys' states after each applied change, which settles the outcome of unanswered writes. */

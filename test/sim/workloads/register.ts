@@ -96,7 +96,7 @@ export class Register implements Workload {
 
   check(end: End): void {
     this.#checkOnce(end);
-    this.#recorder.judge(end);
+    this.#recorder.check(end);
   }
 
   /** Every write that was acknowledged before the last read is in it, as it was acknowledged and once. */

@@ -1,11 +1,11 @@
-/** The judges of leases, queues and watches against small histories, right and wrong. */
+/** The checkers of leases, queues and watches against small histories, right and wrong. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { EMPTY_BYTES, utf8 } from '@muster/base';
 import type { Event, KeyValue, WatchRequest, WatchResponse } from '@muster/kv';
 import type { Member } from '@muster/member';
 import { LeaseTerm } from '../../model/lease-term.ts';
-import { judgeLock } from '../../model/lock-rules.ts';
+import { checkLock } from '../../model/lock-rules.ts';
 import { History } from '../history.ts';
 import { type KnownLease, LeaseRules } from './lease-rules.ts';
 import { QueueRecord } from './queue-record.ts';
@@ -37,26 +37,26 @@ const gone = (key: string, revision: number): Event => ({
   kv: stateOf(key, revision, { createRevision: 0, version: 0 }),
 });
 
-function judgeLeases(history: History, leases: [bigint, KnownLease][] = []): void {
-  new LeaseRules('', new Map(leases)).judge(history.between(2, history.newest), () => false);
+function checkLeases(history: History, leases: [bigint, KnownLease][] = []): void {
+  new LeaseRules('', new Map(leases)).check(history.between(2, history.newest), () => false);
 }
 
 test('a lease that ends takes all its keys, in one revision, and no other', () => {
   const attached = [put('a', 2, { lease: 7n }), put('b', 2, { lease: 7n }), put('c', 2, { lease: 8n })];
-  judgeLeases(historyOf(attached, [gone('a', 3), gone('b', 3)], [gone('c', 4)]));
+  checkLeases(historyOf(attached, [gone('a', 3), gone('b', 3)], [gone('c', 4)]));
   const left = historyOf(attached, [gone('a', 3)], [gone('b', 4)], [gone('c', 5)]);
-  assert.throws(() => judgeLeases(left), /lease 7 left b when it ended/);
+  assert.throws(() => checkLeases(left), /lease 7 left b when it ended/);
   const another = historyOf(attached, [gone('a', 3), gone('b', 3), gone('c', 3)]);
-  assert.throws(() => judgeLeases(another), /lease 7 took c with it in revision 3, which is of lease 8/);
-  assert.throws(() => judgeLeases(historyOf(attached)), /lease 7 is gone and has a, b/);
+  assert.throws(() => checkLeases(another), /lease 7 took c with it in revision 3, which is of lease 8/);
+  assert.throws(() => checkLeases(historyOf(attached)), /lease 7 is gone and has a, b/);
 });
 
 test('a key that went over to another lease stays when its first one ends', () => {
   const over = put('a', 3, { lease: 8n, createRevision: 2, version: 2 });
   const attached = [put('a', 2, { lease: 7n }), put('b', 2, { lease: 7n })];
-  judgeLeases(historyOf(attached, [over], [gone('b', 4)], [gone('a', 5)]));
+  checkLeases(historyOf(attached, [over], [gone('b', 4)], [gone('a', 5)]));
   assert.throws(
-    () => judgeLeases(historyOf(attached, [over], [gone('a', 4), gone('b', 4)])),
+    () => checkLeases(historyOf(attached, [over], [gone('a', 4), gone('b', 4)])),
     /lease 8 took b/,
   );
 });
@@ -64,13 +64,13 @@ test('a key that went over to another lease stays when its first one ends', () =
 test('a lease lasts as long as its client may count on, unless it was revoked', () => {
   const history = historyOf([put('a', 2, { lease: 7n })], [gone('a', 3)]);
   const term = new LeaseTerm(1500, 0);
-  judgeLeases(history, [[7n, { term }]]);
+  checkLeases(history, [[7n, { term }]]);
   term.renewed(900);
-  assert.throws(() => judgeLeases(history, [[7n, { term }]]), /ended 400 ms early, in revision 3/);
+  assert.throws(() => checkLeases(history, [[7n, { term }]]), /ended 400 ms early, in revision 3/);
   term.release(1900);
-  judgeLeases(history, [[7n, { term, revokedBy: 3 }]]);
+  checkLeases(history, [[7n, { term, revokedBy: 3 }]]);
   assert.throws(
-    () => judgeLeases(history, [[7n, { term, revokedBy: 2 }]]),
+    () => checkLeases(history, [[7n, { term, revokedBy: 2 }]]),
     /revoked by revision 2 and ended in 3/,
   );
 });
@@ -91,14 +91,14 @@ test('a queue is ordered by arrival', () => {
 
 test('two holders at one time, tokens and writes out of order are seen', () => {
   const hold = (client: number, from: number, to: number, token: number) => ({ client, from, to, token });
-  assert.deepEqual(judgeLock([hold(1, 5, 9, 4), hold(0, 0, 5, 3)], [{ revision: 5, token: 3 }]), []);
-  assert.match(judgeLock([hold(0, 0, 6, 3), hold(1, 5, 9, 4)], []).join(), /two held it at one time/);
-  assert.match(judgeLock([hold(0, 0, 5, 4), hold(1, 5, 9, 4)], []).join(), /tokens do not grow/);
+  assert.deepEqual(checkLock([hold(1, 5, 9, 4), hold(0, 0, 5, 3)], [{ revision: 5, token: 3 }]), []);
+  assert.match(checkLock([hold(0, 0, 6, 3), hold(1, 5, 9, 4)], []).join(), /two held it at one time/);
+  assert.match(checkLock([hold(0, 0, 5, 4), hold(1, 5, 9, 4)], []).join(), /tokens do not grow/);
   const writes = [
     { revision: 9, token: 3 },
     { revision: 8, token: 4 },
   ];
-  assert.match(judgeLock([], writes).join(), /an older token wrote after a newer one/);
+  assert.match(checkLock([], writes).join(), /an older token wrote after a newer one/);
 });
 
 const seen = historyOf(
@@ -119,7 +119,7 @@ function eventsOf(first: number, last: number, change = (event: Event): Event =>
 }
 
 /** What is wrong first with what a watch was told. */
-function judged(
+function checked(
   request: WatchRequest,
   responses: readonly WatchResponse[],
   compactRevision = -1,
@@ -133,24 +133,24 @@ function judged(
 }
 
 test('a watch that is told all, in any batches, is right', () => {
-  assert.equal(judged(all, [eventsOf(2, 5), bookmark(5)]), undefined);
-  assert.equal(judged(all, [eventsOf(2, 2), eventsOf(3, 4), eventsOf(5, 5)]), undefined);
-  assert.equal(judged({ ...all, startRevision: 0 }, [bookmark(5)]), undefined);
-  assert.equal(judged({ key: utf8('b') }, [bookmark(5)]), undefined);
+  assert.equal(checked(all, [eventsOf(2, 5), bookmark(5)]), undefined);
+  assert.equal(checked(all, [eventsOf(2, 2), eventsOf(3, 4), eventsOf(5, 5)]), undefined);
+  assert.equal(checked({ ...all, startRevision: 0 }, [bookmark(5)]), undefined);
+  assert.equal(checked({ key: utf8('b') }, [bookmark(5)]), undefined);
 });
 
 test('a watch that skips, repeats, tears or runs ahead is seen', () => {
-  assert.match(judged(all, [eventsOf(2, 2), eventsOf(4, 5)]) ?? '', /delete at 4 where there was put at 3/);
+  assert.match(checked(all, [eventsOf(2, 2), eventsOf(4, 5)]) ?? '', /delete at 4 where there was put at 3/);
   assert.match(
-    judged(all, [eventsOf(2, 4), eventsOf(4, 5)]) ?? '',
+    checked(all, [eventsOf(2, 4), eventsOf(4, 5)]) ?? '',
     /nothing where there was|delete at 4 where/,
   );
-  assert.match(judged(all, [eventsOf(2, 4), eventsOf(3, 4)]) ?? '', /events of 4 behind 4/);
-  assert.match(judged(all, [eventsOf(2, 3), bookmark(5)]) ?? '', /a bookmark at 5 and not delete at 4/);
-  assert.match(judged(all, [eventsOf(2, 5), bookmark(3)]) ?? '', /a bookmark at 3 behind 5/);
+  assert.match(checked(all, [eventsOf(2, 4), eventsOf(3, 4)]) ?? '', /events of 4 behind 4/);
+  assert.match(checked(all, [eventsOf(2, 3), bookmark(5)]) ?? '', /a bookmark at 5 and not delete at 4/);
+  assert.match(checked(all, [eventsOf(2, 5), bookmark(3)]) ?? '', /a bookmark at 3 behind 5/);
   const torn = eventsOf(3, 3) as Extract<WatchResponse, { type: 'events' }>;
   const half = { ...torn, batch: { ...torn.batch, events: torn.batch.events.slice(0, 1) } };
-  assert.match(judged(all, [eventsOf(2, 2), half]) ?? '', /nothing where there was put at 3/);
+  assert.match(checked(all, [eventsOf(2, 2), half]) ?? '', /nothing where there was put at 3/);
 });
 
 test('previous values are those of the revision before, and may be missing once that is compacted', () => {
@@ -160,18 +160,18 @@ test('previous values are those of the revision before, and may be missing once 
     const before = changes.find((change) => change.event === event)?.before;
     return before ? { ...event, prevKv: before } : event;
   };
-  assert.equal(judged(request, [eventsOf(2, 5, right)]), undefined);
+  assert.equal(checked(request, [eventsOf(2, 5, right)]), undefined);
   assert.match(
-    judged(request, [eventsOf(2, 5)]) ?? '',
+    checked(request, [eventsOf(2, 5)]) ?? '',
     /none as the value before put at 3, where there was one of revision 2/,
   );
-  assert.equal(judged(request, [eventsOf(2, 5)], 4), undefined);
+  assert.equal(checked(request, [eventsOf(2, 5)], 4), undefined);
   const wrong = (event: Event): Event => ({ ...event, prevKv: stateOf('a', 2) });
   assert.match(
-    judged(request, [eventsOf(2, 5, wrong)]) ?? '',
+    checked(request, [eventsOf(2, 5, wrong)]) ?? '',
     /one of revision 2 as the value before put at 2/,
   );
-  assert.match(judged(all, [eventsOf(2, 5, right)]) ?? '', /not asked for/);
+  assert.match(checked(all, [eventsOf(2, 5, right)]) ?? '', /not asked for/);
 });
 
 test('only a compaction that has overtaken a watch may end it', () => {
@@ -181,8 +181,8 @@ test('only a compaction that has overtaken a watch may end it', () => {
     compactRevision,
     reason,
   });
-  assert.equal(judged(all, [end(3)], 3), undefined);
-  assert.match(judged(all, [end(2)], 2) ?? '', /canceled by the compaction at 2, when 2 was to come/);
-  assert.match(judged(all, [end(4)], 3) ?? '', /a compaction at 4 that was not/);
-  assert.match(judged(all, [end(0)]) ?? '', /without a reason/);
+  assert.equal(checked(all, [end(3)], 3), undefined);
+  assert.match(checked(all, [end(2)], 2) ?? '', /canceled by the compaction at 2, when 2 was to come/);
+  assert.match(checked(all, [end(4)], 3) ?? '', /a compaction at 4 that was not/);
+  assert.match(checked(all, [end(0)]) ?? '', /without a reason/);
 });

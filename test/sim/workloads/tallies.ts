@@ -22,7 +22,7 @@ export class Tallies implements Workload {
   begin(): void {
     this.#cluster.scheduler.at(LOOK_MS, () => {
       if (this.#cluster.over) return;
-      for (const { id, member } of this.#cluster.running()) if (member) this.#judgeBounds(id, member);
+      for (const { id, member } of this.#cluster.running()) if (member) this.#checkBounds(id, member);
       this.begin();
     });
   }
@@ -36,7 +36,7 @@ export class Tallies implements Workload {
     return left === undefined;
   }
 
-  #judgeBounds(id: bigint, member: Member): void {
+  #checkBounds(id: bigint, member: Member): void {
     const { limits } = member;
     const { writes, reads, leaderCalls } = waitingOf(member);
     // The revokes of expired leases have places of their own: a tenth for each of two kinds, and one for the third.

@@ -53,13 +53,13 @@ export class WatchRules {
       if (!change || !event || !isSameEvent(event, change.event)) {
         return `${told(event)} where there was ${told(change?.event)}, of events up to ${lastRevision}`;
       }
-      const wrong = this.#judgeBefore(event, change);
+      const wrong = this.#checkBefore(event, change);
       if (wrong !== undefined) return wrong;
     }
     return undefined;
   }
 
-  #judgeBefore({ prevKv, kv }: Event, { before, event }: Change): string | undefined {
+  #checkBefore({ prevKv, kv }: Event, { before, event }: Change): string | undefined {
     if (!this.#request.prevKv)
       return prevKv && `a previous value that was not asked for, with ${told(event)}`;
     if (prevKv ? before && isSameState(prevKv, before) : !before) return undefined;

@@ -13,7 +13,7 @@ const LOOK_MS = 150;
 const STAYS_MS = 6000;
 const ALL = { key: utf8('\0'), rangeEnd: utf8('\0') };
 
-/** One watch at one member. What it is told is judged as it comes. */
+/** One watch at one member. What it is told is checked as it comes. */
 class Watch {
   readonly life: Life;
   readonly rules: WatchRules;

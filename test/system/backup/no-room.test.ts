@@ -1,4 +1,4 @@
-/** Upkeep on a disk that has no room for it: whoever asks hears that, and what to do, and the log has it. */
+/** Maintenance on a disk that has no room for it: whoever asks hears that, and what to do, and the log has it. */
 import assert from 'node:assert/strict';
 import { execFile, spawnSync } from 'node:child_process';
 import { appendFileSync, mkdirSync, statfsSync } from 'node:fs';

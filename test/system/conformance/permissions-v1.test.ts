@@ -1,4 +1,4 @@
-/** Muster's own ways in, once users count: what callers without a login, without a right, and root are told. */
+/** Muster's own ways in, once users count: what callers without a login, without a permission, and root are told. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { request as ask } from 'undici';
@@ -38,7 +38,7 @@ const ROWS: readonly Row[] = [
   ['GET /v1/services/s/instances', 403, 200],
   ['GET /v1/services/s/pick', 403, 200],
   [`DELETE ${INSTANCE}`, 403, 204],
-  // The stream has begun when the right is looked at: it ends with the problem.
+  // The stream has begun when the permission is checked: it ends with the problem.
   ['GET /v1/watch?prefix=k', 200, 200],
   ['GET /v1/watch?cluster=true', 200, 200],
   ['GET /v1/members', 200, 200],
@@ -53,7 +53,7 @@ const WRITTEN = [
 ] as const;
 const READ_TOO = '/muster/default/services/rw';
 
-describe('rights under /v1', () => {
+describe('permissions under /v1', () => {
   let muster: MusterCluster;
   let url: string;
   let tokens: readonly (string | undefined)[];

@@ -150,7 +150,7 @@ test('of an instance that is killed only calls that must not be repeated fail, a
   t.diagnostic(
     `${calls} calls, ${perSecond} a second, ${failures.length} were under way and must not be repeated`,
   );
-  // How many requests are in flight depends on the machine's load, so each failure is judged by its times.
+  // How many requests are in flight depends on the machine's load, so each failure is checked by its times.
   const wasInFlight = ({ sentAtMs, failedAtMs }: Failure) => sentAtMs < goneAtMs && failedAtMs > killedAtMs;
   assert.deepEqual(
     failures.filter((failure) => !failure.text.startsWith('POST') || !wasInFlight(failure)),

@@ -6,7 +6,7 @@ import { createServer } from 'node:net';
 import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { type FencedWrite, type Hold, judgeLock } from '../../model/lock-rules.ts';
+import { checkLock, type FencedWrite, type Hold } from '../../model/lock-rules.ts';
 import { atExit } from '../../support/at-exit.ts';
 import { type MusterMember, startMuster } from '../../support/muster.ts';
 
@@ -90,7 +90,7 @@ test('no lock is held by two, though its holders stand still for longer than its
   t.diagnostic(`${holds} hand-overs, ${lost} locks lost by their holders, ${refused} late writes refused`);
   t.diagnostic(`${sum((thing) => thing.lostAtStart)} more were lost before their function began`);
   const violations = [...things].flatMap(([name, { holds, writes }]) =>
-    judgeLock(holds, writes).map((text) => `${name}: ${text}`),
+    checkLock(holds, writes).map((text) => `${name}: ${text}`),
   );
   assert.deepEqual(violations, []);
 });

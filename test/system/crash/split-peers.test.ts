@@ -21,23 +21,23 @@ async function untilSaved({ dataDir }: MusterMember): Promise<void> {
   watcher.close();
 }
 
-test('members that know a stray start again beside it, one after the other', {
+test('members that know a split peer start again beside it, one after the other', {
   timeout: 120_000,
 }, async (t) => {
   const cluster = await startMuster(3);
-  const [astray, first, second] = cluster.members as [MusterMember, MusterMember, MusterMember];
+  const [original, first, second] = cluster.members as [MusterMember, MusterMember, MusterMember];
   const initialCluster = cluster.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join();
-  const stray = makeMember({ ...astray, initialCluster, flags: ['--force-new-cluster'], env: {} });
-  t.after(() => stray.stop('SIGKILL').then(cluster.close));
-  await astray.stop();
-  await putKey(first.clientUrl, 'strays/1', 'x');
-  await stray.start();
+  const split = makeMember({ ...original, initialCluster, flags: ['--force-new-cluster'], env: {} });
+  t.after(() => split.stop('SIGKILL').then(cluster.close));
+  await original.stop();
+  await putKey(first.clientUrl, 'split/1', 'x');
+  await split.start();
   await Promise.all([untilDisproved(first, 1), untilDisproved(second, 1)]);
   await Promise.all([untilSaved(first), untilSaved(second)]);
   await Promise.all([first.stop(), second.stop()]);
 
   // Alone, the first one has no majority with which it could disprove the report again.
   await Promise.all([first.start(), untilDisproved(first, 2).then(second.start)]);
-  await putKey(second.clientUrl, 'strays/2', 'x');
-  assert.equal((await readAll(first.clientUrl, 'strays/')).size, 2);
+  await putKey(second.clientUrl, 'split/2', 'x');
+  assert.equal((await readAll(first.clientUrl, 'split/')).size, 2);
 });

@@ -182,7 +182,7 @@ test('deleting long keys in order does not pass the earlier deletions again and 
   assert.ok(starts.length === 199 && starts.every((start, i) => start.endsWith(String(1000 + i))));
 });
 
-test("the right to a lease, and the cost of a write, are found without reading all of the lease's long keys", (t) => {
+test("the permission for a lease, and the cost of a write, are found without reading all of the lease's long keys", (t) => {
   const machine = new StateMachine(opened(t), { minLeaseTtlSeconds: 1 });
   const apply = (command: Command) => assert.ok('result' in machine.apply(command, 'internal'), command.type);
   const long = 'a'.repeat(500_000);

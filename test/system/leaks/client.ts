@@ -60,7 +60,7 @@ export async function exchange(url: string, request: string): Promise<string> {
   try {
     for await (const chunk of stream) text += chunk;
   } catch {
-    // The caller judges what has arrived.
+    // The caller checks what has arrived.
   }
   tcp.destroy();
   return text;

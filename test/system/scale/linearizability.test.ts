@@ -1,15 +1,15 @@
-/** Random histories. A failure tells its seed; JUDGE_SEED replays it, JUDGE_RUNS asks for more. */
+/** Random histories. A failure tells its seed; CHECK_SEED replays it, CHECK_RUNS asks for more. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '@muster/base';
+import { checkHistory } from '../../linearizability/checker.ts';
 import { isLinearizable } from '../../linearizability/exhaustive.ts';
 import { describe } from '../../linearizability/explain.ts';
-import { judgeHistory } from '../../linearizability/checker.ts';
 import { changed, randomHistory, type Shape } from '../../linearizability/random-histories.ts';
 import { stressTimeLimit } from '../../support/stress.ts';
 
-const RUNS = Number(process.env.JUDGE_RUNS ?? 400);
-const only = process.env.JUDGE_SEED;
+const RUNS = Number(process.env.CHECK_RUNS ?? 400);
+const only = process.env.CHECK_SEED;
 const seeds = only ? [Number(only)] : Array.from({ length: RUNS }, (_, i) => i + 1);
 const WAYS = ['checked', 'ignored'] as const;
 /** Whether parts are looked at first makes no difference. */
@@ -32,15 +32,15 @@ test('what the model of etcd answered is accepted', async () => {
     const history = await randomHistory(prng, shapeOf(prng, prng.int(5, 60)));
     for (const revisions of WAYS) {
       for (const attemptsSoon of SOON) {
-        const judgement = judgeHistory(history, { revisions, attemptsSoon });
-        const story = `seed ${seed}, revisions ${revisions}: ${JSON.stringify(judgement)}`;
-        assert.equal(judgement.verdict, 'ok', story);
+        const result = checkHistory(history, { revisions, attemptsSoon });
+        const story = `seed ${seed}, revisions ${revisions}: ${JSON.stringify(result)}`;
+        assert.equal(result.verdict, 'ok', story);
       }
     }
   }
 });
 
-test('changed answers are judged as by trying every order', async () => {
+test('changed answers are checked as by trying every order', async () => {
   const verdicts = { ok: 0, violation: 0 };
   for (const seed of seeds) {
     const prng = new Prng(`changed ${seed}`);
@@ -49,7 +49,7 @@ test('changed answers are judged as by trying every order', async () => {
       const expected = isLinearizable(history, revisions === 'checked') ? 'ok' : 'violation';
       const story = () => `seed ${seed}, revisions ${revisions}:\n${history.map(describe).join('\n')}`;
       for (const attemptsSoon of SOON) {
-        assert.equal(judgeHistory(history, { revisions, attemptsSoon }).verdict, expected, story());
+        assert.equal(checkHistory(history, { revisions, attemptsSoon }).verdict, expected, story());
       }
       verdicts[expected]++;
     }
@@ -57,7 +57,7 @@ test('changed answers are judged as by trying every order', async () => {
   assert.ok(only || (verdicts.ok > RUNS / 10 && verdicts.violation > RUNS / 10), JSON.stringify(verdicts));
 });
 
-test('ten thousand concurrent operations are judged in less than ten seconds', async (t) => {
+test('ten thousand concurrent operations are checked in less than ten seconds', async (t) => {
   const prng = new Prng('ten thousand');
   const shape = {
     operations: 10_000,
@@ -69,7 +69,7 @@ test('ten thousand concurrent operations are judged in less than ten seconds', a
   };
   const history = await randomHistory(prng, shape);
   const startedMs = performance.now();
-  const { verdict, attempts } = judgeHistory(history);
+  const { verdict, attempts } = checkHistory(history);
   const ms = performance.now() - startedMs;
   t.diagnostic(`${ms.toFixed(0)} ms, ${attempts} attempts`);
   assert.equal(verdict, 'ok');

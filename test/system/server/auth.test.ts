@@ -1,4 +1,4 @@
-/** Users, tokens and rights on real members: simple tokens on three, signed ones on two, and guessing on one. */
+/** Users, tokens and permissions on real members: simple tokens on three, signed ones on two, and guessing on one. */
 import assert from 'node:assert/strict';
 import { generateKeyPairSync } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
@@ -80,7 +80,7 @@ describe('three members', () => {
     assert.equal((await put(second, 'a/1', await login(second, 'ann'))).status, 200);
   });
 
-  test('a stream of /v1 ends with its right and shows nothing of what comes after', async () => {
+  test('a stream of /v1 ends with its permission and shows nothing of what comes after', async () => {
     const [first, second] = cluster.endpoints as [string, string];
     const ann = await login(second, 'ann');
     const root = await login(first, 'root');
@@ -182,7 +182,7 @@ describe('three members', () => {
     for (const member of cluster.members) assert.ok(!/guess \d|password of|nobody \d/.test(member.log()));
   });
 
-  test('keep users and rights through a restart of all', async () => {
+  test('keep users and permissions through a restart of all', async () => {
     const [first] = cluster.endpoints as [string];
     await Promise.all(cluster.members.map((member) => member.stop('SIGKILL')));
     await Promise.all(cluster.members.map((member) => member.start()));
@@ -193,7 +193,7 @@ describe('three members', () => {
   });
 });
 
-test('signed tokens are good on members that have the public key alone, until users or rights change', async () => {
+test('signed tokens are good on members that have the public key alone, until users or permissions change', async () => {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const dir = temporaryDirectory('jwt');
   const [pub, priv] = [join(dir, 'pub.pem'), join(dir, 'priv.pem')];
