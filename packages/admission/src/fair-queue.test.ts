@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '@muster/base';
-import { FairQueue } from './fair-queue.ts';
+import { RoundRobinQueue } from './fair-queue.ts';
 
 test("an owner's items keep their order while some are added, taken and removed", () => {
   const prng = new Prng('fair queue');
-  const queue = new FairQueue<number>();
+  const queue = new RoundRobinQueue<number>();
   const expected: number[] = [];
   for (let item = 0; item < 5000; item++) {
     if (prng.chance(0.5)) {
@@ -24,7 +24,7 @@ test("an owner's items keep their order while some are added, taken and removed"
 
 test('taking an item costs the same however many its owner has', () => {
   const count = 5000;
-  const queue = new FairQueue<object>();
+  const queue = new RoundRobinQueue<object>();
   for (let i = 0; i < count; i++) queue.push('owner', {});
   let moved = 0;
   const { shift, splice, slice, copyWithin } = Array.prototype;

@@ -1,3 +1,5 @@
+import type { ClientId } from './client-id.ts';
+
 /** An owner skips one round for each such span of CPU time that it used. A small write takes about this long. */
 const MS_PER_TURN = 0.5;
 /** The most that one task is charged, because the process may have been suspended while it ran. */
@@ -105,7 +107,7 @@ class Line<T> {
 }
 
 /** A queue that serves its owners round-robin. Each owner's items keep their order. */
-export class FairQueue<T> {
+export class RoundRobinQueue<T> {
   readonly #rota = new Rota<Line<T>>();
   #size = 0;
 
@@ -149,17 +151,9 @@ export class FairQueue<T> {
   }
 }
 
-/** The client behind a task. Both fields count: a proxy's clients share an address, and connections are cheap. */
-export type Owner = {
-  readonly address?: string | undefined;
-  readonly connection: unknown;
-  /** True once the client has left or has been evicted from the memory budget. */
-  readonly over?: boolean;
-};
-
 /** Serves addresses round-robin, and connections within each. An address with slow tasks is served less often. */
-export class OwnerQueue<T> {
-  readonly #rota = new Rota<FairQueue<T>>();
+export class FairQueue<T> {
+  readonly #rota = new Rota<RoundRobinQueue<T>>();
   #size = 0;
   #maySweep = 0;
 
@@ -167,11 +161,11 @@ export class OwnerQueue<T> {
     return this.#size;
   }
 
-  push(owner: Owner | undefined, item: T): void {
+  push(owner: ClientId | undefined, item: T): void {
     this.#size++;
-    const address = addressOf(owner);
+    const address = flowOf(owner);
     const known = this.#rota.get(address);
-    const queue = known ?? new FairQueue<T>();
+    const queue = known ?? new RoundRobinQueue<T>();
     if (known === undefined) this.#rota.add(address, queue);
     queue.push(owner?.connection, item);
   }
@@ -186,8 +180,8 @@ export class OwnerQueue<T> {
     return item;
   }
 
-  remove(owner: Owner | undefined, item: T): void {
-    const address = addressOf(owner);
+  remove(owner: ClientId | undefined, item: T): void {
+    const address = flowOf(owner);
     const queue = this.#rota.get(address);
     if (!queue?.remove(owner?.connection, item)) return;
     this.#size--;
@@ -205,11 +199,12 @@ export class OwnerQueue<T> {
   }
 
   /** Records how many milliseconds of CPU time the owner's last item took. */
-  charge(owner: Owner | undefined, ms: number): void {
-    this.#rota.charge(addressOf(owner), ms);
+  charge(owner: ClientId | undefined, ms: number): void {
+    this.#rota.charge(flowOf(owner), ms);
   }
 }
 
-function addressOf(owner: Owner | undefined): unknown {
-  return owner?.address ?? owner?.connection;
+function flowOf(client: ClientId | undefined): unknown {
+  if (client?.lane !== undefined) return `${client.address} ${client.lane}`;
+  return client?.address ?? client?.connection;
 }

@@ -1,9 +1,10 @@
 export { headerCharge, keyCharge } from './charges.ts';
-export { FairQueue, type Owner, OwnerQueue } from './fair-queue.ts';
+export { addressOf, type ClientId, clientAddress, identifyClient, inLane, type Lane } from './client-id.ts';
+export { FairQueue } from './fair-queue.ts';
 export { Limiter } from './limiter.ts';
 export { longStepsOf } from './long-steps.ts';
 export { LoopTurns } from './loop-turns.ts';
-export { type BudgetShare, type Holder, MemoryBudget } from './memory-budget.ts';
+export { type BudgetShare, MemoryBudget } from './memory-budget.ts';
 export { type RefusalReason, Refusals } from './refusals.ts';
 export { Scheduler, schedulerOf, whileWanted } from './scheduler.ts';
 export { Shares, UNDIVIDED_RESERVE, withheldFrom } from './shares.ts';

@@ -29,9 +29,9 @@ test('a waiter leaves at its deadline or when its client has gone, and takes no 
   const turns = new Limiter(1);
   const first = deferred<string>();
   void turns.run(undefined, () => first.promise);
-  const wait = (owner: { connection: string; over?: boolean }, timeoutMs: number) =>
+  const wait = (owner: { connection: string; aborted?: boolean }, timeoutMs: number) =>
     turns.run(owner, async () => 'ran', { clock, timeoutMs, giveUp: () => `left ${owner.connection}` });
-  const leaving = { connection: 'b', over: false };
+  const leaving = { connection: 'b', aborted: false };
   const [late, gone, patient] = [
     wait({ connection: 'a' }, 10),
     wait(leaving, 9000),
@@ -39,7 +39,7 @@ test('a waiter leaves at its deadline or when its client has gone, and takes no 
   ];
   clock.advance(10);
   assert.equal(await late, 'left a');
-  leaving.over = true;
+  leaving.aborted = true;
   clock.advance(1000);
   assert.equal(await gone, 'left b');
   first.resolve('');
@@ -54,14 +54,14 @@ test('a job gets the time that is left, and does not begin for a client that has
   const first = deferred<void>();
   void turns.run(undefined, () => first.promise);
   const owners = [
-    { connection: 'a', over: false },
-    { connection: 'b', over: false },
+    { connection: 'a', aborted: false },
+    { connection: 'b', aborted: false },
   ] as const;
   const all = owners.map((owner) =>
     turns.run(owner, async (leftMs) => leftMs, { clock, timeoutMs: 100, giveUp: () => -1 }),
   );
   clock.advance(30);
-  Object.assign(owners[1], { over: true });
+  Object.assign(owners[1], { aborted: true });
   first.resolve();
   assert.deepEqual(await Promise.all(all), [70, -1]);
 });

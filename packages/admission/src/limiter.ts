@@ -1,10 +1,11 @@
 import type { Clock, Timer } from '@muster/base';
-import { type Owner, OwnerQueue } from './fair-queue.ts';
+import type { ClientId } from './client-id.ts';
+import { FairQueue } from './fair-queue.ts';
 
 /** A client's departure is a flag and not an event, so a waiter looks at it this often. */
 const LOOK_MS = 500;
 
-/** If `timeoutMs` passes or the client is `over` before a job can begin, `giveUp` runs instead. */
+/** If `timeoutMs` passes or the client is `aborted` before a job can begin, `giveUp` runs instead. */
 type Patience<T> = {
   readonly clock: Clock;
   readonly timeoutMs?: number | undefined;
@@ -16,7 +17,7 @@ type Patience<T> = {
  * Callers must bound how many jobs wait.
  */
 export class Limiter {
-  readonly #waiting = new OwnerQueue<() => void>();
+  readonly #waiting = new FairQueue<() => void>();
   #free: number;
 
   constructor(atOnce: number) {
@@ -25,14 +26,14 @@ export class Limiter {
 
   /** `job` gets what is left of the timeout, in whole milliseconds, or `Infinity` if there is none. */
   async run<T>(
-    owner: Owner | undefined,
+    owner: ClientId | undefined,
     job: (leftMs: number) => Promise<T>,
     patience?: Patience<T>,
   ): Promise<T> {
     const nowMs = () => patience?.clock.nowMs() ?? 0;
     const startMs = nowMs();
     const timeoutMs = patience?.timeoutMs ?? Number.POSITIVE_INFINITY;
-    const left = () => (patience && owner?.over ? 0 : Math.ceil(timeoutMs - (nowMs() - startMs)));
+    const left = () => (patience && owner?.aborted ? 0 : Math.ceil(timeoutMs - (nowMs() - startMs)));
     if (this.#free > 0) this.#free--;
     else if (patience === undefined) await new Promise<void>((begin) => this.#waiting.push(owner, begin));
     else if (!(await this.#turnWithin(owner, patience.clock, left))) return patience.giveUp();
@@ -47,7 +48,7 @@ export class Limiter {
   }
 
   /** Resolves with whether the waiter got its turn. */
-  #turnWithin(owner: Owner | undefined, clock: Clock, left: () => number): Promise<boolean> {
+  #turnWithin(owner: ClientId | undefined, clock: Clock, left: () => number): Promise<boolean> {
     return new Promise((resolve) => {
       let timer: Timer | undefined;
       const begin = (): void => {

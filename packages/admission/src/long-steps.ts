@@ -1,5 +1,6 @@
 import type { Clock } from '@muster/base';
-import { type Owner, OwnerQueue } from './fair-queue.ts';
+import type { ClientId } from './client-id.ts';
+import { FairQueue } from './fair-queue.ts';
 
 /** A step shorter than this needs no pause: timers are too coarse for it. */
 const PAUSE_MIN_MS = 3;
@@ -13,7 +14,7 @@ const PAUSE_MAX_MS = 50;
  */
 class LongSteps {
   readonly #clock: Clock;
-  readonly #waiting = new OwnerQueue<() => void>();
+  readonly #waiting = new FairQueue<() => void>();
   #busy = false;
 
   constructor(clock: Clock) {
@@ -21,7 +22,7 @@ class LongSteps {
   }
 
   /** Runs `step` at once unless another step or its pause is under way. */
-  run(owner: Owner, step: () => void): void {
+  run(owner: ClientId, step: () => void): void {
     this.#waiting.push(owner, step);
     if (!this.#busy) this.#next();
   }

@@ -1,5 +1,6 @@
 import type { Clock } from '@muster/base';
-import { type Owner, OwnerQueue } from './fair-queue.ts';
+import type { ClientId } from './client-id.ts';
+import { FairQueue } from './fair-queue.ts';
 
 /** For how many milliseconds of each event-loop turn new tasks may start. */
 const TURN_MS = 3;
@@ -12,7 +13,7 @@ const LONG_TURN_MS = 20;
 /** The most queued tasks that start in one event-loop turn. */
 const BATCH = 64;
 
-type Begun = { readonly owner: Owner; readonly work: () => void; isWaiting: boolean };
+type Begun = { readonly owner: ClientId; readonly work: () => void; isWaiting: boolean };
 
 /** Takes a task out of the queue, and with it all that the task refers to. It does nothing once the task has started. */
 type Withdraw = () => void;
@@ -24,7 +25,7 @@ type Withdraw = () => void;
  */
 export class LoopTurns {
   readonly #clock: Clock;
-  readonly #waiting = new OwnerQueue<Begun>();
+  readonly #waiting = new FairQueue<Begun>();
   /** The task that started last, and the thread's CPU time at that moment. */
   #begun: Begun | undefined;
   #begunMs = 0;
@@ -41,7 +42,7 @@ export class LoopTurns {
   }
 
   /** Returns `undefined` if the task has run at once. */
-  begin(owner: Owner, work: () => void): Withdraw | undefined {
+  begin(owner: ClientId, work: () => void): Withdraw | undefined {
     return this.isFree() ? void work() : this.later(owner, work);
   }
 
@@ -51,7 +52,7 @@ export class LoopTurns {
   }
 
   /** Queues a task even if this turn has time left. */
-  later(owner: Owner, work: () => void): Withdraw {
+  later(owner: ClientId, work: () => void): Withdraw {
     const task = { owner, work, isWaiting: true };
     this.#waiting.push(owner, task);
     this.#schedule();

@@ -1,12 +1,5 @@
+import type { ClientId } from './client-id.ts';
 import type { Refusals } from './refusals.ts';
-
-/** The client that buffered bytes are charged to. */
-export type Holder = {
-  /** The client's address; empty for a Unix socket. */
-  readonly address: string;
-  /** One object for each connection. */
-  readonly connection: object;
-};
 
 /** A fallback: the servers pass a limit that suits the machine's memory. */
 const DEFAULT_BYTES = 512 * 1024 * 1024;
@@ -32,7 +25,7 @@ class Group<K, T extends { readonly bytes: number }> {
 }
 
 type ConnectionGroup = Group<BudgetShare, BudgetShare>;
-type AddressGroup = Group<object, ConnectionGroup>;
+type AddressGroup = Group<unknown, ConnectionGroup>;
 
 /**
  * Limits the bytes that a server buffers for all its clients together: their requests and unread responses. When the
@@ -69,18 +62,18 @@ export class MemoryBudget {
    * Opens the account of one request or stream. If it is evicted, its share is set to zero and `cut` is called,
    * possibly from inside `hold`. `cut` must release the buffers and tell the client.
    */
-  share(holder: Holder, cut: () => void): BudgetShare {
-    return new BudgetShare(this, holder, cut);
+  share(clientId: ClientId, cut: () => void): BudgetShare {
+    return new BudgetShare(this, clientId, cut);
   }
 
   /** Charges `bytes` until `owner` closes. Returns false if they were evicted at once; `cut` has then been called. */
   holdUntilClose(
     owner: { once(event: 'close', listener: () => void): unknown },
-    holder: Holder,
+    clientId: ClientId,
     bytes: number,
     cut: () => void,
   ): boolean {
-    const share = this.share(holder, cut);
+    const share = this.share(clientId, cut);
     owner.once('close', () => share.hold(0));
     return share.hold(bytes);
   }
@@ -89,7 +82,8 @@ export class MemoryBudget {
    * Charges memory that eviction could not free. Returns the function that releases it, or `undefined` if there is no
    * room. A lone reservation may exceed the reservable part, so that a small budget still admits a large request.
    */
-  reserve(address: string, bytes: number): (() => void) | undefined {
+  reserve(clientId: ClientId | undefined, bytes: number): (() => void) | undefined {
+    const address = clientId?.address ?? '';
     const own = this.#reservations.get(address) ?? 0;
     const left = this.#max * RESERVABLE - (this.#reserved - own);
     if (own + bytes > (this.#reserved === 0 ? this.#max : left * ADDRESS_SHARE)) {
@@ -114,7 +108,7 @@ export class MemoryBudget {
 
   /** @internal */
   move(share: BudgetShare, bytes: number): void {
-    const { address, connection } = share.holder;
+    const { address = '', connection } = share.clientId;
     const ofAddress = groupOf<AddressGroup>(this.#addresses, address);
     const ofConnection = groupOf<ConnectionGroup>(ofAddress, connection);
     const more = bytes - share.bytes;
@@ -142,12 +136,12 @@ export class MemoryBudget {
   }
 
   #cut(share: BudgetShare): void {
-    const { bytes, holder } = share;
+    const { bytes, clientId } = share;
     share.hold(0);
     this.#refusals?.add(
       'memory',
       'aborted a request of the client that holds most memory in partial requests and unread responses (see --max-client-bytes)',
-      { from: holder.address, bytes, limit: this.#max },
+      { from: clientId.address, bytes, limit: this.#max },
     );
     share.cut();
   }
@@ -161,7 +155,7 @@ function groupOf<T extends { readonly bytes: number }>(of: Group<unknown, T>, ke
 
 /** The part of a budget that one request or stream holds. */
 export class BudgetShare {
-  readonly holder: Holder;
+  readonly clientId: ClientId;
   /** @internal */
   readonly cut: () => void;
   /** @internal */
@@ -170,9 +164,9 @@ export class BudgetShare {
   #isClosed = false;
 
   /** @internal */
-  constructor(budget: MemoryBudget, holder: Holder, cut: () => void) {
+  constructor(budget: MemoryBudget, clientId: ClientId, cut: () => void) {
     this.#budget = budget;
-    this.holder = holder;
+    this.clientId = clientId;
     this.cut = cut;
   }
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock, runSteps, type Steps } from '@muster/base';
-import { FairQueue, OwnerQueue } from './fair-queue.ts';
+import { FairQueue, RoundRobinQueue } from './fair-queue.ts';
 import { Scheduler, whileWanted } from './scheduler.ts';
 
 /** An event loop in which nothing but work takes time, a millisecond a step. */
@@ -89,7 +89,7 @@ test('what fails in a later slice rejects, and others go on', async () => {
 });
 
 test('who has many connections has no more turns than who has one', () => {
-  const queue = new OwnerQueue<string>();
+  const queue = new FairQueue<string>();
   for (let i = 0; i < 5; i++) queue.push({ address: 'many', connection: i }, `m${i}`);
   queue.push({ address: 'many', connection: 0 }, 'm0 again');
   queue.push({ address: 'one', connection: 9 }, 'o1');
@@ -99,7 +99,7 @@ test('who has many connections has no more turns than who has one', () => {
 });
 
 test('everybody has his turn, however much another put in before', () => {
-  const queue = new FairQueue<string>();
+  const queue = new RoundRobinQueue<string>();
   for (const item of ['a1', 'a2', 'a3', 'b1', 'b2', 'c1']) queue.push(item[0], item);
   const order = Array.from({ length: 7 }, () => queue.shift());
   assert.deepEqual(order, ['a1', 'b1', 'c1', 'a2', 'b2', 'a3', undefined]);
@@ -153,15 +153,15 @@ test('the work of an evicted client ends in the next turn, and does not keep its
   const loop = new Loop();
   const { slices } = loop;
   const ended: string[] = [];
-  const clients = Array.from({ length: 100 }, (_, connection) => ({ connection, over: false }));
+  const clients = Array.from({ length: 100 }, (_, connection) => ({ connection, aborted: false }));
   for (const client of clients) {
     const steps = whileWanted(loop.work('a', 1000), client, () => new Error('gone'));
     (slices.run(steps, client) as Promise<string>).catch(() => ended.push(`run ${client.connection}`));
     void slices
       .turn(client)
-      .then(() => (client.over ? ended.push(`turn ${client.connection}`) : loop.did('b')));
+      .then(() => (client.aborted ? ended.push(`turn ${client.connection}`) : loop.did('b')));
   }
-  for (const client of clients.slice(98)) client.over = true;
+  for (const client of clients.slice(98)) client.aborted = true;
   assert.equal(await loop.turn(), 'bbbaaa');
   assert.deepEqual(ended.sort(), ['run 98', 'run 99', 'turn 98', 'turn 99']);
 });
@@ -169,7 +169,7 @@ test('the work of an evicted client ends in the next turn, and does not keep its
 test('work that goes on after its client has left is finished, and does not keep others from their turn', async () => {
   const loop = new Loop();
   const { slices } = loop;
-  const gone = { connection: 'gone', over: true };
+  const gone = { connection: 'gone', aborted: true };
   const long = slices.run(loop.work('L', 10), gone);
   for (let i = 0; i < 6; i++) void slices.turn(gone).then(() => loop.did('g'));
   void slices.turn({ connection: 'here' }).then(() => loop.did('h'));
@@ -180,7 +180,7 @@ test('work that goes on after its client has left is finished, and does not keep
 });
 
 test('a sweep keeps the order of the other items, and searches a long queue only now and then', () => {
-  const queue = new OwnerQueue<number>();
+  const queue = new FairQueue<number>();
   for (let i = 0; i < 1500; i++) queue.push({ address: `${i % 3}`, connection: 0 }, i);
   const sweep = () => queue.sweep((i) => i % 3 === 0 || i > 5).length;
   assert.deepEqual([sweep(), sweep(), sweep(), queue.size], [0, 0, 1496, 4]);

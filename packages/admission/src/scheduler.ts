@@ -1,9 +1,10 @@
 import type { Clock, Steps } from '@muster/base';
-import { FairQueue, type Owner, OwnerQueue } from './fair-queue.ts';
+import type { ClientId } from './client-id.ts';
+import { FairQueue, RoundRobinQueue } from './fair-queue.ts';
 import { Shares } from './shares.ts';
 
 /** The client that a task works for. */
-type Client = { readonly over: boolean; hold?(bytes: number): void };
+type Client = { readonly aborted: boolean; hold?(bytes: number): void };
 
 /** Charges `client` for the bytes that the steps yield, and throws `gone()` instead of going on once it is over. */
 export function* whileWanted<T>(steps: Steps<T>, client: Client | undefined, gone: () => Error): Steps<T> {
@@ -14,7 +15,7 @@ export function* whileWanted<T>(steps: Steps<T>, client: Client | undefined, gon
       if (step.done) return step.value;
       if (step.value !== undefined) client?.hold?.((heldBytes += step.value));
       yield;
-      if (client?.over) throw gone();
+      if (client?.aborted) throw gone();
     }
   } finally {
     steps.return(undefined as never);
@@ -36,7 +37,7 @@ const UNFINISHED_MAX = 500;
 
 type Work = {
   readonly steps: Steps<unknown>;
-  readonly owner: Owner | undefined;
+  readonly owner: ClientId | undefined;
   slices: number;
   /** It has had its early step, and goes on although its owner is over. */
   outlives?: true;
@@ -44,7 +45,7 @@ type Work = {
   readonly reject: (error: unknown) => void;
 };
 
-type Waiter = { readonly owner: Owner | undefined; readonly begin: () => void };
+type Waiter = { readonly owner: ClientId | undefined; readonly begin: () => void };
 
 const ofClocks = new WeakMap<Clock, Scheduler>();
 
@@ -73,12 +74,12 @@ export class Scheduler {
   /** How long the first slices of this turn have taken. */
   #firstMs = 0;
   #scheduled = false;
-  readonly #waiting = new OwnerQueue<Waiter>();
-  readonly #abandoned = new FairQueue<() => void>();
+  readonly #waiting = new FairQueue<Waiter>();
+  readonly #abandoned = new RoundRobinQueue<() => void>();
   /** Unfinished tasks that are not long yet. They get slices round-robin, as the long ones do. */
-  readonly #medium = new OwnerQueue<Work>();
+  readonly #medium = new FairQueue<Work>();
   readonly #long: Work[] = [];
-  readonly #longWaiting = new OwnerQueue<Work>();
+  readonly #longWaiting = new FairQueue<Work>();
   readonly #shares = new Shares(UNFINISHED_MAX);
   #turns = 0;
 
@@ -108,7 +109,7 @@ export class Scheduler {
   }
 
   /** Resolves when the owner's task may start. The caller must start it in the same microtask. */
-  turn(owner?: Owner): Promise<void> {
+  turn(owner?: ClientId): Promise<void> {
     return new Promise((begin) => {
       this.#waiting.push(owner, { owner, begin });
       this.#schedule();
@@ -119,7 +120,7 @@ export class Scheduler {
    * Runs the first slice of `steps` now and the rest in later turns. Returns a promise only if one slice is not enough.
    * In that case it throws `refusal()`, if given, when too many tasks are unfinished already.
    */
-  run<T>(steps: Steps<T>, owner?: Owner, refusal?: () => Error): T | Promise<T> {
+  run<T>(steps: Steps<T>, owner?: ClientId, refusal?: () => Error): T | Promise<T> {
     const first = refusal === undefined ? this.#firstSlice(steps) : this.#slice(steps);
     if (first !== undefined) return first.value;
     if (refusal !== undefined && !this.#shares.hasRoom(owner?.address)) {
@@ -176,10 +177,10 @@ export class Scheduler {
   }
 
   #sweep(): void {
-    for (const { begin } of this.#waiting.sweep(({ owner }) => owner?.over === true))
+    for (const { begin } of this.#waiting.sweep(({ owner }) => owner?.aborted === true))
       this.#abandoned.push(undefined, begin);
     for (const queue of [this.#medium, this.#longWaiting]) {
-      for (const work of queue.sweep(({ owner, outlives }) => !outlives && owner?.over === true)) {
+      for (const work of queue.sweep(({ owner, outlives }) => !outlives && owner?.aborted === true)) {
         this.#abandoned.push(undefined, () => {
           if (this.#isDone(work, 0)) return;
           work.outlives = true;

@@ -1,4 +1,4 @@
-import { networkOf } from '@muster/base';
+import { clientAddress } from './client-id.ts';
 
 /** This share of the slots is a reserve for clients that hold few. */
 const KEPT_SHARE = 0.1;
@@ -25,7 +25,7 @@ export class Shares {
   #taken = 0;
 
   /** To count by something other than addresses, such as names, pass a `groupOf` that keeps them apart. */
-  constructor(max: number, groupOf: (address: string) => string = networkOf) {
+  constructor(max: number, groupOf: (address: string) => string = clientAddress) {
     this.#groupOf = groupOf;
     this.max = max;
   }

@@ -59,13 +59,13 @@ test(
   LIMIT,
   async (t) => {
     const { api, concurrency, received } = await connect(t);
-    const caller = { connection: {}, over: false };
+    const caller = { connection: {}, aborted: false };
     const kept = [
       api.txn(writing, { caller }),
       api.leaseGrant({ id: 0n, ttlSeconds: 5 }, { caller }),
       api.leaseRevoke({ id: 1n }, { caller }),
       api.range({ key }, { caller, internal: true }),
-      api.range({ key }, { caller: { connection: {}, over: false } }),
+      api.range({ key }, { caller: { connection: {}, aborted: false } }),
     ];
     await received(kept.length);
     const reads = [
@@ -74,7 +74,7 @@ test(
       concurrency.leader({ name: key }, { caller }),
     ];
     const streams = await received(kept.length + reads.length);
-    caller.over = true;
+    caller.aborted = true;
     await Promise.all([
       ...reads.map((read) => assert.rejects(read, { code: 'CANCELED' })),
       ...streams.slice(kept.length).map((stream) => once(stream, 'close')),
@@ -89,20 +89,20 @@ test(
   LIMIT,
   async (t) => {
     const { api, received, clock } = await connect(t);
-    const caller = { connection: {}, over: false };
+    const caller = { connection: {}, aborted: false };
     const kept = [
       api.leaseRevoke({ id: 1n }, { caller, internal: true }),
-      api.txn(writing, { caller: { connection: {}, over: false } }),
+      api.txn(writing, { caller: { connection: {}, aborted: false } }),
     ];
     await received(kept.length);
     const writes = [api.txn(writing, { caller }), api.deleteRange({ key, prevKv: true }, { caller })];
     await received(kept.length + writes.length);
     /** Resolves when the open calls have been looked at, which the cancellation of a read shows. */
     const looked = async (count: number) => {
-      const reader = { connection: {}, over: false };
+      const reader = { connection: {}, aborted: false };
       const read = api.hash({ caller: reader });
       const streams = await received(count);
-      reader.over = true;
+      reader.aborted = true;
       await assert.rejects(read, { code: 'CANCELED' });
       return streams;
     };
@@ -110,7 +110,7 @@ test(
     for (const write of writes) write.catch(({ code }) => codes.push(code));
     // The time before the client left does not count.
     clock.passedMs += 60_000;
-    caller.over = true;
+    caller.aborted = true;
     await looked(5);
     clock.passedMs += 2999;
     await looked(6);
@@ -130,14 +130,14 @@ test("a gateway's client cannot make a member count as failed by giving it no ti
   (await received(1)).forEach(answer);
   await first;
   const { mock } = t.mock.method(EndpointChannel.prototype, 'failed');
-  const caller = { connection: {}, over: false };
+  const caller = { connection: {}, aborted: false };
   await assert.rejects(api.hash({ caller, timeoutMs: 50 }), { code: 'DEADLINE' });
   assert.equal(mock.callCount(), 0);
 });
 
 test('a read whose client has already gone is not sent, but a write is', LIMIT, async (t) => {
   const { api, received } = await connect(t);
-  const caller = { connection: {}, over: true };
+  const caller = { connection: {}, aborted: true };
   await assert.rejects(api.hash({ caller }), { code: 'CANCELED' });
   const revoked = api.leaseRevoke({ id: 1n }, { caller });
   const streams = await received(1);
@@ -151,12 +151,12 @@ test(
   LIMIT,
   async (t) => {
     const { api, received } = await connect(t);
-    const caller = { connection: {}, over: false };
+    const caller = { connection: {}, aborted: false };
     let ended = 0;
     const count = CLIENT_LIMITS.cancelsMax + 1;
     const reads = Array.from({ length: count }, () => api.hash({ caller }).catch(() => ended++));
     await received(count);
-    caller.over = true;
+    caller.aborted = true;
     await reads[0];
     await new Promise((resolve) => process.nextTick(resolve));
     assert.equal(ended, count - 1);

@@ -29,7 +29,7 @@ export class CallSender {
     let goneSinceMs: number | undefined;
     const isUnwanted = () => {
       // As on a member, an `internal` call goes on, because it may belong to the cleanup after a write.
-      if (!options?.caller?.over || options.internal) return false;
+      if (!options?.caller?.aborted || options.internal) return false;
       if (method.onlyReads(request)) return true;
       goneSinceMs ??= this.clock.nowMs();
       return this.clock.nowMs() - goneSinceMs >= CLIENT_LIMITS.writeGraceMs;
@@ -61,7 +61,7 @@ export class CallSender {
         channel = await this.balancer.ready(left, options?.signal);
         token = await this.tokens.of(options);
         // The first try of a write is always made, because it may undo what an earlier call did for that client.
-        if (tries > 1 && options?.caller?.over)
+        if (tries > 1 && options?.caller?.aborted)
           throw new CallFailure(GrpcCode.CANCELLED, 'context canceled', true);
         const sending = {
           token,

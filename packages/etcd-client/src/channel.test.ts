@@ -87,7 +87,7 @@ test('a long response is charged to the client of the gateway that asked for it'
   t.after(() => remote.close());
   let held = 0;
   const hold = (bytes: number): void => void (held = bytes);
-  await remote.api.range({ key }, { caller: { connection: {}, address: '', over: false, hold } });
+  await remote.api.range({ key }, { caller: { connection: {}, address: '', aborted: false, hold } });
   assert.ok(held >= 100_000, `${held} bytes`);
 });
 
@@ -133,7 +133,7 @@ test('a write that waits for its turn at a frozen member may go to another, and 
     channel.unary(
       METHODS.put,
       { key: Uint8Array.of(1) },
-      { token: undefined, requireLeader: false, timeoutMs, caller: { connection: {}, over: false } },
+      { token: undefined, requireLeader: false, timeoutMs, caller: { connection: {}, aborted: false } },
     );
   const waiting = put();
   channel.failed();

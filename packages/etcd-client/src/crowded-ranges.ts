@@ -1,4 +1,4 @@
-import { binaryString, type Clock, networkOf, TextMap } from '@muster/base';
+import { binaryString, type Clock, TextMap } from '@muster/base';
 import { CLIENT_LIMITS } from './limits.ts';
 import type { RemoteWatch } from './remote-watch.ts';
 
@@ -19,9 +19,9 @@ export class CrowdedRanges {
     if (options?.caller === undefined || !rangeEnd?.length) return false;
     if (this.#spared.size === 0)
       this.#clock.schedule(CLIENT_LIMITS.crowdedRangesMs, () => this.#spared.clear());
-    const network = networkOf(options.caller.address ?? '');
-    const ranges = this.#spared.get(network) ?? new TextMap<true>();
-    this.#spared.set(network, ranges);
+    const address = options.caller.address ?? '';
+    const ranges = this.#spared.get(address) ?? new TextMap<true>();
+    this.#spared.set(address, ranges);
     const range = `${key.length} ${binaryString(key)}${binaryString(rangeEnd)}`;
     if (ranges.size < CLIENT_LIMITS.crowdedRangesSpared) ranges.set(range, true);
     return ranges.get(range) === true;

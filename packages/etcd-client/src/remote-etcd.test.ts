@@ -154,7 +154,7 @@ test('a call is not sent again for a client that has left', async (t) => {
   t.after(close);
   const caller = {
     connection: {},
-    get over() {
+    get aborted() {
       return calls.length >= 2;
     },
   };
@@ -165,7 +165,7 @@ test('a call is not sent again for a client that has left', async (t) => {
 test('a call is sent once for a client that has left, because it may clean up after that client', async (t) => {
   const { calls, remote, close } = await serve('/etcdserverpb.Lease/LeaseRevoke', []);
   t.after(close);
-  await remote.api.leaseRevoke({ id: 1n }, { caller: { connection: {}, over: true } });
+  await remote.api.leaseRevoke({ id: 1n }, { caller: { connection: {}, aborted: true } });
   assert.equal(calls.length, 1);
 });
 
@@ -174,7 +174,7 @@ test("a login that found no slot is repeated, unless it is a client's, which dec
   const { calls, remote, close } = await serve('/etcdserverpb.Auth/Authenticate', refusals);
   t.after(close);
   const login = { name: 'ann', password: 'secret' };
-  const caller = { connection: {}, over: false };
+  const caller = { connection: {}, aborted: false };
   await assert.rejects(remote.api.authenticate(login, { caller }), { code: 'TOO_MANY_LOGINS' });
   assert.equal(calls.length, 1);
   await remote.api.authenticate(login);
@@ -289,9 +289,9 @@ test('a long response is charged while it is decoded, and dropped when its clien
   assert.deepEqual((await remote.api.leaseLeases()).leases, leases);
   const caller = {
     connection: {},
-    over: false,
+    aborted: false,
     hold(held: number) {
-      this.over = held > 50_000;
+      this.aborted = held > 50_000;
     },
   };
   await assert.rejects(remote.api.leaseLeases({ caller }), { code: 'CANCELED' });

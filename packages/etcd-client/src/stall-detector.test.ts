@@ -92,7 +92,7 @@ async function cluster(t: TestContext) {
   const looks = async () => {
     for (let i = 0; i < 10; i++) await once(clock.events, 'look');
   };
-  const caller = { connection: {}, over: false };
+  const caller = { connection: {}, aborted: false };
   const lock = () =>
     remote.concurrency.lock({ name: key, lease: 1n }, { caller, timeoutMs: CLIENT_LIMITS.silenceMs + 100 });
   return { read, renew, lock, first, own, next, last, grace, looks };
@@ -178,5 +178,8 @@ test(
 test("a client's read that a member gives up is retried at another", LIMIT, async (t) => {
   const { read, first, own } = await cluster(t);
   own.isLate = true;
-  assert.notEqual(await read(false, { caller: { connection: {}, over: false }, timeoutMs: 10_000 }), first);
+  assert.notEqual(
+    await read(false, { caller: { connection: {}, aborted: false }, timeoutMs: 10_000 }),
+    first,
+  );
 });

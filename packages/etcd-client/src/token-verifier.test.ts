@@ -8,7 +8,7 @@ import { encode, METHODS, NO_HEADER } from '@muster/etcd';
 import { connectEtcd } from './remote-etcd.ts';
 
 const LIMIT = { timeout: 20_000 };
-const caller = { connection: {}, over: false };
+const caller = { connection: {}, aborted: false };
 const pair = { key: Uint8Array.of(1), value: Uint8Array.of(1) };
 
 /** Stands in for a server that answers every call, except those with the token `slow`. */

@@ -1,5 +1,5 @@
-import { keyCharge, MemoryBudget, OwnerQueue, Shares } from '@muster/admission';
-import { backoffDelayMs, networkOf, type Timer } from '@muster/base';
+import { FairQueue, keyCharge, MemoryBudget, Shares } from '@muster/admission';
+import { backoffDelayMs, type Timer } from '@muster/base';
 import { ERRORS, GrpcCode } from '@muster/contract';
 import { METHODS, NO_HEADER, type WatchMessage } from '@muster/etcd';
 import type { Caller, CallOptions, WatchHandle, WatchRequest, WatchSink } from '@muster/kv';
@@ -89,7 +89,7 @@ export class WatchClient {
   #groupKey({ key, rangeEnd }: WatchRequest, options: CallOptions | undefined): string {
     const bytes = key.length + (rangeEnd?.length ?? 0);
     if (bytes > CLIENT_LIMITS.sharedWatchRangeBytes) return `unshared ${this.#unshared++}`;
-    const owner = keyCharge(bytes) > 0 ? networkOf(options?.caller?.address ?? '') : '*';
+    const owner = keyCharge(bytes) > 0 ? (options?.caller?.address ?? '') : '*';
     return `${owner} ${options?.requireLeader ?? false} ${options?.token ?? ''}`;
   }
 
@@ -160,7 +160,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
       this.#opener = {
         address: caller.address,
         connection: this,
-        get over() {
+        get aborted() {
           return signal.aborted;
         },
       };
@@ -217,7 +217,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
 
   duplicate(watch: RemoteWatch, sink: WatchSink): RemoteWatch {
     // The copy may outlive the client's connection, and must not keep that in memory.
-    const caller = { address: watch.options?.caller?.address, connection: this, over: false };
+    const caller = { address: watch.options?.caller?.address, connection: this, aborted: false };
     const copy = new RemoteWatch(
       { ...watch.request, startRevision: 0 },
       sink,
@@ -411,7 +411,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
     this.#timer = this.#sender.clock.schedule(delayMs, () => {
       this.#timer = undefined;
       // Creating very many watches takes seconds, so their clients take turns.
-      const waiting = new OwnerQueue<RemoteWatch>();
+      const waiting = new FairQueue<RemoteWatch>();
       for (const watch of this.#waiting) waiting.push(watch.options?.caller, watch);
       this.#waiting.clear();
       for (let watch = waiting.shift(); watch; watch = waiting.shift()) this.attach(watch);

@@ -1,4 +1,4 @@
-import { type Holder, keyCharge, type MemoryBudget } from '@muster/admission';
+import { type ClientId, keyCharge, type MemoryBudget } from '@muster/admission';
 import { tooManyRequests } from './messages/status.ts';
 import type { UnaryRoute } from './routes.ts';
 
@@ -10,14 +10,14 @@ export function chargedRoute(
   route: UnaryRoute,
   length: number,
   budget: MemoryBudget,
-  holder: Holder,
+  clientId: ClientId,
 ): UnaryRoute {
   if (route.method.duration === 'blocking') {
     const bytes = keyCharge(length);
-    return bytes === 0 ? route : { ...route, call: evictable(route, bytes, budget, holder) };
+    return bytes === 0 ? route : { ...route, call: evictable(route, bytes, budget, clientId) };
   }
   if (length <= FREE_BYTES && route.method.decodedBytes === undefined) return route;
-  return { ...route, call: reserved(route, length, budget, holder) };
+  return { ...route, call: reserved(route, length, budget, clientId) };
 }
 
 /** A wait for a lock or an election can last forever, and aborting it frees its request. */
@@ -25,11 +25,11 @@ function evictable(
   route: UnaryRoute,
   bytes: number,
   budget: MemoryBudget,
-  holder: Holder,
+  clientId: ClientId,
 ): UnaryRoute['call'] {
   return async (request, options) => {
     const evicted = new AbortController();
-    const share = budget.share(holder, () => evicted.abort());
+    const share = budget.share(clientId, () => evicted.abort());
     if (!share.hold(bytes)) throw tooManyRequests();
     const signal = options.signal ? AbortSignal.any([options.signal, evicted.signal]) : evicted.signal;
     try {
@@ -47,12 +47,12 @@ function reserved(
   route: UnaryRoute,
   length: number,
   budget: MemoryBudget,
-  holder: Holder,
+  clientId: ClientId,
 ): UnaryRoute['call'] {
   return async (request, options) => {
     const bytes = length + (route.method.decodedBytes?.(request) ?? 0);
     if (bytes <= FREE_BYTES) return await route.call(request, options);
-    const release = budget.reserve(holder.address, bytes);
+    const release = budget.reserve(clientId, bytes);
     if (release === undefined) throw tooManyRequests();
     try {
       return await route.call(request, options);

@@ -1,8 +1,9 @@
 /** Assembles the HTTP side of a client port: etcd's JSON API, Muster's REST API, WebSockets, health and metrics. */
+
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { getRequestListener } from '@hono/node-server';
-import { LoopTurns, MemoryBudget } from '@muster/admission';
+import { inLane, LoopTurns, MemoryBudget } from '@muster/admission';
 import type { Clock, Prng } from '@muster/base';
 import type { ConcurrencyApi, EtcdApi } from '@muster/kv';
 import { Hono } from 'hono';
@@ -19,7 +20,7 @@ import { serializePipelined } from './http/pipelining.ts';
 import { badRequest, problemOf } from './http/problem-details.ts';
 import { refusedByRate } from './http/rate-limit-responses.ts';
 import { setHeaders, toResponse } from './http/reply.ts';
-import { holderOf } from './http/request-body.ts';
+import { clientIdOf } from './http/request-body.ts';
 import { getPath, normalizeTarget, targetError } from './http/request-target.ts';
 import type { GatewayLimits } from './limits/gateway-limits.ts';
 import type { Metrics } from './ops/metrics.ts';
@@ -324,9 +325,8 @@ function makeListener(
     requests.add(req, res);
     bodyDeadline.add(req);
     req.once('close', () => bodyDeadline.settle(req));
-    const { address, connection } = holderOf(req);
-    const queue = URGENT.test(req.url as string) ? `${address} health` : address;
-    const withdraw = turns.begin({ address: queue, connection }, () =>
+    const client = URGENT.test(req.url as string) ? inLane(clientIdOf(req), 'health') : clientIdOf(req);
+    const withdraw = turns.begin(client, () =>
       req.destroyed ? undefined : void rest(req, res).catch((error) => abortOnError(log, req, error)),
     );
     // A closed request counts against no limit, and clients can abandon them faster than their turns come.

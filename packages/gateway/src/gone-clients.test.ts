@@ -1,4 +1,4 @@
-/** The store stops work for a caller that is `over`, such as the check of its token, so each kind of stream must say so. */
+/** The store stops work for a caller that is `aborted`, such as the check of its token, so each kind of stream must say so. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
@@ -48,10 +48,10 @@ for (const [kind, open] of Object.entries(CLIENTS)) {
     Object.assign(api, { status: wait, leaseKeepAlive: (_: unknown, options: CallOptions) => wait(options) });
     const abandon = await open(server.port);
     const { caller } = await asked.promise;
-    const wasOver = caller?.over;
+    const wasOver = caller?.aborted;
     abandon();
     assert.equal(wasOver, false);
     // A departure is a flag and not an event.
-    while (!caller?.over) await setImmediate(undefined, { signal: t.signal });
+    while (!caller?.aborted) await setImmediate(undefined, { signal: t.signal });
   });
 }

@@ -7,7 +7,7 @@ import type { CommonNameCheck } from './http/common-name.ts';
 import { socketToken } from './http/credentials.ts';
 import { probeIfUnanswered } from './http/liveness-probe.ts';
 import type { OriginPolicy } from './http/origin-policy.ts';
-import { holderOf } from './http/request-body.ts';
+import { clientIdOf } from './http/request-body.ts';
 import { UnfinishedMessage } from './http/websocket-memory.ts';
 import type { GatewayLimits } from './limits/gateway-limits.ts';
 import { lineFrames } from './outbox/framing.ts';
@@ -141,12 +141,12 @@ export class UpgradeHandler {
     const { budget } = this.#deps.json.bodies;
     chargeMessages(ws, req, budget);
     const charge = headerCharge(req.rawHeaders, req.url);
-    if (charge > 0) budget.holdUntilClose(ws, holderOf(req), charge, () => ws.terminate());
+    if (charge > 0) budget.holdUntilClose(ws, clientIdOf(req), charge, () => ws.terminate());
   }
 }
 
 function chargeMessages(ws: WebSocket, req: IncomingMessage, budget: MemoryBudget): void {
-  const share = budget.share(holderOf(req), () => ws.terminate());
+  const share = budget.share(clientIdOf(req), () => ws.terminate());
   const message = new UnfinishedMessage();
   req.socket.on('data', (chunk: Buffer) => {
     const bytes = message.push(chunk);

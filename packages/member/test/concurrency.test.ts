@@ -66,7 +66,7 @@ for (const recipe of ['lock', 'campaign'] as const) {
       // Like the real handlers, this passes the deadline along and signals a departed client in both ways.
       const caller = {
         connection: {},
-        get over() {
+        get aborted() {
           return gone.signal.aborted;
         },
       };

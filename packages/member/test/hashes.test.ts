@@ -21,7 +21,7 @@ test('a burst of hashes opens few views at a time, and another address does not 
     });
   });
   const finished: string[] = [];
-  const from = (address: string) => ({ caller: { address, connection: {}, over: false } });
+  const from = (address: string) => ({ caller: { address, connection: {}, aborted: false } });
   const flood = Array.from({ length: 50 }, () => [
     leader.api.hashKv({ revision: 0 }, from('flood')).then(() => finished.push('flood')),
     leader.api.hash(from('flood')).then(() => finished.push('flood')),

@@ -36,7 +36,7 @@ test('the keys behind a list are checked in steps, and no longer than the client
     mock.resetCalls();
     const caller = {
       connection: {},
-      get over() {
+      get aborted() {
         return mock.callCount() > 1;
       },
     };
@@ -59,9 +59,9 @@ test('the keys behind a list are checked in steps, and no longer than the client
 test('a read whose client has left is not run, unless the server makes it', async () => {
   const cluster = new SimCluster(1, 1);
   const { api } = await cluster.elect();
-  const caller = { connection: {}, over: false };
+  const caller = { connection: {}, aborted: false };
   const read = api.range({ key: utf8('a') }, { caller });
-  caller.over = true;
+  caller.aborted = true;
   await assert.rejects(cluster.wait(read), { code: 'CANCELED' });
   await cluster.wait(api.range({ key: utf8('a') }, { caller, internal: true }));
 });
@@ -77,7 +77,7 @@ test('long lists of leases are charged, and only a few grow at a time', async ()
     const hold = (bytes: number) => {
       mostAtOnce = Math.max(mostAtOnce, held.set(i, bytes).size);
     };
-    const { leases } = await api.leaseLeases({ caller: { connection: {}, over: false, hold } });
+    const { leases } = await api.leaseLeases({ caller: { connection: {}, aborted: false, hold } });
     assert.equal(leases.length, 1100);
     assert.ok((held.get(i) ?? 0) > 8 * 1100);
     held.delete(i);

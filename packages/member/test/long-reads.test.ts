@@ -48,10 +48,10 @@ test('what a long read has found counts for its client while it goes on, and end
   const held: number[] = [];
   const caller = {
     connection: {},
-    over: false,
+    aborted: false,
     hold(bytes: number) {
       held.push(bytes);
-      this.over = bytes > 1500;
+      this.aborted = bytes > 1500;
     },
   };
   await assert.rejects(cluster.wait(m.api.range(ALL, { caller })), { code: 'CANCELED' });
@@ -140,7 +140,7 @@ test("long lists of a lease's keys take turns", async () => {
   }
   const served: string[] = [];
   const list = async (address = 'many') => {
-    const caller = { connection: {}, address, over: false };
+    const caller = { connection: {}, address, aborted: false };
     const { keys } = await m.api.leaseTimeToLive({ id: 1n, keys: true }, { caller });
     served.push(address);
     return keys.length;

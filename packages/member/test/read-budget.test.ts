@@ -30,11 +30,11 @@ async function filled() {
 function client(budget: number) {
   const caller = {
     connection: {},
-    over: false,
+    aborted: false,
     peak: 0,
     hold(bytes: number) {
       this.peak = Math.max(this.peak, bytes);
-      this.over ||= bytes > budget;
+      this.aborted ||= bytes > budget;
     },
   };
   return { caller } satisfies CallOptions;
@@ -139,7 +139,7 @@ test("a follower lists a lease's keys itself, so the leader holds none of them f
 test('one address cannot take all places for reads, writes or calls to the leader', async () => {
   const cluster = new SimCluster(3, 1, { pendingReadsMax: 20, pendingMax: 20, forwardedMax: 20 });
   const { api } = await cluster.elect();
-  const from = (address: string) => ({ caller: { address, connection: {}, over: false } });
+  const from = (address: string) => ({ caller: { address, connection: {}, aborted: false } });
   const calls = [
     (address: string) => api.range({ key: utf8('k') }, from(address)),
     (address: string) => api.put({ key: utf8('k'), value: utf8('v') }, from(address)),

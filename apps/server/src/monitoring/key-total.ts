@@ -13,7 +13,7 @@ export class KeyTotal {
   readonly #api: Pick<EtcdApi, 'range'>;
   readonly #clock: Clock;
   /** The count is scheduled as a client of its own, so it shares time fairly with other reads. */
-  readonly #options = { internal: true, caller: { connection: {}, over: false } };
+  readonly #options = { internal: true, caller: { connection: {}, aborted: false } };
   #known = Number.NaN;
   #counting: Promise<void> | undefined;
 

@@ -1,5 +1,5 @@
 import type { TLSSocket } from 'node:tls';
-import type { Holder } from '@muster/admission';
+import type { ClientId } from '@muster/admission';
 import type { Clock, Timer } from '@muster/base';
 import { Http2Code, type Http2Connection } from '@muster/http-server';
 import type { GrpcLimits } from './grpc-limits.ts';
@@ -14,7 +14,7 @@ export class GrpcConnection {
   /** The client's address, or `undefined` on a Unix socket. */
   readonly source: string | undefined;
   /** Identifies the client that the connection's calls are charged to. */
-  readonly holder: Holder;
+  readonly clientId: ClientId;
   readonly #http2: Http2Connection;
   readonly #clock: Clock;
   readonly #limits: GrpcLimits;
@@ -30,7 +30,7 @@ export class GrpcConnection {
 
   constructor(http2: Http2Connection, clock: Clock, limits: GrpcLimits) {
     this.#http2 = http2;
-    this.holder = http2.holder;
+    this.clientId = http2.clientId;
     this.source = http2.socket.remoteAddress;
     this.#clock = clock;
     this.#limits = limits;

@@ -67,15 +67,15 @@ test('only so many messages wait, and those of calls that have ended leave befor
   const clock = new ManualClock();
   const gunzipper = new Gunzipper(100_000, clock);
   const zipped = gzipSync(PADDING);
-  const call = { address: 'many', connection: {}, over: false };
+  const call = { address: 'many', connection: {}, aborted: false };
   let turns = 0;
   const input = () => (++turns === 1 ? zipped : undefined);
   const flood = Array.from({ length: 9000 }, () => gunzipper.inTurn(call, input));
   const refused = assert.rejects(gunzipper.inTurn(call, input), { code: GrpcCode.RESOURCE_EXHAUSTED });
   const other = gunzipper.inTurn({ address: 'other', connection: {} }, () => zipped);
-  call.over = true;
+  call.aborted = true;
   clock.advance(500);
   await Promise.all([...flood, refused]);
   assert.deepEqual([turns, (await other)?.length], [1, PADDING.length]);
-  assert.ok(await gunzipper.inTurn({ ...call, over: false }, () => zipped));
+  assert.ok(await gunzipper.inTurn({ ...call, aborted: false }, () => zipped));
 });

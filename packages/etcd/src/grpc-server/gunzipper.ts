@@ -1,6 +1,6 @@
 import { promisify } from 'node:util';
 import { gunzip, gunzipSync } from 'node:zlib';
-import { Limiter, type Owner, Shares } from '@muster/admission';
+import { type ClientId, Limiter, Shares } from '@muster/admission';
 import type { Clock } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
 import { GrpcStatus, tooManyRequests } from '../messages/status.ts';
@@ -45,11 +45,11 @@ export class Gunzipper {
 
   /**
    * Decompresses what `input` returns when it is the owner's turn, so a call that has ended keeps no message in the queue.
-   * Resolves with `undefined` if the owner is `over` before then. Rejects with a `GrpcStatus` if the message is malformed
+   * Resolves with `undefined` if the owner is `aborted` before then. Rejects with a `GrpcStatus` if the message is malformed
    * or too large, or if too many wait.
    */
   async inTurn(
-    owner: Owner & { readonly over?: boolean },
+    owner: ClientId & { readonly aborted?: boolean },
     input: () => Uint8Array | undefined,
   ): Promise<Uint8Array | undefined> {
     const { address } = owner;

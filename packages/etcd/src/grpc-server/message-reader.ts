@@ -1,4 +1,4 @@
-import type { BudgetShare, Owner } from '@muster/admission';
+import type { BudgetShare, ClientId } from '@muster/admission';
 import { concatBytes, EMPTY_BYTES } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
 import { GrpcStatus, messageTooLarge, statusOf } from '../messages/status.ts';
@@ -13,7 +13,7 @@ const FIRST_BYTES = 16 * 1024;
 /** Decompresses the messages of one call. */
 type Decompression = {
   readonly gunzipper: Gunzipper;
-  readonly call: Owner & { readonly over: boolean };
+  readonly call: ClientId & { readonly aborted: boolean };
   /** Is called when `next` can return, or throw for, a message that was being decompressed. */
   readonly onReady: () => void;
 };
@@ -157,8 +157,8 @@ export class MessageReader {
   async #unzip({ gunzipper, call, onReady }: Decompression): Promise<void> {
     this.#unzipping = 'running';
     try {
-      const message = await gunzipper.inTurn(call, () => (call.over ? undefined : this.#message));
-      if (message === undefined || call.over) return;
+      const message = await gunzipper.inTurn(call, () => (call.aborted ? undefined : this.#message));
+      if (message === undefined || call.aborted) return;
       this.#message = message;
       this.#unzipping = 'done';
     } catch (thrown) {

@@ -79,7 +79,7 @@ export abstract class ServerCall implements Caller, StreamListener {
     host.observer?.grpcStarted(method, clientVersion);
     if (options.timeoutMs !== undefined) {
       this.#deadline = host.clock.schedule(options.timeoutMs, () =>
-        host.expiries.begin(connection.holder, () => this.#expire()),
+        host.expiries.begin(connection.clientId, () => this.#expire()),
       );
     }
     host.calls.add(this);
@@ -89,7 +89,7 @@ export abstract class ServerCall implements Caller, StreamListener {
 
   /** Opens an account in the memory budget. The call fails if the budget evicts it. */
   protected share(): BudgetShare {
-    return this.host.budget.share(this.connection.holder, () => this.#cut());
+    return this.host.budget.share(this.connection.clientId, () => this.#cut());
   }
 
   /** `onReady` is called when the reader has a message that it could not return at once. */
@@ -124,10 +124,10 @@ export abstract class ServerCall implements Caller, StreamListener {
   }
 
   get address(): string | undefined {
-    return this.connection.source;
+    return this.connection.clientId.address;
   }
 
-  get over(): boolean {
+  get aborted(): boolean {
     return this.#over;
   }
 

@@ -8,7 +8,7 @@ test('a call that is over is not charged for what its session still retains', ()
   const budget = new MemoryBudget();
   const host = { clock: new ManualClock(), budget, limits: {}, calls: new Set(), shares: new Shares(1) };
   const route = { method: {}, open: () => ({ close() {} }) };
-  const connection = { holder: { address: '', connection: {} }, callOpened() {}, callClosed() {} };
+  const connection = { clientId: { address: '', connection: {} }, callOpened() {}, callClosed() {} };
   const start = { stream: { resume() {} }, connection, options: {} };
   const call = new StreamCall(host as never, route as never, start as never);
   call.onClose();

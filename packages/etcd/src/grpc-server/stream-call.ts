@@ -25,7 +25,7 @@ export class StreamCall extends ServerCall implements CallStream<Buffer> {
   }
 
   send(frame: Buffer): boolean {
-    if (this.over) return true;
+    if (this.aborted) return true;
     if (!this.#begun) begin(this.stream, this.epoch);
     this.#begun = true;
     this.noteSent(frame.length);
@@ -39,7 +39,7 @@ export class StreamCall extends ServerCall implements CallStream<Buffer> {
 
   end(error?: GrpcStatus): void {
     if (error !== undefined) return this.fail(error);
-    if (this.over) return;
+    if (this.aborted) return;
     this.conclude(GrpcCode.OK);
     if (!this.#begun) begin(this.stream, this.epoch);
     finish(this.stream);
@@ -47,11 +47,11 @@ export class StreamCall extends ServerCall implements CallStream<Buffer> {
   }
 
   retain(bytes: number): boolean {
-    if (this.over) return false;
+    if (this.aborted) return false;
     const total = (this.#requestBytes ?? 0) + bytes;
     if (total > 0) this.#retained ??= this.share();
     this.#retained?.hold(total);
-    return !this.over;
+    return !this.aborted;
   }
 
   stop(): void {
@@ -77,7 +77,7 @@ export class StreamCall extends ServerCall implements CallStream<Buffer> {
   }
 
   onData(chunk: Buffer): void {
-    if (this.over) return;
+    if (this.aborted) return;
     this.connection.heard();
     this.#reader.push(chunk);
     this.resumeInput();
@@ -85,7 +85,7 @@ export class StreamCall extends ServerCall implements CallStream<Buffer> {
 
   resumeInput(): void {
     try {
-      while (!this.over && this.#session.ready) {
+      while (!this.aborted && this.#session.ready) {
         const message = this.#reader.next();
         if (message === undefined) break;
         this.noteReceived(message.length);
@@ -101,7 +101,7 @@ export class StreamCall extends ServerCall implements CallStream<Buffer> {
       if (this.#session.inputFailed) this.#session.inputFailed(error);
       else this.fail(error);
     }
-    if (this.over) return;
+    if (this.aborted) return;
     // The stream is paused while requests wait for the session.
     if (this.#reader.unread) {
       this.stream.pause();
@@ -114,6 +114,6 @@ export class StreamCall extends ServerCall implements CallStream<Buffer> {
     this.holdUnsent(0);
     if (!this.#full) return;
     this.#full = false;
-    if (!this.over) this.#session.room();
+    if (!this.aborted) this.#session.room();
   }
 }

@@ -39,7 +39,7 @@ export class UnaryCall extends ServerCall {
 
   /** Reads the one request of the call and ignores any input after it. */
   onData(chunk: Buffer): void {
-    if (this.#hasRequest || this.over) return;
+    if (this.#hasRequest || this.aborted) return;
     this.connection.heard();
     // Nearly all requests arrive in a single chunk.
     const whole = this.#reader === undefined ? wholeMessage(chunk, this.host.limits.messageBytes) : undefined;
@@ -51,7 +51,7 @@ export class UnaryCall extends ServerCall {
   }
 
   #read(whole?: Uint8Array): void {
-    if (this.over) return;
+    if (this.aborted) return;
     try {
       const message = whole ?? this.#reader?.next();
       this.#hasRequest = message !== undefined || this.#reader?.unread === true;
@@ -95,12 +95,12 @@ export class UnaryCall extends ServerCall {
 
   #call(request: unknown, length: number): Promise<unknown> {
     this.isRepeatable = this.#unary.method.repeatable(request);
-    const route = chargedRoute(this.#unary, length, this.host.budget, this.connection.holder);
+    const route = chargedRoute(this.#unary, length, this.host.budget, this.connection.clientId);
     return route.call(request, this.options);
   }
 
   #answer(response: unknown): void {
-    if (this.over) return;
+    if (this.aborted) return;
     const codec = this.#unary.method.response;
     try {
       const steps = codec.inSteps?.(response);
@@ -121,7 +121,7 @@ export class UnaryCall extends ServerCall {
 
   /** `parts` are the response's buffers, including its prefix. */
   #send(parts: readonly Buffer[]): void {
-    if (this.over) return;
+    if (this.aborted) return;
     const length = parts.reduce((sum, part) => sum + part.length, 0);
     this.conclude(GrpcCode.OK);
     this.noteSent(length);
@@ -133,7 +133,7 @@ export class UnaryCall extends ServerCall {
   }
 
   onEnd(): void {
-    if (this.#hasRequest || this.over) return;
+    if (this.#hasRequest || this.aborted) return;
     const text = this.#reader?.whole !== false ? 'EOF' : 'unexpected EOF';
     this.fail(new GrpcStatus(GrpcCode.INTERNAL, text));
   }

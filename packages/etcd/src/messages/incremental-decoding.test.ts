@@ -41,10 +41,10 @@ test('a transaction of thousands of operations is parsed and decoded in steps, f
 async function decode(leavesIn?: number) {
   const clock = new ManualClock();
   const held: number[] = [];
-  const caller = { connection: {}, over: false, hold: (bytes: number) => void held.push(bytes) };
+  const caller = { connection: {}, aborted: false, hold: (bytes: number) => void held.push(bytes) };
   function* steps(): Steps<string> {
     for (let step = 1; ; step++) {
-      caller.over = step === leavesIn;
+      caller.aborted = step === leavesIn;
       if (step === 4) return 'request';
       yield 10;
     }

@@ -44,7 +44,7 @@ export async function callWhenDecoded<T, R>(
   call: (request: T) => Promise<R>,
 ): Promise<R> {
   const requireCaller = (): void => {
-    if (caller?.over) throw new KvError('CANCELED');
+    if (caller?.aborted) throw new KvError('CANCELED');
   };
   function* charged(): Steps<T> {
     for (let heldBytes = length; ; requireCaller()) {

@@ -35,7 +35,7 @@ function server() {
       if (taken === requests) session.inputEnded();
     };
     const session = route.open({
-      options: { caller: { connection: {}, address, over: false } },
+      options: { caller: { connection: {}, address, aborted: false } },
       send: ({ id }) => seen.push(id) > 0 && client.reads,
       end(error) {
         seen.push(error?.message ?? 'end');

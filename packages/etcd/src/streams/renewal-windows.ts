@@ -1,5 +1,3 @@
-import { networkOf } from '@muster/base';
-
 /** One stream has at most this many renewals under way. They share a round trip to the leader and a sync of the log. */
 const WINDOW_MAX = 128;
 /** All streams of one transport have this many under way besides the first of each. A member sends no more to the leader at once. */
@@ -23,7 +21,7 @@ export class RenewalWindows {
   #shared = 0;
 
   open(address: string): RenewalWindow {
-    const network = networkOf(address);
+    const network = address;
     let taken = 0;
     return {
       hasRoom: () => taken === 0 || (this.#shared < SHARED && taken < this.#sizeFor(network)),

@@ -1,4 +1,4 @@
-import { schedulerOf } from '@muster/admission';
+import { addressOf, schedulerOf } from '@muster/admission';
 import { type Clock, type Deferred, deferred } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Caller, CallOptions } from '@muster/kv';
@@ -84,8 +84,8 @@ export class ServerStreamSession<In, Out> implements StreamSession<In> {
     const { caller, source } = stream.options;
     return {
       connection: caller?.connection ?? stream,
-      address: caller?.address ?? source,
-      get over() {
+      address: addressOf({ caller, source }),
+      get aborted() {
         return signal.aborted;
       },
       hold: (bytes) => void (signal.aborted || stream.retain(bytes)),

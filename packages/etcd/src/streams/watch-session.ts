@@ -1,4 +1,4 @@
-import { keyCharge, schedulerOf, WaitQueue } from '@muster/admission';
+import { addressOf, keyCharge, schedulerOf, WaitQueue } from '@muster/admission';
 import { IntegerMap, runSteps, type Steps } from '@muster/base';
 import { ERRORS, KvError } from '@muster/contract';
 import type { CallOptions, ResponseHeader, WatchHandle, WatchRequest, WatchResponse } from '@muster/kv';
@@ -138,7 +138,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
     const watchers = [...this.#watchers.values()];
     if (watchers.length <= CANCELS_PER_STEP) runSteps(cancelAll(watchers));
     else {
-      const owner = { address: this.#options.source, connection: this };
+      const owner = { address: addressOf(this.#options), connection: this };
       void schedulerOf(this.#backend.clock).run(cancelAll(watchers), owner);
     }
     this.#watchers.clear();

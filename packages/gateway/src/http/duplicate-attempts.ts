@@ -2,7 +2,7 @@
  * A browser sends a POST again, and does not tell the page, if a connection that it has used before breaks ahead of the
  * response. The SDK therefore marks each POST with `X-Attempt-Id`, by which the copy is recognised here.
  */
-import { networkOf } from '@muster/base';
+import { clientAddress } from '@muster/admission';
 import { KvError } from '@muster/contract';
 import { problemResponse } from './problem-details.ts';
 import type { Reply } from './reply.ts';
@@ -31,7 +31,7 @@ export class RecentAttempts {
     // V8 hashes a string of few digits without its seed, so a client could choose ids that collide.
     const key = `#${id}`;
     if ([this.#quiet, this.#busy].some(({ young, old }) => young.has(key) || old.has(key))) return false;
-    const network = networkOf(address);
+    const network = clientAddress(address);
     const count = this.#counts.get(network) ?? 0;
     this.#counts.set(network, count + 1);
     const generations = count < QUIET_IDS ? this.#quiet : this.#busy;

@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { type BudgetShare, headerCharge, type MemoryBudget } from '@muster/admission';
 import type { Clock } from '@muster/base';
-import { holderOf } from './request-body.ts';
+import { clientIdOf } from './request-body.ts';
 import { coalesceUnread } from './unread-body.ts';
 
 type Listener = (req: IncomingMessage, res: ServerResponse) => void;
@@ -109,7 +109,7 @@ function closeIfStalled(pipeline: Pipeline, socket: Socket, { clock, stalledMs }
 /** Accounts for a connection's requests until it closes. */
 function shareOf(req: IncomingMessage, budget: MemoryBudget): BudgetShare {
   const { socket } = req;
-  const share = budget.share(holderOf(req), () => socket.destroy());
+  const share = budget.share(clientIdOf(req), () => socket.destroy());
   socket.once('close', () => share.hold(0));
   return share;
 }

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import { type Holder, longStepsOf, type MemoryBudget } from '@muster/admission';
+import { type ClientId, identifyClient, longStepsOf, type MemoryBudget } from '@muster/admission';
 import { type Clock, Collector, EMPTY_BYTES } from '@muster/base';
 import type { Context } from 'hono';
 import type { RequestHead } from './exchange.ts';
@@ -22,14 +22,14 @@ function connectionOf(req: RequestHead): object {
 }
 
 /** Identifies the client whose budget a request is charged to. */
-export function holderOf(req: RequestHead): Holder {
-  return { address: req.socket.remoteAddress ?? '', connection: connectionOf(req) };
+export function clientIdOf(req: RequestHead): ClientId {
+  return identifyClient(req.socket, connectionOf(req));
 }
 
 /** A request that did not come through Node's HTTP server counts as a client of its own. */
-export function holderIn(c: Context): Holder {
+export function clientIdIn(c: Context): ClientId {
   const { incoming } = nodeEnv(c);
-  return incoming === undefined ? { address: '', connection: c } : holderOf(incoming);
+  return incoming === undefined ? { address: '', connection: c } : clientIdOf(incoming);
 }
 
 /**
@@ -60,7 +60,7 @@ export function readRequestBody(
     }
     collector ??= new Collector(
       Math.min(announced || maxBytes, maxBytes),
-      budget.share(holderOf(req), () => finish({ why: 'crowded' })),
+      budget.share(clientIdOf(req), () => finish({ why: 'crowded' })),
     );
     if (collector.length + chunk.length > maxBytes) {
       finish({ why: 'tooLarge', length: collector.length + chunk.length });
@@ -76,7 +76,7 @@ export function readRequestBody(
     const { socket } = req;
     // Uploads that share the thread fairly also end together. While they wait, they still count against the budget.
     // A client that left in the meantime is not served: its address, which the limits need, may be gone too.
-    longStepsOf(clock).run(holderOf(req), () => (socket.destroyed ? abandon() : deliver()));
+    longStepsOf(clock).run(clientIdOf(req), () => (socket.destroyed ? abandon() : deliver()));
   });
   req.on('close', () => {
     if (!req.readableEnded) abandon();

@@ -15,7 +15,7 @@ test("a client's ranges wait for its earlier ones, within their deadlines, and n
   const api = withUpstreamTurns({ range: call, txn: call } as unknown as EtcdApi, clock);
   const range = { key: utf8('a'), rangeEnd: utf8('b') };
   const as = (address: string, timeoutMs = 1000) => ({
-    caller: { address, connection: {}, over: false },
+    caller: { address, connection: {}, aborted: false },
     timeoutMs,
   });
   for (let i = 0; i < 8; i++) void api.range(range, as('many'));
@@ -38,7 +38,7 @@ test("a client's renewals do not pile up on the stream that other addresses shar
   const leaseKeepAlive = () => new Promise<void>((resolve) => underWay.push(resolve));
   const api = withUpstreamTurns({ leaseKeepAlive } as unknown as EtcdApi, new ManualClock());
   const renew = (address: string) =>
-    void api.leaseKeepAlive({ id: 1n }, { caller: { address, connection: {}, over: false } });
+    void api.leaseKeepAlive({ id: 1n }, { caller: { address, connection: {}, aborted: false } });
   for (let i = 0; i < 100; i++) renew('many');
   renew('other');
   assert.equal(underWay.length, 17);
@@ -51,7 +51,7 @@ test('invented tokens give an address only so many renewals', () => {
   let underWay = 0;
   const leaseKeepAlive = () => new Promise(() => underWay++);
   const api = withUpstreamTurns({ leaseKeepAlive } as unknown as EtcdApi, new ManualClock());
-  const caller = { address: 'one', connection: {}, over: false };
+  const caller = { address: 'one', connection: {}, aborted: false };
   for (let i = 0; i < 300; i++) void api.leaseKeepAlive({ id: 1n }, { caller, token: `invented ${i}` });
   assert.equal(underWay, 256);
 });
@@ -64,7 +64,7 @@ function member() {
     const send = () =>
       new Promise((resolve) => sent.push((bytes) => resolve({ kvs: [{ value: new Uint8Array(bytes) }] })));
     for (let i = 0; i < times; i++)
-      void turns(method, request, { caller: { address, connection: {}, over: false } }, send);
+      void turns(method, request, { caller: { address, connection: {}, aborted: false } }, send);
   };
   return { clock, sent, ask };
 }
@@ -131,7 +131,7 @@ test('a transaction of many keys counts as a range', () => {
   let begun = 0;
   const txn = () => new Promise(() => begun++);
   const api = withUpstreamTurns({ txn } as unknown as EtcdApi, new ManualClock());
-  const caller = { address: 'one', connection: {}, over: false };
+  const caller = { address: 'one', connection: {}, aborted: false };
   for (let i = 0; i < 100; i++) void api.txn(reading(5), { caller });
   assert.equal(begun, 8);
 });
@@ -142,7 +142,7 @@ test('invented tokens give an address only so many ranges, and its other connect
     new Promise<void>((end) => underWay.push({ token, end }));
   const api = withUpstreamTurns({ range: call } as unknown as EtcdApi, new ManualClock());
   const range = { key: utf8('a'), rangeEnd: utf8('b') };
-  const caller = { address: 'one', connection: {}, over: false };
+  const caller = { address: 'one', connection: {}, aborted: false };
   for (let i = 0; i < 100; i++) void api.range(range, { caller, token: `invented ${i}` });
   void api.range(range, { caller: { ...caller, connection: {} }, token: 'neighbour' });
   assert.equal(underWay.length, 16);
@@ -162,7 +162,7 @@ test("an address's flood of logins holds up neither other addresses nor the user
   };
   const api = withUpstreamTurns({ authenticate } as unknown as EtcdApi, new ManualClock());
   const logIn = (name: string, address: string) =>
-    api.authenticate({ name, password: '' }, { caller: { address, connection: {}, over: false } });
+    api.authenticate({ name, password: '' }, { caller: { address, connection: {}, aborted: false } });
   await logIn('ann', '10.0.0.1');
   for (let i = 0; i < 100; i++) void logIn(`guess ${i}`, '10.0.0.1');
   await Promise.all([logIn('ann', '10.0.0.1'), logIn('bob', '10.0.0.2')]);
@@ -176,7 +176,7 @@ test("one address's guesses at a name do not fill that name's line at a member",
   for (const address of [...Array(100).fill('many'), 'other'])
     void api.authenticate(
       { name: 'ann', password: '' },
-      { caller: { address, connection: {}, over: false } },
+      { caller: { address, connection: {}, aborted: false } },
     );
   assert.equal(underWay.length, 2);
   underWay[0]?.();
@@ -189,7 +189,7 @@ test('lists of leases and of their keys take turns like ranges', () => {
   const call = () => new Promise(() => underWay++);
   const remote = { leaseLeases: call, leaseTimeToLive: call } as unknown as EtcdApi;
   const api = withUpstreamTurns(remote, new ManualClock());
-  const caller = { address: 'one', connection: {}, over: false };
+  const caller = { address: 'one', connection: {}, aborted: false };
   for (let i = 0; i < 20; i++) {
     void api.leaseLeases({ caller });
     void api.leaseTimeToLive({ id: 1n, keys: true }, { caller });
@@ -204,7 +204,7 @@ test('the tokens of waiting ranges are not compared with one another, however lo
     { range: () => new Promise(() => {}) } as unknown as EtcdApi,
     new ManualClock(),
   );
-  const caller = { address: 'one', connection: {}, over: false };
+  const caller = { address: 'one', connection: {}, aborted: false };
   const tokens = Array.from({ length: 20 }, (_, i) => String(i).padStart(17_000, 'a'));
   const { longestKey } = collectionWorkOf(() => {
     for (const token of tokens) void api.range({ key: utf8('a'), rangeEnd: utf8('b') }, { caller, token });
@@ -242,7 +242,7 @@ test("one address's writes and other calls do not fill the gateway's queues at a
 });
 
 test('the cleanup after a client that has left is sent', async () => {
-  const caller = { address: 'one', connection: {}, over: true };
+  const caller = { address: 'one', connection: {}, aborted: true };
   const turns = turnsAtMember(new ManualClock());
   assert.equal(await turns(METHODS.leaseRevoke, { id: 1n }, { caller }, async () => 'sent'), 'sent');
 });
@@ -255,7 +255,7 @@ test('a short timeout does not let an address send more guesses at a name', asyn
     throw new KvError('DEADLINE');
   };
   const api = withUpstreamTurns({ authenticate } as unknown as EtcdApi, clock);
-  const caller = { address: 'many', connection: {}, over: false };
+  const caller = { address: 'many', connection: {}, aborted: false };
   const guess = () =>
     assert.rejects(api.authenticate({ name: 'ann', password: '' }, { caller }), { code: 'DEADLINE' });
   await guess();
@@ -276,7 +276,7 @@ test('a renewal whose client gave up keeps its turn until the member has answere
       clock.schedule(timeoutMs, () => reject(new KvError('DEADLINE')));
     });
   const api = withUpstreamTurns({ leaseKeepAlive } as unknown as EtcdApi, clock);
-  const caller = { address: 'many', connection: {}, over: false };
+  const caller = { address: 'many', connection: {}, aborted: false };
   for (let i = 0; i < 20; i++) {
     const late = assert.rejects(api.leaseKeepAlive({ id: 1n }, { caller, timeoutMs: 2 }), {
       code: 'DEADLINE',

@@ -1,5 +1,5 @@
 import { Limiter } from '@muster/admission';
-import { binaryString, type Clock, deferred, networkOf, TextMap } from '@muster/base';
+import { binaryString, type Clock, deferred, TextMap } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { METHODS, type Method } from '@muster/etcd';
 import type {
@@ -60,7 +60,7 @@ export function turnsByName(atOnce: number, clock: Clock) {
     const { caller, timeoutMs } = options;
     if (caller === undefined) return call(options);
     const giveUp = (): never => {
-      throw new KvError(caller.over ? 'CANCELED' : 'DEADLINE');
+      throw new KvError(caller.aborted ? 'CANCELED' : 'DEADLINE');
     };
     const begin = (leftMs: number) =>
       call(timeoutMs === undefined ? options : { ...options, timeoutMs: leftMs });
@@ -75,7 +75,7 @@ export function turnsByName(atOnce: number, clock: Clock) {
   };
 }
 
-export const networkIn = ({ caller }: Waiting): string => networkOf(caller?.address ?? '');
+export const networkIn = ({ caller }: Waiting): string => caller?.address ?? '';
 
 /**
  * Limits the ranges, renewals and logins that one client has under way at a remote cluster. The cluster sees all clients of a
@@ -127,7 +127,7 @@ export function turnsAtMember(clock: Clock) {
     const kind = kindOf(method, request);
     if (kind === undefined) {
       // A call for a client that has already left cleans up after it, and would be refused a turn.
-      if (method.duration === 'blocking' || options.caller?.over) return call(options);
+      if (method.duration === 'blocking' || options.caller?.aborted) return call(options);
       if (method.path === METHODS.watch.path) return newStreams(networkIn(options), options, call);
       if (weightOf(method, request) >= HEAVY_BYTES) return heavy('write', options, call);
       const isWrite = !method.onlyReads(request) && method.path !== METHODS.authenticate.path;

@@ -36,7 +36,7 @@ const OPTIONS = {
   timeoutMs: HEALTH_TIMEOUT_MS,
   internal: true,
   // A caller of their own keeps them from queueing behind reads without one, such as watch snapshots.
-  caller: { connection: {}, over: false },
+  caller: { connection: {}, aborted: false },
 };
 
 /** A cache in between would report a member as healthy after it has failed. */

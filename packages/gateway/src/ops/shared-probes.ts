@@ -1,7 +1,7 @@
 import { LoopTurns } from '@muster/admission';
 import type { Clock } from '@muster/base';
 import type { Context } from 'hono';
-import { holderIn } from '../http/request-body.ts';
+import { clientIdIn } from '../http/request-body.ts';
 
 /**
  * Health checks and scrapes need no login and have no rate limit, so a flood of them must cost little. Requests share the
@@ -25,7 +25,7 @@ export class SharedProbes {
   /** Resolves with the result when it is this request's turn to be answered. */
   async inTurn<T>(c: Context, result: Promise<T>): Promise<T> {
     const value = await result;
-    await new Promise<void>((resolve) => this.#turns.later(holderIn(c), resolve));
+    await new Promise<void>((resolve) => this.#turns.later(clientIdIn(c), resolve));
     return value;
   }
 }

@@ -4,7 +4,7 @@
  */
 import { Socket } from 'node:net';
 import type { Writable } from 'node:stream';
-import type { BudgetShare, Holder, MemoryBudget } from '@muster/admission';
+import type { BudgetShare, ClientId, MemoryBudget } from '@muster/admission';
 import type { Clock } from '@muster/base';
 import { type Framing, joined, type Piece, sizeOf } from './framing.ts';
 
@@ -118,7 +118,7 @@ type OutboxOptions = {
   /** Returns false if a writable target must get no more data, such as a WebSocket after its close frame. */
   readonly isOpen?: () => boolean;
   /** The budget that unsent bytes are charged to. If it evicts this client, the target is destroyed. */
-  readonly client?: { readonly budget: MemoryBudget; readonly holder: Holder };
+  readonly client?: { readonly budget: MemoryBudget; readonly clientId: ClientId };
 };
 
 /** Queues one socket's output for the next flush: control frames first, then the pieces in order. */
@@ -147,7 +147,7 @@ export class Outbox {
     this.#options = options;
     this.#limitBytes = Math.max(options.limitBytes, target.writableHighWaterMark);
     const { client } = options;
-    this.#share = client?.budget.share(client.holder, () => target.destroy());
+    this.#share = client?.budget.share(client.clientId, () => target.destroy());
   }
 
   get hasRoom(): boolean {

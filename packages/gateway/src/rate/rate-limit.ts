@@ -1,7 +1,8 @@
 /** Limits requests per second by address, by token and by the token's user. */
 
 import type { Refusals } from '@muster/admission';
-import { type Clock, networkOf } from '@muster/base';
+import { clientAddress } from '@muster/admission';
+import type { Clock } from '@muster/base';
 import type { CallOptions } from '@muster/kv';
 import { Budgets, digestOf, type Ledger, type Verdict } from './budgets.ts';
 import { RATE_EXEMPT_CALLS } from './rate-exempt.ts';
@@ -82,7 +83,7 @@ export class RateLimit {
 
   #charge({ address, token, user }: KnownCaller, path: string): RateVerdict {
     const kept = RENEWALS.test(path) || LOGINS.test(path);
-    let verdict = this.#of('address', networkOf(address ?? ''), kept);
+    let verdict = this.#of('address', clientAddress(address), kept);
     if (token !== undefined) verdict = tighter(verdict, this.#of('token', shortened(token), kept));
     if (user !== undefined) verdict = tighter(verdict, this.#of('user', user, kept));
     return verdict;

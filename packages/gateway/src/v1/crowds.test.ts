@@ -178,7 +178,7 @@ test('a page that is evicted while it waits for the store ends its read, which w
   const over: (boolean | undefined)[] = [];
   t.mock.method(api, 'range', (request: RangeRequest, call?: CallOptions) => {
     if (over.length === 7) budget.share({ address: 'other', connection: {} }, () => {}).hold(400_000);
-    over.push(call?.caller?.over);
+    over.push(call?.caller?.aborted);
     return range(request);
   });
   assert.equal((await ask('/v1/kv?prefix=k')).status, 429);

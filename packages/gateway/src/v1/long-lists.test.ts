@@ -105,9 +105,9 @@ test('old overrides are deleted no longer than the client stays', async () => {
   const { api } = testV1();
   const name = (i: number) => ({ ns: 'default', service: 's', id: `i${i}` });
   for (let i = 0; i < 110; i++) await api.put({ key: overrideKey(name(i)), value: utf8('{}') });
-  const caller = { connection: {}, over: false };
+  const caller = { connection: {}, aborted: false };
   const txn: EtcdApi['txn'] = (request) => {
-    caller.over = request.success[0]?.type === 'deleteRange';
+    caller.aborted = request.success[0]?.type === 'deleteRange';
     return api.txn(request);
   };
   const context = new V1Context({

@@ -52,7 +52,7 @@ test('a large message and then thousands of single bytes are looked at once, byt
       route: { type: 'stream', method: METHODS.watch, open: () => session },
       output,
       options: {},
-      holder: { address: '', connection: {} },
+      clientId: { address: '', connection: {} },
     },
     () => {},
   );

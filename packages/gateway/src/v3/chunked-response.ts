@@ -4,7 +4,7 @@ import type { TextParts } from '@muster/etcd';
 import { drainedOrClosed, type RequestHead, type Responder } from '../http/exchange.ts';
 import { streamCaller } from '../http/http-caller.ts';
 import { abortResponse } from '../http/open-requests.ts';
-import { holderOf } from '../http/request-body.ts';
+import { clientIdOf } from '../http/request-body.ts';
 
 /**
  * Writes the body of a long response in time slices, no faster than the client reads. Only one part of the text exists
@@ -16,9 +16,9 @@ export async function sendParts(
   { texts, heldBytes }: TextParts,
   shared: { readonly slices: Scheduler; readonly budget: MemoryBudget },
 ): Promise<void> {
-  const holder = holderOf(req);
-  const share = shared.budget.share(holder, () => abortResponse(req));
-  const caller = streamCaller(holder, () => res.destroyed);
+  const clientId = clientIdOf(req);
+  const share = shared.budget.share(clientId, () => abortResponse(req));
+  const caller = streamCaller(clientId, () => res.destroyed);
   share.hold(heldBytes);
   while (!res.destroyed) {
     if (shared.slices.spent) await shared.slices.turn(caller);

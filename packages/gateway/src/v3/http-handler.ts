@@ -19,7 +19,7 @@ import type { BodyDeadline } from '../http/body-deadline.ts';
 import type { RawHeaders } from '../http/cors.ts';
 import { probeIfUnanswered } from '../http/liveness-probe.ts';
 import type { OpenRequests } from '../http/open-requests.ts';
-import { type BodyFailure, holderOf, readRequestBody } from '../http/request-body.ts';
+import { type BodyFailure, clientIdOf, readRequestBody } from '../http/request-body.ts';
 import { apart, httpChunks } from '../outbox/framing.ts';
 import { Outbox, Outboxes } from '../outbox/outbox.ts';
 import type { EtcdJson, Reply } from './etcd-json.ts';
@@ -111,7 +111,7 @@ export class EtcdHttpHandler {
     let call: JsonStream | undefined;
     try {
       const options = optionsOf(req);
-      call = this.#json.streams.open({ route, output, options, holder: holderOf(req) });
+      call = this.#json.streams.open({ route, output, options, clientId: clientIdOf(req) });
     } catch (thrown) {
       output.refuse(statusOf(thrown));
     }
@@ -228,7 +228,7 @@ class HttpOutput implements LineOutput {
     res.writeHead(200, [...this.#cors, ...GRPC_TYPE]);
     res.flushHeaders();
     const { budget, bufferedBytes } = this.#options;
-    const client = { budget, holder: holderOf(this.#req) };
+    const client = { budget, clientId: clientIdOf(this.#req) };
     const options = { limitBytes: bufferedBytes, onRoom: () => this.onRoom(), client };
     // HTTP/1.0 and HTTP/2 have no chunks, and a departed client has no socket. Those cases go through Node.
     const socket = res.chunkedEncoding ? res.socket : null;

@@ -2,7 +2,7 @@
  * Carries streaming calls over HTTP and WebSocket. Requests arrive as a sequence of JSON values; responses leave as
  * lines.
  */
-import { type BudgetShare, type Holder, keyCharge, Shares } from '@muster/admission';
+import { type BudgetShare, type ClientId, keyCharge, Shares } from '@muster/admission';
 import { Collector, type Timer } from '@muster/base';
 import { GrpcCode, KvError } from '@muster/contract';
 import {
@@ -35,7 +35,7 @@ type StreamStart = {
   readonly route: StreamRoute<JsonValue, JsonLine>;
   readonly output: LineOutput;
   readonly options: CallOptions;
-  readonly holder: Holder;
+  readonly clientId: ClientId;
 };
 
 type StreamDeps = Pick<EtcdJsonDeps, 'clock' | 'limits' | 'budget' | 'observer' | 'onFault'>;
@@ -54,7 +54,7 @@ export class JsonStreams {
 
   /** Returns `undefined` if the call was refused; the output has then been told why. */
   open(start: StreamStart): JsonStream | undefined {
-    const { address } = start.holder;
+    const { address } = start.clientId;
     if (this.#draining || !this.#shares.hasRoom(address)) {
       start.output.refuse(this.#draining ? transportClosing() : tooManyRequests());
       return undefined;
@@ -99,17 +99,20 @@ export class JsonStream implements CallStream<JsonLine> {
   #closed = false;
   #resumeBody: (() => void) | undefined;
 
-  constructor(deps: StreamDeps, { route, output, options, holder }: StreamStart, onClose: () => void) {
-    this.options = { ...options, source: holder.address, caller: streamCaller(holder, () => this.#closed) };
+  constructor(deps: StreamDeps, { route, output, options, clientId }: StreamStart, onClose: () => void) {
+    this.options = {
+      ...options,
+      caller: streamCaller(clientId, () => this.#closed),
+    };
     this.#deps = deps;
     this.#method = route.method;
     this.#output = output;
     this.#onClose = onClose;
     this.#startedMs = deps.clock.nowMs();
     deps.observer.grpcStarted(route.method);
-    const share = deps.budget.share(holder, () => this.end(tooManyRequests()));
+    const share = deps.budget.share(clientId, () => this.end(tooManyRequests()));
     this.#input = new Collector(deps.limits.bodyBytes, share);
-    this.#retained = deps.budget.share(holder, () => this.end(tooManyRequests()));
+    this.#retained = deps.budget.share(clientId, () => this.end(tooManyRequests()));
     this.#session = route.open(this);
     if (options.timeoutMs !== undefined)
       this.#deadline = deps.clock.schedule(options.timeoutMs, () =>

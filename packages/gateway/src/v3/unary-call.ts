@@ -4,7 +4,7 @@ import type { RawHeaders } from '../http/cors.ts';
 import type { RequestHead, Responder } from '../http/exchange.ts';
 import { HttpCaller } from '../http/http-caller.ts';
 import { firstValue } from '../http/node-bindings.ts';
-import { holderOf } from '../http/request-body.ts';
+import { clientIdOf } from '../http/request-body.ts';
 import { sendParts } from './chunked-response.ts';
 import { callOptions, type EtcdJson, type Reply, withSource } from './etcd-json.ts';
 import { TurnEnd } from './turn-end.ts';
@@ -32,14 +32,14 @@ export class HttpUnaryCall {
     const json = this.#json;
     const { budget } = json.bodies;
     try {
-      const holder = holderOf(this.#req);
+      const clientId = clientIdOf(this.#req);
       const known = withSource(route, optionsOf(this.#req), this.#req.socket.remoteAddress);
       let isRepeatable = true;
-      const share = budget.share(holder, () => {
+      const share = budget.share(clientId, () => {
         caller.cut = true;
         this.reply(json.failure(evicted(isRepeatable)));
       });
-      const caller = new HttpCaller(holder, this.#res, share);
+      const caller = new HttpCaller(clientId, this.#res, share);
       const charged = chargedRoute(route, body.length, budget, caller);
       const call: UnaryRoute['call'] = (request, given) => {
         isRepeatable = route.method.repeatable(request);

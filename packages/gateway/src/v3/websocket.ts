@@ -4,7 +4,7 @@
  */
 
 import type { IncomingMessage } from 'node:http';
-import type { Holder, Scheduler } from '@muster/admission';
+import type { ClientId, Scheduler } from '@muster/admission';
 import { Collector } from '@muster/base';
 import {
   chargedRoute,
@@ -21,7 +21,7 @@ import {
 import type { CallOptions } from '@muster/kv';
 import type { WebSocket } from 'ws';
 import { HttpCaller } from '../http/http-caller.ts';
-import { holderOf } from '../http/request-body.ts';
+import { clientIdOf } from '../http/request-body.ts';
 import { Outbox, type Outboxes } from '../outbox/outbox.ts';
 import { type EtcdJson, withoutScheme, withSource } from './etcd-json.ts';
 import { NO_SUCH_CALL } from './paths.ts';
@@ -69,10 +69,10 @@ export function serveEtcdSocket(
   if (route === undefined) return sendLast(ws, Buffer.from(errorBody(NO_SUCH_CALL)));
   if (route.type === 'unary') {
     const known = withSource(route, options, request.socket.remoteAddress);
-    return serveUnary(json, ws, route, known, holderOf(request));
+    return serveUnary(json, ws, route, known, clientIdOf(request));
   }
   const output = new SocketOutput(ws, request, deps);
-  const call = json.streams.open({ route, output, options, holder: holderOf(request) });
+  const call = json.streams.open({ route, output, options, clientId: clientIdOf(request) });
   if (call === undefined) return;
   output.call = call;
   ws.on('message', (data) => {
@@ -96,7 +96,7 @@ function serveUnary(
   ws: WebSocket,
   route: UnaryRoute,
   options: CallOptions,
-  holder: Holder,
+  clientId: ClientId,
 ): void {
   const { maxBytes, budget } = json.bodies;
   const scanner = new JsonScanner();
@@ -108,7 +108,7 @@ function serveUnary(
   };
   const input = new Collector(
     maxBytes,
-    budget.share(holder, () => refuse(tooManyRequests())),
+    budget.share(clientId, () => refuse(tooManyRequests())),
   );
   ws.on('close', () => input.clear());
   ws.on('message', (data) => {
@@ -126,9 +126,9 @@ function serveUnary(
     input.clear();
     const gone = new AbortController();
     ws.on('close', () => gone.abort());
-    const share = budget.share(holder, () => ws.terminate());
+    const share = budget.share(clientId, () => ws.terminate());
     const caller = new HttpCaller(
-      holder,
+      clientId,
       {
         get destroyed() {
           return ws.readyState !== ws.OPEN;
@@ -138,7 +138,7 @@ function serveUnary(
     );
     json
       .unary(
-        chargedRoute(route, bytes.length, budget, holder),
+        chargedRoute(route, bytes.length, budget, clientId),
         Buffer.from(bytes),
         route.method.duration === 'blocking'
           ? { ...options, caller, signal: gone.signal }
@@ -166,7 +166,7 @@ async function sendFragments(
 ): Promise<void> {
   caller.hold(parts.heldBytes);
   for (const text of parts.texts) {
-    if (caller.over) return;
+    if (caller.aborted) return;
     await new Promise((sent) => ws.send(text, { fin: false }, sent));
     if (slices.spent) await slices.turn(caller);
   }
@@ -189,7 +189,7 @@ class SocketOutput implements LineOutput {
       limitBytes: bufferedBytes,
       onRoom: () => this.call?.room(),
       isOpen: () => ws.readyState === ws.OPEN,
-      client: { budget: json.bodies.budget, holder: holderOf(request) },
+      client: { budget: json.bodies.budget, clientId: clientIdOf(request) },
     });
   }
 

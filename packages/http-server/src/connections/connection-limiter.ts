@@ -1,6 +1,5 @@
 import type { Socket } from 'node:net';
-import { type Refusals, UNDIVIDED_RESERVE, withheldFrom } from '@muster/admission';
-import { networkOf } from '@muster/base';
+import { identifyClient, type Refusals, UNDIVIDED_RESERVE, withheldFrom } from '@muster/admission';
 import { noteAccepted } from '../process/deferred-work.ts';
 
 /** This share of the places is a reserve for addresses that hold few. */
@@ -77,7 +76,7 @@ export class Places {
   /** Takes a place until the socket closes. If it returns false, the caller must close the socket. */
   admit(socket: Socket): boolean {
     noteAccepted();
-    const from = networkOf(socket.remoteAddress ?? 'unix');
+    const from = identifyClient(socket).address || 'unix';
     if (!this.#hasRoom(this.#holders.get(from), from)) return false;
     // Look the holder up again, because making room may have removed it.
     const holder = this.#holders.get(from) ?? { size: 0, idle: new Set() };

@@ -1,5 +1,12 @@
 import type { Socket } from 'node:net';
-import { type BudgetShare, LoopTurns, type MemoryBudget } from '@muster/admission';
+import {
+  type BudgetShare,
+  type ClientId,
+  identifyClient,
+  inLane,
+  LoopTurns,
+  type MemoryBudget,
+} from '@muster/admission';
 import type { Clock } from '@muster/base';
 import { fitHeap } from '../process/heap-limits.ts';
 import { chargeUnread, chargeUnsent } from './buffer-accounting.ts';
@@ -45,9 +52,9 @@ class Pacing {
    * Clean-ups queue separately, so that requests from the same address do not wait for them. Each of their two steps has
    * a queue, because a common one would finish only one connection while the address begins two.
    */
-  cleanUpLater(step: 'destroy' | 'endings', address: string, connection: object, work: () => void): void {
+  cleanUpLater(lane: 'reset' | 'close', client: ClientId, work: () => void): void {
     this.#gone++;
-    this.turns.later({ address: `${address} ${step}`, connection }, () => {
+    this.turns.later(inLane(client, lane), () => {
       this.#gone--;
       work();
     });
@@ -73,38 +80,35 @@ export class InputTurns {
 
   /** Runs `begin` when it is this new connection's turn, unless the connection has been reset or destroyed by then. */
   open(socket: Socket, begin: () => void): void {
-    this.#pacing.turns.begin({ address: `${socket.remoteAddress} new`, connection: socket }, () => {
+    this.#pacing.turns.begin(inLane(identifyClient(socket), 'accept'), () => {
       if (!socket.destroyed && !this.#reset.has(socket)) begin();
     });
   }
 
   /** Queues work on input that has been read already. It takes turns with long input. Returns what withdraws it. */
   later(socket: Socket, work: () => void): () => void {
-    return this.#pacing.turns.later(
-      { address: `${socket.remoteAddress ?? ''} long`, connection: socket },
-      work,
-    );
+    return this.#pacing.turns.later(inLane(identifyClient(socket), 'bulk'), work);
   }
 
   /** Makes a socket that its client has reset wait for its turn to be closed. Node has stopped reading it by then. */
   paceResets(socket: Socket): void {
     const { destroy } = socket;
-    const address = socket.remoteAddress ?? '';
+    const client = identifyClient(socket);
     socket.destroy = (...args) => {
       const [error] = args as [NodeJS.ErrnoException?];
       if (error?.syscall !== 'read' || !this.#pacing.isBusy) return destroy.apply(socket, args);
       this.#reset.add(socket);
       this.#known.get(socket)?.dropInput();
-      this.#pacing.cleanUpLater('destroy', address, socket, () => destroy.apply(socket, args));
+      this.#pacing.cleanUpLater('reset', client, () => destroy.apply(socket, args));
       return socket;
     };
   }
 
   /** Paces the socket's events and passes the socket to `reader`. */
   serve(socket: Socket, reader: (socket: Socket) => void): void {
-    const holder = { address: socket.remoteAddress ?? '', connection: socket };
+    const clientId = identifyClient(socket);
     const cut = (): void => void socket.destroy();
-    const [paced, unread, unsent] = [0, 1, 2].map(() => this.#budget?.share(holder, cut));
+    const [paced, unread, unsent] = [0, 1, 2].map(() => this.#budget?.share(clientId, cut));
     this.#known.set(socket, new PacedInput(socket, this.#pacing, paced));
     if (unread !== undefined && unsent !== undefined) {
       chargeUnread(socket, (bytes) => unread.hold(bytes));
@@ -147,7 +151,7 @@ export class InputTurns {
 class PacedInput {
   lane: Lane = 'usual';
   readonly #pacing: Pacing;
-  readonly #address: string;
+  readonly #client: ClientId;
   readonly #share: BudgetShare | undefined;
   readonly #give: (piece: Buffer) => void;
   readonly #pause: () => void;
@@ -169,7 +173,7 @@ class PacedInput {
   constructor(socket: Socket, pacing: Pacing, share: BudgetShare | undefined) {
     this.#pacing = pacing;
     this.#share = share;
-    this.#address = socket.remoteAddress ?? '';
+    this.#client = identifyClient(socket);
     const emit = socket.emit as (event: string | symbol, ...args: unknown[]) => boolean;
     const { pause, resume } = socket;
     this.#give = (piece) => void emit.call(socket, 'data', piece);
@@ -269,7 +273,7 @@ class PacedInput {
     if (this.#endings === 'served' || !this.#pacing.isBusy) return emit();
     const endings = [emit];
     this.#endings = endings;
-    this.#pacing.cleanUpLater('endings', this.#address, this, () => {
+    this.#pacing.cleanUpLater('close', this.#client, () => {
       for (const each of endings) each();
       this.#endings = 'served';
     });
@@ -287,16 +291,16 @@ class PacedInput {
       return this.#finish('end', []);
     }
     this.#waiting = true;
-    this.#pacing.turns.later({ address: this.#queue, connection: this }, () => {
+    this.#pacing.turns.later(this.#queuedAs, () => {
       this.#waiting = false;
       if (this.#isWanted) this.#read();
     });
   }
 
-  get #queue(): string {
-    if (this.lane !== 'usual') return `${this.#address} ${this.lane}`;
+  get #queuedAs(): ClientId {
+    if (this.lane === 'handshake') return inLane(this.#client, 'handshake');
     // Long input queues separately, so that it does not delay health checks and heartbeats.
-    return this.#restBytes > FIRST_BYTES ? `${this.#address} long` : this.#address;
+    return this.#restBytes > FIRST_BYTES ? inLane(this.#client, 'bulk') : this.#client;
   }
 
   #read(): void {

@@ -3,10 +3,12 @@
  * the store. A request qualifies if it is small, is not chunked, and arrives whole and alone. The first input of
  * any other kind passes the connection to `node:http` for good, so two parsers never disagree on where a request ends.
  */
+
 import { EventEmitter } from 'node:events';
 import { STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 import type { BudgetShare, MemoryBudget } from '@muster/admission';
+import { identifyClient } from '@muster/admission';
 import type { Place } from '../connections/connection-limiter.ts';
 import { type Head, HeadParser } from './head-parser.ts';
 
@@ -84,8 +86,8 @@ export class FastPathConnection {
   account(): void {
     const bytes = this.socket.writableLength + (this.#early?.length ?? 0);
     if (bytes > FREE_BYTES) {
-      const holder = { address: this.socket.remoteAddress ?? '', connection: this.socket };
-      this.#share ??= this.options.budget.share(holder, () => this.socket.destroy());
+      const clientId = identifyClient(this.socket);
+      this.#share ??= this.options.budget.share(clientId, () => this.socket.destroy());
     }
     if (!this.#isOver) this.#share?.hold(bytes > FREE_BYTES ? bytes : 0);
   }

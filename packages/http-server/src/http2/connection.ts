@@ -1,6 +1,7 @@
 import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
-import type { BudgetShare, Holder, MemoryBudget } from '@muster/admission';
+import type { BudgetShare, ClientId, MemoryBudget } from '@muster/admission';
+import { identifyClient } from '@muster/admission';
 import { HASHED_CHARS_MAX, IntegerMap } from '@muster/base';
 import { ControlFrameLimiter } from './control-frame-limiter.ts';
 import { type FieldBlock, FieldBlockReader, listBytesMax } from './field-block.ts';
@@ -69,7 +70,7 @@ type Events = {
 export class Http2Connection extends EventEmitter<Events> implements StreamHost {
   /** The TCP or TLS socket. Only the connection may read and write it. */
   readonly socket: Socket;
-  readonly holder: Holder;
+  readonly clientId: ClientId;
   readonly budget: MemoryBudget;
   /** @internal */
   readonly sender: Sender;
@@ -103,9 +104,9 @@ export class Http2Connection extends EventEmitter<Events> implements StreamHost 
     this.#options = options;
     this.budget = options.budget;
     this.later = options.later;
-    this.holder = { address: socket.remoteAddress ?? '', connection: this };
+    this.clientId = identifyClient(socket, this);
     // The socket's buffers count apart from the streams, so that eviction tries single streams first.
-    this.#share = this.budget.share({ ...this.holder, connection: socket }, () => this.destroy());
+    this.#share = this.budget.share(identifyClient(socket), () => this.destroy());
     this.#writer = new FrameWriter(socket, () => this.#outputChanged());
     this.sender = new Sender(this.#writer);
     this.#control = new ControlFrameLimiter({

@@ -50,7 +50,7 @@ test('streams that resume together do not get their buffered input in one event-
 test('a stream that closes does not stay in the queue for its time slice', () => {
   const queue = new Set<() => void>();
   const host: Partial<StreamHost> = {
-    holder: { address: '', connection: {} },
+    clientId: { address: '', connection: {} },
     budget: new MemoryBudget(),
     forgetStream() {},
     later(work) {

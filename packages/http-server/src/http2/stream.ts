@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import type { BudgetShare, Holder, MemoryBudget } from '@muster/admission';
+import type { BudgetShare, ClientId, MemoryBudget } from '@muster/admission';
 import { assert } from '@muster/base';
 import { Flag, FrameType, Http2Code, NO_BYTES, UINT31_MAX, uint32s } from './protocol.ts';
 import { ReceiveBuffer } from './receive-buffer.ts';
@@ -30,7 +30,7 @@ export type StreamListener = {
 /** What a stream needs of its connection. */
 export type StreamHost = {
   readonly socket: Socket;
-  readonly holder: Holder;
+  readonly clientId: ClientId;
   readonly budget: MemoryBudget;
   readonly sender: Sender;
   /** Sends RST_STREAM and closes the stream. */
@@ -236,8 +236,8 @@ export class Http2Stream<Connection extends StreamHost = StreamHost> {
   }
 
   #share(): BudgetShare {
-    const { budget, holder } = this.connection;
-    return budget.share(holder, () => this.reset(Http2Code.ENHANCE_YOUR_CALM));
+    const { budget, clientId } = this.connection;
+    return budget.share(clientId, () => this.reset(Http2Code.ENHANCE_YOUR_CALM));
   }
 
   /** Returns the error code if the frame is not permitted. */

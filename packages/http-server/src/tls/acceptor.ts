@@ -2,6 +2,7 @@ import type { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { type Server, TLSSocket } from 'node:tls';
 import type { BudgetShare, MemoryBudget } from '@muster/admission';
+import { identifyClient } from '@muster/admission';
 import { InputTurns } from '../connections/read-pacing.ts';
 import { takeListener } from '../connections/take-listener.ts';
 import { NodeClock } from '../process/node-clock.ts';
@@ -44,9 +45,7 @@ export function acceptTls(
     // Another user of the identity may have triggered the reload, so compare editions.
     if (identity.edition !== edition) server.setSecureContext(identity.serverOptions);
     edition = identity.edition;
-    const share = budget?.share({ address: socket.remoteAddress ?? '', connection: socket }, () =>
-      socket.destroy(),
-    );
+    const share = budget?.share(identifyClient(socket), () => socket.destroy());
     const turns = isExpected?.(socket) ? keptTurns : commonTurns;
     turns.serve(socket, () => turns.setLane(socket, 'handshake'));
     const connection = new GuardedConnection(socket, identity, share, (secure) => {

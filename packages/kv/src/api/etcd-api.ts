@@ -1,3 +1,4 @@
+import type { ClientId } from '@muster/admission';
 import type { AuthApi, Origin } from './auth-api.ts';
 import type {
   Alarm,
@@ -113,12 +114,8 @@ export type SnapshotChunk = {
 };
 
 /** The client that waits for a response. Long work is scheduled fairly between connections. */
-export type Caller = {
-  readonly connection: object;
-  /** The client's address; absent for the server's own work. */
-  readonly address?: string | undefined;
-  /** True once the client has gone, which stops work on the response. */
-  readonly over: boolean;
+export type Caller = ClientId & {
+  readonly aborted: boolean;
   /** Reports the bytes that the call holds now, such as those read so far. A client that exceeds the memory budget is aborted. */
   hold?(bytes: number): void;
 };

@@ -24,10 +24,10 @@ export function onAbort(signal: AbortSignal | undefined, run: (reason: KvError) 
 
 /**
  * Returns options for a call whose outcome must be learnt even if the client has gone. The signal, the deadline and the
- * `over` flag would leave it unknown, so they are dropped. The caller's identity stays, for fair scheduling.
+ * `aborted` flag would leave it unknown, so they are dropped. The caller's identity stays, for fair scheduling.
  */
 export function patiently({ signal: _, timeoutMs: __, caller, ...rest }: CallOptions): CallOptions {
   return caller === undefined
     ? rest
-    : { ...rest, caller: { connection: caller.connection, address: caller.address, over: false } };
+    : { ...rest, caller: { connection: caller.connection, address: caller.address, aborted: false } };
 }

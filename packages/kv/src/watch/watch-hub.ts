@@ -1,4 +1,4 @@
-import { type Owner, Shares } from '@muster/admission';
+import { type ClientId, Shares } from '@muster/admission';
 import { assert, type Clock, mark, Prng } from '@muster/base';
 import { ERRORS, type ErrorCode } from '@muster/contract';
 import type { Origin } from '../api/auth-api.ts';
@@ -175,7 +175,12 @@ export class WatchHub implements WatcherOwner, Audience {
    * Starts a watch; see `EtcdApi.watch`. `revoke` checks the rights of `holder`. The watch counts against the share of
    * `client`'s address, and catches up in that client's turns.
    */
-  watch(request: WatchRequest, sink: WatchSink, holder: Origin = 'anonymous', client?: Owner): WatchHandle {
+  watch(
+    request: WatchRequest,
+    sink: WatchSink,
+    holder: Origin = 'anonymous',
+    client?: ClientId,
+  ): WatchHandle {
     const watcher = this.#makeWatcher(request, sink, holder, client);
     this.#watchers.add(watcher);
     if (watcher.group) {
@@ -287,7 +292,12 @@ export class WatchHub implements WatcherOwner, Audience {
     if (watcher.state === 'synced' || watcher.state === 'future') this.#enqueue(watcher);
   }
 
-  #makeWatcher(request: WatchRequest, sink: WatchSink, holder: Origin, client: Owner | undefined): Watcher {
+  #makeWatcher(
+    request: WatchRequest,
+    sink: WatchSink,
+    holder: Origin,
+    client: ClientId | undefined,
+  ): Watcher {
     const current = Math.max(this.#newest, this.#source.currentRevision);
     const start = request.startRevision ?? 0;
     const next = start === 0 ? current + 1 : start;

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { OwnerQueue } from '@muster/admission';
+import { FairQueue } from '@muster/admission';
 import { WorkQueue } from './watch-turns.ts';
 import type { Watcher } from './watcher.ts';
 
 test('watchers that have ended do not pile up while another address has work', (t) => {
-  const push = t.mock.method(OwnerQueue.prototype, 'push');
+  const push = t.mock.method(FairQueue.prototype, 'push');
   const watcherOf = (address: string) => ({ work: 'none', client: { address, connection: 1 } }) as Watcher;
   const queue = new WorkQueue();
   const lagging = watcherOf('a');
@@ -19,7 +19,7 @@ test('watchers that have ended do not pile up while another address has work', (
     assert.equal(queue.shift(), lagging);
     queue.add(lagging);
   }
-  const listed = (push.mock.calls.at(-1)?.this as OwnerQueue<Watcher> | undefined)?.size ?? 0;
+  const listed = (push.mock.calls.at(-1)?.this as FairQueue<Watcher> | undefined)?.size ?? 0;
   assert.ok(listed > 0 && listed < 2000, `${listed} watchers are listed`);
   assert.equal(queue.shift(), lagging);
   assert.equal(queue.shift(), undefined);

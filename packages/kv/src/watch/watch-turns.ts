@@ -1,6 +1,6 @@
 /** Shares the watch hub's time between revisions that are being published, and between watchers that lag. */
 
-import { OwnerQueue } from '@muster/admission';
+import { FairQueue } from '@muster/admission';
 import type { Clock } from '@muster/base';
 import type { WatchLimits } from './watch-limits.ts';
 import type { Watcher } from './watcher.ts';
@@ -44,7 +44,7 @@ export class LiveBudget {
 /** The watchers that have work to do. Addresses take turns, and so do the connections of each. */
 export class WorkQueue {
   /** It may still list watchers that have been deleted, each at most once. */
-  readonly #order = new OwnerQueue<Watcher>();
+  readonly #order = new FairQueue<Watcher>();
   #size = 0;
 
   get size(): number {

@@ -1,4 +1,4 @@
-import type { Owner } from '@muster/admission';
+import type { ClientId } from '@muster/admission';
 import { assert } from '@muster/base';
 import type { Origin } from '../api/auth-api.ts';
 import type { WatchHandle, WatchSink } from '../api/etcd-api.ts';
@@ -29,7 +29,7 @@ export class Watcher implements WatchHandle {
   /** The user who watches. */
   readonly holder: Origin;
   /** The client whose turn the watcher takes. */
-  readonly client: Owner | undefined;
+  readonly client: ClientId | undefined;
   /** Absent on a refused watcher. */
   readonly group: WatchGroup<Watcher> | undefined;
   /** etcd's text for a refused watcher. */

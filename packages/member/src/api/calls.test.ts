@@ -79,7 +79,7 @@ test('a read shows nothing that was written after its right had gone, whenever t
 test('a hash stops when its client is gone, also if the call has no signal', async () => {
   const member = standIn({});
   const service = maintenanceService(new Calls(member, {} as AuthPorts), { version: '3.7.4', quotaBytes: 1 });
-  const gone = { caller: { connection: {}, over: true } };
+  const gone = { caller: { connection: {}, aborted: true } };
   await assert.rejects(service.hash(gone), { code: 'CANCELED' });
   await assert.rejects(service.hashKv({ revision: 0 }, gone), { code: 'CANCELED' });
 });
@@ -89,7 +89,7 @@ test('the token of a watch that was canceled while it waited is not checked', as
   const verify = async (token: string) => void checked.push(token);
   const signedTokens = { recall: () => undefined, verify };
   const { watch } = watchService(new Calls(withReader().member, { signedTokens } as unknown as AuthPorts));
-  const caller = { address: '10.0.0.1', connection: {}, over: false };
+  const caller = { address: '10.0.0.1', connection: {}, aborted: false };
   const handles = ['first', 'gone', 'last'].map((token) => watch({ key }, () => true, { token, caller }));
   handles[1]?.cancel();
   await new Promise((resolve) => setImmediate(resolve));

@@ -1,4 +1,4 @@
-import { Limiter, Shares } from '@muster/admission';
+import { addressOf, Limiter, Shares } from '@muster/admission';
 import { mark, type Steps } from '@muster/base';
 import { epochOf, KvError } from '@muster/contract';
 import {
@@ -115,7 +115,7 @@ export class Calls {
     for (;;) {
       if (this.member.slices.spent) await this.#turn(options);
       // An internal read may be part of cleaning up after the client.
-      if (options.caller?.over && !options.internal) throw new KvError('CANCELED');
+      if (options.caller?.aborted && !options.internal) throw new KvError('CANCELED');
       let now = this.gate.again(origin, options);
       // Rights may change again while a token is being verified.
       while (now instanceof Promise) now = this.gate.again(await now, options);
@@ -176,7 +176,7 @@ export class Calls {
         if (step.value !== undefined) caller?.hold?.((heldBytes += step.value));
         yield;
         if (this.member.machine !== machine) return REPLACED;
-        if (caller?.over || signal?.aborted) throw new KvError('CANCELED');
+        if (caller?.aborted || signal?.aborted) throw new KvError('CANCELED');
         if (machine.compactionPending && clock.nowMs() - beganMs > PINNED_MS) {
           const detail = `the read has taken over ${PINNED_MS / 1000} s and holds up a compaction: split it, or read in pages`;
           throw new KvError('TIMEOUT', { detail });
@@ -329,7 +329,7 @@ export class Calls {
           if (!this.#mayKnowBetter(error, origin, options)) throw error;
           if (attempts === ATTEMPTS_WITHOUT_TURN) leave = await this.#turnToRetry(options, endMs);
           now = { ...options, timeoutMs: Math.floor(endMs - clock.nowMs()) };
-          if ((now.timeoutMs as number) <= 0 || (options.caller?.over && leave)) throw error;
+          if ((now.timeoutMs as number) <= 0 || (options.caller?.aborted && leave)) throw error;
           mark('member: write-checked-again-by-newer-permissions');
         }
       }
@@ -479,8 +479,8 @@ export class Calls {
  * Takes a place for the client's address and returns the function that frees it. Throws if the address has its share.
  * A call without an address counts as `otherwise`, or not at all.
  */
-function takePlace(places: Shares, { caller, source }: CallOptions, otherwise?: string): () => void {
-  const address = caller?.address ?? source ?? otherwise;
+function takePlace(places: Shares, options: CallOptions, otherwise?: string): () => void {
+  const address = addressOf(options) ?? otherwise;
   if (address === undefined) return () => {};
   if (!places.hasRoom(address)) throw tooMany();
   places.take(address);

@@ -116,7 +116,7 @@ function serializedChanges(calls: Calls) {
   return (command: Change, options: CallOptions, check: (view: ClusterView) => void) => {
     const { clock } = member;
     const giveUp = (): never => {
-      throw new KvError(options.caller?.over ? 'CANCELED' : 'TIMEOUT');
+      throw new KvError(options.caller?.aborted ? 'CANCELED' : 'TIMEOUT');
     };
     const run = (timeoutMs: number) => {
       const deadlineMs = clock.nowMs() + timeoutMs;

@@ -1,4 +1,4 @@
-import { type Owner, OwnerQueue } from '@muster/admission';
+import { type ClientId, FairQueue } from '@muster/admission';
 import type { Clock, Timer } from '@muster/base';
 import { KvError } from '@muster/contract';
 
@@ -10,7 +10,7 @@ const PERIOD_MS = 125;
 export type Period = { open: number };
 
 type Waiter = {
-  readonly owner: Owner | undefined;
+  readonly owner: ClientId | undefined;
   readonly deadlineMs: number;
   readonly resolve: (period: Period) => void;
   readonly reject: (error: KvError) => void;
@@ -24,7 +24,7 @@ type Waiter = {
  */
 export class LeaderTurns {
   readonly #clock: Clock;
-  readonly #waiting = new OwnerQueue<Waiter>();
+  readonly #waiting = new FairQueue<Waiter>();
   #earlier: Period = { open: 0 };
   #current: Period = { open: 0 };
   #timer: Timer | undefined;
@@ -34,7 +34,7 @@ export class LeaderTurns {
   }
 
   /** Pass the result to `end` when the call is answered. */
-  begin(owner: Owner | undefined, deadlineMs: number): Period | Promise<Period> {
+  begin(owner: ClientId | undefined, deadlineMs: number): Period | Promise<Period> {
     if (this.#hasRoom) return this.#take();
     this.#timer ??= this.#clock.schedule(PERIOD_MS, () => this.#nextPeriod());
     return new Promise((resolve, reject) =>
@@ -77,8 +77,8 @@ export class LeaderTurns {
 
   /** Fails a call whose client has left or whose deadline has passed. */
   #gaveUp({ owner, deadlineMs, reject }: Waiter): boolean {
-    if (!owner?.over && this.#clock.nowMs() < deadlineMs) return false;
-    reject(new KvError(owner?.over ? 'CANCELED' : 'TIMEOUT'));
+    if (!owner?.aborted && this.#clock.nowMs() < deadlineMs) return false;
+    reject(new KvError(owner?.aborted ? 'CANCELED' : 'TIMEOUT'));
     return true;
   }
 }

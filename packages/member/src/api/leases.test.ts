@@ -29,7 +29,7 @@ function follower(iterationMs?: number) {
   );
   Object.assign(member.options, { transport: { oldestProtocol: () => 4 } });
   const api = leaseService(new Calls(member, {} as AuthPorts));
-  const from = (address: string) => ({ caller: { address, connection: clock, over: false } });
+  const from = (address: string) => ({ caller: { address, connection: clock, aborted: false } });
   return { clock, sent, api, from, auth: member.machine.auth };
 }
 

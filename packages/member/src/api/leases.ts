@@ -93,7 +93,7 @@ export function leaseService(calls: Calls) {
       if (member.machine.leases.size <= SHORT_LIST_LEASES) return listLeases(calls, options);
       const { caller } = options;
       const giveUp = (): never => {
-        throw new KvError(caller?.over ? 'CANCELED' : 'TIMEOUT');
+        throw new KvError(caller?.aborted ? 'CANCELED' : 'TIMEOUT');
       };
       const patience = { clock: member.clock, timeoutMs: member.timeoutMs(options.timeoutMs), giveUp };
       return longLists.run(caller, (timeoutMs) => listLeases(calls, { ...options, timeoutMs }), patience);

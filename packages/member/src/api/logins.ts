@@ -50,7 +50,7 @@ export class Logins {
       }
       const token = await this.#tokenFor(name, revision);
       if (token !== undefined) return token;
-    } while (this.#calls.member.clock.nowMs() < endMs && !options.caller?.over);
+    } while (this.#calls.member.clock.nowMs() < endMs && !options.caller?.aborted);
     throw new KvError('AUTH_OLD_REVISION');
   }
 

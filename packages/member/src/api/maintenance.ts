@@ -107,7 +107,7 @@ function storageCalls(calls: Calls, maintenance: StorageMaintenance | undefined)
     calls.admit(options);
     const { caller, timeoutMs } = options;
     const giveUp = (): never => {
-      throw new KvError(caller?.over ? 'CANCELED' : 'TIMEOUT');
+      throw new KvError(caller?.aborted ? 'CANCELED' : 'TIMEOUT');
     };
     const permitted = () => calls.permit(options, checkRoot, origin).then(hash);
     return hashes.run(caller, permitted, { clock: calls.member.clock, timeoutMs, giveUp });

@@ -299,7 +299,7 @@ test('names of megabytes are not kept', async () => {
 });
 
 /** Ann's password is remembered, and guesses at other names from address `a` keep the hasher busy. */
-async function crowded(others: number, caller?: { over: boolean }) {
+async function crowded(others: number, caller?: { aborted: boolean }) {
   const clock = new ManualClock();
   const { hasher, count, hold, release } = counting();
   const guard = new PasswordGuard(clock, hasher);
@@ -340,11 +340,11 @@ for (const [others, fate] of [
 }
 
 test('the passwords of clients that have gone are not checked, unless they were sent again', async () => {
-  const caller = { over: false };
+  const caller = { aborted: false };
   const { count, ask, finish } = await crowded(100, caller);
   const first = ask('bob', 'z', '#z', 'a', caller);
   void ask('bob', 'z', '#z', 'a');
-  caller.over = true;
+  caller.aborted = true;
   await finish();
   assert.deepEqual([await first, count.verified], [true, 3]);
 });
@@ -360,10 +360,10 @@ test('a password that nobody has sent for a long time is not checked', async () 
 });
 
 test('abandoned logins with the right password do not keep new addresses from the cache', async () => {
-  const caller = { over: false };
+  const caller = { aborted: false };
   const { count, ask, finish } = await crowded(10);
   const fleet = Array.from({ length: 30 }, (_, i) => ask('bob', 'z', '#z', `b${i}`, caller));
-  caller.over = true;
+  caller.aborted = true;
   await finish();
   assert.deepEqual(new Set(await Promise.all(fleet)), new Set(['TOO_MANY_LOGINS']));
   count.verified = 0;

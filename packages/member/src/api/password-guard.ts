@@ -1,5 +1,5 @@
-import { Limiter } from '@muster/admission';
-import { type Clock, networkOf } from '@muster/base';
+import { clientAddress, Limiter } from '@muster/admission';
+import type { Clock } from '@muster/base';
 import type { PasswordHasher } from './auth-ports.ts';
 import { type Attempt, type BackoffRules, LoginBackoff, tooMany } from './login-backoff.ts';
 
@@ -24,7 +24,7 @@ type Lines = Map<string, LoginBackoff>;
 type Misses = Map<string, Set<string>>;
 type Sent = Attempt & { lastMs: number };
 type Asked = { readonly attempt: Sent; readonly answer: Promise<boolean> };
-type Client = { readonly over: boolean };
+type Client = { readonly aborted: boolean };
 type Question = {
   readonly name: string;
   readonly password: string;
@@ -95,7 +95,7 @@ export class PasswordGuard {
     client?: Client,
   ): Promise<boolean> {
     const name = user.length <= NAME_CHARS_MAX ? user : this.#hasher.digest(user);
-    const from = networkOf(source ?? '');
+    const from = clientAddress(source);
     const both = `${from} ${name}`;
     const isKnown = this.#known.has(both);
     const digest = this.#hasher.digest(JSON.stringify([name, hashed, password]));
@@ -146,11 +146,11 @@ export class PasswordGuard {
   #look(question: Question, attempt: Sent): Promise<boolean> {
     const { name, password, hashed, from, isKnown, client } = question;
     const isAbandoned = () =>
-      (attempt.times === 1 && client?.over) || this.#clock.nowMs() - attempt.lastMs > WANTED_MS;
+      (attempt.times === 1 && client?.aborted) || this.#clock.nowMs() - attempt.lastMs > WANTED_MS;
     // A known client has its own queue, so it does not wait for an attacker behind the same address.
-    const turn = isKnown ? `${from} known` : from;
+    const lane = isKnown ? 'known-user' : undefined;
     const verify = () =>
-      this.#turns.run({ address: turn, connection: name }, () =>
+      this.#turns.run({ address: from, connection: name, lane }, () =>
         isAbandoned() ? Promise.reject(tooMany()) : this.#verify(password, hashed),
       );
     const both = `${from} ${name}`;

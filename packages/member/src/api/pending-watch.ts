@@ -2,19 +2,19 @@ import type { WatchHandle } from '@muster/kv';
 
 /**
  * Returns a handle for a watch whose permission is still being checked. `begin` must resolve even for a refused watch.
- * Canceling sets `caller.over`, so that the check can stop.
+ * Canceling sets `caller.aborted`, so that the check can stop.
  */
-export function pendingWatch(begin: Promise<() => WatchHandle>, caller = { over: false }): WatchHandle {
+export function pendingWatch(begin: Promise<() => WatchHandle>, caller = { aborted: false }): WatchHandle {
   let handle: WatchHandle | undefined;
   let wantsProgress = false;
   void begin.then((start) => {
-    if (caller.over) return;
+    if (caller.aborted) return;
     handle = start();
     if (wantsProgress) handle.requestProgress();
   });
   return {
     cancel: () => {
-      caller.over = true;
+      caller.aborted = true;
       handle?.cancel();
     },
     resume: () => handle?.resume(),

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as settled } from 'node:timers/promises';
+import { clientAddress } from '@muster/admission';
 import { ManualClock } from '@muster/base';
 import type { CallOptions } from '@muster/kv';
 import { collectionWorkOf, HASHED_CHARS_MAX } from '../../../../test/support/collection-work.ts';
@@ -10,7 +11,9 @@ import { PLACES } from './token-guard.ts';
 
 const ANN = { username: 'ann', revision: 1 };
 const TIMEOUT_MS = 7000;
-const from = (address: string) => ({ caller: { address, connection: {}, over: false } });
+const from = (address: string) => ({
+  caller: { address: clientAddress(address), connection: {}, aborted: false },
+});
 
 /** A gate whose checks of signatures end only when the test says so. */
 function slowGate() {
@@ -74,7 +77,7 @@ test('tokens are not checked for clients that have gone or calls whose time is u
   const gone = from('10.0.0.2');
   const [, ...left] = flood(5, gone);
   const late = ask('late', from('10.0.0.3'));
-  gone.caller.over = true;
+  gone.caller.aborted = true;
   clock.advance(TIMEOUT_MS);
   await finish(5);
   assert.deepEqual(begun, ['forged 0']);
@@ -86,7 +89,7 @@ test('a client that leaves does not take the check from another with the same to
   flood(1, from('10.0.0.2'));
   const gone = from('10.0.0.1');
   const answers = [ask('valid', gone), ask('valid', from('10.0.0.1'))];
-  gone.caller.over = true;
+  gone.caller.aborted = true;
   await finish(2);
   assert.deepEqual(await Promise.all(answers), ['CANCELED', 'admitted']);
 });

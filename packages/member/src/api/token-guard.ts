@@ -1,5 +1,5 @@
-import { Limiter } from '@muster/admission';
-import { type Clock, networkOf, TextMap } from '@muster/base';
+import { addressOf, Limiter } from '@muster/admission';
+import { type Clock, TextMap } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import type { SignedTokens, TokenClaims } from './auth-ports.ts';
@@ -66,17 +66,17 @@ export class TokenGuard {
   }
 
   async #inTurn<T>(options: CallOptions, job: () => Promise<T>, isAnswered = () => false): Promise<T> {
-    const { caller, source, signal } = options;
-    const address = networkOf(caller?.address ?? source ?? '');
+    const { caller, signal } = options;
+    const address = addressOf(options) ?? '';
     const owner = {
       address,
       connection: caller?.connection,
-      get over() {
-        return Boolean(caller?.over || signal?.aborted) || isAnswered();
+      get aborted() {
+        return Boolean(caller?.aborted || signal?.aborted) || isAnswered();
       },
     };
     const giveUp = (): never => {
-      throw owner.over ? new KvError('CANCELED') : new KvError('TIMEOUT', { detail: TOO_LATE });
+      throw owner.aborted ? new KvError('CANCELED') : new KvError('TIMEOUT', { detail: TOO_LATE });
     };
     const share = Math.max(PLACES_MIN, PLACES - this.#taken);
     if ((this.#takenByAddress.get(address) ?? 0) >= share || this.#taken >= 2 * PLACES) {

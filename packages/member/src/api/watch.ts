@@ -1,3 +1,4 @@
+import { addressOf } from '@muster/admission';
 import { EMPTY_BYTES, mark } from '@muster/base';
 import { ERRORS, KvError } from '@muster/contract';
 import {
@@ -54,7 +55,7 @@ function open(calls: Calls, request: WatchRequest, sink: WatchSink, options: Cal
     caller: {
       connection: options.caller?.connection ?? member,
       address: options.caller?.address,
-      over: false,
+      aborted: false,
     },
   };
   try {
@@ -77,12 +78,12 @@ function start(
   options: CallOptions,
   origin: Origin,
 ): WatchHandle {
-  const { certificateName, source, token } = options;
+  const { certificateName, token } = options;
   // If authentication is enabled while the watch lasts, it belongs to the user that the certificate names.
   // A token takes precedence over the certificate, so a watch that came with one ends instead.
   const isNamed = origin === 'anonymous' && token === undefined && certificateName !== undefined;
   const holder: Origin = isNamed ? { username: certificateName, authRevision: ANY_USER_OF_THE_NAME } : origin;
-  const client = { address: source, connection: options.caller?.connection ?? member };
+  const client = { address: addressOf(options), connection: options.caller?.connection ?? member };
   const watch = (into: WatchSink) => member.hub.watch(request, into, holder, client);
   return options.requireLeader ? new LeaderBoundWatch(member, watch, sink) : watch(sink);
 }

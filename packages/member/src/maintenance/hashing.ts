@@ -14,8 +14,8 @@ export async function hashView<T>(
   { caller, signal }: CallOptions,
 ): Promise<T> {
   const client = {
-    get over() {
-      return caller?.over === true || signal?.aborted === true;
+    get aborted() {
+      return caller?.aborted === true || signal?.aborted === true;
     },
   };
   const canceled = () => new KvError('CANCELED');
@@ -23,7 +23,7 @@ export async function hashView<T>(
     member.engine.view((error, opened) => (opened ? resolve(opened) : reject(KvError.from(error)))),
   );
   try {
-    if (client.over) throw canceled();
+    if (client.aborted) throw canceled();
     return await member.slices.run(whileWanted(stepsOf(view), client, canceled), caller);
   } catch (error) {
     throw KvError.from(error);

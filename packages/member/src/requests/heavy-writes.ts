@@ -1,4 +1,4 @@
-import { OwnerQueue } from '@muster/admission';
+import { FairQueue } from '@muster/admission';
 import { mark } from '@muster/base';
 import { type Command, commandCost, type OpenRead, workOf } from '@muster/kv';
 import type { MemberState } from '../state/member-state.ts';
@@ -35,14 +35,14 @@ type Heavy = {
 /** The writes of one kind. The next is admitted while the cost of those in flight is below `costMax`. */
 type Lane = {
   readonly costMax: number;
-  readonly waiting: OwnerQueue<Heavy>;
+  readonly waiting: FairQueue<Heavy>;
   readonly inFlight: Map<Heavy, Flight>;
 };
 
 /** A write that is not committed by `dueMs` counts as lost. `committed` is the commit index when that time was first seen. */
 type Flight = { readonly dueMs: number; committed?: number };
 
-const laneOf = (costMax: number): Lane => ({ costMax, waiting: new OwnerQueue(), inFlight: new Map() });
+const laneOf = (costMax: number): Lane => ({ costMax, waiting: new FairQueue(), inFlight: new Map() });
 
 function addTo(sums: Map<unknown, number>, key: unknown, amount: number): void {
   const sum = (sums.get(key) ?? 0) + amount;

@@ -1,4 +1,4 @@
-import type { Owner } from '@muster/admission';
+import type { ClientId } from '@muster/admission';
 import { InFlightMap, mark } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { ApplyOutcome } from '@muster/kv';
@@ -16,7 +16,7 @@ export type PendingWrite = {
   readonly deadlineMs: number;
   readonly done: WriteDone;
   /** Heavy writes take turns by their client. */
-  readonly owner: Owner | undefined;
+  readonly owner: ClientId | undefined;
   /** If this is set, the write is proposed only while this member leads in that term, and after earlier such writes. */
   readonly onlyInTerm: number | undefined;
   /** If this is true, `done` is called a second time when the write is applied after its deadline. */

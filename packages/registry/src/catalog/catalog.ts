@@ -79,7 +79,7 @@ export class Catalog {
         const { snapshot, revision } = reading;
         return { header: revision === least ? header : { ...header, revision }, snapshot };
       }
-      if (call.caller?.over) throw new KvError('CANCELED');
+      if (call.caller?.aborted) throw new KvError('CANCELED');
       if (view.failure && concerns(view, service, call)) throw view.failure;
     } while (clock.nowMs() < deadlineMs);
     const detail = `this server is still loading ${described(ns, service)} from the store: try again`;

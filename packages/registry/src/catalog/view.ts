@@ -55,7 +55,7 @@ export class View {
   #call: CallOptions = { internal: true, timeoutMs: CALL_TIMEOUT_MS };
   #watch: WatchHandle | undefined;
   /** A slice of the list counts as the view's memory while it is read, and is given up with the view. */
-  readonly #caller = { connection: {}, over: false, hold: (bytes: number) => this.#changed(bytes) };
+  readonly #caller = { connection: {}, aborted: false, hold: (bytes: number) => this.#changed(bytes) };
   #loadedAt = 0;
   #applied = 0;
   #isApplying = false;
@@ -118,7 +118,7 @@ export class View {
     for (;;) {
       const reading = this.read(service, least);
       const nowMs = clock.nowMs();
-      if (reading || this.#isClosed || nowMs >= deadlineMs || call.caller?.over) return reading;
+      if (reading || this.#isClosed || nowMs >= deadlineMs || call.caller?.aborted) return reading;
       let pauseMs = STALLED_MS;
       if (this.isLoaded && !this.#isApplying) {
         if ((this.#fingerprints.get(service)?.revision ?? 0) >= least) {
@@ -142,7 +142,7 @@ export class View {
   /** Frees the view. Its readers get `failure`, or else try again with a new view. */
   close(failure?: KvError): void {
     if (this.#isClosed) return;
-    this.#isClosed = this.#caller.over = true;
+    this.#isClosed = this.#caller.aborted = true;
     this.failure = failure;
     this.#watch?.cancel();
     this.#watch = undefined;

@@ -93,7 +93,7 @@ export async function pruneOverrides(
       call.caller,
     );
     for (const { value } of newestFirst.slice(UNREGISTERED_MAX).slice(-PRUNED_MAX)) {
-      if (call.caller?.over) return;
+      if (call.caller?.aborted) return;
       await deleteOrphanedOverride(context, { ns, service, id: value.id }, call);
     }
   } catch (error) {

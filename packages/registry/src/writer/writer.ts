@@ -445,7 +445,7 @@ export class RegistryWriter {
       if (renewed.ttlSeconds > 0) return { lease: wanted, ttlSeconds: renewed.ttlSeconds };
       // An expired lease still accepts keys, and takes them along when the leader revokes it. A revoke from here would
       // not help, because the leader's could then follow the new grant.
-      if (pauseMs > REVOKE_PAUSE_MS_MAX || call.caller?.over) throw notRevokedYet(wanted);
+      if (pauseMs > REVOKE_PAUSE_MS_MAX || call.caller?.aborted) throw notRevokedYet(wanted);
       await new Promise<void>((resolve) => clock.schedule(pauseMs, resolve));
       return this.#grant(name, wanted, ttlSeconds, call, 2 * pauseMs);
     }

@@ -160,7 +160,7 @@ export class V1Context {
 
   #reserveIfLarge(kv: KeyValue | undefined, { caller }: CallOptions): (() => void) | undefined {
     if (kv === undefined || kv.value.length < LARGE_BYTES) return undefined;
-    const release = this.budget.reserve(caller?.address ?? '', kv.value.length);
+    const release = this.budget.reserve(caller, kv.value.length);
     if (release === undefined) throw new KvError('TOO_MANY_REQUESTS');
     return release;
   }
@@ -241,7 +241,7 @@ export class V1Context {
   /** Options for a watch: it has no deadline, and ends when the member is cut off, since no events would arrive. */
   watchCall({ token, source, caller }: CallOptions): CallOptions {
     return {
-      ...(caller && { caller: { connection: caller.connection, address: caller.address, over: false } }),
+      ...(caller && { caller: { connection: caller.connection, address: caller.address, aborted: false } }),
       requireLeader: 'lasting',
       ...(token === undefined ? {} : { token }),
       ...(source === undefined ? {} : { source }),

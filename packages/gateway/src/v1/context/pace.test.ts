@@ -11,10 +11,10 @@ test('the snapshot of a closed feed is dropped in the next turn, however many ot
   function* endless(): Steps<void> {
     for (; ; nowMs++) yield;
   }
-  const feeds = Array.from({ length: 100 }, (_, connection) => ({ connection, over: false }));
+  const feeds = Array.from({ length: 100 }, (_, connection) => ({ connection, aborted: false }));
   const ended: number[] = [];
   for (const feed of feeds) void pace.run(feed, endless())?.then(() => ended.push(feed.connection));
-  for (const feed of feeds.slice(98)) feed.over = true;
+  for (const feed of feeds.slice(98)) feed.aborted = true;
   deferred.shift()?.();
   await Promise.resolve();
   assert.deepEqual(ended, [98, 99]);

@@ -1,11 +1,11 @@
-import { type Owner, OwnerQueue } from '@muster/admission';
+import { type ClientId, FairQueue } from '@muster/admission';
 import type { Clock, Steps } from '@muster/base';
 
 /** All feeds together may work this long in one iteration of the event loop. */
 const SLICE_MS = 3;
 
 type Task = {
-  readonly owner: Owner;
+  readonly owner: ClientId;
   readonly steps: Steps<void>;
   readonly resolve: () => void;
   readonly reject: (error: unknown) => void;
@@ -18,7 +18,7 @@ type Task = {
  */
 export class Pace {
   readonly #clock: Clock;
-  readonly #waiting = new OwnerQueue<Task>();
+  readonly #waiting = new FairQueue<Task>();
   #usedMs = 0;
   #scheduled = false;
 
@@ -30,7 +30,7 @@ export class Pace {
    * Runs `steps` at once if this iteration has time. Returns a promise only if some of them have to wait. They are
    * dropped once the owner is over, because nobody is charged any more for what they hold.
    */
-  run(owner: Owner, steps: Steps<void>): Promise<void> | undefined {
+  run(owner: ClientId, steps: Steps<void>): Promise<void> | undefined {
     this.#schedule();
     if (this.#waiting.size === 0 && this.#advance(steps)) return undefined;
     return new Promise((resolve, reject) => this.#waiting.push(owner, { owner, steps, resolve, reject }));
@@ -56,7 +56,7 @@ export class Pace {
   #nextSlice(): void {
     this.#scheduled = false;
     this.#usedMs = 0;
-    for (const task of this.#waiting.sweep(({ owner }) => owner.over === true)) task.resolve();
+    for (const task of this.#waiting.sweep(({ owner }) => owner.aborted === true)) task.resolve();
     if (this.#waiting.size > 0) this.#schedule();
     while (this.#usedMs < SLICE_MS) {
       const task = this.#waiting.shift();

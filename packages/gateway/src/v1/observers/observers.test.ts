@@ -445,8 +445,8 @@ test('the read of the newest change learns that its clients have gone', { timeou
   });
   const request = get(`http://127.0.0.1:${server.port}/v1/services/orders/observers`).on('error', () => {});
   const { caller } = await asked.promise;
-  assert.equal(caller?.over, false);
+  assert.equal(caller?.aborted, false);
   request.destroy();
   // A departure is a flag and not an event.
-  while (!caller?.over) await nextTurn(undefined, { signal: t.signal });
+  while (!caller?.aborted) await nextTurn(undefined, { signal: t.signal });
 });

@@ -28,10 +28,10 @@ test('questions whose clients have left do not pile up behind a silent member', 
   await new Promise(setImmediate);
   let kept = 0;
   for (let i = 0; i < 1000; i++) {
-    const client = { connection: {}, over: false };
+    const client = { connection: {}, aborted: false };
     kept++;
     others.ask(about('left'), client).catch(() => kept--);
-    client.over = true;
+    client.aborted = true;
   }
   await new Promise(setImmediate);
   assert.equal(kept, 1);

@@ -1,5 +1,5 @@
 /** Collects reports on observers from the other members' gateways. */
-import { type Owner, OwnerQueue, type Scheduler } from '@muster/admission';
+import { type ClientId, FairQueue, type Scheduler } from '@muster/admission';
 import { utf8, utf8Text } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { ObserverQuestion, ObserverReport, Observers } from './observers.ts';
@@ -21,7 +21,7 @@ type Reports = readonly { readonly member: string; readonly report: ObserverRepo
 
 type Waiting = {
   readonly question: ObserverQuestion;
-  readonly client: Owner;
+  readonly client: ClientId;
   readonly resolve: (reports: Reports) => void;
   readonly reject: (error: unknown) => void;
 };
@@ -34,7 +34,7 @@ const ANSWERING_MAX = 16;
 /** Keeps one message in flight. Questions that arrive meanwhile wait for the next ones, and their clients take turns. */
 export class PeerObservers {
   readonly #askOthers: AskOthers;
-  readonly #waiting = new OwnerQueue<Waiting>();
+  readonly #waiting = new FairQueue<Waiting>();
   #isSending = false;
 
   constructor(askOthers: AskOthers) {
@@ -42,8 +42,8 @@ export class PeerObservers {
   }
 
   /** Rejects with CANCELED if the client leaves before its turn, so the open requests bound what waits. */
-  ask(question: ObserverQuestion, client: Owner): Promise<Reports> {
-    for (const { reject } of this.#waiting.sweep((one) => one.client.over === true))
+  ask(question: ObserverQuestion, client: ClientId): Promise<Reports> {
+    for (const { reject } of this.#waiting.sweep((one) => one.client.aborted === true))
       reject(new KvError('CANCELED'));
     return new Promise((resolve, reject) => {
       this.#waiting.push(client, { question, client, resolve, reject });

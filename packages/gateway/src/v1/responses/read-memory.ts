@@ -20,8 +20,8 @@ export async function withReadMemory<T>(
   const caller: Caller = {
     address: call.caller?.address,
     connection,
-    get over() {
-      return isEvicted || call.caller?.over === true;
+    get aborted() {
+      return isEvicted || call.caller?.aborted === true;
     },
     hold: (bytes) => void (isEvicted || share.hold(keptBytes + bytes)),
   };

@@ -7,7 +7,7 @@ import type { Context } from 'hono';
 import { streamCaller } from '../../http/http-caller.ts';
 import { abortResponseIn } from '../../http/open-requests.ts';
 import type { Chunk, Reply, ReplyHeaders } from '../../http/reply.ts';
-import { holderIn } from '../../http/request-body.ts';
+import { clientIdIn } from '../../http/request-body.ts';
 import type { V1Context } from '../context/context.ts';
 import { writeJson } from '../json/json-text.ts';
 
@@ -158,10 +158,10 @@ function streamOf(
   parts: Iterable<Chunk>,
   heldBytes: number,
 ): ReadableStream<Uint8Array> {
-  const holder = holderIn(hono);
-  const share = context.budget.share(holder, () => abortResponseIn(hono));
+  const clientId = clientIdIn(hono);
+  const share = context.budget.share(clientId, () => abortResponseIn(hono));
   let isCanceled = false;
-  const caller = streamCaller(holder, () => isCanceled);
+  const caller = streamCaller(clientId, () => isCanceled);
   const slices = schedulerOf(context.clock);
   const texts = parts[Symbol.iterator]();
   return new ReadableStream(

@@ -298,7 +298,7 @@ async function readPage(
     const hold = (bytes: number): void => {
       keep(bytes);
       charged.caller.hold?.(0);
-      if (charged.caller.over) throw new KvError('CANCELED');
+      if (charged.caller.aborted) throw new KvError('CANCELED');
     };
     return query.delimiter === undefined
       ? readPlain(context, { ...options, limit, counted: true }, charged, hold)
@@ -391,7 +391,7 @@ async function readGrouped(
       if (scanned > SLICE_BYTES) {
         scanned = 0;
         await schedulerOf(context.clock).turn(call.caller);
-        if (call.caller?.over) throw new KvError('CANCELED');
+        if (call.caller?.aborted) throw new KvError('CANCELED');
       }
       if (next && compareBytes(kv.key, next) < 0) continue;
       if (bytes >= limits.pageBytes) {

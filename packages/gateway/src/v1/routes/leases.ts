@@ -120,11 +120,11 @@ export async function renewLeases(context: V1Context, ids: readonly string[], ca
   const renew = async () => {
     // A store that refuses at once never makes this wait, so all queued batches would run in one turn of the event loop.
     if (!isPrompt) await context.turn(call);
-    if (caller?.over || leftMs() <= 0) return [];
+    if (caller?.aborted || leftMs() <= 0) return [];
     const [some, timeoutMs] = [ids.slice(results.length, results.length + RENEWED_AT_ONCE), leftMs()];
     return Promise.all(some.map((text) => one(text, timeoutMs)));
   };
-  while (results.length < ids.length && !caller?.over && leftMs() > 0) {
+  while (results.length < ids.length && !caller?.aborted && leftMs() > 0) {
     const renewing = inTurn(context, { caller, timeoutMs: leftMs() }, renew);
     // With a free turn, `renew` has begun by now.
     isPrompt = false;
@@ -132,7 +132,7 @@ export async function renewLeases(context: V1Context, ids: readonly string[], ca
   }
   // Batches that arrive together also run out of time together.
   if (results.length < ids.length) await context.turn(call);
-  if (caller?.over) throw new KvError('CANCELED');
+  if (caller?.aborted) throw new KvError('CANCELED');
   const late = results.length < ids.length ? problemOf(new KvError('TIMEOUT')) : undefined;
   for (const text of ids.slice(results.length)) results.push({ id: leaseId(text), ttl: 0, problem: late });
   return { results, revision };

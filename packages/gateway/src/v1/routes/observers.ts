@@ -1,12 +1,12 @@
 /** `/v1/services/{name}/observers` lists a service's callers and whether they have seen its latest change. */
 
-import { type Owner, Shares, schedulerOf } from '@muster/admission';
-import { deferred, networkOf } from '@muster/base';
+import { type ClientId, Shares, schedulerOf } from '@muster/admission';
+import { deferred } from '@muster/base';
 import { KvError, type ObserverList } from '@muster/contract';
 import type { ResponseHeader } from '@muster/kv';
 import { serviceSpan } from '@muster/registry';
 import type { Reply } from '../../http/reply.ts';
-import { holderIn } from '../../http/request-body.ts';
+import { clientIdIn } from '../../http/request-body.ts';
 import { revisionOf, type V1Context, type V1Deps } from '../context/context.ts';
 import type { ObserverQuestion, Observers } from '../observers/observers.ts';
 import type { PeerObservers } from '../observers/peer-observers.ts';
@@ -52,7 +52,7 @@ export class ObserversRoute {
     const { waitMs = 0 } = waitOf(request);
     const ns = namespaceOf(request);
     const service = request.path('name');
-    const holder = request.call.caller ?? holderIn(request.hono);
+    const clientId = request.call.caller ?? clientIdIn(request.hono);
     const first = await this.#newestChange(ns, service, request);
     const revision = request.query.revision ?? first.revision;
     let { header } = first;
@@ -61,11 +61,11 @@ export class ObserversRoute {
       throw new KvError('FUTURE_REVISION', { detail });
     }
     if (waitMs > 0) {
-      await this.#hold({ ns, service, revision, named: false }, holder, waitMs, request);
+      await this.#hold({ ns, service, revision, named: false }, clientId, waitMs, request);
       // The caller may have lost the permission while waiting.
       ({ header } = await this.#newestChange(ns, service, request));
     }
-    const list = await this.#collect({ ns, service, revision, named: true }, holder);
+    const list = await this.#collect({ ns, service, revision, named: true }, clientId);
     return json({ service, revision, ...list }, 200, storeHeaders(this.#context, header));
   }
 
@@ -92,12 +92,12 @@ export class ObserversRoute {
   /** Polls until all known clients have seen the change, the time is up, the client leaves or the server stops. */
   async #hold(
     question: ObserverQuestion,
-    holder: Owner,
+    clientId: ClientId,
     waitMs: number,
     request: ObserversRequest,
   ): Promise<void> {
     const { clock, limits } = this.#context;
-    const leave = this.#takePlace(question, holder, request.call.token);
+    const leave = this.#takePlace(question, clientId, request.call.token);
     const over = deferred<true>();
     const end = () => over.resolve(true);
     const timer = clock.schedule(Math.min(waitMs, limits.longPollSeconds * 1000), end);
@@ -107,7 +107,7 @@ export class ObserversRoute {
     try {
       let chances = SILENT_CHANCES;
       for (let pauseMs = POLL_BACKOFF_MS.first; ; pauseMs = Math.min(2 * pauseMs, POLL_BACKOFF_MS.most)) {
-        const { waiting, reconnecting, memberSilent } = await this.#collect(question, holder);
+        const { waiting, reconnecting, memberSilent } = await this.#collect(question, clientId);
         if (waiting === 0 && !reconnecting && (!memberSilent || --chances === 0)) return;
         const again = deferred<false>();
         const pause = clock.schedule(pauseMs, () => again.resolve(false));
@@ -125,13 +125,13 @@ export class ObserversRoute {
   /** Returns the function that frees the place. It is not a stream's place, since anybody's watches can fill those. */
   #takePlace(
     { ns, service }: ObserverQuestion,
-    { address = '' }: Owner,
+    { address = '' }: ClientId,
     token: string | undefined,
   ): () => void {
     const name = `${ns}/${service}`;
     // A token whose user a member does not know may be invented. A stand-alone gateway takes each token for a user.
     const user = token && (this.#userOf ? this.#userOf(token) : token);
-    const asker = user ? `user ${user}` : networkOf(address);
+    const asker = user ? `user ${user}` : address;
     if (!this.#heldByService.hasRoom(name) || !this.#heldByAsker.hasRoom(asker)) {
       const detail = `too many requests are waiting (limit ${HELD_MAX}): omit wait, or retry later`;
       throw new KvError('RATE_LIMITED', { detail });
@@ -144,11 +144,11 @@ export class ObserversRoute {
     };
   }
 
-  async #collect(question: ObserverQuestion, holder: Owner): Promise<Found> {
-    const others = await this.#others?.ask(question, holder);
+  async #collect(question: ObserverQuestion, clientId: ClientId): Promise<Found> {
+    const others = await this.#others?.ask(question, clientId);
     const slices = schedulerOf(this.#context.clock);
-    await slices.turn(holder);
-    const reports = await slices.run(this.#table.reports([question]), holder);
+    await slices.turn(clientId);
+    const reports = await slices.run(this.#table.reports([question]), clientId);
     const unknown = others ? [] : [NOBODY_TO_ASK];
     for (const { member, report } of others ?? []) {
       if (report) reports.push(report);

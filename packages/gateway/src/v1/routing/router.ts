@@ -10,7 +10,7 @@ import { type NodeEnv, nodeEnv, sourceOf } from '../../http/node-bindings.ts';
 import { abortResponseIn } from '../../http/open-requests.ts';
 import { problemResponse } from '../../http/problem-details.ts';
 import { type Reply, toResponse, varyBy } from '../../http/reply.ts';
-import { holderIn } from '../../http/request-body.ts';
+import { clientIdIn } from '../../http/request-body.ts';
 import { getPath } from '../../http/request-target.ts';
 import type { V1Context } from '../context/context.ts';
 import { JsonMembers } from '../json/json-text.ts';
@@ -110,7 +110,7 @@ export class V1Request<Op extends OperationId> {
   /** A body and what is parsed from it stay in memory while the call waits for the store, even if the client leaves. */
   #keep(bytes: number): void {
     if (bytes <= FREE_BYTES) return;
-    const release = this.#context.budget.reserve(this.#caller?.address ?? '', bytes);
+    const release = this.#context.budget.reserve(this.#caller, bytes);
     if (release === undefined) throw new KvError('TOO_MANY_REQUESTS');
     this.#releases.push(release);
   }
@@ -269,12 +269,12 @@ const respond = (c: Context, reply: Reply): Response => (envOf(c).respond ?? toR
 function callerIn(c: Context, { budget }: V1Context): HttpCaller | undefined {
   const { outgoing } = nodeEnv(c);
   if (outgoing === undefined) return undefined;
-  const holder = holderIn(c);
-  const share = budget.share(holder, () => {
+  const clientId = clientIdIn(c);
+  const share = budget.share(clientId, () => {
     caller.cut = true;
     abortResponseIn(c);
   });
-  const caller = new HttpCaller(holder, outgoing, share);
+  const caller = new HttpCaller(clientId, outgoing, share);
   return caller;
 }
 

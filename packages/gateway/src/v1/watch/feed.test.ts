@@ -66,7 +66,7 @@ function setup(budget = new MemoryBudget()) {
       readyForRevision: () => true,
       hasRoom,
       turns: new Limiter(1),
-      holder: { address, connection: {} },
+      clientId: { address, connection: {} },
       subscribed() {},
       snapshot: (_rev, items) => told.push(`snapshot of ${JSON.parse(items).length}`),
       revision: ({ rev }) => told.push(rev),
@@ -240,7 +240,7 @@ test('a watch of keys gets a gap only if the revision itself is too large, and o
     for (let i = 0; i < keys; i++) await api.put({ key: utf8(`k${i}`.padEnd(10_000)), value: utf8('') });
     const { told } = await subscribe('', {}, 'a', true, kvSelection({ prefix: 'k' }));
     await clock.settle();
-    context.budget.reserve('b', othersBytes);
+    context.budget.reserve({ address: 'b', connection: 0 }, othersBytes);
     await api.deleteRange({ key: utf8('k'), rangeEnd: utf8('l') });
     await clock.settle();
     assert.deepEqual(told, expected);

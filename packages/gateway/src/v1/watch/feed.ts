@@ -1,5 +1,5 @@
 /** Feeds a selection's snapshot and events to a socket or stream. It buffers at most one shared batch. */
-import { type BudgetShare, type Holder, headerCharge, keyCharge, type Limiter } from '@muster/admission';
+import { type BudgetShare, type ClientId, headerCharge, keyCharge, type Limiter } from '@muster/admission';
 import type { Steps } from '@muster/base';
 import { type GapReason, KvError } from '@muster/contract';
 import { chargeForEvents, type Sample, startingOver } from '@muster/etcd';
@@ -21,7 +21,7 @@ export interface FeedSink {
   /** Feeds that share a send buffer take turns, so that only one snapshot slice is in memory at a time. */
   readonly turns: Limiter;
   /** The client whose budget is charged. */
-  readonly holder: Holder;
+  readonly clientId: ClientId;
   /** `newest` is the store's revision, if that is ahead of `rev`. */
   subscribed(mode: 'resume' | 'snapshot', rev: number, newest?: number): void;
   snapshot(rev: number, items: string, more: boolean, replace: boolean): void;
@@ -96,7 +96,7 @@ export class Feed {
     this.#selection = selection;
     this.#sink = sink;
     this.#options = options;
-    this.#held = context.budget.share(sink.holder, () => this.#evicted());
+    this.#held = context.budget.share(sink.clientId, () => this.#evicted());
   }
 
   /** All events up to this revision have reached the sink. It is `undefined` during a snapshot. */
@@ -187,7 +187,7 @@ export class Feed {
     const length = span.key.length + (span.rangeEnd?.length ?? 0) + shape.length;
     const bytes = keyCharge(length) + headerCharge([this.#options.call.token ?? '']);
     if (bytes === 0 || this.#closed) return true;
-    this.#retained ??= this.#context.budget.share(this.#sink.holder, () => this.#end(EVICTED));
+    this.#retained ??= this.#context.budget.share(this.#sink.clientId, () => this.#end(EVICTED));
     return this.#retained.hold(bytes);
   }
 
@@ -201,7 +201,7 @@ export class Feed {
     this.#handle = this.#context.api.watch(
       request,
       (response) => this.#take(response, startRevision),
-      this.#context.watchCall({ ...this.#options.call, caller: { ...this.#sink.holder, over: false } }),
+      this.#context.watchCall({ ...this.#options.call, caller: { ...this.#sink.clientId, aborted: false } }),
     );
   }
 
@@ -236,7 +236,7 @@ export class Feed {
       return this.#deliver({ revisions, at: 0, last: batch.lastRevision });
     this.#encoding = encoding;
     this.#encodingBytes = 0;
-    const rest = pace.run(this.#sink.holder, this.#encode());
+    const rest = pace.run(this.#sink.clientId, this.#encode());
     if (rest === undefined) return this.#pending === undefined;
     rest.then(() => this.pump()).catch((thrown) => this.#end(KvError.from(thrown)));
     // The first steps may have been too much for the budget.
@@ -411,7 +411,7 @@ export class Feed {
       hold(0);
     };
     const owner = Object.assign(
-      streamCaller(this.#sink.holder, () => this.#closed),
+      streamCaller(this.#sink.clientId, () => this.#closed),
       { hold },
     );
     this.#abort = new AbortController();

@@ -56,7 +56,7 @@ function* sendKeys(
     items.push(item);
     size += item.length;
     yield;
-    if (caller.over) return;
+    if (caller.aborted) return;
   }
   send(`[${items.join(',')}]`, more);
 }

@@ -1,5 +1,5 @@
 /** One subscription as an HTTP response: Server-Sent Events or newline-delimited JSON. */
-import { type BudgetShare, type Holder, Limiter } from '@muster/admission';
+import { type BudgetShare, type ClientId, Limiter } from '@muster/admission';
 import type { Timer } from '@muster/base';
 import type { GapReason, KvError, StreamFrame } from '@muster/contract';
 import { problemOf } from '../../http/problem-details.ts';
@@ -16,7 +16,7 @@ export type StreamFormat = 'sse' | 'ndjson';
 type StreamRequest = FeedOptions & {
   readonly format: StreamFormat;
   readonly selection: Selection | 'cluster';
-  readonly holder: Holder;
+  readonly clientId: ClientId;
   /** Aborts the response and drops its buffered data. */
   readonly cut: () => void;
 };
@@ -67,7 +67,7 @@ export class HttpWatch implements FeedSink {
   readonly #feed: Feed | undefined;
   #sink: Sink | undefined;
   readonly turns = new Limiter(1);
-  readonly holder: Holder;
+  readonly clientId: ClientId;
   /** Accounts for bytes that are queued but not yet handed to Node. */
   readonly #unsent: BudgetShare;
   #heartbeat: Timer | undefined;
@@ -87,8 +87,8 @@ export class HttpWatch implements FeedSink {
     this.#owner = owner;
     this.#epoch = epoch;
     this.#request = request;
-    this.holder = request.holder;
-    this.#unsent = context.budget.share(request.holder, () => {
+    this.clientId = request.clientId;
+    this.#unsent = context.budget.share(request.clientId, () => {
       this.#stop();
       request.cut();
     });

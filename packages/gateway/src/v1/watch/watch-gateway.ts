@@ -1,4 +1,5 @@
 /** Accepts, tracks and drains the sockets and streams of `/v1/watch`. */
+
 import type { IncomingMessage } from 'node:http';
 import { deferred } from '@muster/base';
 import {
@@ -10,10 +11,11 @@ import {
   type WatchSelection,
 } from '@muster/contract';
 import type { WebSocket } from 'ws';
+import { sourceOf } from '../../http/node-bindings.ts';
 import { abortResponseIn } from '../../http/open-requests.ts';
 import { badRequest, problemOf } from '../../http/problem-details.ts';
 import { emptyReply, type Reply } from '../../http/reply.ts';
-import { holderIn } from '../../http/request-body.ts';
+import { clientIdIn } from '../../http/request-body.ts';
 import { Outboxes } from '../../outbox/outbox.ts';
 import type { ClusterWatch } from '../context/cluster-state.ts';
 import { revisionOf, type V1Context } from '../context/context.ts';
@@ -91,7 +93,7 @@ export class WatchGateway implements StreamOwner {
     const epoch = this.#context.epochOf(header);
     // A stream starts when it is created, and that of a HEAD response would never be read or cancelled.
     if (request.hono.req.raw.method === 'HEAD') return emptyReply(200, streamHeaders(format, epoch));
-    const holder = holderIn(request.hono);
+    const clientId = clientIdIn(request.hono);
     const stream = new HttpWatch(this.#context, this.#cluster, this, epoch, {
       format,
       selection,
@@ -101,14 +103,14 @@ export class WatchGateway implements StreamOwner {
       snapshot: query.snapshot === true,
       coalesce: query.coalesce === 'key',
       call: request.call,
-      holder,
+      clientId,
       cut: () => abortResponseIn(request.hono),
     });
     const response = stream.response();
     // Any page may link here, and a browser tab that shows the stream calls nobody.
     const calls = query.calls === true && request.header('sec-fetch-mode') !== 'navigate';
     if (query.service !== undefined && calls && this.#streams.has(stream)) {
-      const self = { client: '', address: holder.address };
+      const self = { client: '', address: sourceOf(request.hono) ?? '' };
       const service = { ns: namespaceOf(request), name: query.service };
       this.#streams.set(stream, this.#observers.add(service, self, undefined, stream));
     }

@@ -21,7 +21,7 @@ import type { RawData, WebSocket } from 'ws';
 import { socketToken } from '../../http/credentials.ts';
 import { streamCaller } from '../../http/http-caller.ts';
 import { badRequest, problemOf } from '../../http/problem-details.ts';
-import { holderOf } from '../../http/request-body.ts';
+import { clientIdOf } from '../../http/request-body.ts';
 import { textFrame } from '../../outbox/framing.ts';
 import { Outbox, type Outboxes } from '../../outbox/outbox.ts';
 import type { ClusterWatch } from '../context/cluster-state.ts';
@@ -95,17 +95,17 @@ export class WsSession {
     this.#deps = deps;
     this.#context = deps.context;
     this.#ws = ws;
-    const holder = holderOf(request);
+    const clientId = clientIdOf(request);
     this.#outbox = new Outbox(deps.outboxes, request.socket, {
       limitBytes: this.#context.limits.bufferedBytes,
       onRoom: () => this.#onRoom(),
       isOpen: () => ws.readyState === ws.OPEN,
-      client: { budget: this.#context.budget, holder },
+      client: { budget: this.#context.budget, clientId },
     });
-    this.#earlyShare = this.#context.budget.share(holder, () =>
+    this.#earlyShare = this.#context.budget.share(clientId, () =>
       this.#close(CloseCode.LATER, 'too many requests'),
     );
-    this.#self = { client: '', address: holder.address };
+    this.#self = { client: '', address: request.socket.remoteAddress ?? '' };
     this.#heardAtMs = this.#context.clock.nowMs();
     this.#token = socketToken(request);
     this.#hooks = {
@@ -113,7 +113,7 @@ export class WsSession {
       cluster: deps.cluster,
       outbox: this.#outbox,
       turns: new Limiter(1),
-      holder,
+      clientId,
       call: () => this.#call(),
       onProgress: (id, rev) => this.#progressed(id, rev),
       onEnded: (id) => this.#forget(id, true),
@@ -204,7 +204,7 @@ export class WsSession {
     this.#state = 'welcoming';
     const context = this.#context;
     try {
-      const caller = streamCaller(this.#hooks.holder, () => this.#ended());
+      const caller = streamCaller(this.#hooks.clientId, () => this.#ended());
       const { header } = await context.api.status({ ...context.leaderlessCall(this.#call()), caller });
       if (this.#ended()) return;
       this.#epoch = context.epochOf(header);
@@ -236,7 +236,7 @@ export class WsSession {
   }
 
   #call(): CallOptions {
-    return this.#context.callOptions(undefined, this.#token, undefined, this.#hooks.holder.address);
+    return this.#context.callOptions(undefined, this.#token, undefined, this.#self.address);
   }
 
   #ended(): boolean {
@@ -275,7 +275,7 @@ export class WsSession {
     const { clock, limits } = this.#context;
     this.#isRenewing = true;
     try {
-      const call = { caller: streamCaller(this.#hooks.holder, () => this.#ended()), ...this.#call() };
+      const call = { caller: streamCaller(this.#hooks.clientId, () => this.#ended()), ...this.#call() };
       const { results, revision } = await this.#deps.renewals.renew(ids, lingerMs, call);
       if (this.#ended()) return;
       const named = results.map(({ id, ttl, problem }) => ({

@@ -1,5 +1,5 @@
 /** The subscriptions of a WebSocket, with their credit-based flow control. */
-import type { Holder, Limiter } from '@muster/admission';
+import type { ClientId, Limiter } from '@muster/admission';
 import {
   type ClusterState,
   encodeFrame,
@@ -42,7 +42,7 @@ export type SessionHooks = {
   readonly cluster: ClusterWatch;
   readonly outbox: Outbox;
   readonly turns: Limiter;
-  readonly holder: Holder;
+  readonly clientId: ClientId;
   /** Returns call options with the client's latest token. */
   call(): CallOptions;
   onProgress(id: string, rev: number): void;
@@ -153,8 +153,8 @@ class KeySubscription implements SocketSubscription, FeedSink {
     return this.#hooks.turns;
   }
 
-  get holder(): Holder {
-    return this.#hooks.holder;
+  get clientId(): ClientId {
+    return this.#hooks.clientId;
   }
 
   get hasRoom(): boolean {

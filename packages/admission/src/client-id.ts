@@ -1,0 +1,54 @@
+/**
+ * Identifies the client for whom work is done or memory is held. Every queue, quota and budget divides first by
+ * `address` and then by `connection`, because a proxy's clients share an address and connections are cheap.
+ */
+export type ClientId = {
+  /** The result of `clientAddress`. It is empty for a Unix socket, and absent for the server's own work. */
+  readonly address?: string | undefined;
+  readonly connection: unknown;
+  /** True once the client has gone or has been evicted from the memory budget. */
+  readonly aborted?: boolean;
+  /** A fair queue treats each lane of an address as a client of its own, so work in one does not wait for another. */
+  readonly lane?: Lane | undefined;
+};
+
+/** The kinds of a client's work that must not wait for its ordinary requests, or must not delay them. */
+export type Lane = 'accept' | 'handshake' | 'bulk' | 'reset' | 'close' | 'health' | 'known-user';
+
+/** Returns an IPv4 address as it is, and the /64 network of an IPv6 address, since one host can use all of that. */
+export function clientAddress(ip = ''): string {
+  if (!ip.includes(':') || ip.includes('.')) return ip;
+  const [head = '', tail] = ip.split('::');
+  const groups = head === '' ? [] : head.split(':');
+  const rest = tail ? tail.split(':') : [];
+  const zeros = Array<string>(Math.max(0, 8 - groups.length - rest.length)).fill('0');
+  return `${[...groups, ...zeros, ...rest].slice(0, 4).join(':')}::/64`;
+}
+
+const byConnection = new WeakMap<object, ClientId>();
+
+/** Returns a connection's client. It is computed once, so it stays the same after the socket has closed. */
+export function identifyClient(
+  socket: { readonly remoteAddress?: string | undefined },
+  connection: object = socket,
+): ClientId {
+  let client = byConnection.get(connection);
+  if (client === undefined) {
+    client = { address: clientAddress(socket.remoteAddress), connection };
+    byConnection.set(connection, client);
+  }
+  return client;
+}
+
+/** Returns the same client in another lane. */
+export function inLane({ address, connection }: ClientId, lane: Lane | undefined): ClientId {
+  return { address, connection, lane };
+}
+
+/** Returns the address that a call counts against, or `undefined` if it is the server's own. `source` is an IP address. */
+export function addressOf(call: {
+  readonly caller?: ClientId | undefined;
+  readonly source?: string | undefined;
+}): string | undefined {
+  return call.caller?.address ?? (call.source === undefined ? undefined : clientAddress(call.source));
+}
