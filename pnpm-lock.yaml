@@ -35,6 +35,9 @@ importers:
       '@muster/contract':
         specifier: workspace:*
         version: link:../../packages/contract
+      '@muster/daemon':
+        specifier: workspace:*
+        version: link:../../packages/daemon
       '@muster/disk':
         specifier: workspace:*
         version: link:../../packages/disk

@@ -104,6 +104,10 @@ const EXCEPTIONS = new Set([
   'packages/disk member:decodeRaftMeta',
   'packages/disk member:encodeRaftMeta',
   'apps/cli http-server:NodeClock', // the registry's writer needs a clock
+  // It reads the values of its flags as the servers do.
+  'apps/cli daemon:BadValue',
+  'apps/cli daemon:parseBoolean',
+  'apps/cli daemon:parseNames',
   'apps/cli sdk:Balancer', // says which instances the SDK would call, and why
 ]);
 

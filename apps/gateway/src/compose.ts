@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import { misused } from '@muster/daemon/command-line';
 import { clientPolicyOf } from '@muster/daemon/flags';
 import { createRuntime, openFrontend } from '@muster/daemon/frontend';
 import type { Logger } from '@muster/daemon/logger';
@@ -13,7 +14,7 @@ import {
 import { ClientPort, TlsIdentity } from '@muster/http-server';
 import { fitHeapEvenly } from '@muster/http-server/heap';
 import { createConcurrency } from '@muster/kv';
-import { type FlagValues, misused } from './flags.ts';
+import type { FlagValues } from './flags.ts';
 import { countsFor, Upstream } from './upstream.ts';
 
 /** The time for clients to connect elsewhere. Each client adds a millisecond, so that they do not all come at once. */

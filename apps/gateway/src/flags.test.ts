@@ -51,8 +51,10 @@ test('what cannot be read is refused, and says where it came from', () => {
     );
   refused(/--bogus/, ['--bogus']);
   refused(/--max-txn-ops/, ['--max-txn-ops=7']);
-  refused(/unexpected argument|positional/i, ['here']);
+  refused(/'here' is not a valid flag/, ['here']);
   refused(/"soon" for --dial-timeout: expected a duration/, ['--dial-timeout=soon']);
+  refused(/"-1s" for --dial-timeout: expected a duration/, ['--dial-timeout=-1s']);
+  refused(/flag needs an argument: -user/, ['--user']);
   refused(/"0" for MUSTER_GATEWAY_MAX_SOCKETS: expected a whole number/, [], {
     MUSTER_GATEWAY_MAX_SOCKETS: '0',
   });

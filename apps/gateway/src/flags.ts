@@ -1,30 +1,26 @@
 /** One table of flags drives parsing, environment variables and `--help`. */
-import { parseArgs } from 'node:util';
-import { parseDurationMs } from '@muster/contract';
 import {
-  BadValue,
-  CLIENT_FLAGS,
   type Flag,
   flag,
+  misused,
+  parseValue,
+  scanArguments,
+  type ValuesOf,
+  variableOf,
+} from '@muster/daemon/command-line';
+import {
+  BadValue,
   parseBoolean,
+  parseDuration,
   parseNames,
   parseOneOf,
   parsePositive,
+  parsePositiveDuration,
   parseText,
-  TIMER_MS_MAX,
-  type ValuesOf,
-  withoutPassword,
-} from '@muster/daemon/flags';
-import { StartRefused } from '@muster/http-server/start-refused';
+} from '@muster/daemon/flag-values';
+import { CLIENT_FLAGS } from '@muster/daemon/flags';
 
-/** A mistake on the command line ends the program with status 2. */
-export const misused = (message: string) => new StartRefused(message, { exitCode: 2 });
-
-function duration(value: string): number {
-  const ms = value === '0' ? 0 : parseDurationMs(value);
-  if (ms === undefined) throw new BadValue('expected a duration such as 250ms, 5s, 1m or 0');
-  return Math.min(ms, TIMER_MS_MAX);
-}
+const duration = (text: string): number => (parseDuration(text) === 0 ? 0 : parsePositiveDuration(text));
 
 function listenUrls(value: string): readonly string[] {
   const urls = parseNames(value);
@@ -78,26 +74,29 @@ export type CommandLine =
   | { readonly action: 'version' }
   | { readonly action: 'run'; readonly values: FlagValues };
 
-const variableOf = (name: string): string => `MUSTER_GATEWAY_${name.toUpperCase().replaceAll('-', '_')}`;
+const PREFIX = 'MUSTER_GATEWAY';
+const TABLE = new Map<string, Flag>(Object.entries(FLAGS));
+
+const takesValue = (name: string) => TABLE.has(name) && TABLE.get(name)?.parse !== parseBoolean;
+const seeHelp = (message: string) => misused(`${message}\nSee 'musterd gateway --help'.`);
 
 /** Flags override variables (`MUSTER_GATEWAY_LISTEN_URLS`), which override defaults. Throws `StartRefused`. */
 export function readCommandLine(args: readonly string[], env: NodeJS.ProcessEnv): CommandLine {
-  const given = parsed(args);
-  if (given.help) return { action: 'help' };
-  if (given.version) return { action: 'version' };
+  const given = new Map(scanArguments(args, takesValue, seeHelp));
+  if (given.has('help')) return { action: 'help' };
+  if (given.has('version')) return { action: 'version' };
+  for (const name of given.keys())
+    if (!TABLE.has(name)) throw seeHelp(`flag provided but not defined: --${name}`);
   const values: Record<string, unknown> = {};
-  for (const [name, { fallback, parse }] of Object.entries<Flag<unknown>>(FLAGS)) {
-    const variable = env[variableOf(name)];
-    const fromEnv = variable === undefined || variable === '' ? undefined : variable;
-    const chosen = given[name] ?? fromEnv ?? fallback;
-    const source = given[name] !== undefined ? `--${name}` : variableOf(name);
-    try {
-      values[name] = parse(chosen === true ? 'true' : String(chosen));
-    } catch (error) {
-      if (!(error instanceof BadValue)) throw error;
-      const shown = JSON.stringify(withoutPassword(String(chosen)));
-      throw misused(`invalid value ${shown} for ${source}: ${error.explanation}`);
-    }
+  for (const [name, one] of TABLE) {
+    const variable = variableOf(PREFIX, name);
+    const source = given.has(name) ? `--${name}` : variable;
+    values[name] = parseValue(
+      one,
+      given.get(name) ?? (env[variable] || one.fallback),
+      (shown, { explanation }) =>
+        misused(`invalid value ${JSON.stringify(shown)} for ${source}: ${explanation}`),
+    );
   }
   refuseUnusedTlsFlags(values as FlagValues);
   return { action: 'run', values: values as FlagValues };
@@ -117,30 +116,12 @@ function refuseUnusedTlsFlags(values: FlagValues): void {
   }
 }
 
-function parsed(args: readonly string[]): { readonly [name: string]: string | boolean | undefined } {
-  const options: Record<string, { type: 'string' | 'boolean' }> = {
-    help: { type: 'boolean' },
-    version: { type: 'boolean' },
-  };
-  for (const name of Object.keys(FLAGS)) options[name] = { type: 'string' };
-  // A boolean flag needs no value, as in etcd.
-  const bare = Object.entries<Flag<unknown>>(FLAGS).filter(([, { parse }]) => parse === parseBoolean);
-  const whole = args.map((arg) => (bare.some(([name]) => arg === `--${name}`) ? `${arg}=true` : arg));
-  try {
-    return parseArgs({ args: whole, options, strict: true, allowPositionals: false }).values;
-  } catch (error) {
-    throw misused(`${(error as Error).message}\nSee 'musterd gateway --help'.`);
-  }
-}
-
 export function helpText(): string {
-  const lines = Object.entries<Flag<unknown>>(FLAGS).map(
-    ([name, { fallback, help }]) => `  --${name} '${fallback}'\n    ${help}\n`,
-  );
+  const lines = [...TABLE].map(([name, { fallback, help }]) => `  --${name} '${fallback}'\n    ${help}\n`);
   return `Usage: musterd gateway [flags]
 
 Serves Muster's REST, WebSocket and JSON interfaces in front of any etcd v3 cluster.
-Every flag is also read from the environment, such as ${variableOf('listen-urls')}.
+Every flag is also read from the environment, such as ${variableOf(PREFIX, 'listen-urls')}.
 
 ${lines.join('')}  --help, --version
 `;

@@ -3,6 +3,7 @@
 import { readFileSync } from 'node:fs';
 import type { Clock, Timer } from '@muster/base';
 import { isAuthError } from '@muster/contract';
+import { misused } from '@muster/daemon/command-line';
 import type { Logger } from '@muster/daemon/logger';
 import {
   CLIENT_LIMITS,
@@ -15,7 +16,7 @@ import { turnsAtMember, type VersionInfo } from '@muster/gateway';
 import { tlsReason } from '@muster/http-server';
 import { fitHeap, fitHeapSteeply, heapMib } from '@muster/http-server/heap';
 import { StartRefused } from '@muster/http-server/start-refused';
-import { type FlagValues, misused } from './flags.ts';
+import type { FlagValues } from './flags.ts';
 
 /** The interval between status requests to the cluster. */
 const LOOK_MS = 5_000;

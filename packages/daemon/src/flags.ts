@@ -1,4 +1,5 @@
-/** Flag parsers, and the flags that both programs have. Error messages follow etcd and Go's flag package. */
+/** The flags that both programs have. */
+
 import {
   DEFAULT_LIMITS,
   defaultClientBytes,
@@ -7,61 +8,8 @@ import {
   normalOrigin,
 } from '@muster/gateway';
 import { fitHeap } from '@muster/http-server/heap';
-
-/** A flag's value is invalid. The message is the part after `invalid value "x" for flag -y: `. */
-export class BadValue extends Error {
-  override readonly name = 'BadValue';
-  /** Says more than Go's "parse error", for a program that need not repeat etcd's wording. */
-  readonly explanation: string;
-
-  constructor(message: string, explanation = message) {
-    super(message);
-    this.explanation = explanation;
-  }
-}
-
-/** Go's message for booleans differs from that for everything else. */
-export class BadBoolean extends BadValue {}
-
-/** Longer timeouts are cut to this, which is 12 days. Node's timers fire at once if they are set to over twice as much. */
-export const TIMER_MS_MAX = 2 ** 30;
-
-export type Parser<T> = (text: string) => T;
-
-const INT = /^[+-]?\d+$/;
-const UINT = /^\d+$/;
-
-export function parseText(text: string): string {
-  return text;
-}
-
-export function parseBoolean(text: string): boolean {
-  if (['1', 't', 'T', 'true', 'TRUE', 'True'].includes(text)) return true;
-  if (['0', 'f', 'F', 'false', 'FALSE', 'False'].includes(text)) return false;
-  throw new BadBoolean('parse error', 'expected true or false');
-}
-
-/** Accepts safe integers only, although etcd's range is wider. */
-export function parseInteger(text: string): number {
-  if (!INT.test(text)) throw new BadValue('parse error', 'expected a whole number');
-  return inRange(Number(text));
-}
-
-export function parseUnsigned(text: string): number {
-  if (!UINT.test(text)) throw new BadValue('parse error', 'expected a whole number');
-  return inRange(Number(text));
-}
-
-export function parsePositive(text: string): number {
-  const value = parseUnsigned(text);
-  if (value === 0) throw new BadValue('expected a whole number above 0');
-  return value;
-}
-
-function inRange(value: number): number {
-  if (!Number.isSafeInteger(value)) throw new BadValue('value out of range');
-  return value;
-}
+import { type Flag, flag, type ValuesOf } from './command-line.ts';
+import { BadValue, parseNames, parsePositive, parseUnsigned } from './flag-values.ts';
 
 /** Parses comma-separated origins, or `*`, and normalises them as browsers do. */
 function parseOrigins(text: string): string[] {
@@ -88,39 +36,6 @@ function parseRedisUrl(text: string): string {
     );
   return text;
 }
-
-/** Accepts one of `choices`. The error lists them. */
-export function parseOneOf<const T extends string>(choices: readonly T[]): Parser<T> {
-  return (text) => {
-    const choice = choices.find((one) => one === text);
-    if (choice === undefined) throw new BadValue(`expected one of ${choices.join(', ')}`);
-    return choice;
-  };
-}
-
-/** Splits at commas, trims the items and drops empty ones. */
-export function parseNames(text: string): string[] {
-  return text
-    .split(',')
-    .map((name) => name.trim())
-    .filter((name) => name !== '');
-}
-
-/** Hides the credentials of a URL, because a rejected value is printed and logged. */
-export function withoutPassword(text: string): string {
-  return text.replace(/.*@/s, '…@');
-}
-
-/** `fallback` is the default, written as a user would type it. */
-export type Flag<T> = { readonly parse: Parser<T>; readonly fallback: string; readonly help: string };
-
-export type ValuesOf<Table> = { readonly [K in keyof Table]: Table[K] extends Flag<infer T> ? T : never };
-
-export const flag = <T>(parse: Parser<T>, fallback: string, help: string): Flag<T> => ({
-  parse,
-  fallback,
-  help,
-});
 
 /** A limit on things that clients hold open. Its default follows the heap, but a given value is taken as it is. */
 const countFlag = (usual: number, help: string): Flag<number> =>

@@ -1,3 +1,4 @@
+import { BadValue, parseBoolean, parseNames } from '@muster/daemon/flag-values';
 import { type Duration, parseDuration } from './duration.ts';
 
 /** A flag's definition. `fallback` is its default value. */
@@ -17,28 +18,15 @@ export type FlagValues<F extends Flags> = { readonly [K in keyof F]: F[K] extend
 
 type Extra = Pick<Flag, 'short' | 'file' | 'choices'>;
 
-/** The reason a flag's text was refused, as Go's strconv words it. */
-export class BadFlagValue extends Error {}
-
-const BOOLEANS = new Map([
-  ...['1', 't', 'T', 'TRUE', 'true', 'True'].map((text) => [text, true] as const),
-  ...['0', 'f', 'F', 'FALSE', 'false', 'False'].map((text) => [text, false] as const),
-]);
-
 export function bool(help: string, fallback = false, extra: Extra = {}): Flag<boolean> {
-  return {
-    kind: 'bool',
-    fallback,
-    help,
-    ...extra,
-    parse: (text) => {
-      const value = BOOLEANS.get(text);
-      if (value === undefined) {
-        throw new BadFlagValue(`strconv.ParseBool: parsing ${JSON.stringify(text)}: invalid syntax`);
-      }
-      return value;
-    },
+  const parse = (text: string) => {
+    try {
+      return parseBoolean(text);
+    } catch {
+      throw new BadValue(`strconv.ParseBool: parsing ${JSON.stringify(text)}: invalid syntax`);
+    }
   };
+  return { kind: 'bool', fallback, help, ...extra, parse };
 }
 
 export function string(help: string, fallback = '', extra: Extra = {}): Flag<string> {
@@ -53,7 +41,7 @@ export function int(help: string, fallback = 0): Flag<number> {
 function parseIntFlag(text: string): number {
   const parsed = parseSafeInt(text);
   if (typeof parsed === 'number') return parsed;
-  throw new BadFlagValue(parsed.reason);
+  throw new BadValue(parsed.reason);
 }
 
 /** As Go's ParseInt(text, 10, 64), narrowed to what a revision or a count can be. */
@@ -74,7 +62,7 @@ export function duration(help: string, fallback: string): Flag<Duration> {
     help,
     parse: (text) => {
       const value = parseDuration(text);
-      if (value === undefined) throw new BadFlagValue(`time: invalid duration ${JSON.stringify(text)}`);
+      if (value === undefined) throw new BadValue(`time: invalid duration ${JSON.stringify(text)}`);
       return value;
     },
   };
@@ -82,14 +70,5 @@ export function duration(help: string, fallback: string): Flag<Duration> {
 
 /** A comma-separated list. Empty items are ignored. */
 export function strings(help: string, fallback: readonly string[] = []): Flag<readonly string[]> {
-  return {
-    kind: 'strings',
-    fallback,
-    help,
-    parse: (text) =>
-      text
-        .split(',')
-        .map((part) => part.trim())
-        .filter((part) => part !== ''),
-  };
+  return { kind: 'strings', fallback, help, parse: parseNames };
 }

@@ -1,6 +1,7 @@
+import { BadValue } from '@muster/daemon/flag-values';
 import { Failure } from '../process/failure.ts';
 import type { Duration } from './duration.ts';
-import { BadFlagValue, bool, duration, type FlagValues, string, strings } from './flag.ts';
+import { bool, duration, type FlagValues, string, strings } from './flag.ts';
 
 export const FORMATS = ['simple', 'fields', 'json', 'protobuf', 'table'] as const;
 export type Format = (typeof FORMATS)[number];
@@ -78,7 +79,7 @@ export function withEnvironment(
       try {
         merged[name] = flag.parse(text);
       } catch (error) {
-        if (!(error instanceof BadFlagValue)) throw error;
+        if (!(error instanceof BadValue)) throw error;
         const shown = SECRETS.has(name) ? '' : ` ${JSON.stringify(text)}`;
         throw new Failure(`invalid value${shown} for ${variable}: ${error.message}`);
       }

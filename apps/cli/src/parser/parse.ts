@@ -1,5 +1,6 @@
 import { nearest } from '@muster/base';
-import { BadFlagValue, bool, type Flag, type Flags } from '../flags/flag.ts';
+import { BadValue } from '@muster/daemon/flag-values';
+import { bool, type Flag, type Flags } from '../flags/flag.ts';
 import { Exit, Failure } from '../process/failure.ts';
 import { type Command, type Group, isGroup, type Verb } from './command.ts';
 
@@ -146,7 +147,7 @@ class LineParser {
       const joined = flag.kind === 'strings' && Array.isArray(before);
       this.#texts.set(name, joined ? [...(before as string[]), ...(value as string[])] : value);
     } catch (error) {
-      if (!(error instanceof BadFlagValue)) throw error;
+      if (!(error instanceof BadValue)) throw error;
       throw this.#refused(
         `invalid argument ${JSON.stringify(text)} for "${shown}" flag: ${(error as Error).message}`,
       );

@@ -1,19 +1,13 @@
 /** Parses arguments by the rules of Go's flag package, and environment variables by etcd's. */
 
 import { nearest } from '@muster/base';
-import { BadBoolean, BadValue, withoutPassword } from '@muster/daemon/flags';
+import { misused, parseValue, scanArguments } from '@muster/daemon/command-line';
+import { BadBoolean, parseBoolean } from '@muster/daemon/flag-values';
 import { StartRefused } from '@muster/http-server/start-refused';
 import { readConfigFile } from './config-file.ts';
-import { FLAGS, type FlagName, type FlagValues, FORMER_NAMES, type MemberFlag } from './flag-table.ts';
-import {
-  envOf,
-  helpText,
-  IGNORED,
-  IGNORED_BOOLEANS,
-  knownNames,
-  PROGRAM,
-  REFUSED,
-} from './unsupported-flags.ts';
+import { envOf, FLAGS, type FlagName, type FlagValues, FORMER_NAMES, type MemberFlag } from './flag-table.ts';
+import { helpText, PROGRAM } from './help.ts';
+import { IGNORED, IGNORED_BOOLEANS, REFUSED } from './unsupported-flags.ts';
 
 export { StartRefused };
 
@@ -38,36 +32,30 @@ export function readCommandLine(argv: readonly string[], env: Environment): Comm
   const asksForText = texts.has('help') || texts.has('version');
   if (file !== undefined && file !== '' && !asksForText) return readFile(file);
   const values: Record<string, unknown> = {};
-  const given = new Set<FlagName>();
   for (const [name, text] of texts) {
-    values[name] = parse(name, text, (shown, error) =>
+    values[name] = parseValue(FLAGS[name], text, (shown, error) =>
       error instanceof BadBoolean
         ? misused(`invalid boolean value "${text}" for -${name}: ${error.message}`)
         : misused(`invalid value "${shown}" for flag -${name}: ${error.message}`),
     );
-    given.add(name);
   }
   for (const [variable, name] of variablesOf()) {
     const text = env[variable];
     if (text === undefined || text === '' || name === 'version' || name === 'help') continue;
-    if (given.has(name)) {
+    if (Object.hasOwn(values, name)) {
       warnings.push(`environment variable ${variable} is shadowed by flag --${name}`);
     } else {
-      values[name] = parse(name, text, (shown, { message }) =>
+      values[name] = parseValue(FLAGS[name], text, (shown, { message }) =>
         refused(`invalid value "${shown}" for ${variable}: ${message}`),
       );
-      given.add(name);
     }
   }
   checkVariables(env, warnings);
-  return finished(values, given, warnings);
+  return finished(values, warnings);
 }
 
-function finished(
-  values: Record<string, unknown>,
-  given: ReadonlySet<FlagName>,
-  warnings: string[],
-): CommandLine {
+function finished(values: Record<string, unknown>, warnings: string[]): CommandLine {
+  const given = new Set(Object.keys(values) as FlagName[]);
   for (const [name, one] of Object.entries<MemberFlag<unknown>>(FLAGS)) {
     if (!given.has(name as FlagName)) values[name] = one.parse(one.fallback);
   }
@@ -80,24 +68,22 @@ function readFile(path: string): CommandLine {
     `Loading server configuration from ${JSON.stringify(path)}. Other configuration command line flags and environment variables will be ignored if provided.`,
   ];
   const values: Record<string, unknown> = {};
-  const given = new Set<FlagName>();
   for (const [key, text] of readConfigFile(path)) {
     const name = tableName(key);
     if (name !== undefined) {
-      values[name] = parse(name, text, (shown, { message }) => {
+      values[name] = parseValue(FLAGS[name], text, (shown, { message }) => {
         const problem = `invalid value ${JSON.stringify(shown)} for ${key}: ${message}`;
         return new StartRefused(`error verifying flags, ${path}: ${problem}`);
       });
-      given.add(name);
     } else if (Object.hasOwn(REFUSED, key)) {
       if (text !== '') throw refusedFor(`${path}: ${key}`, REFUSED[key] as string);
     } else if (Object.hasOwn(IGNORED, key)) {
       warnings.push(`${path}: ${key} has no effect here: ${IGNORED[key]}`);
     } else {
-      warnings.push(`${path}: ${key} is not known${suggestion(key, '')}`);
+      warnings.push(`${path}: ${key} is not known${suggestion(key, '; did you mean ')}`);
     }
   }
-  return finished(values, given, warnings);
+  return finished(values, warnings);
 }
 
 /** Resolves a current or former flag name to the current one. */
@@ -112,56 +98,30 @@ function variablesOf(): readonly (readonly [string, FlagName])[] {
     ...Object.entries<MemberFlag<unknown>>(FLAGS).map(
       ([name, one]) => [envOf(name, one.own), name as FlagName] as const,
     ),
-    ...Object.entries(FORMER_NAMES).map(([former, name]) => [envOf(former, false), name] as const),
+    ...Object.entries(FORMER_NAMES).map(([former, name]) => [envOf(former), name] as const),
   ];
 }
 
-/** Go stops at the first argument that is not a flag; etcd refuses it. The last of a repeated flag counts. */
+/** The last of a repeated flag counts. */
 function readArguments(argv: readonly string[], warnings: string[]): Source {
   const texts = new Map<FlagName, string>();
-  for (let i = 0; i < argv.length; i++) {
-    const argument = argv[i] as string;
-    if (argument === '--' || !argument.startsWith('-') || argument === '-') {
-      const extra = argument === '--' ? argv[i + 1] : argument;
-      if (extra === undefined) break;
-      throw refused(`'${extra}' is not a valid flag`);
-    }
-    const body = argument.replace(/^--?/, '');
-    if (body === '' || body.startsWith('-') || body.startsWith('=')) {
-      throw misused(`bad flag syntax: ${argument}`);
-    }
-    const equals = body.indexOf('=');
-    const name = equals < 0 ? body : body.slice(0, equals);
-    const takesNext = equals < 0 && !isBoolean(name);
-    if (takesNext && i + 1 >= argv.length && isKnown(name)) throw misused(`flag needs an argument: -${name}`);
-    const text = equals >= 0 ? body.slice(equals + 1) : takesNext ? (argv[++i] as string) : 'true';
-    if (name === 'h') texts.set('help', 'true');
-    else if (tableName(name) !== undefined) texts.set(tableName(name) as FlagName, text);
+  for (const [name, text] of scanArguments(argv, takesValue, refused)) {
+    if (tableName(name) !== undefined) texts.set(tableName(name) as FlagName, text);
     else if (Object.hasOwn(IGNORED, name))
       warnings.push(`flag --${name} has no effect here: ${IGNORED[name]}`);
     else if (Object.hasOwn(REFUSED, name)) throw refusedFor(`flag --${name}`, REFUSED[name] as string);
-    else throw misused(`flag provided but not defined: -${name}`, suggestion(name, '--'));
+    else throw misused(`flag provided but not defined: -${name}`, suggestion(name, 'Did you mean --'));
   }
   return texts;
 }
 
-function isKnown(name: string): boolean {
-  return tableName(name) !== undefined || Object.hasOwn(IGNORED, name) || Object.hasOwn(REFUSED, name);
-}
+/** All flag names, including former, ignored and refused ones. */
+const KNOWN_NAMES = [FLAGS, FORMER_NAMES, IGNORED, REFUSED].flatMap((table) => Object.keys(table));
 
-function isBoolean(name: string): boolean {
+function takesValue(name: string): boolean {
   const known = tableName(name);
-  if (known !== undefined) return FLAGS[known].boolean;
-  return !isKnown(name) || IGNORED_BOOLEANS.has(name);
-}
-
-/** Parses a value. `refusal` words the error, which differs for flags, variables and files. */
-function parse(name: FlagName, text: string, refusal: (shown: string, error: BadValue) => Error): unknown {
-  try {
-    return FLAGS[name].parse(text);
-  } catch (error) {
-    throw error instanceof BadValue ? refusal(withoutPassword(text), error) : error;
-  }
+  if (known !== undefined) return FLAGS[known].parse !== parseBoolean;
+  return KNOWN_NAMES.includes(name) && !IGNORED_BOOLEANS.has(name);
 }
 
 /** These variables have a member's prefix but are not flags, and cause no warning. */
@@ -185,8 +145,8 @@ const SECRET = /PASSWORD|SECRET|TOKEN|KEY/;
 /** Warns about unknown variables, as etcd does, and refuses those of unsupported flags. */
 function checkVariables(env: Environment, warnings: string[]): void {
   const known = new Set(variablesOf().map(([variable]) => variable));
-  const refused = new Map(Object.entries(REFUSED).map(([name, why]) => [envOf(name, false), why]));
-  const idle = new Map(Object.entries(IGNORED).map(([name, why]) => [envOf(name, false), why]));
+  const refused = new Map(Object.entries(REFUSED).map(([name, why]) => [envOf(name), why]));
+  const idle = new Map(Object.entries(IGNORED).map(([name, why]) => [envOf(name), why]));
   for (const [name, text] of Object.entries(env)) {
     if (!/^(ETCD|MUSTER)_/.test(name) || text === undefined || text === '') continue;
     if (known.has(name) || FOREIGN_VARIABLES.has(name)) continue;
@@ -200,14 +160,9 @@ function refusedFor(what: string, why: string): StartRefused {
   return new StartRefused(`${what} is not supported: ${why}`);
 }
 
-function suggestion(name: string, dashes: string): string {
-  const near = nearest(name, knownNames());
-  return near === undefined ? '' : `; did you mean ${dashes}${near}?`;
-}
-
-/** A syntax error prints the usage and exits with status 2, as in Go. */
-function misused(message: string, hint = ''): StartRefused {
-  return new StartRefused(message, { exitCode: 2, usage: true, hint: hint.replace(/^; d/, 'D') });
+function suggestion(name: string, opening: string): string {
+  const near = nearest(name, KNOWN_NAMES);
+  return near === undefined ? '' : `${opening}${near}?`;
 }
 
 function refused(message: string): StartRefused {

@@ -1,9 +1,9 @@
 /** Reads `--config-file`. Its YAML keys are flag names, except for etcd's two TLS sections. */
 import { readFileSync } from 'node:fs';
+import { parseDuration, parsePositiveDuration } from '@muster/daemon/flag-values';
 import { StartRefused } from '@muster/http-server/start-refused';
 import { parseDocument } from 'yaml';
 import { FLAGS, type FlagName } from './flag-table.ts';
-import { parseDuration, parsePositiveDuration } from './flag-values.ts';
 
 /** Maps the keys of `client-transport-security` and `peer-transport-security` to flags. */
 const SECURITY: Readonly<Record<string, Readonly<Record<string, string>>>> = {

@@ -6,8 +6,9 @@ import { StartRefused } from '@muster/http-server/start-refused';
 import { temporaryDirectory } from '../../../../test/support/at-exit.ts';
 import { readCommandLine, refusalText } from './command-line.ts';
 import { type Config, configOf } from './config.ts';
-import { FLAGS, FORMER_NAMES, type MemberFlag } from './flag-table.ts';
-import { envOf, helpText, IGNORED, IGNORED_BOOLEANS, REFUSED as REFUSED_NAMES } from './unsupported-flags.ts';
+import { envOf, FLAGS, FORMER_NAMES, type MemberFlag } from './flag-table.ts';
+import { helpText } from './help.ts';
+import { IGNORED, IGNORED_BOOLEANS, REFUSED as REFUSED_NAMES } from './unsupported-flags.ts';
 
 const CLIENTS = '--listen-client-urls=http://127.0.0.1:21410 --advertise-client-urls=http://127.0.0.1:21410';
 

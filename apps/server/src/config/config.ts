@@ -1,6 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import { goDurationMs } from '@muster/base';
-import { BadValue, type ClientPolicy, clientPolicyOf, parseUnsigned } from '@muster/daemon/flags';
+import { BadValue, parseUnsigned } from '@muster/daemon/flag-values';
+import { type ClientPolicy, clientPolicyOf } from '@muster/daemon/flags';
 import type { Level } from '@muster/daemon/logger';
 import { DEFAULT_LIMITS, type GatewayLimits, gatewayLimits } from '@muster/gateway';
 import { fitHeapEvenly } from '@muster/http-server/heap';

@@ -1,25 +1,6 @@
 /** Parses the values of flags that only a member has. Error messages follow etcd and Go's flag package. */
 import { BlockList, isIP } from 'node:net';
-import { goDurationMs } from '@muster/base';
-import { BadValue, type Parser, parseBoolean, parseNames, TIMER_MS_MAX } from '@muster/daemon/flags';
-
-/** Returns milliseconds, including fractions. */
-export function parseDuration(text: string): number {
-  const value = goDurationMs(text);
-  if (value === undefined) throw new BadValue('parse error');
-  return value;
-}
-
-/** Returns whole milliseconds, rounded up, and at most `TIMER_MS_MAX`. */
-export function parsePositiveDuration(text: string): number {
-  const value = parseDuration(text);
-  if (value <= 0) throw new BadValue('expected a duration above 0, such as 30s');
-  if (value > Number.MAX_SAFE_INTEGER) throw new BadValue('value out of range');
-  return Math.ceil(Math.min(value, TIMER_MS_MAX));
-}
-
-/** Like `parseDuration`, for a flag that sets one of Node's timers. */
-export const parseDelay = (text: string): number => Math.min(parseDuration(text), TIMER_MS_MAX);
+import { BadValue, type Parser, parseBoolean, parseNames } from '@muster/daemon/flag-values';
 
 /** Parses comma-separated listen or advertise URLs and sorts them, as etcd does. */
 export function parseUrls(text: string): string[] {

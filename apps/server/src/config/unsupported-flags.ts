@@ -1,5 +1,4 @@
-/** Lists the etcd flags that Muster ignores or refuses, and builds the help text. */
-import { FLAG_GROUPS, FLAGS, FORMER_NAMES, type MemberFlag } from './flag-table.ts';
+/** Lists the etcd flags that Muster ignores or refuses. */
 
 /** These etcd flags are accepted so that existing configurations work. Each entry says why it has no effect. */
 export const IGNORED: Readonly<Record<string, string>> = {
@@ -98,45 +97,3 @@ export const REFUSED: Readonly<Record<string, string>> = {
   'discovery-user': NO_DISCOVERY,
   'discovery-password': NO_DISCOVERY,
 };
-
-/** Lists all flag names, including former, ignored and refused ones. */
-export function knownNames(): readonly string[] {
-  return [FLAGS, FORMER_NAMES, IGNORED, REFUSED].flatMap((table) => Object.keys(table));
-}
-
-/** The environment variable of a flag. */
-export function envOf(name: string, isOwn: boolean): string {
-  return `${isOwn ? 'MUSTER' : 'ETCD'}_${name.toUpperCase().replaceAll('-', '_')}`;
-}
-
-/** The program's name, unless another program embeds it. */
-export const PROGRAM = 'muster-server';
-
-export function helpText(program = PROGRAM): string {
-  const lines = [
-    'Usage:',
-    '',
-    `  ${program} [flags]`,
-    '    Start a Muster member.',
-    '',
-    `  ${program} --config-file FILE`,
-    '    Start one that is described by a YAML file.',
-    '',
-    `  ${program} --version`,
-    '    Show the version.',
-    '',
-    'Every flag is also read from the environment, in upper case with underscores, after ETCD_ or, where noted,',
-    'MUSTER_. A flag wins over the environment.',
-  ];
-  for (const group of FLAG_GROUPS) {
-    lines.push('', `${group}:`);
-    for (const [name, one] of Object.entries<MemberFlag<unknown>>(FLAGS)) {
-      if (one.group !== group) continue;
-      lines.push(
-        `  --${name} '${one.fallback}'${one.own ? `  (${envOf(name, true)})` : ''}`,
-        `    ${one.help}`,
-      );
-    }
-  }
-  return `${lines.join('\n')}\n`;
-}

@@ -1,0 +1,67 @@
+/** Reads a table of flags from arguments, by the rules of Go's flag package, and from the environment. */
+import { StartRefused } from '@muster/http-server/start-refused';
+import { BadValue, type Parser } from './flag-values.ts';
+
+/** `fallback` is the default, written as a user would type it. */
+export type Flag<T = unknown> = {
+  readonly parse: Parser<T>;
+  readonly fallback: string;
+  readonly help: string;
+};
+
+export type ValuesOf<Table> = { readonly [K in keyof Table]: Table[K] extends Flag<infer T> ? T : never };
+
+export const flag = <T>(parse: Parser<T>, fallback: string, help: string): Flag<T> => ({
+  parse,
+  fallback,
+  help,
+});
+
+/** A mistake on the command line ends the program with status 2, as in Go. */
+export function misused(message: string, hint = ''): StartRefused {
+  return new StartRefused(message, { exitCode: 2, usage: true, hint });
+}
+
+/**
+ * Yields the name and the text of each flag. Go stops at the first argument that is not a flag; etcd refuses it, and so
+ * this throws the error of `notAFlag`.
+ */
+export function* scanArguments(
+  argv: readonly string[],
+  takesValue: (name: string) => boolean,
+  notAFlag: (message: string) => Error,
+): Generator<[name: string, text: string]> {
+  for (let i = 0; i < argv.length; i++) {
+    const argument = argv[i] as string;
+    if (argument === '--' || !argument.startsWith('-') || argument === '-') {
+      const extra = argument === '--' ? argv[i + 1] : argument;
+      if (extra === undefined) return;
+      throw notAFlag(`'${extra}' is not a valid flag`);
+    }
+    const [, name, given] = /^--?([^-=][^=]*)(?:=(.*))?$/s.exec(argument) ?? [];
+    if (name === undefined) throw misused(`bad flag syntax: ${argument}`);
+    const text = given ?? (takesValue(name) ? argv[++i] : 'true');
+    if (text === undefined) throw misused(`flag needs an argument: -${name}`);
+    yield name === 'h' ? ['help', 'true'] : [name, text];
+  }
+}
+
+/**
+ * Parses a flag's value. `refusal` words the error, which differs for flags, variables and files. It gets the text
+ * without the credentials of a URL, because a rejected value is printed and logged.
+ */
+export function parseValue(
+  { parse }: Flag,
+  text: string,
+  refusal: (shown: string, error: BadValue) => Error,
+): unknown {
+  try {
+    return parse(text);
+  } catch (error) {
+    throw error instanceof BadValue ? refusal(text.replace(/.*@/s, '…@'), error) : error;
+  }
+}
+
+/** The environment variable of a flag, such as `ETCD_DATA_DIR`. */
+export const variableOf = (prefix: string, name: string): string =>
+  `${prefix}_${name.toUpperCase().replaceAll('-', '_')}`;
