@@ -15,7 +15,9 @@ export function decodeBase64(text: string): Uint8Array {
   const pads = BARE_OR_URL.exec(text)?.[1]?.length;
   if (pads !== undefined && (pads === 0 ? length % 4 !== 1 : length % 4 === 0))
     return Buffer.from(text, 'base64');
-  return decodeAsGo(text);
+  const invalidAt = invalidOffset(text);
+  if (invalidAt !== undefined) throw invalidArgument(`illegal base64 data at input byte ${invalidAt}`);
+  return Buffer.from(text, 'base64');
 }
 
 const BARE_OR_URL = /^(?:[A-Za-z0-9+/]+|[A-Za-z0-9_-]+)(={0,2})$/;
@@ -46,73 +48,19 @@ export function encodeBase64(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64');
 }
 
-function sextet(c: number): number {
-  if (c >= 0x41 && c <= 0x5a) return c - 0x41;
-  if (c >= 0x61 && c <= 0x7a) return c - 0x61 + 26;
-  if (c >= 0x30 && c <= 0x39) return c - 0x30 + 52;
-  if (c === 0x2b) return 62;
-  return c === 0x2f ? 63 : -1;
-}
-
-/** Works on UTF-8 bytes, because the offset that is reported counts bytes. */
-function decodeAsGo(text: string): Uint8Array {
-  const source = Buffer.from(text, 'utf8');
-  const out = Buffer.alloc(Math.ceil((source.length / 4) * 3));
-  let at = 0;
-  let written = 0;
-  while (at < source.length) {
-    const quantum = readQuantum(source, at);
-    if (quantum.digits === 0) break;
-    const [a = 0, b = 0, c = 0, d = 0] = quantum.values;
-    const bits = (a << 18) | (b << 12) | (c << 6) | d;
-    for (let i = 0; i < quantum.digits - 1; i++) out[written++] = (bits >> (16 - 8 * i)) & 0xff;
-    at = quantum.next;
-  }
-  return out.subarray(0, written);
-}
-
-type Quantum = { readonly values: readonly number[]; readonly digits: number; readonly next: number };
-
-function readQuantum(source: Buffer, from: number): Quantum {
-  const values: number[] = [];
-  let at = from;
-  while (values.length < 4) {
-    if (at >= source.length) {
-      if (values.length === 0) return { values, digits: 0, next: at };
-      throw corrupt(at - values.length);
-    }
-    const c = source[at++] as number;
-    const value = sextet(c);
-    if (value >= 0) values.push(value);
-    else if (c === PAD) return { values, digits: values.length, next: endPadding(source, at, values.length) };
-    else if (!isBreak(c)) throw corrupt(at - 1);
-  }
-  return { values, digits: 4, next: at };
-}
-
-/** Returns the offset after the padding. `after` points past its first character, which follows `digits` digits. */
-function endPadding(source: Buffer, after: number, digits: number): number {
-  let at = after;
-  if (digits < 2) throw corrupt(at - 1);
+/** Returns the offset at which Go's decoder refuses the text, if it does. Only ASCII precedes it, so it counts bytes. */
+function invalidOffset(text: string): number | undefined {
+  const { length } = text;
+  const next = (pattern: RegExp, from: number) => from + text.slice(from).search(pattern);
+  const digitsEnd = next(/[^A-Za-z0-9+/\r\n]|$/, 0);
+  // The digits of the last, incomplete group of four.
+  const digits = text.slice(0, digitsEnd).replace(/[\r\n]+/g, '').length % 4;
+  if (digitsEnd === length) return digits === 0 ? undefined : length - digits;
+  if (text[digitsEnd] !== '=' || digits < 2) return digitsEnd;
+  let at = next(/[^\r\n]|$/, digitsEnd + 1);
   if (digits === 2) {
-    at = skipBreaks(source, at);
-    if (at === source.length) throw corrupt(source.length);
-    if (source[at] !== PAD) throw corrupt(at - 1);
-    at++;
+    if (text[at] !== '=') return at === length ? length : at - 1;
+    at = next(/[^\r\n]|$/, at + 1);
   }
-  at = skipBreaks(source, at);
-  if (at < source.length) throw corrupt(at);
-  return at;
-}
-
-const isBreak = (c: number): boolean => c === 0x0a || c === 0x0d;
-
-function skipBreaks(source: Buffer, from: number): number {
-  let at = from;
-  while (at < source.length && isBreak(source[at] as number)) at++;
-  return at;
-}
-
-function corrupt(at: number): Error {
-  return invalidArgument(`illegal base64 data at input byte ${at}`);
+  return at === length ? undefined : at;
 }
