@@ -39,7 +39,7 @@ type FrontendOptions = Omit<GatewayOptions & V1Deps, keyof Runtime | 'originPoli
   readonly memberUrls: () => readonly string[];
 };
 
-/** In the result, `http` and `places` are options for `ClientPort`. Closing `gateway` also closes `rate`. */
+/** In the result, `http` and `places` are options for `ClientPort`. Closing `gateway` also closes its rate limiter. */
 export async function openFrontend(runtime: Runtime, options: FrontendOptions) {
   const { policy, clock, log, refusals } = runtime;
   const { role, memberUrls, userOf, authEnabled, limits } = options;
@@ -65,5 +65,5 @@ export async function openFrontend(runtime: Runtime, options: FrontendOptions) {
   const failReadiness = (): void => {
     http.request = failingReadiness(gateway.listener, role);
   };
-  return { gateway, v1, originPolicy, rate, http, places: new Places(connections, refusals), failReadiness };
+  return { gateway, v1, http, places: new Places(connections, refusals), failReadiness };
 }

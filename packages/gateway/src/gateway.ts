@@ -2,25 +2,23 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { getRequestListener } from '@hono/node-server';
 import { inLane, LoopTurns, MemoryBudget } from '@muster/admission';
 import type { Clock, Prng } from '@muster/base';
 import type { ConcurrencyApi, EtcdApi } from '@muster/kv';
 import { Hono } from 'hono';
 import { BodyDeadline } from './http/body-deadline.ts';
-import { type CommonNameCheck, commonNameCheck } from './http/common-name.ts';
-import { etcdCors, NOT_EMBEDDED, preflightHeaders, type RawHeaders } from './http/cors.ts';
+import { etcdCors, NOT_EMBEDDED, preflightHeaders } from './http/cors.ts';
 import { abortOnError, withErrorBoundary } from './http/error-boundary.ts';
 import type { FastPathResponder, RequestHead } from './http/exchange.ts';
-import { hasInvalidHost, isHostReplaced, replaceHost } from './http/invalid-host.ts';
-import { headersOf, nodeEnv, socketOf } from './http/node-bindings.ts';
+import { honoListener } from './http/invalid-host.ts';
+import { headOf, nodeEnv } from './http/node-bindings.ts';
 import { OpenRequests } from './http/open-requests.ts';
-import { OriginPolicy, refusalReply } from './http/origin-policy.ts';
+import { OriginPolicy } from './http/origin-policy.ts';
 import { serializePipelined } from './http/pipelining.ts';
 import { badRequest, problemOf } from './http/problem-details.ts';
-import { refusedByRate } from './http/rate-limit-responses.ts';
-import { setHeaders, toResponse } from './http/reply.ts';
+import { setHeaders, textReply, toResponse } from './http/reply.ts';
 import { clientIdOf } from './http/request-body.ts';
+import { RequestChecks, RULES } from './http/request-checks.ts';
 import { getPath, normalizeTarget, targetError } from './http/request-target.ts';
 import type { GatewayLimits } from './limits/gateway-limits.ts';
 import type { Metrics } from './ops/metrics.ts';
@@ -32,7 +30,7 @@ import type { V1 } from './v1/index.ts';
 import { EtcdJson } from './v3/etcd-json.ts';
 import { EtcdHttpHandler } from './v3/http-handler.ts';
 import { etcdTarget, isEtcdPath } from './v3/paths.ts';
-import { HttpUnaryCall } from './v3/unary-call.ts';
+import { send } from './v3/unary-call.ts';
 import { isWebSocketUpgrade, UpgradeHandler } from './websocket-server.ts';
 
 /** Where the gateway writes its log: pino's shape, fields first. */
@@ -83,6 +81,8 @@ export type GatewayOptions = {
 export type Gateway = {
   /** Serves everything except WebSockets and etcd's JSON API. */
   readonly app: Hono;
+  /** The gRPC server on the same port calls these too. */
+  readonly checks: RequestChecks;
   /** Handles Node's `request` event. It serves etcd's JSON API itself and passes the rest to `app`. */
   readonly listener: (req: IncomingMessage, res: ServerResponse) => void;
   /** Serves a request whose body is at hand, if it is an ordinary call under `/v1` or `/v3`. Otherwise it returns false. */
@@ -108,42 +108,35 @@ export type Gateway = {
 export function createGateway(given: GatewayOptions): Gateway {
   const budget = given.budget ?? new MemoryBudget();
   const options = { ...given, budget };
-  const { api, limits, log, v1 } = options;
+  const { clock, limits, log, v1, etcdJson = true } = options;
   const json = new EtcdJson({
-    api,
-    concurrency: options.concurrency,
-    clock: options.clock,
+    ...options,
     observer: options.metrics,
-    limits,
-    budget,
     storageVersion: options.version().storage,
     onFault: (error) => log.error({ err: error.cause ?? error }, 'a call under /v3 failed'),
   });
-  const originPolicy = options.originPolicy ?? new OriginPolicy();
-  const cors = etcdCors(originPolicy.everyone);
-  const checkName = commonNameCheck(options.authEnabled ?? (() => false));
-  const serveV1 = v1Handler(v1.app, originPolicy, options);
-  const app = composeApp(serveV1, otherRoutes(options, cors, originPolicy), log);
-  const sockets = new UpgradeHandler({
-    clock: options.clock,
-    json,
-    etcdJson: options.etcdJson ?? true,
-    limits,
-    originPolicy,
-    rate: options.rate,
-    checkName,
-    routes: v1.sockets,
-    log,
-  });
-  const bodyDeadline = new BodyDeadline(options.clock, limits.requestTimeoutMs);
+  const checks = new RequestChecks(
+    options.originPolicy ?? new OriginPolicy(),
+    options.rate,
+    options.authEnabled,
+  );
+  const cors = etcdCors(checks.originPolicy.everyone);
+  const serveV1 = v1Handler(v1.app, checks, options.prng);
+  const app = composeApp(serveV1, otherRoutes(options, cors, checks), log);
+  const sockets = new UpgradeHandler({ clock, json, etcdJson, limits, checks, routes: v1.sockets, log });
+  const bodyDeadline = new BodyDeadline(clock, limits.requestTimeoutMs);
+  const tracking = { bodyDeadline, requests: new OpenRequests(clock, budget) };
+  const v3 = etcdJson
+    ? new EtcdHttpHandler(json, { ...tracking, clock, checks, cors, bufferedBytes: limits.bufferedBytes })
+    : undefined;
+  const fastV1 = fastPathAdapter(serveV1, log);
+  const fastPath: Gateway['fastPath'] = (req, body, res) =>
+    req.url?.startsWith('/v1/') ? fastV1(req, body, res) : v3?.fastPath(req, body, res) === true;
   return {
     app,
-    listener: makeListener(options, json, app, cors, originPolicy, checkName, bodyDeadline),
-    fastPath: withErrorBoundary(
-      log,
-      makeFastPath(options, serveV1, json, cors, originPolicy, checkName),
-      true,
-    ),
+    checks,
+    listener: makeListener({ ...options, ...tracking }, app, v3),
+    fastPath: withErrorBoundary(log, fastPath, true),
     upgrade: withErrorBoundary(
       log,
       (req, socket, head) => {
@@ -172,8 +165,6 @@ export function createGateway(given: GatewayOptions): Gateway {
   };
 }
 
-type Cors = (origin: string | undefined) => RawHeaders;
-
 /** The other routes are not mounted, because hono would then match their middleware for `/v1` too. */
 function composeApp(serveV1: V1Handler, others: Hono, log: GatewayLog): Hono {
   return new Hono({ getPath })
@@ -183,23 +174,25 @@ function composeApp(serveV1: V1Handler, others: Hono, log: GatewayLog): Hono {
 }
 
 /** Serves health, metrics, the OpenAPI document and the dashboard. */
-function otherRoutes(options: GatewayOptions, cors: Cors, originPolicy: OriginPolicy): Hono {
+function otherRoutes(
+  options: GatewayOptions,
+  cors: ReturnType<typeof etcdCors>,
+  checks: RequestChecks,
+): Hono {
   const { staticFiles, log, v1 } = options;
   const app = new Hono({ getPath });
   app.use(async (c, next) => {
-    const headers = headersOf(c);
-    const refusal = isHostReplaced(headers) ? undefined : originPolicy.check(headers, socketOf(c));
-    if (refusal !== undefined) {
-      originPolicy.report(refusal, headers, socketOf(c));
-      return toResponse(refusalReply(refusal));
-    }
+    const head = headOf(c.req.raw, nodeEnv(c));
+    const { refusal } = checks.check(RULES.ops, head, c.req.path);
+    if (refusal !== undefined) return toResponse(textReply(refusal.status, refusal.text));
     const isPreflight = c.req.method === 'OPTIONS';
     if (isPreflight) c.res = new Response(null, { status: 200 });
     else await next();
     setHeaders(c.res.headers, cors(c.req.header('origin')));
     if (isPreflight) setHeaders(c.res.headers, preflightHeaders(c.req.raw.headers));
     // etcd's paths serve nothing that a page could embed.
-    const isShown = !isEtcdPath(c.req.path) && !originPolicy.isEmbedderKnown(headers, socketOf(c));
+    const isShown =
+      !isEtcdPath(c.req.path) && !checks.originPolicy.isEmbedderKnown(head.headers, head.socket);
     if (isShown) setHeaders(c.res.headers, NOT_EMBEDDED);
     return undefined;
   });
@@ -240,56 +233,19 @@ function fileResponse(file: StaticFile, ifNoneMatch: string | undefined): Respon
   });
 }
 
-function refuse(res: ServerResponse, status: number, text: string, type = 'text/plain; charset=utf-8'): void {
-  res.writeHead(status, {
-    'Content-Type': type,
-    'Content-Length': Buffer.byteLength(text),
-  });
-  res.end(text);
-}
-
-/** Under `/v3`, this leaves every refusal but that of the rate limit to `makeListener`. */
-function makeFastPath(
-  { rate, log, etcdJson = true }: GatewayOptions,
-  serveV1: V1Handler,
-  json: EtcdJson,
-  cors: Cors,
-  originPolicy: OriginPolicy,
-  checkName: CommonNameCheck,
-): Gateway['fastPath'] {
-  const fastV1 = fastPathAdapter(serveV1, log);
-  return (req, body, res) => {
-    if (req.url?.startsWith('/v1/')) return fastV1(req, body, res);
-    const route = etcdJson && req.method === 'POST' ? json.routes.get(req.url as string) : undefined;
-    if (route?.type !== 'unary' || route.method.duration === 'blocking') return false;
-    if (body.length > json.bodies.maxBytes) return false;
-    if ((originPolicy.check(req.headers, req.socket) ?? checkName(req.socket)) !== undefined) return false;
-    const headers = cors(req.headers.origin);
-    if (rate === undefined || !refusedByRate(rate, req, res, headers))
-      new HttpUnaryCall(json, req, res, headers).run(route, body);
-    return true;
-  };
-}
+type ListenerOptions = GatewayOptions & {
+  readonly budget: MemoryBudget;
+  readonly bodyDeadline: BodyDeadline;
+  readonly requests: OpenRequests;
+};
 
 function makeListener(
-  options: GatewayOptions & { readonly budget: MemoryBudget },
-  json: EtcdJson,
+  options: ListenerOptions,
   app: Hono,
-  cors: Cors,
-  originPolicy: OriginPolicy,
-  checkName: CommonNameCheck,
-  bodyDeadline: BodyDeadline,
+  v3: EtcdHttpHandler | undefined,
 ): Gateway['listener'] {
-  const { clock, limits, budget, rate, log, etcdJson = true } = options;
-  const requests = new OpenRequests(clock, budget);
-  const handler = new EtcdHttpHandler(json, {
-    clock,
-    bodyDeadline,
-    requests,
-    bufferedBytes: limits.bufferedBytes,
-  });
-  // Health checks over HTTP/1.0 name no host.
-  const rest = getRequestListener(app.fetch, { hostname: 'localhost' });
+  const { clock, limits, budget, log, bodyDeadline, requests } = options;
+  const rest = honoListener(app);
   const turns = new LoopTurns(clock);
   const route: Gateway['listener'] = (req, res) => {
     const target = normalizeTarget(req.url as string);
@@ -299,32 +255,21 @@ function makeListener(
       res.writeHead(req.method === 'OPTIONS' ? 200 : 400, { 'Content-Length': 0 });
       return void res.end();
     }
-    const etcdUrl = etcdJson && req.method !== 'OPTIONS' ? etcdTarget(target) : undefined;
+    const etcdUrl = v3 && req.method !== 'OPTIONS' ? etcdTarget(target) : undefined;
     if (etcdUrl !== undefined) {
       req.url = etcdUrl;
-      // A refused page falls through to the app, which sends and reports the refusal.
-      if (originPolicy.check(req.headers, req.socket) === undefined) {
-        const ignored = checkName(req.socket);
-        if (ignored !== undefined) return refuse(res, 400, ignored);
-        const headers = cors(req.headers.origin);
-        if (rate !== undefined && refusedByRate(rate, req, res, headers)) return void req.resume();
-        return handler.handle(req, res, headers);
-      }
+      return v3?.handle(req, res);
     }
-    const fault = targetError(target);
-    if (fault !== undefined)
-      return refuse(res, 400, JSON.stringify(problemOf(badRequest(fault))), 'application/problem+json');
-    if (hasInvalidHost(req)) {
-      const refusal = originPolicy.check(req.headers, req.socket);
-      if (refusal !== undefined) {
-        originPolicy.report(refusal, req.headers, req.socket);
-        return refuse(res, refusal.status, refusal.text);
-      }
-      replaceHost(req);
-    }
+    const invalid = targetError(target);
+    if (invalid !== undefined)
+      return send(
+        res,
+        400,
+        ['Content-Type', 'application/problem+json'],
+        JSON.stringify(problemOf(badRequest(invalid))),
+      );
     requests.add(req, res);
     bodyDeadline.add(req);
-    req.once('close', () => bodyDeadline.settle(req));
     const client = URGENT.test(req.url as string) ? inLane(clientIdOf(req), 'health') : clientIdOf(req);
     const withdraw = turns.begin(client, () =>
       req.destroyed ? undefined : void rest(req, res).catch((error) => abortOnError(log, req, error)),

@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import { MemoryBudget } from '@muster/admission';
 import { ManualClock } from '@muster/base';
 import { OriginPolicy } from './http/origin-policy.ts';
+import { RequestChecks } from './http/request-checks.ts';
 import { gatewayLimits } from './limits/gateway-limits.ts';
 import type { SocketRoute } from './v1/index.ts';
 import type { EtcdJson } from './v3/etcd-json.ts';
@@ -19,9 +20,7 @@ function refused(routes: SocketRoute[] = []) {
     json: { bodies: { budget: new MemoryBudget() } } as EtcdJson,
     etcdJson: false,
     limits: gatewayLimits(),
-    originPolicy: new OriginPolicy(),
-    rate: undefined,
-    checkName: () => undefined,
+    checks: new RequestChecks(new OriginPolicy()),
     routes,
     log: { debug: () => {} },
   });

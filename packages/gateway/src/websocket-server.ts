@@ -3,20 +3,19 @@ import type { Duplex } from 'node:stream';
 import { headerCharge, type MemoryBudget, Shares } from '@muster/admission';
 import type { Clock } from '@muster/base';
 import { type WebSocket, WebSocketServer } from 'ws';
-import type { CommonNameCheck } from './http/common-name.ts';
-import { socketToken } from './http/credentials.ts';
+import { BEARER_PROTOCOL } from './http/credentials.ts';
 import { probeIfUnanswered } from './http/liveness-probe.ts';
-import type { OriginPolicy } from './http/origin-policy.ts';
 import { clientIdOf } from './http/request-body.ts';
+import { type RequestChecks, RULES } from './http/request-checks.ts';
+import { pathOf } from './http/request-target.ts';
 import { UnfinishedMessage } from './http/websocket-memory.ts';
 import type { GatewayLimits } from './limits/gateway-limits.ts';
 import { lineFrames } from './outbox/framing.ts';
 import { Outboxes } from './outbox/outbox.ts';
-import type { RateLimit } from './rate/rate-limit.ts';
 import type { SocketRoute } from './v1/index.ts';
 import type { EtcdJson } from './v3/etcd-json.ts';
 import { etcdSocketPath } from './v3/paths.ts';
-import { BEARER_PROTOCOL, type EtcdSocketDeps, etcdSocketOptions, serveEtcdSocket } from './v3/websocket.ts';
+import { type EtcdSocketDeps, serveEtcdSocket } from './v3/websocket.ts';
 
 type UpgradeHandlerDeps = {
   readonly clock: Clock;
@@ -24,14 +23,12 @@ type UpgradeHandlerDeps = {
   /** Whether etcd's paths are served. */
   readonly etcdJson: boolean;
   readonly limits: GatewayLimits;
-  readonly originPolicy: OriginPolicy;
-  readonly rate: RateLimit | undefined;
-  readonly checkName: CommonNameCheck;
+  readonly checks: RequestChecks;
   readonly routes: readonly SocketRoute[];
   readonly log: { debug(fields: object, message: string): void };
 };
 
-/** Handles WebSocket upgrades: checks origin and limits, then passes the socket to its path's handler. */
+/** Handles WebSocket upgrades: runs the request checks, then passes the socket to its path's handler. */
 export class UpgradeHandler {
   readonly #deps: UpgradeHandlerDeps;
   readonly #routes: ReadonlyMap<string, SocketRoute>;
@@ -53,7 +50,7 @@ export class UpgradeHandler {
       offered.has(BEARER_PROTOCOL) ? BEARER_PROTOCOL : false,
     );
     this.#own = webSocketServer(frameBytes, (offered, request) => {
-      const protocols = this.#routes.get(pathOf(request))?.protocols ?? [];
+      const protocols = this.#routes.get(pathOf(request.url ?? ''))?.protocols ?? [];
       return protocols.find((protocol) => offered.has(protocol)) ?? false;
     });
   }
@@ -62,11 +59,13 @@ export class UpgradeHandler {
     // A client may disconnect before the handshake completes.
     socket.on('error', () => socket.destroy());
     const etcdPath = this.#deps.etcdJson ? etcdSocketPath(req.url ?? '') : undefined;
-    const route = this.#routes.get(pathOf(req));
-    const known = etcdPath !== undefined || route !== undefined;
-    const token = etcdPath === undefined ? socketToken(req) : etcdSocketOptions(req).token;
+    const path = pathOf(req.url ?? '');
+    const route = this.#routes.get(path);
+    const rules = etcdPath === undefined ? RULES.v1Socket : RULES.v3Socket;
+    // An upgrade counts as a request, because on etcd's paths each socket is one call.
     const refusal =
-      this.#refusal(req, known, token) ?? (etcdPath === undefined ? undefined : this.#named(req));
+      this.#deps.checks.check(rules, req, path).refusal ??
+      this.#unavailable(req, (etcdPath ?? route) !== undefined);
     if (refusal !== undefined) {
       this.#deps.log.debug({ url: req.url, origin: req.headers.origin, ...refusal }, 'socket refused');
       return refuse(socket, refusal, this.#deps.clock);
@@ -87,31 +86,12 @@ export class UpgradeHandler {
     for (const ws of this.#sockets) ws.terminate();
   }
 
-  #refusal(req: IncomingMessage, known: boolean, token: string | undefined): Refusal | undefined {
-    const { limits, originPolicy, rate } = this.#deps;
-    const foreign = originPolicy.check(req.headers, req.socket);
-    if (foreign !== undefined) {
-      originPolicy.report(foreign, req.headers, req.socket);
-      return { status: `${foreign.status} ${STATUS_CODES[foreign.status]}`, text: foreign.text };
-    }
-    // An upgrade counts as a request, because on etcd's paths each socket is one call.
-    if (rate?.take({ address: req.socket.remoteAddress, token }, pathOf(req)).ok === false) {
-      return { status: '429 Too Many Requests', text: 'too many requests\n' };
-    }
-    if (!known) return { status: '404 Not Found', text: '404 page not found\n' };
-    if (this.#draining) return { status: '503 Service Unavailable', text: 'the server is stopping\n' };
-    if (!this.#shares.hasRoom(req.socket.remoteAddress)) {
-      return {
-        status: '503 Service Unavailable',
-        text: `too many sockets are open for this address or server (limit ${limits.sockets})\n`,
-      };
-    }
-    return undefined;
-  }
-
-  #named(req: IncomingMessage): Refusal | undefined {
-    const text = this.#deps.checkName(req.socket);
-    return text === undefined ? undefined : { status: '400 Bad Request', text };
+  #unavailable(req: IncomingMessage, isServed: boolean): Refusal | undefined {
+    if (!isServed) return { status: 404, text: '404 page not found\n' };
+    if (this.#draining) return { status: 503, text: 'the server is stopping\n' };
+    if (this.#shares.hasRoom(req.socket.remoteAddress)) return undefined;
+    const text = `too many sockets are open for this address or server (limit ${this.#deps.limits.sockets})\n`;
+    return { status: 503, text };
   }
 
   #acceptEtcd(ws: WebSocket, req: IncomingMessage, path: string): void {
@@ -182,21 +162,16 @@ function webSocketServer(
   });
 }
 
-function pathOf(req: IncomingMessage): string {
-  const url = req.url ?? '';
-  const query = url.indexOf('?');
-  return query < 0 ? url : url.slice(0, query);
-}
-
-type Refusal = { readonly status: string; readonly text: string };
+type Refusal = { readonly status: number; readonly text: string };
 
 /** A refused client has this long to read the response and close. */
 const REFUSED_MS = 1000;
 
-function refuse(socket: Duplex, { status, text }: Refusal, clock: Clock): void {
-  const retry = /^(?:429|503)/.test(status) ? 'Retry-After: 1\r\n' : '';
+function refuse(socket: Duplex, { status, text: reason }: Refusal, clock: Clock): void {
+  const text = status === 429 ? 'too many requests\n' : reason;
+  const retry = status === 429 || status === 503 ? 'Retry-After: 1\r\n' : '';
   socket.end(
-    `HTTP/1.1 ${status}\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n${retry}` +
+    `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n${retry}` +
       `Content-Length: ${Buffer.byteLength(text)}\r\n\r\n${text}`,
   );
   // After an upgrade request, Node neither reads the socket nor times it out.

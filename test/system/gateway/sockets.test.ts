@@ -7,9 +7,9 @@ import { Prng } from '@muster/base';
 import { WATCH_PROTOCOL } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { type ClientOptions, WebSocket } from 'ws';
+import { etcdSocketToken } from '../../../packages/gateway/src/http/credentials.ts';
 import { OriginPolicy } from '../../../packages/gateway/src/http/origin-policy.ts';
 import { gatewayLimits } from '../../../packages/gateway/src/limits/gateway-limits.ts';
-import { socketOptions } from '../../../packages/gateway/src/v3/websocket.ts';
 import { ask, startServer, type TestServer } from '../../../packages/gateway/test/gateway-harness.ts';
 import { StoreApi } from '../../../packages/gateway/test/store-api.ts';
 import { RealClock } from '../../support/real-clock.ts';
@@ -131,12 +131,13 @@ test('sockets on paths and hosts that are not served, and one too many', async (
 });
 
 test('the credential of a handshake: the cookie first, then the Bearer protocol, never the header', async () => {
-  const of = (protocol: string | undefined, cookie?: string) => socketOptions({ protocol, cookie });
-  assert.deepEqual(of(undefined), {});
-  assert.deepEqual(of('Bearer, abc.7'), { token: 'abc.7' });
-  assert.deepEqual(of('Bearer, abc', 'a=b; token=xyz'), { token: 'xyz' });
-  assert.deepEqual(of('chat'), { token: '' });
-  assert.deepEqual(of(undefined, 'mytoken=1'), {});
+  const of = (protocol: string | undefined, cookie?: string) =>
+    etcdSocketToken({ 'sec-websocket-protocol': protocol, cookie });
+  assert.deepEqual(of(undefined), undefined);
+  assert.deepEqual(of('Bearer, abc.7'), 'abc.7');
+  assert.deepEqual(of('Bearer, abc', 'a=b; token=xyz'), 'xyz');
+  assert.deepEqual(of('chat'), '');
+  assert.deepEqual(of(undefined, 'mytoken=1'), undefined);
 
   let seen: CallOptions | undefined;
   class Listening extends StoreApi {

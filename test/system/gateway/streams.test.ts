@@ -265,10 +265,7 @@ test('a stream ends when its Grpc-Timeout has passed, as in etcd', { timeout: 10
 });
 
 test('a Grpc-Timeout of zero sets no deadline, as in etcd', () => {
-  assert.deepEqual(
-    callOptions((name) => (name === 'grpc-timeout' ? '0S' : undefined)),
-    {},
-  );
+  assert.deepEqual(callOptions({ 'grpc-timeout': '0S' }), {});
 });
 
 test('the renewals before a message that is too large are answered', async () => {

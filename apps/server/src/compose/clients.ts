@@ -1,8 +1,6 @@
 import { KvError } from '@muster/contract';
 import { openFrontend } from '@muster/daemon/frontend';
-import type { GrpcServerOptions } from '@muster/etcd/grpc-server';
 import { ENVELOPE_BYTES, GrpcServer } from '@muster/etcd/grpc-server';
-import type { RateLimit } from '@muster/gateway';
 import type { TlsIdentity } from '@muster/http-server';
 import { createConcurrency, txnItemsMax } from '@muster/kv';
 import { dashboardDirOf } from '../config/config.ts';
@@ -38,7 +36,7 @@ export async function serveClients(
     version: () => ({ server: ETCD_VERSION, cluster: ETCD_CLUSTER_VERSION, storage: ETCD_STORAGE_VERSION }),
     staticFiles: await loadStatic(dashboardDirOf(config)),
   });
-  const { gateway, v1, http, originPolicy, rate, places } = frontend;
+  const { gateway, v1, http, places } = frontend;
   undo.push(async () => gateway.close());
   let isReady = true;
   const grpc = new GrpcServer({
@@ -53,8 +51,8 @@ export async function serveClients(
       if (member.isLearner) throw new KvError('LEARNER_UNSUPPORTED');
       return isReady && !api.isEnablingAuth ? 'serving' : 'notServing';
     },
-    refuse: (headers, socket) => originPolicy.refuseCall(headers, socket),
-    ...(rate && { admit: admission(rate, config.grpc.isTrustedGateway) }),
+    refuse: (headers, socket) => gateway.checks.refuseCall(headers, socket),
+    admit: (caller, path) => gateway.checks.admitCall(caller, path, config.grpc.isTrustedGateway),
     epoch: () => member.machine.epoch,
     limits: {
       messageBytes: config.maxRequestBytes + ENVELOPE_BYTES,
@@ -73,13 +71,4 @@ export async function serveClients(
     frontend.failReadiness();
   };
   return { gateway, v1, port, failReadiness };
-}
-
-/** Health checks are exempt from the rate limit. So are trusted gateways, which limit each of their clients themselves. */
-function admission(
-  rate: RateLimit,
-  isTrusted: (address: string) => boolean,
-): NonNullable<GrpcServerOptions['admit']> {
-  return (caller, path) =>
-    path.startsWith('/grpc.health.') || isTrusted(caller.source ?? '') || rate.admit(caller, path);
 }

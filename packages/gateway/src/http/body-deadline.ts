@@ -27,16 +27,18 @@ export class BodyDeadline {
       req.httpVersionMajor !== 1 || (headers['content-length'] ?? headers['transfer-encoding']) !== undefined;
     if (socket.destroyed || !mayHaveBody) return;
     this.#young.add(req);
+    const settle = (): void => this.#settle(req);
+    req.once('end', settle).once('close', settle);
     if (this.#timer === undefined) this.#schedule();
     if (req.httpVersionMajor !== 1) return;
     // Node emits no `close` for a request whose connection ends after the response and before the end of the body.
     if (!this.#latest.has(socket))
-      socket.once('close', () => this.settle(this.#latest.get(socket) as IncomingMessage));
+      socket.once('close', () => this.#settle(this.#latest.get(socket) as IncomingMessage));
     this.#latest.set(socket, req);
   }
 
-  /** Call this when the response has ended. If the body is still arriving, its deadline stays in force. */
-  settle(req: IncomingMessage): void {
+  /** If the body is still arriving after the response, its deadline stays in force. */
+  #settle(req: IncomingMessage): void {
     if (!req.complete && !req.socket.destroyed) return;
     if (!this.#young.delete(req)) this.#old.delete(req);
   }

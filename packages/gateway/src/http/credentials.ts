@@ -1,10 +1,16 @@
-import type { IncomingMessage } from 'node:http';
+/** Finds a client's credentials in the headers of each API, and in its certificate. */
+import type { IncomingHttpHeaders } from 'node:http';
+import type { Socket } from 'node:net';
+import type { TLSSocket } from 'node:tls';
 import { KvError } from '@muster/contract';
+import { firstValue } from './node-bindings.ts';
 
 const SCHEME = /^bearer\s+(\S.*)$/is;
 const NO_SCHEME = /^\S+$/;
 /** Browsers cannot set a WebSocket's headers, so they send the token as a subprotocol. */
 const TOKEN_PROTOCOL = 'bearer.';
+/** etcd's sockets take the token as a second subprotocol after this one. */
+export const BEARER_PROTOCOL = 'Bearer';
 
 /** Accepts a token without a scheme, as etcd does. Ignores other schemes, which may be meant for a proxy. */
 export function bearerToken(authorization: string | undefined): string | undefined {
@@ -19,8 +25,43 @@ export function withSchemeAdvice(error: KvError, authorization: string | undefin
   return new KvError('USER_EMPTY', { detail });
 }
 
-export function socketToken({ headers }: IncomingMessage): string | undefined {
+export function socketToken(headers: IncomingHttpHeaders): string | undefined {
   const offered = (headers['sec-websocket-protocol'] ?? '').split(',').map((protocol) => protocol.trim());
   const protocol = offered.find((name) => name.startsWith(TOKEN_PROTOCOL));
   return protocol?.slice(TOKEN_PROTOCOL.length) ?? bearerToken(headers.authorization);
+}
+
+export function etcdToken(headers: IncomingHttpHeaders): string | undefined {
+  const token = firstValue(
+    headers['grpc-metadata-token'] ?? headers['grpc-metadata-authorization'] ?? headers.authorization,
+  );
+  return token && withoutScheme(token);
+}
+
+/** The cookie wins over the subprotocol, as in etcd. */
+export function etcdSocketToken(headers: IncomingHttpHeaders): string | undefined {
+  const fromCookie = /(?:^|;\s*)token=([^;]*)/.exec(headers.cookie ?? '')?.[1];
+  const protocol = headers['sec-websocket-protocol'];
+  if (fromCookie !== undefined || protocol === undefined) return fromCookie;
+  const [scheme, token] = protocol.split(',').map((part) => part.trim());
+  return scheme === BEARER_PROTOCOL ? withoutScheme(token ?? '') : '';
+}
+
+/** Newer servers take `Bearer <token>` as well as the bare token. */
+function withoutScheme(token: string): string {
+  return token.startsWith('Bearer ') ? token.slice('Bearer '.length) : token;
+}
+
+const named = new WeakMap<Socket, boolean>();
+
+/** Whether the client has a verified certificate with a common name. Under HTTP/2, `socket` is a stand-in. */
+export function hasCommonName(socket: Socket | undefined): boolean {
+  const tls = socket as TLSSocket | undefined;
+  if (tls?.authorized !== true) return false;
+  if (!named.has(tls)) {
+    // Despite its types, Node returns null once the connection is closed, and an empty object without a certificate.
+    const certificate = tls.getPeerCertificate();
+    named.set(tls, certificate === null || (certificate.subject?.CN ?? '').length > 0);
+  }
+  return named.get(tls) as boolean;
 }

@@ -3,9 +3,6 @@
  * response. The SDK therefore marks each POST with `X-Attempt-Id`, by which the copy is recognised here.
  */
 import { clientAddress } from '@muster/admission';
-import { KvError } from '@muster/contract';
-import { problemResponse } from './problem-details.ts';
-import type { Reply } from './reply.ts';
 
 /** An id is remembered until at least this many later ones have come. */
 export const GENERATION_IDS = 16_384;
@@ -28,6 +25,7 @@ export class RecentAttempts {
 
   /** Remembers the id, and returns whether it is new. */
   add(id: string, address = ''): boolean {
+    if (id.length > ID_CHARS_MAX) return true;
     // V8 hashes a string of few digits without its seed, so a client could choose ids that collide.
     const key = `#${id}`;
     if ([this.#quiet, this.#busy].some(({ young, old }) => young.has(key) || old.has(key))) return false;
@@ -42,21 +40,4 @@ export class RecentAttempts {
     }
     return true;
   }
-}
-
-/**
- * Returns the refusal if the request is a copy. No refusal that promises "no effect", such as that of the rate
- * limit, may come first, because the SDK would then repeat a write that the original has made.
- */
-export function refuseDuplicate(
-  attempts: RecentAttempts,
-  request: Request,
-  address: string | undefined,
-  about: Parameters<typeof problemResponse>[1],
-): Reply | undefined {
-  const id = request.method === 'POST' ? request.headers.get('x-attempt-id') : undefined;
-  if (!id || id.length > ID_CHARS_MAX || attempts.add(id, address)) return undefined;
-  const detail =
-    'a request with this X-Attempt-Id has arrived before and may have been applied: give each attempt a new id';
-  return problemResponse(new KvError('DUPLICATE_ATTEMPT', { detail }), about);
 }

@@ -1,4 +1,4 @@
-import type { IncomingHttpHeaders, ServerResponse } from 'node:http';
+import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Context } from 'hono';
 import type { RequestHead } from './exchange.ts';
@@ -22,15 +22,10 @@ export const nodeEnv = (c: Context): NodeEnv => c.env ?? {};
 export const firstValue = (header: string | string[] | undefined) =>
   Array.isArray(header) ? header[0] : header;
 
-export function socketOf(c: Context): Socket | undefined {
-  return nodeEnv(c).incoming?.socket;
-}
-
-export function headersOf(c: Context): IncomingHttpHeaders {
-  return nodeEnv(c).incoming?.headers ?? Object.fromEntries(c.req.raw.headers);
-}
-
-/** The peer's address. `X-Forwarded-For` is not trusted. */
-export function sourceOf(c: Context): string | undefined {
-  return socketOf(c)?.remoteAddress;
+/** Returns what `RequestChecks` needs of a request, with or without Node's. */
+export function headOf(
+  request: Request,
+  { incoming }: NodeEnv,
+): Partial<RequestHead> & Pick<RequestHead, 'headers'> {
+  return incoming ?? { method: request.method, headers: Object.fromEntries(request.headers) };
 }

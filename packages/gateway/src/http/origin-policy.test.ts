@@ -5,6 +5,7 @@ import { describe, test } from 'node:test';
 import { Refusals } from '@muster/admission';
 import { ManualClock } from '@muster/base';
 import { listensOnLoopback, normalOrigin, OriginPolicy, type OriginRules } from './origin-policy.ts';
+import { RequestChecks } from './request-checks.ts';
 
 type Case = readonly [
   what: string,
@@ -256,7 +257,7 @@ describe('which web pages may call', () => {
   test('a gRPC call is checked for its host if a browser may have made it, and only then', () => {
     for (const rules of [{ loopbackOnly: true }, { hosts: ['localhost'], origins: ['*'] }]) {
       const refusal = (authority: string, more: IncomingHttpHeaders = {}) =>
-        new OriginPolicy(rules).refuseCall(
+        new RequestChecks(new OriginPolicy(rules)).refuseCall(
           { ':method': 'POST', ':authority': authority, ...more },
           LOCAL as Socket,
         );

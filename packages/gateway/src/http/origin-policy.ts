@@ -8,7 +8,6 @@ import { isIP, type Socket } from 'node:net';
 import type { RefusalReason, Refusals } from '@muster/admission';
 import { parseUrl } from '@muster/contract';
 import { firstValue, isEncrypted } from './node-bindings.ts';
-import { headerMap, type Reply } from './reply.ts';
 
 export type OriginRules = {
   /** Allowed origins, as `scheme://host:port` in the browsers' spelling. `*` allows all. */
@@ -74,18 +73,19 @@ export class OriginPolicy {
 
   /**
    * Checks a read of the store that `check` has passed. A page can time a response that it cannot see, so a browser's
-   * request that may come from a foreign page is allowed only as a link, and only if it `waits` for no change.
+   * request that may come from a foreign page is allowed only as a link, and only if it waits for no change.
    */
   checkRead(
     headers: IncomingHttpHeaders,
     socket: Socket | undefined,
-    waits: () => boolean,
+    path: string,
+    query: string,
   ): OriginRefusal | undefined {
     if (!this.mayBeForeign(headers, socket)) return undefined;
     // A page cannot add this header to a request, and browsers add it to navigations only.
     const isNavigation =
       headers['sec-fetch-site'] !== undefined || headers['upgrade-insecure-requests'] !== undefined;
-    if (isNavigation && !waits()) return undefined;
+    if (isNavigation && path !== '/v1/watch' && !new URLSearchParams(query).has('wait')) return undefined;
     const text =
       'this request of a browser does not come from a page that is known to be allowed; expected an Origin or a Referer ' +
       "of this server or one listed in --cors, or --cors='*' for every page. Other programs, such as curl, need neither\n";
@@ -104,18 +104,6 @@ export class OriginPolicy {
   /** Counts and logs a refusal that is about to be sent. */
   report({ reason, text }: OriginRefusal, { origin, host }: IncomingHttpHeaders, socket?: Socket): void {
     this.#refusals?.add(reason, text.trim(), { origin, host, address: socket?.remoteAddress });
-  }
-
-  /**
-   * Checks a gRPC call, which a proxy may have made of a page's POST. Browsers give every POST an origin. Calls without
-   * one pass, because gRPC clients send all sorts of hosts. Reports a refusal and returns its text.
-   */
-  refuseCall(call: IncomingHttpHeaders, socket: Socket | undefined): string | undefined {
-    if ((call.origin ?? call['sec-fetch-site']) === undefined) return undefined;
-    const headers = { ...call, host: firstValue(call[':authority']) ?? call.host };
-    const refusal = this.check(headers, socket);
-    if (refusal !== undefined) this.report(refusal, headers, socket);
-    return refusal?.text.trim();
   }
 
   #checkHost(headers: IncomingHttpHeaders, socket: Socket | undefined): OriginRefusal | undefined {
@@ -173,11 +161,6 @@ export class OriginPolicy {
   #members(): readonly URL[] {
     return this.#rules.memberUrls().flatMap((url) => originUrl(url) ?? []);
   }
-}
-
-export function refusalReply({ status, text }: OriginRefusal): Reply {
-  const headers = { 'content-type': 'text/plain; charset=utf-8', 'x-content-type-options': 'nosniff' };
-  return { status, headers: headerMap(headers), body: [text] };
 }
 
 export function listensOnLoopback(urls: readonly string[]): boolean {

@@ -45,6 +45,17 @@ export function emptyReply(status: number, headers: ReplyHeaders): Reply {
   return { status, headers, body: null };
 }
 
+export const TEXT_TYPE = [
+  'content-type',
+  'text/plain; charset=utf-8',
+  'x-content-type-options',
+  'nosniff',
+] as const;
+
+export function textReply(status: number, text: string): Reply {
+  return { status, headers: new ReplyHeaders([...TEXT_TYPE]), body: [text] };
+}
+
 /** `fields` alternates names and values. */
 export function setHeaders(headers: ReplyHeaders | Headers, fields: readonly string[]): void {
   for (let i = 0; i < fields.length; i += 2) headers.set(fields[i] as string, fields[i + 1] as string);

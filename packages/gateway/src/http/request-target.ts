@@ -24,10 +24,23 @@ export function targetError(target: string): string | undefined {
   return `the path has a segment . or ..: ${remedy}`;
 }
 
+/** Drops the query of a request target. */
+export function pathOf(target: string): string {
+  const query = target.indexOf('?');
+  return query < 0 ? target : target.slice(0, query);
+}
+
+/** Splits an absolute URL without decoding it. */
+export function splitUrl(url: string): { readonly path: string; readonly query: string } {
+  const start = url.indexOf('/', url.indexOf('://') + 3);
+  const hash = url.indexOf('#', start);
+  const end = hash === -1 ? url.length : hash;
+  const question = url.indexOf('?', start);
+  if (question === -1 || question > end) return { path: url.slice(start, end), query: '' };
+  return { path: url.slice(start, question), query: url.slice(question + 1, end) };
+}
+
 /** Returns the path undecoded, because the handlers decode the keys in it themselves. */
-export function getPath(request: Request): string {
-  const { url } = request;
-  const start = url.indexOf('/', url.indexOf('//') + 2);
-  const query = url.indexOf('?', start);
-  return start < 0 ? '/' : url.slice(start, query < 0 ? undefined : query);
+export function getPath({ url }: Request): string {
+  return pathOf(url.slice(url.indexOf('/', url.indexOf('//') + 2)));
 }

@@ -1,6 +1,8 @@
 /** etcd's health endpoints: `/health`, `/livez` and `/readyz`. */
+
 import { GrpcCode, KvError, permitted } from '@muster/contract';
 import type { CallOptions, EtcdApi, StatusResult } from '@muster/kv';
+import { PROBE_KEY } from '../rate/rate-exempt.ts';
 
 /** `reason` is empty when the member is healthy. */
 export type Health = { readonly ok: boolean; readonly reason: string };
@@ -17,8 +19,6 @@ type HealthQuery = {
 /** The alarms that make a member unhealthy. */
 export const ALARMS = ['NOSPACE', 'CORRUPT'] as const;
 
-/** The key need not exist. */
-export const PROBE_KEY = 'health';
 const PROBE = { key: new TextEncoder().encode(PROBE_KEY), keysOnly: true, limit: 1 } as const;
 
 const enablingAuth = () =>

@@ -2,7 +2,9 @@ import { binaryString } from '@muster/base';
 import { instanceOfKey } from '@muster/contract';
 import { METHODS } from '@muster/etcd';
 import type { EtcdApi, RangeRequest } from '@muster/kv';
-import { PROBE_KEY } from '../ops/health.ts';
+
+/** Health checks read this key, which need not exist. */
+export const PROBE_KEY = 'health';
 
 function isExemptRead({ key, rangeEnd, keysOnly }: RangeRequest): boolean {
   if (rangeEnd?.length || key.length > KEY_BYTES_MAX) return false;

@@ -1,3 +1,4 @@
+import type { IncomingHttpHeaders } from 'node:http';
 import { type MemoryBudget, type Scheduler, schedulerOf } from '@muster/admission';
 import type { Clock, Steps } from '@muster/base';
 import { GrpcCode, httpStatusOfGrpc, type KvError } from '@muster/contract';
@@ -22,6 +23,8 @@ import {
   type UnaryRoute,
 } from '@muster/etcd';
 import type { CallOptions, ConcurrencyApi, EtcdApi } from '@muster/kv';
+import { etcdToken } from '../http/credentials.ts';
+import { firstValue } from '../http/node-bindings.ts';
 import type { BodyOptions } from '../http/request-body.ts';
 import type { GatewayLimits } from '../limits/gateway-limits.ts';
 import { BlockedCalls } from './blocked-calls.ts';
@@ -154,17 +157,16 @@ export class EtcdJson {
 const NO_OPTIONS: CallOptions = {};
 
 /** Reads the token, the deadline and `hasleader` from HTTP headers. Throws INVALID_ARGUMENT for a malformed timeout. */
-export function callOptions(header: (name: string) => string | undefined): CallOptions {
-  const timeout = header('grpc-timeout');
-  const token =
-    header('grpc-metadata-token') ?? header('grpc-metadata-authorization') ?? header('authorization');
-  const hasLeader = header('grpc-metadata-hasleader');
+export function callOptions(headers: IncomingHttpHeaders): CallOptions {
+  const timeout = firstValue(headers['grpc-timeout']);
+  const token = etcdToken(headers);
+  const hasLeader = firstValue(headers['grpc-metadata-hasleader']);
   if (timeout === undefined && token === undefined && hasLeader === undefined) return NO_OPTIONS;
   // As in etcd's gateway, zero means no deadline.
   const ms = timeout === undefined ? 0 : timeoutMs(timeout);
   return {
     ...(ms === 0 ? {} : { timeoutMs: ms }),
-    ...(token === undefined ? {} : { token: withoutScheme(token) }),
+    ...(token === undefined ? {} : { token }),
     ...(hasLeader === 'true' ? { requireLeader: true } : {}),
   };
 }
@@ -179,11 +181,6 @@ export function withSource(
 ): CallOptions {
   const isWanted = method.service === METHODS.authenticate.service || method.duration === 'blocking';
   return isWanted && source !== undefined ? { ...options, source } : options;
-}
-
-/** Newer servers take `Bearer <token>` as well as the bare token. */
-export function withoutScheme(token: string): string {
-  return token.startsWith('Bearer ') ? token.slice('Bearer '.length) : token;
 }
 
 function timeoutMs(text: string): number {

@@ -1,4 +1,5 @@
 /** Serves etcd's JSON API directly on Node's HTTP objects. A framework in between would cost throughput. */
+
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { MemoryBudget } from '@muster/admission';
 import type { Clock } from '@muster/base';
@@ -17,22 +18,19 @@ import {
 } from '@muster/etcd';
 import type { BodyDeadline } from '../http/body-deadline.ts';
 import type { RawHeaders } from '../http/cors.ts';
+import type { RequestHead, Responder } from '../http/exchange.ts';
 import { probeIfUnanswered } from '../http/liveness-probe.ts';
 import type { OpenRequests } from '../http/open-requests.ts';
+import { TEXT_TYPE } from '../http/reply.ts';
 import { type BodyFailure, clientIdOf, readRequestBody } from '../http/request-body.ts';
+import { type RequestChecks, RULES } from '../http/request-checks.ts';
+import { pathOf } from '../http/request-target.ts';
 import { apart, httpChunks } from '../outbox/framing.ts';
 import { Outbox, Outboxes } from '../outbox/outbox.ts';
-import type { EtcdJson, Reply } from './etcd-json.ts';
+import { callOptions, type EtcdJson, type Reply } from './etcd-json.ts';
 import { decodePath, NO_SUCH_CALL } from './paths.ts';
 import type { JsonStream, LineOutput } from './streams.ts';
-import { GRPC_TYPE, HttpUnaryCall, JSON_TYPE, optionsOf, send } from './unary-call.ts';
-
-const TEXT_TYPE: RawHeaders = [
-  'Content-Type',
-  'text/plain; charset=utf-8',
-  'X-Content-Type-Options',
-  'nosniff',
-];
+import { GRPC_TYPE, HttpUnaryCall, JSON_TYPE, send } from './unary-call.ts';
 
 /** JSON allows this between messages. */
 const SPACE = Buffer.from(' ');
@@ -41,6 +39,9 @@ const POST_ONLY = new GrpcStatus(GrpcCode.UNIMPLEMENTED, 'Method Not Allowed');
 
 type HandlerOptions = {
   readonly clock: Clock;
+  readonly checks: RequestChecks;
+  /** Returns the CORS headers for a request's `Origin`. */
+  readonly cors: (origin: string | undefined) => RawHeaders;
   readonly bodyDeadline: BodyDeadline;
   readonly requests: OpenRequests;
   /** The number of unsent bytes per stream at which backpressure starts. */
@@ -59,8 +60,21 @@ export class EtcdHttpHandler {
     this.#outboxes = { chunks: new Outboxes(clock, httpChunks), lines: new Outboxes(clock, apart) };
   }
 
-  /** Serves one request whose path satisfies `isEtcdPath`. The `cors` headers go into every response. */
-  handle(req: IncomingMessage, res: ServerResponse, cors: RawHeaders): void {
+  /** Serves a unary call whose body is at hand. It returns false, without any effect, if `handle` must serve it. */
+  fastPath(req: RequestHead, body: Buffer, res: Responder): boolean {
+    const json = this.#json;
+    const route = req.method === 'POST' ? json.routes.get(req.url as string) : undefined;
+    if (route?.type !== 'unary' || route.method.duration === 'blocking') return false;
+    if (body.length > json.bodies.maxBytes) return false;
+    const cors = this.#admit(req, res);
+    if (cors !== undefined) new HttpUnaryCall(json, req, res, cors).run(route, body);
+    return true;
+  }
+
+  /** Serves one request whose path satisfies `isEtcdPath`. */
+  handle(req: IncomingMessage, res: ServerResponse): void {
+    const cors = this.#admit(req, res);
+    if (cors === undefined) return this.#options.bodyDeadline.add(req.resume());
     const { routes } = this.#json;
     const target = req.url as string;
     const route = routes.get(target) ?? routes.get(decodePath(target) ?? '');
@@ -69,7 +83,7 @@ export class EtcdHttpHandler {
         ? this.#unary(req, res, cors, route)
         : this.#stream(req, res, cors, route);
     }
-    this.#limitBodyTime(req);
+    this.#options.bodyDeadline.add(req);
     const path = decodePath(target);
     if (path === '/v3' || path === '/v3beta')
       return send(res, 307, [...cors, ...TEXT_TYPE, 'Location', `${path}/`], '');
@@ -77,17 +91,19 @@ export class EtcdHttpHandler {
     send(res, httpStatusOfGrpc(error.code), [...cors, ...JSON_TYPE], errorBody(error));
   }
 
-  /** Ends the connection when the body takes too long. */
-  #limitBodyTime(req: IncomingMessage): void {
-    const { bodyDeadline } = this.#options;
-    bodyDeadline.add(req);
-    req.once('end', () => bodyDeadline.settle(req));
-    req.once('close', () => bodyDeadline.settle(req));
+  /** Returns the CORS headers of the response, or `undefined` if it has sent a refusal. */
+  #admit(req: RequestHead, res: Responder): RawHeaders | undefined {
+    const { refusal } = this.#options.checks.check(RULES.v3, req, pathOf(req.url as string));
+    if (refusal && refusal.reason !== 'rate') return void send(res, refusal.status, TEXT_TYPE, refusal.text);
+    const cors = this.#options.cors(req.headers.origin);
+    if (refusal === undefined) return cors;
+    const headers = [...cors, ...JSON_TYPE, 'Retry-After', refusal.retryAfter as string];
+    return void send(res, refusal.status, headers, errorBody(tooManyRequests()));
   }
 
   #unary(req: IncomingMessage, res: ServerResponse, cors: RawHeaders, route: UnaryRoute): void {
     const exchange = new HttpUnaryCall(this.#json, req, res, cors);
-    this.#limitBodyTime(req);
+    this.#options.bodyDeadline.add(req);
     this.#options.requests.add(req, res);
     const { bodies } = this.#json;
     readRequestBody(req, bodies, (body) => {
@@ -110,7 +126,7 @@ export class EtcdHttpHandler {
     const output = new HttpOutput(req, res, cors, this.#outboxes, { ...this.#options, budget });
     let call: JsonStream | undefined;
     try {
-      const options = optionsOf(req);
+      const options = callOptions(req.headers);
       call = this.#json.streams.open({ route, output, options, clientId: clientIdOf(req) });
     } catch (thrown) {
       output.refuse(statusOf(thrown));
@@ -241,7 +257,6 @@ class HttpOutput implements LineOutput {
   #release(): void {
     if (this.#req.complete) return;
     this.#options.bodyDeadline.add(this.#req);
-    this.#req.once('close', () => this.#options.bodyDeadline.settle(this.#req));
     this.#req.resume();
   }
 }

@@ -1,6 +1,8 @@
 /** Recognises the paths of etcd's JSON API. */
+
 import { GrpcCode } from '@muster/contract';
 import { GrpcStatus } from '@muster/etcd';
+import { pathOf } from '../http/request-target.ts';
 import { ROUTE_PREFIXES } from './etcd-json.ts';
 
 export const NO_SUCH_CALL = new GrpcStatus(GrpcCode.NOT_FOUND, 'Not Found');
@@ -22,10 +24,8 @@ export function etcdTarget(target: string): string | undefined {
 
 /** Drops the query and resolves percent escapes. Returns `undefined` for a malformed escape. */
 export function decodePath(url: string): string | undefined {
-  const query = url.indexOf('?');
-  const path = query < 0 ? url : url.slice(0, query);
   try {
-    return decodeURIComponent(path);
+    return decodeURIComponent(pathOf(url));
   } catch {
     return undefined;
   }

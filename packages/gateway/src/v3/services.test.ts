@@ -1,5 +1,7 @@
 /** Tests blocking locks, server streams, and the refusal of client certificates that have a common name. */
+
 import assert from 'node:assert/strict';
+import type { Socket } from 'node:net';
 import { connect } from 'node:net';
 import { afterEach, test } from 'node:test';
 import { TLSSocket } from 'node:tls';
@@ -9,7 +11,8 @@ import { RealClock } from '../../../../test/support/real-clock.ts';
 import { until } from '../../../../test/support/until.ts';
 import { type Answer, ask, RawStream, startServer, type TestServer } from '../../test/gateway-harness.ts';
 import { StoreApi } from '../../test/store-api.ts';
-import { commonNameCheck } from '../http/common-name.ts';
+import { OriginPolicy } from '../http/origin-policy.ts';
+import { RequestChecks, RULES } from '../http/request-checks.ts';
 import { snapshotChunks } from './snapshot-chunks.ts';
 
 let server: TestServer | undefined;
@@ -165,7 +168,9 @@ test('a verified certificate with a name is refused while users count', () => {
       getPeerCertificate: () => ({ subject: CN === undefined ? {} : { CN } }),
     });
   let enabled = true;
-  const check = commonNameCheck(() => enabled);
+  const checks = new RequestChecks(new OriginPolicy(), undefined, () => enabled);
+  const check = (socket: Socket) =>
+    checks.check(RULES.v3, { headers: {}, socket }, '/v3/kv/range').refusal?.text;
   const named = certificate('ann');
   assert.match(check(named) ?? '', /^CommonName of client sending a request against gateway/);
   assert.match(check(named) ?? '', /will be ignored and not used as expected\n$/);

@@ -1,9 +1,7 @@
 import { chargedRoute, evicted, type UnaryRoute } from '@muster/etcd';
-import type { CallOptions } from '@muster/kv';
 import type { RawHeaders } from '../http/cors.ts';
 import type { RequestHead, Responder } from '../http/exchange.ts';
 import { HttpCaller } from '../http/http-caller.ts';
-import { firstValue } from '../http/node-bindings.ts';
 import { clientIdOf } from '../http/request-body.ts';
 import { sendParts } from './chunked-response.ts';
 import { callOptions, type EtcdJson, type Reply, withSource } from './etcd-json.ts';
@@ -33,7 +31,7 @@ export class HttpUnaryCall {
     const { budget } = json.bodies;
     try {
       const clientId = clientIdOf(this.#req);
-      const known = withSource(route, optionsOf(this.#req), this.#req.socket.remoteAddress);
+      const known = withSource(route, callOptions(this.#req.headers), this.#req.socket.remoteAddress);
       let isRepeatable = true;
       const share = budget.share(clientId, () => {
         caller.cut = true;
@@ -72,11 +70,6 @@ export class HttpUnaryCall {
       res.destroy();
     });
   }
-}
-
-/** Throws INVALID_ARGUMENT for a malformed timeout. */
-export function optionsOf({ headers }: RequestHead): CallOptions {
-  return callOptions((name) => firstValue(headers[name]));
 }
 
 export function send(res: Responder, status: number, headers: RawHeaders, body: string): void {

@@ -20,30 +20,15 @@ import {
 } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 import type { WebSocket } from 'ws';
+import { etcdSocketToken } from '../http/credentials.ts';
 import { HttpCaller } from '../http/http-caller.ts';
 import { clientIdOf } from '../http/request-body.ts';
 import { Outbox, type Outboxes } from '../outbox/outbox.ts';
-import { type EtcdJson, withoutScheme, withSource } from './etcd-json.ts';
+import { type EtcdJson, withSource } from './etcd-json.ts';
 import { NO_SUCH_CALL } from './paths.ts';
 import type { JsonStream, LineOutput } from './streams.ts';
 
 const NEWLINE = Buffer.from('\n');
-/** The protocol that carries a credential: `Bearer, <token>`. */
-export const BEARER_PROTOCOL = 'Bearer';
-
-/** The handshake headers that can carry a token. The cookie wins, as in etcd. */
-type SocketCredential = { readonly protocol: string | undefined; readonly cookie: string | undefined };
-
-export function socketOptions({ protocol, cookie }: SocketCredential): CallOptions {
-  const fromCookie = /(?:^|;\s*)token=([^;]*)/.exec(cookie ?? '')?.[1];
-  if (fromCookie !== undefined) return { token: fromCookie };
-  if (protocol === undefined) return {};
-  const [scheme, token] = protocol.split(',').map((part) => part.trim());
-  return { token: scheme === BEARER_PROTOCOL ? withoutScheme(token ?? '') : '' };
-}
-
-export const etcdSocketOptions = ({ headers }: IncomingMessage): CallOptions =>
-  socketOptions({ protocol: headers['sec-websocket-protocol'], cookie: headers.cookie });
 
 /** The state that all etcd sockets of a gateway share. */
 export type EtcdSocketDeps = {
@@ -62,7 +47,8 @@ export function serveEtcdSocket(
   path: string,
 ): void {
   const { json } = deps;
-  const options = etcdSocketOptions(request);
+  const token = etcdSocketToken(request.headers);
+  const options = token === undefined ? {} : { token };
   // A protocol error, such as a malformed or oversized frame, closes only this socket.
   ws.on('error', () => ws.terminate());
   const route = json.routes.get(path);
@@ -75,19 +61,12 @@ export function serveEtcdSocket(
   const call = json.streams.open({ route, output, options, clientId: clientIdOf(request) });
   if (call === undefined) return;
   output.call = call;
-  ws.on('message', (data) => {
+  ws.on('message', (data: Buffer) => {
     const resume = (): void => ws.resume();
-    call.push(toBuffer(data), resume);
+    call.push(data, resume);
     if (!call.push(NEWLINE, resume)) ws.pause();
   });
   ws.on('close', () => call.close());
-}
-
-type RawData = Buffer | ArrayBuffer | Buffer[];
-
-function toBuffer(data: RawData): Buffer {
-  if (Array.isArray(data)) return Buffer.concat(data);
-  return Buffer.isBuffer(data) ? data : Buffer.from(data);
 }
 
 /** Responds to the first JSON value that arrives, then closes the socket. */
@@ -111,10 +90,10 @@ function serveUnary(
     budget.share(clientId, () => refuse(tooManyRequests())),
   );
   ws.on('close', () => input.clear());
-  ws.on('message', (data) => {
+  ws.on('message', (data: Buffer) => {
     if (answered) return;
     const from = input.length;
-    input.push(toBuffer(data));
+    input.push(data);
     input.push(NEWLINE);
     if (answered) return;
     const { bytes } = input;

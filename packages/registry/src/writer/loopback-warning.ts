@@ -8,19 +8,18 @@ const isOnNetwork = (target: string) =>
   !target.startsWith('unix') && !isLoopback(target) && !isWildcard(target);
 
 /**
- * Returns a warning if an instance has a loopback address although its `source` or a member has a network address. That
+ * Returns a warning if an instance has a loopback address although its caller or a member has a network address. That
  * is no reason to refuse it, because its callers may share its host. It never rejects.
  */
 export async function loopbackWarning(
   api: EtcdApi,
   { url, address }: InstancePut,
-  source: string | undefined,
   call: CallOptions,
 ): Promise<string | undefined> {
   const target = url ?? address;
   if (target === undefined || !isLoopback(target)) return undefined;
   const warning = `${target} is a loopback address, so callers on other hosts cannot reach it: listen on an address of the network, and register that`;
-  if (source !== undefined && isOnNetwork(source)) return warning;
+  if (call.source !== undefined && isOnNetwork(call.source)) return warning;
   try {
     const { members } = await api.memberList(
       { linearizable: false },

@@ -61,8 +61,7 @@ export const serviceRegister: Run<typeof REGISTER_FLAGS> = async (call) => {
         );
         void guard(client, session, { kv: { key: instanceKey(name), createRevision }, header });
         call.io.out(`${shown} is registered${isKnown ? ' again' : ''}\n`);
-        const warning =
-          !isKnown && (await loopbackWarning(client.api, put, undefined, client.options(call.signal)));
+        const warning = !isKnown && (await loopbackWarning(client.api, put, client.options(call.signal)));
         if (warning) call.io.err(`Warning: ${warning}\n`);
         isKnown = true;
         await aborted(session.ended);

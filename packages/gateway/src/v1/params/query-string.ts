@@ -16,16 +16,6 @@ export function percentDecode(text: string, where: string): string {
   }
 }
 
-/** Splits an absolute URL without decoding it. */
-export function splitUrl(url: string): { readonly path: string; readonly query: string } {
-  const start = url.indexOf('/', url.indexOf('://') + 3);
-  const hash = url.indexOf('#', start);
-  const end = hash === -1 ? url.length : hash;
-  const question = url.indexOf('?', start);
-  if (question === -1 || question > end) return { path: url.slice(start, end), query: '' };
-  return { path: url.slice(start, question), query: url.slice(question + 1, end) };
-}
-
 /**
  * Returns names and values in order, strictly decoded. Each value is split at its unescaped commas, and a name without
  * `=` has no parts. `+` is a space. Throws BAD_REQUEST beyond 100 parameters.

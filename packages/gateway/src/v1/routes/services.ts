@@ -36,7 +36,6 @@ import {
   type Snapshot,
   serviceSpan,
 } from '@muster/registry';
-import { sourceOf } from '../../http/node-bindings.ts';
 import { badRequest } from '../../http/problem-details.ts';
 import { emptyReply, type Reply } from '../../http/reply.ts';
 import { revisionOf, type V1Context } from '../context/context.ts';
@@ -199,7 +198,7 @@ export async function putInstance(
     preconditionOf(context, request),
     request.call,
   );
-  const warning = await loopbackWarning(context.api, registration.put, sourceOf(request.hono), request.call);
+  const warning = await loopbackWarning(context.api, registration.put, request.call);
   return registrationResponse(context, name, registered, warning);
 }
 

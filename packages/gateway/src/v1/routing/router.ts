@@ -6,17 +6,17 @@ import type { CallOptions } from '@muster/kv';
 import { type Context, Hono } from 'hono';
 import { bearerToken, withSchemeAdvice } from '../../http/credentials.ts';
 import { HttpCaller } from '../../http/http-caller.ts';
-import { type NodeEnv, nodeEnv, sourceOf } from '../../http/node-bindings.ts';
+import { type NodeEnv, nodeEnv } from '../../http/node-bindings.ts';
 import { abortResponseIn } from '../../http/open-requests.ts';
 import { problemResponse } from '../../http/problem-details.ts';
 import { type Reply, toResponse, varyBy } from '../../http/reply.ts';
 import { clientIdIn } from '../../http/request-body.ts';
-import { getPath } from '../../http/request-target.ts';
+import { getPath, splitUrl } from '../../http/request-target.ts';
 import type { V1Context } from '../context/context.ts';
 import { JsonMembers } from '../json/json-text.ts';
 import type { OpenApiDocument } from '../openapi/document.ts';
 import type { OperationValidator } from '../openapi/validate.ts';
-import { percentDecode, splitUrl } from '../params/query-string.ts';
+import { percentDecode } from '../params/query-string.ts';
 import { withAdvice } from '../responses/long-poll.ts';
 import { readBody } from './body.ts';
 import { PathRouter } from './path-router.ts';
@@ -72,7 +72,7 @@ export class V1Request<Op extends OperationId> {
       timeout === undefined ? undefined : parseDurationMs(timeout),
       bearerToken(hono.req.header('authorization')),
       hono.req.header('x-store-epoch'),
-      sourceOf(hono),
+      nodeEnv(hono).incoming?.socket.remoteAddress,
       this.#caller,
     );
     const { consistency } = this.query as { readonly consistency?: string };

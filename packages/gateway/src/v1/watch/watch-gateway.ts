@@ -11,7 +11,6 @@ import {
   type WatchSelection,
 } from '@muster/contract';
 import type { WebSocket } from 'ws';
-import { sourceOf } from '../../http/node-bindings.ts';
 import { abortResponseIn } from '../../http/open-requests.ts';
 import { badRequest, problemOf } from '../../http/problem-details.ts';
 import { emptyReply, type Reply } from '../../http/reply.ts';
@@ -110,7 +109,7 @@ export class WatchGateway implements StreamOwner {
     // Any page may link here, and a browser tab that shows the stream calls nobody.
     const calls = query.calls === true && request.header('sec-fetch-mode') !== 'navigate';
     if (query.service !== undefined && calls && this.#streams.has(stream)) {
-      const self = { client: '', address: sourceOf(request.hono) ?? '' };
+      const self = { client: '', address: call.source ?? '' };
       const service = { ns: namespaceOf(request), name: query.service };
       this.#streams.set(stream, this.#observers.add(service, self, undefined, stream));
     }

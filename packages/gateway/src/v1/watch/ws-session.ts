@@ -107,7 +107,7 @@ export class WsSession {
     );
     this.#self = { client: '', address: request.socket.remoteAddress ?? '' };
     this.#heardAtMs = this.#context.clock.nowMs();
-    this.#token = socketToken(request);
+    this.#token = socketToken(request.headers);
     this.#hooks = {
       context: this.#context,
       cluster: deps.cluster,
