@@ -3,7 +3,7 @@ import { KvError } from '@muster/contract';
 import { type BackendStamp, type EngineView, etcdBuckets, type SnapshotChunk } from '@muster/kv';
 import { decodeRaftMeta, RAFT_META_KEY } from '@muster/member';
 import { BoltWriter, PAGES_START } from '../bolt/writer.ts';
-import { called, type Fs, type FsFile, inDirectory } from '../fs/fs.ts';
+import { called, type Fs, type FsFile, inDirectory, removeMatching } from '../fs/fs.ts';
 import { nodeFs } from '../fs/node-fs.ts';
 import type { LmdbEngine } from '../lmdb/engine.ts';
 import { ensureRoom } from '../lmdb/schema.ts';
@@ -127,11 +127,7 @@ export class Backups {
 
 /** Removes what an interrupted backup left. */
 export async function openBackups(options: BackupOptions): Promise<Backups> {
-  const fs = options.fs ?? nodeFs;
-  const names = await called<readonly string[]>((done) => fs.list(options.directory, done));
-  for (const name of names) {
-    if (name.endsWith(SUFFIX)) await called((done) => fs.remove(`${options.directory}/${name}`, done));
-  }
+  await removeMatching(options.fs ?? nodeFs, options.directory, (name) => name.endsWith(SUFFIX));
   return new Backups(options);
 }
 

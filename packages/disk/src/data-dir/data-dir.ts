@@ -1,9 +1,9 @@
 import { realpathSync } from 'node:fs';
-import { mark } from '@muster/base';
-import { called, errorCode, type Fs, readWholeFile, writeFileAtomic } from '../fs/fs.ts';
+import { idText, mark } from '@muster/base';
+import { called, errorCode, type Fs, readFile, writeFileAtomic } from '../fs/fs.ts';
 import { nodeFs } from '../fs/node-fs.ts';
-import { type FileLock, lockFile } from './lock.ts';
-import { checkPair, holdsLog, type Pair, renewPair } from './wal-pairing.ts';
+import { lockFile } from './lock.ts';
+import { checkPair, holdsLog, renewPair } from './wal-pairing.ts';
 
 const FORMAT_VERSION = 1;
 const MEMBER_FILE = 'member.json';
@@ -49,21 +49,36 @@ export async function openDataDir(
   const paths = { path, walPath: options.walDir ?? inside, kvPath: `${path}/kv`, snapPath: `${path}/snap` };
   await called((done) => fs.makeDirectory(path, done));
   const locks = [await lockFile(`${path}/LOCK`)];
+  const close = async () => {
+    for (const lock of locks) await lock.release();
+  };
   try {
     if (!options.restoring) await checkRestored(fs, path);
     for (const directory of new Set([inside, paths.walPath, paths.kvPath, paths.snapPath])) {
       await called((done) => fs.makeDirectory(directory, done));
     }
     await called((done) => fs.syncDirectory(path, done));
-    const identity = await readIdentity(fs, `${path}/${MEMBER_FILE}`);
+    let identity = await readIdentity(fs, `${path}/${MEMBER_FILE}`);
     const logIsIn = (directory: string) => realpathSync(paths.walPath) === realpathSync(directory);
     const pair = { ...paths, unusedWalPath: logIsIn(inside) ? undefined : inside };
     // The check comes first, so that a refusal leaves no lock file in a directory that a restore needs empty.
     await checkPair(fs, pair, identity !== undefined);
     if (!logIsIn(inside) && !logIsIn(path)) locks.push(await lockFile(`${paths.walPath}/LOCK`));
-    return new LockedDataDir(pair, fs, locks, identity);
+    return {
+      ...paths,
+      get identity() {
+        return identity;
+      },
+      async setIdentity(given) {
+        await writeIdentity(fs, path, given);
+        identity = given;
+      },
+      renewPair: () => renewPair(fs, pair),
+      holdsLog: () => holdsLog(fs, paths.walPath),
+      close,
+    };
   } catch (error) {
-    for (const lock of locks) await lock.release();
+    await close();
     throw error;
   }
 }
@@ -77,72 +92,29 @@ async function checkRestored(fs: Fs, path: string): Promise<void> {
   );
 }
 
-type Paths = Pair & Pick<DataDir, 'path' | 'walPath' | 'kvPath' | 'snapPath'>;
-
-class LockedDataDir implements DataDir {
-  readonly path: string;
-  readonly walPath: string;
-  readonly kvPath: string;
-  readonly snapPath: string;
-  readonly #fs: Fs;
-  readonly #pair: Pair;
-  readonly #locks: readonly FileLock[];
-  #identity: MemberIdentity | undefined;
-
-  constructor(paths: Paths, fs: Fs, locks: readonly FileLock[], identity: MemberIdentity | undefined) {
-    this.path = paths.path;
-    this.walPath = paths.walPath;
-    this.kvPath = paths.kvPath;
-    this.snapPath = paths.snapPath;
-    this.#fs = fs;
-    this.#pair = paths;
-    this.#locks = locks;
-    this.#identity = identity;
-  }
-
-  get identity(): MemberIdentity | undefined {
-    return this.#identity;
-  }
-
-  async setIdentity(identity: MemberIdentity): Promise<void> {
-    const { clusterId, memberId, name } = identity;
-    const file = {
-      formatVersion: FORMAT_VERSION,
-      clusterId: clusterId.toString(16),
-      memberId: memberId.toString(16),
-      name,
-    };
-    await writeFileAtomic(
-      this.#fs,
-      this.path,
-      MEMBER_FILE,
-      Buffer.from(`${JSON.stringify(file, null, 2)}\n`),
-    );
-    this.#identity = identity;
-  }
-
-  renewPair(): Promise<void> {
-    return renewPair(this.#fs, this.#pair);
-  }
-
-  holdsLog(): Promise<boolean> {
-    return holdsLog(this.#fs, this.walPath);
-  }
-
-  async close(): Promise<void> {
-    for (const lock of this.#locks) await lock.release();
-  }
+function writeIdentity(
+  fs: Fs,
+  directory: string,
+  { clusterId, memberId, name }: MemberIdentity,
+): Promise<void> {
+  const file = {
+    formatVersion: FORMAT_VERSION,
+    clusterId: idText(clusterId),
+    memberId: idText(memberId),
+    name,
+  };
+  return writeFileAtomic(fs, directory, MEMBER_FILE, Buffer.from(`${JSON.stringify(file, null, 2)}\n`));
 }
 
 async function readIdentity(fs: Fs, path: string): Promise<MemberIdentity | undefined> {
-  let bytes: Uint8Array;
+  let bytes: Buffer;
   try {
-    bytes = await readWholeFile(fs, path);
+    bytes = await readFile(fs, path);
   } catch (error) {
     if (errorCode(error) === 'ENOENT') return undefined;
     throw error;
   }
-  const file = parse(path, Buffer.from(bytes).toString('utf8'));
+  const file = parse(path, bytes.toString('utf8'));
   if (file.formatVersion !== FORMAT_VERSION) {
     throw new Error(
       `${path} has format version ${file.formatVersion}, this program reads ${FORMAT_VERSION}: use the program that wrote it`,

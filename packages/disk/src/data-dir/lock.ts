@@ -19,7 +19,7 @@ export class DataDirLocked extends Error {
   override readonly name = 'DataDirLocked';
 }
 
-export type FileLock = { release(): Promise<void> };
+type FileLock = { release(): Promise<void> };
 
 const { O_CREAT, O_RDONLY, O_RDWR } = fs.constants;
 const O_NONBLOCK_BSD = 0x4;

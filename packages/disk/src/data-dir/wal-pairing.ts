@@ -5,7 +5,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { mark } from '@muster/base';
-import { called, errorCode, type Fs, readWholeFile, writeFileAtomic } from '../fs/fs.ts';
+import { called, errorCode, type Fs, readFile, writeFileAtomic } from '../fs/fs.ts';
 import { DATA_FILE } from '../lmdb/engine.ts';
 import { logIsGone, WalDamaged } from '../wal/reader.ts';
 import { parseSegmentName } from '../wal/segment.ts';
@@ -14,7 +14,7 @@ const PAIR_FILE = 'PAIR';
 /** The token of a directory without the file: it is new, or was written by a version that did not pair them. */
 const UNPAIRED = 'none';
 
-export type Pair = {
+type Pair = {
   readonly walPath: string;
   readonly kvPath: string;
   /** The data directory's own `wal/`, if `--wal-dir` has put the log elsewhere. */
@@ -62,8 +62,8 @@ async function sharedToken(fs: Fs, pair: Pair): Promise<string> {
 
 async function tokensIn(fs: Fs, directory: string): Promise<readonly string[]> {
   if (!(await namesIn(fs, directory)).includes(PAIR_FILE)) return [UNPAIRED];
-  const bytes = await readWholeFile(fs, `${directory}/${PAIR_FILE}`);
-  return Buffer.from(bytes).toString('latin1').trim().split(' ');
+  const bytes = await readFile(fs, `${directory}/${PAIR_FILE}`);
+  return bytes.toString('latin1').trim().split(' ');
 }
 
 export async function holdsLog(fs: Fs, directory: string): Promise<boolean> {

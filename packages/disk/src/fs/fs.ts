@@ -65,6 +65,32 @@ export function called<T = void>(run: (done: (error?: Error, value?: T) => void)
   });
 }
 
+/** Opens a file for `use`, and closes it afterwards. */
+export async function withFile<T>(
+  fs: Fs,
+  path: string,
+  mode: OpenMode,
+  use: (file: FsFile) => Promise<T>,
+): Promise<T> {
+  const file = await called<FsFile>((done) => fs.open(path, mode, done));
+  try {
+    return await use(file);
+  } finally {
+    await called((done) => file.close(done));
+  }
+}
+
+/** Removes the files in `directory` whose names match, and returns whether there were any. */
+export async function removeMatching(
+  fs: Fs,
+  directory: string,
+  matches: (name: string) => boolean,
+): Promise<boolean> {
+  const names = (await called<readonly string[]>((done) => fs.list(directory, done))).filter(matches);
+  for (const name of names) await called((done) => fs.remove(`${directory}/${name}`, done));
+  return names.length > 0;
+}
+
 /** Writes a whole file and makes it durable under its name: a crash leaves the old content or the new. */
 export async function writeFileAtomic(
   fs: Fs,
@@ -73,27 +99,20 @@ export async function writeFileAtomic(
   bytes: Uint8Array,
 ): Promise<void> {
   const temporary = `${directory}/${name}.tmp`;
-  const file = await called<FsFile>((done) => fs.open(temporary, 'create', done));
-  try {
+  await withFile(fs, temporary, 'create', async (file) => {
     await called((done) => file.write(bytes, 0, done));
     await called((done) => file.sync(done));
-  } finally {
-    await called((done) => file.close(done));
-  }
+  });
   await called((done) => fs.rename(temporary, `${directory}/${name}`, done));
   await called((done) => fs.syncDirectory(directory, done));
 }
 
-export async function readWholeFile(fs: Fs, path: string): Promise<Uint8Array> {
-  const file = await called<FsFile>((done) => fs.open(path, 'read', done));
-  try {
-    const size = await called<number>((done) => file.size(done));
-    const bytes = new Uint8Array(size);
-    const read = await called<number>((done) => file.read(bytes, 0, done));
-    return bytes.subarray(0, read);
-  } finally {
-    await called((done) => file.close(done));
-  }
+/** Reads a file into memory of its own, or only its first `bytesMax` bytes. */
+export function readFile(fs: Fs, path: string, bytesMax?: number): Promise<Buffer> {
+  return withFile(fs, path, 'read', async (file) => {
+    const bytes = Buffer.allocUnsafeSlow(bytesMax ?? (await called<number>((done) => file.size(done))));
+    return bytes.subarray(0, await called<number>((done) => file.read(bytes, 0, done)));
+  });
 }
 
 /** Runs `use`, and once more after making `directory` again if it was missing. Cleaning tools remove empty ones. */

@@ -1,9 +1,9 @@
+import { dirname } from 'node:path';
 import { called, type Fs, type FsFile } from './fs.ts';
 
 /** A temporary file that is renamed once it is complete. */
 export class TempFile {
   readonly #fs: Fs;
-  readonly #directory: string;
   readonly #file: FsFile;
   readonly #path: string;
   readonly #target: string;
@@ -13,16 +13,8 @@ export class TempFile {
   #over = false;
   bytes = 0;
 
-  constructor(
-    fs: Fs,
-    directory: string,
-    file: FsFile,
-    path: string,
-    target: string,
-    onSync: (seconds: number) => void,
-  ) {
+  constructor(fs: Fs, file: FsFile, path: string, target: string, onSync: (seconds: number) => void) {
     this.#fs = fs;
-    this.#directory = directory;
     this.#file = file;
     this.#path = path;
     this.#target = target;
@@ -46,7 +38,7 @@ export class TempFile {
       throw error;
     }
     this.#over = true;
-    await called((done) => this.#fs.syncDirectory(this.#directory, done));
+    await called((done) => this.#fs.syncDirectory(dirname(this.#target), done));
   }
 
   async discard(): Promise<void> {

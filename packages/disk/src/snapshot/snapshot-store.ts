@@ -1,7 +1,7 @@
 import { setImmediate as nextIteration } from 'node:timers/promises';
-import { assert, mark, utf8 } from '@muster/base';
-import type { SnapshotStore } from '@muster/member';
-import { called, type Fs, type FsFile, inDirectory, isFull } from '../fs/fs.ts';
+import { assert, mark } from '@muster/base';
+import { RAFT_META_KEY, type SnapshotStore } from '@muster/member';
+import { called, type Fs, type FsFile, inDirectory, isFull, removeMatching, withFile } from '../fs/fs.ts';
 import { nodeFs } from '../fs/node-fs.ts';
 import { TempFile } from '../fs/temp-file.ts';
 import { inTransaction } from '../lmdb/commit.ts';
@@ -40,7 +40,6 @@ const SUFFIX = '.snap';
 const TEMPORARY = '.part';
 const NAME = /^[0-9A-Za-z_][0-9A-Za-z_.-]{0,199}$/;
 const SYSTEM = tableNumber('system');
-const RAFT_META_KEY = utf8('raft');
 const LOWEST = new Uint8Array([0]);
 
 export interface SnapshotReader {
@@ -247,12 +246,7 @@ export class DiskSnapshotStore implements SnapshotStore {
     await called((done) => this.#engine.hold(done));
     try {
       await this.#engine.environment.root.backup(built, true);
-      const file = await called<FsFile>((done) => this.#fs.open(built, 'read', done));
-      try {
-        await called((done) => file.sync(done));
-      } finally {
-        await called((done) => file.close(done));
-      }
+      await withFile(this.#fs, built, 'read', (file) => called((done) => file.sync(done)));
     } catch (error) {
       this.#engine.resume();
       await this.#removeFiles(built, built + LOCK_SUFFIX);
@@ -369,7 +363,7 @@ export class DiskSnapshotStore implements SnapshotStore {
     await this.#ensureRoom(bytes);
     const path = `${target}.${++this.#temporaries}${TEMPORARY}`;
     const file = await called<FsFile>((done) => this.#fs.open(path, 'create', done));
-    return new TempFile(this.#fs, this.#directory, file, path, target, this.#onSync);
+    return new TempFile(this.#fs, file, path, target, this.#onSync);
   }
 }
 
@@ -435,11 +429,7 @@ export async function openSnapshotStore(
 ): Promise<DiskSnapshotStore> {
   const fs = options.fs ?? nodeFs;
   await called((done) => fs.makeDirectory(directory, done));
-  const names = await called<readonly string[]>((done) => fs.list(directory, done));
-  for (const name of names) {
-    if (!name.endsWith(TEMPORARY)) continue;
+  if (await removeMatching(fs, directory, (name) => name.endsWith(TEMPORARY)))
     mark('disk: leftover-snapshot-removed');
-    await called((done) => fs.remove(`${directory}/${name}`, done));
-  }
   return new DiskSnapshotStore(directory, engine, fs, options.onSync ?? (() => {}));
 }

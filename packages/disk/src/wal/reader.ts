@@ -11,7 +11,7 @@
 import { mark } from '@muster/base';
 import type { WalContents } from '@muster/member';
 import type { Entry, HardState } from '@muster/raft';
-import { called, type Fs, type FsFile } from '../fs/fs.ts';
+import { called, type Fs, readFile, removeMatching } from '../fs/fs.ts';
 import {
   decodeEntry,
   decodeHardState,
@@ -27,7 +27,6 @@ import {
   headerCrc,
   isSealed,
   parseSegmentName,
-  readSegmentFile,
   SEGMENT_HEADER_BYTES,
   type SegmentHeader,
   type SegmentName,
@@ -87,7 +86,7 @@ export async function replayWal(fs: Fs, directory: string): Promise<Replay> {
   const unsealed: string[] = [];
   for (const [i, named] of names.entries()) {
     const path = `${directory}/${named.name}`;
-    const bytes = await readSegmentFile(fs, path);
+    const bytes = await readFile(fs, path);
     tail = readSegment(state, path, named, bytes, tail, i === names.length - 1);
     segments.push({ name: named.name, sequence: named.sequence, base: tail.header.base });
     if (i < names.length - 1 && !isSealed(bytes)) unsealed.push(named.name);
@@ -122,24 +121,13 @@ async function segmentsInUse(fs: Fs, directory: string): Promise<readonly Segmen
 /** Removes the segments that `replay` found to be leftovers. Call only once the replay has succeeded. */
 export async function removeLeftovers(fs: Fs, directory: string, tail: WalTail): Promise<void> {
   const kept = new Set(tail.segments.map((s) => s.name));
-  const names = await called<readonly string[]>((done) => fs.list(directory, done));
-  for (const name of names) {
-    if (!parseSegmentName(name) || kept.has(name)) continue;
-    mark('disk: leftover-segment-removed');
-    await called((done) => fs.remove(`${directory}/${name}`, done));
-  }
+  const isLeftover = (name: string) => parseSegmentName(name) !== undefined && !kept.has(name);
+  if (await removeMatching(fs, directory, isLeftover)) mark('disk: leftover-segment-removed');
 }
 
 async function startsOver(fs: Fs, path: string): Promise<boolean> {
-  const file = await called<FsFile>((done) => fs.open(path, 'read', done));
-  try {
-    const bytes = Buffer.alloc(SEGMENT_HEADER_BYTES);
-    const read = await called<number>((done) => file.read(bytes, 0, done));
-    const header = decodeSegmentHeader(bytes.subarray(0, read));
-    return typeof header !== 'string' && header.startOver;
-  } finally {
-    await called((done) => file.close(done));
-  }
+  const header = decodeSegmentHeader(await readFile(fs, path, SEGMENT_HEADER_BYTES));
+  return typeof header !== 'string' && header.startOver;
 }
 
 /** The log's state after the records replayed so far. */

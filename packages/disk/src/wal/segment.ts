@@ -5,7 +5,7 @@
  */
 import { crc32c, mark } from '@muster/base';
 import type { HardState } from '@muster/raft';
-import { called, type Done, type DoneWith, type Fs, type FsFile, isFull } from '../fs/fs.ts';
+import { type Done, type DoneWith, type Fs, type FsFile, isFull } from '../fs/fs.ts';
 import {
   decodeHardState,
   decodePosition,
@@ -165,17 +165,4 @@ export function commissionSpare(
       fs.syncDirectory(directory, done);
     });
   });
-}
-
-/** Reads a segment whole, for replay. */
-export async function readSegmentFile(fs: Fs, path: string): Promise<Buffer> {
-  const file = await called<FsFile>((done) => fs.open(path, 'read', done));
-  try {
-    const size = await called<number>((done) => file.size(done));
-    const bytes = Buffer.allocUnsafeSlow(size);
-    const read = await called<number>((done) => file.read(bytes, 0, done));
-    return bytes.subarray(0, read);
-  } finally {
-    await called((done) => file.close(done));
-  }
 }

@@ -179,11 +179,6 @@ export class WalWriter implements Wal {
     this.#fs.defer(finish);
   }
 
-  /** The segments kept, oldest first: for tests and for the operator. */
-  get segments(): readonly SegmentInfo[] {
-    return this.#segments;
-  }
-
   #refuse(done: (error?: WalError) => void): boolean {
     const error = this.#closing ? new WalError('the log is closed', { retryable: false }) : this.#failure;
     if (error) this.#fs.defer(() => done(error));
