@@ -149,11 +149,6 @@ export function deleteLong(store: Store, table: number, key: Uint8Array): void {
   }
 }
 
-/** The entries of a table in order, long keys among the others. */
-export function iterateWithLong(store: StoreReader, table: number, bounds: Bounds): Iterable<Entry> {
-  return expand(store, table, bounds);
-}
-
 /** The iteration over one room. Its `bounds` are those of the rests of keys. */
 type Level = {
   readonly entries: Iterator<Entry>;
@@ -164,8 +159,11 @@ type Level = {
   readonly prefixBytes: number;
 };
 
-/** Replaces markers by their long keys. It keeps its own stack, because a key can have thousands of levels. */
-function* expand(store: StoreReader, table: number, bounds: Bounds): Generator<Entry> {
+/**
+ * Yields the entries of a table in order, with markers replaced by their long keys. It keeps its own stack, because a
+ * key can have thousands of levels.
+ */
+export function* iterateWithLong(store: StoreReader, table: number, bounds: Bounds): Generator<Entry> {
   const top = store.iterate(table, outerBounds(bounds))[Symbol.iterator]();
   const levels: Level[] = [{ entries: top, room: tableRoom(table), bounds, lead: [], prefixBytes: 0 }];
   try {

@@ -1,5 +1,5 @@
 /** Writes that LMDB does not have yet, in layers: the newest takes writes, the others wait to be committed. */
-import { binaryString, mark } from '@muster/base';
+import { binaryString, fromBinaryString, mark } from '@muster/base';
 import type { Entry } from '@muster/kv';
 import BTreeModule from 'sorted-btree';
 import { TABLE_COUNT } from './schema.ts';
@@ -284,7 +284,7 @@ export function* mergeChanges(
       position = direction * compareText(next, entry[0]);
       if (position >= 0) break;
       const change = table.get(next);
-      if (change) yield [bytesOf(next), change];
+      if (change) yield [fromBinaryString(next), change];
     }
     if (next === undefined || position > 0) {
       yield entry;
@@ -296,7 +296,7 @@ export function* mergeChanges(
   }
   for (; next !== undefined; next = keys.next().value) {
     const change = table.get(next);
-    if (change) yield [bytesOf(next), change];
+    if (change) yield [fromBinaryString(next), change];
   }
 }
 
@@ -308,12 +308,6 @@ function compareText(text: string, bytes: Uint8Array): number {
     if (difference !== 0) return difference;
   }
   return text.length - bytes.length;
-}
-
-function bytesOf(key: string): Uint8Array {
-  const bytes = new Uint8Array(key.length);
-  for (let i = 0; i < key.length; i++) bytes[i] = key.charCodeAt(i);
-  return bytes;
 }
 
 const latin1Slice = Buffer.prototype.latin1Slice;

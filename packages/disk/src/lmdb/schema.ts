@@ -102,7 +102,11 @@ function openTables(path: string, mapBytes: number): Environment {
     const system = tables[tableNumber('system')] as StoreDatabase;
     const stored = system.get(FORMAT_KEY);
     const version = stored && decodeNumber(stored);
-    if (version !== undefined && version !== 1) checkVersion(path, version);
+    if (version !== undefined && version !== 1 && version !== FORMAT_VERSION) {
+      throw new Error(
+        `${path} has format version ${version}, this program reads ${FORMAT_VERSION}: use the program that wrote it`,
+      );
+    }
     if (version !== FORMAT_VERSION || !listsFreePages(root))
       system.putSync(FORMAT_KEY, encodeNumber(FORMAT_VERSION));
   });
@@ -115,13 +119,6 @@ function openTables(path: string, mapBytes: number): Environment {
  */
 function listsFreePages(root: Environment['root']): boolean {
   return (root.getStats() as { readonly free: { readonly entryCount: number } }).free.entryCount > 0;
-}
-
-function checkVersion(path: string, version: number): void {
-  if (version === FORMAT_VERSION) return;
-  throw new Error(
-    `${path} has format version ${version}, this program reads ${FORMAT_VERSION}: use the program that wrote it`,
-  );
 }
 
 /** Extra free space to require, because other processes write to the disk too. */

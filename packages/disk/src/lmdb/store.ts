@@ -123,10 +123,6 @@ export class Store {
     return this.#flushedTag;
   }
 
-  get sealedTag(): number {
-    return this.#sealedTag;
-  }
-
   get pendingBytes(): number {
     return this.#sealedBytes;
   }
@@ -196,19 +192,15 @@ export class Store {
 
   /** In key order; see `EngineReader.iterate`. */
   iterate(table: number, bounds: Bounds = {}): Iterable<Entry> {
-    const stored = this.#stored(table, bounds);
+    const stored = this.#database(table).getRange({ ...storedRange(bounds), ...this.#before } as never);
+    const { reverse = false } = bounds;
     const from = bounds.from ? keyText(bounds.from) : '';
     const to = bounds.to ? keyText(bounds.to) : undefined;
-    let merged = stored;
+    let merged = entriesOf(stored);
     for (const layer of [...this.#sealed, this.#current]) {
       const changes = layer.table(table);
       if (!changes) continue;
-      merged = mergeChanges(
-        merged,
-        changes,
-        changes.keys(from, to, bounds.reverse ?? false),
-        bounds.reverse ?? false,
-      );
+      merged = mergeChanges(merged, changes, changes.keys(from, to, reverse), reverse);
     }
     return merged;
   }
@@ -331,10 +323,6 @@ export class Store {
 
   #database(table: number): StoreDatabase {
     return this.#environment.tables[table] as StoreDatabase;
-  }
-
-  #stored(table: number, bounds: Bounds): Iterable<Entry> {
-    return entriesOf(this.#database(table).getRange({ ...storedRange(bounds), ...this.#before } as never));
   }
 
   #schedule(): void {

@@ -110,10 +110,6 @@ export class SnapshotParser {
     return this.#tag;
   }
 
-  get ended(): boolean {
-    return this.#ended;
-  }
-
   /** Checks what `chunk` completes and adds its records to `records`: views of memory that stays valid. */
   push(chunk: Uint8Array, records?: SnapshotRecord[]): void {
     this.#input.push(Buffer.from(chunk));
