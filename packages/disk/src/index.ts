@@ -26,8 +26,6 @@ export { SnapshotDamaged } from './snapshot/format.ts';
 export {
   type DiskSnapshotStore,
   openSnapshotStore,
-  type SnapshotReader,
-  type SnapshotWriter,
 } from './snapshot/snapshot-store.ts';
 export { type OpenWalOptions, openWal } from './wal/open.ts';
 export { WalDamaged } from './wal/reader.ts';

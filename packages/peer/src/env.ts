@@ -1,11 +1,10 @@
 import type { Socket } from 'node:net';
 import type { Clock, Log, Prng } from '@muster/base';
 import type { TlsIdentity } from '@muster/http-server';
-import type { PeerEvent } from '@muster/member';
+import type { PeerEvent, SnapshotFiles } from '@muster/member';
 import type { NodeId } from '@muster/raft';
 import type { Self } from './handshake.ts';
 import type { PeerLimits } from './limits.ts';
-import type { SnapshotFiles } from './snapshot-files.ts';
 
 /** Counts failures since the start. */
 export type PeerCounters = {

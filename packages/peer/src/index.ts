@@ -2,5 +2,4 @@ export { type ClusterInfo, fetchClusterInfo, speaksWith } from './cluster-info.t
 export { PEER_LIMITS, type PeerLimits } from './limits.ts';
 export type { PeerStats } from './outbound.ts';
 export { type PeerAddress, peerAddressOf } from './peer-url.ts';
-export type { SnapshotFiles, SnapshotSink, SnapshotSource } from './snapshot-files.ts';
 export { TcpPeerTransport, type TcpPeerTransportOptions } from './transport.ts';

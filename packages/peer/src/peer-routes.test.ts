@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { describe, it, type TestContext } from 'node:test';
+import type { SnapshotMessage } from '@muster/member';
 import { introduce, Station } from '../test/harness.ts';
-import type { SnapshotMessage } from './snapshot-receiver.ts';
 
 const NOWHERE = 'http://127.0.0.1:1';
 const REQUEST = { type: 'request', id: 1, body: Uint8Array.of(1) } as const;

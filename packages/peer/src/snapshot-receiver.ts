@@ -1,14 +1,12 @@
 import type { Timer } from '@muster/base';
 import { idText } from '@muster/base';
-import type { Message, NodeId } from '@muster/raft';
+import type { SnapshotMessage, SnapshotSink } from '@muster/member';
+import type { NodeId } from '@muster/raft';
 import { decodeRaftMessage, encodeRaftMessage } from './codec.ts';
 import type { PeerEnv } from './env.ts';
 import type { FramedSocket, SocketEnd } from './framed-socket.ts';
 import { FRAME, type Frame, frameOf, MalformedFrame, readerOf, readText } from './frames.ts';
 import { PEER_LIMITS } from './limits.ts';
-import type { SnapshotSink } from './snapshot-files.ts';
-
-export type SnapshotMessage = Message & { readonly type: 'snapshot' };
 
 /** The first frame of a snapshot transfer. */
 type SnapshotHead = {

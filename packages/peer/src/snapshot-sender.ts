@@ -1,4 +1,5 @@
 import type { Timer } from '@muster/base';
+import type { SnapshotMessage, SnapshotSource } from '@muster/member';
 import type { NodeId } from '@muster/raft';
 import type { PeerEnv } from './env.ts';
 import { FramedSocket, type SocketEnd } from './framed-socket.ts';
@@ -7,8 +8,7 @@ import { decodeAnswer } from './handshake.ts';
 import { openSocket } from './open-socket.ts';
 import { helloTo } from './outbound.ts';
 import type { PeerAddress } from './peer-url.ts';
-import type { SnapshotSource } from './snapshot-files.ts';
-import { decodeSnapshotResult, encodeSnapshotHead, type SnapshotMessage } from './snapshot-receiver.ts';
+import { decodeSnapshotResult, encodeSnapshotHead } from './snapshot-receiver.ts';
 
 /** Streams one snapshot over a connection of its own. `send` settles when the receiver reports the result. */
 export class SnapshotSender {

@@ -2,10 +2,11 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, Socket } from 'node:net';
 import { describe, it, mock } from 'node:test';
+import type { SnapshotMessage } from '@muster/member';
 import { introduce, Station } from '../test/harness.ts';
 import { FRAME, frameHead, frameOf } from './frames.ts';
 import { encodeHello } from './handshake.ts';
-import { encodeSnapshotHead, type SnapshotMessage } from './snapshot-receiver.ts';
+import { encodeSnapshotHead } from './snapshot-receiver.ts';
 
 const message: SnapshotMessage = {
   type: 'snapshot',

@@ -6,13 +6,13 @@ import { join } from 'node:path';
 import { before, describe, it } from 'node:test';
 import { connect as connectTls } from 'node:tls';
 import type { TlsIdentityOptions } from '@muster/http-server';
+import type { SnapshotMessage } from '@muster/member';
 import { temporaryDirectory } from '../../../test/support/at-exit.ts';
 import { CertificateAuthority, type KeyPair } from '../../../test/support/certificates.ts';
 import { until } from '../../../test/support/until.ts';
 import { crowd, introduce, Station } from '../test/harness.ts';
 import { encodeHello, PROTOCOL_VERSION, PROTOCOL_VERSION_MIN } from './handshake.ts';
 import { PEER_LIMITS } from './limits.ts';
-import type { SnapshotMessage } from './snapshot-receiver.ts';
 
 const MESSAGE: SnapshotMessage = {
   type: 'snapshot',

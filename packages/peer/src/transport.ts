@@ -4,7 +4,7 @@ import type { Clock, Log, Prng, Timer } from '@muster/base';
 import { assert, idText } from '@muster/base';
 import type { TlsIdentity } from '@muster/http-server';
 import { acceptTls } from '@muster/http-server';
-import type { PeerEvent, PeerMessage, PeerTransport } from '@muster/member';
+import type { PeerEvent, PeerMessage, PeerTransport, SnapshotFiles, SnapshotMessage } from '@muster/member';
 import type { NodeId } from '@muster/raft';
 import { encodeClusterInfo } from './cluster-info.ts';
 import type { PeerCounters, PeerEnv } from './env.ts';
@@ -14,8 +14,6 @@ import { PEER_LIMITS, type PeerLimits } from './limits.ts';
 import { Outbound, type PeerStats } from './outbound.ts';
 import { PeerPlaces } from './peer-places.ts';
 import type { PeerAddress } from './peer-url.ts';
-import type { SnapshotFiles } from './snapshot-files.ts';
-import type { SnapshotMessage } from './snapshot-receiver.ts';
 import { SnapshotSender } from './snapshot-sender.ts';
 
 export type TcpPeerTransportOptions = {

@@ -5,9 +5,8 @@ import { connect, type Socket } from 'node:net';
 import type { Log } from '@muster/base';
 import { type Clock, concatBytes, Prng, type Timer } from '@muster/base';
 import { TlsIdentity, type TlsIdentityOptions } from '@muster/http-server';
-import type { PeerEvent } from '@muster/member';
+import type { PeerEvent, SnapshotFiles, SnapshotSink, SnapshotSource } from '@muster/member';
 import type { PeerLimits } from '../src/limits.ts';
-import type { SnapshotFiles, SnapshotSink, SnapshotSource } from '../src/snapshot-files.ts';
 import { TcpPeerTransport } from '../src/transport.ts';
 
 /** What has not come by then never will. */

@@ -130,7 +130,7 @@ async function openTransport(
       advertised: parts.copyDetection.isCopy ? [] : config.advertisePeerUrls,
       clock: runtime.clock,
       prng: runtime.prng,
-      snapshots: parts.snapshotFiles,
+      snapshots: parts.snapshots,
       ...(tls.peer && { tls: tls.peer }),
       // If two processes claim one id, only the newcomer exits. The one with the original data keeps running.
       onDuplicateId: (reason) => isNewcomer() && onDuplicateId?.(reason),

@@ -18,8 +18,7 @@ import {
 } from '@muster/disk';
 import { StartRefused } from '@muster/http-server/start-refused';
 import type { Engine } from '@muster/kv';
-import type { SnapshotStore, StorageMaintenance, Wal, WalContents } from '@muster/member';
-import type { SnapshotFiles } from '@muster/peer';
+import type { SnapshotFiles, SnapshotStore, StorageMaintenance, Wal, WalContents } from '@muster/member';
 import type { Identity } from '../bootstrap/bootstrap.ts';
 import { ETCD_BACKUP_VERSION } from '../config/version.ts';
 
@@ -33,8 +32,7 @@ export type OpenParts = {
   readonly engine: Engine & { readonly openViews: number };
   readonly wal: Wal;
   readonly walContents: WalContents;
-  readonly snapshots: SnapshotStore;
-  readonly snapshotFiles: SnapshotFiles;
+  readonly snapshots: SnapshotStore & SnapshotFiles;
   readonly maintenance: StorageMaintenance;
   readonly copyDetection: CopyDetection;
   readonly splitPeers: SplitPeersFile;
@@ -127,16 +125,7 @@ export const openStorage: OpenStorage = async (paths, logger, hooks) => {
     if (!copyDetection.isCopy) await copyDetection.settle();
     closers.push(keepRenewed(copyDetection));
     const splitPeers = await openSplitPeers(directory.path);
-    return {
-      engine,
-      wal,
-      walContents: contents,
-      snapshots,
-      snapshotFiles: snapshots,
-      maintenance,
-      copyDetection,
-      splitPeers,
-    };
+    return { engine, wal, walContents: contents, snapshots, maintenance, copyDetection, splitPeers };
   }
 };
 

@@ -1,8 +1,7 @@
 /** Replaces the data directory with memory, for tests. */
 import { KvError } from '@muster/contract';
 import { MemoryEngine } from '@muster/kv';
-import type { SnapshotStore, StorageMaintenance, Wal, WalContents } from '@muster/member';
-import type { SnapshotFiles } from '@muster/peer';
+import type { SnapshotFiles, SnapshotStore, StorageMaintenance, Wal, WalContents } from '@muster/member';
 import { type HardState, MemoryLog } from '@muster/raft';
 import type { Identity } from '../bootstrap/bootstrap.ts';
 import type { OpenStorage } from '../compose/storage.ts';
@@ -25,7 +24,6 @@ export function memoryStorage(): OpenStorage {
         wal,
         walContents: wal.contents(),
         snapshots: noSnapshots,
-        snapshotFiles: noSnapshots,
         maintenance,
         copyDetection: { isCopy: false, settle: async () => {}, renew: async () => {} },
         splitPeers: { ids: [], save: async () => {} },

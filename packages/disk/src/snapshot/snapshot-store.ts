@@ -1,6 +1,12 @@
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { assert, mark } from '@muster/base';
-import { RAFT_META_KEY, type SnapshotStore } from '@muster/member';
+import {
+  RAFT_META_KEY,
+  type SnapshotFiles,
+  type SnapshotSink,
+  type SnapshotSource,
+  type SnapshotStore,
+} from '@muster/member';
 import { called, type Fs, type FsFile, inDirectory, isFull, removeMatching, withFile } from '../fs/fs.ts';
 import { nodeFs } from '../fs/node-fs.ts';
 import { TempFile } from '../fs/temp-file.ts';
@@ -42,24 +48,8 @@ const NAME = /^[0-9A-Za-z_][0-9A-Za-z_.-]{0,199}$/;
 const SYSTEM = tableNumber('system');
 const LOWEST = new Uint8Array([0]);
 
-export interface SnapshotReader {
-  readonly size: number;
-  /** The next bytes, at most `maxBytes`; empty at the end. */
-  read(maxBytes: number): Promise<Uint8Array>;
-  /** From now on the snapshot may be pruned. */
-  close(): Promise<void>;
-}
-
-export interface SnapshotWriter {
-  /** Rejects as soon as the snapshot is found to be damaged. Calls must not overlap. */
-  write(chunk: Uint8Array): Promise<void>;
-  /** Makes the snapshot durable under its name. An incomplete snapshot is rejected and removed. */
-  finish(): Promise<void>;
-  abort(): Promise<void>;
-}
-
 /** A directory of snapshots that are made from and installed into an `LmdbEngine`, one operation at a time. */
-export class DiskSnapshotStore implements SnapshotStore {
+export class DiskSnapshotStore implements SnapshotStore, SnapshotFiles {
   readonly #directory: string;
   readonly #engine: LmdbEngine;
   readonly #fs: Fs;
@@ -133,7 +123,7 @@ export class DiskSnapshotStore implements SnapshotStore {
   }
 
   /** Opens a snapshot to send it; it is not pruned until it is closed. */
-  async openRead(name: string): Promise<SnapshotReader> {
+  async openRead(name: string): Promise<SnapshotSource> {
     const file = await called<FsFile>((done) => this.#fs.open(this.path(name), 'read', done));
     const size = await called<number>((done) => file.size(done));
     this.#reading.set(name, (this.#reading.get(name) ?? 0) + 1);
@@ -158,7 +148,7 @@ export class DiskSnapshotStore implements SnapshotStore {
   }
 
   /** Starts receiving a snapshot of `size` bytes. It appears under `name` once it is complete and durable. */
-  async receive(name: string, size: number): Promise<SnapshotWriter> {
+  async receive(name: string, size: number): Promise<SnapshotSink> {
     const target = this.path(name);
     const parser = new SnapshotParser(name);
     const temp = await this.#createTemp(target, size);

@@ -43,6 +43,9 @@ export class WalError extends Error {
   }
 }
 
+/** The raft message that announces a snapshot. */
+export type SnapshotMessage = Message & { readonly type: 'snapshot' };
+
 /** A message between members: one of raft's, or a call to a member and its response. */
 export type PeerMessage =
   | { readonly type: 'raft'; readonly message: Message }
@@ -62,7 +65,7 @@ export type PeerEvent =
       readonly type: 'snapshotReceived';
       readonly from: NodeId;
       readonly name: string;
-      readonly message: Message & { readonly type: 'snapshot' };
+      readonly message: SnapshotMessage;
     };
 
 export interface PeerTransport {
@@ -82,12 +85,7 @@ export interface PeerTransport {
    */
   send(to: NodeId, message: PeerMessage): boolean;
   /** Streams a snapshot with the raft message that announces it. `done` gets an error unless all of it arrived. */
-  sendSnapshot(
-    to: NodeId,
-    message: Message & { readonly type: 'snapshot' },
-    name: string,
-    done: (error?: Error) => void,
-  ): void;
+  sendSnapshot(to: NodeId, message: SnapshotMessage, name: string, done: (error?: Error) => void): void;
   /** Milliseconds since the connection came up, or `undefined` when it is down. */
   connectedForMs(peer: NodeId): number | undefined;
   /** The oldest version of the peer protocol that a connected peer speaks; this member's own when there is none. */
@@ -127,6 +125,35 @@ export interface SnapshotStore {
    * raft may still ask for them to be installed.
    */
   prune(last: string): void;
+}
+
+/** The storage from which the transport sends snapshots of the whole state, and into which it receives them. */
+export interface SnapshotFiles {
+  /** Opens a stored snapshot and keeps it from being pruned until it is closed. Rejects when there is none. */
+  openRead(name: string): Promise<SnapshotSource>;
+  /**
+   * Starts receiving a snapshot. It appears under `name` only after `finish` has verified and synced it. Partial files
+   * from a crash are removed at the next start.
+   */
+  receive(name: string, size: number): Promise<SnapshotSink>;
+}
+
+export interface SnapshotSource {
+  /** The total size in bytes. */
+  readonly size: number;
+  /** Reads up to `maxBytes`. The result is empty at the end. */
+  read(maxBytes: number): Promise<Uint8Array>;
+  /** From now on the snapshot may be pruned. */
+  close(): Promise<void>;
+}
+
+export interface SnapshotSink {
+  /** Writes must not overlap. The sink must not use the chunk after the promise settles, and may reject damage. */
+  write(chunk: Uint8Array): Promise<void>;
+  /** Rejects, and leaves nothing behind, when the snapshot is not whole. */
+  finish(): Promise<void>;
+  /** Leaves nothing behind. */
+  abort(): Promise<void>;
 }
 
 /** Logs a message for the operator. Fields are plain values, and ids are hexadecimal text. */

@@ -1,11 +1,11 @@
 import { backoffDelayMs, mark } from '@muster/base';
-import type { Message, NodeId, SnapshotMeta } from '@muster/raft';
+import type { NodeId, SnapshotMeta } from '@muster/raft';
+import type { SnapshotMessage } from '../host/ports.ts';
 import type { MemberCalls } from '../requests/member-calls.ts';
 import type { MemberState } from '../state/member-state.ts';
 import type { LeadershipTransfer } from './leadership-transfer.ts';
 import { decodeRaftMeta } from './raft-meta.ts';
 
-type SnapshotMessage = Message & { readonly type: 'snapshot' };
 type Parts = MemberState & { readonly leadership: LeadershipTransfer; readonly memberCalls: MemberCalls };
 type Snapshot = { readonly name: string; readonly meta: SnapshotMeta };
 type SnapshotDone = (outcome: Snapshot | Error) => void;
