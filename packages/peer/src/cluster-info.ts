@@ -5,7 +5,7 @@
 
 import type { MemberInfo } from '@muster/kv';
 import type { PeerEnv } from './env.ts';
-import { FramedSocket } from './framed-socket.ts';
+import { detailOf, FramedSocket } from './framed-socket.ts';
 import { FRAME, type Frame, frameOf, MalformedFrame, readerOf, readText } from './frames.ts';
 import { MAGIC, PROTOCOL_VERSION, PROTOCOL_VERSION_MIN } from './handshake.ts';
 import { PEER_LIMITS } from './limits.ts';
@@ -25,10 +25,6 @@ export type ClusterInfo = {
 };
 
 const LEARNER = 1;
-
-function encodeQuery(): Uint8Array {
-  return frameOf(FRAME.query, (writer) => writer.u32le(MAGIC));
-}
 
 /** Throws `MalformedFrame` if the frame is not a valid query. */
 export function checkQuery(frame: Frame): void {
@@ -99,15 +95,12 @@ export function fetchClusterInfo(url: string, env: Pick<PeerEnv, 'clock' | 'tls'
         const info = decodeClusterInfo(frame);
         settle(() => resolve(info));
       },
-      onEnd: (end) =>
-        settle(() =>
-          reject(new Error(`${url}: ${end.kind === 'goodbye' ? `goodbye: ${end.why}` : end.detail}`)),
-        ),
+      onEnd: (end) => settle(() => reject(new Error(`${url}: ${detailOf(end)}`))),
     });
     const timer = clock.schedule(PEER_LIMITS.queryMs, () =>
       settle(() => reject(new Error(`${url}: no answer within ${PEER_LIMITS.queryMs} ms`))),
     );
     link.trust();
-    link.write(encodeQuery());
+    link.write(frameOf(FRAME.query, (writer) => writer.u32le(MAGIC)));
   });
 }

@@ -153,8 +153,7 @@ export function encodeRaftMessage(writer: ByteWriter, message: Message): void {
       return;
     case 'propose':
       writer.varint(message.context);
-      writer.varint(message.entries.length);
-      for (const entry of message.entries) encodeData(writer, entry);
+      writer.list(message.entries, (entry) => encodeData(writer, entry));
       return;
     case 'transferLeader':
       writer.u64le(message.target);
@@ -212,7 +211,7 @@ export function decodeRaftMessage(reader: ByteReader): Message {
     case 'readIndexResponse':
       return { type, ...base, context: reader.varint(), index: reader.varint() };
     case 'propose':
-      return decodePropose(reader, base);
+      return { type, ...base, context: reader.varint(), entries: reader.list(() => decodeData(reader)) };
     case 'transferLeader':
       return { type, ...base, target: reader.u64le() };
     case 'proposeRefused':
@@ -241,28 +240,18 @@ function decodeAppend(reader: ByteReader, base: Addressed): Message {
   const prevIndex = reader.varint();
   const prevTerm = reader.varint();
   const commit = reader.varint();
-  const count = countOf(reader, 2);
+  const count = reader.varint();
+  // An entry takes at least two bytes.
+  if (2 * count > reader.remaining)
+    throw new MalformedFrame(`a list of ${count} in ${reader.remaining} bytes`);
   if (!Number.isSafeInteger(prevIndex + count)) throw new MalformedFrame('an entry index exceeds 2^53 - 1');
   const entries: Entry[] = [];
   for (let i = 1; i <= count; i++) {
     const term = reader.varint();
-    const tagged = reader.varint();
-    const type = tagged % 2 === 1 ? 'config' : 'normal';
-    entries.push({ term, index: prevIndex + i, type, data: reader.raw(Math.floor(tagged / 2)) });
+    const { type, data } = decodeData(reader);
+    entries.push({ term, index: prevIndex + i, type, data });
   }
   return { type: 'append', ...base, prevIndex, prevTerm, entries, commit };
-}
-
-function decodePropose(reader: ByteReader, base: Addressed): Message {
-  const context = reader.varint();
-  const count = countOf(reader, 1);
-  const entries: Pick<Entry, 'type' | 'data'>[] = [];
-  for (let i = 0; i < count; i++) {
-    const tagged = reader.varint();
-    const type = tagged % 2 === 1 ? 'config' : 'normal';
-    entries.push({ type, data: reader.raw(Math.floor(tagged / 2)) });
-  }
-  return { type: 'propose', ...base, context, entries };
 }
 
 function refusalOf(code: number): ProposalRefusal {
@@ -277,13 +266,9 @@ function encodeData(writer: ByteWriter, entry: Pick<Entry, 'type' | 'data'>): vo
   writer.raw(entry.data);
 }
 
-/** Reads a list's length, and refuses one that the remaining bytes cannot hold. */
-function countOf(reader: ByteReader, bytesEach: number): number {
-  const count = reader.varint();
-  if (count * bytesEach > reader.remaining) {
-    throw new MalformedFrame(`a list of ${count} in ${reader.remaining} bytes`);
-  }
-  return count;
+function decodeData(reader: ByteReader): Pick<Entry, 'type' | 'data'> {
+  const tagged = reader.varint();
+  return { type: tagged % 2 === 1 ? 'config' : 'normal', data: reader.raw(Math.floor(tagged / 2)) };
 }
 
 function encodeSnapshotMeta(writer: ByteWriter, meta: SnapshotMeta): void {

@@ -15,6 +15,10 @@ export type SocketEnd =
   | { readonly kind: 'lost'; readonly detail: string }
   | { readonly kind: 'malformed'; readonly detail: string };
 
+export function detailOf(end: SocketEnd): string {
+  return end.kind === 'goodbye' ? `goodbye: ${end.why}` : end.detail;
+}
+
 export type FramedSocketHandlers = {
   /** Not called for goodbyes. May throw `MalformedFrame`. */
   readonly onFrame: (frame: Frame) => void;
@@ -38,7 +42,6 @@ export class FramedSocket {
   /** The clock's time when data last arrived. */
   lastHeardMs: number;
   bytesRead = 0;
-  bytesWritten = 0;
 
   constructor(socket: Socket, clock: Clock, limits: PeerLimits, handlers: FramedSocketHandlers) {
     this.#socket = socket;
@@ -90,7 +93,6 @@ export class FramedSocket {
 
   /** Returns false on backpressure. Wait for `onceDrained` then. */
   write(bytes: Uint8Array, written?: () => void): boolean {
-    this.bytesWritten += bytes.length;
     return this.#socket.write(bytes, written === undefined ? undefined : () => written());
   }
 

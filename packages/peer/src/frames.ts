@@ -70,24 +70,15 @@ export function frameOf(type: number, fill?: (writer: ByteWriter) => void): Uint
  * chunks is gathered in a buffer of exactly its size.
  */
 export class FrameReader {
-  #maxBytes: number;
+  /** The limit is raised after the handshake. */
+  maxBytes: number;
   readonly #header = new Uint8Array(FRAME_HEADER_BYTES);
   #headerLength = 0;
   #body: Uint8Array | undefined;
   #bodyLength = 0;
 
   constructor(maxBytes: number) {
-    this.#maxBytes = maxBytes;
-  }
-
-  /** The limit is raised after the handshake. */
-  set maxBytes(value: number) {
-    this.#maxBytes = value;
-  }
-
-  /** True in the middle of a frame: the stream must not end here. */
-  get partial(): boolean {
-    return this.#headerLength > 0;
+    this.maxBytes = maxBytes;
   }
 
   /** Calls `take` for every frame completed by `chunk`, until it returns false. Throws `MalformedFrame`. */
@@ -120,8 +111,8 @@ export class FrameReader {
 
   #checkedLength(): number {
     const length = new DataView(this.#header.buffer).getUint32(0, true);
-    if (length < 1 || length > this.#maxBytes) {
-      throw new MalformedFrame(`a frame of ${length} bytes; expected 1 to ${this.#maxBytes}`);
+    if (length < 1 || length > this.maxBytes) {
+      throw new MalformedFrame(`a frame of ${length} bytes; expected 1 to ${this.maxBytes}`);
     }
     return length;
   }

@@ -3,7 +3,7 @@ import type { PeerMessage } from '@muster/member';
 import type { NodeId } from '@muster/raft';
 import { encodePeerMessage, peerMessageBytes } from './codec.ts';
 import type { PeerEnv } from './env.ts';
-import { FramedSocket, type FramedSocketHandlers, type SocketEnd } from './framed-socket.ts';
+import { detailOf, FramedSocket, type FramedSocketHandlers, type SocketEnd } from './framed-socket.ts';
 import { beginFrame, endFrame, FRAME, type Frame, frameOf, readerOf } from './frames.ts';
 import {
   type ConnectionKind,
@@ -27,7 +27,6 @@ export type PeerStats = {
   readonly sentBytes: number;
   readonly sentMessages: number;
   readonly droppedMessages: number;
-  readonly queuedBytes: number;
   /** The last measured round trip. */
   readonly roundTripMs: number | undefined;
 };
@@ -136,7 +135,6 @@ export class Outbound {
       sentBytes: this.#sent.bytes,
       sentMessages: this.#sent.messages,
       droppedMessages: this.#sent.dropped,
-      queuedBytes: state.at === 'up' ? state.queue.bytes : 0,
       roundTripMs: this.#roundTripMs,
     };
   }
@@ -407,8 +405,4 @@ export function helloTo(to: NodeId, kind: ConnectionKind, env: PeerEnv): Uint8Ar
 /** An invalid URL becomes an error message, which is reported when it is dialled. */
 function addressOf(url: string | undefined): PeerAddress | string {
   return url === undefined ? 'the peer has no URL' : peerAddressOf(url);
-}
-
-function detailOf(end: SocketEnd): string {
-  return end.kind === 'goodbye' ? `goodbye: ${end.why}` : end.detail;
 }

@@ -4,7 +4,7 @@ import type { SnapshotMessage, SnapshotSink } from '@muster/member';
 import type { NodeId } from '@muster/raft';
 import { decodeRaftMessage, encodeRaftMessage } from './codec.ts';
 import type { PeerEnv } from './env.ts';
-import type { FramedSocket, SocketEnd } from './framed-socket.ts';
+import { detailOf, type FramedSocket } from './framed-socket.ts';
 import { FRAME, type Frame, frameOf, MalformedFrame, readerOf, readText } from './frames.ts';
 import { PEER_LIMITS } from './limits.ts';
 
@@ -76,7 +76,7 @@ export class SnapshotReceiver {
     this.#stall = env.clock.schedule(env.limits.snapshotStallMs, () => this.abort('no progress'));
     link.handleWith({
       onFrame: (frame) => this.#onFrame(frame),
-      onEnd: (end) => this.#onEnd(end),
+      onEnd: (end) => this.#end(detailOf(end)),
     });
   }
 
@@ -85,7 +85,6 @@ export class SnapshotReceiver {
     if (this.#over) return;
     this.#link.endWith(encodeSnapshotResult(reason));
     this.#end(reason);
-    if (!this.#working) void this.#discard();
   }
 
   #onFrame(frame: Frame): void {
@@ -146,19 +145,9 @@ export class SnapshotReceiver {
     this.#end(undefined);
     const fields = { from: idText(this.#from), name: head.name, bytes: head.size };
     this.#env.log.info(fields, 'snapshot received');
-    const event = {
-      type: 'snapshotReceived',
-      from: this.#from,
-      name: head.name,
-      message: head.message,
-    } as const;
+    const { name, message } = head;
+    const event = { type: 'snapshotReceived', from: this.#from, name, message } as const;
     this.#env.clock.defer(() => this.#env.emit(event));
-  }
-
-  #onEnd(end: SocketEnd): void {
-    const detail = end.kind === 'goodbye' ? end.why : end.detail;
-    this.#end(detail);
-    if (!this.#working) void this.#discard();
   }
 
   #end(problem: string | undefined): void {
@@ -172,6 +161,7 @@ export class SnapshotReceiver {
       this.#env.log.warn(fields, 'snapshot transfer failed');
     }
     this.#finished();
+    if (!this.#working) void this.#discard();
   }
 
   async #discard(): Promise<void> {

@@ -2,7 +2,7 @@ import type { Timer } from '@muster/base';
 import type { SnapshotMessage, SnapshotSource } from '@muster/member';
 import type { NodeId } from '@muster/raft';
 import type { PeerEnv } from './env.ts';
-import { FramedSocket, type SocketEnd } from './framed-socket.ts';
+import { detailOf, FramedSocket } from './framed-socket.ts';
 import { FRAME, type Frame, frameHead, frameOf } from './frames.ts';
 import { decodeAnswer } from './handshake.ts';
 import { openSocket } from './open-socket.ts';
@@ -18,12 +18,11 @@ export class SnapshotSender {
   readonly #message: SnapshotMessage;
   #link: FramedSocket | undefined;
   #stall: Timer | undefined;
-  /** The current step's promise, which a frame, the connection's end or a timeout settles. */
-  #waiting:
-    | { readonly resolve: (frame: Frame | undefined) => void; readonly reject: (error: Error) => void }
-    | undefined;
+  /** The receiver sends two frames: the handshake response, and the result, which may come at any time. */
+  readonly #frames: Frame[] = [];
   #failure: Error | undefined;
-  #early: Frame | undefined;
+  /** Makes `#until` look again. */
+  #wake = (): void => {};
 
   constructor(env: PeerEnv, to: NodeId, message: SnapshotMessage, name: string) {
     this.#env = env;
@@ -44,15 +43,19 @@ export class SnapshotSender {
   }
 
   abort(reason: string): void {
-    this.#fail(new Error(reason));
+    this.#failure ??= new Error(reason);
+    this.#wake();
   }
 
   async #transfer(source: SnapshotSource, address: PeerAddress | string): Promise<void> {
     if (this.#failure) throw this.#failure;
     const env = this.#env;
     this.#link = new FramedSocket(openSocket(address, env), env.clock, env.limits, {
-      onFrame: (frame) => this.#onFrame(frame),
-      onEnd: (end) => this.#fail(new Error(`the connection ended: ${textOf(end)}`)),
+      onFrame: (frame) => {
+        this.#frames.push(frame);
+        this.#wake();
+      },
+      onEnd: (end) => this.abort(`the connection ended: ${detailOf(end)}`),
     });
     this.#progress();
     this.#link.write(helloTo(this.#to, 'snapshot', env));
@@ -72,59 +75,43 @@ export class SnapshotSender {
 
   async #write(link: FramedSocket, chunk: Uint8Array): Promise<void> {
     // A receiver that refuses also closes the connection, and its reason says more than that.
-    if (this.#early)
-      throw new Error(`the receiver refused the snapshot: ${decodeSnapshotResult(this.#early)}`);
+    this.#throwIfRefused();
     if (this.#failure) throw this.#failure;
     link.write(frameHead(FRAME.snapshotChunk, chunk));
     if (link.write(chunk)) return;
-    link.onceDrained(() => this.#wake(undefined));
-    const frame = await this.#wait();
-    if (frame) throw new Error(`the receiver refused the snapshot: ${decodeSnapshotResult(frame)}`);
-    this.#progress();
-  }
-
-  /** The receiver sends two frames: the handshake response, and the result, which may come at any time. */
-  async #nextFrame(): Promise<Frame> {
-    for (;;) {
-      const frame = this.#early ?? (await this.#wait());
-      this.#early = undefined;
-      this.#progress();
-      if (frame) return frame;
-    }
-  }
-
-  #wait(): Promise<Frame | undefined> {
-    if (this.#failure) return Promise.reject(this.#failure);
-    return new Promise((resolve, reject) => {
-      this.#waiting = { resolve, reject };
+    let isDrained = false;
+    link.onceDrained(() => {
+      isDrained = true;
+      this.#wake();
     });
+    await this.#until(() => isDrained || this.#frames.length > 0);
+    this.#throwIfRefused();
   }
 
-  #onFrame(frame: Frame): void {
-    if (this.#waiting) this.#wake(frame);
-    else this.#early = frame;
+  #throwIfRefused(): void {
+    const [early] = this.#frames;
+    if (early) throw new Error(`the receiver refused the snapshot: ${decodeSnapshotResult(early)}`);
   }
 
-  #wake(frame: Frame | undefined): void {
-    const waiting = this.#waiting;
-    this.#waiting = undefined;
-    waiting?.resolve(frame);
+  async #nextFrame(): Promise<Frame> {
+    await this.#until(() => this.#frames.length > 0);
+    return this.#frames.shift() as Frame;
   }
 
-  #fail(error: Error): void {
-    this.#failure ??= error;
-    const waiting = this.#waiting;
-    this.#waiting = undefined;
-    waiting?.reject(this.#failure);
+  /** Waits for a step of the transfer. Throws if the connection ends or the transfer stalls first. */
+  async #until(isDone: () => boolean): Promise<void> {
+    while (!isDone()) {
+      if (this.#failure) throw this.#failure;
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+    }
+    this.#progress();
   }
 
   #progress(): void {
     const { clock, limits } = this.#env;
     if (this.#stall) clock.cancel(this.#stall);
-    this.#stall = clock.schedule(limits.snapshotStallMs, () => this.#fail(new Error('no progress')));
+    this.#stall = clock.schedule(limits.snapshotStallMs, () => this.abort('no progress'));
   }
-}
-
-function textOf(end: SocketEnd): string {
-  return end.kind === 'goodbye' ? `goodbye, ${end.why}` : end.detail;
 }

@@ -168,16 +168,9 @@ export class TcpPeerTransport implements PeerTransport {
 
   sendSnapshot(to: NodeId, message: SnapshotMessage, name: string, done: (error?: Error) => void): void {
     const address = this.#outbound.get(to)?.address;
-    const refusal =
-      address === undefined || this.#closed
-        ? `member ${idText(to)} is not a peer`
-        : this.#senders.has(to)
-          ? `a snapshot is already on its way to member ${idText(to)}`
-          : undefined;
-    if (address === undefined || refusal !== undefined) {
-      this.#env.clock.defer(() => done(new Error(refusal)));
-      return;
-    }
+    const refuse = (reason: string) => this.#env.clock.defer(() => done(new Error(reason)));
+    if (address === undefined || this.#closed) return refuse(`member ${idText(to)} is not a peer`);
+    if (this.#senders.has(to)) return refuse(`a snapshot is already on its way to member ${idText(to)}`);
     const sender = new SnapshotSender(this.#env, to, message, name);
     this.#senders.set(to, sender);
     // Defer `done`, so that an exception in it is not swallowed by this promise.
