@@ -1,4 +1,4 @@
-import { utf8, utf8Text, utf8TextOrUndefined } from '@muster/base';
+import { ByteReader, ByteWriter, utf8, utf8Text, utf8TextOrUndefined } from '@muster/base';
 import { ERRORS, type ErrorCode, KvError } from '@muster/contract';
 import type { HashKvResult, Origin } from '@muster/kv';
 
@@ -56,140 +56,124 @@ const ANSWERS = [
 
 /** Older members set `keys` to ask the leader for a lease's keys. Such a call is refused. */
 const FLAG = { keys: 1, anonymous: 2, user: 4 } as const;
-const CALL_BYTES = 10;
-const USERNAME_AT = CALL_BYTES + 8;
+
+const writer = new ByteWriter();
 
 /**
  * Layout: kind u8, then a gateway's question as it is, or id i64 and flags u8. A user follows as auth revision i64 and
  * name. Big-endian.
  */
 export function encodeCall(call: MemberCall): Uint8Array {
-  if (call.type === 'gateway') return textBytes(CALLS.indexOf(call.type), call.question);
+  writer.drop();
+  writer.u8(CALLS.indexOf(call.type));
+  if (call.type === 'gateway') {
+    writer.raw(call.question);
+    return writer.take();
+  }
   const origin = 'origin' in call ? call.origin : undefined;
-  const user = typeof origin === 'object' ? { ...origin, name: utf8(origin.username) } : undefined;
-  const bytes = new Uint8Array(user ? USERNAME_AT + user.name.length : CALL_BYTES);
-  const view = new DataView(bytes.buffer);
-  view.setUint8(0, CALLS.indexOf(call.type));
-  view.setBigInt64(1, BigInt.asIntN(64, call.id));
-  view.setUint8(9, (origin === 'anonymous' ? FLAG.anonymous : 0) | (user ? FLAG.user : 0));
-  if (user) {
-    view.setBigInt64(CALL_BYTES, BigInt(user.authRevision));
-    bytes.set(user.name, USERNAME_AT);
-  }
-  return bytes;
-}
-
-/** Returns `undefined` if the bytes do not fit the flags. */
-function decodeOrigin(bytes: Uint8Array, view: DataView): Pick<LeaseCall, 'origin'> | undefined {
-  const flags = bytes[9] ?? 0;
-  if (!(flags & FLAG.user)) {
-    if (bytes.length !== CALL_BYTES) return undefined;
-    return flags & FLAG.anonymous ? { origin: 'anonymous' } : {};
-  }
-  const username = utf8TextOrUndefined(bytes.subarray(USERNAME_AT));
-  if (bytes.length < USERNAME_AT || username === undefined) return undefined;
-  return { origin: { username, authRevision: Number(view.getBigInt64(CALL_BYTES)) } };
+  writer.u64(call.id);
+  if (typeof origin === 'object') {
+    writer.u8(FLAG.user);
+    writer.u64(BigInt(origin.authRevision));
+    writer.raw(utf8(origin.username));
+  } else writer.u8(origin === 'anonymous' ? FLAG.anonymous : 0);
+  return writer.take();
 }
 
 /** Returns `undefined` for a malformed or unknown call. */
 export function decodeCall(bytes: Uint8Array): MemberCall | undefined {
-  if (bytes[0] === CALLS.indexOf('gateway')) return { type: 'gateway', question: bytes.slice(1) };
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  const client = decodeOrigin(bytes, view);
-  if (client === undefined) return undefined;
-  const type = CALLS[view.getUint8(0)];
-  switch (type) {
-    case 'keepAlive':
-      return { type, id: view.getBigInt64(1), ...client };
-    case 'timeToLive':
-      return view.getUint8(9) & FLAG.keys ? undefined : { type, id: view.getBigInt64(1), ...client };
-    case 'isKnown':
-    case 'learnerReady':
-    case 'hashKv':
-    case 'room':
-      return { type, id: view.getBigUint64(1) };
-    default:
-      return undefined;
+  const reader = new ByteReader(bytes, RangeError);
+  try {
+    const type = CALLS[reader.u8()];
+    if (type === undefined) return undefined;
+    if (type === 'gateway') return { type, question: bytes.slice(1) };
+    const id = reader.u64();
+    const flags = reader.u8();
+    const client = readOrigin(reader, flags);
+    reader.finish();
+    if (type !== 'keepAlive' && type !== 'timeToLive') return { type, id };
+    if (type === 'timeToLive' && flags & FLAG.keys) return undefined;
+    return { type, id: BigInt.asIntN(64, id), ...client };
+  } catch {
+    return undefined;
   }
 }
 
+function readOrigin(reader: ByteReader, flags: number): Pick<LeaseCall, 'origin'> {
+  if (!(flags & FLAG.user)) return flags & FLAG.anonymous ? { origin: 'anonymous' } : {};
+  const authRevision = Number(reader.i64());
+  const username = utf8TextOrUndefined(reader.rest());
+  if (username === undefined) throw reader.malformed('a name that is not UTF-8');
+  return { origin: { username, authRevision } };
+}
+
+/** The bit offsets of a hash's four bytes, which is big-endian like the other numbers. */
+const HASH_SHIFTS = [24, 16, 8, 0];
+
 export function encodeAnswer(answer: MemberAnswer): Uint8Array {
-  const kind = ANSWERS.indexOf(answer.type);
+  writer.drop();
+  writer.u8(ANSWERS.indexOf(answer.type));
   switch (answer.type) {
-    case 'keepAlive': {
-      const out = answerBytes(kind, 8);
-      out.view.setBigInt64(1, BigInt(answer.ttlSeconds));
-      return out.bytes;
-    }
-    case 'timeToLive': {
-      const out = answerBytes(kind, 16);
-      out.view.setBigInt64(1, BigInt(answer.ttlSeconds));
-      out.view.setBigInt64(9, BigInt(answer.grantedTtlSeconds));
-      return out.bytes;
-    }
+    case 'keepAlive':
+      writer.u64(BigInt(answer.ttlSeconds));
+      break;
+    case 'timeToLive':
+      writer.u64(BigInt(answer.ttlSeconds));
+      writer.u64(BigInt(answer.grantedTtlSeconds));
+      break;
     case 'error':
-      return textBytes(kind, utf8(answer.code));
+      writer.raw(utf8(answer.code));
+      break;
     case 'gateway':
-      return textBytes(kind, answer.answer);
-    case 'isKnown': {
-      const out = answerBytes(kind, 9 + 8 * answer.voters.length);
-      out.view.setUint8(1, answer.known ? 1 : 0);
-      out.view.setBigInt64(2, BigInt(answer.index));
-      for (const [i, id] of answer.voters.entries()) out.view.setBigUint64(10 + 8 * i, id);
-      return out.bytes;
-    }
+      writer.raw(answer.answer);
+      break;
+    case 'isKnown':
+      writer.bool(answer.known);
+      writer.u64(BigInt(answer.index));
+      for (const id of answer.voters) writer.u64(id);
+      break;
     case 'learnerReady':
-      return Uint8Array.of(kind, answer.ready ? 1 : 0);
+      writer.bool(answer.ready);
+      break;
     case 'room':
-      return Uint8Array.of(kind, answer.hasRoom ? 1 : 0);
-    case 'hashKv': {
-      const { hash, compactRevision, hashRevision } = answer.result;
-      const out = answerBytes(kind, 20);
-      out.view.setUint32(1, hash);
-      out.view.setBigInt64(5, BigInt(compactRevision));
-      out.view.setBigInt64(13, BigInt(hashRevision));
-      return out.bytes;
-    }
+      writer.bool(answer.hasRoom);
+      break;
+    case 'hashKv':
+      for (const shift of HASH_SHIFTS) writer.u8((answer.result.hash >>> shift) & 0xff);
+      writer.u64(BigInt(answer.result.compactRevision));
+      writer.u64(BigInt(answer.result.hashRevision));
   }
+  return writer.take();
 }
 
 /** @throws KvError `INTERNAL` for a malformed or unknown response */
 export function decodeAnswer(bytes: Uint8Array): MemberAnswer {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const reader = new ByteReader(bytes, RangeError);
+  const number = () => Number(reader.i64());
   try {
-    const type = ANSWERS[view.getUint8(0)];
+    const type = ANSWERS[reader.u8()];
     switch (type) {
       case 'keepAlive':
-        return { type, ttlSeconds: Number(view.getBigInt64(1)) };
+        return { type, ttlSeconds: number() };
       case 'timeToLive':
-        return {
-          type,
-          ttlSeconds: Number(view.getBigInt64(1)),
-          grantedTtlSeconds: Number(view.getBigInt64(9)),
-        };
-      case 'isKnown':
-        return {
-          type,
-          known: view.getUint8(1) === 1,
-          index: Number(view.getBigInt64(2)),
-          voters: decodeIds(view, 10),
-        };
+        return { type, ttlSeconds: number(), grantedTtlSeconds: number() };
+      case 'isKnown': {
+        const answer = { type, known: reader.u8() === 1, index: number(), voters: [] as bigint[] };
+        while (reader.hasMore) answer.voters.push(reader.u64());
+        return answer;
+      }
       case 'learnerReady':
-        return { type, ready: view.getUint8(1) === 1 };
+        return { type, ready: reader.u8() === 1 };
       case 'room':
-        return { type, hasRoom: view.getUint8(1) === 1 };
+        return { type, hasRoom: reader.u8() === 1 };
       case 'hashKv': {
-        const [compactRevision, hashRevision] = [view.getBigInt64(5), view.getBigInt64(13)].map(Number);
-        const revisions = {
-          compactRevision: compactRevision as number,
-          hashRevision: hashRevision as number,
-        };
-        return { type, result: { hash: view.getUint32(1), ...revisions } };
+        const hash = HASH_SHIFTS.reduce((sum, shift) => sum + reader.u8() * 2 ** shift, 0);
+        return { type, result: { hash, compactRevision: number(), hashRevision: number() } };
       }
       case 'gateway':
         return { type, answer: bytes.slice(1) };
       case 'error': {
-        const code = utf8Text(bytes.subarray(1));
+        const code = utf8Text(reader.rest());
         return { type, code: code in ERRORS ? (code as ErrorCode) : 'INTERNAL' };
       }
     }
@@ -197,22 +181,4 @@ export function decodeAnswer(bytes: Uint8Array): MemberAnswer {
     throw new KvError('INTERNAL', { detail: 'a member sent a truncated response', cause });
   }
   throw new KvError('INTERNAL', { detail: `a member sent an unknown kind of response: ${bytes[0]}` });
-}
-
-function textBytes(kind: number, text: Uint8Array): Uint8Array {
-  const { bytes } = answerBytes(kind, text.length);
-  bytes.set(text, 1);
-  return bytes;
-}
-
-function answerBytes(kind: number, length: number): { bytes: Uint8Array; view: DataView } {
-  const bytes = new Uint8Array(1 + length);
-  bytes[0] = kind;
-  return { bytes, view: new DataView(bytes.buffer) };
-}
-
-function decodeIds(view: DataView, from: number): bigint[] {
-  const ids: bigint[] = [];
-  for (let at = from; at < view.byteLength; at += 8) ids.push(view.getBigUint64(at));
-  return ids;
 }
