@@ -2,6 +2,7 @@ import { mark } from '@muster/base';
 import { epochOf, KvError } from '@muster/contract';
 import { type CallOptions, changesRights, type Origin } from '@muster/kv';
 import type { Member } from '../main-loop/member.ts';
+import { entriesAfter } from '../replication/recovery.ts';
 import type { AuthPorts, SignedTokens, TokenClaims } from './auth-ports.ts';
 import { TokenGuard } from './token-guard.ts';
 
@@ -145,9 +146,8 @@ export class Authenticator {
   }
 }
 
-function lastAuthChange({ memoryLog: log, applied }: Member): number {
-  if (log.lastIndex <= applied) return 0;
-  const entries = log.entries(applied + 1, log.lastIndex + 1, Number.POSITIVE_INFINITY);
+function lastAuthChange({ memoryLog, applied }: Member): number {
+  const entries = entriesAfter(memoryLog, applied);
   return entries.findLast(({ type, data }) => type !== 'config' && changesRights(data))?.index ?? 0;
 }
 

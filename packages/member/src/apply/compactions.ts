@@ -3,7 +3,7 @@ import type { MemberState } from '../state/member-state.ts';
 /** Removes history below the compact revision, one slice per iteration of the main loop. */
 export class Compactions {
   readonly #member: MemberState;
-  #waiting: (() => void)[] = [];
+  readonly #waiting: (() => void)[] = [];
 
   constructor(member: MemberState) {
     this.#member = member;
@@ -34,8 +34,6 @@ export class Compactions {
   /** Calls the waiters if nothing is left to remove, which an installed snapshot can also bring about. */
   settle(): void {
     if (this.#member.machine.compactionPending) return;
-    const waiting = this.#waiting;
-    this.#waiting = [];
-    for (const run of waiting) run();
+    for (const run of this.#waiting.splice(0)) run();
   }
 }

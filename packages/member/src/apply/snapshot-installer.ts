@@ -36,7 +36,7 @@ export class SnapshotInstaller {
   #triedMs = 0;
   /** When a snapshot was last refused for lack of room, if `snapshotFailure` stands for that. */
   #refusedMs: number | undefined;
-  #onIdle: (() => void)[] = [];
+  readonly #onIdle: (() => void)[] = [];
 
   constructor(member: Parts) {
     this.#member = member;
@@ -149,9 +149,7 @@ export class SnapshotInstaller {
     assert(member.applied === meta.index, 'entries were applied while a snapshot was being installed');
     this.#installing = false;
     this.#dropApplied();
-    const waiting = this.#onIdle;
-    this.#onIdle = [];
-    for (const run of waiting) run();
+    for (const run of this.#onIdle.splice(0)) run();
     member.persister.acknowledge(ready);
     // The entries that the snapshot stands for may have changed the members.
     member.membership.refresh();

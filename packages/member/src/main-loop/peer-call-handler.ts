@@ -5,6 +5,7 @@ import { checkLease, checkUser, type HashKvResult, publishedMemberOf } from '@mu
 import type { NodeId } from '@muster/raft';
 import { hashKeys } from '../maintenance/hashing.ts';
 import { isCaughtUp } from '../membership/reconfig-checks.ts';
+import { entriesAfter } from '../replication/recovery.ts';
 import type { LeaseCall, MemberAnswer, MemberCall } from '../requests/member-call-codec.ts';
 import type { Member } from './member.ts';
 
@@ -143,8 +144,7 @@ export class PeerCallHandler {
   #learnerReady(id: NodeId): boolean {
     const { peers, stableIndex } = this.#member.raft.status();
     const learner = peers.find((peer) => peer.id === id);
-    const isConnected = this.#member.options.transport.connectedForMs(id) !== undefined;
-    return learner !== undefined && isConnected && isCaughtUp(learner.match, stableIndex);
+    return learner !== undefined && this.#member.isConnected(id) && isCaughtUp(learner.match, stableIndex);
   }
 
   #isKnown(asker: bigint): MemberAnswer {
@@ -159,9 +159,7 @@ export class PeerCallHandler {
 
   /** After a crash, a member may not apply its log again until it has a leader. An entry is proof even if uncommitted. */
   #isPublishedInLog(asker: bigint): boolean {
-    const { memoryLog: log, applied } = this.#member;
-    if (log.lastIndex <= applied) return false;
-    const entries = log.entries(applied + 1, log.lastIndex + 1, Number.POSITIVE_INFINITY);
+    const entries = entriesAfter(this.#member.memoryLog, this.#member.applied);
     return entries.some(({ type, data }) => type !== 'config' && publishedMemberOf(data) === asker);
   }
 

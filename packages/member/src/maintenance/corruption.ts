@@ -132,7 +132,7 @@ export class CorruptionMonitor {
       } catch (error) {
         const { code, message } = KvError.from(error);
         if (code === 'FUTURE_REVISION' && round < patience.retries && !this.#stopped) {
-          await this.#pause();
+          await new Promise<void>((resolve) => this.#member.clock.schedule(BEHIND_RETRY_MS, resolve));
           continue;
         }
         this.#options.log('warn', 'a member was left out of the comparison of data', {
@@ -142,11 +142,6 @@ export class CorruptionMonitor {
         return undefined;
       }
     }
-  }
-
-  #pause(): Promise<void> {
-    const { clock } = this.#member;
-    return new Promise((resolve) => void clock.schedule(BEHIND_RETRY_MS, resolve));
   }
 
   #askOnce(to: NodeId, revision: number, timeoutMs: number): Promise<HashKvResult> {

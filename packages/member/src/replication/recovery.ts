@@ -95,7 +95,9 @@ function startAlone(start: Recovered, { id: self, engine }: MemberOptions): Reco
   if (awaitsFirstSnapshot(engine)) return start;
   mark('member: goes-on-alone');
   const { log, machine } = start;
-  const meta = start.resetLog ? start.meta : appliedWhole(start, engine);
+  const meta = start.resetLog
+    ? start.meta
+    : applyAll(engine, machine, start.meta, entriesAfter(log, start.meta.index));
   const member = machine.members().find(({ id }) => id === self);
   if (member === undefined) {
     mark('member: removed-member-cannot-go-on-alone');
@@ -116,11 +118,9 @@ function startAlone(start: Recovered, { id: self, engine }: MemberOptions): Reco
   return { machine, log, hardState, meta: alone, resetLog: true };
 }
 
-/** Applies the rest of the log and returns the position reached. */
-function appliedWhole({ log, meta, machine }: Recovered, engine: Engine): SnapshotMeta {
-  if (log.lastIndex === meta.index) return meta;
-  const entries = log.entries(meta.index + 1, log.lastIndex + 1, Number.POSITIVE_INFINITY);
-  return applyAll(engine, machine, meta, entries);
+/** Returns all entries after `index`. */
+export function entriesAfter(log: MemoryLog, index: number): readonly Entry[] {
+  return log.lastIndex > index ? log.entries(index + 1, log.lastIndex + 1, Number.POSITIVE_INFINITY) : [];
 }
 
 /** Applies the entries after `meta` as one engine unit, without a running member. Returns the position reached. */
@@ -152,17 +152,9 @@ function seed(
   machine: StateMachine,
 ): SnapshotMeta {
   const members = options.initialMembers;
-  const meta: SnapshotMeta = {
-    index: 0,
-    term: 0,
-    confState: {
-      voters: members.filter((m) => !m.isLearner).map((m) => m.id),
-      votersOutgoing: [],
-      learners: members.filter((m) => m.isLearner).map((m) => m.id),
-      learnersNext: [],
-      autoLeave: false,
-    },
-  };
+  const voters = members.filter((m) => !m.isLearner).map((m) => m.id);
+  const learners = members.filter((m) => m.isLearner).map((m) => m.id);
+  const meta: SnapshotMeta = { index: 0, term: 0, confState: { ...EMPTY_CONF_STATE, voters, learners } };
   for (const member of members) machine.setMember(member);
   commitAt(options.engine, machine, meta);
   return meta;

@@ -25,7 +25,7 @@ export class SnapshotSender {
   readonly #sending = new Map<NodeId, Snapshot | undefined>();
   /** Counts consecutive failures per peer. */
   readonly #failures = new Map<NodeId, number>();
-  #waiters: SnapshotDone[] = [];
+  readonly #waiters: SnapshotDone[] = [];
   /** The attempts to create a snapshot that have failed since the last success. */
   #notCreated = 0;
 
@@ -111,9 +111,7 @@ export class SnapshotSender {
       const outcome = error ?? { name: snapshot.name, meta: decodeRaftMeta(snapshot.raftMeta) };
       this.#notCreated = error ? this.#notCreated + 1 : 0;
       if (this.#notCreated === NOT_CREATED_MAX) this.#member.leadership.stepDown();
-      const waiters = this.#waiters;
-      this.#waiters = [];
-      for (const waiter of waiters) waiter(outcome);
+      for (const waiter of this.#waiters.splice(0)) waiter(outcome);
     });
   }
 }

@@ -150,17 +150,14 @@ export class MemberCalls {
   }
 
   #settle(id: number, waiting: Waiting, answer: MemberAnswer): void {
-    if (answer.type === 'error') {
-      // That member no longer leads. `sweep` or `onLeaderChange` sends the call again.
-      if (answer.code === 'NOT_LEADER' || answer.code === 'LEADER_CHANGED') {
-        mark('member: asked-one-that-does-not-lead');
-        waiting.sentTo = NONE;
-        return;
-      }
-      this.#waiting.delete(id);
-      return waiting.done(undefined, new KvError(answer.code));
+    // That member no longer leads. `sweep` or `onLeaderChange` sends the call again.
+    if (answer.type === 'error' && (answer.code === 'NOT_LEADER' || answer.code === 'LEADER_CHANGED')) {
+      mark('member: asked-one-that-does-not-lead');
+      waiting.sentTo = NONE;
+      return;
     }
     this.#waiting.delete(id);
-    waiting.done(answer, undefined);
+    if (answer.type === 'error') waiting.done(undefined, new KvError(answer.code));
+    else waiting.done(answer, undefined);
   }
 }
