@@ -1,5 +1,6 @@
 /** Determines the member's identity: from the flags at the first start, and from the data directory afterwards. */
 
+import { isDeepStrictEqual } from 'node:util';
 import { idText } from '@muster/base';
 import { clusterIdOf, memberIdOf } from '@muster/disk/member-ids';
 import { StartRefused } from '@muster/http-server/start-refused';
@@ -7,7 +8,7 @@ import type { MemberInfo } from '@muster/kv';
 import { peerAddressOf } from '@muster/peer';
 import type { Config } from '../config/config.ts';
 import { type AskMember, joinedCluster } from './join.ts';
-import { resolved, sameTexts } from './peer-urls.ts';
+import { resolved } from './peer-urls.ts';
 
 /** The ids that a data directory records. */
 export type Identity = { readonly memberId: bigint; readonly clusterId: bigint };
@@ -116,9 +117,9 @@ export async function join(config: Config, ask: AskMember, stored?: Identity): P
 /** URLs may be written with host names on one side and addresses on the other. */
 async function checkAdvertised(config: Config, own: readonly string[]): Promise<void> {
   const advertised = [...config.advertisePeerUrls].sort();
-  if (sameTexts(advertised, own)) return;
+  if (isDeepStrictEqual(advertised, own)) return;
   const [resolvedAdvertised, resolvedOwn] = await Promise.all([resolved(advertised), resolved(own)]);
-  if (sameTexts(resolvedAdvertised, resolvedOwn)) return;
+  if (isDeepStrictEqual(resolvedAdvertised, resolvedOwn)) return;
   const missing = own.filter((url) => !advertised.includes(url));
   const extra = advertised.filter((url) => !own.includes(url));
   const urls = `(resolved urls: "${resolvedAdvertised.join(',')}" != "${resolvedOwn.join(',')}")`;

@@ -1,8 +1,5 @@
 import { lookup } from 'node:dns/promises';
-
-export function sameTexts(a: readonly string[], b: readonly string[]): boolean {
-  return a.length === b.length && a.every((text, i) => text === b[i]);
-}
+import { isDeepStrictEqual } from 'node:util';
 
 /** Replaces host names with addresses, except for localhost and names that do not resolve. */
 export async function resolved(urls: readonly string[]): Promise<string[]> {
@@ -21,7 +18,7 @@ export async function resolved(urls: readonly string[]): Promise<string[]> {
 
 /** Compares two lists of URLs, resolving host names if necessary. */
 export async function sameUrls(a: readonly string[], b: readonly string[]): Promise<boolean> {
-  if (sameTexts([...a].sort(), [...b].sort())) return true;
+  if (isDeepStrictEqual([...a].sort(), [...b].sort())) return true;
   const [one, other] = await Promise.all([resolved(a), resolved(b)]);
-  return sameTexts(one, other);
+  return isDeepStrictEqual(one, other);
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { ManualClock } from '@muster/base';
 import type { AutoCompaction } from '../config/config.ts';
-import { AutoCompactor } from './auto-compactor.ts';
+import { startAutoCompaction } from './auto-compactor.ts';
 
 const MINUTE = 60_000;
 
@@ -11,7 +11,7 @@ function run(policy: AutoCompaction, minutes: number, isLeader: (minute: number)
   const clock = new ManualClock();
   const compacted: [minute: number, revision: number][] = [];
   const minute = () => Math.floor(clock.nowMs() / MINUTE);
-  const compactor = new AutoCompactor(
+  const stop = startAutoCompaction(
     policy,
     clock,
     {
@@ -22,7 +22,7 @@ function run(policy: AutoCompaction, minutes: number, isLeader: (minute: number)
     (error) => assert.fail(error),
   );
   clock.advance(minutes * MINUTE);
-  compactor.stop();
+  stop();
   clock.advance(1000 * MINUTE);
   return compacted;
 }

@@ -15,7 +15,7 @@ import { loadStatic } from './static-files.ts';
 /** Serves the member's API over HTTP and gRPC. `failReadiness` fails the health checks of both. */
 export async function serveClients(
   { config, runtime, undo }: Startup,
-  { member, transport, api }: OpenMember,
+  { member, api }: OpenMember,
   tls: TlsIdentity | undefined,
 ) {
   const { clock, budget, metrics, log } = runtime;
@@ -31,8 +31,8 @@ export async function serveClients(
     isEnablingAuth: () => api.isEnablingAuth,
     userOf: (token) => api.userOf(token),
     memberUrls: () => member.machine.members().flatMap(({ clientUrls }) => clientUrls),
-    memberHealth: (id) => id === member.id || transport.connectedForMs(id) !== undefined,
-    askOthers: askOthers(member, transport),
+    memberHealth: (id) => id === member.id || member.isConnected(id),
+    askOthers: askOthers(member),
     version: () => ({ server: ETCD_VERSION, cluster: ETCD_CLUSTER_VERSION, storage: ETCD_STORAGE_VERSION }),
     staticFiles: await loadStatic(dashboardDirOf(config)),
   });

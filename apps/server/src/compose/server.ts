@@ -8,8 +8,8 @@ import { NodeClock } from '@muster/http-server/clock';
 import { MUSTER_VERSION } from '../config/version.ts';
 import { warnBeforeQuota } from '../monitoring/quota-warning.ts';
 import { slowCallLog } from '../monitoring/slow-calls.ts';
-import { StallMonitor } from '../monitoring/stall-monitor.ts';
-import { AutoCompactor } from './auto-compactor.ts';
+import { monitorStalls } from '../monitoring/stall-monitor.ts';
+import { startAutoCompaction } from './auto-compactor.ts';
 import { serveClients } from './clients.ts';
 import { countsFor } from './count-limits.ts';
 import { openData } from './data.ts';
@@ -67,11 +67,11 @@ export class Server {
   async stop(): Promise<void> {
     this.#stopping = true;
     const { config, logger } = this.#options;
-    const { gateway, member, port, transport, storage, compactor, corruption, stalls } = this.#parts;
+    const { gateway, member, port, transport, storage, corruption, stopCompaction } = this.#parts;
     this.#parts.failReadiness();
     if (config.shutdownDelayMs > 0) await delay(config.shutdownDelayMs);
     corruption.stop();
-    compactor.stop();
+    stopCompaction();
     this.#parts.stopQuotaWarning();
     const isAlone = member.machine.members().length === 1;
     // A removed member learns of no more changes, so its watches must move at once.
@@ -83,7 +83,7 @@ export class Server {
     await new Promise<void>((resolve) => member.stop(resolve));
     await new Promise<void>((resolve) => transport.close(resolve));
     await storage.close();
-    stalls.stop();
+    this.#parts.stopStallMonitor();
     logger.info({ member: idText(member.id) }, 'stopped');
   }
 }
@@ -110,14 +110,11 @@ async function open(options: ServerOptions, undo: Startup['undo']) {
   });
   const { member, api, corruption } = opened;
   addMemberMetrics(startup, data, opened);
-  const stalls = new StallMonitor(clock, config.stallWarningMs, (stalledMs) =>
-    logger.warn({ stalledMs: Math.round(stalledMs) }, 'the event loop stood still'),
-  );
-  undo.push(async () => stalls.stop());
-  stalls.register(metrics.registry);
+  const stopStallMonitor = monitorStalls(clock, config.stallWarningMs, logger, metrics.registry);
+  undo.push(async () => stopStallMonitor());
   const clients = await serveClients(startup, opened, data.tls.client);
   v1 = clients.v1;
-  const compactor = new AutoCompactor(
+  const stopCompaction = startAutoCompaction(
     config.autoCompaction,
     clock,
     {
@@ -147,5 +144,5 @@ async function open(options: ServerOptions, undo: Startup['undo']) {
     { name: config.name, ...ids, dataDir: config.dataDir, version: MUSTER_VERSION },
     'member started',
   );
-  return { ...opened, ...clients, storage: data.storage, compactor, stalls, stopQuotaWarning };
+  return { ...opened, ...clients, storage: data.storage, stopCompaction, stopStallMonitor, stopQuotaWarning };
 }

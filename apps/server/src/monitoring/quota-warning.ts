@@ -1,5 +1,6 @@
 import type { Clock, Log } from '@muster/base';
 import type { Config } from '../config/config.ts';
+import { repeat } from './repeat.ts';
 
 const PERIOD_MS = 1_000;
 /** A store that was compacted this recently has somebody who does that, such as Kubernetes' API server. */
@@ -19,8 +20,7 @@ export function warnBeforeQuota(
   if (autoCompaction.mode !== 'off' || quotaBytes === 0) return () => {};
   let compacted = { revision: store().compactRevision, atMs: Number.NEGATIVE_INFINITY };
   let warnedLevel = 0;
-  let timer = clock.schedule(PERIOD_MS, function check() {
-    timer = clock.schedule(PERIOD_MS, check);
+  return repeat(clock, PERIOD_MS, () => {
     const usedBytes = bytesInUse(store());
     const revision = store().compactRevision;
     if (revision !== compacted.revision) {
@@ -36,7 +36,6 @@ export function warnBeforeQuota(
         'unless a client compacts it, set --auto-compaction-retention, for example to 1h',
     );
   });
-  return () => clock.cancel(timer);
 }
 
 /** A disk that fails is reported by the writes to it. A warning must not end the member. */
