@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 
-const CHILD = fileURLToPath(new URL('testing/no-descriptors.child.ts', import.meta.url));
+const CHILD = fileURLToPath(new URL('../testing/no-descriptors.child.ts', import.meta.url));
 
 test('a file or a directory is opened once a descriptor is free, and a file that is none for long is given up', () => {
   const directory = mkdtempSync(join(tmpdir(), 'muster-descriptors-'));
