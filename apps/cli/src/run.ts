@@ -6,10 +6,12 @@ import { FORMATS, GLOBAL_FLAGS, type Globals, withEnvironment } from './flags/gl
 import { type Call, type Command, isGroup, type Verb } from './parser/command.ts';
 import { parseLine } from './parser/parse.ts';
 import { checkedFormat, printerFor } from './print/printer.ts';
-import { Exit, errorText, Failure } from './process/failure.ts';
+import { Exit, errorText, Failure, isRefusedLogin } from './process/failure.ts';
 import type { Io } from './process/io.ts';
 
 const WITHOUT_TABLE = FORMATS.filter((format) => format !== 'table');
+
+const connector = () => import('./client/connect.ts');
 
 type Connect = (spec: ConnectSpec, globals: Globals, io: Io) => Promise<EtcdClient>;
 
@@ -63,6 +65,14 @@ export async function run({
     );
     const format = checkedFormat(globals, formatsOf(verb));
     const command = await verb.load();
+    const dial = async (spec: ConnectSpec) => (connect ?? (await connector()).connectTo)(spec, globals, io);
+    const open = async (endpoints: readonly string[] | undefined) =>
+      dial({
+        ...(await (await connector()).specOf(globals, io)),
+        ...(endpoints && { endpoints }),
+        ...(guard && { refusal: guard.refusal }),
+        ...(credentials && { credentials }),
+      });
     const call: Call = {
       flags: parsed.values,
       args: parsed.args,
@@ -73,20 +83,13 @@ export async function run({
       printer: printerFor(format, globals.hex, io),
       connect: (endpoints) => {
         guard?.onOpen();
-        return kept(
-          open(
-            globals,
-            {
-              ...(endpoints && { endpoints }),
-              ...(guard && { refusal: guard.refusal }),
-              ...(credentials && { credentials }),
-            },
-            io,
-            connect,
-          ),
-        );
+        return kept(open(endpoints));
       },
-      dial: (spec) => kept(dial(spec, globals, io, connect)),
+      async send(one) {
+        const { api, options } = await call.connect();
+        return one(api, options(signal));
+      },
+      dial: (spec) => kept(dial(spec)),
     };
     await command(call);
     return Exit.SUCCESS;
@@ -105,28 +108,6 @@ function globalsOf(command: Command): Flags {
   return { ...GLOBAL_FLAGS, 'write-out': { ...GLOBAL_FLAGS['write-out'], choices: formatsOf(command) } };
 }
 
-async function open(
-  globals: Globals,
-  more: Partial<ConnectSpec>,
-  io: Io,
-  connect: Connect | undefined,
-): Promise<EtcdClient> {
-  const { specOf } = await import('./client/connect.ts');
-  const spec = await specOf(globals, io);
-  return dial({ ...spec, ...more }, globals, io, connect);
-}
-
-async function dial(
-  spec: ConnectSpec,
-  globals: Globals,
-  io: Io,
-  connect: Connect | undefined,
-): Promise<EtcdClient> {
-  if (connect) return connect(spec, globals, io);
-  const { connectTo } = await import('./client/connect.ts');
-  return connectTo(spec, globals, io);
-}
-
 function report(error: unknown, io: Io, signal: AbortSignal): number {
   if (signal.aborted && !(error instanceof Failure)) return Exit.SUCCESS;
   const text = errorText(error);
@@ -134,9 +115,4 @@ function report(error: unknown, io: Io, signal: AbortSignal): number {
   if (error instanceof Failure) return error.exitCode;
   if (!(error instanceof KvError) && io.env.MUSTERCTL_DEBUG_STACK) io.err(`${(error as Error).stack}\n`);
   return isRefusedLogin(error) ? Exit.BAD_CONNECTION : Exit.ERROR;
-}
-
-/** Only Authenticate answers these: the client never got as far as the call. */
-function isRefusedLogin(error: unknown): boolean {
-  return error instanceof KvError && (error.code === 'AUTH_FAILED' || error.code === 'AUTH_NO_PASSWORD_USER');
 }

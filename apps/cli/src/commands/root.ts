@@ -21,7 +21,6 @@ const COMPLETION: Group = {
     verb({
       name: shell,
       summary: `Generate the autocompletion script for ${shell}`,
-      usage: '',
       flags: COMPLETION_FLAGS,
       formats: FORMATS,
       load: async () => (await import('./completion.ts')).completionFor(shell),
@@ -32,8 +31,6 @@ const COMPLETION: Group = {
 const VERSION = verb({
   name: 'version',
   summary: 'Prints the version of musterctl',
-  usage: '',
-  flags: {},
   formats: FORMATS,
   load: async () => (await import('./version.ts')).version,
 });

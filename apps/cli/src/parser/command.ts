@@ -1,3 +1,4 @@
+import type { CallOptions, EtcdApi } from '@muster/kv';
 import type { ConnectSpec, EtcdClient } from '../client/connect.ts';
 import type { Flags, FlagValues } from '../flags/flag.ts';
 import type { Format, Globals } from '../flags/globals.ts';
@@ -17,6 +18,8 @@ export type Call<F extends Flags = Flags> = {
   readonly printer: Printer;
   /** Connects to the endpoints of the flags, or to those given. Closed when the command ends. */
   connect(endpoints?: readonly string[]): Promise<EtcdClient>;
+  /** Connects to the endpoints of the flags, and makes one call within --command-timeout. */
+  send<T>(call: (api: EtcdApi, options: CallOptions) => Promise<T>): Promise<T>;
   /** Connects to another cluster; closed with the rest. */
   dial(spec: ConnectSpec): Promise<EtcdClient>;
 };
@@ -49,7 +52,9 @@ export function isGroup(command: Command): command is Group {
   return 'children' in command;
 }
 
-/** Type-checks a verb's code against its flags, then erases their type. */
-export function verb<F extends Flags>(definition: Verb<F>): Verb {
-  return definition as unknown as Verb;
+/** Type-checks a verb's code against its flags, then erases their type. By default it has no arguments and no flags. */
+export function verb<F extends Flags = Record<never, never>>(
+  definition: Omit<Verb<F>, 'usage' | 'flags'> & Partial<Verb<F>>,
+): Verb {
+  return { usage: '', flags: {}, ...definition } as unknown as Verb;
 }

@@ -1,7 +1,7 @@
 import type { Alarm, HashKvResult, MemberInfo, StatusResult, WithHeader } from '@muster/kv';
 import { type GoValue, goQuote, humanBytes, omitEmpty } from './go-text.ts';
-import { headerFields, headerJson } from './header.ts';
-import { type MessageView, rowText, type TableView, type View } from './printer.ts';
+import { headerFields, headerJson, responseMessage } from './header.ts';
+import { rowText, type TableView, type View } from './printer.ts';
 
 export type Members = WithHeader<{ readonly members: readonly MemberInfo[] }>;
 
@@ -13,19 +13,17 @@ export function idText(id: bigint): string {
 export function memberListView(result: Members): View {
   const table = memberTable(result.members);
   return {
-    simple: () => table.rows.map(rowText),
-    fields: () => [headerFields(result.header), ...result.members.map(memberFieldLines)],
+    ...membersView(table.rows.map(rowText).join(''), 'MemberListResponse', result),
     table: () => table,
-    message: () => membersMessage('MemberListResponse', result),
   };
 }
 
-/** The result of `member remove`, `update` and `promote`. */
-export function memberChangeView(text: string, name: string, result: Members): View {
+/** A response that lists the members, such as that of `member remove`. `text` is its simple format. */
+export function membersView(text: string, name: string, { header, members }: Members): View {
   return {
     simple: () => [text],
-    fields: () => [headerFields(result.header), ...result.members.map(memberFieldLines)],
-    message: () => membersMessage(name, result),
+    fields: () => [headerFields(header), ...members.map(memberFieldLines)],
+    message: () => responseMessage(name, header, { members: members.map(memberFields) }),
   };
 }
 
@@ -42,14 +40,11 @@ export function memberAddView(result: Members & { readonly member: MemberInfo },
       'ETCD_INITIAL_CLUSTER_STATE="existing"\n',
     ],
     fields: () => [headerFields(header), ...members.map(memberFieldLines)],
-    message: () => ({
-      name: 'MemberAddResponse',
-      fields: omitEmpty({
-        header: headerJson(header),
+    message: () =>
+      responseMessage('MemberAddResponse', header, {
         member: memberFields(member),
         members: members.map(memberFields),
       }),
-    }),
   };
 }
 
@@ -84,13 +79,6 @@ function memberFields(member: MemberInfo): GoValue {
     clientURLs: member.clientUrls,
     isLearner: member.isLearner,
   });
-}
-
-function membersMessage(name: string, result: Members): MessageView {
-  return {
-    name,
-    fields: omitEmpty({ header: headerJson(result.header), members: result.members.map(memberFields) }),
-  };
 }
 
 export type EndpointStatus = { readonly endpoint: string; readonly status: WithHeader<StatusResult> };
@@ -250,21 +238,9 @@ export function alarmView(result: WithHeader<{ readonly alarms: readonly Alarm[]
       headerFields(header),
       ...alarms.map((one) => `"MemberID" : ${one.memberId}\n"AlarmType" : ${one.alarm.toUpperCase()}\n\n`),
     ],
-    message: () => ({
-      name: 'AlarmResponse',
-      fields: omitEmpty({
-        header: headerJson(header),
+    message: () =>
+      responseMessage('AlarmResponse', header, {
         alarms: alarms.map((one) => omitEmpty({ memberID: one.memberId, alarm: ALARM_NUMBERS[one.alarm] })),
       }),
-    }),
-  };
-}
-
-/** The result of a call whose response has only a header. */
-export function doneView(text: string, name: string, result: WithHeader<unknown>): View {
-  return {
-    simple: () => [text],
-    fields: () => [headerFields(result.header)],
-    message: () => ({ name, fields: omitEmpty({ header: headerJson(result.header) }) }),
   };
 }

@@ -1,5 +1,6 @@
-import type { ResponseHeader } from '@muster/kv';
+import type { ResponseHeader, WithHeader } from '@muster/kv';
 import { type GoValue, omitEmpty } from './go-text.ts';
+import type { MessageView, View } from './printer.ts';
 
 export function headerFields(header: ResponseHeader): string {
   return (
@@ -22,4 +23,22 @@ export function headerMembers(header: ResponseHeader): { [name: string]: GoValue
 export function headerJson(header: ResponseHeader): { [name: string]: GoValue } | undefined {
   const members = headerMembers(header);
   return Object.keys(members).length === 0 ? undefined : members;
+}
+
+/** A response as a message of etcd's protocol, without its empty fields. */
+export function responseMessage(
+  name: string,
+  header: ResponseHeader,
+  fields: { readonly [name: string]: GoValue | undefined } = {},
+): MessageView {
+  return { name, fields: omitEmpty({ header: headerJson(header), ...fields }) };
+}
+
+/** The result of a call whose response has only a header. */
+export function doneView(text: string, name: string, { header }: WithHeader<unknown>): View {
+  return {
+    simple: () => [text],
+    fields: () => [headerFields(header)],
+    message: () => responseMessage(name, header),
+  };
 }

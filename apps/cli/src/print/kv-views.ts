@@ -11,7 +11,7 @@ import type {
   WithHeader,
 } from '@muster/kv';
 import { type GoValue, goQuote, hexEscaped, omitEmpty } from './go-text.ts';
-import { headerFields, headerJson } from './header.ts';
+import { headerFields, headerJson, responseMessage } from './header.ts';
 import type { SimpleStyle, Text, View } from './printer.ts';
 
 type GetStyle = { readonly valueOnly: boolean; readonly countOnly: boolean };
@@ -75,10 +75,7 @@ export function watchView(header: ResponseHeader, events: readonly Event[]): Vie
       Canceled: false,
       Created: false,
     }),
-    message: () => ({
-      name: 'WatchResponse',
-      fields: omitEmpty({ header: headerJson(header), events: events.map(eventFields) }),
-    }),
+    message: () => responseMessage('WatchResponse', header, { events: events.map(eventFields) }),
   };
 }
 

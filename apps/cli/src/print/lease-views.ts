@@ -1,6 +1,6 @@
 import type { LeaseGrantResult, LeaseTimeToLiveResult, WithHeader } from '@muster/kv';
-import { goQuote, omitEmpty } from './go-text.ts';
-import { headerFields, headerJson, headerMembers } from './header.ts';
+import { goQuote } from './go-text.ts';
+import { headerFields, headerMembers, responseMessage } from './header.ts';
 import type { View } from './printer.ts';
 
 /** 16 hexadecimal digits. */
@@ -14,21 +14,7 @@ export function grantView(result: WithHeader<LeaseGrantResult>): View {
     simple: () => [`lease ${leaseText(id)} granted with TTL(${ttlSeconds}s)\n`],
     fields: () => [`${headerFields(header)}"ID" : ${id}\n"TTL" : ${ttlSeconds}\n`],
     json: () => ({ ...headerMembers(header), ID: id, TTL: ttlSeconds, Error: '' }),
-    message: () => ({
-      name: 'LeaseGrantResponse',
-      fields: omitEmpty({ header: headerJson(header), ID: id, TTL: ttlSeconds }),
-    }),
-  };
-}
-
-export function revokeView(id: bigint, result: WithHeader<unknown>): View {
-  return {
-    simple: () => [`lease ${leaseText(id)} revoked\n`],
-    fields: () => [headerFields(result.header)],
-    message: () => ({
-      name: 'LeaseRevokeResponse',
-      fields: omitEmpty({ header: headerJson(result.header) }),
-    }),
+    message: () => responseMessage('LeaseGrantResponse', header, { ID: id, TTL: ttlSeconds }),
   };
 }
 
@@ -40,10 +26,7 @@ export function keepAliveView(
     simple: () => [`lease ${leaseText(id)} keepalived with TTL(${ttlSeconds})\n`],
     fields: () => [`${headerFields(header)}"ID" : ${id}\n"TTL" : ${ttlSeconds}\n`],
     json: () => ({ ...headerMembers(header), ID: id, TTL: ttlSeconds }),
-    message: () => ({
-      name: 'LeaseKeepAliveResponse',
-      fields: omitEmpty({ header: headerJson(header), ID: id, TTL: ttlSeconds }),
-    }),
+    message: () => responseMessage('LeaseKeepAliveResponse', header, { ID: id, TTL: ttlSeconds }),
   };
 }
 
@@ -69,16 +52,13 @@ export function timeToLiveView(result: WithHeader<LeaseTimeToLiveResult>, withKe
       'granted-ttl': grantedTtlSeconds,
       keys: keys.length === 0 ? null : keys,
     }),
-    message: () => ({
-      name: 'LeaseTimeToLiveResponse',
-      fields: omitEmpty({
-        header: headerJson(header),
+    message: () =>
+      responseMessage('LeaseTimeToLiveResponse', header, {
         ID: id,
         TTL: ttlSeconds,
         grantedTTL: grantedTtlSeconds,
         keys,
       }),
-    }),
   };
 }
 
@@ -88,9 +68,6 @@ export function leasesView(result: WithHeader<{ readonly leases: readonly bigint
     simple: () => [`found ${leases.length} leases\n`, ...leases.map((id) => `${leaseText(id)}\n`)],
     fields: () => [headerFields(header), ...leases.map((id) => `"ID" : ${id}\n`)],
     json: () => ({ ...headerMembers(header), leases: leases.map((id) => ({ id })) }),
-    message: () => ({
-      name: 'LeaseLeasesResponse',
-      fields: omitEmpty({ header: headerJson(header), leases: leases.map((ID) => ({ ID })) }),
-    }),
+    message: () => responseMessage('LeaseLeasesResponse', header, { leases: leases.map((ID) => ({ ID })) }),
   };
 }

@@ -1,5 +1,5 @@
 import { printable } from '@muster/base';
-import type { Format, Globals } from '../flags/globals.ts';
+import { FORMATS, type Format, type Globals } from '../flags/globals.ts';
 import { Exit, Failure } from '../process/failure.ts';
 import type { Io } from '../process/io.ts';
 import { type GoValue, goJson } from './go-text.ts';
@@ -32,7 +32,7 @@ export type Printer = { readonly format: Format; print(view: View): Promise<void
 
 export function checkedFormat(globals: Globals, supported: readonly Format[]): Format {
   const format = globals['write-out'] as Format;
-  if (!(['simple', 'fields', 'json', 'protobuf', 'table'] as readonly string[]).includes(format)) {
+  if (!FORMATS.includes(format)) {
     throw new Failure('unsupported output format', Exit.BAD_FEATURE);
   }
   if (!supported.includes(format)) {

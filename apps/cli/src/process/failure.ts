@@ -68,3 +68,8 @@ export function onlyArg(args: readonly string[], otherwise: string): string {
   if (args.length !== 1) throw badArgs(otherwise);
   return args[0] as string;
 }
+
+/** Only Authenticate answers these: the client never got as far as the call. */
+export function isRefusedLogin(error: unknown): boolean {
+  return error instanceof KvError && (error.code === 'AUTH_FAILED' || error.code === 'AUTH_NO_PASSWORD_USER');
+}

@@ -14,13 +14,6 @@ export type Io = {
   readonly errIsTerminal: boolean;
 };
 
-/** Everything up to the end of the input. */
-export async function readAll(stdin: NodeJS.ReadableStream): Promise<Uint8Array> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of stdin) chunks.push(Buffer.from(chunk as Uint8Array));
-  return Buffer.concat(chunks);
-}
-
 /** Yields lines without their endings, preserving invalid UTF-8. The last line needs no line ending. */
 export async function* readLines(stdin: NodeJS.ReadableStream, signal?: AbortSignal): AsyncGenerator<string> {
   const { createInterface } = await import('node:readline');

@@ -1,8 +1,6 @@
 import { KvError } from '@muster/contract';
 import type { Run } from '../../parser/command.ts';
-import { doneView } from '../../print/cluster-views.ts';
-import { omitEmpty } from '../../print/go-text.ts';
-import { headerFields, headerJson } from '../../print/header.ts';
+import { doneView, headerFields, responseMessage } from '../../print/header.ts';
 import { badArgs } from '../../process/failure.ts';
 
 /** Grants the root role to the root user first, if that is missing. */
@@ -30,21 +28,16 @@ function unless(code: KvError['code']): (error: unknown) => void {
 
 export const authDisable: Run = async (call) => {
   if (call.args.length > 0) throw badArgs('auth disable command does not accept any arguments');
-  const { api, options } = await call.connect();
-  const result = await api.authDisable(options(call.signal));
+  const result = await call.send((api, options) => api.authDisable(options));
   await call.printer.print(doneView('Authentication Disabled\n', 'AuthDisableResponse', result));
 };
 
 export const authStatus: Run = async (call) => {
   if (call.args.length > 0) throw badArgs('auth status command does not accept any arguments');
-  const { api, options } = await call.connect();
-  const { header, enabled, authRevision } = await api.authStatus(options(call.signal));
+  const { header, enabled, authRevision } = await call.send((api, options) => api.authStatus(options));
   await call.printer.print({
     simple: () => [`Authentication Status: ${enabled}\nAuthRevision: ${authRevision}\n`],
     fields: () => [headerFields(header), `"Enabled" : ${enabled}\n"AuthRevision" : ${authRevision}\n`],
-    message: () => ({
-      name: 'AuthStatusResponse',
-      fields: omitEmpty({ header: headerJson(header), enabled, authRevision }),
-    }),
+    message: () => responseMessage('AuthStatusResponse', header, { enabled, authRevision }),
   });
 };

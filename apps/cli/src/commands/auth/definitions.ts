@@ -27,22 +27,16 @@ export const AUTH_COMMANDS: readonly Command[] = [
       verb({
         name: 'disable',
         summary: 'Disables authentication',
-        usage: '',
-        flags: {},
         load: async () => (await auth()).authDisable,
       }),
       verb({
         name: 'enable',
         summary: 'Enables authentication',
-        usage: '',
-        flags: {},
         load: async () => (await auth()).authEnable,
       }),
       verb({
         name: 'status',
         summary: 'Returns authentication status',
-        usage: '',
-        flags: {},
         load: async () => (await auth()).authStatus,
       }),
     ],
@@ -62,7 +56,6 @@ export const AUTH_COMMANDS: readonly Command[] = [
         name: 'delete',
         summary: 'Deletes a user',
         usage: '<user name>',
-        flags: {},
         load: async () => (await user()).userDelete,
       }),
       verb({
@@ -76,14 +69,11 @@ export const AUTH_COMMANDS: readonly Command[] = [
         name: 'grant-role',
         summary: 'Grants a role to a user',
         usage: '<user name> <role name>',
-        flags: {},
         load: async () => (await user()).userGrantRole,
       }),
       verb({
         name: 'list',
         summary: 'Lists all users',
-        usage: '',
-        flags: {},
         load: async () => (await user()).userList,
       }),
       verb({
@@ -97,7 +87,6 @@ export const AUTH_COMMANDS: readonly Command[] = [
         name: 'revoke-role',
         summary: 'Revokes a role from a user',
         usage: '<user name> <role name>',
-        flags: {},
         load: async () => (await user()).userRevokeRole,
       }),
     ],
@@ -110,21 +99,18 @@ export const AUTH_COMMANDS: readonly Command[] = [
         name: 'add',
         summary: 'Adds a new role',
         usage: '<role name>',
-        flags: {},
         load: async () => (await role()).roleAdd,
       }),
       verb({
         name: 'delete',
         summary: 'Deletes a role',
         usage: '<role name>',
-        flags: {},
         load: async () => (await role()).roleDelete,
       }),
       verb({
         name: 'get',
         summary: 'Gets detailed information of a role',
         usage: '<role name>',
-        flags: {},
         load: async () => (await role()).roleGet,
       }),
       verb({
@@ -137,8 +123,6 @@ export const AUTH_COMMANDS: readonly Command[] = [
       verb({
         name: 'list',
         summary: 'Lists all roles',
-        usage: '',
-        flags: {},
         load: async () => (await role()).roleList,
       }),
       verb({

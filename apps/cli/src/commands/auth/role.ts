@@ -1,7 +1,7 @@
 import type { PermissionType } from '@muster/kv';
 import { type KeyRange, rangeOf } from '../../client/key-range.ts';
 import type { Run } from '../../parser/command.ts';
-import { doneView } from '../../print/cluster-views.ts';
+import { doneView } from '../../print/header.ts';
 import type { Text } from '../../print/printer.ts';
 import { badArgs, onlyArg } from '../../process/failure.ts';
 import { bytesOf } from '../../process/raw-text.ts';
@@ -10,28 +10,24 @@ import { namesView, rangeText, roleView } from './views.ts';
 
 export const roleAdd: Run = async (call) => {
   const name = roleName(call.args, 'add');
-  const { api, options } = await call.connect();
-  const result = await api.roleAdd({ name }, options(call.signal));
+  const result = await call.send((api, options) => api.roleAdd({ name }, options));
   await call.printer.print(doneView(`Role ${name} created\n`, 'AuthRoleAddResponse', result));
 };
 
 export const roleDelete: Run = async (call) => {
   const role = roleName(call.args, 'delete');
-  const { api, options } = await call.connect();
-  const result = await api.roleDelete({ role }, options(call.signal));
+  const result = await call.send((api, options) => api.roleDelete({ role }, options));
   await call.printer.print(doneView(`Role ${role} deleted\n`, 'AuthRoleDeleteResponse', result));
 };
 
 export const roleGet: Run = async (call) => {
   const role = roleName(call.args, 'get');
-  const { api, options } = await call.connect();
-  await call.printer.print(roleView(role, await api.roleGet({ role }, options(call.signal))));
+  await call.printer.print(roleView(role, await call.send((api, options) => api.roleGet({ role }, options))));
 };
 
 export const roleList: Run = async (call) => {
   if (call.args.length > 0) throw badArgs('role list command requires no arguments');
-  const { api, options } = await call.connect();
-  const result = await api.roleList(options(call.signal));
+  const result = await call.send((api, options) => api.roleList(options));
   await call.printer.print(namesView('roles', result, result.roles));
 };
 
@@ -47,8 +43,7 @@ export const roleGrantPermission: Run<typeof PERMISSION_FLAGS> = async (call) =>
   const type = kind.toLowerCase();
   if (!isPermissionType(type)) throw badArgs(`invalid permission type: ${kind}`);
   const permission = { type, ...permissionRange(range, call.flags) };
-  const { api, options } = await call.connect();
-  const result = await api.roleGrantPermission({ name, permission }, options(call.signal));
+  const result = await call.send((api, options) => api.roleGrantPermission({ name, permission }, options));
   await call.printer.print(doneView(`Role ${name} updated\n`, 'AuthRoleGrantPermissionResponse', result));
 };
 
@@ -62,9 +57,8 @@ export const roleRevokePermission: Run<typeof PERMISSION_FLAGS> = async (call) =
     throw badArgs('role revoke-permission command requires role name and key [endkey] as its argument');
   }
   const { key, rangeEnd } = permissionRange(range, call.flags);
-  const { api, options } = await call.connect();
   const request = { role, key, ...(rangeEnd && { rangeEnd }) };
-  const result = await api.roleRevokePermission(request, options(call.signal));
+  const result = await call.send((api, options) => api.roleRevokePermission(request, options));
   const view = doneView('', 'AuthRoleRevokePermissionResponse', result);
   const shown = rangeText(bytesOf(range[0] as string), rangeEnd, false);
   const text: Text = [

@@ -1,5 +1,5 @@
 import type { Call, Run } from '../../parser/command.ts';
-import { doneView } from '../../print/cluster-views.ts';
+import { doneView } from '../../print/header.ts';
 import type { Text } from '../../print/printer.ts';
 import { badArgs, onlyArg } from '../../process/failure.ts';
 import type { Io } from '../../process/io.ts';
@@ -12,9 +12,8 @@ export const userAdd: Run<typeof USER_ADD_FLAGS> = async (call) => {
   const { args, flags, io } = call;
   const given = onlyArg(args, 'user add command requires user name as its argument');
   const { name, password } = await newUser(given, flags, io);
-  const { api, options } = await call.connect();
   const request = { name, password, ...(flags['no-password'] && { noPassword: true }) };
-  const result = await api.userAdd(request, options(call.signal));
+  const result = await call.send((api, options) => api.userAdd(request, options));
   await call.printer.print(doneView(`User ${name} created\n`, 'AuthUserAddResponse', result));
 };
 
@@ -42,15 +41,13 @@ async function newPassword(name: string, interactive: boolean, io: Io): Promise<
 export const userPasswd: Run<typeof USER_PASSWD_FLAGS> = async (call) => {
   const name = onlyArg(call.args, 'user passwd command requires user name as its argument');
   const password = await newPassword(name, call.flags.interactive, call.io);
-  const { api, options } = await call.connect();
-  const result = await api.userChangePassword({ name, password }, options(call.signal));
+  const result = await call.send((api, options) => api.userChangePassword({ name, password }, options));
   await call.printer.print(doneView('Password updated\n', 'AuthUserChangePasswordResponse', result));
 };
 
 export const userDelete: Run = async (call) => {
   const name = onlyArg(call.args, 'user delete command requires user name as its argument');
-  const { api, options } = await call.connect();
-  const result = await api.userDelete({ name }, options(call.signal));
+  const result = await call.send((api, options) => api.userDelete({ name }, options));
   await call.printer.print(doneView(`User ${name} deleted\n`, 'AuthUserDeleteResponse', result));
 };
 
@@ -68,23 +65,20 @@ export const userGet: Run<typeof USER_GET_FLAGS> = async (call) => {
 
 export const userList: Run = async (call) => {
   if (call.args.length > 0) throw badArgs('user list command requires no arguments');
-  const { api, options } = await call.connect();
-  const result = await api.userList(options(call.signal));
+  const result = await call.send((api, options) => api.userList(options));
   await call.printer.print(namesView('users', result, result.users));
 };
 
 export const userGrantRole: Run = async (call) => {
   const [user, role] = pair(call, 'user grant command requires user name and role name as its argument');
-  const { api, options } = await call.connect();
-  const result = await api.userGrantRole({ user, role }, options(call.signal));
+  const result = await call.send((api, options) => api.userGrantRole({ user, role }, options));
   const line = `Role ${role} is granted to user ${user}\n`;
   await call.printer.print(doneView(line, 'AuthUserGrantRoleResponse', result));
 };
 
 export const userRevokeRole: Run = async (call) => {
   const [name, role] = pair(call, 'user revoke-role requires user name and role name as its argument');
-  const { api, options } = await call.connect();
-  const result = await api.userRevokeRole({ name, role }, options(call.signal));
+  const result = await call.send((api, options) => api.userRevokeRole({ name, role }, options));
   const line = `Role ${role} is revoked from user ${name}\n`;
   await call.printer.print(doneView(line, 'AuthUserRevokeRoleResponse', result));
 };

@@ -1,7 +1,7 @@
 import { equalBytes, prefixEnd } from '@muster/base';
 import type { Permission, WithHeader } from '@muster/kv';
 import { type GoValue, goQuote, omitEmpty } from '../../print/go-text.ts';
-import { headerFields, headerJson } from '../../print/header.ts';
+import { headerFields, responseMessage } from '../../print/header.ts';
 import type { Text, View } from '../../print/printer.ts';
 
 const OPEN_ENDED = Uint8Array.of(0);
@@ -11,10 +11,7 @@ export function userView(name: string, result: WithHeader<{ readonly roles: read
   return {
     simple: () => [`User: ${name}\n`, ['Roles:', ...result.roles].join(' '), '\n'],
     fields: () => [headerFields(result.header), ...result.roles.map((role) => `"Role" : ${goQuote(role)}\n`)],
-    message: () => ({
-      name: 'AuthUserGetResponse',
-      fields: omitEmpty({ header: headerJson(result.header), roles: result.roles }),
-    }),
+    message: () => responseMessage('AuthUserGetResponse', result.header, { roles: result.roles }),
   };
 }
 
@@ -28,10 +25,7 @@ export function namesView(
   return {
     simple: () => names.map((name) => `${name}\n`),
     fields: () => [headerFields(result.header), ...names.map((name) => `"${label}" : ${goQuote(name)}\n`)],
-    message: () => ({
-      name: message,
-      fields: omitEmpty({ header: headerJson(result.header), [kind]: names }),
-    }),
+    message: () => responseMessage(message, result.header, { [kind]: names }),
   };
 }
 
@@ -50,10 +44,8 @@ export function roleView(
           `"RangeEnd" : ${goQuote(one.rangeEnd ?? new Uint8Array())}\n`,
       ),
     ],
-    message: () => ({
-      name: 'AuthRoleGetResponse',
-      fields: omitEmpty({ header: headerJson(header), perm: permissions.map(permissionFields) }),
-    }),
+    message: () =>
+      responseMessage('AuthRoleGetResponse', header, { perm: permissions.map(permissionFields) }),
   };
 }
 

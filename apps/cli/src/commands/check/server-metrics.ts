@@ -1,5 +1,6 @@
+import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
-import { request as plain } from 'node:http';
+import { type IncomingMessage, request as plain } from 'node:http';
 import { request as secure } from 'node:https';
 import { withDefaultHost } from '@muster/base';
 import type { Globals } from '../../flags/globals.ts';
@@ -26,28 +27,20 @@ export async function residentBytes(
 async function fetchPage(url: string, globals: Globals, signal: AbortSignal): Promise<string> {
   const file = (path: string) => (path === '' ? undefined : readFile(path));
   const [ca, cert, key] = await Promise.all([file(globals.cacert), file(globals.cert), file(globals.key)]);
-  const tls = {
-    ...(ca && { ca }),
-    ...(cert && { cert }),
-    ...(key && { key }),
-    rejectUnauthorized: !globals['insecure-skip-tls-verify'],
-  };
-  return new Promise((resolve, reject) => {
-    const fail = (error: Error) => reject(new Failure(`cannot read ${url}: ${error.message}`));
-    const call = (url.startsWith('https:') ? secure : plain)(url, { ...tls, signal }, (response) => {
-      let text = '';
-      response.setEncoding('utf8');
-      response.on('data', (chunk: string) => {
-        text += chunk;
-        if (text.length > PAGE_BYTES_MAX) call.destroy(new Error('the page is too large'));
-      });
-      response.once('error', fail);
-      response.once('end', () => {
-        if (response.statusCode === 200) resolve(text);
-        else fail(new Error(`status ${response.statusCode}, expected 200`));
-      });
-    });
-    call.once('error', fail);
-    call.end();
-  });
+  const options = { ca, cert, key, rejectUnauthorized: !globals['insecure-skip-tls-verify'], signal };
+  try {
+    const call = (url.startsWith('https:') ? secure : plain)(url, options);
+    // A later error also ends the response.
+    call.on('error', () => {});
+    const [response] = (await once(call.end(), 'response')) as [IncomingMessage];
+    let text = '';
+    for await (const chunk of response.setEncoding('utf8')) {
+      text += chunk;
+      if (text.length > PAGE_BYTES_MAX) throw new Error('the page is too large');
+    }
+    if (response.statusCode !== 200) throw new Error(`status ${response.statusCode}, expected 200`);
+    return text;
+  } catch (error) {
+    throw new Failure(`cannot read ${url}: ${(error as Error).message}`);
+  }
 }

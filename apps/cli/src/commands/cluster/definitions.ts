@@ -1,7 +1,7 @@
 import { bool, int, string, strings } from '../../flags/flag.ts';
+import { FORMATS } from '../../flags/globals.ts';
 import { type Command, type Group, verb } from '../../parser/command.ts';
 
-const WITH_TABLE = ['simple', 'fields', 'json', 'protobuf', 'table'] as const;
 const LISTS = ['simple', 'fields', 'json', 'table'] as const;
 
 export const MEMBER_ADD_FLAGS = {
@@ -30,23 +30,20 @@ const MEMBER: Group = {
     verb({
       name: 'list',
       summary: 'Lists all members in the cluster',
-      usage: '',
       flags: MEMBER_LIST_FLAGS,
-      formats: WITH_TABLE,
+      formats: FORMATS,
       load: async () => (await import('./member.ts')).memberList,
     }),
     verb({
       name: 'promote',
       summary: 'Promotes a non-voting member in the cluster',
       usage: '<memberID>',
-      flags: {},
       load: async () => (await import('./member.ts')).memberPromote,
     }),
     verb({
       name: 'remove',
       summary: 'Removes a member from the cluster',
       usage: '<memberID>',
-      flags: {},
       load: async () => (await import('./member.ts')).memberRemove,
     }),
     verb({
@@ -72,7 +69,6 @@ export const ENDPOINT: Group = {
     verb({
       name: 'hashkv',
       summary: 'Prints the KV history hash for each endpoint in --endpoints',
-      usage: '',
       flags: HASHKV_FLAGS,
       formats: LISTS,
       load: async () => (await import('./endpoint.ts')).endpointHashKv,
@@ -80,7 +76,6 @@ export const ENDPOINT: Group = {
     verb({
       name: 'health',
       summary: 'Checks the healthiness of endpoints specified in `--endpoints` flag',
-      usage: '',
       flags: CLUSTER_FLAGS,
       formats: LISTS,
       load: async () => (await import('./endpoint.ts')).endpointHealth,
@@ -88,7 +83,6 @@ export const ENDPOINT: Group = {
     verb({
       name: 'status',
       summary: 'Prints out the status of endpoints specified in `--endpoints` flag',
-      usage: '',
       description:
         'The items in the simple lists are endpoint, ID, version, storage version, db size, in use, percentage not in ' +
         'use, quota, is leader, is learner, raft term, raft index, raft applied index, errors, downgrade target ' +
@@ -107,15 +101,11 @@ const ALARM: Group = {
     verb({
       name: 'disarm',
       summary: 'Disarms all alarms',
-      usage: '',
-      flags: {},
       load: async () => (await import('./maintenance.ts')).alarmDisarm,
     }),
     verb({
       name: 'list',
       summary: 'Lists all alarms',
-      usage: '',
-      flags: {},
       load: async () => (await import('./maintenance.ts')).alarmList,
     }),
   ],
@@ -133,7 +123,6 @@ const DOWNGRADE: Group = {
         cancel: 'Cancel the ongoing downgrade action to cluster',
       }[action],
       usage: action === 'cancel' ? '' : '<TARGET_VERSION>',
-      flags: {},
       load: async () => (await import('./maintenance.ts')).downgradeTo(action),
     }),
   ),
@@ -144,9 +133,8 @@ export const CLUSTER_COMMANDS: readonly Command[] = [
   verb({
     name: 'defrag',
     summary: 'Defragments the storage of the etcd members with given endpoints',
-    usage: '',
     flags: CLUSTER_FLAGS,
-    formats: ['simple', 'fields', 'json', 'protobuf', 'table'],
+    formats: FORMATS,
     load: async () => (await import('./maintenance.ts')).defrag,
   }),
   DOWNGRADE,
@@ -156,7 +144,6 @@ export const CLUSTER_COMMANDS: readonly Command[] = [
     name: 'move-leader',
     summary: 'Transfers leadership to another etcd cluster member.',
     usage: '<transferee-member-id>',
-    flags: {},
     load: async () => (await import('./maintenance.ts')).moveLeader,
   }),
 ];

@@ -14,7 +14,7 @@ import { bytesOf } from '../../process/raw-text.ts';
 import type { CLUSTER_FLAGS, HASHKV_FLAGS } from './definitions.ts';
 
 /** Returns --endpoints, or with --cluster the client URLs of all members. */
-export async function endpointsOf(
+async function endpointsOf(
   call: Pick<Call, 'connect' | 'signal' | 'globals'> & { readonly flags: { readonly cluster: boolean } },
 ): Promise<readonly string[]> {
   if (!call.flags.cluster) return call.globals.endpoints;
@@ -34,7 +34,7 @@ export async function endpointsOf(
 
 export const endpointStatus: Run<typeof CLUSTER_FLAGS> = async (call) => {
   const list: EndpointStatus[] = [];
-  const failed = await eachEndpoint(call, 'get the status of endpoint ', async (endpoint, client) => {
+  const failed = await eachEndpoint(call, 'get the status of endpoint %s', async (endpoint, client) => {
     list.push({ endpoint, status: await client.api.status(client.options(call.signal)) });
   });
   await call.printer.print(statusView(list));
@@ -43,7 +43,7 @@ export const endpointStatus: Run<typeof CLUSTER_FLAGS> = async (call) => {
 
 export const endpointHashKv: Run<typeof HASHKV_FLAGS> = async (call) => {
   const list: EndpointHash[] = [];
-  const failed = await eachEndpoint(call, 'get the hash of endpoint ', async (endpoint, client) => {
+  const failed = await eachEndpoint(call, 'get the hash of endpoint %s', async (endpoint, client) => {
     const request = { revision: call.flags.rev };
     list.push({ endpoint, hash: await client.api.hashKv(request, client.options(call.signal)) });
   });
@@ -51,8 +51,8 @@ export const endpointHashKv: Run<typeof HASHKV_FLAGS> = async (call) => {
   if (failed !== undefined) throw new Failure(failed);
 };
 
-/** Runs `act` on each endpoint in turn. Prints failures, continues, and returns the last error. */
-async function eachEndpoint(
+/** Runs `act` on each endpoint in order. Prints failures, as `doing` with the endpoint for `%s`, and returns the last one. */
+export async function eachEndpoint(
   call: Call<typeof CLUSTER_FLAGS>,
   doing: string,
   act: (endpoint: string, client: EtcdClient) => Promise<void>,
@@ -64,7 +64,7 @@ async function eachEndpoint(
     } catch (error) {
       if (error instanceof Failure) throw error;
       failed = errorText(error);
-      call.io.err(`Failed to ${doing}${endpoint} (${failed})\n`);
+      call.io.err(`Failed to ${doing.replace('%s', () => endpoint)} (${failed})\n`);
     }
   }
   return failed;

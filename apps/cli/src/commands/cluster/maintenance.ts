@@ -1,17 +1,17 @@
 import type { Alarm } from '@muster/kv';
 import { hexOf } from '../../flags/numbers.ts';
 import type { Run } from '../../parser/command.ts';
-import { alarmView, doneView, idText } from '../../print/cluster-views.ts';
-import { badArgs, Exit, errorText, Failure, onlyArg } from '../../process/failure.ts';
+import { alarmView, idText } from '../../print/cluster-views.ts';
+import { doneView } from '../../print/header.ts';
+import { badArgs, Exit, Failure, onlyArg } from '../../process/failure.ts';
 import type { CLUSTER_FLAGS } from './definitions.ts';
-import { endpointsOf } from './endpoint.ts';
+import { eachEndpoint } from './endpoint.ts';
 
 const ALL_ALARMS = { action: 'get', memberId: 0n, alarm: 'none' } as const;
 
 export const alarmList: Run = async (call) => {
   if (call.args.length > 0) throw badArgs('alarm list command accepts no arguments');
-  const { api, options } = await call.connect();
-  await call.printer.print(alarmView(await api.alarm(ALL_ALARMS, options(call.signal))));
+  await call.printer.print(alarmView(await call.send((api, options) => api.alarm(ALL_ALARMS, options))));
 };
 
 /** Deactivates all active alarms and prints them. */
@@ -30,19 +30,15 @@ export const alarmDisarm: Run = async (call) => {
 };
 
 export const defrag: Run<typeof CLUSTER_FLAGS> = async (call) => {
-  let failed = false;
-  for (const endpoint of await endpointsOf(call)) {
-    try {
-      const { api, options } = await call.connect([endpoint]);
+  const failed = await eachEndpoint(
+    call,
+    'defragment etcd member[%s]',
+    async (endpoint, { api, options }) => {
       await api.defragment(options(call.signal));
       call.io.out(`Finished defragmenting etcd member[${endpoint}]\n`);
-    } catch (error) {
-      if (error instanceof Failure) throw error;
-      failed = true;
-      call.io.err(`Failed to defragment etcd member[${endpoint}] (${errorText(error)})\n`);
-    }
-  }
-  if (failed) throw new Failure('', Exit.ERROR);
+    },
+  );
+  if (failed !== undefined) throw new Failure('', Exit.ERROR);
 };
 
 /** Asks the leader, which must be among the endpoints. */
@@ -66,8 +62,7 @@ export function downgradeTo(action: 'validate' | 'enable' | 'cancel'): Run {
     const [version = ''] = call.args;
     if (action !== 'cancel' && version === '') throw badArgs('TARGET_VERSION not provided');
     if (call.args.length > (action === 'cancel' ? 0 : 1)) throw badArgs('too many arguments');
-    const { api, options } = await call.connect();
-    const result = await api.downgrade({ action, version }, options(call.signal));
+    const result = await call.send((api, options) => api.downgrade({ action, version }, options));
     const line = `Downgrade ${action} success, cluster version ${result.version}\n`;
     await call.printer.print(doneView(line, 'DowngradeResponse', result));
   };

@@ -4,8 +4,8 @@ import {
   idText,
   type Members,
   memberAddView,
-  memberChangeView,
   memberListView,
+  membersView,
 } from '../../print/cluster-views.ts';
 import { badArgs, Failure, onlyArg } from '../../process/failure.ts';
 import type { MEMBER_ADD_FLAGS, MEMBER_LIST_FLAGS, MEMBER_UPDATE_FLAGS } from './definitions.ts';
@@ -31,22 +31,19 @@ export const memberList: Run<typeof MEMBER_LIST_FLAGS> = async (call) => {
 };
 
 export const memberRemove: Run = (call) =>
-  change(call, 'removed from', 'MemberRemoveResponse', async (id) => {
-    const { api, options } = await call.connect();
-    return api.memberRemove({ id }, options(call.signal));
-  });
+  change(call, 'removed from', 'MemberRemoveResponse', (id) =>
+    call.send((api, options) => api.memberRemove({ id }, options)),
+  );
 
 export const memberPromote: Run = (call) =>
-  change(call, 'promoted in', 'MemberPromoteResponse', async (id) => {
-    const { api, options } = await call.connect();
-    return api.memberPromote({ id }, options(call.signal));
-  });
+  change(call, 'promoted in', 'MemberPromoteResponse', (id) =>
+    call.send((api, options) => api.memberPromote({ id }, options)),
+  );
 
 export const memberUpdate: Run<typeof MEMBER_UPDATE_FLAGS> = (call) =>
-  change(call, 'updated in', 'MemberUpdateResponse', async (id) => {
+  change(call, 'updated in', 'MemberUpdateResponse', (id) => {
     const peerUrls = peerUrlsOf(call.flags['peer-urls']);
-    const { api, options } = await call.connect();
-    return api.memberUpdate({ id, peerUrls }, options(call.signal));
+    return call.send((api, options) => api.memberUpdate({ id, peerUrls }, options));
   });
 
 async function change(
@@ -59,7 +56,7 @@ async function change(
   const id = memberIdOf(text);
   const result = await act(id);
   const line = `Member ${padded(id)} ${done} cluster ${padded(result.header.clusterId)}\n`;
-  await call.printer.print(memberChangeView(line, message, result));
+  await call.printer.print(membersView(line, message, result));
 }
 
 function padded(id: bigint): string {

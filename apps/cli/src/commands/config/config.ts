@@ -1,10 +1,10 @@
 import { hostname, userInfo } from 'node:os';
+import { buffer } from 'node:stream/consumers';
 import { prefixEnd, printable } from '@muster/base';
 import { type ConfigVersion, configKey, isConfigName } from '@muster/contract';
 import type { Call, Run } from '../../parser/command.ts';
 import { rowText } from '../../print/printer.ts';
 import { badArgs, Exit, Failure } from '../../process/failure.ts';
-import { readAll } from '../../process/io.ts';
 import { bytesOf, textOf } from '../../process/raw-text.ts';
 import type { WRITE_CONFIG_FLAGS } from './definitions.ts';
 import { differences } from './diff.ts';
@@ -22,7 +22,7 @@ export const configSet: Run<typeof WRITE_CONFIG_FLAGS> = async (call) => {
   if (others.length > 0)
     throw badArgs(`config set needs a name and JSON in one argument, got ${others.length} more`);
   const checked = nameIn(name, 'set');
-  const text = given ?? textOf(await readAll(call.io.stdin)).trim();
+  const text = given ?? textOf(await buffer(call.io.stdin)).trim();
   const wrong = whyNotJson(text);
   if (wrong) throw new Failure(`the value for ${checked} is not JSON: ${wrong}`, Exit.INVALID_INPUT);
   const written = await writeConfig(call, checked, () => ({ text, by: author(call), note: call.flags.note }));

@@ -1,4 +1,5 @@
 import { bool, int, string } from '../../flags/flag.ts';
+import { FORMATS } from '../../flags/globals.ts';
 import { verb } from '../../parser/command.ts';
 
 export const PUT_FLAGS = {
@@ -105,7 +106,7 @@ export const KV_COMMANDS = [
     summary: 'Compacts the event history in etcd',
     usage: '[options] <revision>',
     flags: COMPACTION_FLAGS,
-    formats: ['simple', 'fields', 'json', 'protobuf', 'table'],
+    formats: FORMATS,
     load: async () => (await import('./kv.ts')).compaction,
   }),
 ];

@@ -1,3 +1,4 @@
+import { buffer } from 'node:stream/consumers';
 import type {
   DeleteRangeRequest,
   KeyValue,
@@ -15,7 +16,6 @@ import { decimalOf, leaseIdOf } from '../../flags/numbers.ts';
 import type { Call, Run } from '../../parser/command.ts';
 import { deleteView, getView, putView } from '../../print/kv-views.ts';
 import { badArgs, Exit, Failure, onlyArg } from '../../process/failure.ts';
-import { readAll } from '../../process/io.ts';
 import { bytesOf } from '../../process/raw-text.ts';
 import type { COMPACTION_FLAGS, DEL_FLAGS, GET_FLAGS, PUT_FLAGS } from './definitions.ts';
 
@@ -27,12 +27,11 @@ export const put: Run<typeof PUT_FLAGS> = async (call) => {
     args.length === 1 && !flags['ignore-value']
       ? putRequest([args[0] as string, await valueOfInput(call.io.stdin)], flags)
       : putRequest(args, flags);
-  const { api, options } = await call.connect();
-  await call.printer.print(putView(await api.put(request, options(call.signal))));
+  await call.printer.print(putView(await call.send((api, options) => api.put(request, options))));
 };
 
 async function valueOfInput(stdin: NodeJS.ReadableStream): Promise<Uint8Array> {
-  const value = await readAll(stdin);
+  const value = await buffer(stdin);
   if (value.length === 0) throw badArgs(PUT_ARGS);
   return value;
 }
@@ -152,8 +151,7 @@ function sortOf(order: string, by: string): Pick<RangeRequest, 'sortOrder' | 'so
 
 export const del: Run<typeof DEL_FLAGS> = async (call) => {
   const request = deleteRequest(call.args, call.flags);
-  const { api, options } = await call.connect();
-  await call.printer.print(deleteView(await api.deleteRange(request, options(call.signal))));
+  await call.printer.print(deleteView(await call.send((api, options) => api.deleteRange(request, options))));
 };
 
 export function deleteRequest(

@@ -19,8 +19,7 @@ export const txn: Run<typeof TXN_FLAGS> = async (call) => {
   prompt('failure requests (get, put, del)');
   const failure = await paragraph(lines, parseOperation);
   const request: TxnRequest = { compare, success, failure };
-  const { api, options } = await call.connect();
-  await call.printer.print(txnView(await api.txn(request, options(call.signal))));
+  await call.printer.print(txnView(await call.send((api, options) => api.txn(request, options))));
 };
 
 /** Lines up to an empty one. */

@@ -14,7 +14,6 @@ export const LEASE: Group = {
       name: 'grant',
       summary: 'Creates leases',
       usage: '<ttl>',
-      flags: {},
       load: async () => (await import('./lease.ts')).leaseGrant,
     }),
     verb({
@@ -27,15 +26,12 @@ export const LEASE: Group = {
     verb({
       name: 'list',
       summary: 'List all active leases',
-      usage: '',
-      flags: {},
       load: async () => (await import('./lease.ts')).leaseList,
     }),
     verb({
       name: 'revoke',
       summary: 'Revokes leases',
       usage: '<leaseID>',
-      flags: {},
       load: async () => (await import('./lease.ts')).leaseRevoke,
     }),
     verb({

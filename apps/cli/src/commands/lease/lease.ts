@@ -1,16 +1,10 @@
-import { ERRORS, KvError } from '@muster/contract';
+import { ERRORS } from '@muster/contract';
 import { mayPass, renewals } from '../../client/session.ts';
 import { decimalOf, leaseIdOf } from '../../flags/numbers.ts';
 import type { Run } from '../../parser/command.ts';
-import {
-  grantView,
-  keepAliveView,
-  leasesView,
-  leaseText,
-  revokeView,
-  timeToLiveView,
-} from '../../print/lease-views.ts';
-import { badArgs, Exit, errorText, Failure, onlyArg } from '../../process/failure.ts';
+import { doneView } from '../../print/header.ts';
+import { grantView, keepAliveView, leasesView, leaseText, timeToLiveView } from '../../print/lease-views.ts';
+import { badArgs, Exit, errorText, Failure, isRefusedLogin, onlyArg } from '../../process/failure.ts';
 import type { KEEP_ALIVE_FLAGS, TIME_TO_LIVE_FLAGS } from './definitions.ts';
 
 const BAD_ID = 'bad lease ID arg';
@@ -27,15 +21,13 @@ export const leaseRevoke: Run = async (call) => {
   const text = onlyArg(call.args, 'lease revoke command needs 1 argument');
   const id = leaseIdOf(text, BAD_ID);
   const { api, options } = await call.connect();
-  const revoked = api.leaseRevoke({ id }, options(call.signal));
-  await call.printer.print(revokeView(id, await revoked.catch(explained('revoke'))));
+  const result = await api.leaseRevoke({ id }, options(call.signal)).catch(explained('revoke'));
+  await call.printer.print(doneView(`lease ${leaseText(id)} revoked\n`, 'LeaseRevokeResponse', result));
 };
 
 function explained(what: string): (error: unknown) => never {
   return (error) => {
-    const untouched =
-      error instanceof KvError && (error.code === 'AUTH_FAILED' || error.code === 'AUTH_NO_PASSWORD_USER');
-    throw untouched ? error : new Failure(`failed to ${what} lease (${errorText(error)})`);
+    throw isRefusedLogin(error) ? error : new Failure(`failed to ${what} lease (${errorText(error)})`);
   };
 }
 
@@ -43,15 +35,13 @@ export const leaseTimeToLive: Run<typeof TIME_TO_LIVE_FLAGS> = async (call) => {
   const text = onlyArg(call.args, 'lease timetolive command needs lease ID as argument');
   const id = leaseIdOf(text, BAD_ID);
   const { keys } = call.flags;
-  const { api, options } = await call.connect();
   await call.printer.print(
-    timeToLiveView(await api.leaseTimeToLive({ id, keys }, options(call.signal)), keys),
+    timeToLiveView(await call.send((api, options) => api.leaseTimeToLive({ id, keys }, options)), keys),
   );
 };
 
 export const leaseList: Run = async (call) => {
-  const { api, options } = await call.connect();
-  await call.printer.print(leasesView(await api.leaseLeases(options(call.signal))));
+  await call.printer.print(leasesView(await call.send((api, options) => api.leaseLeases(options))));
 };
 
 /** Renews three times per TTL until the lease is gone or the command is stopped. */

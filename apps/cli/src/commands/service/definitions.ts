@@ -57,7 +57,6 @@ export const SERVICE: Group = {
     verb({
       name: 'list',
       summary: 'Lists the services and how many instances they have',
-      usage: '',
       flags: SERVICE_FLAGS,
       formats: FORMATS,
       load: async () => (await import('./service.ts')).serviceList,

@@ -22,9 +22,8 @@ type ServiceCall = Call<typeof SERVICE_FLAGS>;
 
 export async function read(call: ServiceCall, service: string): Promise<Snapshot> {
   const { namespace } = call.flags;
-  const { api, options } = await call.connect();
   const range = prefixRange(servicesPrefix(namespace, service));
-  const { header, kvs } = await api.range(range, options(call.signal));
+  const { header, kvs } = await call.send((api, options) => api.range(range, options));
   return { header, instances: kvs.flatMap((kv) => instanceOf(kv, namespace) ?? []) };
 }
 
