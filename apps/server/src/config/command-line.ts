@@ -121,7 +121,7 @@ const KNOWN_NAMES = [FLAGS, FORMER_NAMES, IGNORED, REFUSED].flatMap((table) => O
 function takesValue(name: string): boolean {
   const known = tableName(name);
   if (known !== undefined) return FLAGS[known].parse !== parseBoolean;
-  return KNOWN_NAMES.includes(name) && !IGNORED_BOOLEANS.has(name);
+  return KNOWN_NAMES.includes(name) && !Object.hasOwn(IGNORED_BOOLEANS, name);
 }
 
 /** These variables have a member's prefix but are not flags, and cause no warning. */

@@ -2,7 +2,7 @@
 import type { TlsIdentityOptions } from '@muster/http-server';
 import { StartRefused } from '@muster/http-server/start-refused';
 import { flagsRefused } from './command-line.ts';
-import type { FlagValues } from './flag-table.ts';
+import { CLIENT_URL_FLAGS, type FlagValues } from './flag-table.ts';
 
 export type TlsConfig = {
   readonly files: TlsIdentityOptions['files'];
@@ -18,10 +18,10 @@ const isSecure = (url: string): boolean => /^(https|unixs):/.test(url);
 /** Returns `undefined` if the port does not use TLS. Throws `StartRefused`. */
 export function tlsConfigOf(values: FlagValues, port: Port, warnings: string[]): TlsConfig | undefined {
   const versions = versionsOf(values);
-  const settings = port === 'client' ? clientSettings(values) : peerSettings(values);
+  const settings = settingsOf(values, port);
   const urls = settings.urls.filter(isSecure);
   const hasFiles = settings.files.cert !== undefined && settings.files.key !== undefined;
-  const prefix = port === 'client' ? '' : 'peer-';
+  const { prefix } = settings;
   warnIfUnchecked(port, settings, hasFiles || settings.auto, warnings);
   if (!hasFiles && !settings.auto) {
     refuseHttps(port, settings.own, values['listen-metrics-urls']);
@@ -65,8 +65,7 @@ export function tlsConfigOf(values: FlagValues, port: Port, warnings: string[]):
 
 /** etcd starts with these flags too, but an operator must learn that they keep nobody out. */
 function warnIfUnchecked(port: Port, settings: Settings, hasTls: boolean, warnings: string[]): void {
-  const { requireCertificate, names, hosts, files } = settings;
-  const prefix = port === 'client' ? '' : 'peer-';
+  const { requireCertificate, names, hosts, files, prefix } = settings;
   const open = `no ${port} is asked for a certificate, so anybody may connect`;
   if (requireCertificate && !hasTls) {
     warnings.push(
@@ -79,57 +78,33 @@ function warnIfUnchecked(port: Port, settings: Settings, hasTls: boolean, warnin
   }
 }
 
-type Settings = {
-  /** The URLs that this member listens on or dials. */
-  readonly urls: readonly string[];
-  /** The URLs that this member listens on. */
-  readonly own: readonly string[];
-  readonly files: TlsIdentityOptions['files'];
-  readonly auto: boolean;
-  readonly requireCertificate: boolean;
-  readonly names: readonly string[];
-  readonly hosts: readonly string[];
-};
+type Settings = ReturnType<typeof settingsOf>;
 
-function clientSettings(values: FlagValues): Settings {
-  const own = [
-    ...values['listen-client-urls'],
-    ...values['listen-client-http-urls'],
-    ...values['listen-metrics-urls'],
-  ];
-  return {
-    urls: own,
-    own,
-    files: {
-      ...file('cert', values['cert-file']),
-      ...file('key', values['key-file']),
-      ...file('ca', values['trusted-ca-file']),
-      ...file('crl', values['client-crl-file']),
-    },
-    auto: values['auto-tls'],
-    requireCertificate: values['client-cert-auth'] || values['trusted-ca-file'] !== '',
-    names: values['client-cert-allowed-cn'],
-    hosts: values['client-cert-allowed-hostname'],
+/** Reads the flags of one port. Most of the peer port's are those of the client port after `peer-`. */
+function settingsOf(values: FlagValues, port: Port) {
+  const isPeer = port === 'peer';
+  const prefix = isPeer ? 'peer-' : '';
+  const own = isPeer ? values['listen-peer-urls'] : CLIENT_URL_FLAGS.flatMap((name) => values[name]);
+  const peers = values['initial-cluster'].split(',').map((pair) => pair.slice(pair.indexOf('=') + 1));
+  const files: TlsIdentityOptions['files'] = {
+    ...file('cert', values[`${prefix}cert-file`]),
+    ...file('key', values[`${prefix}key-file`]),
+    ...(isPeer && file('clientCert', values['peer-client-cert-file'])),
+    ...(isPeer && file('clientKey', values['peer-client-key-file'])),
+    ...file('ca', values[`${prefix}trusted-ca-file`]),
+    ...file('crl', values[`${port}-crl-file`]),
   };
-}
-
-function peerSettings(values: FlagValues): Settings {
-  const own = values['listen-peer-urls'];
   return {
-    urls: [...own, ...values['initial-cluster'].split(',').map((pair) => pair.slice(pair.indexOf('=') + 1))],
+    prefix,
+    /** The URLs that this member listens on or dials. */
+    urls: isPeer ? [...own, ...peers] : own,
+    /** The URLs that this member listens on. */
     own,
-    files: {
-      ...file('cert', values['peer-cert-file']),
-      ...file('key', values['peer-key-file']),
-      ...file('clientCert', values['peer-client-cert-file']),
-      ...file('clientKey', values['peer-client-key-file']),
-      ...file('ca', values['peer-trusted-ca-file']),
-      ...file('crl', values['peer-crl-file']),
-    },
-    auto: values['peer-auto-tls'],
-    requireCertificate: values['peer-client-cert-auth'] || values['peer-trusted-ca-file'] !== '',
-    names: values['peer-cert-allowed-cn'],
-    hosts: values['peer-cert-allowed-hostname'],
+    files,
+    auto: values[`${prefix}auto-tls`],
+    requireCertificate: values[`${prefix}client-cert-auth`] || files.ca !== undefined,
+    names: values[`${port}-cert-allowed-cn`],
+    hosts: values[`${port}-cert-allowed-hostname`],
   };
 }
 

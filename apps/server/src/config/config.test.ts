@@ -301,7 +301,7 @@ describe('flags', () => {
 
   it('take flags of etcd that mean nothing here, with a warning that says why', () => {
     for (const [name, why] of Object.entries(IGNORED)) {
-      const forms = IGNORED_BOOLEANS.has(name)
+      const forms = Object.hasOwn(IGNORED_BOOLEANS, name)
         ? [[`--${name}`], [`--${name}=false`]]
         : [[`--${name}=x`], [`--${name}`, 'x']];
       for (const form of forms) {

@@ -1,101 +1,22 @@
 import { fileURLToPath } from 'node:url';
 import { goDurationMs } from '@muster/base';
 import { BadValue, parseUnsigned } from '@muster/daemon/flag-values';
-import { type ClientPolicy, clientPolicyOf } from '@muster/daemon/flags';
-import type { Level } from '@muster/daemon/logger';
+import { clientPolicyOf } from '@muster/daemon/flags';
 import { DEFAULT_LIMITS, type GatewayLimits, gatewayLimits } from '@muster/gateway';
 import { fitHeapEvenly } from '@muster/http-server/heap';
 import { StartRefused } from '@muster/http-server/start-refused';
 import { type CommandLine, flagsRefused } from './command-line.ts';
-import { type TlsConfig, tlsConfigOf } from './config-tls.ts';
-import { FLAGS } from './flag-table.ts';
+import { tlsConfigOf } from './config-tls.ts';
+import { CLIENT_URL_FLAGS, FLAGS } from './flag-table.ts';
 import { parseUrls } from './flag-values.ts';
 
 /** A member's validated configuration. Times are in milliseconds and sizes in bytes. */
-export type Config = ClientPolicy & {
-  readonly name: string;
-  readonly dataDir: string;
-  /** By default the WAL is inside the data directory. */
-  readonly walDir: string | undefined;
-  readonly listenPeerUrls: readonly string[];
-  readonly listenClientUrls: readonly string[];
-  /** If any are given, they serve HTTP and `listenClientUrls` serve only gRPC. */
-  readonly listenClientHttpUrls: readonly string[];
-  readonly listenMetricsUrls: readonly string[];
-  readonly socketReusePort: boolean;
-  /** `undefined` where no URL needs it. */
-  readonly clientTls: TlsConfig | undefined;
-  readonly peerTls: TlsConfig | undefined;
-  readonly advertiseClientUrls: readonly string[];
-  readonly advertisePeerUrls: readonly string[];
-  /** Maps each member's name to its sorted peer URLs. */
-  readonly initialCluster: ReadonlyMap<string, readonly string[]>;
-  /** If set, DNS records replace `initialCluster`. */
-  readonly discoverySrv: { readonly domain: string; readonly name: string } | undefined;
-  readonly initialClusterState: 'new' | 'existing';
-  readonly initialClusterToken: string;
-  readonly membership: {
-    readonly strictReconfig: boolean;
-    readonly maxLearners: number;
-    /** Starts a one-member cluster from this member's data. */
-    readonly forceNewCluster: boolean;
-  };
-  readonly heartbeatMs: number;
-  readonly electionMs: number;
-  readonly snapshotCount: number;
-  readonly snapshotCatchUpEntries: number;
-  /** 0 disables the quota. */
-  readonly quotaBytes: number;
-  /** The data file is defragmented at the start if this many bytes are free. 0 disables that. */
-  readonly bootDefragBytes: number;
-  readonly maxTxnOps: number;
-  readonly maxRequestBytes: number;
-  readonly watchProgressMs: number;
-  readonly autoCompaction: AutoCompaction;
-  readonly grpc: GrpcConfig;
-  /** The interval between comparisons of the members' data. 0 disables them. */
-  readonly corruptCheckMs: number;
-  /** The interval between comparisons of compaction hashes. 0 disables them. */
-  readonly compactHashCheckMs: number;
-  /** Compare with the other members before serving. */
-  readonly initialCorruptCheck: boolean;
-  readonly metrics: 'basic' | 'extensive';
-  /** `token` is the unparsed value of `--auth-token`. */
-  readonly auth: {
-    readonly token: string;
-    readonly tokenTtlSeconds: number;
-    readonly bcryptCost: number;
-    readonly legacy: boolean;
-  };
-  /** Whether etcd's JSON is served. */
-  readonly etcdJson: boolean;
-  readonly gateway: GatewayLimits;
-  readonly dashboardDir: string | undefined;
-  readonly logLevel: Level;
-  readonly logFormat: 'json' | 'console';
-  /** `stderr`, `stdout`, or paths of files. */
-  readonly logOutputs: readonly string[];
-  readonly stallWarningMs: number;
-  readonly slowApplyMs: number;
-  readonly slowRequestMs: number;
-  readonly shutdownMs: number;
-  readonly shutdownDelayMs: number;
-};
+export type Config = Readonly<ReturnType<typeof configOf>>;
 
 export type AutoCompaction =
   | { readonly mode: 'off' }
   | { readonly mode: 'periodic'; readonly retentionMs: number }
   | { readonly mode: 'revision'; readonly retentionRevisions: number };
-
-type GrpcConfig = {
-  readonly isTrustedGateway: (address: string) => boolean;
-  readonly maxConcurrentStreams: number;
-  /** Clients that ping more often are disconnected. */
-  readonly keepAliveMinMs: number;
-  /** The idle time before a client is pinged, and the timeout of that ping. 0 disables either. */
-  readonly keepAliveIntervalMs: number;
-  readonly keepAliveTimeoutMs: number;
-};
 
 const MIB = 2 ** 20;
 const GIB = 2 ** 30;
@@ -109,44 +30,53 @@ const REQUEST_BYTES_HIGH = 10 * 2 ** 20;
 const REQUEST_BYTES_MAX = 32 * 2 ** 20;
 
 /** Checks the flags against each other, in etcd's order and wording. Throws `StartRefused`; adds to `warnings`. */
-export function configOf(line: CommandLine, warnings: string[] = []): Config {
+export function configOf(line: CommandLine, warnings: string[] = []) {
   const { values } = line;
   checkUrls(line);
   checkBootstrap(line);
   checkTimes(values['heartbeat-interval'], values['election-timeout']);
   checkSizes(line, warnings);
-  const config: Config = {
+  return {
     name: values.name,
     dataDir: values['data-dir'] === '' ? `${values.name}.muster` : values['data-dir'],
     listenPeerUrls: values['listen-peer-urls'],
+    /** By default the WAL is inside the data directory. */
     walDir: values['wal-dir'] === '' ? undefined : values['wal-dir'],
     listenClientUrls: values['listen-client-urls'],
+    /** If any are given, they serve HTTP and `listenClientUrls` serve only gRPC. */
     listenClientHttpUrls: values['listen-client-http-urls'],
     listenMetricsUrls: values['listen-metrics-urls'],
     socketReusePort: values['socket-reuse-port'],
+    /** `undefined` where no URL needs it. */
     clientTls: tlsConfigOf(values, 'client', warnings),
     peerTls: tlsConfigOf(values, 'peer', warnings),
     advertiseClientUrls: values['advertise-client-urls'],
     advertisePeerUrls: values['initial-advertise-peer-urls'],
+    /** Maps each member's name to its sorted peer URLs. */
     initialCluster: initialClusterOf(line),
+    /** If set, DNS records replace `initialCluster`. */
     discoverySrv: discoveryOf(line),
     initialClusterState: values['initial-cluster-state'],
     initialClusterToken: values['initial-cluster-token'],
     membership: {
       strictReconfig: values['strict-reconfig-check'],
       maxLearners: values['max-learners'],
+      /** Starts a one-member cluster from this member's data. */
       forceNewCluster: values['force-new-cluster'],
     },
     heartbeatMs: values['heartbeat-interval'],
     electionMs: values['election-timeout'],
     snapshotCount: values['snapshot-count'],
     snapshotCatchUpEntries: Math.min(values['snapshot-catchup-entries'], values['snapshot-count']),
+    /** 0 disables the quota. */
     quotaBytes: quotaOf(values['quota-backend-bytes'], warnings),
+    /** The data file is defragmented at the start if this many bytes are free. 0 disables that. */
     bootDefragBytes: values['bootstrap-defrag-threshold-megabytes'] * MIB,
     maxTxnOps: values['max-txn-ops'],
     maxRequestBytes: values['max-request-bytes'],
     watchProgressMs: values['watch-progress-notify-interval'],
     autoCompaction: autoCompactionOf(values['auto-compaction-mode'], values['auto-compaction-retention']),
+    /** `token` is the unparsed value of `--auth-token`. */
     auth: {
       token: values['auth-token'],
       tokenTtlSeconds: values['auth-token-ttl'],
@@ -157,11 +87,13 @@ export function configOf(line: CommandLine, warnings: string[] = []): Config {
     ...checksOf(line, warnings),
     metrics: values.metrics,
     ...clientPolicyOf(values, [...values['listen-client-urls'], ...values['listen-client-http-urls']]),
+    /** Whether etcd's JSON is served. */
     etcdJson: values['enable-grpc-gateway'],
     gateway: gatewayOf(line),
     dashboardDir: values['dashboard-dir'] === '' ? undefined : values['dashboard-dir'],
     logLevel: values['log-level'] === 'panic' ? 'fatal' : values['log-level'],
     logFormat: values['log-format'],
+    /** `stderr`, `stdout`, or paths of files. */
     logOutputs: logOutputsOf(values['log-outputs']),
     stallWarningMs: values['stall-warning'],
     slowApplyMs: values['warning-apply-duration'],
@@ -169,7 +101,6 @@ export function configOf(line: CommandLine, warnings: string[] = []): Config {
     shutdownMs: values['shutdown-timeout'],
     shutdownDelayMs: values['shutdown-delay'],
   };
-  return config;
 }
 
 function gatewayOf({ values, given }: CommandLine): GatewayLimits {
@@ -198,16 +129,18 @@ function gatewayOf({ values, given }: CommandLine): GatewayLimits {
   });
 }
 
-function discoveryOf({ values }: CommandLine): Config['discoverySrv'] {
+function discoveryOf({ values }: CommandLine) {
   const domain = values['discovery-srv'];
   return domain === '' ? undefined : { domain, name: values['discovery-srv-name'] };
 }
 
-function grpcOf({ values }: CommandLine): GrpcConfig {
+function grpcOf({ values }: CommandLine) {
   return {
     isTrustedGateway: values['trusted-gateways'],
     maxConcurrentStreams: Math.min(values['max-concurrent-streams'], STREAMS_MAX),
+    /** Clients that ping more often are disconnected. */
     keepAliveMinMs: values['grpc-keepalive-min-time'],
+    /** The idle time before a client is pinged, and the timeout of that ping. 0 disables either. */
     keepAliveIntervalMs: values['grpc-keepalive-interval'],
     keepAliveTimeoutMs: values['grpc-keepalive-timeout'],
   };
@@ -231,8 +164,11 @@ function checksOf({ values, given }: CommandLine, warnings: string[]) {
   }
   const [initial, compactHash] = pairs.map(([gate, flag]) => gates.get(gate) ?? values[flag]);
   return {
+    /** The interval between comparisons of the members' data. 0 disables them. */
     corruptCheckMs: values['corrupt-check-time'],
+    /** The interval between comparisons of compaction hashes. 0 disables them. */
     compactHashCheckMs: compactHash ? values['compact-hash-check-time'] : 0,
+    /** Compare with the other members before serving. */
     initialCorruptCheck: initial ?? false,
   };
 }
@@ -249,8 +185,6 @@ function logOutputsOf(names: readonly string[]): readonly string[] {
   }
   return outputs.length === 0 ? ['stderr'] : [...new Set(outputs)];
 }
-
-const CLIENT_URL_FLAGS = ['listen-client-urls', 'listen-client-http-urls', 'listen-metrics-urls'] as const;
 
 function checkUrls({ values, given }: CommandLine): void {
   const bound = [...values['listen-peer-urls'], ...CLIENT_URL_FLAGS.flatMap((name) => values[name])];

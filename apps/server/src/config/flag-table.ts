@@ -375,6 +375,13 @@ export const FLAGS = {
 export type FlagName = keyof typeof FLAGS;
 export type FlagValues = ValuesOf<typeof FLAGS>;
 
+/** The flags whose URLs share the TLS settings of the client port. */
+export const CLIENT_URL_FLAGS = [
+  'listen-client-urls',
+  'listen-client-http-urls',
+  'listen-metrics-urls',
+] as const;
+
 /** Former names of flags, most of them from when they were experimental. */
 export const FORMER_NAMES: Readonly<Record<string, FlagName>> = {
   'experimental-corrupt-check-time': 'corrupt-check-time',

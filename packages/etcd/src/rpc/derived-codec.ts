@@ -38,7 +38,7 @@ type Fields = Record<string, unknown>;
 /** The generated encoder is slow, so a step takes fewer items than one of a hand-written codec. */
 const STEP_ITEMS = 64;
 
-/** `T` must be the type that the rules of `layout.ts` give the message, unless `reshape` converts to it. */
+/** `T` must be the type that the rules of `field-layout.ts` give the message, unless `reshape` converts to it. */
 export function derivedCodec<T, Derived = T>(
   schema: DescMessage,
   reshape?: Reshape<T, Derived>,
