@@ -5,7 +5,7 @@ import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Prng, utf8, utf8Text } from '@muster/base';
-import { parseInitialCluster, restoreSnapshot, snapshotStatus, verifySnapshot } from '@muster/disk';
+import { backupStatus, parseInitialCluster, restoreBackup, verifyBackup } from '@muster/disk';
 import { connectEtcd, type RemoteEtcd } from '@muster/etcd-client';
 import type { EtcdApi } from '@muster/kv';
 import { temporaryDirectory } from '../support/at-exit.ts';
@@ -46,7 +46,7 @@ const restoredCluster = (snapshot: string, size: number, token = 'etcd-cluster')
   startMuster(size, {
     flags: ['--initial-cluster-state=existing', `--initial-cluster-token=${token}`],
     prepare: async ({ name, dataDir, peerUrl }, initialCluster) => {
-      await restoreSnapshot({
+      await restoreBackup({
         snapshot,
         name,
         initialCluster: parseInitialCluster(initialCluster),
@@ -91,8 +91,8 @@ test('a snapshot taken under load is restored into a new cluster with the conten
     const { header } = await remote.api.range({ key: utf8('x') });
     stop.abort();
     await Promise.all(loads);
-    verifySnapshot(path);
-    const { revision } = snapshotStatus(path);
+    verifyBackup(path);
+    const { revision } = backupStatus(path);
     assert.ok(revision >= 700 && revision <= header.revision!);
     restored = await restoredCluster(path, 3, 'another');
     for (const endpoint of restored.endpoints) {
@@ -138,7 +138,7 @@ test('etcd reads, restores and serves a snapshot of Muster', { skip, timeout: 60
     const path = join(dir, 's.db');
     ctl('--endpoints', source.endpoints[0] as string, 'snapshot', 'save', path);
     const { hash, revision, totalKey, totalSize } = JSON.parse(ctl('snapshot', 'status', path, '-w', 'json'));
-    const own = snapshotStatus(path);
+    const own = backupStatus(path);
     assert.deepEqual(
       [own.hash, own.revision, own.totalKeys, own.totalSize],
       [hash, revision, totalKey, totalSize],
@@ -170,7 +170,7 @@ test('etcd reads, restores and serves a snapshot of Muster', { skip, timeout: 60
     );
     assert.equal((await real.api.put({ key: utf8('a'), value: utf8('b') })).header.revision, revision + 1);
     // Ids are etcd's own.
-    const { memberId, clusterId } = await restoreSnapshot({
+    const { memberId, clusterId } = await restoreBackup({
       snapshot: path,
       name: 'real',
       initialCluster: parseInitialCluster(cluster),
@@ -217,7 +217,7 @@ test("Muster restores etcd's snapshot: history, leases, users", { skip, timeout:
     await save(api, path);
     restored = await restoredCluster(path, 1);
     const again = connectEtcd({ endpoints: restored.endpoints });
-    const { revision } = snapshotStatus(path);
+    const { revision } = backupStatus(path);
     assert.equal((await again.api.range(ALL)).header.revision, revision);
     for (const at of [200, 290, revision])
       assert.deepEqual(await contentAt(again.api, at), await contentAt(api, at));
@@ -289,7 +289,7 @@ test('a snapshot that was cut short or altered is refused by name, as etcd refus
         },
       );
       const said = /^Error: (.*)$/m.exec(theirs.stderr)?.[1] as string;
-      await assert.rejects(restoreSnapshot(options), { name: 'SnapshotRefused', message: said });
+      await assert.rejects(restoreBackup(options), { name: 'BackupRefused', message: said });
       assert.ok(!existsSync(options.dataDir));
     }
   } finally {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
-import { parseInitialCluster, restoreSnapshot } from '@muster/disk';
+import { parseInitialCluster, restoreBackup } from '@muster/disk';
 import { connect } from '@muster/sdk';
 import { temporaryDirectory } from '../support/at-exit.ts';
 import { Child } from '../support/child.ts';
@@ -88,7 +88,7 @@ describe('musterctl', { concurrency: true, timeout: 120_000 }, () => {
     const { name, peerUrl, dataDir } = member;
     rmSync(dataDir, { recursive: true });
     const initialCluster = parseInitialCluster(`${name}=${peerUrl}`);
-    await restoreSnapshot({
+    await restoreBackup({
       snapshot,
       name,
       dataDir,

@@ -3,13 +3,13 @@ export {
   parseInitialCluster,
   type RestoredMember,
   type RestoreOptions,
-  restoreSnapshot,
+  restoreBackup,
 } from './backup/restore.ts';
 export {
-  SnapshotRefused,
-  type SnapshotStatus,
-  snapshotStatus,
-  verifySnapshot,
+  BackupRefused,
+  type BackupStatus,
+  backupStatus,
+  verifyBackup,
 } from './backup/status.ts';
 export { BoltDamaged } from './bolt/format.ts';
 export { type CopyDetection, detectCopy } from './data-dir/copy-detection.ts';

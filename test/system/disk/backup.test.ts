@@ -18,14 +18,14 @@ import { called, type Fs, type FsFile } from '../../../packages/disk/src/fs/fs.t
 import { nodeFs } from '../../../packages/disk/src/fs/node-fs.ts';
 import {
   Backups,
+  backupStatus,
   type LmdbEngine,
   openBackups,
   openDataDir,
   openEngine,
   openWal,
-  restoreSnapshot,
-  snapshotStatus,
-  verifySnapshot,
+  restoreBackup,
+  verifyBackup,
 } from '../../../packages/disk/src/index.ts';
 
 type Site = { readonly root: string; readonly engine: LmdbEngine; readonly machine: StateMachine };
@@ -190,13 +190,13 @@ test('what a snapshot holds is restored: history, leases and their keys, alarms,
   const prng = new Prng(11);
   populate(from, prng);
   const snapshot = await save(from);
-  verifySnapshot(snapshot);
+  verifyBackup(snapshot);
   const { machine } = from;
-  const status = snapshotStatus(snapshot);
+  const status = backupStatus(snapshot);
   assert.equal(status.revision, machine.currentRevision);
   assert.equal(status.version, '3.6.0');
   assert.equal(status.totalSize + 32, readFileSync(snapshot).length);
-  const restored = await restoreSnapshot(restoreOptions(from, snapshot));
+  const restored = await restoreBackup(restoreOptions(from, snapshot));
   assert.equal(restored.revision, machine.currentRevision);
   await opened(`${from.root}/restored`, async (engine, again) => {
     assert.deepEqual(await kept(engine), await kept(from.engine));
@@ -284,7 +284,7 @@ test('a snapshot is of one revision although writes and a compaction go on', asy
   })();
   const snapshot = await saving;
   await writing;
-  const { revision } = await restoreSnapshot(restoreOptions(from, snapshot));
+  const { revision } = await restoreBackup(restoreOptions(from, snapshot));
   // Made from the moment it was asked for, or a little later.
   assert.ok(revision >= at && revision < from.machine.currentRevision);
   if (revision === at)
@@ -301,15 +301,15 @@ test('a member starts from a restored directory: its log begins behind the snaps
       ['other', ['http://127.0.0.1:2390']],
     ]),
   };
-  const { memberId, clusterId } = await restoreSnapshot(options);
+  const { memberId, clusterId } = await restoreBackup(options);
   const directory = await openDataDir(options.dataDir);
   assert.deepEqual(directory.identity, { memberId, clusterId, name: 'new' });
   const { wal, contents } = await openWal(directory.walPath, { mustExist: true });
   assert.deepEqual([contents.compactedIndex, contents.compactedTerm, contents.entries], [2, 1, []]);
   await new Promise<void>((resolve) => wal.close(resolve));
   await directory.close();
-  await assert.rejects(restoreSnapshot(options), {
-    name: 'SnapshotRefused',
+  await assert.rejects(restoreBackup(options), {
+    name: 'BackupRefused',
     message: `data-dir "${options.dataDir}" not empty or could not be read`,
   });
 });
@@ -324,10 +324,10 @@ test('of two overlapping restores into one directory, the second is refused', as
   const fs = new Proxy(nodeFs, {
     get: (real, name: keyof Fs) => (name === 'open' ? slowOpen : real[name].bind(real)),
   });
-  const first = restoreSnapshot({ ...options, fs });
-  const second = restoreSnapshot(options).catch((error: Error) => error.name);
+  const first = restoreBackup({ ...options, fs });
+  const second = restoreBackup(options).catch((error: Error) => error.name);
   await first;
-  assert.equal(await second, 'SnapshotRefused');
+  assert.equal(await second, 'BackupRefused');
   const directory = await openDataDir(options.dataDir);
   await directory.close();
   assert.equal(directory.identity?.name, options.name);
@@ -342,29 +342,26 @@ test("a file that is not whole is refused by name, in etcd's words, and leaves n
   const options = restoreOptions(from, path);
   const refused = async (bytes: Buffer, message: RegExp, more = {}) => {
     writeFileSync(path, bytes);
-    await assert.rejects(restoreSnapshot({ ...options, ...more }), message);
+    await assert.rejects(restoreBackup({ ...options, ...more }), message);
     assert.ok(!existsSync(options.dataDir));
   };
   const altered = Buffer.from(whole);
   altered.write('XXXX', 9000);
-  await refused(altered, /^SnapshotRefused: expected sha256 \[[\d ]+\], got \[[\d ]+\]$/);
-  assert.throws(() => snapshotStatus(path), /^SnapshotRefused: expected sha256/);
+  await refused(altered, /^BackupRefused: expected sha256 \[[\d ]+\], got \[[\d ]+\]$/);
+  assert.throws(() => backupStatus(path), /^BackupRefused: expected sha256/);
   writeFileSync(path, whole.subarray(0, -1));
-  assert.throws(() => snapshotStatus(path), /^SnapshotRefused: .* is truncated or has extra bytes/);
+  assert.throws(() => backupStatus(path), /^BackupRefused: .* is truncated or has extra bytes/);
   writeFileSync(path, whole.subarray(0, -32));
-  assert.ok(snapshotStatus(path).totalKeys > 0, "etcd's own database file has no checksum");
-  await refused(
-    whole.subarray(0, -32),
-    /^SnapshotRefused: snapshot missing hash but --skip-hash-check=false$/,
-  );
-  await refused(whole.subarray(0, 10_000), /^SnapshotRefused: snapshot missing hash/);
+  assert.ok(backupStatus(path).totalKeys > 0, "etcd's own database file has no checksum");
+  await refused(whole.subarray(0, -32), /^BackupRefused: snapshot missing hash but --skip-hash-check=false$/);
+  await refused(whole.subarray(0, 10_000), /^BackupRefused: snapshot missing hash/);
   await refused(whole.subarray(0, 4096 * 3), new RegExp(`${path}: the database says .* cut short`), {
     skipHashCheck: true,
   });
   await refused(Buffer.alloc(8192), new RegExp(`${path}: neither meta page`), { skipHashCheck: true });
   await refused(Buffer.alloc(0), /snapshot missing hash/);
   writeFileSync(path, whole);
-  await assert.rejects(restoreSnapshot({ ...options, name: 'nobody' }), {
+  await assert.rejects(restoreBackup({ ...options, name: 'nobody' }), {
     message: 'couldn\'t find local name "nobody" in the initial cluster configuration',
   });
   // A restore that was killed.
@@ -383,7 +380,7 @@ test('a bumped revision is that of the store, and stays so through another snaps
   const snapshot = await save(from);
   for (const markCompacted of [false, true]) {
     const options = { ...restoreOptions(from, snapshot), bumpRevision: 1000, markCompacted };
-    assert.equal((await restoreSnapshot(options)).revision, 1004);
+    assert.equal((await restoreBackup(options)).revision, 1004);
     const again = await opened(options.dataDir, async (engine, machine) => {
       assert.equal(machine.currentRevision, 1004);
       assert.equal(machine.compactRevision, markCompacted ? 1004 : -1);
@@ -396,7 +393,7 @@ test('a bumped revision is that of the store, and stays so through another snaps
     rmSync(options.dataDir, { recursive: true });
     const path = `${from.root}/again.db`;
     writeFileSync(path, again);
-    assert.equal((await restoreSnapshot({ ...options, snapshot: path, bumpRevision: 0 })).revision, 1004);
+    assert.equal((await restoreBackup({ ...options, snapshot: path, bumpRevision: 0 })).revision, 1004);
     await opened(options.dataDir, (_, machine) => {
       const { kvs } = machine.range({ key: utf8('a') });
       assert.equal(utf8Text(kvs[0]?.value as Uint8Array), '2');
@@ -504,7 +501,7 @@ test('a directory is marked, durably, before a snapshot is restored into it, and
     calls.push(`${call} ${path.slice(from.root.length)}`);
     return undefined;
   });
-  await restoreSnapshot({ ...restoreOptions(from, snapshot), fs });
+  await restoreBackup({ ...restoreOptions(from, snapshot), fs });
   const marked = calls.indexOf('syncDirectory /restored');
   assert.deepEqual(calls.slice(0, marked + 2), [
     'open /restored/RESTORING.tmp',
@@ -549,7 +546,7 @@ test('a restore does not hold thousands of large values in memory at once', asyn
   for (let i = 0; i < 20; i++) apply(from, put(`k${i}`, new Uint8Array(1024 * 1024)));
   const flushed: number[] = [];
   const options = restoreOptions(from, await save(from));
-  await restoreSnapshot({ ...options, onProgress: (records) => flushed.push(records) });
+  await restoreBackup({ ...options, onProgress: (records) => flushed.push(records) });
   assert.ok((flushed[0] as number) < 20, `the first flush came after ${flushed[0]} records`);
 });
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { appendFileSync, cpSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { parseInitialCluster, restoreSnapshot } from '@muster/disk';
+import { parseInitialCluster, restoreBackup } from '@muster/disk';
 import { connectEtcd } from '@muster/etcd-client';
 import { connect } from '@muster/sdk';
 import { temporaryDirectory } from '../../support/at-exit.ts';
@@ -80,7 +80,7 @@ test('a restored store is another one, however far it has come since', { timeout
     assert.equal(kept.epoch, epoch);
     await member.stop('SIGKILL');
     rmSync(member.dataDir, { recursive: true });
-    await restoreSnapshot({
+    await restoreBackup({
       snapshot,
       name: member.name,
       initialCluster: parseInitialCluster(`${member.name}=${member.peerUrl}`),

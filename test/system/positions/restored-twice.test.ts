@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { appendFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { parseInitialCluster, restoreSnapshot } from '@muster/disk';
+import { parseInitialCluster, restoreBackup } from '@muster/disk';
 import { connectEtcd } from '@muster/etcd-client';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { type MusterMember, startMuster } from '../../support/muster.ts';
@@ -28,7 +28,7 @@ async function restoredCluster(t: TestContext) {
     await member.stop('SIGKILL');
     rmSync(dataDir, { recursive: true });
     const flags = { initialCluster, initialClusterToken: 'restored', initialAdvertisePeerUrls: [peerUrl] };
-    await restoreSnapshot({ snapshot, name, dataDir, ...flags });
+    await restoreBackup({ snapshot, name, dataDir, ...flags });
   };
   await Promise.all(members.map(restore));
   await Promise.all(members.slice(0, 2).map((member) => member.start()));

@@ -7,7 +7,7 @@ import { called, type Fs, type FsFile, inDirectory, removeMatching } from '../fs
 import { nodeFs } from '../fs/node-fs.ts';
 import type { LmdbEngine } from '../lmdb/engine.ts';
 import { ensureRoom } from '../lmdb/schema.ts';
-import { atPace, type PacedChunks } from './pace.ts';
+import { type PacedChunks, withMinSpeed } from './min-download-speed.ts';
 
 /** Backups that are made or downloaded at once: each needs room for a copy of the data. */
 const BACKUPS_MAX = 2;
@@ -52,7 +52,7 @@ export class Backups {
    * stalls, because a few stalled readers would keep everybody else from taking backups.
    */
   snapshot(signal?: AbortSignal): PacedChunks {
-    return atPace(this.#snapshot(signal));
+    return withMinSpeed(this.#snapshot(signal));
   }
 
   async *#snapshot(signal: AbortSignal | undefined): AsyncGenerator<SnapshotChunk, void, undefined> {

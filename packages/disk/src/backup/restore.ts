@@ -12,7 +12,7 @@ import { called, type Fs, writeFileAtomic } from '../fs/fs.ts';
 import { nodeFs } from '../fs/node-fs.ts';
 import { type LmdbEngine, openEngine } from '../lmdb/engine.ts';
 import { openWal } from '../wal/open.ts';
-import { checkHash, openBolt, SnapshotRefused } from './status.ts';
+import { BackupRefused, checkHash, openBolt } from './status.ts';
 
 /** The engine keeps records in memory until a flush, which comes when either limit is reached. */
 const BATCH_RECORDS = 2000;
@@ -51,10 +51,10 @@ export type RestoredMember = {
 
 /**
  * Creates a data directory from a backup, with a new membership. A member can start from it with either value of
- * `--initial-cluster-state`. If the backup is damaged, it throws `SnapshotRefused`, `BoltDamaged` or `BackendDamaged`
+ * `--initial-cluster-state`. If the backup is damaged, it throws `BackupRefused`, `BoltDamaged` or `BackendDamaged`
  * and leaves nothing behind.
  */
-export async function restoreSnapshot(options: RestoreOptions): Promise<RestoredMember> {
+export async function restoreBackup(options: RestoreOptions): Promise<RestoredMember> {
   const members = membersOf(options);
   const memberId = (members.find(({ name }) => name === options.name) as MemberInfo).id;
   const clusterId = clusterIdOf(members.map(({ id }) => id));
@@ -83,21 +83,21 @@ function membersOf(options: RestoreOptions): MemberInfo[] {
   const { initialCluster, initialClusterToken, name } = options;
   const own = initialCluster.get(name);
   if (own === undefined) {
-    throw new SnapshotRefused(`couldn't find local name "${name}" in the initial cluster configuration`);
+    throw new BackupRefused(`couldn't find local name "${name}" in the initial cluster configuration`);
   }
   const advertised = [...options.initialAdvertisePeerUrls].sort();
   const missing = own.filter((url) => !advertised.includes(url));
   const extra = advertised.filter((url) => !own.includes(url));
   if (missing.length > 0 || extra.length > 0) {
     const pairs = (missing.length > 0 ? missing : own).map((url) => `${name}=${url}`).join(',');
-    throw new SnapshotRefused(
+    throw new BackupRefused(
       missing.length > 0
         ? `--initial-cluster has ${pairs} but missing from --initial-advertise-peer-urls=${advertised.join(',')}`
         : `--initial-advertise-peer-urls has ${extra.join(',')} but missing from --initial-cluster=${pairs}`,
     );
   }
   const urls = [...initialCluster.values()].flat();
-  if (new Set(urls).size !== urls.length) throw new SnapshotRefused('initial cluster has duplicate url');
+  if (new Set(urls).size !== urls.length) throw new BackupRefused('initial cluster has duplicate url');
   return [...initialCluster].map(([each, peerUrls]) => ({
     id: memberIdOf(peerUrls, initialClusterToken),
     name: each,
@@ -121,7 +121,7 @@ function claim(flag: string, path: string): () => void {
   } catch {
     // The error below covers this case.
   }
-  throw new SnapshotRefused(`${flag} "${path}" not empty or could not be read`);
+  throw new BackupRefused(`${flag} "${path}" not empty or could not be read`);
 }
 
 type Plan = RestoreOptions & {
@@ -214,7 +214,7 @@ async function importBuckets(
 function named(error: unknown, path: string): unknown {
   const isDamage = error instanceof BoltDamaged || error instanceof BackendDamaged;
   if (!isDamage || error.message.startsWith(path)) return error;
-  return new SnapshotRefused(`${path}: ${error.message}`, { cause: error });
+  return new BackupRefused(`${path}: ${error.message}`, { cause: error });
 }
 
 /** Parses `name=url,name=url`, the format of `--initial-cluster`. A name may appear several times. */
@@ -225,10 +225,10 @@ export function parseInitialCluster(text: string): ReadonlyMap<string, readonly 
     const name = pair.slice(0, equals).trim();
     const url = pair.slice(equals + 1).trim();
     if (equals < 1 || url === '') {
-      throw new SnapshotRefused(`invalid initial cluster "${text}": expected name=url,name=url`);
+      throw new BackupRefused(`invalid initial cluster "${text}": expected name=url,name=url`);
     }
     cluster.set(name, [...(cluster.get(name) ?? []), url].sort());
   }
-  if (cluster.size === 0) throw new SnapshotRefused('no initial cluster: expected name=url,name=url');
+  if (cluster.size === 0) throw new BackupRefused('no initial cluster: expected name=url,name=url');
   return cluster;
 }

@@ -9,7 +9,7 @@ const HASH_BYTES = 32;
 const SIZE_UNIT = 512;
 const READ_BYTES = 1024 * 1024;
 
-export type SnapshotStatus = {
+export type BackupStatus = {
   /** CRC-32C over the names of buckets and their keys and values, in order. */
   readonly hash: number;
   /** The revision of the newest change in the file; 0 when there is none. */
@@ -21,20 +21,20 @@ export type SnapshotStatus = {
 };
 
 /** The backup is damaged or cannot be restored as requested. The message is etcd's where etcd has one. */
-export class SnapshotRefused extends Error {
-  override readonly name = 'SnapshotRefused';
+export class BackupRefused extends Error {
+  override readonly name = 'BackupRefused';
 }
 
 /**
- * Computes what `etcdctl snapshot status` prints. Unlike etcd, it throws `SnapshotRefused` if the checksum is wrong or
+ * Computes what `etcdctl snapshot status` prints. Unlike etcd, it throws `BackupRefused` if the checksum is wrong or
  * incomplete. It accepts a file without one, such as etcd's own database file.
  */
-export function snapshotStatus(path: string): SnapshotStatus {
+export function backupStatus(path: string): BackupStatus {
   return withSource(path, (source) => {
     if (hasHash(source)) checkHash(source);
     const file = openBolt(source, path);
     if (databaseBytes(source) % SIZE_UNIT !== 0) {
-      throw new SnapshotRefused(
+      throw new BackupRefused(
         `${path} is truncated or has extra bytes: expected a SHA-256 after the last page`,
       );
     }
@@ -57,8 +57,8 @@ export function snapshotStatus(path: string): SnapshotStatus {
   });
 }
 
-/** Verifies the checksum at the end of the file. Throws `SnapshotRefused` if it is missing or wrong. */
-export function verifySnapshot(path: string): void {
+/** Verifies the checksum at the end of the file. Throws `BackupRefused` if it is missing or wrong. */
+export function verifyBackup(path: string): void {
   withSource(path, (source) => checkHash(source));
 }
 
@@ -68,14 +68,14 @@ function databaseBytes(source: BoltSource): number {
 }
 
 export function checkHash(source: BoltSource): void {
-  if (!hasHash(source)) throw new SnapshotRefused('snapshot missing hash but --skip-hash-check=false');
+  if (!hasHash(source)) throw new BackupRefused('snapshot missing hash but --skip-hash-check=false');
   const end = source.size - HASH_BYTES;
   const expected = source.read(end, HASH_BYTES);
   const hash = createHash('sha256');
   for (let at = 0; at < end; at += READ_BYTES) hash.update(source.read(at, Math.min(READ_BYTES, end - at)));
   const got = hash.digest();
   if (!got.equals(expected)) {
-    throw new SnapshotRefused(`expected sha256 [${[...expected].join(' ')}], got [${[...got].join(' ')}]`);
+    throw new BackupRefused(`expected sha256 [${[...expected].join(' ')}], got [${[...got].join(' ')}]`);
   }
 }
 

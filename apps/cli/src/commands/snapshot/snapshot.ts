@@ -87,8 +87,8 @@ async function syncFolder(path: string): Promise<void> {
 
 export const snapshotStatusOf: Run = async (call) => {
   const path = onlyArg(call.args, 'snapshot status requires exactly one argument');
-  const { snapshotStatus } = await import('@muster/disk');
-  const { hash, revision, totalKeys, totalSize } = statusOf(snapshotStatus, path);
+  const { backupStatus } = await import('@muster/disk');
+  const { hash, revision, totalKeys, totalSize } = statusOf(backupStatus, path);
   const row = [hash.toString(16), String(revision), String(totalKeys), humanBytes(totalSize)];
   await call.printer.print({
     simple: () => [`${row.join(', ')}\n`],
@@ -116,10 +116,10 @@ export const snapshotRestore: Run<typeof RESTORE_FLAGS> = async (call) => {
   if (flags['bump-revision'] > 0 !== flags['mark-compacted']) {
     throw badArgs('--mark-compacted required if --revision-bump');
   }
-  const { parseInitialCluster, restoreSnapshot } = await import('@muster/disk');
+  const { parseInitialCluster, restoreBackup } = await import('@muster/disk');
   const progress = progressLine(call.io);
   try {
-    await restoreSnapshot({
+    await restoreBackup({
       snapshot: path,
       name: flags.name,
       initialCluster: parseInitialCluster(flags['initial-cluster']),

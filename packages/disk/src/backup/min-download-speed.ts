@@ -19,7 +19,7 @@ export type PacedChunks = AsyncIterableIterator<SnapshotChunk> & {
  * Passes `chunks` through while enforcing a minimum speed. If the reader is too slow, `chunks` is closed without
  * waiting for it, and its next read fails with `SNAPSHOT_TOO_SLOW`.
  */
-export function atPace(chunks: AsyncGenerator<SnapshotChunk>): PacedChunks {
+export function withMinSpeed(chunks: AsyncGenerator<SnapshotChunk>): PacedChunks {
   let taken = 0;
   let slack = SLACK_BYTES;
   let waitsForReader = false;

@@ -1,5 +1,5 @@
 /** A peer in a process of its own, for tests that kill it. Arguments: id, port, then `id=url` of its peers. */
-import { Station } from '../test/harness.ts';
+import { Station } from './harness.ts';
 
 const [id, port, ...peers] = process.argv.slice(2);
 const station = await Station.open(BigInt(id ?? 1), { port: Number(port) });
