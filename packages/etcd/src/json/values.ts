@@ -43,15 +43,14 @@ export function* buildValue(text: string): Steps<JsonValue> {
   let at = 0;
   for (let tokens = 1; outermost.length === 0 || parent !== outermost; tokens++) {
     if (tokens % STEP_TOKENS === 0) yield STEP_TOKENS * TOKEN_BYTES;
-    const from = endOf(BETWEEN, text, at);
+    const from = tokenStart(text, at);
     const first = text[from];
-    at = from + 1;
+    at = tokenEnd(text, from);
     if (first === ']' || first === '}') {
       parent = parents.pop() as Parent;
       continue;
     }
     const opened: Parent | undefined = first === '[' ? [] : first === '{' ? {} : undefined;
-    if (opened === undefined) at = first === '"' ? endOfString(text, from) : endOf(WORD, text, from);
     const value = opened ?? scalarOf(text.slice(from, at));
     if (Array.isArray(parent)) parent.push(value);
     else if (name === undefined) name = value as string;
@@ -65,6 +64,18 @@ export function* buildValue(text: string): Steps<JsonValue> {
     parent = opened;
   }
   return outermost[0] as JsonValue;
+}
+
+/** Returns the offset of the next bracket, string, number or literal in valid JSON. */
+export const tokenStart = (text: string, from: number): number => endOf(BETWEEN, text, from);
+
+/** Returns the offset after the token that starts at `from`. */
+export function tokenEnd(text: string, from: number): number {
+  const first = text[from];
+  if (first === '"') return endOfString(text, from);
+  return first === '{' || first === '}' || first === '[' || first === ']'
+    ? from + 1
+    : endOf(WORD, text, from);
 }
 
 function endOf(pattern: RegExp, text: string, from: number): number {
