@@ -4,7 +4,7 @@ import { type ClusterState, idToHex, isAuthError, KvError, type MemberResource }
 import type { CallOptions, MemberInfo } from '@muster/kv';
 import { revisionOf, type V1Context, type V1Deps } from './context.ts';
 
-type ClusterListener = {
+export type ClusterListener = {
   /** Returns call options with the listener's current token. */
   call(): CallOptions;
   onState(state: ClusterState): void;

@@ -1,4 +1,5 @@
 /** One subscription as an HTTP response: Server-Sent Events or newline-delimited JSON. */
+
 import { type BudgetShare, type ClientId, Limiter } from '@muster/admission';
 import type { Timer } from '@muster/base';
 import type { GapReason, KvError, StreamFrame } from '@muster/contract';
@@ -7,6 +8,7 @@ import { headerMap, type Reply, type ReplyHeaders } from '../../http/reply.ts';
 import type { ClusterWatch } from '../context/cluster-state.ts';
 import type { V1Context } from '../context/context.ts';
 import { formatCursor } from '../params/cursors.ts';
+import { ClusterFeed } from './cluster-feed.ts';
 import type { EncodedRevision } from './encode.ts';
 import { Feed, type FeedOptions, type FeedSink } from './feed.ts';
 import type { Selection } from './selection.ts';
@@ -49,8 +51,6 @@ export function streamHeaders(format: StreamFormat, epoch: string): ReplyHeaders
   });
 }
 
-type Sink = { write(bytes: Uint8Array): void; waiting(): number; close(): void };
-
 /** Tracks open streams, so that they can be drained at shutdown. */
 export interface StreamOwner {
   add(stream: HttpWatch): void;
@@ -59,21 +59,17 @@ export interface StreamOwner {
 
 export class HttpWatch implements FeedSink {
   readonly #context: V1Context;
-  readonly #cluster: ClusterWatch;
   readonly #request: StreamRequest;
   readonly #owner: StreamOwner;
   readonly #epoch: string;
   readonly #release: () => void;
-  readonly #feed: Feed | undefined;
-  #sink: Sink | undefined;
+  readonly feed: Feed | ClusterFeed;
+  #sink: ReadableStreamDefaultController<Uint8Array> | undefined;
   readonly turns = new Limiter(1);
   readonly clientId: ClientId;
   /** Accounts for bytes that are queued but not yet handed to Node. */
   readonly #unsent: BudgetShare;
   #heartbeat: Timer | undefined;
-  /** The newest state of the cluster, while it waits for room. It replaces any older one. */
-  #unsentState: StreamFrame | undefined;
-  #stopCluster = (): void => {};
 
   constructor(
     context: V1Context,
@@ -83,7 +79,6 @@ export class HttpWatch implements FeedSink {
     request: StreamRequest,
   ) {
     this.#context = context;
-    this.#cluster = cluster;
     this.#owner = owner;
     this.#epoch = epoch;
     this.#request = request;
@@ -94,7 +89,14 @@ export class HttpWatch implements FeedSink {
     });
     this.#release = context.takeStream(request.call);
     const { selection } = request;
-    if (selection !== 'cluster') this.#feed = new Feed(context, selection, this, request);
+    this.feed =
+      selection !== 'cluster'
+        ? new Feed(context, selection, this, request)
+        : new ClusterFeed(cluster, this, {
+            call: () => request.call,
+            onState: (state) => this.#frame({ t: 'cluster', ...state }),
+            onRefused: (error) => this.end(error),
+          });
   }
 
   response(): Reply {
@@ -103,8 +105,7 @@ export class HttpWatch implements FeedSink {
         start: (controller) => this.#start(controller),
         pull: () => {
           this.#count();
-          this.#feed?.pump();
-          this.#sendState();
+          this.feed.pump();
         },
         cancel: () => this.#stop(),
       },
@@ -122,18 +123,10 @@ export class HttpWatch implements FeedSink {
     this.#stop();
   }
 
-  get mayHaveView(): boolean {
-    return this.#feed?.mayHaveView === true;
-  }
-
-  async isDenied(): Promise<boolean> {
-    return this.#feed?.isDenied() ?? false;
-  }
-
   get hasRoom(): boolean {
     if (this.#sink === undefined) return false;
     const { limits, budget } = this.#context;
-    return this.#sink.waiting() < (budget.crowded ? 1 : limits.bufferedBytes);
+    return this.#unsentBytes < (budget.crowded ? 1 : limits.bufferedBytes);
   }
 
   readyForRevision(): boolean {
@@ -157,7 +150,7 @@ export class HttpWatch implements FeedSink {
     const frames = encoded.frames(key, (members, isLast) =>
       Buffer.from(this.#text('ev', members, isLast ? encoded.rev : undefined)),
     );
-    for (const frame of frames) this.#sink?.write(frame);
+    for (const frame of frames) this.#write(frame);
   }
 
   gap(reason: GapReason, from: string, to: number): void {
@@ -173,45 +166,23 @@ export class HttpWatch implements FeedSink {
   }
 
   #start(controller: ReadableStreamDefaultController<Uint8Array>): void {
-    this.#sink = {
-      write: (bytes) => {
-        controller.enqueue(bytes);
-        this.#count();
-      },
-      waiting: () => this.#context.limits.bufferedBytes - (controller.desiredSize ?? 0),
-      close: () => controller.close(),
-    };
+    this.#sink = controller;
     this.#owner.add(this);
     // An immediate first write tells the client and any proxies that the stream is open.
     if (this.#request.format === 'sse') this.#write(`retry: ${RETRY_MS}\n\n`);
     this.#scheduleHeartbeat();
-    if (this.#feed) this.#feed.start(this.#epoch);
-    else this.#startCluster();
+    this.feed.start(this.#epoch);
     // A bookmark tells a resuming client that it has caught up, even if nothing has changed.
-    if (this.#request.from) this.#context.clock.defer(() => this.#feed?.requestProgress());
+    if (this.#request.from) this.#context.clock.defer(() => this.feed.requestProgress());
+  }
+
+  get #unsentBytes(): number {
+    return this.#sink ? this.#context.limits.bufferedBytes - (this.#sink.desiredSize ?? 0) : 0;
   }
 
   #count(): void {
-    const waiting = this.#sink?.waiting() ?? 0;
+    const waiting = this.#unsentBytes;
     this.#unsent.hold(waiting < SMALL_BYTES ? 0 : waiting);
-  }
-
-  #startCluster(): void {
-    this.#stopCluster = this.#cluster.listen({
-      call: () => this.#request.call,
-      onState: (state) => {
-        this.#unsentState = { t: 'cluster', ...state };
-        this.#sendState();
-      },
-      onRefused: (error) => this.end(error),
-    });
-  }
-
-  #sendState(): void {
-    const state = this.#unsentState;
-    if (state === undefined || !this.hasRoom) return;
-    this.#unsentState = undefined;
-    this.#frame(state);
   }
 
   #scheduleHeartbeat(): void {
@@ -220,8 +191,8 @@ export class HttpWatch implements FeedSink {
       this.#scheduleHeartbeat();
       if (!this.hasRoom) return;
       if (this.#request.format === 'sse') this.#write(':\n\n');
-      if (this.#feed) this.#feed.requestProgress();
-      else if (this.#request.format === 'ndjson') this.#write('\n');
+      else if (this.#request.selection === 'cluster') this.#write('\n');
+      this.feed.requestProgress();
     });
   }
 
@@ -237,16 +208,16 @@ export class HttpWatch implements FeedSink {
     return `${id}event: ${EVENT_NAMES[t]}\ndata: {${members}\n\n`;
   }
 
-  #write(text: string): void {
-    this.#sink?.write(Buffer.from(text));
+  #write(data: string | Buffer): void {
+    this.#sink?.enqueue(typeof data === 'string' ? Buffer.from(data) : data);
+    this.#count();
   }
 
   #stop(): void {
     if (!this.#sink) return;
     this.#sink = undefined;
     this.#unsent.hold(0);
-    this.#feed?.close();
-    this.#stopCluster();
+    this.feed.close();
     if (this.#heartbeat) this.#context.clock.cancel(this.#heartbeat);
     this.#release();
     this.#owner.remove(this);

@@ -2,14 +2,7 @@
 
 import type { IncomingMessage } from 'node:http';
 import { deferred } from '@muster/base';
-import {
-  CloseCode,
-  checkSelection,
-  encodeFrame,
-  type GoawayReason,
-  KvError,
-  type WatchSelection,
-} from '@muster/contract';
+import { CloseCode, checkSelection, encodeFrame, type GoawayReason, KvError } from '@muster/contract';
 import type { WebSocket } from 'ws';
 import { abortResponseIn } from '../../http/open-requests.ts';
 import { badRequest, problemOf } from '../../http/problem-details.ts';
@@ -111,7 +104,7 @@ export class WatchGateway implements StreamOwner {
     if (query.service !== undefined && calls && this.#streams.has(stream)) {
       const self = { client: '', address: call.source ?? '' };
       const service = { ns: namespaceOf(request), name: query.service };
-      this.#streams.set(stream, this.#observers.add(service, self, undefined, stream));
+      this.#streams.set(stream, this.#observers.add(service, self, undefined, stream.feed));
     }
     return response;
   }
@@ -122,7 +115,7 @@ export class WatchGateway implements StreamOwner {
 
   remove(stream: HttpWatch): void {
     // A stream does not tell whether its client has finished or will reconnect.
-    this.#streams.get(stream)?.(stream.mayHaveView);
+    this.#streams.get(stream)?.(stream.feed.mayHaveView);
     this.#streams.delete(stream);
     this.#settle();
   }
@@ -161,7 +154,8 @@ function formatOf(accept: string | undefined): StreamFormat {
   return (accept ?? '').toLowerCase().includes('text/event-stream') ? 'sse' : 'ndjson';
 }
 
-const SERVICE_PARAMETERS = ['ns', 'status', 'zone', 'version', 'tag', 'calls'];
+const SERVICE_FILTERS = ['status', 'zone', 'version', 'tag'];
+const SERVICE_PARAMETERS = ['ns', ...SERVICE_FILTERS, 'calls'];
 const STREAM_PARAMETERS = ['since', 'snapshot', 'coalesce'];
 
 function streamSelection(request: WatchRequest): Selection | 'cluster' {
@@ -184,40 +178,22 @@ function streamSelection(request: WatchRequest): Selection | 'cluster' {
       ...SERVICE_PARAMETERS,
       ...STREAM_PARAMETERS,
     ]);
-    return checked(serviceQuery(request, query.service));
+    return serviceSelectionOf(request);
   }
   const allowed = [...SPAN_PARAMETERS, 'keysOnly', 'prevKv', 'only', ...STREAM_PARAMETERS];
   requireAllowedParams(query, 'a watch of keys', allowed);
-  const options = pick(query, ['keysOnly', 'prevKv', 'only']);
-  const selection = kvSelection(options);
-  return { ...selection, span: span ?? { key: key as Uint8Array } };
-}
-
-function serviceQuery(request: WatchRequest, name: string): WatchSelection {
-  const { query } = request;
-  return {
-    service: { name, ns: namespaceOf(request), ...pick(query, ['status', 'zone', 'tag', 'version']) },
-  };
+  return { ...kvSelection(query), span: span ?? { key: key as Uint8Array } };
 }
 
 /** Applies the same validation as for a `sub` frame. */
-function checked(value: WatchSelection): Selection {
-  const result = checkSelection(value);
-  if (!result.ok) {
-    throw badRequest(`query ${result.pointer}: ${result.expected} expected`);
-  }
-  if (!('service' in result.frame)) throw badRequest('query: a service expected');
-  return serviceSelection(result.frame.service);
-}
-
-function pick<T extends object, K extends keyof T>(
-  from: T,
-  names: readonly K[],
-): { [P in K]?: NonNullable<T[P]> } {
-  const out: { [P in K]?: NonNullable<T[P]> } = {};
-  for (const name of names) {
-    const value = from[name];
-    if (value !== undefined && value !== null) out[name] = value;
-  }
-  return out;
+function serviceSelectionOf(request: WatchRequest): Selection {
+  const filters = Object.entries(request.query).filter(([name]) => SERVICE_FILTERS.includes(name));
+  const service = {
+    name: request.query.service as string,
+    ns: namespaceOf(request),
+    ...Object.fromEntries(filters),
+  };
+  const result = checkSelection({ service });
+  if (!result.ok) throw badRequest(`query ${result.pointer}: ${result.expected} expected`);
+  return serviceSelection(service);
 }

@@ -1,4 +1,5 @@
 /** One WebSocket of the watch protocol. */
+
 import type { IncomingMessage } from 'node:http';
 import { type BudgetShare, keyCharge, Limiter } from '@muster/admission';
 import type { Timer } from '@muster/base';
@@ -27,8 +28,9 @@ import { Outbox, type Outboxes } from '../../outbox/outbox.ts';
 import type { ClusterWatch } from '../context/cluster-state.ts';
 import { revisionOf, type V1Context } from '../context/context.ts';
 import type { ObserverClient, Observers } from '../observers/observers.ts';
+import { ClusterFeed } from './cluster-feed.ts';
 import type { RenewalBatcher } from './renewal-batcher.ts';
-import { makeSubscription, type SessionHooks, type SocketSubscription } from './ws-subscription.ts';
+import { type SessionHooks, SocketSubscription } from './ws-subscription.ts';
 
 /** A connection is closed after this many heartbeat intervals of silence. */
 const SILENT_HEARTBEATS = 2.5;
@@ -36,6 +38,9 @@ const SILENT_HEARTBEATS = 2.5;
 const BOOKMARK_WAIT_MS = 1000;
 /** A client that was never welcomed may have no login, and has only this long to answer a close. */
 const REFUSED_MS = 1000;
+
+/** These are no watches of the store, so its limit does not count them. They are all alike, and one is enough. */
+const CLUSTER_SUBSCRIPTIONS_MAX = 16;
 
 /** The client's name in `hello` is truncated to this length. */
 const CLIENT_CHARS_MAX = 200;
@@ -307,15 +312,23 @@ export class WsSession {
         const detail = `the socket has ${subscriptionsPerSocket} subscriptions, which is the limit`;
         throw new KvError('RATE_LIMITED', { detail });
       }
-      const subscription = makeSubscription(frame, this.#hooks, this.#subscriptions.values());
+      const isCluster = ({ feed }: SocketSubscription) => feed instanceof ClusterFeed;
+      if (
+        'cluster' in frame.sel &&
+        [...this.#subscriptions.values()].filter(isCluster).length >= CLUSTER_SUBSCRIPTIONS_MAX
+      ) {
+        const detail = `the socket has ${CLUSTER_SUBSCRIPTIONS_MAX} subscriptions to the cluster's state, which is the limit: share one`;
+        throw new KvError('RATE_LIMITED', { detail });
+      }
+      const subscription = new SocketSubscription(frame, this.#hooks);
       this.#subscriptions.set(id, subscription);
       if ('service' in frame.sel && frame.sel.service.calls) {
         const { name, ns = DEFAULT_NAMESPACE } = frame.sel.service;
         const seen = () => subscription.seen;
-        const leave = this.#deps.observers.add({ ns, name }, this.#self, seen, subscription);
-        this.#observing.set(id, (isLost) => leave(isLost && subscription.mayHaveView));
+        const leave = this.#deps.observers.add({ ns, name }, this.#self, seen, subscription.feed);
+        this.#observing.set(id, (isLost) => leave(isLost && subscription.feed.mayHaveView));
       }
-      subscription.start(this.#epoch);
+      subscription.feed.start(this.#epoch);
     } catch (error) {
       this.#forget(id, false);
       this.#control({ t: 'end', id, problem: problemOf(error) });
@@ -325,7 +338,7 @@ export class WsSession {
   #unsubscribe(id: string): void {
     const subscription = this.#subscriptions.get(id);
     if (!subscription) return;
-    subscription.close();
+    subscription.feed.close();
     this.#forget(id, false);
     this.#data({ t: 'end', id });
     this.#bookmarkAnswered(id);
@@ -345,7 +358,7 @@ export class WsSession {
     const subscriptions = [...this.#subscriptions.values()];
     const first = subscriptions.length === 0 ? 0 : this.#roundRobin++ % subscriptions.length;
     for (let i = 0; i < subscriptions.length; i++) {
-      subscriptions[(first + i) % subscriptions.length]?.pump();
+      subscriptions[(first + i) % subscriptions.length]?.feed.pump();
     }
   }
 
@@ -376,7 +389,7 @@ export class WsSession {
     const subscription = this.#subscriptions.get(id);
     if (!subscription) return;
     this.#progressAsked.add(id);
-    subscription.requestProgress();
+    subscription.feed.requestProgress();
   }
 
   /** Subscriptions that have reached `revision` need not ask the store for their progress. */
@@ -384,7 +397,7 @@ export class WsSession {
     if (this.#bookmarkAwaits) return;
     this.#bookmarkAwaits = new Set();
     const asked = [...this.#subscriptions.values()].filter(
-      (s) => (s.delivered ?? revision) < revision && !s.lagging,
+      (s) => (s.feed.delivered ?? revision) < revision && !s.feed.lagging,
     );
     for (const { id } of asked) this.#bookmarkAwaits.add(id);
     if (asked.length === 0) {
@@ -392,7 +405,7 @@ export class WsSession {
       return;
     }
     this.#bookmarkTimer = this.#context.clock.schedule(BOOKMARK_WAIT_MS, () => this.#sendBookmarks());
-    for (const subscription of asked) subscription.requestProgress();
+    for (const subscription of asked) subscription.feed.requestProgress();
   }
 
   #progressed(id: string, rev: number): void {
@@ -412,7 +425,8 @@ export class WsSession {
     this.#bookmarkTimer = undefined;
     const positions: { id: string; rev: number }[] = [];
     let slowest = Number.POSITIVE_INFINITY;
-    for (const { id, delivered, resumesFrom } of this.#subscriptions.values()) {
+    for (const { id, feed, resumesFrom } of this.#subscriptions.values()) {
+      const { delivered } = feed;
       if (delivered !== undefined) positions.push({ id, rev: delivered });
       slowest = Math.min(slowest, delivered ?? resumesFrom ?? slowest);
     }
@@ -463,7 +477,7 @@ export class WsSession {
     this.#earlyShare.hold(0);
     for (const leave of this.#observing.values()) leave(isLost);
     this.#observing.clear();
-    for (const subscription of this.#subscriptions.values()) subscription.close();
+    for (const subscription of this.#subscriptions.values()) subscription.feed.close();
     this.#subscriptions.clear();
     for (const timer of [this.#heartbeat, this.#bookmarkTimer, this.#closeTimer]) {
       if (timer) this.#context.clock.cancel(timer);
