@@ -3,7 +3,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { inLane, LoopTurns, MemoryBudget } from '@muster/admission';
-import type { Clock, Prng } from '@muster/base';
+import type { Clock, Log, Prng } from '@muster/base';
 import type { ConcurrencyApi, EtcdApi } from '@muster/kv';
 import { Hono } from 'hono';
 import { BodyDeadline } from './http/body-deadline.ts';
@@ -32,14 +32,6 @@ import { EtcdHttpHandler } from './v3/http-handler.ts';
 import { etcdTarget, isEtcdPath } from './v3/paths.ts';
 import { send } from './v3/unary-call.ts';
 import { isWebSocketUpgrade, UpgradeHandler } from './websocket-server.ts';
-
-/** Where the gateway writes its log: pino's shape, fields first. */
-export type GatewayLog = {
-  debug(fields: object, message: string): void;
-  info(fields: object, message: string): void;
-  warn(fields: object, message: string): void;
-  error(fields: object, message: string): void;
-};
 
 /** A file of the web page. */
 export type StaticFile = {
@@ -73,9 +65,9 @@ export type GatewayOptions = {
   readonly version: () => VersionInfo;
   /** Looks up a file of the dashboard by path, where `/` is the start page. Returns `undefined` if there is none. */
   readonly staticFiles?: (path: string) => StaticFile | undefined;
-  readonly log: GatewayLog;
+  readonly log: Log<'debug' | 'error'>;
   /** Muster's own API, as `createV1` returns it. */
-  readonly v1: Pick<V1, 'app' | 'sockets' | 'drain'>;
+  readonly v1: Pick<V1, 'app' | 'acceptSocket' | 'drain'>;
 };
 
 export type Gateway = {
@@ -123,7 +115,7 @@ export function createGateway(given: GatewayOptions): Gateway {
   const cors = etcdCors(checks.originPolicy.everyone);
   const serveV1 = v1Handler(v1.app, checks, options.prng);
   const app = composeApp(serveV1, otherRoutes(options, cors, checks), log);
-  const sockets = new UpgradeHandler({ clock, json, etcdJson, limits, checks, routes: v1.sockets, log });
+  const sockets = new UpgradeHandler({ clock, json, etcdJson, limits, checks, v1, log });
   const bodyDeadline = new BodyDeadline(clock, limits.requestTimeoutMs);
   const tracking = { bodyDeadline, requests: new OpenRequests(clock, budget) };
   const v3 = etcdJson
@@ -166,7 +158,7 @@ export function createGateway(given: GatewayOptions): Gateway {
 }
 
 /** The other routes are not mounted, because hono would then match their middleware for `/v1` too. */
-function composeApp(serveV1: V1Handler, others: Hono, log: GatewayLog): Hono {
+function composeApp(serveV1: V1Handler, others: Hono, log: Log<'error'>): Hono {
   return new Hono({ getPath })
     .all('/v1/*', (c) => serveV1(c.req.raw, nodeEnv(c), toResponse))
     .notFound((c) => others.fetch(c.req.raw, c.env))
@@ -208,7 +200,7 @@ function otherRoutes(
   return app.onError((error) => internalError(log, error));
 }
 
-function internalError(log: GatewayLog, error: Error): Response {
+function internalError(log: Log<'error'>, error: Error): Response {
   log.error({ err: error }, 'a request failed with an internal error');
   return new Response('internal error\n', { status: 500, headers: { 'Content-Type': 'text/plain' } });
 }

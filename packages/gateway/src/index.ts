@@ -2,7 +2,6 @@ export type { GrpcMethod } from '@muster/etcd';
 export {
   createGateway,
   type Gateway,
-  type GatewayLog,
   type GatewayOptions,
   type StaticFile,
 } from './gateway.ts';
@@ -22,5 +21,5 @@ export type { VersionInfo } from './ops/routes.ts';
 export { openRateLimit } from './rate/open.ts';
 export type { RateLimit } from './rate/rate-limit.ts';
 export { isRedisUrl } from './rate/redis-url.ts';
-export { createV1, type SocketRoute, type V1, type V1Deps } from './v1/index.ts';
+export { createV1, type V1, type V1Deps } from './v1/index.ts';
 export { isWebSocketUpgrade } from './websocket-server.ts';

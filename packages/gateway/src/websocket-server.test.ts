@@ -8,12 +8,12 @@ import { ManualClock } from '@muster/base';
 import { OriginPolicy } from './http/origin-policy.ts';
 import { RequestChecks } from './http/request-checks.ts';
 import { gatewayLimits } from './limits/gateway-limits.ts';
-import type { SocketRoute } from './v1/index.ts';
+import type { V1 } from './v1/index.ts';
 import type { EtcdJson } from './v3/etcd-json.ts';
 import { UpgradeHandler } from './websocket-server.ts';
 
-/** Asks for a socket on a path that is not served, unless a route is given for it. */
-function refused(routes: SocketRoute[] = []) {
+/** Asks for a socket on a path that is not served, unless a handler is given. */
+function refused(acceptSocket?: V1['acceptSocket']) {
   const clock = new ManualClock();
   const server = new UpgradeHandler({
     clock,
@@ -21,7 +21,7 @@ function refused(routes: SocketRoute[] = []) {
     etcdJson: false,
     limits: gatewayLimits(),
     checks: new RequestChecks(new OriginPolicy()),
-    routes,
+    v1: { acceptSocket: acceptSocket ?? (() => assert.fail()) },
     log: { debug: () => {} },
   });
   const socket = new Duplex({ read() {}, write: (_piece, _encoding, done) => done() });
@@ -31,7 +31,13 @@ function refused(routes: SocketRoute[] = []) {
     'sec-websocket-key': `${'A'.repeat(22)}==`,
   };
   server.upgrade(
-    { method: 'GET', url: '/nothing', headers, rawHeaders: [], socket } as unknown as IncomingMessage,
+    {
+      method: 'GET',
+      url: acceptSocket ? '/v1/watch' : '/nothing',
+      headers,
+      rawHeaders: [],
+      socket,
+    } as unknown as IncomingMessage,
     socket,
     Buffer.of(),
   );
@@ -51,8 +57,8 @@ test('a refused upgrade gives up its connection although the client stays', () =
   assert.ok(socket.destroyed);
 });
 
-test('a bad frame on a socket that its route has turned away does not end the process', async () => {
-  const { socket } = refused([{ path: '/nothing', protocols: [], accept: (ws) => ws.close(1013) }]);
+test('a bad frame on a socket that its handler has turned away does not end the process', async () => {
+  const { socket } = refused((ws) => ws.close(1013));
   socket.push(Buffer.of(0xff, 0xff));
   await once(socket, 'finish');
   socket.destroy();

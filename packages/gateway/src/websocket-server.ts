@@ -2,6 +2,7 @@ import { type IncomingMessage, STATUS_CODES } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { headerCharge, type MemoryBudget, Shares } from '@muster/admission';
 import type { Clock } from '@muster/base';
+import { WATCH_PROTOCOL } from '@muster/contract';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { BEARER_PROTOCOL } from './http/credentials.ts';
 import { probeIfUnanswered } from './http/liveness-probe.ts';
@@ -12,7 +13,7 @@ import { UnfinishedMessage } from './http/websocket-memory.ts';
 import type { GatewayLimits } from './limits/gateway-limits.ts';
 import { lineFrames } from './outbox/framing.ts';
 import { Outboxes } from './outbox/outbox.ts';
-import type { SocketRoute } from './v1/index.ts';
+import type { V1 } from './v1/index.ts';
 import type { EtcdJson } from './v3/etcd-json.ts';
 import { etcdSocketPath } from './v3/paths.ts';
 import { type EtcdSocketDeps, serveEtcdSocket } from './v3/websocket.ts';
@@ -24,14 +25,13 @@ type UpgradeHandlerDeps = {
   readonly etcdJson: boolean;
   readonly limits: GatewayLimits;
   readonly checks: RequestChecks;
-  readonly routes: readonly SocketRoute[];
+  readonly v1: Pick<V1, 'acceptSocket'>;
   readonly log: { debug(fields: object, message: string): void };
 };
 
 /** Handles WebSocket upgrades: runs the request checks, then passes the socket to its path's handler. */
 export class UpgradeHandler {
   readonly #deps: UpgradeHandlerDeps;
-  readonly #routes: ReadonlyMap<string, SocketRoute>;
   readonly #etcd: WebSocketServer;
   readonly #etcdDeps: EtcdSocketDeps;
   readonly #own: WebSocketServer;
@@ -42,17 +42,11 @@ export class UpgradeHandler {
   constructor(deps: UpgradeHandlerDeps) {
     this.#deps = deps;
     this.#shares = new Shares(deps.limits.sockets);
-    this.#routes = new Map(deps.routes.map((route) => [route.path, route]));
     const { bodyBytes, frameBytes, bufferedBytes } = deps.limits;
     this.#etcdDeps = { json: deps.json, outboxes: new Outboxes(deps.clock, lineFrames), bufferedBytes };
     // A message on etcd's paths is a request body.
-    this.#etcd = webSocketServer(bodyBytes, (offered) =>
-      offered.has(BEARER_PROTOCOL) ? BEARER_PROTOCOL : false,
-    );
-    this.#own = webSocketServer(frameBytes, (offered, request) => {
-      const protocols = this.#routes.get(pathOf(request.url ?? ''))?.protocols ?? [];
-      return protocols.find((protocol) => offered.has(protocol)) ?? false;
-    });
+    this.#etcd = webSocketServer(bodyBytes, BEARER_PROTOCOL);
+    this.#own = webSocketServer(frameBytes, WATCH_PROTOCOL);
   }
 
   upgrade(req: IncomingMessage, socket: Duplex, head: Buffer): void {
@@ -60,21 +54,24 @@ export class UpgradeHandler {
     socket.on('error', () => socket.destroy());
     const etcdPath = this.#deps.etcdJson ? etcdSocketPath(req.url ?? '') : undefined;
     const path = pathOf(req.url ?? '');
-    const route = this.#routes.get(path);
     const rules = etcdPath === undefined ? RULES.v1Socket : RULES.v3Socket;
     // An upgrade counts as a request, because on etcd's paths each socket is one call.
     const refusal =
       this.#deps.checks.check(rules, req, path).refusal ??
-      this.#unavailable(req, (etcdPath ?? route) !== undefined);
+      this.#unavailable(req, etcdPath !== undefined || path === '/v1/watch');
     if (refusal !== undefined) {
       this.#deps.log.debug({ url: req.url, origin: req.headers.origin, ...refusal }, 'socket refused');
       return refuse(socket, refusal, this.#deps.clock);
     }
-    if (etcdPath !== undefined) {
-      this.#etcd.handleUpgrade(req, socket, head, (ws) => this.#acceptEtcd(ws, req, etcdPath));
-    } else if (route !== undefined) {
-      this.#own.handleUpgrade(req, socket, head, (ws) => this.#acceptOwn(ws, req, route));
-    }
+    (etcdPath === undefined ? this.#own : this.#etcd).handleUpgrade(req, socket, head, (ws) => {
+      this.#track(ws, req);
+      if (etcdPath === undefined) return this.#deps.v1.acceptSocket(ws, req);
+      socket.on(
+        'data',
+        probeIfUnanswered(req.socket, this.#deps.clock, () => ws.ping()),
+      );
+      serveEtcdSocket(this.#etcdDeps, ws, req, etcdPath);
+    });
   }
 
   /** Refuses new sockets. Open ones are closed by their handlers. */
@@ -94,23 +91,9 @@ export class UpgradeHandler {
     return { status: 503, text };
   }
 
-  #acceptEtcd(ws: WebSocket, req: IncomingMessage, path: string): void {
-    this.#track(ws, req);
-    req.socket.on(
-      'data',
-      probeIfUnanswered(req.socket, this.#deps.clock, () => ws.ping()),
-    );
-    serveEtcdSocket(this.#etcdDeps, ws, req, path);
-  }
-
-  #acceptOwn(ws: WebSocket, req: IncomingMessage, route: SocketRoute): void {
-    this.#track(ws, req);
-    route.accept(ws, req, new URL(req.url ?? '/', 'http://localhost'));
-  }
-
   #track(ws: WebSocket, req: IncomingMessage): void {
     const { remoteAddress } = req.socket;
-    // `ws` closes a socket after a bad frame, and reports it even if the route has turned the socket away.
+    // `ws` closes a socket after a bad frame, and reports it even if its handler has turned the socket away.
     ws.on('error', () => {});
     this.#sockets.add(ws);
     this.#shares.take(remoteAddress);
@@ -149,16 +132,13 @@ export function isWebSocketUpgrade(req: IncomingMessage): boolean {
   return /\bwebsocket\b/i.test(req.headers.upgrade ?? '') && !PLAIN.test(req.url ?? '');
 }
 
-function webSocketServer(
-  maxPayload: number,
-  handleProtocols: (offered: Set<string>, request: IncomingMessage) => string | false,
-): WebSocketServer {
+function webSocketServer(maxPayload: number, protocol: string): WebSocketServer {
   return new WebSocketServer({
     noServer: true,
     clientTracking: false,
     perMessageDeflate: false,
     maxPayload,
-    handleProtocols,
+    handleProtocols: (offered) => offered.has(protocol) && protocol,
   });
 }
 

@@ -78,11 +78,7 @@ export async function serveV1(options: TestOptions = {}): Promise<TestServer> {
   const { frameBytes } = gatewayLimits(options.limits);
   const upgrades = new WebSocketServer({ noServer: true, perMessageDeflate: false, maxPayload: frameBytes });
   server.on('upgrade', (request, socket, head) => {
-    const url = new URL(request.url ?? '/', 'http://test');
-    const route = made.v1.sockets.find(({ path }) => path === url.pathname);
-    if (!route) return socket.destroy();
-    upgrades.handleUpgrade(request, socket, head, (ws) => route.accept(ws, request, url));
-    return undefined;
+    upgrades.handleUpgrade(request, socket, head, (ws) => made.v1.acceptSocket(ws, request));
   });
   for (;;) {
     const port = nextPort++;

@@ -2,7 +2,7 @@ import { Limiter, MemoryBudget, Shares, schedulerOf, whileWanted } from '@muster
 import type { Clock, Log, Prng, Steps } from '@muster/base';
 import { epochOf, KvError, permitted } from '@muster/contract';
 import type { Caller, CallOptions, EtcdApi, KeyValue, ResponseHeader } from '@muster/kv';
-import { Catalog } from '@muster/registry';
+import { Catalog, RegistryWriter } from '@muster/registry';
 import type { GatewayLimits } from '../../limits/gateway-limits.ts';
 import { turnsByName } from '../../limits/upstream-turns.ts';
 import type { RateLimit } from '../../rate/rate-limit.ts';
@@ -49,6 +49,7 @@ export class V1Context {
   readonly budget: MemoryBudget;
   readonly log: Log<'debug' | 'info' | 'warn'>;
   readonly catalog: Catalog;
+  readonly registry: RegistryWriter;
   readonly pace: Pace;
   /** Batches of renewals take turns, because a few would fill the store's queue of reads for everybody. */
   readonly renewals = new Limiter(RENEWING_MAX);
@@ -64,6 +65,7 @@ export class V1Context {
     this.api = deps.api;
     this.clock = deps.clock;
     this.catalog = new Catalog(deps, deps.limits);
+    this.registry = new RegistryWriter(this, this.catalog);
     this.pace = new Pace(deps.clock);
     this.prng = deps.prng;
     this.limits = deps.limits;

@@ -140,15 +140,6 @@ export class OperationValidator {
   }
 }
 
-/** Keyed by operation id. */
-export type Validators = ReadonlyMap<string, OperationValidator>;
-
-export function makeValidators(document: OpenApiDocument): Validators {
-  return new Map(
-    [...document.operations].map(([id, operation]) => [id, new OperationValidator(operation, document)]),
-  );
-}
-
 const PAST_BOUND = {
   depth: `the body nests deeper than ${JSON_DEPTH_MAX} levels`,
   parts: `the body has more than ${JSON_PARTS_MAX} values and member names`,

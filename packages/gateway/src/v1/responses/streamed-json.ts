@@ -106,15 +106,16 @@ function* listTexts<T>(items: readonly T[], textsOf: (item: T) => Iterable<strin
   yield ']';
 }
 
-/** `heldBytes` is the size of the data behind `parts`. It is charged to the client until the response is read. */
+/** `heldBytes` is the size of the data behind `value`. It is charged to the client until the response is read. */
 export function streamedJson(
   context: V1Context,
   hono: Context,
-  parts: Iterable<string>,
+  value: unknown,
   heldBytes: number,
   headers: ReplyHeaders,
 ): Reply {
   headers.set('content-type', 'application/json');
+  const parts = jsonParts(value);
   const body = heldBytes <= SHORT_BYTES ? [[...parts].join('')] : streamOf(context, hono, parts, heldBytes);
   return { status: 200, headers, body };
 }

@@ -36,7 +36,7 @@ import {
 import { json, storeHeaders } from '../responses/json-response.ts';
 import { type ReadResult, respondConditionally } from '../responses/long-poll.ts';
 import { withReadMemory } from '../responses/read-memory.ts';
-import { jsonParts, lazyMap, streamedJson } from '../responses/streamed-json.ts';
+import { lazyMap, streamedJson } from '../responses/streamed-json.ts';
 import { refusePreconditions } from '../routing/preconditions.ts';
 import type { V1Request } from '../routing/router.ts';
 import { deleteKey, getKey, PREV } from './kv.ts';
@@ -91,7 +91,7 @@ export async function deleteKeys(context: V1Context, request: V1Request<'deleteK
   const { deleted, prevKvs } = result;
   const prev = { prev: lazyMap(prevKvs, (kv) => entryOf(kv, query.encoding ?? 'auto')) };
   const body = { deleted, revision: revisionOf(result.header), ...(query.prev && prev) };
-  return streamedJson(context, request.hono, jsonParts(body), bytesOf(prevKvs), headers);
+  return streamedJson(context, request.hono, body, bytesOf(prevKvs), headers);
 }
 
 const COUNTED = [...SPAN_PARAMETERS, 'countOnly', 'minModRevision', 'at', 'consistency', 'wait', 'since'];
@@ -203,7 +203,7 @@ function pageResponse(
     body.nextCursor = formatCursor(epoch, page.revision, next);
     headers.set('link', `<${nextUrl(request, body.nextCursor)}>; rel="next"`);
   }
-  return streamedJson(context, request.hono, jsonParts(body), bytesOfPage(page), headers);
+  return streamedJson(context, request.hono, body, bytesOfPage(page), headers);
 }
 
 function bytesOfPage({ kvs, prefixes = [] }: Page): number {

@@ -21,7 +21,7 @@ import { jsonEtag, keyEtag, matchRevisions, namesStore, parsePrefer } from '../p
 import { namedLease, requireKeySize } from '../params/keys.ts';
 import { json, preconditionFailed, storeHeaders } from '../responses/json-response.ts';
 import { type ReadResult, respondConditionally } from '../responses/long-poll.ts';
-import { jsonParts, SHORT_BYTES, streamedJson } from '../responses/streamed-json.ts';
+import { SHORT_BYTES, streamedJson } from '../responses/streamed-json.ts';
 import { preconditionsOf } from '../routing/preconditions.ts';
 import { about, type V1Request } from '../routing/router.ts';
 import { longPollOf } from './wait-params.ts';
@@ -170,7 +170,7 @@ function keyResponse(
     const entry = entryOf(kv, encoding);
     if (kv.value.length <= SHORT_BYTES) return json(entry, 200, headers);
     // As a string, the value takes up to two bytes for each of its own.
-    return streamedJson(context, hono, jsonParts(entry), 2 * kv.value.length, headers);
+    return streamedJson(context, hono, entry, 2 * kv.value.length, headers);
   }
   const raw = (type: string): Reply => ({
     status: 200,

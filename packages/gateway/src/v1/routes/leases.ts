@@ -10,7 +10,7 @@ import { revisionOf, type V1Context } from '../context/context.ts';
 import { keyName } from '../json/kv-entries.ts';
 import { namedLease } from '../params/keys.ts';
 import { json, storeHeaders } from '../responses/json-response.ts';
-import { jsonParts, lazyMap, streamedJson } from '../responses/streamed-json.ts';
+import { lazyMap, streamedJson } from '../responses/streamed-json.ts';
 import type { V1Request } from '../routing/router.ts';
 
 /** A batch renews this many leases in one turn of `V1Context.renewals`. */
@@ -21,7 +21,16 @@ const SMALL_BATCH = 16;
 type Problem = ReturnType<typeof problemOf>;
 type Renewal = { readonly id: bigint; readonly ttl: number; readonly problem?: Problem | undefined };
 
-export async function grantLease(context: V1Context, request: V1Request<'grantLease'>): Promise<Reply> {
+export const LEASE_HANDLERS = {
+  grantLease,
+  listLeases,
+  getLease,
+  revokeLease,
+  keepAliveLease,
+  keepAliveLeases,
+};
+
+async function grantLease(context: V1Context, request: V1Request<'grantLease'>): Promise<Reply> {
   const body = await request.json();
   const ttlSeconds = parseSeconds(body.ttl) as number;
   if (ttlSeconds === 0) throw badRequest('body /ttl: at least one second expected');
@@ -33,12 +42,12 @@ export async function grantLease(context: V1Context, request: V1Request<'grantLe
   return json({ id: hex, ttl: granted.ttlSeconds, grantedTtl: granted.ttlSeconds }, 201, headers);
 }
 
-export async function listLeases(context: V1Context, request: V1Request<'listLeases'>): Promise<Reply> {
+async function listLeases(context: V1Context, request: V1Request<'listLeases'>): Promise<Reply> {
   const { header, leases } = await context.api.leaseLeases(request.call);
   const sorted = await context.inSlices(request.call, sortInSteps(leases, inHexOrder));
   const body = { leases: lazyMap(sorted, idToHex) };
   const heldBytes = leases.length * LEASE_ID_BYTES;
-  return streamedJson(context, request.hono, jsonParts(body), heldBytes, leaseHeaders(context, header));
+  return streamedJson(context, request.hono, body, heldBytes, leaseHeaders(context, header));
 }
 
 /** Hex ids are unsigned, so negative ones come last. */
@@ -47,7 +56,7 @@ function inHexOrder(a: bigint, b: bigint): number {
   return a < b === haveSameSign ? -1 : 1;
 }
 
-export async function getLease(context: V1Context, request: V1Request<'getLease'>): Promise<Reply> {
+async function getLease(context: V1Context, request: V1Request<'getLease'>): Promise<Reply> {
   const id = leaseId(request.path('id'));
   const lease = await context.api.leaseTimeToLive({ id, keys: request.query.keys === true }, request.call);
   if (lease.ttlSeconds < 0) throw gone(id);
@@ -58,28 +67,22 @@ export async function getLease(context: V1Context, request: V1Request<'getLease'
     ...(request.query.keys ? { keys: lazyMap(lease.keys, keyName) } : {}),
   };
   const heldBytes = lease.keys.reduce((sum, key) => sum + ITEM_BYTES + key.length, 0);
-  return streamedJson(context, request.hono, jsonParts(body), heldBytes, leaseHeaders(context, lease.header));
+  return streamedJson(context, request.hono, body, heldBytes, leaseHeaders(context, lease.header));
 }
 
-export async function revokeLease(context: V1Context, request: V1Request<'revokeLease'>): Promise<Reply> {
+async function revokeLease(context: V1Context, request: V1Request<'revokeLease'>): Promise<Reply> {
   const { header } = await context.api.leaseRevoke({ id: leaseId(request.path('id')) }, request.call);
   return emptyReply(204, leaseHeaders(context, header));
 }
 
-export async function keepAliveLease(
-  context: V1Context,
-  request: V1Request<'keepAliveLease'>,
-): Promise<Reply> {
+async function keepAliveLease(context: V1Context, request: V1Request<'keepAliveLease'>): Promise<Reply> {
   const id = leaseId(request.path('id'));
   const { header, ttlSeconds } = await context.api.leaseKeepAlive({ id }, request.call);
   if (ttlSeconds <= 0) throw gone(id);
   return json({ id: idToHex(id), ttl: ttlSeconds }, 200, leaseHeaders(context, header));
 }
 
-export async function keepAliveLeases(
-  context: V1Context,
-  request: V1Request<'keepAliveLeases'>,
-): Promise<Reply> {
+async function keepAliveLeases(context: V1Context, request: V1Request<'keepAliveLeases'>): Promise<Reply> {
   const { ids } = await request.json();
   if (ids.length > context.limits.keepaliveIds) {
     throw badRequest(`body /ids: at most ${context.limits.keepaliveIds} expected`);
@@ -87,7 +90,7 @@ export async function keepAliveLeases(
   const { results } = await renewLeases(context, ids, request.call);
   const body = { results: lazyMap(results, (each) => ({ ...each, id: idToHex(each.id) })) };
   const headers = headerMap({ 'cache-control': 'no-store' });
-  return streamedJson(context, request.hono, jsonParts(body), results.length * ITEM_BYTES, headers);
+  return streamedJson(context, request.hono, body, results.length * ITEM_BYTES, headers);
 }
 
 /**

@@ -2,6 +2,7 @@
 import { setMember } from '@muster/base';
 import {
   DEFAULT_NAMESPACE,
+  type Heartbeat,
   type InstanceList,
   type InstancePut,
   type InstancesAtUrls,
@@ -32,7 +33,6 @@ import {
   type Precondition,
   type Registered,
   type Registration,
-  type RegistryWriter,
   type Snapshot,
   serviceSpan,
 } from '@muster/registry';
@@ -44,10 +44,25 @@ import { keyEtag, matchesNone, parseEtags } from '../params/etags.ts';
 import { namedLease } from '../params/keys.ts';
 import { json, preconditionFailed, storeHeaders } from '../responses/json-response.ts';
 import { type ReadResult, respondConditionally } from '../responses/long-poll.ts';
-import { jsonParts, listingJson, SHORT_BYTES, streamedJson } from '../responses/streamed-json.ts';
+import { listingJson, SHORT_BYTES, streamedJson } from '../responses/streamed-json.ts';
 import { preconditionsHold, preconditionsOf } from '../routing/preconditions.ts';
 import type { V1Request } from '../routing/router.ts';
 import { longPollOf } from './wait-params.ts';
+
+export const SERVICE_HANDLERS = {
+  listServices,
+  listInstances,
+  getInstance,
+  putInstance,
+  putInstanceByPost: putInstance,
+  heartbeatInstance,
+  patchInstance,
+  deleteInstance,
+  findInstances,
+  listOverrides,
+  deleteOverride,
+  pickInstance,
+};
 
 const FILTERS = ['status', 'health', 'zone', 'version', 'tag'];
 
@@ -114,18 +129,18 @@ function respondWithListing(
   });
 }
 
-export function listServices(context: V1Context, request: V1Request<'listServices'>): Promise<Reply> {
+function listServices(context: V1Context, request: V1Request<'listServices'>): Promise<Reply> {
   return respondWithListing(context, request, '*', ({ services }) => services);
 }
 
-export function listInstances(context: V1Context, request: V1Request<'listInstances'>): Promise<Reply> {
+function listInstances(context: V1Context, request: V1Request<'listInstances'>): Promise<Reply> {
   const filter = filterOf(request.query);
   return respondWithListing(context, request, request.path('name'), (snapshot) =>
     context.inSlices(request.call, snapshot.instances(filter, request.query.limit)),
   );
 }
 
-export async function getInstance(context: V1Context, request: V1Request<'getInstance'>): Promise<Reply> {
+async function getInstance(context: V1Context, request: V1Request<'getInstance'>): Promise<Reply> {
   const name = instanceId(request);
   const key = instanceKey(name);
   const serializable = request.query.consistency === 'serializable';
@@ -185,14 +200,13 @@ function ttlOf({ limits }: V1Context, ttl: string | number | undefined): number 
   return seconds;
 }
 
-export async function putInstance(
+async function putInstance(
   context: V1Context,
-  registry: RegistryWriter,
   request: V1Request<'putInstance'> | V1Request<'putInstanceByPost'>,
 ): Promise<Reply> {
   const name = instanceId(request);
   const registration = registrationOf(context, await request.json());
-  const registered = await registry.register(
+  const registered = await context.registry.register(
     name,
     registration,
     preconditionOf(context, request),
@@ -202,14 +216,13 @@ export async function putInstance(
   return registrationResponse(context, name, registered, warning);
 }
 
-export async function heartbeatInstance(
+async function heartbeatInstance(
   context: V1Context,
-  registry: RegistryWriter,
   request: V1Request<'heartbeatInstance'>,
 ): Promise<Reply> {
   const name = instanceId(request);
-  const beat = (await request.optionalJson()) ?? {};
-  const registered = await registry.heartbeat(name, beat, request.call);
+  const beat = ((await request.json()) as Heartbeat | undefined) ?? {};
+  const registered = await context.registry.heartbeat(name, beat, request.call);
   return registrationResponse(context, name, registered);
 }
 
@@ -236,28 +249,20 @@ function registrationResponse(
   return json(body, created ? 201 : 200, headers);
 }
 
-export async function patchInstance(
-  context: V1Context,
-  registry: RegistryWriter,
-  request: V1Request<'patchInstance'>,
-): Promise<Reply> {
+async function patchInstance(context: V1Context, request: V1Request<'patchInstance'>): Promise<Reply> {
   const name = instanceId(request);
   const conditions = preconditionOf(context, request);
-  const { header, kv } = await registry.patch(name, await request.json(), conditions, request.call);
+  const { header, kv } = await context.registry.patch(name, await request.json(), conditions, request.call);
   const headers = storeHeaders(context, header);
   headers.set('etag', keyEtag(context.epochOf(header), kv.modRevision));
   await context.turnToParse(kv, request.call);
   return json(instanceOf(kv, name.ns), 200, headers);
 }
 
-export async function deleteInstance(
-  context: V1Context,
-  registry: RegistryWriter,
-  request: V1Request<'deleteInstance'>,
-): Promise<Reply> {
+async function deleteInstance(context: V1Context, request: V1Request<'deleteInstance'>): Promise<Reply> {
   const { leaseId } = request.query;
   const lease = leaseId === undefined ? undefined : leaseIdFromHex(leaseId);
-  const header = await registry.deregister(
+  const header = await context.registry.deregister(
     instanceId(request),
     lease,
     preconditionOf(context, request),
@@ -266,7 +271,7 @@ export async function deleteInstance(
   return emptyReply(204, storeHeaders(context, header));
 }
 
-export async function findInstances(context: V1Context, request: V1Request<'findInstances'>): Promise<Reply> {
+async function findInstances(context: V1Context, request: V1Request<'findInstances'>): Promise<Reply> {
   const addresses = (request.query.url ?? ['']).map((url) => {
     const address = socketAddress(url);
     if (address === undefined) throw badRequest('query /url: a URL such as http://10.0.0.7:8080 expected');
@@ -283,24 +288,20 @@ export async function findInstances(context: V1Context, request: V1Request<'find
   );
 }
 
-export async function listOverrides(context: V1Context, request: V1Request<'listOverrides'>): Promise<Reply> {
+async function listOverrides(context: V1Context, request: V1Request<'listOverrides'>): Promise<Reply> {
   const { header, snapshot } = await readCatalog(context, request, request.query.service ?? '*');
   const listing = await context.inSlices(request.call, snapshot.overrides());
   const body: OverrideList = { revision: revisionOf(header), overrides: [] };
   return listingJson(context, request.hono, body, listing, storeHeaders(context, header));
 }
 
-export async function deleteOverride(
-  context: V1Context,
-  registry: RegistryWriter,
-  request: V1Request<'deleteOverride'>,
-): Promise<Reply> {
-  const header = await registry.restore(instanceId(request), request.call);
+async function deleteOverride(context: V1Context, request: V1Request<'deleteOverride'>): Promise<Reply> {
+  const header = await context.registry.restore(instanceId(request), request.call);
   return emptyReply(204, storeHeaders(context, header));
 }
 
 /** Picks at random by weight, for clients such as shell scripts that keep no state to balance with. */
-export async function pickInstance(context: V1Context, request: V1Request<'pickInstance'>): Promise<Reply> {
+async function pickInstance(context: V1Context, request: V1Request<'pickInstance'>): Promise<Reply> {
   const service = request.path('name');
   const filter = filterOf(request.query);
   const { header, snapshot } = await readCatalog(context, request, service);
@@ -312,5 +313,5 @@ export async function pickInstance(context: V1Context, request: V1Request<'pickI
   }
   const headers = storeHeaders(context, header).set('cache-control', 'no-store');
   if (picked.bytes <= SHORT_BYTES) return json(picked.value, 200, headers);
-  return streamedJson(context, request.hono, jsonParts(picked.value), picked.bytes, headers);
+  return streamedJson(context, request.hono, picked.value, picked.bytes, headers);
 }

@@ -18,7 +18,7 @@ import type { JsonMembers } from '../json/json-text.ts';
 import { type Encoding, entryOf } from '../json/kv-entries.ts';
 import { base64Bytes, namedLease, spanOf, textBytes } from '../params/keys.ts';
 import { storeHeaders } from '../responses/json-response.ts';
-import { jsonParts, lazy, lazyMap, streamedJson } from '../responses/streamed-json.ts';
+import { lazy, lazyMap, streamedJson } from '../responses/streamed-json.ts';
 import type { V1Request } from '../routing/router.ts';
 
 const TXN_DEPTH_MAX = 16;
@@ -30,7 +30,7 @@ export async function txn(context: V1Context, request: V1Request<'txn'>): Promis
   const result = await context.api.txn(asked, request.call);
   const resource = txnResult(result, request.query.encoding ?? 'auto', body);
   const headers = storeHeaders(context, result.header);
-  return streamedJson(context, request.hono, jsonParts(resource), txnBytes(result), headers);
+  return streamedJson(context, request.hono, resource, txnBytes(result), headers);
 }
 
 export async function batch(context: V1Context, request: V1Request<'batch'>): Promise<Reply> {
@@ -44,7 +44,7 @@ export async function batch(context: V1Context, request: V1Request<'batch'>): Pr
     results: result.responses.map((response, i) => opResult(response, encoding, ops[i], result.revision)),
   };
   const headers = storeHeaders(context, result.header);
-  return streamedJson(context, request.hono, jsonParts(body), txnBytes(result), headers);
+  return streamedJson(context, request.hono, body, txnBytes(result), headers);
 }
 
 /** A position in the request body. */

@@ -14,8 +14,8 @@ import { clientIdIn } from '../../http/request-body.ts';
 import { getPath, splitUrl } from '../../http/request-target.ts';
 import type { V1Context } from '../context/context.ts';
 import { JsonMembers } from '../json/json-text.ts';
-import type { OpenApiDocument } from '../openapi/document.ts';
-import type { OperationValidator } from '../openapi/validate.ts';
+import type { OpenApiDocument, Operation } from '../openapi/document.ts';
+import { OperationValidator } from '../openapi/validate.ts';
 import { percentDecode } from '../params/query-string.ts';
 import { withAdvice } from '../responses/long-poll.ts';
 import { readBody } from './body.ts';
@@ -133,6 +133,7 @@ export class V1Request<Op extends OperationId> {
     }
   }
 
+  /** Resolves with `undefined` if an optional body is absent. */
   async json(limit?: number): Promise<BodyOf<Op>> {
     const bytes = await this.bytes(limit);
     return this.decode(this.#parsed(bytes), bytes.length);
@@ -167,44 +168,40 @@ export class V1Request<Op extends OperationId> {
     );
   }
 
-  optionalJson(): Promise<BodyOf<Op> | undefined> {
-    return this.json();
-  }
-
   signal(): AbortSignal | undefined {
     return this.hono.req.raw.signal;
   }
 }
 
-type Handler<Op extends OperationId> = (request: V1Request<Op>) => Reply | Promise<Reply>;
+type Handler<Op extends OperationId> = (context: V1Context, request: V1Request<Op>) => Reply | Promise<Reply>;
+
+/** Every operation of the document must have a handler. */
+export type Handlers = { readonly [Op in OperationId]: Handler<Op> };
 
 export class V1Router {
   /** A request matches at most one handler, which spares it hono's chain of middleware. */
   readonly app = new Hono({ getPath, router: new PathRouter() });
   readonly #context: V1Context;
   readonly #document: OpenApiDocument;
-  readonly #validators: ReadonlyMap<string, OperationValidator>;
   readonly #paths = new PathRouter<string>();
 
-  constructor(
-    context: V1Context,
-    document: OpenApiDocument,
-    validators: ReadonlyMap<string, OperationValidator>,
-  ) {
+  constructor(context: V1Context, document: OpenApiDocument, handlers: Handlers) {
     this.#context = context;
     this.#document = document;
-    this.#validators = validators;
+    for (const id of Object.keys(handlers) as OperationId[]) this.#add(id, handlers);
     this.app.notFound((c) => respond(c, this.#unmatched(c)));
     // The gateway logs internal errors, whereas hono would print them.
     this.app.onError((error) => Promise.reject(error));
   }
 
-  on<Op extends OperationId>(operationId: Op, handler: Handler<Op>): this {
-    const validator = this.#validators.get(operationId) as OperationValidator;
-    const { method, path, parameters } = validator.operation;
+  #add<Op extends OperationId>(id: Op, handlers: Handlers): void {
+    const handler: Handler<Op> = handlers[id];
+    const operation = this.#document.operations.get(id) as Operation;
+    const validator = new OperationValidator(operation, this.#document);
+    const { method, path, parameters } = operation;
     this.#paths.add('ALL', honoPath(path), path);
     const route = `${method.toUpperCase()} ${path}`;
-    const unsupported = unsupportedPreconditions(validator.operation);
+    const unsupported = unsupportedPreconditions(operation);
     const variesByNamespace = method === 'get' && parameters.some(({ name }) => name === 'X-Namespace');
     this.app.on(method.toUpperCase(), honoPath(path), async (c) => {
       let request: V1Request<Op> | undefined;
@@ -213,7 +210,7 @@ export class V1Router {
         refusePreconditions(c.req, route, unsupported);
         request = new V1Request<Op>(c, this.#context, validator);
         if (request.call.epoch !== undefined) await this.#requireEpoch(request.call.epoch, request.call);
-        reply = await handler(request);
+        reply = await handler(this.#context, request);
         if (variesByNamespace) varyBy(reply.headers, 'X-Namespace');
       } catch (error) {
         reply = this.#failed(c, error);
@@ -222,7 +219,6 @@ export class V1Router {
       }
       return respond(c, reply);
     });
-    return this;
   }
 
   /** Answers 405 with `Allow` on the document's paths, and 404 elsewhere. */

@@ -51,7 +51,8 @@ export class WatchGateway implements StreamOwner {
   }
 
   /** Takes over a socket whose upgrade was accepted. */
-  accept(ws: WebSocket, request: IncomingMessage, { searchParams }: URL): void {
+  accept(ws: WebSocket, request: IncomingMessage): void {
+    const { searchParams } = new URL(request.url ?? '/', 'http://localhost');
     const { sockets } = this.#context.limits;
     if (searchParams.size > 0) {
       refuseParameters(ws, [...searchParams.keys()]);
