@@ -5,10 +5,10 @@ import { createRuntime, openFrontend } from '@muster/daemon/frontend';
 import type { Logger } from '@muster/daemon/logger';
 import { logLoweredLimits } from '@muster/daemon/lowered-limits';
 import {
-  createMetrics,
   DEFAULT_LIMITS,
   type GatewayLimits,
   gatewayLimits,
+  Metrics,
   withUpstreamTurns,
 } from '@muster/gateway';
 import { ClientPort, TlsIdentity } from '@muster/http-server';
@@ -31,7 +31,7 @@ export async function startGateway(values: FlagValues, log: Logger): Promise<Run
   const urls = values['listen-urls'];
   const limits = limitsOf(values);
   logLoweredLimits(log, limits, countsFor);
-  const runtime = createRuntime(clientPolicyOf(values, urls), log, createMetrics({ member: false }));
+  const runtime = createRuntime(clientPolicyOf(values, urls), log, new Metrics({ member: false }));
   const { clock, metrics, budget } = runtime;
   const upstream = new Upstream(values, clock, log);
   await upstream.start();

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect } from 'node:http2';
 import { it } from 'node:test';
-import { createMetrics, gatewayLimits } from '@muster/gateway';
+import { gatewayLimits, Metrics } from '@muster/gateway';
 import { ClientPort } from '@muster/http-server';
 import { StoreApi } from '../../gateway/test/store-api.ts';
 import { createConcurrency } from '../../kv/src/index.ts';
@@ -17,7 +17,7 @@ const POLICY = {
 
 it('a stopping server fails readiness over both HTTP versions, and serves everything else', async () => {
   const log = createLogger({ level: 'error', format: 'json', outputs: ['stderr'] });
-  const runtime = createRuntime(POLICY, log, createMetrics());
+  const runtime = createRuntime(POLICY, log, new Metrics());
   const api = new StoreApi(runtime.clock);
   const limits = gatewayLimits();
   const { gateway, http, places, failReadiness } = await openFrontend(runtime, {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createMetrics } from '@muster/gateway';
+import { Metrics } from '@muster/gateway';
 import { createRuntime } from './frontend.ts';
 import { createLogger } from './logger.ts';
 import { SecurePrng } from './secure-prng.ts';
@@ -23,5 +23,5 @@ test("a server's ids of leases do not come from a generator that its ids of requ
     clientBytes: 2 ** 20,
   };
   const log = createLogger({ level: 'error', format: 'json', outputs: ['stderr'] });
-  assert.ok(createRuntime(policy, log, createMetrics()).prng instanceof SecurePrng);
+  assert.ok(createRuntime(policy, log, new Metrics()).prng instanceof SecurePrng);
 });

@@ -12,7 +12,6 @@ export { DEFAULT_LIMITS, type GatewayLimits, gatewayLimits } from './limits/gate
 export { turnsAtMember, withUpstreamTurns } from './limits/upstream-turns.ts';
 export type { HistogramName, SampledName } from './ops/metric-names.ts';
 export {
-  createMetrics,
   Metrics,
   type MetricsIdentity,
   type MetricsSource,

@@ -7,7 +7,7 @@ import { createConcurrency, type EtcdApi } from '@muster/kv';
 import { RealClock } from '../../../test/support/real-clock.ts';
 import { createGateway, type Gateway, type GatewayOptions } from '../src/gateway.ts';
 import { gatewayLimits } from '../src/limits/gateway-limits.ts';
-import { createMetrics } from '../src/ops/metrics.ts';
+import { Metrics } from '../src/ops/metrics.ts';
 import { createV1 } from '../src/v1/index.ts';
 import { StoreApi } from './store-api.ts';
 
@@ -42,7 +42,7 @@ export function testGateway(options: Partial<GatewayOptions> = {}): {
     clock,
     prng,
     limits,
-    metrics: createMetrics(),
+    metrics: new Metrics(),
     version: () => ({ server: '3.6.1', cluster: '3.6.0', storage: '3.6.0' }),
     log,
     v1: createV1({ api, clock, prng, limits, log, budget, memberHealth: () => true }),

@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { idText } from '@muster/base';
 import { createRuntime } from '@muster/daemon/frontend';
 import { logLoweredLimits } from '@muster/daemon/lowered-limits';
-import { createMetrics, type V1 } from '@muster/gateway';
+import { Metrics, type V1 } from '@muster/gateway';
 import { NodeClock } from '@muster/http-server/clock';
 import { MUSTER_VERSION } from '../config/version.ts';
 import { warnBeforeQuota } from '../monitoring/quota-warning.ts';
@@ -91,7 +91,7 @@ export class Server {
 async function open(options: ServerOptions, undo: Startup['undo']) {
   const { config, logger } = options;
   const clock = new NodeClock();
-  const metrics = createMetrics({
+  const metrics = new Metrics({
     extensive: config.metrics === 'extensive',
     slowCall: {
       seconds: config.slowRequestMs / 1000,

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '@muster/base';
-import { createMetrics } from '@muster/gateway';
+import { Metrics } from '@muster/gateway';
 import { slowCallLog } from './slow-calls.ts';
 
 test('slow calls are logged once a second, those that wait for others never', () => {
   const clock = new ManualClock();
   const lines: object[] = [];
   const logger = { warn: (fields: object) => void lines.push(fields) };
-  const metrics = createMetrics({ slowCall: { seconds: 0.3, report: slowCallLog(clock, logger, 300) } });
+  const metrics = new Metrics({ slowCall: { seconds: 0.3, report: slowCallLog(clock, logger, 300) } });
   const put = { type: 'unary', service: 'etcdserverpb.KV', method: 'Put' } as const;
   metrics.grpcHandled(put, 0, 0.3);
   metrics.grpcHandled({ type: 'bidi_stream', service: 'etcdserverpb.Watch', method: 'Watch' }, 0, 500);

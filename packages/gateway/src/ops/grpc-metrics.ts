@@ -1,7 +1,7 @@
 /** Counts calls by method and status code, under the metric names that are usual for gRPC servers. */
 
 import { type GrpcMethod, METHOD_ROWS } from '@muster/etcd';
-import { Counter, Histogram, type Registry } from 'prom-client';
+import { Counter, Histogram, Registry } from 'prom-client';
 
 /** gRPC's names of its status codes, by number. */
 const GRPC_CODES = [
@@ -54,53 +54,68 @@ class MethodCount {
   }
 }
 
-type GrpcMetricsOptions = {
-  readonly registry: Registry;
-  /** Also records durations (etcd's `--metrics extensive`). */
-  readonly extensive: boolean;
-};
-
+/** A JSON request counts as the gRPC call that it maps to. */
 export class GrpcMetrics {
+  /** Other parts may register their own metrics here. */
+  readonly registry = new Registry();
   readonly #byName = new Map<string, MethodCount>();
   /** Caches lookups in `#byName`. */
   readonly #byMethod = new WeakMap<GrpcMethod, MethodCount>();
   readonly #clients = new Map<string, number>();
   readonly #handling: Histogram<(typeof LABELS)[number]> | undefined;
-  receivedBytes = 0;
-  sentBytes = 0;
+  protected receivedBytes = 0;
+  protected sentBytes = 0;
 
-  constructor({ registry, extensive }: GrpcMetricsOptions) {
+  /** `extensive` also records durations (etcd's `--metrics extensive`). */
+  constructor(extensive: boolean) {
     // etcd's methods are listed before their first call, as in etcd. Muster's own appear once they are used.
     for (const [, method] of METHOD_ROWS) if (!method.service.startsWith('muster.')) this.#countOf(method);
     const counts = this.#byName;
-    const registers = [registry];
-    const counter = (name: string, help: string, value: (count: MethodCount) => number): Counter =>
-      new Counter({
-        name,
-        help,
-        labelNames: LABELS,
-        registers,
-        collect() {
-          this.reset();
-          for (const count of counts.values()) this.inc(count.labels, value(count));
-        },
-      });
+    const counter = (name: string, help: string, value: (count: MethodCount) => number): void =>
+      this.addCounter(name, help, LABELS, () =>
+        [...counts.values()].map((count) => [count.labels, value(count)]),
+      );
     counter('grpc_server_started_total', 'gRPC calls started.', ({ started }) => started);
     counter('grpc_server_msg_received_total', 'Messages from gRPC clients.', ({ received }) => received);
     counter('grpc_server_msg_sent_total', 'Messages to gRPC clients.', ({ sent }) => sent);
-    this.#addClients(registry);
+    const help = 'Requests by the API version that the client says it speaks.';
+    this.addCounter('etcd_server_client_requests_total', help, ['type', 'client_api_version'], () =>
+      [...this.#clients].map(([key, total]) => {
+        const [type, client_api_version] = key.split(' ') as [string, string];
+        return [{ type, client_api_version }, total];
+      }),
+    );
     if (!extensive) return;
     this.#handling = new Histogram({
       name: 'grpc_server_handling_seconds',
       help: 'Durations of gRPC calls.',
       labelNames: LABELS,
       buckets: HANDLING_BUCKETS,
-      registers,
+      registers: [this.registry],
     });
     for (const { labels } of counts.values()) this.#handling.zero(labels);
   }
 
-  started(method: GrpcMethod, clientVersion: string | undefined): void {
+  /** `read` is called at each scrape, and returns the total for each set of labels. */
+  addCounter(
+    name: string,
+    help: string,
+    labelNames: readonly string[],
+    read: () => [Record<string, string>, number][],
+  ): void {
+    new Counter({
+      name,
+      help,
+      labelNames,
+      registers: [this.registry],
+      collect() {
+        this.reset();
+        for (const [labels, total] of read()) this.inc(labels, total);
+      },
+    });
+  }
+
+  grpcStarted(method: GrpcMethod, clientVersion?: string): void {
     const count = this.#countOf(method);
     count.started++;
     const type = method.type === 'unary' ? 'unary' : 'stream';
@@ -110,17 +125,18 @@ export class GrpcMetrics {
     this.#clients.set(key, (this.#clients.get(key) ?? 0) + 1);
   }
 
-  received(method: GrpcMethod, bytes: number): void {
+  /** Counts one message. `bytes` includes gRPC's length prefix, and is 0 for JSON. */
+  grpcReceived(method: GrpcMethod, bytes: number): void {
     this.#countOf(method).received++;
     this.receivedBytes += bytes;
   }
 
-  sent(method: GrpcMethod, bytes: number): void {
+  grpcSent(method: GrpcMethod, bytes: number): void {
     this.#countOf(method).sent++;
     this.sentBytes += bytes;
   }
 
-  handled(method: GrpcMethod, code: number, seconds: number): void {
+  grpcHandled(method: GrpcMethod, code: number, seconds: number): void {
     const count = this.#countOf(method);
     const known = code in GRPC_CODES ? code : UNKNOWN;
     count.handled[known] = (count.handled[known] as number) + 1;
@@ -128,14 +144,13 @@ export class GrpcMetrics {
     this.#handling?.observe(count.labels, seconds);
   }
 
-  /** Returns the number of calls in flight. */
-  open(method: GrpcMethod): number {
+  protected callsInFlight(method: GrpcMethod): number {
     const { started, handledTotal } = this.#countOf(method);
     return started - handledTotal;
   }
 
   /** Formats the thousand lines of completed calls. prom-client would take longer for them than for all others. */
-  handledText(): string {
+  protected handledText(): string {
     let text = HANDLED_HEAD;
     for (const count of this.#byName.values()) {
       for (const [code, start] of count.handledLines.entries()) text += `${start}${count.handled[code]}\n`;
@@ -146,7 +161,7 @@ export class GrpcMetrics {
   #countOf(method: GrpcMethod): MethodCount {
     let count = this.#byMethod.get(method);
     if (count === undefined) {
-      const name = nameOf(method);
+      const name = `${method.service}/${method.method}`;
       count = this.#byName.get(name);
       if (count === undefined) this.#byName.set(name, (count = new MethodCount(method)));
       this.#byMethod.set(method, count);
@@ -160,23 +175,4 @@ export class GrpcMetrics {
       ? version
       : 'unknown';
   }
-
-  #addClients(registry: Registry): void {
-    const clients = this.#clients;
-    new Counter({
-      name: 'etcd_server_client_requests_total',
-      help: 'Requests by the API version that the client says it speaks.',
-      labelNames: ['type', 'client_api_version'],
-      registers: [registry],
-      collect() {
-        this.reset();
-        for (const [key, value] of clients) {
-          const [type, client_api_version] = key.split(' ') as [string, string];
-          this.inc({ type, client_api_version }, value);
-        }
-      },
-    });
-  }
 }
-
-const nameOf = ({ service, method }: GrpcMethod): string => `${service}/${method}`;

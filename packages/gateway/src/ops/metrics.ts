@@ -72,14 +72,11 @@ function processMetrics(): readonly Metric[] {
 }
 
 /** A server's metrics under etcd's names, in a registry of their own. */
-export class Metrics {
-  /** Other parts may register their own metrics here. */
-  readonly registry = new Registry();
+export class Metrics extends GrpcMetrics {
   readonly #sources: MetricsSource[] = [];
   readonly #histograms = new Map<HistogramName, Histogram>();
   readonly #healthSuccess: Counter;
   readonly #healthFailures: Counter;
-  readonly #grpc: GrpcMetrics;
   readonly #slowCall: MetricsOptions['slowCall'];
   readonly #slowSeconds: number;
   /** The collection that has been requested but has not started. */
@@ -88,6 +85,7 @@ export class Metrics {
   #sampled: Partial<Readonly<Record<SampledName, number>>> = {};
 
   constructor(options: MetricsOptions = {}) {
+    super(options.extensive ?? false);
     this.#slowCall = options.slowCall;
     this.#slowSeconds = options.slowCall?.seconds ?? Number.POSITIVE_INFINITY;
     const registers = [this.registry];
@@ -96,7 +94,6 @@ export class Metrics {
     const counter = (name: string, help: string): Counter => new Counter({ name, help, registers });
     this.#healthSuccess = counter('etcd_server_health_success', 'Health checks that passed.');
     this.#healthFailures = counter('etcd_server_health_failures', 'Health checks that failed.');
-    this.#grpc = new GrpcMetrics({ registry: this.registry, extensive: options.extensive ?? false });
     this.#sources.push({ sample: () => this.#grpcSample() });
     this.#addFileLimits();
   }
@@ -130,7 +127,7 @@ export class Metrics {
     this.#next = undefined;
     const started = performance.now();
     this.#sampled = Object.assign({}, ...this.#sources.map((source) => source.sample()));
-    const text = this.registry.metrics().then((most) => `${most}\n${this.#grpc.handledText()}`);
+    const text = this.registry.metrics().then((most) => `${most}\n${this.handledText()}`);
     this.#rest = text.then(
       () => pause(REST_SHARE * (performance.now() - started)),
       () => {},
@@ -142,26 +139,12 @@ export class Metrics {
     (ok ? this.#healthSuccess : this.#healthFailures).inc();
   }
 
-  /** A JSON request counts as the gRPC call that it maps to. */
-  grpcStarted(method: GrpcMethod, clientVersion?: string): void {
-    this.#grpc.started(method, clientVersion);
-  }
-
-  grpcHandled(method: GrpcMethod, code: number, seconds: number): void {
-    this.#grpc.handled(method, code, seconds);
+  override grpcHandled(method: GrpcMethod, code: number, seconds: number): void {
+    super.grpcHandled(method, code, seconds);
     if (code === 0) this.#observeMaintenance(method, seconds);
     if (seconds > this.#slowSeconds && method.type === 'unary' && !MAY_WAIT.has(method.service)) {
       this.#slowCall?.report(method, code, seconds);
     }
-  }
-
-  /** Counts one message. `bytes` includes gRPC's length prefix, and is 0 for JSON. */
-  grpcReceived(method: GrpcMethod, bytes: number): void {
-    this.#grpc.received(method, bytes);
-  }
-
-  grpcSent(method: GrpcMethod, bytes: number): void {
-    this.#grpc.sent(method, bytes);
   }
 
   /** Registers the gauges that identify this server. Call it once. */
@@ -196,16 +179,10 @@ export class Metrics {
 
   /** `read` is called at each scrape and returns totals. */
   addRefusals(read: () => ReadonlyMap<RefusalReason, number>): void {
-    new Counter({
-      name: 'muster_refused_total',
-      help: 'Connections, requests and streams that were turned away, by reason.',
-      labelNames: ['reason'],
-      registers: [this.registry],
-      collect() {
-        this.reset();
-        for (const [reason, total] of read()) this.inc({ reason }, total);
-      },
-    });
+    const help = 'Connections, requests and streams that were turned away, by reason.';
+    this.addCounter('muster_refused_total', help, ['reason'], () =>
+      [...read()].map(([reason, total]) => [{ reason }, total]),
+    );
   }
 
   #addMember(): void {
@@ -219,10 +196,10 @@ export class Metrics {
 
   #grpcSample(): ReturnType<MetricsSource['sample']> {
     return {
-      etcd_network_client_grpc_received_bytes_total: this.#grpc.receivedBytes,
-      etcd_network_client_grpc_sent_bytes_total: this.#grpc.sentBytes,
-      etcd_debugging_mvcc_watch_stream_total: this.#grpc.open(METHODS.watch),
-      etcd_disk_defrag_inflight: Math.min(1, this.#grpc.open(METHODS.defragment)),
+      etcd_network_client_grpc_received_bytes_total: this.receivedBytes,
+      etcd_network_client_grpc_sent_bytes_total: this.sentBytes,
+      etcd_debugging_mvcc_watch_stream_total: this.callsInFlight(METHODS.watch),
+      etcd_disk_defrag_inflight: Math.min(1, this.callsInFlight(METHODS.defragment)),
     };
   }
 
@@ -247,19 +224,7 @@ export class Metrics {
   #addSampled(name: SampledName): void {
     const { kind, help } = SAMPLED[name];
     const read = (): number => this.#sampled[name] ?? 0;
-    if (kind === 'gauge') return this.addGauge(name, help, read);
-    new Counter({
-      name,
-      help,
-      registers: [this.registry],
-      collect() {
-        this.reset();
-        this.inc(read());
-      },
-    });
+    if (kind === 'gauge') this.addGauge(name, help, read);
+    else this.addCounter(name, help, [], () => [[{}, read()]]);
   }
-}
-
-export function createMetrics(options?: MetricsOptions): Metrics {
-  return new Metrics(options);
 }

@@ -9,7 +9,7 @@ import { RealClock } from '../../../../test/support/real-clock.ts';
 import { startServer, testGateway } from '../../test/gateway-harness.ts';
 import { StoreApi } from '../../test/store-api.ts';
 import { tokenApi } from '../../test/token-api.ts';
-import { createMetrics } from './metrics.ts';
+import { Metrics } from './metrics.ts';
 
 /** A store with troubles to order. */
 class Patient extends StoreApi {
@@ -165,7 +165,7 @@ test('/version', async () => {
 const PUT: GrpcMethod = { type: 'unary', service: 'etcdserverpb.KV', method: 'Put' };
 
 test("/metrics under etcd's names", async () => {
-  const metrics = createMetrics();
+  const metrics = new Metrics();
   let leader = 1;
   metrics.addSource({
     sample: () => ({ etcd_server_has_leader: leader, etcd_server_leader_changes_seen_total: 3 }),
@@ -212,7 +212,7 @@ test("/metrics under etcd's names", async () => {
 });
 
 test('nothing measures on for a server that is gone', async () => {
-  const gone = new WeakRef(createMetrics());
+  const gone = new WeakRef(new Metrics());
   // It is kept for the turn in which it was made.
   await new Promise((resolve) => setImmediate(resolve));
   collectGarbage();
@@ -234,7 +234,7 @@ test('health is told to those who are no user', async (t) => {
 });
 
 test('many who scrape at a time share one collection, and everybody sees what was before they asked', async () => {
-  const metrics = createMetrics();
+  const metrics = new Metrics();
   let collected = 0;
   metrics.addSource({ sample: () => ({ etcd_mvcc_put_total: ++collected }) });
   assert.match(await metrics.scrape(), /^etcd_mvcc_put_total 1$/m);

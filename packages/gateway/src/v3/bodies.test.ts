@@ -9,7 +9,7 @@ import { WebSocket } from 'ws';
 import { until } from '../../../../test/support/until.ts';
 import { ask, RawStream, startServer, type TestServer } from '../../test/gateway-harness.ts';
 import { gatewayLimits } from '../limits/gateway-limits.ts';
-import { createMetrics } from '../ops/metrics.ts';
+import { Metrics } from '../ops/metrics.ts';
 import { JsonStream } from './streams.ts';
 
 let server: TestServer | undefined;
@@ -45,7 +45,7 @@ test('a large message and then thousands of single bytes are looked at once, byt
       clock: new ManualClock(),
       limits: gatewayLimits(),
       budget: new MemoryBudget(),
-      observer: createMetrics(),
+      observer: new Metrics(),
       onFault() {},
     },
     {
