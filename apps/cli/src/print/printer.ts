@@ -26,6 +26,11 @@ export type View = {
   readonly named?: true;
 };
 
+/** A result of one of Muster's own commands that is a table in every format but JSON. */
+export function listView(head: TableView['head'], rows: TableView['rows'], json: () => GoValue): View {
+  return { named: true, simple: () => rows.map(rowText), json, table: () => ({ head, rows }) };
+}
+
 export type SimpleStyle = { readonly hex: boolean };
 
 export type Printer = { readonly format: Format; print(view: View): Promise<void> };

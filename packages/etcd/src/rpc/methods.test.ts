@@ -23,7 +23,7 @@ import { ProtoError } from '../protobuf/reader.ts';
 import { HAND_WRITTEN, leaseLeasesResponse, userAddRequest } from './codecs.ts';
 import { METHOD_ROWS, METHODS, type MethodName } from './methods.ts';
 
-// The rules of layout.ts, restated as types. Enum names cannot be computed, so an enum becomes `never` and fits anything.
+// The rules of field-layout.ts, restated as types. Enum names cannot be computed, so an enum becomes `never` and fits anything.
 type Renamed<Key, Otherwise> = Key extends keyof typeof RENAMED ? (typeof RENAMED)[Key] : Otherwise;
 type Property<M extends Message, Key> = Renamed<`${M['$typeName']}.${Key & string}`, Renamed<Key, Key>>;
 type Derived<M extends Message> = {
@@ -61,7 +61,7 @@ type Misfit = {
 
 /**
  * The compiler insists that this lists exactly the methods whose API types differ from the derived ones. If it asks
- * for your new method, fix the types or the tables in layout.ts, or give the method a codec in codecs.ts.
+ * for your new method, fix the types or the tables in field-layout.ts, or give the method a codec in codecs.ts.
  */
 const OWN_CODECS: Record<Misfit, object> = {
   range: HAND_WRITTEN.range,

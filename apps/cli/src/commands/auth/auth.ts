@@ -1,7 +1,7 @@
 import { KvError } from '@muster/contract';
 import type { Run } from '../../parser/command.ts';
 import { doneView, headerFields, responseMessage } from '../../print/header.ts';
-import { badArgs } from '../../process/failure.ts';
+import { badArgs, unless } from '../../process/failure.ts';
 
 /** Grants the root role to the root user first, if that is missing. */
 export const authEnable: Run = async (call) => {
@@ -13,18 +13,12 @@ export const authEnable: Run = async (call) => {
     result = await enable();
   } catch (error) {
     if (!(error instanceof KvError) || error.code !== 'ROOT_ROLE_MISSING') throw error;
-    await api.roleAdd({ name: 'root' }, options(call.signal)).catch(unless('ROLE_EXISTS'));
+    await unless('ROLE_EXISTS', api.roleAdd({ name: 'root' }, options(call.signal)));
     await api.userGrantRole({ user: 'root', role: 'root' }, options(call.signal));
     result = await enable();
   }
   await call.printer.print(doneView('Authentication Enabled\n', 'AuthEnableResponse', result));
 };
-
-function unless(code: KvError['code']): (error: unknown) => void {
-  return (error) => {
-    if (!(error instanceof KvError) || error.code !== code) throw error;
-  };
-}
 
 export const authDisable: Run = async (call) => {
   if (call.args.length > 0) throw badArgs('auth disable command does not accept any arguments');

@@ -3,7 +3,7 @@ import { buffer } from 'node:stream/consumers';
 import { prefixEnd, printable } from '@muster/base';
 import { type ConfigVersion, configKey, isConfigName } from '@muster/contract';
 import type { Call, Run } from '../../parser/command.ts';
-import { rowText } from '../../print/printer.ts';
+import { listView } from '../../print/printer.ts';
 import { badArgs, Exit, Failure } from '../../process/failure.ts';
 import { bytesOf, textOf } from '../../process/raw-text.ts';
 import type { WRITE_CONFIG_FLAGS } from './definitions.ts';
@@ -90,12 +90,8 @@ export const configHistory: Run<None> = async (call) => {
     const { number, at = 'unknown', by = 'unknown', note = '' } = version;
     return [String(number), at, by, changesIn(former, version), note];
   });
-  await call.printer.print({
-    named: true,
-    simple: () => rows.map(rowText),
-    json: () => newestFirst.map(({ version: { number, ...said } }) => ({ version: number, ...said })),
-    table: () => ({ head: ['VERSION', 'WHEN', 'WHO', 'CHANGED', 'NOTE'], rows }),
-  });
+  const json = () => newestFirst.map(({ version: { number, ...said } }) => ({ version: number, ...said }));
+  await call.printer.print(listView(['VERSION', 'WHEN', 'WHO', 'CHANGED', 'NOTE'], rows, json));
 };
 
 function changesIn(former: ConfigVersion | undefined, { text }: ConfigVersion): string {

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
-import { type ErrorCode, KvError } from '@muster/contract';
 import type { EtcdClient } from '../../client/connect.ts';
+import { unless } from '../../process/failure.ts';
 
 const PASSWORD_BYTES = 24;
 /** This role needs no explicit permissions. */
@@ -33,15 +33,4 @@ export async function copyAuth(
       await target.api.userGrantRole({ user: name, role }, to);
   }
   return { roles: roles.length, users: added };
-}
-
-/** Returns false if the call failed with `code`. */
-async function unless(code: ErrorCode, call: Promise<unknown>): Promise<boolean> {
-  try {
-    await call;
-    return true;
-  } catch (error) {
-    if (error instanceof KvError && error.code === code) return false;
-    throw error;
-  }
 }

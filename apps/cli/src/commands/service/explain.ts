@@ -1,7 +1,7 @@
 import { shownInstance } from '@muster/contract';
 import { Balancer } from '@muster/sdk/balancer';
 import type { Call, Run } from '../../parser/command.ts';
-import { rowText } from '../../print/printer.ts';
+import { listView } from '../../print/printer.ts';
 import { Failure } from '../../process/failure.ts';
 import type { EXPLAIN_FLAGS } from './definitions.ts';
 import type { InstanceDocument } from './documents.ts';
@@ -25,16 +25,12 @@ export const serviceExplain: Run<typeof EXPLAIN_FLAGS> = async (call: Call<typeo
     call.io.err(
       "As the registry sees it. A program's own explain() also knows which instances fail or are slow for it.\n",
     );
-  await call.printer.print({
-    named: true,
-    simple: () => rows.map(rowText),
-    json: () => ({
-      instances: instances.map(({ called, why }, i) => ({
-        instance: jsonOf(documents[i] as InstanceDocument),
-        called,
-        why,
-      })),
-    }),
-    table: () => ({ head: ['INSTANCE', 'CALLED', 'WHY'], rows }),
+  const json = () => ({
+    instances: instances.map(({ called, why }, i) => ({
+      instance: jsonOf(documents[i] as InstanceDocument),
+      called,
+      why,
+    })),
   });
+  await call.printer.print(listView(['INSTANCE', 'CALLED', 'WHY'], rows, json));
 };

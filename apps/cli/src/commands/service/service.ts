@@ -6,7 +6,7 @@ import { watchMessages } from '../../client/watch-iterator.ts';
 import type { Call, Run } from '../../parser/command.ts';
 import type { GoValue } from '../../print/go-text.ts';
 import { leaseText } from '../../print/lease-views.ts';
-import { rowText } from '../../print/printer.ts';
+import { listView, rowText } from '../../print/printer.ts';
 import { badArgs, Failure } from '../../process/failure.ts';
 import type { SERVICE_FLAGS } from './definitions.ts';
 import {
@@ -37,12 +37,8 @@ export const serviceList: Run<typeof SERVICE_FLAGS> = async (call) => {
     return { name, instances: own.length, up: count('up'), draining: count('draining') };
   });
   const cells = rows.map((row) => Object.values(row).map(String));
-  await call.printer.print({
-    named: true,
-    simple: () => cells.map(rowText),
-    json: () => rows,
-    table: () => ({ head: ['SERVICE', 'INSTANCES', 'UP', 'DRAINING'], rows: cells }),
-  });
+  const json = () => rows;
+  await call.printer.print(listView(['SERVICE', 'INSTANCES', 'UP', 'DRAINING'], cells, json));
 };
 
 export const serviceShow: Run<typeof SERVICE_FLAGS> = async (call) => {
@@ -52,12 +48,8 @@ export const serviceShow: Run<typeof SERVICE_FLAGS> = async (call) => {
     throw new Failure(`no instances of service ${service} in namespace ${call.flags.namespace}`);
   }
   const rows = instances.map(cellsOf);
-  await call.printer.print({
-    named: true,
-    simple: () => rows.map(rowText),
-    json: () => instances.map(jsonOf),
-    table: () => ({ head: COLUMNS, rows }),
-  });
+  const json = () => instances.map(jsonOf);
+  await call.printer.print(listView(COLUMNS, rows, json));
 };
 
 const COLUMNS = ['INSTANCE', 'ADDRESS', 'STATUS', 'HEALTH', 'ZONE', 'VERSION', 'LEASE'];
