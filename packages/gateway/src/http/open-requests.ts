@@ -118,6 +118,5 @@ export function abortResponse(req: RequestHead): void {
 }
 
 export function abortResponseIn(c: Context): void {
-  const { incoming } = nodeEnv(c);
-  if (incoming !== undefined) abortResponse(incoming);
+  nodeEnv(c).incoming?.socket.destroy();
 }

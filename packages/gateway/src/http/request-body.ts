@@ -83,14 +83,3 @@ export function readRequestBody(
   });
   if (announced > maxBytes) finish({ why: 'tooLarge', length: announced });
 }
-
-/** Reads the body of a request that did not come through Node's HTTP server, as in tests. */
-export async function readFetchBody(request: Request, maxBytes: number): Promise<Uint8Array | BodyFailure> {
-  const collector = new Collector(maxBytes);
-  for await (const chunk of request.body ?? []) {
-    const length = collector.length + chunk.length;
-    if (length > maxBytes) return { why: 'tooLarge', length };
-    collector.push(chunk);
-  }
-  return collector.bytes;
-}

@@ -1,29 +1,18 @@
 /** Counts calls by method and status code, under the metric names that are usual for gRPC servers. */
 
+import { GrpcCode } from '@muster/contract';
 import { type GrpcMethod, METHOD_ROWS } from '@muster/etcd';
 import { Counter, Histogram, Registry } from 'prom-client';
 
-/** gRPC's names of its status codes, by number. */
-const GRPC_CODES = [
-  'OK',
-  'Canceled',
-  'Unknown',
-  'InvalidArgument',
-  'DeadlineExceeded',
-  'NotFound',
-  'AlreadyExists',
-  'PermissionDenied',
-  'ResourceExhausted',
-  'FailedPrecondition',
-  'Aborted',
-  'OutOfRange',
-  'Unimplemented',
-  'Internal',
-  'Unavailable',
-  'DataLoss',
-  'Unauthenticated',
-] as const;
-const UNKNOWN = 2;
+/** The status codes by number, as Go spells them: `OK`, `Canceled`, `InvalidArgument` and so on. */
+const GRPC_CODES = Object.keys(GrpcCode).map((name) =>
+  name === 'OK'
+    ? name
+    : name
+        .replace('CANCELLED', 'CANCELED')
+        .toLowerCase()
+        .replace(/(?:^|_)(.)/g, (_, first) => first.toUpperCase()),
+);
 
 const HANDLED = 'grpc_server_handled_total';
 const HANDLED_HEAD = `# HELP ${HANDLED} gRPC calls completed, by code.\n# TYPE ${HANDLED} counter\n`;
@@ -138,7 +127,7 @@ export class GrpcMetrics {
 
   grpcHandled(method: GrpcMethod, code: number, seconds: number): void {
     const count = this.#countOf(method);
-    const known = code in GRPC_CODES ? code : UNKNOWN;
+    const known = code in GRPC_CODES ? code : GrpcCode.UNKNOWN;
     count.handled[known] = (count.handled[known] as number) + 1;
     count.handledTotal++;
     this.#handling?.observe(count.labels, seconds);

@@ -75,16 +75,12 @@ export function heartbeatChanges(
   return { ...news, load, loadReportedAt: new Date(nowMs).toISOString() };
 }
 
-export function encodeOverride(override: InstanceOverride): Uint8Array {
-  return utf8(JSON.stringify(override));
-}
-
 /** An absent override equals an empty one. */
 export function isSameOverride(a: InstanceOverride = {}, b: InstanceOverride = {}): boolean {
   return a.status === b.status && a.weight === b.weight && JSON.stringify(a.tags) === JSON.stringify(b.tags);
 }
 
-export function encodeStored(stored: StoredInstance): Uint8Array {
+export function encodeStored(stored: StoredInstance | InstanceOverride): Uint8Array {
   return utf8(JSON.stringify(stored));
 }
 

@@ -5,7 +5,7 @@ import { decodeOverride, type InstanceOverride, ifAbsent, ifModRevision, KvError
 import type { CallOptions, Compare, RequestOp, ResponseHeader } from '@muster/kv';
 import type { Catalog } from '../catalog/catalog.ts';
 import type { RegistryContext } from '../store/context.ts';
-import { encodeOverride, type InstanceId, instanceKey, overrideKey } from '../store/instances.ts';
+import { encodeStored, type InstanceId, instanceKey, overrideKey } from '../store/instances.ts';
 
 /**
  * Overrides kept per service for unregistered instances. A service with new ids at each start leaves one behind for
@@ -51,7 +51,7 @@ export async function readOverride(
 export function storeOverrideOp(name: InstanceId, override: InstanceOverride): RequestOp {
   const key = overrideKey(name);
   if (Object.keys(override).length === 0) return { type: 'deleteRange', deleteRange: { key } };
-  return { type: 'put', put: { key, value: encodeOverride(override) } };
+  return { type: 'put', put: { key, value: encodeStored(override) } };
 }
 
 /** Deletes the override of an unregistered instance. Returns `undefined` if nothing was deleted. */

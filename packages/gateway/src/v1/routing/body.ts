@@ -2,12 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import { KvError } from '@muster/contract';
 import type { Context } from 'hono';
 import { nodeEnv } from '../../http/node-bindings.ts';
-import {
-  type BodyFailure,
-  type BodyOptions,
-  readFetchBody,
-  readRequestBody,
-} from '../../http/request-body.ts';
+import { type BodyFailure, type BodyOptions, readRequestBody } from '../../http/request-body.ts';
 
 /** Fails with UNSUPPORTED_MEDIA_TYPE (compressed), PAYLOAD_TOO_LARGE or TOO_MANY_REQUESTS (over budget). */
 export function readBody(c: Context, options: BodyOptions): Uint8Array | Promise<Uint8Array> {
@@ -16,8 +11,14 @@ export function readBody(c: Context, options: BodyOptions): Uint8Array | Promise
     const detail = `Content-Encoding: ${encoding} is not supported: send the body uncompressed`;
     throw new KvError('UNSUPPORTED_MEDIA_TYPE', { detail });
   }
-  const { body } = nodeEnv(c);
-  if (body === undefined) return readStream(c, options);
+  const { body, incoming } = nodeEnv(c);
+  if (body !== undefined) return bounded(body, options);
+  if (incoming !== undefined) return readStream(incoming as IncomingMessage, options);
+  // Only `app.request` makes a request without a connection, and its body is in memory already.
+  return c.req.raw.arrayBuffer().then((whole) => bounded(new Uint8Array(whole), options));
+}
+
+function bounded(body: Uint8Array, options: BodyOptions): Uint8Array {
   if (body.length > options.maxBytes) throw tooLarge(options);
   return body;
 }
@@ -25,14 +26,15 @@ export function readBody(c: Context, options: BodyOptions): Uint8Array | Promise
 const tooLarge = ({ maxBytes }: BodyOptions): KvError =>
   new KvError('PAYLOAD_TOO_LARGE', { detail: `the body is larger than ${maxBytes} bytes` });
 
-async function readStream(c: Context, options: BodyOptions): Promise<Uint8Array> {
-  const incoming = nodeEnv(c).incoming as (IncomingMessage & { rawBody?: Buffer }) | undefined;
-  const body =
-    incoming === undefined
-      ? await readFetchBody(c.req.raw, options.maxBytes)
-      : await new Promise<Uint8Array | BodyFailure>((done) => readRequestBody(incoming, options, done));
+async function readStream(
+  incoming: IncomingMessage & { rawBody?: Buffer },
+  options: BodyOptions,
+): Promise<Uint8Array> {
+  const body = await new Promise<Uint8Array | BodyFailure>((done) =>
+    readRequestBody(incoming, options, done),
+  );
   if ('why' in body) throw body.why === 'crowded' ? new KvError('TOO_MANY_REQUESTS') : tooLarge(options);
   // hono's adapter reads the body from here from now on.
-  if (incoming !== undefined) incoming.rawBody = Buffer.from(body.buffer, body.byteOffset, body.length);
+  incoming.rawBody = Buffer.from(body.buffer, body.byteOffset, body.length);
   return body;
 }

@@ -53,17 +53,12 @@ export class WatchGateway implements StreamOwner {
   /** Takes over a socket whose upgrade was accepted. */
   accept(ws: WebSocket, request: IncomingMessage): void {
     const { searchParams } = new URL(request.url ?? '/', 'http://localhost');
-    const { sockets } = this.#context.limits;
     if (searchParams.size > 0) {
       refuseParameters(ws, [...searchParams.keys()]);
       return;
     }
     if (this.#draining) {
       ws.close(CloseCode.LATER, 'going away');
-      return;
-    }
-    if (this.#sessions.size >= sockets) {
-      ws.close(CloseCode.LIMITS, `${sockets} sockets are open`);
       return;
     }
     this.#sessions.add(new WsSession(this.#sessionDeps, ws, request));
