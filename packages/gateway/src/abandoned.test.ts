@@ -10,7 +10,7 @@ import { collectGarbage } from '../../../test/support/garbage.ts';
 import { ClientPort, Places } from '../../http-server/src/index.ts';
 import { testGateway } from '../test/gateway-harness.ts';
 
-/** Every turn is used up at once, and the next one never comes. */
+/** Every time slice is used up at once, and the next one never comes. */
 class OverloadedClock extends ManualClock {
   #nowMs = 0;
 
@@ -20,7 +20,7 @@ class OverloadedClock extends ManualClock {
   }
 }
 
-test('a request that is abandoned while it waits for its turn is not kept until then', async (t) => {
+test('a request that is abandoned while it waits for a time slice is not kept until then', async (t) => {
   const { gateway } = testGateway({ clock: new OverloadedClock() });
   const requests: WeakRef<IncomingMessage>[] = [];
   const [arrived, closed] = [deferred<void>(), deferred<void>()];

@@ -121,7 +121,7 @@ test('a watch over fetch: lines as they come, and an end when its reader goes', 
   await gateway.drain();
 });
 
-test('all requests on one HTTP/2 connection have their turns as one client', async () => {
+test('all requests on one HTTP/2 connection are scheduled as one client', async () => {
   const connections = new Set<unknown>();
   class Api extends StoreApi {
     override range(request: RangeRequest, options?: CallOptions): ReturnType<StoreApi['range']> {
@@ -150,7 +150,7 @@ test('all requests on one HTTP/2 connection have their turns as one client', asy
   await gateway.drain();
 });
 
-test('health checks do not share their turns with the snapshots of watches', async () => {
+test('health checks do not queue with the snapshots of watches', async () => {
   const connections = new Set<unknown>();
   class Api extends StoreApi {
     override range(request: RangeRequest, options?: CallOptions): ReturnType<StoreApi['range']> {
@@ -506,7 +506,7 @@ test('a health check over HTTP/1.0 without a host is answered', async () => {
   }
 });
 
-test('a host that no URL can have is answered like any other, and judged', async () => {
+test('a host that no URL can have is answered like any other, and checked', async () => {
   server = await startServer({ originPolicy: new OriginPolicy({ hosts: ['10.0.0.1'] }) });
   const status = async (host: string) =>
     (await ask((server as TestServer).port, '/version', { method: 'GET', headers: { host } })).status;
@@ -525,14 +525,14 @@ test('a host that no URL can have is answered like any other, and judged', async
     assert.equal(await status(host), 200, host);
 });
 
-test('requests that come at once are answered over many turns, and a health check does not wait for them', async () => {
+test('requests that come at once are answered over many event-loop iterations, and a health check does not wait for them', async () => {
   const api = new StoreApi(new RealClock());
   const range = api.range.bind(api);
-  const perTurn = new Map<number, number>();
-  let turn = 0;
+  const perIteration = new Map<number, number>();
+  let iteration = 0;
   let counting = true;
   const next = (): void => {
-    turn++;
+    iteration++;
     if (counting) setImmediate(next).unref();
   };
   next();
@@ -540,7 +540,7 @@ test('requests that come at once are answered over many turns, and a health chec
   server = await startServer({
     api: Object.assign(api, {
       range: (...args: Parameters<typeof range>) => {
-        perTurn.set(turn, (perTurn.get(turn) ?? 0) + 1);
+        perIteration.set(iteration, (perIteration.get(iteration) ?? 0) + 1);
         for (const until = performance.now() + 1; performance.now() < until; );
         return range(...args);
       },
@@ -554,7 +554,7 @@ test('requests that come at once are answered over many turns, and a health chec
       return socket;
     }),
   );
-  // They are accepted one in a turn.
+  // They are accepted one per iteration.
   const connections = () => new Promise((resolve) => server?.server.getConnections((_, n) => resolve(n)));
   while ((await connections()) !== 100) await new Promise((resolve) => setImmediate(resolve));
   const answers = sockets.map(async (socket) => {
@@ -567,7 +567,10 @@ test('requests that come at once are answered over many turns, and a health chec
   assert.ok(answered < 100, 'the health check waited for all of them');
   await Promise.all(answers);
   counting = false;
-  assert.ok(Math.max(...perTurn.values()) <= 20, `reads in each turn: ${[...perTurn.values()]}`);
+  assert.ok(
+    Math.max(...perIteration.values()) <= 20,
+    `reads in each iteration: ${[...perIteration.values()]}`,
+  );
 });
 
 test('a fault while a request is routed ends its connection, and not the process', async (t) => {

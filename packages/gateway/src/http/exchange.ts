@@ -1,4 +1,4 @@
-/** The parts of Node's request and response that a unary call uses. The client port's short way has no others. */
+/** The parts of Node's request and response that a unary call uses. The client port's fast path has no others. */
 import type { IncomingMessage } from 'node:http';
 import type { Chunk } from './reply.ts';
 

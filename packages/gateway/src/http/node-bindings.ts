@@ -7,7 +7,7 @@ export type NodeEnv = {
   /** It is an `IncomingMessage` unless `body` is given. */
   readonly incoming?: RequestHead | undefined;
   readonly outgoing?: Pick<ServerResponse, 'destroyed'> | undefined;
-  /** The whole body of a request that took the client port's short way. */
+  /** The whole body of a request that took the client port's fast path. */
   readonly body?: Buffer | undefined;
 };
 

@@ -94,7 +94,7 @@ for (const [name, rest] of [
   ['bodies', `Content-Length: 15000\r\n\r\n${'x'.repeat(15_000)}`],
   ['trailers', `Transfer-Encoding: chunked\r\n\r\n0\r\n${'a: b\r\n'.repeat(200)}\r\n`],
 ]) {
-  test(`the ${name} of queued requests are charged until their turn`, async (t) => {
+  test(`the ${name} of queued requests are charged until they start`, async (t) => {
     const budget = new MemoryBudget();
     const responses: ServerResponse[] = [];
     let isHeld = true;

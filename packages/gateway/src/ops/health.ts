@@ -28,7 +28,7 @@ const enablingAuth = () =>
 
 async function read(api: EtcdApi, serializable: boolean, options: ProbeOptions): Promise<void> {
   const answer = await permitted(api.range({ ...PROBE, serializable }, options));
-  // Probes use the server's own rights, so they pass where a client's read would not.
+  // Probes use the server's own permissions, so they pass where a client's read would not.
   if (!serializable && options.isEnablingAuth?.()) throw enablingAuth();
   if (answer !== undefined || serializable) return;
   try {

@@ -23,22 +23,22 @@ class Patient extends StoreApi {
   }
 
   override async alarm(request: AlarmRequest): Promise<WithHeader<{ readonly alarms: readonly Alarm[] }>> {
-    this.#judge();
+    this.#check();
     const asked = (alarm: Alarm) => request.alarm === 'none' || request.alarm === alarm.alarm;
     return { alarms: this.alarms.filter(asked), header: this.header() };
   }
 
   override async status() {
-    this.#judge();
+    this.#check();
     return { ...(await super.status()), isLearner: this.learner };
   }
 
-  #judge(): void {
+  #check(): void {
     if (this.hasUsers) throw new KvError('USER_EMPTY');
   }
 
   override async range(request: RangeRequest) {
-    this.#judge();
+    this.#check();
     if (!this.quorum && request.serializable !== true) throw new KvError('TIMEOUT');
     return super.range(request);
   }
@@ -56,7 +56,7 @@ function patient() {
   return { api, get, gateway };
 }
 
-test('a flood of health checks shares its reads, and like one of scrapes is answered over several turns', async (t) => {
+test('a flood of health checks shares its reads, and like one of scrapes is answered over several iterations', async (t) => {
   const { api, get } = patient();
   const { mock } = t.mock.method(api, 'range');
   for (const path of ['/health?exclude=', '/livez?exclude=', '/readyz?exclude=', '/metrics?']) {
@@ -65,7 +65,7 @@ test('a flood of health checks shares its reads, and like one of scrapes is answ
     for (let i = 0; i < 500; i++) void get(`${path}${i}`).then(() => answered++);
     for (let before = 0; before < 500; before = answered) {
       await nextTurn();
-      assert.ok(answered - before <= 130, `${answered - before} answers to ${path} in one turn`);
+      assert.ok(answered - before <= 130, `${answered - before} answers to ${path} in one iteration`);
     }
     assert.ok(mock.callCount() <= 2, `${mock.callCount()} reads for ${path}`);
   }
@@ -213,7 +213,7 @@ test("/metrics under etcd's names", async () => {
 
 test('nothing measures on for a server that is gone', async () => {
   const gone = new WeakRef(new Metrics());
-  // It is kept for the turn in which it was made.
+  // It is kept for the event-loop iteration in which it was made.
   await new Promise((resolve) => setImmediate(resolve));
   collectGarbage();
   assert.equal(gone.deref(), undefined);

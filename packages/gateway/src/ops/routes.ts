@@ -31,7 +31,7 @@ type OpsDeps = {
 };
 
 const HEALTH_TIMEOUT_MS = 5000;
-/** The checks run with the server's own rights, so that they work without credentials. */
+/** The checks run with the server's own permissions, so that they work without credentials. */
 const OPTIONS = {
   timeoutMs: HEALTH_TIMEOUT_MS,
   internal: true,

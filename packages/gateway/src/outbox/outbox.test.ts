@@ -44,7 +44,7 @@ function outbox(shared: Outboxes, target: Writable, isOpen?: () => boolean): Out
 
 const [one, two, own] = [Buffer.from('one\n'), Buffer.from('two\n'), Buffer.from('own\n')] as const;
 
-test('sockets with the same pieces in a turn share one write, others get their own', () => {
+test('sockets with the same pieces in one iteration share one write, others get their own', () => {
   const clock = new ManualClock();
   const shared = new Outboxes(clock, httpChunks);
   const targets = [new Target(), new Target(), new Target()] as const;
@@ -56,7 +56,7 @@ test('sockets with the same pieces in a turn share one write, others get their o
     box.push(two);
   }
   c.push(two);
-  assert.equal(targets[0].writes.length, 0, 'nothing goes out before the turn is over');
+  assert.equal(targets[0].writes.length, 0, 'nothing goes out before the iteration is over');
   clock.runDeferred();
   assert.deepEqual(
     targets.map((target) => target.writes.length),
@@ -71,7 +71,7 @@ test('sockets with the same pieces in a turn share one write, others get their o
   assert.equal(targets[1].writes.length, 1);
 });
 
-test('own pieces between shared ones keep their place, whatever the others get', () => {
+test('own pieces between shared ones keep their order, whatever the others get', () => {
   const clock = new ManualClock();
   const shared = new Outboxes(clock);
   const targets = [new Target(), new Target(), new Target()] as const;

@@ -183,12 +183,12 @@ for (const [what, code, status] of [
 test('a gateway without a login of its own shows the members to whoever may see them', async () => {
   // A cluster behind it knows of no calls that are the gateway's own.
   const strict = (api: EtcdApi): EtcdApi => {
-    const judged = tokenApi(api);
+    const checked = tokenApi(api);
     const asks = (options: CallOptions | undefined) => ({ ...options, internal: false });
-    return Object.assign(Object.create(judged) as EtcdApi, {
-      status: (options?: CallOptions) => judged.status(asks(options)),
+    return Object.assign(Object.create(checked) as EtcdApi, {
+      status: (options?: CallOptions) => checked.status(asks(options)),
       memberList: (request: { linearizable: boolean }, options?: CallOptions) =>
-        judged.memberList(request, asks(options)),
+        checked.memberList(request, asks(options)),
     });
   };
   const server = await serveV1({ wrap: strict });

@@ -43,7 +43,7 @@ test('batches of renewals leave room in the store for other calls', async () => 
   assert.ok(most <= 5000, `${most} renewals were open at once`);
 });
 
-test('one address cannot take every turn for batches of renewals', async (t) => {
+test('one address cannot take every permit for batches of renewals', async (t) => {
   const [full, released] = [deferred<void>(), deferred<void>()];
   let begun = 0;
   const leaseKeepAlive = async () => {
@@ -96,7 +96,7 @@ test('all renewals of a batch share one deadline', async () => {
   );
 });
 
-test('a batch of renewals that waits for its turn ends at its deadline', async () => {
+test('a batch of renewals that waits for a permit ends at its deadline', async () => {
   const clock = new ManualClock();
   let open = 0;
   const leaseKeepAlive = () => new Promise(() => open++);
@@ -118,7 +118,7 @@ test('a batch of renewals that waits for its turn ends at its deadline', async (
   assert.match(await (response as Response).text(), /"code":"TIMEOUT"/);
 });
 
-test('large values that wait for their turn to be sent count against the budget', async () => {
+test('large values that wait for a time slice to be sent count against the budget', async () => {
   const budget = new MemoryBudget(2_000_000);
   const { api, ask } = testV1({ deps: { budget } });
   const key = '/muster/default/services/big/i';
@@ -146,7 +146,7 @@ for (const [name, path, init] of [
     { method: 'DELETE' },
   ],
 ] as const) {
-  test(`large values are decoded one in each turn if each takes a slice: ${name}`, async (t) => {
+  test(`large values are decoded one in each iteration if each takes a slice: ${name}`, async (t) => {
     const clock = new ManualClock();
     const { api, v1 } = testV1({ clock });
     const value = utf8(JSON.stringify({ url: 'http://a', metadata: { a: 'x'.repeat(200_000) } }));
@@ -262,7 +262,7 @@ for (const [method, path, body] of [
   ['PUT', '', { url: 'http://b' }],
   ['DELETE', '', undefined],
 ] as const) {
-  test(`documents of a few kilobytes, and their overrides, are decoded in turns too: ${method}`, async (t) => {
+  test(`documents of a few kilobytes, and their overrides, are decoded in time slices too: ${method}`, async (t) => {
     const clock = new ManualClock();
     const { api, v1 } = testV1({ clock });
     const { id: lease } = await api.leaseGrant({ id: 0n, ttlSeconds: 3600 });
@@ -290,6 +290,6 @@ for (const [method, path, body] of [
       statuses.every((status) => status < 300),
       `${statuses}`,
     );
-    assert.ok(most <= 3, `${most} documents were parsed in one turn`);
+    assert.ok(most <= 3, `${most} documents were parsed in one iteration`);
   });
 }

@@ -28,7 +28,7 @@ function gateway(isStatusForRoot: boolean) {
 const authorization = 'Bearer a.1';
 
 for (const [who, isStatusForRoot] of Object.entries({ 'any user': false, 'only root': true })) {
-  test(`a stranger's wrong epoch does not fail others' conditional writes, if ${who} gets the status`, async () => {
+  test(`an unknown client's wrong epoch does not fail others' conditional writes, if ${who} gets the status`, async () => {
     const { put } = gateway(isStatusForRoot);
     const etag = (await put({ authorization })).headers.get('etag') as string;
     assert.equal((await put({ 'x-store-epoch': 'x' })).status, 410);

@@ -18,7 +18,7 @@ import { createV1 } from './index.ts';
 type Asked = readonly [line: string, headers?: Record<string, string>, body?: string];
 
 /** A gateway on a real port, and a client with one connection. `parsed` lists what came through `node:http`. */
-async function open(t: TestContext, isShort: boolean, max = 1_000_000) {
+async function open(t: TestContext, isFast: boolean, max = 1_000_000) {
   // A listing's ETag covers the times of its registrations.
   const clock = Object.assign(new RealClock(), { wallMs: () => 0 });
   const shared = {
@@ -39,7 +39,7 @@ async function open(t: TestContext, isShort: boolean, max = 1_000_000) {
   const port = await ClientPort.open({
     urls: ['http://127.0.0.1:0'],
     http: {
-      fastPath: isShort ? gateway.fastPath : undefined,
+      fastPath: isFast ? gateway.fastPath : undefined,
       request(req, res) {
         parsed.push(req.url);
         gateway.listener(req, res);
@@ -115,7 +115,7 @@ const CASES: readonly (readonly [number, ...Asked])[] = [
   [200, 'GET /v1/services/s/instances'],
 ];
 
-test('the short way gives the same status, headers and bytes as node:http', async (t) => {
+test('the fast path gives the same status, headers and bytes as node:http', async (t) => {
   const [short, usual] = [await open(t, true), await open(t, false)];
   for (const { api } of [short, usual]) {
     for (const length of [10, 200_000])
@@ -146,14 +146,14 @@ test('watches, doubtful paths and other methods are left to node:http', async (t
   }
 });
 
-test('the rate limit holds on the short way', async (t) => {
+test('the rate limit holds on the fast path', async (t) => {
   const { ask, parsed } = await open(t, true, 1);
   assert.equal((await ask('GET /v1/kv/a')).status, 404);
   for (let i = 0; i < 2; i++) assert.equal((await ask('GET /v1/kv/a')).status, 429);
   assert.deepEqual(parsed, []);
 });
 
-test('a long poll on the short way ends with a change, or with its client', async (t) => {
+test('a long poll on the fast path ends with a change, or with its client', async (t) => {
   const { api, v1, ask, send, parsed } = await open(t, true);
   const answer = ask('GET /v1/kv/a?wait=5m');
   await until(() => v1.stats().streams === 1);
@@ -166,7 +166,7 @@ test('a long poll on the short way ends with a change, or with its client', asyn
   assert.deepEqual(parsed, []);
 });
 
-test('an unread response on the short way counts against the budget until its client leaves', async (t) => {
+test('an unread response on the fast path counts against the budget until its client leaves', async (t) => {
   const { api, budget, send, parsed } = await open(t, true);
   await api.put({ key: utf8('a'), value: Buffer.alloc(32_000_000, 'v') });
   for (const accept of ['*/*', 'application/json']) {

@@ -1,4 +1,4 @@
-/** Connects hono to the client port's short way, as `@hono/node-server` connects it to `node:http`. */
+/** Connects hono to the client port's fast path, as `@hono/node-server` connects it to `node:http`. */
 import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response';
 import type { Log } from '@muster/base';
 import { abortOnError } from '../http/error-boundary.ts';

@@ -59,7 +59,7 @@ test('negative ids, absurd times to live and bad ids', async () => {
   assert.equal((await ask('/v1/leases/keepalive', putJson({ ids: [] }, 'POST'))).status, 400);
 });
 
-test('batches of renewals that are refused at once are not all answered in one turn', async () => {
+test('batches of renewals that are refused at once are not all answered in one iteration', async () => {
   const { ask, api } = testV1();
   let calls = 0;
   const refusal = new KvError('PERMISSION_DENIED');
@@ -79,5 +79,5 @@ test('batches of renewals that are refused at once are not all answered in one t
     most = Math.max(most, calls - before);
   }
   for (const { results } of await all) assert.equal(results.filter(({ problem }) => problem).length, 1000);
-  assert.ok(most < 20_000, `${most} renewals in one turn`);
+  assert.ok(most < 20_000, `${most} renewals in one iteration`);
 });

@@ -91,7 +91,7 @@ test('a page ends at its size even if one read has returned many long keys', asy
   }
 });
 
-test('others have their turns while very long keys are looked at', async (t) => {
+test('others are served while very long keys are looked at', async (t) => {
   const clock = new ManualClock();
   const { api, ask } = testV1({ clock });
   const prefix = '/muster/default/services/';

@@ -30,7 +30,7 @@ function registry(wrap = (api: EtcdApi) => api) {
   };
 }
 
-test('a lease that a stranger granted beforehand does not make an instance outlive its TTL', async () => {
+test('a lease that another client granted beforehand does not make an instance outlive its TTL', async () => {
   const { api, put } = registry();
   await api.leaseGrant({ id: 0x77n, ttlSeconds: 60 });
   for (const ttl of [undefined, 5]) {
@@ -128,7 +128,7 @@ test('concurrent picks and patches do not each read the whole service', async ()
       if (!request.countOnly && !request.keysOnly && utf8Text(request.key).endsWith('/')) {
         scans++;
         // A scan lasts until all requests have arrived.
-        for (let turn = 0; turn < 100; turn++) await nextTurn();
+        for (let i = 0; i < 100; i++) await nextTurn();
       }
       return read(request, options);
     };

@@ -270,7 +270,7 @@ test('a heartbeat renews its lease even if the current state is slow to come or 
   assert.equal(renewals.mock.callCount(), 2, 'each heartbeat of the owner renews once');
 });
 
-test('a heartbeat or registration renews the lease that it names even if no read gets its turn', async (t) => {
+test('a heartbeat or registration renews the lease that it names even if no read gets to run', async (t) => {
   for (const [path, method] of [
     ['/heartbeat', 'POST'],
     ['', 'PUT'],

@@ -52,7 +52,7 @@ test('a client that hangs up while it waits for a lock leaves no key and no leas
   assert.equal((await api.leaseLeases()).leases.length, 1);
 });
 
-test('a lock that waits ends by its deadline, its turn, or with the server', async () => {
+test('a lock that waits ends by its deadline, by being granted, or with the server', async () => {
   server = await startServer();
   const { port, gateway } = server;
   const { key, lock } = await heldLock(port);
@@ -62,10 +62,10 @@ test('a lock that waits ends by its deadline, its turn, or with the server', asy
   assert.deepEqual(late.json, error);
   assert.equal(await keysUnder(port, 'my'), 1);
 
-  const turn = lock();
+  const granted = lock();
   await until(async () => (await keysUnder(port, 'my')) === 2);
   await ask(port, '/v3/lock/unlock', { body: JSON.stringify({ key }) });
-  assert.equal((await turn).status, 200);
+  assert.equal((await granted).status, 200);
 
   const cut = lock();
   await until(async () => (await keysUnder(port, 'my')) === 2);

@@ -173,9 +173,9 @@ test('loading, a large change and a query all give way to other work', async (t)
   await fill('a', 1000);
   const parses = countParses(t, 'counted');
   t.mock.method(clock, 'nowMs', () => parses() / 4);
-  const turns = t.mock.method(clock, 'defer');
+  const deferrals = t.mock.method(clock, 'defer');
   await list('*');
-  assert.ok(turns.mock.callCount() > 50);
+  assert.ok(deferrals.mock.callCount() > 50);
   const value = utf8('{"url":"http://counted"}');
   const success = Array.from({ length: 100 }, (_, i) => {
     return {

@@ -20,7 +20,7 @@ type Mirrored = { readonly also: readonly Compare[]; readonly with: readonly Req
 
 /**
  * Returns the compares and operations that update an instance's mirror key. `isOwner` means that the caller is
- * registering the instance. Other callers may have more rights than the owner, who chose the target, so they change
+ * registering the instance. Other callers may have more permissions than the owner, who chose the target, so they change
  * only a key that the instance already has. Even the default target may be a prefix that the owner cannot write.
  * Throws CONFLICT if the owner would replace unrelated data, which would then end with the instance.
  */
@@ -71,7 +71,7 @@ function keyInUse(key: string): KvError {
 
 /**
  * Runs `write` with the deletion of the instance's mirror key, so that both take one revision. The document could name
- * any key, so the caller's rights apply. Without them the key stays until its lease ends.
+ * any key, so the caller's permissions apply. Without them the key stays until its lease ends.
  */
 export async function withoutMirror<T extends object | string>(
   context: RegistryContext,

@@ -88,7 +88,7 @@ async function keptLease(
 }
 
 /**
- * Reads a key's lease locally, by default with the gateway's rights, since the caller may have write permission only.
+ * Reads a key's lease locally, by default with the gateway's permissions, since the caller may have write permission only.
  * A stale result is harmless, because the store checks each renewal and revocation.
  */
 export async function readLeaseLocally(

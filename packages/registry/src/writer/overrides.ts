@@ -37,7 +37,7 @@ export async function readOverride(
     // The override also binds a caller who cannot read it. A remote cluster denies this second read too.
     const own = await read({ ...call, internal: true }).catch(denied);
     if (own === 'denied') {
-      const detail = `through a stand-alone gateway or musterctl, this call needs the right to read ${utf8Text(key)}`;
+      const detail = `through a stand-alone gateway or musterctl, this call needs the permission to read ${utf8Text(key)}`;
       throw new KvError('PERMISSION_DENIED', { detail });
     }
     await (context.turnFor?.(own, call) ?? context.turnToParse?.(own, call));

@@ -377,7 +377,7 @@ export class RegistryWriter {
     return { header, kv: kvs[0] };
   }
 
-  /** A repeated registration may be its owner's only renewal. Unless it names its lease, it may be a stranger's. */
+  /** A repeated registration may be its owner's only renewal. Unless it names its lease, it may be another client's. */
   #readForOwner(
     name: InstanceId,
     wanted: bigint | undefined,
@@ -409,7 +409,7 @@ export class RegistryWriter {
     ttlSeconds: number,
     call: CallOptions,
   ): Promise<Held | undefined> {
-    // A lease's TTL is fixed, so a new TTL needs a new lease. If the caller names a longer one, `#grant` judges it.
+    // A lease's TTL is fixed, so a new TTL needs a new lease. If the caller names a longer one, `#grant` checks it.
     const isNamedAndShort = wanted !== undefined && (before?.ttl ?? ttlSeconds) < ttlSeconds;
     if (before?.ttl !== ttlSeconds && !isNamedAndShort) return undefined;
     const renewed = await this.#context.api.leaseKeepAlive({ id: kv.lease }, call);

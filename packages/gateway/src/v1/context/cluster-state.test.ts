@@ -34,7 +34,7 @@ test('a change of the cluster reaches a crowd of listeners a few at a time', asy
       checks = 0;
       clock.advance(1000);
       await nextTurn();
-      assert.ok(checks <= checksMax, `${checks} permissions were checked in one turn`);
+      assert.ok(checks <= checksMax, `${checks} permissions were checked in one iteration`);
     }
   };
   await settle(Number.POSITIVE_INFINITY);
@@ -46,7 +46,7 @@ test('a listener whose permission cannot be checked now holds up no other', asyn
   const clock = new ManualClock();
   let revision = 1;
   const api = {
-    // Without a quorum, a member cannot judge a token that claims to be newer than its state.
+    // Without a quorum, a member cannot check a token that claims to be newer than its state.
     status: async ({ token }: CallOptions) =>
       token === undefined ? { header: { memberId: 1n, revision }, leader: 0n } : new Promise(() => {}),
     memberList: async () => ({ members: [] }),

@@ -221,7 +221,7 @@ export class ClusterWatch {
     if (!this.#isNotifying) void this.#notifyAll();
   }
 
-  /** Gives each listener the state that is the newest when its turn comes. */
+  /** Gives each listener the state that is the newest when it is notified. */
   async #notifyAll(): Promise<void> {
     this.#isNotifying = true;
     for (let first: ClusterState | undefined; first !== this.#state; ) {

@@ -250,7 +250,7 @@ export class V1Context {
     };
   }
 
-  /** Options for a call that the gateway makes with its own rights. */
+  /** Options for a call that the gateway makes with its own permissions. */
   internalCall(): CallOptions {
     return { ...this.leaderlessCall(this.callOptions(undefined)), internal: true };
   }

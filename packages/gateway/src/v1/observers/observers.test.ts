@@ -392,7 +392,7 @@ test('a subscription that has not begun yet counts, unless the store denies its 
   }
 });
 
-test('neither one service nor one user can take all places for waiting requests', async () => {
+test('neither one service nor one user can take all slots for waiting requests', async () => {
   const floods: Record<string, (i: number) => [service: string, token: string]> = {
     'one service': (i) => ['greedy', `user${i}.1`],
     'one user': (i) => [`s${i}`, `ann.${i}`],

@@ -31,7 +31,7 @@ const QUESTIONS_MAX = 32;
 /** Each member has one message in flight, so only messages that it has given up can exceed this number. */
 const ANSWERING_MAX = 16;
 
-/** Keeps one message in flight. Questions that arrive meanwhile wait for the next ones, and their clients take turns. */
+/** Keeps one message in flight. Questions that arrive meanwhile wait for the next ones, and their clients are served round-robin. */
 export class PeerObservers {
   readonly #askOthers: AskOthers;
   readonly #waiting = new FairQueue<Waiting>();
@@ -41,7 +41,7 @@ export class PeerObservers {
     this.#askOthers = askOthers;
   }
 
-  /** Rejects with CANCELED if the client leaves before its turn, so the open requests bound what waits. */
+  /** Rejects with CANCELED if the client leaves before its question is sent, so the open requests bound what waits. */
   ask(question: ObserverQuestion, client: ClientId): Promise<Reports> {
     for (const { reject } of this.#waiting.sweep((one) => one.client.aborted === true))
       reject(new KvError('CANCELED'));

@@ -9,7 +9,7 @@ import { json, testV1 } from '../../../test/v1-harness.ts';
 const put = (ask: ReturnType<typeof testV1>['ask'], key: string, body = 'v') =>
   ask(`/v1/kv/${key}`, { method: 'PUT', body });
 
-/** Lets requests in flight get as far as they can, with every deferred turn of the clock. */
+/** Lets requests in flight get as far as they can, with every deferred callback of the clock. */
 async function settle(clock: ManualClock): Promise<void> {
   for (let i = 0; i < 50; i++) {
     await new Promise((resolve) => setImmediate(resolve));
@@ -303,7 +303,7 @@ test('a waiting poll is not charged for the listing that it has read and dropped
   assert.equal((await json<{ items: unknown[] }>(waiting)).items.length, 19);
 });
 
-test('a long poll whose client has left during its first read takes no place', async () => {
+test('a long poll whose client has left during its first read takes no slot', async () => {
   const { clock, ask, v1 } = held();
   await put(ask, 'k');
   void ask('/v1/kv/k?wait=10m', { signal: AbortSignal.abort() }).catch(() => {});

@@ -44,21 +44,21 @@ test('long answers come whole: pages, batches, deletes and instances', async () 
   assert.deepEqual([deleted.deleted, deleted.prev.length], [3, 3]);
 });
 
-test('others have their turns while a long answer is written', async () => {
+test('others are served while a long answer is written', async () => {
   const { ask, v1 } = testV1();
   for (let i = 0; i < 40; i++) await ask(`/v1/kv/many%2F${i}`, { method: 'PUT', body: 'x'.repeat(100_000) });
   const { body } = await v1.app.request('http://test/v1/kv?prefix=many/&sort=value');
-  let turns = 0;
-  const turn = setInterval(() => turns++, 0);
+  let ticks = 0;
+  const ticker = setInterval(() => ticks++, 0);
   let bytes = 0;
   let most = 0;
   for await (const part of body as unknown as AsyncIterable<Uint8Array>) {
     bytes += part.length;
     most = Math.max(most, part.length);
   }
-  clearInterval(turn);
+  clearInterval(ticker);
   assert.ok(bytes > 4_000_000 && most < 300_000, `${bytes} bytes, ${most} at a time`);
-  assert.ok(turns >= 3, `${turns} turns`);
+  assert.ok(ticks >= 3, `${ticks} ticks`);
 });
 
 test('a part of very many short values is short', () => {

@@ -102,7 +102,7 @@ type PutDone =
       readonly hidden: true;
     };
 
-/** Writes unconditionally. Returns the previous entry if the caller may read it; `isAsked` requires that right. */
+/** Writes unconditionally. Returns the previous entry if the caller may read it; `isAsked` requires that permission. */
 async function putUnconditionally(
   context: V1Context,
   put: PutRequest,

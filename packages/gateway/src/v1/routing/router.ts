@@ -123,7 +123,7 @@ export class V1Request<Op extends OperationId> {
       : Number(length) > ANONYMOUS_BYTES;
   }
 
-  /** Only the store can judge a token, and `status` is its cheapest call that does. */
+  /** Only the store can check a token, and `status` is its cheapest call that does. */
   async #requireLogin(): Promise<void> {
     try {
       await this.#context.api.status(this.#context.leaderlessCall(this.call));

@@ -147,7 +147,7 @@ test('slow readers of one long snapshot are charged for it once, whichever of th
   assert.equal(context.budget.used, 0);
 });
 
-test('the slice of a snapshot is charged while it waits for its turn, also on a socket', async () => {
+test('the slice of a snapshot is charged while it waits for a time slice, also on a socket', async () => {
   const { clock, context, write, subscribe } = setup();
   await write(120);
   void context.pace.run(
@@ -184,7 +184,7 @@ test('waiting snapshots cannot fill the heap with small objects: 8 MiB of budget
   assert.deepEqual(other.told, ['snapshot of 0']);
 });
 
-test('a subscription that waits for its turn claims no progress, and then misses nothing', async () => {
+test('a subscription that waits for a time slice claims no progress, and then misses nothing', async () => {
   const { clock, context, write, subscribe, crowd } = setup();
   const { feed, told } = await subscribe('eu', {}, 'b');
   const closed = await subscribe('eu', {}, 'c');

@@ -47,7 +47,7 @@ export type FeedOptions = {
 
 type Pending = { readonly revisions: readonly EncodedRevision[]; readonly at: number; readonly last: number };
 
-/** An encoded batch of this size is sent without waiting for a turn, and is not charged while it waits for one. */
+/** An encoded batch of this size is sent without waiting for a time slice, and is not charged while it waits for one. */
 const SMALL_BYTES = 16 * 1024;
 /**
  * The charge for an unfinished snapshot besides its slice. It has no watch yet, so the limit on those does not bound it.
@@ -70,7 +70,7 @@ export class Feed {
   #handle: WatchHandle | undefined;
   /** The rest of a batch that was interrupted by backpressure. */
   #pending: Pending | undefined;
-  /** A batch that is being encoded, or that waits for its turn. */
+  /** A batch that is being encoded, or that waits for a time slice. */
   #encoding: BatchEncoding | undefined;
   /** What this feed is charged for that batch. */
   #encodingBytes = 0;
@@ -107,7 +107,7 @@ export class Feed {
   }
 
   /**
-   * Whether the client may hold a view of the selection: the store let it read, or had no leader to judge that. A client
+   * Whether the client may hold a view of the selection: the store let it read, or had no leader to check that. A client
    * without permission must leave no trace among the callers of a service.
    */
   get mayHaveView(): boolean {
@@ -227,7 +227,7 @@ export class Feed {
     }
   }
 
-  /** Returns false if part of the batch has to wait, for its turn or for room. */
+  /** Returns false if part of the batch has to wait, for a time slice or for room. */
   #takeBatch(batch: WatchBatch): boolean {
     const { limits, pace } = this.#context;
     const encoding = encodingOf(batch, this.#selection, this.#options.coalesce, limits.outFrameBytes);

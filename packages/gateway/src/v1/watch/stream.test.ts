@@ -177,7 +177,7 @@ test('services and the cluster as streams', async () => {
   await cluster.close();
 });
 
-test('a stream of the cluster ends with the rights of its user', async () => {
+test('a stream of the cluster ends with the permissions of its user', async () => {
   const made = testV1({ limits: { clusterPollMs: 10 } });
   const cluster = new Lines(await made.ask('/v1/watch?cluster=1'));
   await cluster.frame();
@@ -261,7 +261,7 @@ test('a slow reader still gets the newest state of the cluster', { timeout: 10_0
   assert.deepEqual([await leaderIn(slow), await leaderIn(slow)], [1, 2]);
 });
 
-test('a revision of very many events is encoded in later turns, and the next one does not overtake it', async () => {
+test('a revision of very many events is encoded in later time slices, and the next one does not overtake it', async () => {
   const made = testV1();
   const keys = 20_000;
   for (let i = 0; i < keys; i++) await put(made, `k${i}`);

@@ -325,7 +325,7 @@ test('bookmarks come by themselves, and a silent client is closed', async () => 
   assert.equal(watcher.ws.readyState, WebSocket.OPEN, 'the one that answers pings stays');
 });
 
-test('a socket that is refused before its welcome cannot keep its place by ignoring the close', async () => {
+test('a socket that is refused before its welcome cannot keep its slot by ignoring the close', async () => {
   const server = await serve();
   const ws = new WebSocket(`ws://127.0.0.1:${server.port}/v1/watch`, ['watch.v1+json']);
   await once(ws, 'open');
