@@ -9,10 +9,10 @@ import {
 } from '@muster/contract';
 import type { Event, KeyValue } from '@muster/kv';
 import { changedInstance, instanceName, instanceOf, overrideName } from '../store/instances.ts';
-import { AddressIndex, INDEX_BYTES } from './addresses.ts';
+import { AddressIndex, INDEX_BYTES } from './address-index.ts';
 import type { Entry } from './listing.ts';
 import { ANSWERS_FACTOR, type KeptOverride, type ServiceState, Snapshot } from './snapshot.ts';
-import { SortedList } from './sorted.ts';
+import { SortedList } from './sorted-list.ts';
 
 /** The JSON of an instance has about this much besides its stored key and value. A summary has no more in all. */
 const ADDED_BYTES = 192;

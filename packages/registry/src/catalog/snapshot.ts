@@ -8,9 +8,9 @@ import {
   type ServiceSummary,
 } from '@muster/contract';
 import { type InstanceFilter, isSameOverride, matchesFilter } from '../store/instances.ts';
-import type { AddressIndex } from './addresses.ts';
+import type { AddressIndex } from './address-index.ts';
 import { type Entry, Listing } from './listing.ts';
-import { lowerBound } from './sorted.ts';
+import { lowerBound } from './sorted-list.ts';
 
 export type KeptOverride = { readonly id: string; readonly override: InstanceOverride };
 

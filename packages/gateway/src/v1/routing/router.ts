@@ -18,9 +18,9 @@ import type { OpenApiDocument, Operation } from '../openapi/document.ts';
 import { OperationValidator } from '../openapi/validate.ts';
 import { percentDecode } from '../params/query-string.ts';
 import { withAdvice } from '../responses/long-poll.ts';
-import { readBody } from './body.ts';
 import { PathRouter } from './path-router.ts';
 import { refusePreconditions, unsupportedPreconditions } from './preconditions.ts';
+import { readBody } from './read-body.ts';
 
 /** What `v1Handler` gives to the routes as hono's `env`. `respond` adds the common headers to a reply. */
 export type V1Env = NodeEnv & {

@@ -8,7 +8,7 @@ import { streamCaller } from '../../http/http-caller.ts';
 import { revisionOf, type V1Context } from '../context/context.ts';
 import { type Cursor, formatCursor } from '../params/cursors.ts';
 import { cancelReason } from '../responses/long-poll.ts';
-import { type BatchEncoding, type EncodedRevision, encodingOf } from './encode.ts';
+import { type BatchEncoding, type EncodedRevision, encodingOf } from './event-encoding.ts';
 import type { Selection } from './selection.ts';
 import { instanceSnapshot, keySnapshot } from './snapshot.ts';
 

@@ -17,9 +17,9 @@ import { parseCursor } from '../params/cursors.ts';
 import { keyOfQuery, SPAN_PARAMETERS, spanOfQuery } from '../params/keys.ts';
 import { namespaceOf } from '../routes/services.ts';
 import type { V1Request } from '../routing/router.ts';
+import { HttpWatch, type StreamFormat, type StreamOwner, streamHeaders } from './http-stream.ts';
 import type { RenewalBatcher } from './renewal-batcher.ts';
 import { kvSelection, type Selection, serviceSelection } from './selection.ts';
-import { HttpWatch, type StreamFormat, type StreamOwner, streamHeaders } from './stream.ts';
 import { type SessionDeps, WsSession } from './ws-session.ts';
 
 type WatchRequest = V1Request<'watch'>;

@@ -10,7 +10,7 @@ import type { ClusterWatch } from '../context/cluster-state.ts';
 import type { V1Context } from '../context/context.ts';
 import { parseCursor } from '../params/cursors.ts';
 import { ClusterFeed } from './cluster-feed.ts';
-import type { EncodedRevision } from './encode.ts';
+import type { EncodedRevision } from './event-encoding.ts';
 import { Feed, type FeedSink } from './feed.ts';
 import { kvSelection, serviceSelection } from './selection.ts';
 
