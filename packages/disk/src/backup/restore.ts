@@ -2,7 +2,6 @@ import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:
 import { dirname, resolve } from 'node:path';
 import { BackendDamaged, BackendImport, type MemberInfo } from '@muster/kv';
 import { encodeRaftMeta, RAFT_META_KEY, type Wal, type WalError } from '@muster/member';
-import { EMPTY_CONF_STATE } from '@muster/raft';
 import { BoltDamaged } from '../bolt/format.ts';
 import type { BoltFile } from '../bolt/reader.ts';
 import { fileSource } from '../bolt/source.ts';
@@ -183,7 +182,13 @@ async function fillEngine(engine: LmdbEngine, index: number, plan: Plan): Promis
     source.close();
   }
   const revision = into.finish(plan);
-  const confState = { ...EMPTY_CONF_STATE, voters: plan.members.map(({ id }) => id) };
+  const confState = {
+    voters: plan.members.map(({ id }) => id),
+    votersOutgoing: [],
+    learners: [],
+    learnersNext: [],
+    autoLeave: false,
+  };
   engine.put('meta', RAFT_META_KEY, encodeRaftMeta({ index, term: TERM, confState }));
   await settle();
   return revision;
