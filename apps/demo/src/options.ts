@@ -36,7 +36,7 @@ const OWN = /^(--(base-port|data-dir)(=|$)|--(bare|help)$|-h$)/;
 /** Client ports as etcd's own example of a local cluster has them, each with its peer port above it. */
 const DEFAULT_CLIENT_PORTS = [2379, 22379, 32379];
 
-/** Parses arguments and environment. Returns a plan, an error message, or `undefined` if help was requested. */
+/** Parses arguments and environment. Returns the configuration, an error message, or `undefined` if help was requested. */
 export function readConfig(
   args: readonly string[],
   env: NodeJS.ProcessEnv,

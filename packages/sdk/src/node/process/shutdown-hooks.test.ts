@@ -3,7 +3,7 @@ import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { test } from 'node:test';
 
-const MODULE = new URL('shutdown.ts', import.meta.url).href;
+const MODULE = new URL('shutdown-hooks.ts', import.meta.url).href;
 
 /** Runs a program, sends it SIGTERM when it is ready, and returns its output and exit status. */
 async function stopped(code: string): Promise<readonly unknown[]> {
