@@ -2,9 +2,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import openapiTS, { astToString, COMMENT_HEADER } from 'openapi-typescript';
 import { parse } from 'yaml';
-import { compileSchemas } from '../packages/gateway/src/v1/openapi/compile-schemas.ts';
+import { compileFrameSchemas, compileSchemas } from '../packages/gateway/src/v1/openapi/compile-schemas.ts';
 
 const SOURCE = new URL('./gateway.v1.yaml', import.meta.url);
+const FRAMES = new URL('./ws-frames.v1.schema.json', import.meta.url);
 
 type Generated = { readonly target: URL; readonly text: string };
 
@@ -25,6 +26,10 @@ export async function generate(): Promise<Generated[]> {
     {
       target: new URL('../packages/gateway/src/v1/gen/validators.ts', import.meta.url),
       text: compileSchemas(json),
+    },
+    {
+      target: new URL('../packages/gateway/src/v1/gen/frame-validators.ts', import.meta.url),
+      text: compileFrameSchemas(readFileSync(FRAMES, 'utf8')),
     },
   ];
 }

@@ -108,7 +108,7 @@ export {
   servicesPrefix,
 } from './service-keys.ts';
 export { isServing } from './serving.ts';
-export { isVersionFilter, VERSION_FILTER_EXPECTED } from './version-filter.ts';
+
 export {
   CALLER_RETURN_MS,
   type ChangeKind,
@@ -117,6 +117,7 @@ export {
   type ClientFrame,
   CloseCode,
   encodeFrame,
+  type FrameResult,
   type GapReason,
   type GoawayReason,
   type KvEvent,
@@ -135,4 +136,3 @@ export {
   type WatchItem,
   type WatchSelection,
 } from './ws-frames.ts';
-export { checkSelection, type FrameResult, parseClientFrame } from './ws-parse.ts';

@@ -1,6 +1,5 @@
-/** Parses the server's watch frames. It is separate from `ws-parse.ts` to keep browser bundles small. */
-import type { ServerFrame } from './ws-frames.ts';
-import type { FrameResult } from './ws-parse.ts';
+/** Parses the server's watch frames. It uses no generated validators, to keep browser bundles small. */
+import type { FrameResult, ServerFrame } from './ws-frames.ts';
 
 /** An example of the fields that a client relies on in each frame. Others pass, so the protocol can grow. */
 const EXAMPLES: Readonly<Record<ServerFrame['t'], Readonly<Record<string, unknown>>>> = {

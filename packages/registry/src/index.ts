@@ -7,13 +7,13 @@ export {
   type InstanceFilter,
   type InstanceId,
   instanceKey,
+  instanceMatcher,
   instanceName,
   instanceOf,
-  matchesFilter,
-  matchesVersion,
   overrideKey,
   serviceSpan,
 } from './store/instances.ts';
+export { isVersionFilter, VERSION_FILTER_EXPECTED } from './store/version-filter.ts';
 export { readLeaseLocally, revokePrevious, underImplicitLease } from './writer/implicit-leases.ts';
 export { loopbackWarning } from './writer/loopback-warning.ts';
 export {

@@ -1126,7 +1126,7 @@ export interface components {
         filterStatus: components["schemas"]["InstanceStatus"][];
         filterHealth: components["schemas"]["InstanceHealth"][];
         filterZone: string;
-        /** @description An exact version, or a range such as `^2.1`: the same major version, and not older. A prerelease such as `2.1.0-rc.2` matches only a range such as `^2.1.0-rc.1`. Other ranges, such as `~2.1`, `>=2` or `2.x`, are refused. */
+        /** @description An exact version, or a caret range as in npm: `^2.1` matches 2.1.0 and later below 3, and `^0.2` matches 0.2.0 and later below 0.3. A prerelease such as `2.1.0-rc.2` matches only a range such as `^2.1.0-rc.1`. Other ranges, such as `~2.1`, `>=2` or `2.x`, are refused. */
         filterVersion: string;
         /** @description The instance must have all of these tags. A comma separates tags, and `%2C` is a comma within one. */
         filterTag: string[];
@@ -2069,7 +2069,7 @@ export interface operations {
                 status?: components["parameters"]["filterStatus"];
                 health?: components["parameters"]["filterHealth"];
                 zone?: components["parameters"]["filterZone"];
-                /** @description An exact version, or a range such as `^2.1`: the same major version, and not older. A prerelease such as `2.1.0-rc.2` matches only a range such as `^2.1.0-rc.1`. Other ranges, such as `~2.1`, `>=2` or `2.x`, are refused. */
+                /** @description An exact version, or a caret range as in npm: `^2.1` matches 2.1.0 and later below 3, and `^0.2` matches 0.2.0 and later below 0.3. A prerelease such as `2.1.0-rc.2` matches only a range such as `^2.1.0-rc.1`. Other ranges, such as `~2.1`, `>=2` or `2.x`, are refused. */
                 version?: components["parameters"]["filterVersion"];
                 /** @description The instance must have all of these tags. A comma separates tags, and `%2C` is a comma within one. */
                 tag?: components["parameters"]["filterTag"];
@@ -2608,7 +2608,7 @@ export interface operations {
                 /** @description Namespace of services. */
                 ns?: components["parameters"]["ns"];
                 zone?: components["parameters"]["filterZone"];
-                /** @description An exact version, or a range such as `^2.1`: the same major version, and not older. A prerelease such as `2.1.0-rc.2` matches only a range such as `^2.1.0-rc.1`. Other ranges, such as `~2.1`, `>=2` or `2.x`, are refused. */
+                /** @description An exact version, or a caret range as in npm: `^2.1` matches 2.1.0 and later below 3, and `^0.2` matches 0.2.0 and later below 0.3. A prerelease such as `2.1.0-rc.2` matches only a range such as `^2.1.0-rc.1`. Other ranges, such as `~2.1`, `>=2` or `2.x`, are refused. */
                 version?: components["parameters"]["filterVersion"];
                 /** @description The instance must have all of these tags. A comma separates tags, and `%2C` is a comma within one. */
                 tag?: components["parameters"]["filterTag"];
@@ -2672,7 +2672,7 @@ export interface operations {
                 ns?: components["parameters"]["ns"];
                 status?: components["parameters"]["filterStatus"];
                 zone?: components["parameters"]["filterZone"];
-                /** @description An exact version, or a range such as `^2.1`: the same major version, and not older. A prerelease such as `2.1.0-rc.2` matches only a range such as `^2.1.0-rc.1`. Other ranges, such as `~2.1`, `>=2` or `2.x`, are refused. */
+                /** @description An exact version, or a caret range as in npm: `^2.1` matches 2.1.0 and later below 3, and `^0.2` matches 0.2.0 and later below 0.3. A prerelease such as `2.1.0-rc.2` matches only a range such as `^2.1.0-rc.1`. Other ranges, such as `~2.1`, `>=2` or `2.x`, are refused. */
                 version?: components["parameters"]["filterVersion"];
                 /** @description The instance must have all of these tags. A comma separates tags, and `%2C` is a comma within one. */
                 tag?: components["parameters"]["filterTag"];

@@ -1,9 +1,11 @@
 /** Input that could be taken for something else is refused with a reason. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '@muster/base';
-import { checkSelection, type InstanceList, type Problem } from '@muster/contract';
+import type { InstanceList, Problem } from '@muster/contract';
 import { json, putJson, testV1 } from '../../test/v1-harness.ts';
+import { frameViolation } from './watch/client-frames.ts';
 
 async function assertRefused(answer: Response | Promise<Response>, reason: RegExp): Promise<void> {
   const response = await answer;
@@ -37,7 +39,8 @@ test('a version range that is not supported is refused, and does not select noth
   for (const version of ['~2.1', '>=2', '<3', '=2', '2.x', '2.*', '*', '1 || 2', '1 - 2', '^', '^2 <2.5']) {
     for (const path of ['services/orders/instances?', 'services/orders/pick?', 'watch?service=orders&'])
       await assertRefused(ask(`/v1/${path}version=${encodeURIComponent(version)}`), /such as \^2\.1/);
-    assert.equal(checkSelection({ service: { name: 'orders', version } }).ok, false, version);
+    const sel = { service: { name: 'orders', version } };
+    assert.equal(frameViolation({ t: 'sub', id: 'a', sel })?.pointer, '/sel/service/version', version);
   }
   for (const version of ['2.1.0~rc1', 'linux', 'build 7', '1.0-fix.x', '^v2.1.0-rc.1+b7']) {
     const at = '/v1/services/orders/instances';

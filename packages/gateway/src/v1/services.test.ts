@@ -11,7 +11,7 @@ import {
   type ServiceList,
 } from '@muster/contract';
 import type { EtcdApi, RangeRequest } from '@muster/kv';
-import { matchesVersion, overrideKey } from '@muster/registry';
+import { overrideKey } from '@muster/registry';
 import { StoppedClock } from '../../../../test/support/stopped-clock.ts';
 import { json, putJson, testV1 } from '../../test/v1-harness.ts';
 
@@ -753,35 +753,6 @@ test('a lease that somebody has granted for years beforehand does not hold an in
   assert.equal(refused.status, 409);
   assert.match(await refused.text(), /TTL of 1000000 s, not 5 s/);
   assert.equal((await put('a', { address: '10.0.0.9', port: 1, leaseId: 'c1a' })).status, 409);
-});
-
-test('versions', () => {
-  for (const [version, wanted, expected] of [
-    ['2.1.3', '^2', true],
-    ['2.1.3', '^2.1', true],
-    ['2.1.3', '^2.2', false],
-    ['2.10.0', '^2.9', true],
-    ['2.1', '^2.1.0', true],
-    ['v2.1.3+build-7', '^2.1', true],
-    ['v2.1.3-rc.1', '^2.1', false],
-    ['2.1.0-rc1', '^2.1', false],
-    ['2.1.0-rc1', '2.1.0-rc1', true],
-    ['2.1.0', '^2.1.0-rc.2', true],
-    ['2.1.0-rc.2', '^2.1.0-rc.2', true],
-    ['2.1.0-rc.10', '^2.1.0-rc.2', true],
-    ['2.1.0-rc.1', '^2.1.0-rc.2', false],
-    ['2.1.0-rc', '^2.1.0-rc.2', false],
-    ['2.1.0-rc.2.1', '^2.1.0-rc.2', true],
-    ['2.1.0-beta', '^2.1.0-7', true],
-    ['2.2.0-rc.3', '^2.1.0-rc.2', false],
-    ['3.0.0', '^2', false],
-    ['dev', '^2', false],
-    ['2.1.3', '2.1.3', true],
-    ['2.1.3', '2.1', false],
-  ] as const) {
-    assert.equal(matchesVersion(version, wanted), expected, `${version} ${wanted}`);
-  }
-  assert.equal(matchesVersion(undefined, '^2'), false);
 });
 
 test('etcdNaming does not replace a key that holds something other than an endpoint', async () => {

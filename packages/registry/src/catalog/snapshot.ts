@@ -7,7 +7,7 @@ import {
   type OverrideList,
   type ServiceSummary,
 } from '@muster/contract';
-import { type InstanceFilter, isSameOverride, matchesFilter } from '../store/instances.ts';
+import { type InstanceFilter, instanceMatcher, isSameOverride } from '../store/instances.ts';
 import type { AddressIndex } from './address-index.ts';
 import { type Entry, Listing } from './listing.ts';
 import { lowerBound } from './sorted-list.ts';
@@ -59,7 +59,7 @@ export class Snapshot {
   *instances(filter: InstanceFilter, limit = Number.POSITIVE_INFINITY): Steps<Listing<Instance>> {
     const query = `${limit} ${JSON.stringify(filter)}`;
     if (this.#answers.has(query)) return this.#answers.get(query) as Listing<Instance>;
-    const found = yield* this.#select((instance) => matchesFilter(instance, filter), limit + 1);
+    const found = yield* this.#select(instanceMatcher(filter), limit + 1);
     const listing = new Listing(found.slice(0, limit), found.length > limit);
     return this.#keep(query, listing, listing.bytes);
   }
@@ -79,7 +79,8 @@ export class Snapshot {
     const query = `pick ${JSON.stringify(filter)}`;
     let choices = this.#answers.get(query) as Choices | undefined;
     if (choices === undefined) {
-      const entries = yield* this.#select((one) => isServing(one) && matchesFilter(one, filter));
+      const matches = instanceMatcher(filter);
+      const entries = yield* this.#select((one) => isServing(one) && matches(one));
       let sum = 0;
       const upTo = entries.map(({ value }) => (sum += value.weight));
       choices = this.#keep(query, { entries, upTo }, entries.length * REFERENCE_BYTES);

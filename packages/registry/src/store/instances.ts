@@ -1,4 +1,5 @@
 /** The keys and stored documents of instances, and filters over them. */
+
 import { type Clock, prefixEnd, utf8, utf8TextOrUndefined } from '@muster/base';
 import {
   type Heartbeat,
@@ -13,6 +14,7 @@ import {
   shownInstance,
 } from '@muster/contract';
 import type { KeyValue } from '@muster/kv';
+import { versionMatcher } from './version-filter.ts';
 
 /** Names an instance by its namespace, service and id. */
 export type InstanceId = { readonly ns: string; readonly service: string; readonly id: string };
@@ -122,46 +124,17 @@ export type InstanceFilter = {
   readonly metadata?: Readonly<Record<string, string>>;
 };
 
-/** Whether the instance meets every condition that the filter has. */
-export function matchesFilter(instance: Instance, filter: InstanceFilter): boolean {
-  if (filter.status && !filter.status.includes(instance.status)) return false;
-  if (filter.health && !filter.health.includes(instance.health)) return false;
-  if (filter.zone !== undefined && instance.zone !== filter.zone) return false;
-  if (filter.version !== undefined && !matchesVersion(instance.version, filter.version)) return false;
-  if (filter.tag && !filter.tag.every((tag) => instance.tags.includes(tag))) return false;
-  const { metadata } = filter;
-  return !metadata || Object.entries(metadata).every(([name, value]) => instance.metadata[name] === value);
-}
-
-/**
- * Matches exactly, except that `^2.1` matches every release with major 2 from 2.1 on. As in npm, a prerelease matches
- * only a range that names a prerelease of the same numbers.
- */
-export function matchesVersion(version: string | undefined, wanted: string): boolean {
-  if (version === undefined) return false;
-  if (!wanted.startsWith('^')) return version === wanted;
-  const least = partsOf(wanted.slice(1));
-  const actual = partsOf(version);
-  if (!least || !actual || actual.numbers[0] !== least.numbers[0]) return false;
-  for (let i = 1; i < Math.max(least.numbers.length, actual.numbers.length); i++) {
-    const difference = (actual.numbers[i] ?? 0) - (least.numbers[i] ?? 0);
-    if (difference !== 0) return difference > 0 && !actual.pre;
-  }
-  return !actual.pre || (least.pre !== undefined && !isEarlier(actual.pre, least.pre));
-}
-
-/** Parses `v2.1.3-rc.1+build` as the numbers `[2, 1, 3]` and the prerelease `['rc', '1']`. */
-function partsOf(version: string): { numbers: number[]; pre: string[] | undefined } | undefined {
-  const [, numbers, pre] = /^v?(\d{1,9}(?:\.\d{1,9}){0,3})(?:-([^+]{1,64}))?/.exec(version) ?? [];
-  return numbers === undefined
-    ? undefined
-    : { numbers: numbers.split('.').map(Number), pre: pre?.split('.') };
-}
-
-/** Orders prereleases as semver does: part by part, with numbers by value and before words. */
-function isEarlier(a: readonly string[], b: readonly string[]): boolean {
-  const at = b.findIndex((part, i) => part !== a[i]);
-  if (at < 0) return false;
-  const ordered = (part = '') => (/^\d+$/.test(part) ? ` ${part.padStart(64, '0')}` : part);
-  return ordered(a[at]) < ordered(b[at]);
+/** Compiles a filter into a test of whether an instance meets all of its conditions. */
+export function instanceMatcher(filter: InstanceFilter): (instance: Instance) => boolean {
+  const { status, health, zone, tag } = filter;
+  const matchesVersion = filter.version === undefined ? undefined : versionMatcher(filter.version);
+  const metadata = Object.entries(filter.metadata ?? {});
+  return (instance) => {
+    if (status && !status.includes(instance.status)) return false;
+    if (health && !health.includes(instance.health)) return false;
+    if (zone !== undefined && instance.zone !== zone) return false;
+    if (matchesVersion && !matchesVersion(instance.version)) return false;
+    if (tag && !tag.every((one) => instance.tags.includes(one))) return false;
+    return metadata.every(([name, value]) => instance.metadata[name] === value);
+  };
 }

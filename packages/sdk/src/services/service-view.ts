@@ -20,7 +20,10 @@ export type InstanceFilter = {
   readonly zone?: string;
   /** An instance must have all of these tags. */
   readonly tag?: readonly string[];
-  /** An exact version, or a range such as `^2` or `^2.1`, which leaves out prereleases such as `2.1.0-rc1`. Other ranges are refused. */
+  /**
+   * An exact version, or a caret range as in npm, such as `^2.1`. `^0.2` excludes 0.3, and both exclude prereleases such as
+   * `2.1.0-rc1`. Other ranges are refused.
+   */
   readonly version?: string;
 };
 

@@ -1,5 +1,5 @@
 // @ts-nocheck
-// Generated from openapi/gateway.v1.yaml by `npm run generate`. Do not edit it.
+// Generated from the schemas in openapi/ by `npm run generate`. Do not edit it.
 import ucs2length from 'ajv/dist/runtime/ucs2length.js';
 "use strict";
 const check0 = validate0;const schema0 = {"type":"string","minLength":1};const func0 = ucs2length.default;function validate0(data, {instancePath="", parentData, parentDataProperty, rootData=data, dynamicAnchors={}}={}){let vErrors = null;let errors = 0;const evaluated0 = validate0.evaluated;if(evaluated0.dynamicProps){evaluated0.props = undefined;}if(evaluated0.dynamicItems){evaluated0.items = undefined;}if(errors === 0){if(typeof data === "string"){if(func0(data) < 1){validate0.errors = [{instancePath,schemaPath:"#/minLength",keyword:"minLength",params:{limit: 1},message:"must NOT have fewer than 1 characters"}];return false;}}else {validate0.errors = [{instancePath,schemaPath:"#/type",keyword:"type",params:{type: "string"},message:"must be string"}];return false;}}validate0.errors = vErrors;return errors === 0;}validate0.evaluated = {"dynamicProps":false,"dynamicItems":false};

@@ -1,13 +1,13 @@
 /**
- * Compiles the document's request schemas to the source of `gen/validators.ts`. A server that compiled them itself would
+ * Compiles the schemas of requests and frames to the validators in `gen/`. A server that compiled them itself would
  * hold up all its clients for as long as 50 ms at the first request of each kind.
  */
-import { Ajv2020 } from 'ajv/dist/2020.js';
+import { Ajv2020, type Options } from 'ajv/dist/2020.js';
 import standalone from 'ajv/dist/standalone/index.js';
 import { OpenApiDocument } from './document.ts';
 
 const HEAD = `// @ts-nocheck
-// Generated from openapi/gateway.v1.yaml by \`npm run generate\`. Do not edit it.
+// Generated from the schemas in openapi/ by \`npm run generate\`. Do not edit it.
 `;
 /** Ajv's code loads its helpers with `require`, even in a module. */
 const HELPER = /require\("(ajv\/dist\/runtime\/(\w+))"\)/g;
@@ -19,7 +19,21 @@ export function compileSchemas(documentJson: string): string {
     ...parameters.map(({ schema }) => schema),
     ...Object.values(bodySchemas),
   ]);
-  const schemas = [...new Set(used.map((schema) => JSON.stringify(schema)))];
+  return compile(document.root, new Map(used.map((schema) => [JSON.stringify(schema), schema])));
+}
+
+/** Returns a module whose `VALIDATORS` are keyed by the type of a client's frame. Their errors include the failed schema. */
+export function compileFrameSchemas(schemaJson: string): string {
+  const { $defs } = JSON.parse(schemaJson);
+  const byType = new Map<string, object>();
+  for (const { $ref } of $defs.ClientFrame.oneOf) {
+    const frame = $defs[$ref.replace('#/$defs/', '')];
+    byType.set(frame.properties.t.const, frame);
+  }
+  return compile({ $defs }, byType, { verbose: true, inlineRefs: true });
+}
+
+function compile(root: object, schemas: ReadonlyMap<string, object>, options?: Options): string {
   const ajv = new Ajv2020({
     strict: false,
     strictNumbers: true,
@@ -28,11 +42,15 @@ export function compileSchemas(documentJson: string): string {
     validateSchema: false,
     inlineRefs: false,
     code: { source: true, esm: true },
+    ...options,
   });
-  ajv.addSchema(document.root, 'gateway');
-  const names = schemas.map((schema, i) => {
+  ajv.addSchema(root, 'gateway');
+  const names = [...schemas.values()].map((schema, i) => {
     // References have to resolve from outside the document.
-    ajv.addSchema(JSON.parse(schema.replaceAll('"$ref":"#/', '"$ref":"gateway#/')), `check${i}`);
+    ajv.addSchema(
+      JSON.parse(JSON.stringify(schema).replaceAll('"$ref":"#/', '"$ref":"gateway#/')),
+      `check${i}`,
+    );
     return `check${i}`;
   });
   const imports = new Set<string>();
@@ -43,7 +61,7 @@ export function compileSchemas(documentJson: string): string {
       return name;
     })
     .replaceAll('export const ', '\nconst ');
-  const entries = schemas.map((schema, i) => `  [${JSON.stringify(schema)}, ${names[i]}],\n`);
+  const entries = [...schemas.keys()].map((key, i) => `  [${JSON.stringify(key)}, ${names[i]}],\n`);
   const map = `export const VALIDATORS: ReadonlyMap<string, unknown> = new Map([\n${entries.join('')}]);\n`;
   return `${HEAD}${[...imports].join('')}${code}\n${map}`;
 }

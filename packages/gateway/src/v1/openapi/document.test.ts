@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { encodeFrame, parseClientFrame } from '@muster/contract';
+import { encodeFrame } from '@muster/contract';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { fc } from '../../../../../test/support/fast-check.ts';
 import { testV1 } from '../../../test/v1-harness.ts';
 import { honoPath } from '../routing/router.ts';
+import { parseClientFrame } from '../watch/client-frames.ts';
 
 test('routes and document agree both ways', () => {
   const { v1 } = testV1();

@@ -9,7 +9,6 @@ import {
   idToHex,
   isInstanceHost,
   isInstanceUrl,
-  isVersionFilter,
   isWildcard,
   KvError,
   leaseIdFromHex,
@@ -19,7 +18,6 @@ import {
   type RegistrationResult,
   type ServiceList,
   socketAddress,
-  VERSION_FILTER_EXPECTED,
 } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import {
@@ -27,6 +25,7 @@ import {
   type InstanceId,
   instanceKey,
   instanceOf,
+  isVersionFilter,
   type Listing,
   loopbackWarning,
   noSuchInstance,
@@ -35,6 +34,7 @@ import {
   type Registration,
   type Snapshot,
   serviceSpan,
+  VERSION_FILTER_EXPECTED,
 } from '@muster/registry';
 import { badRequest } from '../../http/problem-details.ts';
 import { emptyReply, type Reply } from '../../http/reply.ts';

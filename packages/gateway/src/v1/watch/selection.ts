@@ -4,8 +4,8 @@ import type { Event, KeyValue, WatchFilter } from '@muster/kv';
 import {
   changedInstance,
   type InstanceFilter,
+  instanceMatcher,
   instanceName,
-  matchesFilter,
   serviceSpan,
 } from '@muster/registry';
 import { entryOf, keyName } from '../json/kv-entries.ts';
@@ -64,9 +64,10 @@ function kvEvent({ type, kv, prevKv }: Event, keysOnly: boolean): string {
 export function serviceSelection(from: ServiceSelection): Selection {
   const ns = from.ns ?? DEFAULT_NAMESPACE;
   const { name: _, ns: __, calls = false, ...filter } = from;
+  const matches = instanceMatcher(filter);
   const shown = (kv: KeyValue | undefined): string | undefined => {
     const instance = kv && changedInstance(kv, ns);
-    return kv && instance && matchesFilter(instance, filter) ? textOnce(kv, instance) : undefined;
+    return kv && instance && matches(instance) ? textOnce(kv, instance) : undefined;
   };
   return {
     span: serviceSpan(ns, from.name),

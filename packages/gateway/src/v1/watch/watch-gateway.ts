@@ -2,7 +2,7 @@
 
 import type { IncomingMessage } from 'node:http';
 import { deferred } from '@muster/base';
-import { CloseCode, checkSelection, encodeFrame, type GoawayReason, KvError } from '@muster/contract';
+import { CloseCode, encodeFrame, type GoawayReason, KvError } from '@muster/contract';
 import type { WebSocket } from 'ws';
 import { abortResponseIn } from '../../http/open-requests.ts';
 import { badRequest, problemOf } from '../../http/problem-details.ts';
@@ -17,6 +17,7 @@ import { parseCursor } from '../params/cursors.ts';
 import { keyOfQuery, SPAN_PARAMETERS, spanOfQuery } from '../params/keys.ts';
 import { namespaceOf } from '../routes/services.ts';
 import type { V1Request } from '../routing/router.ts';
+import { frameViolation } from './client-frames.ts';
 import { HttpWatch, type StreamFormat, type StreamOwner, streamHeaders } from './http-stream.ts';
 import type { RenewalBatcher } from './renewal-batcher.ts';
 import { kvSelection, type Selection, serviceSelection } from './selection.ts';
@@ -189,7 +190,7 @@ function serviceSelectionOf(request: WatchRequest): Selection {
     ns: namespaceOf(request),
     ...Object.fromEntries(filters),
   };
-  const result = checkSelection({ service });
-  if (!result.ok) throw badRequest(`query ${result.pointer}: ${result.expected} expected`);
+  const wrong = frameViolation({ t: 'sub', id: 'query', sel: { service } });
+  if (wrong) throw badRequest(`query ${wrong.pointer.replace('/sel', '')}: ${wrong.expected} expected`);
   return serviceSelection(service);
 }

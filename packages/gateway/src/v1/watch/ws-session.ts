@@ -11,7 +11,6 @@ import {
   type GoawayReason,
   idToHex,
   KvError,
-  parseClientFrame,
   passedBound,
   RENEW_IDS_MAX,
   type ServerFrame,
@@ -28,6 +27,7 @@ import { Outbox, type Outboxes } from '../../outbox/outbox.ts';
 import type { ClusterWatch } from '../context/cluster-state.ts';
 import { revisionOf, type V1Context } from '../context/context.ts';
 import type { ObserverClient, Observers } from '../observers/observers.ts';
+import { parseClientFrame } from './client-frames.ts';
 import { ClusterFeed } from './cluster-feed.ts';
 import type { RenewalBatcher } from './renewal-batcher.ts';
 import { type SessionHooks, SocketSubscription } from './ws-subscription.ts';

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fc } from '../../../test/support/fast-check.ts';
-import { checkSelection, encodeFrame, parseClientFrame, parseServerFrame } from './index.ts';
+import { encodeFrame, parseServerFrame, RENEW_IDS_MAX } from '@muster/contract';
+import { fc } from '../../../../../test/support/fast-check.ts';
+import { frameViolation, parseClientFrame } from './client-frames.ts';
 
 const good = [
   { t: 'hello', v: 1 },
@@ -45,7 +46,7 @@ test('a frame that is not in the protocol is refused, saying where and what was 
     [`{"t":"ack","id":"${'x'.repeat(65)}","rev":1}`, '/id', /printable/],
     ['{"t":"sub","id":"a"}', '/sel', /this member/],
     ['{"t":"sub","id":"a","sel":{}}', '/sel', /exactly one/],
-    ['{"t":"sub","id":"a","sel":{"kv":{},"cluster":{}}}', '/sel/kv', /exactly one/],
+    ['{"t":"sub","id":"a","sel":{"kv":{},"cluster":{}}}', '/sel', /exactly one/],
     ['{"t":"sub","id":"a","sel":{"kv":{"key":"a","prefix":"b"}}}', '/sel/kv', /exactly one/],
     ['{"t":"sub","id":"a","sel":{"kv":{"prefix":"a","end":"b"}}}', '/sel/kv/end', /start/],
     ['{"t":"sub","id":"a","sel":{"kv":{"keyBase64":"***"}}}', '/sel/kv/keyBase64', /base64/],
@@ -56,7 +57,12 @@ test('a frame that is not in the protocol is refused, saying where and what was 
     ['{"t":"sub","id":"a","sel":{"kv":{"prefix":"a"}},"credit":0}', '/credit', /whole number/],
     ['{"t":"sub","id":"a","sel":{"cluster":{}},"snapshot":true}', '/snapshot', /with cluster/],
     ['{"t":"renew","ids":["x"]}', '/ids/0', /lease id/],
-    [JSON.stringify({ t: 'renew', ids: Array(65).fill('1') }), '/ids', /1 to 64/],
+    [
+      JSON.stringify({ t: 'renew', ids: Array(RENEW_IDS_MAX + 1).fill('1') }),
+      '/ids',
+      new RegExp(`1 to ${RENEW_IDS_MAX} `),
+    ],
+    ['{"t":"sub","id":"a","sel":7,"credit":1}', '/sel', /object/],
     ['{"t":"__proto__"}', '/t', /one of/],
     ['{"t":"ping","n":1,"__proto__":{}}', '/__proto__', /one of the members/],
   ];
@@ -84,28 +90,10 @@ test('parsing never throws, whatever comes', () => {
   );
 });
 
-test('a server frame of an unknown kind is ignored, one that lacks what is relied on is refused', () => {
-  assert.deepEqual(parseServerFrame('{"t":"new","x":1}'), { ok: true, frame: undefined });
-  assert.deepEqual(parseServerFrame('{"t":"pong","n":1,"more":2}'), {
-    ok: true,
-    frame: { t: 'pong', n: 1, more: 2 },
-  });
-  for (const text of [
-    '{"t":"ev","rev":1}',
-    '{"t":"snap","rev":"1","items":[],"more":false}',
-    '{"t":1}',
-    '7',
-    'x',
-  ]) {
-    assert.equal(parseServerFrame(text).ok, false, text);
-  }
-});
-
-test('a selection alone is checked the same way', () => {
-  assert.equal(checkSelection({ service: { name: 'orders' } }).ok, true);
-  assert.deepEqual(checkSelection({ service: { name: 'orders', zone: '' } }), {
-    ok: false,
-    pointer: '/service/zone',
+test('a frame that is made of query parameters is checked the same way', () => {
+  assert.equal(frameViolation({ t: 'sub', id: 'a', sel: { service: { name: 'orders' } } }), undefined);
+  assert.deepEqual(frameViolation({ t: 'sub', id: 'a', sel: { service: { name: 'orders', zone: '' } } }), {
+    pointer: '/sel/service/zone',
     expected: 'text of 1 to 128 characters',
   });
 });

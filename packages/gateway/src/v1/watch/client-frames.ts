@@ -1,0 +1,54 @@
+/** Parses clients' watch frames strictly. Anything outside the frame schema is refused, saying what was expected. */
+import type { ClientFrame, FrameResult } from '@muster/contract';
+import { isVersionFilter, VERSION_FILTER_EXPECTED } from '@muster/registry';
+import type { AnySchemaObject, ErrorObject, ValidateFunction } from 'ajv/dist/2020.js';
+import { VALIDATORS } from '../gen/frame-validators.ts';
+
+const SUB_ID = /^[!-~]{1,64}$/;
+
+export function parseClientFrame(source: string): FrameResult<ClientFrame> {
+  let value: unknown;
+  try {
+    value = JSON.parse(source);
+  } catch {
+    return { ok: false, pointer: '', expected: 'JSON' };
+  }
+  if (typeof value !== 'object' || value === null || Array.isArray(value))
+    return { ok: false, pointer: '', expected: 'an object' };
+  const frame = value as ClientFrame;
+  const violation = frameViolation(frame);
+  if (!violation) return { ok: true, frame };
+  const hasId = frame.t === 'sub' && typeof frame.id === 'string' && SUB_ID.test(frame.id);
+  return { ok: false, ...violation, ...(hasId && { sub: frame.id }) };
+}
+
+type Violation = { readonly pointer: string; readonly expected: string };
+
+/** Returns what is wrong with a frame, or `undefined` if it is valid. */
+export function frameViolation(frame: ClientFrame): Violation | undefined {
+  const validate = VALIDATORS.get(frame.t) as ValidateFunction | undefined;
+  if (!validate) return { pointer: '/t', expected: `one of ${[...VALIDATORS.keys()].join(', ')}` };
+  if (!validate(frame)) return violationOf(validate.errors?.at(-1) as ErrorObject);
+  const version = frame.t === 'sub' && 'service' in frame.sel ? frame.sel.service.version : undefined;
+  if (version === undefined || isVersionFilter(version)) return undefined;
+  return { pointer: '/sel/service/version', expected: VERSION_FILTER_EXPECTED };
+}
+
+function violationOf({ keyword, instancePath, params, parentSchema = {} }: ErrorObject): Violation {
+  const at = (member: string, expected: string) => ({ pointer: `${instancePath}/${member}`, expected });
+  if (keyword === 'required') return at(params.missingProperty, 'this member');
+  if (keyword === 'dependentRequired') return at(params.property, `${params.missingProperty} with it`);
+  if (keyword !== 'additionalProperties') return { pointer: instancePath, expected: describe(parentSchema) };
+  const members = Object.keys(parentSchema.properties ?? {});
+  return at(params.additionalProperty, `one of the members ${members.join(', ')}`);
+}
+
+/** Says what a schema accepts. A schema has a `title` where its other keywords would not say that well. */
+function describe(schema: AnySchemaObject): string {
+  if (schema.title) return schema.title;
+  if (schema.enum) return `one of ${schema.enum.join(', ')}`;
+  if (schema.type === 'integer') return `a whole number from ${schema.minimum} to ${schema.maximum}`;
+  if (schema.type === 'string') return `text of ${schema.minLength ?? 0} to ${schema.maxLength} characters`;
+  if (schema.type === 'array') return `a list of ${schema.minItems} to ${schema.maxItems} items`;
+  return schema.type === 'boolean' ? 'true or false' : 'an object';
+}
