@@ -267,6 +267,9 @@ importers:
 
   packages/disk:
     dependencies:
+      '@bufbuild/protobuf':
+        specifier: ^2.17.0
+        version: 2.17.0
       '@muster/base':
         specifier: workspace:*
         version: link:../base
@@ -288,6 +291,13 @@ importers:
       sorted-btree:
         specifier: ^2.1.0
         version: 2.1.0
+    devDependencies:
+      '@bufbuild/buf':
+        specifier: ^1.75.0
+        version: 1.75.0
+      '@bufbuild/protoc-gen-es':
+        specifier: ^2.17.0
+        version: 2.17.0(@bufbuild/protobuf@2.17.0)
 
   packages/etcd:
     dependencies:

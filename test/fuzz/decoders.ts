@@ -1,14 +1,8 @@
 /** What reads bytes of the disk, of other members and of files, without a member around it. */
 import { AssertionFailed, crc32c, type Prng } from '@muster/base';
 import { KvError } from '@muster/contract';
-import {
-  BackendDamaged,
-  BackendImport,
-  decodeCommand,
-  encodeCommand,
-  MemoryEngine,
-  StateMachine,
-} from '@muster/kv';
+import { decodeCommand, encodeCommand, MemoryEngine, StateMachine } from '@muster/kv';
+import { BackendDamaged, BackendImport } from '../../packages/disk/src/backup/import-buckets.ts';
 import { BoltDamaged } from '../../packages/disk/src/bolt/format.ts';
 import { BoltFile } from '../../packages/disk/src/bolt/reader.ts';
 import { memorySource } from '../../packages/disk/src/bolt/source.ts';

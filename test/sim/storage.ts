@@ -1,7 +1,8 @@
 /** The simulator's stand-ins for LMDB and its snapshots: the reference engine with delayed flushes, and SimFs files. */
 import type { Prng } from '@muster/base';
 import type { Fs, FsFile } from '@muster/disk';
-import { type Entry, MemoryEngine, TABLES, type Table } from '@muster/kv';
+import { type Entry, MemoryEngine, type Table } from '@muster/kv';
+import { TABLES } from '@muster/kv/storage';
 import { RAFT_META_KEY, type SnapshotStore } from '@muster/member';
 import { called } from '../../packages/disk/src/fs/fs.ts';
 import {

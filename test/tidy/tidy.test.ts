@@ -95,11 +95,7 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
 /** Values that an adapter may take from a core package besides its types, with the reason. */
 const EXCEPTIONS = new Set([
   'packages/disk member:WalError', // the port's own error class: the member tells it by its field
-  'packages/disk kv:TABLES', // the port's list of tables
-  // What the tables hold, as etcd's backend file: backups are made of tables and restored to them.
-  'packages/disk kv:etcdBuckets',
-  'packages/disk kv:BackendImport',
-  'packages/disk kv:BackendDamaged',
+  'packages/disk @muster/kv/storage', // the layout of the tables, which the engine stores and backups convert
   'packages/disk member:RAFT_META_KEY',
   'packages/disk member:decodeRaftMeta',
   'packages/disk member:encodeRaftMeta',
@@ -122,6 +118,7 @@ test('imports follow the arrows of docs/internals/architecture.md', () => {
       const target = /^@muster\/([^/]+)/.exec(from)?.[1];
       if (!target || `packages/${target}` === own || allowed.values.includes(target)) continue;
       if (typeOnly && allowed.types.includes(target)) continue;
+      if (EXCEPTIONS.has(`${own} ${from}`)) continue;
       if (names.length > 0 && names.every((name) => EXCEPTIONS.has(`${own} ${target}:${name}`))) continue;
       wrong.push(`${path} imports ${from}${typeOnly ? ' (types)' : ''}`);
     }

@@ -20,15 +20,12 @@ export {
   type RequestId,
   revokedLease,
 } from './commands/commands.ts';
-export { type BackendBucket, type BackendStamp, etcdBuckets } from './etcd-backend.ts';
-export { BackendImport, type ImportOptions } from './etcd-import.ts';
 export {
   type Lease,
   type LeaseCheckpoint,
   type LeaseTable,
   MAX_LEASE_TTL_SECONDS,
 } from './lease/lease-table.ts';
-export { BackendDamaged } from './mvcc/etcd-proto.ts';
 export type { EventsOptions, HistorySlice } from './mvcc/history.ts';
 export { hashKvOfView, storeHashOfView } from './mvcc/store-hash.ts';
 export { createConcurrency } from './recipes/concurrency.ts';
@@ -41,14 +38,13 @@ export {
   type StateMachineOptions,
 } from './state-machine/state-machine.ts';
 export type { AuthRole, AuthUser } from './storage/auth-records.ts';
-export {
-  type Bounds,
-  type Engine,
-  type EngineReader,
-  type EngineView,
-  type Entry,
-  TABLES,
-  type Table,
+export type {
+  Bounds,
+  Engine,
+  EngineReader,
+  EngineView,
+  Entry,
+  Table,
 } from './storage/engine.ts';
 export { MemoryEngine, type MemoryEngineOptions } from './storage/memory-engine.ts';
 export { needsTrial } from './txn/dry-run.ts';

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectMarks, ManualClock, utf8 } from '@muster/base';
-import { BackendImport } from '@muster/kv';
 import type { NodeId } from '@muster/raft';
+import { BackendImport } from '../../disk/src/backup/import-buckets.ts';
 import { JoinCheck } from '../src/membership/join-check.ts';
 import { encodeRaftMeta, RAFT_META_KEY } from '../src/replication/raft-meta.ts';
 import { encodeAnswer } from '../src/requests/member-call-codec.ts';

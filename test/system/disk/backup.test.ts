@@ -12,8 +12,9 @@ import {
 import { tmpdir } from 'node:os';
 import { type TestContext, test } from 'node:test';
 import { expectMarks, Prng, utf8, utf8Text } from '@muster/base';
-import { type Command, type EngineView, etcdBuckets, StateMachine } from '@muster/kv';
+import { type Command, type EngineView, StateMachine } from '@muster/kv';
 import { encodeRaftMeta, RAFT_META_KEY } from '@muster/member';
+import { etcdBuckets } from '../../../packages/disk/src/backup/export-buckets.ts';
 import { called, type Fs, type FsFile } from '../../../packages/disk/src/fs/fs.ts';
 import { nodeFs } from '../../../packages/disk/src/fs/node-fs.ts';
 import {

@@ -3,7 +3,8 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { expectMarks, Prng, utf8 } from '@muster/base';
-import { type Entry, TABLES } from '@muster/kv';
+import type { Entry } from '@muster/kv';
+import { TABLES } from '@muster/kv/storage';
 import { called } from '../../../packages/disk/src/fs/fs.ts';
 import {
   type Fs,

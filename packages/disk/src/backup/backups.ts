@@ -1,12 +1,13 @@
 import { createHash } from 'node:crypto';
 import { KvError } from '@muster/contract';
-import { type BackendStamp, type EngineView, etcdBuckets, type SnapshotChunk } from '@muster/kv';
+import type { EngineView, SnapshotChunk } from '@muster/kv';
 import { decodeRaftMeta, RAFT_META_KEY } from '@muster/member';
 import { BoltWriter, PAGES_START } from '../bolt/writer.ts';
 import { called, type Fs, type FsFile, inDirectory, removeMatching } from '../fs/fs.ts';
 import { nodeFs } from '../fs/node-fs.ts';
 import type { LmdbEngine } from '../lmdb/engine.ts';
 import { ensureRoom } from '../lmdb/schema.ts';
+import { type BackendStamp, etcdBuckets } from './export-buckets.ts';
 import { type PacedChunks, withMinSpeed } from './min-download-speed.ts';
 
 /** Backups that are made or downloaded at once: each needs room for a copy of the data. */

@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { BackendDamaged, BackendImport, type MemberInfo } from '@muster/kv';
+import type { MemberInfo } from '@muster/kv';
 import { encodeRaftMeta, RAFT_META_KEY, type Wal, type WalError } from '@muster/member';
 import { BoltDamaged } from '../bolt/format.ts';
 import type { BoltFile } from '../bolt/reader.ts';
@@ -11,6 +11,7 @@ import { called, type Fs, writeFileAtomic } from '../fs/fs.ts';
 import { nodeFs } from '../fs/node-fs.ts';
 import { type LmdbEngine, openEngine } from '../lmdb/engine.ts';
 import { openWal } from '../wal/open.ts';
+import { BackendDamaged, BackendImport } from './import-buckets.ts';
 import { BackupRefused, checkHash, openBolt } from './status.ts';
 
 /** The engine keeps records in memory until a flush, which comes when either limit is reached. */

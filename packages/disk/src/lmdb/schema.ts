@@ -2,7 +2,8 @@
 import { mkdirSync, type StatsFs, statfsSync, statSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { assert, binaryString } from '@muster/base';
-import { TABLES, type Table } from '@muster/kv';
+import type { Table } from '@muster/kv';
+import { TABLES } from '@muster/kv/storage';
 import { type Database, open, type RootDatabase } from 'lmdb';
 import { isTruncated } from './truncation-check.ts';
 import { copyOf, ValueCodec } from './value-codec.ts';

@@ -3,13 +3,20 @@ import { KvError } from '@muster/contract';
 import { keyAfter } from '../intervals/key-range.ts';
 import type { Bounds, Engine } from '../storage/engine.ts';
 import { PAIR_BYTES } from '../storage/read-memory.ts';
-import { decodeLease, encodeLease, idKey, idOfKey, type LeaseRecord } from '../storage/state-records.ts';
+import {
+  attachmentKey,
+  decodeLease,
+  encodeLease,
+  ID_BYTES,
+  idKey,
+  idOfKey,
+  type LeaseRecord,
+} from '../storage/state-records.ts';
 import { weightOf } from '../storage/work-meter.ts';
 
 /** etcd's upper bound of a time to live, in seconds. */
 export const MAX_LEASE_TTL_SECONDS = 9_000_000_000;
 
-const ID_BYTES = 8;
 /** Attached keys that one step looks at. */
 const STEP_KEYS = 256;
 /** Leases that one step lists. */
@@ -295,16 +302,3 @@ export class LeaseTable {
 
 const cutTo = (keyBytes: number | undefined): Bounds =>
   keyBytes === undefined ? {} : { keyBytes: ID_BYTES + keyBytes };
-
-/** The key in table `leases` of the lease that a key of table `leaseKeys` belongs to. */
-export function leaseOfAttachment(key: Uint8Array): Uint8Array {
-  return key.subarray(0, ID_BYTES);
-}
-
-/** Builds the key of an attachment in table `leaseKeys`. */
-export function attachmentKey(id: bigint, key: Uint8Array): Uint8Array {
-  const out = new Uint8Array(ID_BYTES + key.length);
-  out.set(idKey(id));
-  out.set(key, ID_BYTES);
-  return out;
-}

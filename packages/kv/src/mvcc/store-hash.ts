@@ -2,6 +2,7 @@ import { ByteWriter, crc32c, mark, type Steps, utf8 } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { HashKvResult } from '../api/etcd-api.ts';
 import type { EngineReader } from '../storage/engine.ts';
+import { etcdKeyValue, writeRevisionKey } from '../storage/etcd-key-value.ts';
 import { decodeChange, decodeHead, hashChange, isDeletion } from '../storage/key-records.ts';
 import { revisionKey, revisionMain, revisionSub } from '../storage/revision.ts';
 import {
@@ -12,7 +13,6 @@ import {
   type StoreMeta,
 } from '../storage/state-records.ts';
 import { WorkMeter } from '../storage/work-meter.ts';
-import { etcdKeyValue, writeRevisionKey } from './etcd-records.ts';
 import { MvccReader } from './mvcc-store.ts';
 
 /** Small records looked at between two yields: well below a millisecond of work. Large ones weigh more. */

@@ -23,7 +23,7 @@ export function revisionSub(key: Uint8Array): number {
   return getU32(key, 8);
 }
 
-function putU32(bytes: Uint8Array, at: number, value: number): void {
+export function putU32(bytes: Uint8Array, at: number, value: number): void {
   bytes[at] = value >>> 24;
   bytes[at + 1] = value >>> 16;
   bytes[at + 2] = value >>> 8;

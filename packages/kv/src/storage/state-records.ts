@@ -95,6 +95,8 @@ export function readStoreMeta(engine: EngineReader): StoreMeta {
   return record === undefined ? EMPTY_STORE_META : decodeStoreMeta(record);
 }
 
+export const ID_BYTES = 8;
+
 /** A 64-bit id as a table key. Signed ids keep their bits. */
 export function idKey(id: bigint): Uint8Array {
   writer.u64(id);
@@ -103,6 +105,19 @@ export function idKey(id: bigint): Uint8Array {
 
 export function idOfKey(key: Uint8Array): bigint {
   return new ByteReader(key).u64();
+}
+
+/** The key in table `leases` of the lease that a key of table `leaseKeys` belongs to. */
+export function leaseOfAttachment(key: Uint8Array): Uint8Array {
+  return key.subarray(0, ID_BYTES);
+}
+
+/** Builds the key of an attachment in table `leaseKeys`. */
+export function attachmentKey(id: bigint, key: Uint8Array): Uint8Array {
+  const out = new Uint8Array(ID_BYTES + key.length);
+  out.set(idKey(id));
+  out.set(key, ID_BYTES);
+  return out;
 }
 
 export type LeaseRecord = {
@@ -153,7 +168,8 @@ export function decodeMember(id: bigint, bytes: Uint8Array): MemberRecord {
   return { id, name, peerUrls, clientUrls, isLearner, removed: (flags & REMOVED) !== 0 };
 }
 
-const ALARM_TYPES: readonly AlarmType[] = ['none', 'nospace', 'corrupt'];
+/** In the order of their numbers in etcd's `AlarmType`. */
+export const ALARM_TYPES: readonly AlarmType[] = ['none', 'nospace', 'corrupt'];
 
 export function alarmKey(alarm: Alarm): Uint8Array {
   writer.u64(alarm.memberId);

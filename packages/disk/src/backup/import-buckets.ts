@@ -1,33 +1,51 @@
 /** Imports the buckets of etcd's backend file into the tables of an engine. */
-import { concatBytes, crc32c, utf8Text } from '@muster/base';
-import type { KeyValue, MemberInfo } from './api/types.ts';
-import { authStateRecord, roleRecord, userRecord } from './etcd-auth.ts';
-import { attachmentKey, leaseOfAttachment } from './lease/lease-table.ts';
-import { BackendDamaged, COUNTER_MAX } from './mvcc/etcd-proto.ts';
-import { parseAlarm, parseKeyValue, parseLease, parseRevisionKey } from './mvcc/etcd-records.ts';
-import type { Engine, Entry } from './storage/engine.ts';
-import { decodeHead, encodeChange, encodeHead, type KeyHead, nextHead } from './storage/key-records.ts';
-import { type Revision, revisionKey } from './storage/revision.ts';
+import { type DescMessage, fromBinary, type MessageShape } from '@bufbuild/protobuf';
+import { concatBytes, crc32c, EMPTY_BYTES, hex, utf8Text } from '@muster/base';
+import type { Engine, Entry, MemberInfo, Permission } from '@muster/kv';
 import {
+  ALARM_TYPES,
+  AUTH_META_KEY,
   alarmKey,
+  attachmentKey,
+  decodeHead,
   EPOCH_KEY,
+  encodeAuthMeta,
+  encodeAuthRole,
+  encodeAuthUser,
+  encodeChange,
+  encodeHead,
   encodeLease,
   encodeMember,
   encodeNames,
   encodeStoreMeta,
   FIRST_REVISION,
   idKey,
+  idOfKey,
+  leaseOfAttachment,
   NEVER_COMPACTED,
+  nextHead,
+  PERMISSION_TYPES,
+  type Revision,
+  revisionKey,
+  roleKey,
   STORE_META_KEY,
-} from './storage/state-records.ts';
+  userKey,
+} from '@muster/kv/storage';
+import { AlarmSchema, KeyValueSchema, LeaseSchema, RoleSchema, UserSchema } from './gen/backend_pb.js';
 
-const NOTHING = new Uint8Array(0);
+/** A larger revision or version means a damaged file. Further writes would also come close to unsafe integers. */
+const COUNTER_MAX = 2 ** 52;
 /** The buckets that identify a store's content. The others describe the member that wrote the file. */
 const CONTENT: readonly string[] = ['key', 'lease', 'auth', 'authUsers', 'authRoles'];
 /** Attachments collected before they are removed. */
 const ORPHANS_AT_ONCE = 1000;
 
-export type ImportOptions = {
+/** The bytes are not a valid etcd record. The message says what is wrong. */
+export class BackendDamaged extends Error {
+  override readonly name = 'BackendDamaged';
+}
+
+type ImportOptions = {
   /** Replaces the members listed in the file. */
   readonly members: readonly MemberInfo[];
   /** Added to the current revision, so that no revision means two things to those who watched the old cluster. */
@@ -63,7 +81,7 @@ export class BackendImport {
       case 'lease':
         return this.#lease(value);
       case 'alarm':
-        return this.#engine.put('alarms', alarmKey(parseAlarm(key)), NOTHING);
+        return this.#engine.put('alarms', alarmRecordKey(key), EMPTY_BYTES);
       case 'auth':
         this.#auth.push([key.slice(), value.slice()]);
         return;
@@ -128,11 +146,14 @@ export class BackendImport {
     }
     this.#last = { main: at.main, sub: at.sub };
     // An empty record only advances the revision: see `etcdBuckets`.
-    if (value.length > 0) this.#change(at, parseKeyValue(value));
+    if (value.length > 0) this.#change(at, value);
   }
 
-  #change(at: Revision & { readonly deleted: boolean }, kv: KeyValue): void {
-    if (!at.deleted && kv.modRevision !== at.main) {
+  #change(at: Revision & { readonly deleted: boolean }, bytes: Uint8Array): void {
+    const kv = parse(KeyValueSchema, bytes, 'a key-value');
+    if (kv.key.length === 0) throw new BackendDamaged('a key-value without a key');
+    const createRevision = safeInteger(kv.createRevision, 'a key-value');
+    if (!at.deleted && Number(kv.modRevision) !== at.main) {
       throw new BackendDamaged(`the record of revision ${at.main} has mod revision ${kv.modRevision}`);
     }
     if (kv.version > COUNTER_MAX) {
@@ -143,7 +164,7 @@ export class BackendImport {
     const engine = this.#engine;
     const record = engine.get('keys', kv.key);
     const parent = record === undefined ? undefined : decodeHead(record);
-    const { createRevision, version } = kv;
+    const version = Number(kv.version);
     const lease = at.deleted ? 0n : kv.lease;
     const state = at.deleted
       ? { deleted: true, createRevision: 0, version: 0, lease: 0n }
@@ -151,14 +172,13 @@ export class BackendImport {
     const head = nextHead(parent, this.#last, state);
     engine.put('revisions', revisionKey(at.main, at.sub), encodeChange(head, parent, kv.key, kv.value));
     engine.put('keys', kv.key, encodeHead(head));
-    this.#attach(kv.key, parent, lease);
+    this.#attach(kv.key, parent?.lease ?? 0n, lease);
   }
 
-  #attach(key: Uint8Array, parent: KeyHead | undefined, lease: bigint): void {
-    const before = parent?.lease ?? 0n;
+  #attach(key: Uint8Array, before: bigint, lease: bigint): void {
     if (before === lease) return;
     if (before !== 0n) this.#engine.delete('leaseKeys', attachmentKey(before, key));
-    if (lease !== 0n) this.#engine.put('leaseKeys', attachmentKey(lease, key), NOTHING);
+    if (lease !== 0n) this.#engine.put('leaseKeys', attachmentKey(lease, key), EMPTY_BYTES);
   }
 
   /**
@@ -166,7 +186,7 @@ export class BackendImport {
    * must not delete them.
    */
   #detachOrphans(): void {
-    let from: Uint8Array | undefined = NOTHING;
+    let from: Uint8Array | undefined = EMPTY_BYTES;
     while (from !== undefined) {
       const orphans: Uint8Array[] = [];
       for (const [key] of this.#engine.iterate('leaseKeys', { from })) {
@@ -179,13 +199,86 @@ export class BackendImport {
   }
 
   #lease(value: Uint8Array): void {
-    const lease = parseLease(value);
+    const lease = parse(LeaseSchema, value, 'a lease');
     if (lease.id === 0n) throw new BackendDamaged('a lease without an id');
-    this.#engine.put('leases', idKey(lease.id), encodeLease(lease));
+    const ttlSeconds = safeInteger(lease.ttl, 'a lease');
+    const remainingTtlSeconds = safeInteger(lease.remainingTtl, 'a lease');
+    this.#engine.put('leases', idKey(lease.id), encodeLease({ ttlSeconds, remainingTtlSeconds }));
   }
 
   #meta(name: string, value: Uint8Array): void {
     if (name === 'finishedCompactRev') this.#finished = parseRevisionKey(value).main;
     if (name === 'scheduledCompactRev') this.#scheduled = parseRevisionKey(value).main;
   }
+}
+
+function parse<D extends DescMessage>(schema: D, bytes: Uint8Array, what: string): MessageShape<D> {
+  try {
+    return fromBinary(schema, bytes);
+  } catch (cause) {
+    throw new BackendDamaged(`${what} is damaged: ${(cause as Error).message}`, { cause });
+  }
+}
+
+function safeInteger(value: bigint, what: string): number {
+  if (value > Number.MAX_SAFE_INTEGER) throw new BackendDamaged(`${what} is damaged: a number above 2^53`);
+  return Number(value);
+}
+
+/** The inverse of `etcdRevisionKey`. */
+function parseRevisionKey(key: Uint8Array): Revision & { readonly deleted: boolean } {
+  const deleted = key.length === 18 && key[17] === 't'.charCodeAt(0);
+  if ((key.length !== 17 && !deleted) || key[8] !== '_'.charCodeAt(0)) {
+    throw new BackendDamaged(`"${hex(key)}" is not an etcd revision key`);
+  }
+  const view = new DataView(key.buffer, key.byteOffset, key.byteLength);
+  const main = view.getUint32(0) * 2 ** 32 + view.getUint32(4);
+  const sub = view.getUint32(9) * 2 ** 32 + view.getUint32(13);
+  if (main > Number.MAX_SAFE_INTEGER || sub >= 2 ** 32) {
+    throw new BackendDamaged(`revision "${hex(key)}" is too large`);
+  }
+  return { main, sub, deleted };
+}
+
+function alarmRecordKey(bytes: Uint8Array): Uint8Array {
+  const { memberId, type } = parse(AlarmSchema, bytes, 'an alarm');
+  const alarm = ALARM_TYPES[Number(type)];
+  if (alarm === undefined) throw new BackendDamaged(`an alarm of unknown kind ${type}`);
+  return alarmKey({ memberId, alarm });
+}
+
+/** Converts etcd's bucket `auth` to the global record of table `auth`. */
+function authStateRecord(entries: Iterable<Entry>): Entry | undefined {
+  let enabled = false;
+  let revision = 0;
+  for (const [key, value] of entries) {
+    const name = utf8Text(key);
+    if (name === 'authEnabled') enabled = value[0] === 1;
+    if (name !== 'authRevision') continue;
+    revision = value.length === 8 ? Number(idOfKey(value)) : Number.POSITIVE_INFINITY;
+    if (revision > COUNTER_MAX) throw new BackendDamaged('the revision of authentication is damaged');
+  }
+  return revision === 0 && !enabled ? undefined : [AUTH_META_KEY, encodeAuthMeta({ enabled, revision })];
+}
+
+function userRecord(bytes: Uint8Array): Entry {
+  const user = parse(UserSchema, bytes, 'a user');
+  const name = utf8Text(user.name);
+  if (name === '') throw new BackendDamaged('a user without a name');
+  const hashedPassword = utf8Text(user.password);
+  const noPassword = user.options?.noPassword ?? false;
+  const roles = user.roles.map(utf8Text).sort();
+  return [userKey(name), encodeAuthUser({ name, hashedPassword, noPassword, roles, addedAt: 0 })];
+}
+
+function roleRecord(bytes: Uint8Array): Entry {
+  const role = parse(RoleSchema, bytes, 'a role');
+  const name = utf8Text(role.name);
+  if (name === '') throw new BackendDamaged('a role without a name');
+  const permissions = role.permissions.map(({ type: kind, key, rangeEnd }): Permission => {
+    const type = PERMISSION_TYPES[Number(kind)];
+    if (type === undefined) throw new BackendDamaged(`a permission of unknown kind ${kind}`);
+    return rangeEnd.length === 0 ? { type, key } : { type, key, rangeEnd };
+  });
+  return [roleKey(name), encodeAuthRole({ name, permissions })];
 }

@@ -2,24 +2,36 @@
  * The replicated state as the buckets of etcd's backend file, which its own tools and servers read
  * (docs/internals/etcd-behaviour.md#54-snapshot-stream): records one by one, in the order of the file.
  */
-import { compareBytes, utf8 } from '@muster/base';
-import { authBuckets } from './etcd-auth.ts';
-import { etcdAlarm, etcdKeyValue, etcdLease, etcdRevisionKey } from './mvcc/etcd-records.ts';
-import type { EngineReader, Entry } from './storage/engine.ts';
-import { decodeChange } from './storage/key-records.ts';
-import { revisionMain, revisionSub } from './storage/revision.ts';
+import { create, toBinary } from '@bufbuild/protobuf';
+import { compareBytes, EMPTY_BYTES, prefixEnd, utf8 } from '@muster/base';
+import type { EngineReader, Entry, MemberInfo } from '@muster/kv';
 import {
+  ALARM_TYPES,
+  AUTH_META_KEY,
   alarmOfKey,
+  authKey,
+  decodeAuthMeta,
+  decodeAuthRole,
+  decodeAuthUser,
+  decodeChange,
   decodeLease,
   decodeMember,
+  etcdKeyValue,
+  etcdRevisionKey,
   FIRST_REVISION,
+  idKey,
   idOfKey,
-  type MemberRecord,
+  PERMISSION_TYPES,
   readStoreMeta,
-} from './storage/state-records.ts';
+  revisionMain,
+  revisionSub,
+  roleKey,
+  userKey,
+} from '@muster/kv/storage';
+import { AlarmSchema, LeaseSchema, RoleSchema, UserSchema } from './gen/backend_pb.js';
 
 /** Keys are in ascending order. Empty buckets are included, because etcd expects all of them. */
-export type BackendBucket = { readonly name: string; readonly entries: Iterable<Entry> };
+type BackendBucket = { readonly name: string; readonly entries: Iterable<Entry> };
 
 /** The metadata that the file needs beyond the contents of the tables. */
 export type BackendStamp = {
@@ -32,16 +44,13 @@ export type BackendStamp = {
   readonly storageVersion: string;
 };
 
-const NOTHING = new Uint8Array(0);
-
 /** Returns all buckets sorted by name. If `reader` is a view, reading them may span event-loop turns. */
 export function etcdBuckets(reader: EngineReader, stamp: BackendStamp): readonly BackendBucket[] {
-  const auth = authBuckets(reader);
   return [
     { name: 'alarm', entries: alarms(reader) },
-    { name: 'auth', entries: auth.auth },
-    { name: 'authRoles', entries: auth.roles },
-    { name: 'authUsers', entries: auth.users },
+    { name: 'auth', entries: authState(reader) },
+    { name: 'authRoles', entries: named(reader, roleKey(''), etcdRole) },
+    { name: 'authUsers', entries: named(reader, userKey(''), etcdUser) },
     { name: 'cluster', entries: [[utf8('clusterVersion'), utf8(stamp.clusterVersion)]] },
     { name: 'key', entries: revisions(reader) },
     { name: 'lease', entries: leases(reader) },
@@ -62,20 +71,61 @@ function* revisions(reader: EngineReader): Generator<Entry> {
   // etcd takes the current revision from the newest record, so a revision bumped by a restore needs an empty one.
   const { currentRevision, finishedRevision } = readStoreMeta(reader);
   if (currentRevision > Math.max(FIRST_REVISION, newest, finishedRevision)) {
-    yield [etcdRevisionKey({ main: currentRevision, sub: 0 }), NOTHING];
+    yield [etcdRevisionKey({ main: currentRevision, sub: 0 }), EMPTY_BYTES];
   }
 }
 
 function* leases(reader: EngineReader): Generator<Entry> {
   for (const [key, record] of reader.iterate('leases')) {
-    yield [key, etcdLease({ id: idOfKey(key), ...decodeLease(record) })];
+    const { ttlSeconds, remainingTtlSeconds } = decodeLease(record);
+    const id = BigInt.asIntN(64, idOfKey(key));
+    const lease = create(LeaseSchema, {
+      id,
+      ttl: BigInt(ttlSeconds),
+      remainingTtl: BigInt(remainingTtlSeconds),
+    });
+    yield [key, toBinary(LeaseSchema, lease)];
   }
+}
+
+function authState(reader: EngineReader): Entry[] {
+  const record = reader.get('auth', AUTH_META_KEY);
+  if (record === undefined) return [];
+  const { enabled, revision } = decodeAuthMeta(record);
+  const entries: Entry[] = enabled ? [[utf8('authEnabled'), new Uint8Array([1])]] : [];
+  return [...entries, [utf8('authRevision'), number(revision)]];
+}
+
+/** Converts the users or the roles, whose keys begin with `from`. */
+function* named(reader: EngineReader, from: Uint8Array, convert: typeof etcdUser): Generator<Entry> {
+  for (const [key, record] of reader.iterate('auth', { from, to: prefixEnd(from) })) {
+    const { name } = authKey(key);
+    yield [utf8(name), convert(name, record)];
+  }
+}
+
+function etcdUser(name: string, record: Uint8Array): Uint8Array {
+  const { hashedPassword, roles, noPassword } = decodeAuthUser(name, record);
+  const user = { name: utf8(name), password: utf8(hashedPassword), roles: roles.map(utf8) };
+  return toBinary(UserSchema, create(UserSchema, { ...user, options: { noPassword } }));
+}
+
+function etcdRole(name: string, record: Uint8Array): Uint8Array {
+  const permissions = decodeAuthRole(name, record).permissions.map((permission) => ({
+    ...permission,
+    type: BigInt(PERMISSION_TYPES.indexOf(permission.type)),
+  }));
+  return toBinary(RoleSchema, create(RoleSchema, { name: utf8(name), permissions }));
 }
 
 const REMOVED = utf8('removed');
 
 function alarms(reader: EngineReader): Entry[] {
-  const found = [...reader.iterate('alarms')].map(([key]): Entry => [etcdAlarm(alarmOfKey(key)), NOTHING]);
+  const found = [...reader.iterate('alarms')].map(([key]): Entry => {
+    const { memberId, alarm } = alarmOfKey(key);
+    const type = BigInt(ALARM_TYPES.indexOf(alarm));
+    return [toBinary(AlarmSchema, create(AlarmSchema, { memberId, type })), EMPTY_BYTES];
+  });
   return found.sort((a, b) => compareBytes(a[0], b[0]));
 }
 
@@ -93,7 +143,7 @@ function idName(id: bigint): string {
   return id.toString(16).padStart(16, '0');
 }
 
-function memberJson({ id, peerUrls, name, clientUrls, isLearner }: MemberRecord): string {
+function memberJson({ id, peerUrls, name, clientUrls, isLearner }: MemberInfo): string {
   const parts = [`"id":${id}`, `"peerURLs":${goJson(peerUrls)}`];
   if (isLearner) parts.push('"isLearner":true');
   if (name !== '') parts.push(`"name":${goJson(name)}`);
@@ -136,8 +186,4 @@ function bigJson(value: object): string {
   );
 }
 
-function number(value: number): Uint8Array {
-  const bytes = new Uint8Array(8);
-  new DataView(bytes.buffer).setBigUint64(0, BigInt(value));
-  return bytes;
-}
+const number = (value: number): Uint8Array => idKey(BigInt(value));

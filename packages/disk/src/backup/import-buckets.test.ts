@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { create, toBinary } from '@bufbuild/protobuf';
 import { utf8, utf8Text } from '@muster/base';
-import { BackendImport } from './etcd-import.ts';
-import { BackendDamaged } from './mvcc/etcd-proto.ts';
-import { etcdKeyValue, etcdLease } from './mvcc/etcd-records.ts';
-import { StateMachine } from './state-machine/state-machine.ts';
-import { MemoryEngine } from './storage/memory-engine.ts';
+import { MemoryEngine, StateMachine } from '@muster/kv';
+import { etcdKeyValue } from '@muster/kv/storage';
+import { etcdBuckets } from './export-buckets.ts';
+import { LeaseSchema } from './gen/backend_pb.js';
+import { BackendDamaged, BackendImport } from './import-buckets.ts';
 
 const u64 = (value: bigint): Uint8Array => {
   const bytes = new Uint8Array(8);
@@ -45,7 +46,7 @@ test('keys of leases that are gone are attached to nothing, and stay', () => {
     const lease = (main % 3n) + 5n;
     into.add('key', key, etcdKeyValue({ ...kv, modRevision: Number(main), lease }, false));
   }
-  into.add('lease', u64(6n), etcdLease({ id: 6n, ttlSeconds: 60, remainingTtlSeconds: 0 }));
+  into.add('lease', u64(6n), toBinary(LeaseSchema, create(LeaseSchema, { id: 6n, ttl: 60n })));
   into.finish({ members: [] });
   const attached = [...engine.iterate('leaseKeys')].map(([key]) => utf8Text(key.subarray(8)));
   assert.deepEqual(
@@ -99,4 +100,18 @@ test('a counter that the next write would take beyond 2^53 is damage, since that
   const record = etcdKeyValue({ ...kv, version: Number.MAX_SAFE_INTEGER }, false);
   assert.throws(imported('key', Uint8Array.of(...u64(2n), 0x5f, ...u64(0n)), record), BackendDamaged);
   assert.throws(imported('auth', utf8('authRevision'), u64(2n ** 53n - 1n)), BackendDamaged);
+});
+
+test('a role whose name begins with a byte order mark does not become the role without it', () => {
+  const [from, to] = [new MemoryEngine(), new MemoryEngine()];
+  const machine = new StateMachine(from, { minLeaseTtlSeconds: 1 });
+  machine.apply({ type: 'userAdd', name: 'ann', hashedPassword: '', noPassword: true });
+  machine.apply({ type: 'roleAdd', name: '\ufeffroot' });
+  machine.apply({ type: 'userGrantRole', user: 'ann', role: '\ufeffroot' });
+  const stamp = { index: 3, term: 1, voters: [], learners: [], clusterVersion: '', storageVersion: '' };
+  const into = new BackendImport(to);
+  for (const { name, entries } of etcdBuckets(from, stamp))
+    for (const entry of entries) into.add(name, ...entry);
+  into.finish({ members: [] });
+  assert.deepEqual(new StateMachine(to, { minLeaseTtlSeconds: 1 }).auth.user('ann')?.roles, ['\ufeffroot']);
 });
