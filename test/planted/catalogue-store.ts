@@ -20,7 +20,7 @@ export const STORE: readonly Planted[] = [
       {
         file: TXN,
         find: '    checkTxnPut(store, op.put, () => !deleted.has(binaryString(key)) && store.liveHead(key) !== undefined);\n',
-        replace: '    assert(key.length > 0 && !deleted.has(AFTER_ALL_KEYS), binaryString(key));\n',
+        replace: '    assert(key.length > 0 && deleted !== undefined, binaryString(key));\n',
       },
       {
         file: TXN,

@@ -10,16 +10,15 @@ export {
   checkUser,
 } from './auth/auth-checks.ts';
 export { type AuthStore, ROOT } from './auth/auth-store.ts';
-export type { AuthCommand } from './commands/auth-commands.ts';
+
 export {
-  type Command,
   changesRights,
   decodeCommand,
   encodeCommand,
   publishedMemberOf,
-  type RequestId,
   revokedLease,
-} from './commands/commands.ts';
+} from './commands/command-codec.ts';
+export type { AuthCommand, Command, RequestId } from './commands/commands.ts';
 export {
   type Lease,
   type LeaseCheckpoint,
@@ -57,7 +56,7 @@ export {
   validateRange,
   validateTxnSteps,
 } from './txn/request-validation.ts';
-export { fragmentEvents } from './watch/watch-filter.ts';
+
 export {
   type HistoryQuery,
   type HistorySource,

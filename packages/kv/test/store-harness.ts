@@ -12,7 +12,8 @@ import type {
   RequestOp,
   TxnRequest,
 } from '../src/api/types.ts';
-import { type Command, decodeCommand, encodeCommand } from '../src/commands/commands.ts';
+import { decodeCommand, encodeCommand } from '../src/commands/command-codec.ts';
+import type { Command } from '../src/commands/commands.ts';
 import {
   type ApplyOutcome,
   StateMachine,

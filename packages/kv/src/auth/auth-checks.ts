@@ -3,7 +3,7 @@
  * applied.
  */
 
-import { assertNever, hex, IntegerMap, mark, type Steps, utf8TextOrUndefined } from '@muster/base';
+import { hex, IntegerMap, mark, type Steps, utf8TextOrUndefined } from '@muster/base';
 import { idToHex, KvError } from '@muster/contract';
 import type { Identity, Origin } from '../api/auth-api.ts';
 import type { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from '../api/types.ts';
@@ -79,7 +79,7 @@ export function checkTxn(auth: AuthStore, origin: Origin, leases: LeaseTable, tx
   if (rights !== undefined) requireTxn(rights, leases, txn, new IntegerMap());
 }
 
-/** Throws if the origin is not permitted to run the command. */
+/** Throws if the origin is not permitted to run the command. Any kind that is not listed requires the root role. */
 export function checkCommand(auth: AuthStore, origin: Origin, leases: LeaseTable, command: Command): void {
   if (!auth.enabled || origin === 'internal') return;
   switch (command.type) {
@@ -102,29 +102,8 @@ export function checkCommand(auth: AuthStore, origin: Origin, leases: LeaseTable
     case 'authenticate':
       // The proposing member has verified the password.
       return;
-    case 'memberAdd':
-    case 'memberRemove':
-    case 'memberPromote':
-    case 'compact':
-    case 'alarm':
-    case 'leaseCheckpoint':
-    case 'memberAttributes':
-    case 'memberUpdate':
-    case 'storeEpoch':
-    case 'authEnable':
-    case 'authDisable':
-    case 'userAdd':
-    case 'userDelete':
-    case 'userChangePassword':
-    case 'userGrantRole':
-    case 'userRevokeRole':
-    case 'roleAdd':
-    case 'roleDelete':
-    case 'roleGrantPermission':
-    case 'roleRevokePermission':
-      return checkRoot(auth, origin);
     default:
-      return assertNever(command, 'command');
+      return checkRoot(auth, origin);
   }
 }
 

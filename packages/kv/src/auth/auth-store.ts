@@ -1,7 +1,7 @@
 import { assert, compareBytes, EMPTY_BYTES, mark } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Permission } from '../api/auth-api.ts';
-import type { AuthCommand, AuthCommandType } from '../commands/auth-commands.ts';
+import type { AuthCommand } from '../commands/commands.ts';
 import {
   AUTH_META_KEY,
   type AuthRole,
@@ -26,7 +26,7 @@ export const ROOT = 'root';
 const FIRST_AUTH_REVISION = 1;
 
 export type AuthResult =
-  | { readonly type: Exclude<AuthCommandType, 'authenticate'> }
+  | { readonly type: Exclude<AuthCommand['type'], 'authenticate'> }
   /** The client's token: `<random half>.<log index>`. */
   | { readonly type: 'authenticate'; readonly token: string };
 

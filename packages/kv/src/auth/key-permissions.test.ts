@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '@muster/base';
 import type { Permission } from '../api/auth-api.ts';
-import type { AuthCommand } from '../commands/auth-commands.ts';
+import type { AuthCommand } from '../commands/commands.ts';
 import { IntervalSet } from '../intervals/interval-set.ts';
 import { MemoryEngine } from '../storage/memory-engine.ts';
 import { AuthStore } from './auth-store.ts';

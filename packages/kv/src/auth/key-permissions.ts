@@ -1,7 +1,7 @@
 import { binaryString, fromBinaryString } from '@muster/base';
 import type { Permission } from '../api/auth-api.ts';
-import { IntervalSet } from '../intervals/interval-set.ts';
-import { OPEN_END, watchRange } from '../watch/watch-filter.ts';
+import { AFTER_ALL_KEYS, IntervalSet } from '../intervals/interval-set.ts';
+import { watchRange } from '../watch/watch-filter.ts';
 
 /** What one user may do with keys. */
 export interface KeyRights {
@@ -75,7 +75,7 @@ export class GrantedRights implements KeyRights {
 
   nextUnwritable(key: Uint8Array): Uint8Array | undefined {
     const gap = nextGap(this.#write, binaryString(key));
-    return gap === OPEN_END ? undefined : fromBinaryString(gap);
+    return gap === AFTER_ALL_KEYS ? undefined : fromBinaryString(gap);
   }
 }
 

@@ -78,12 +78,8 @@ function fieldBytes({ length }: Uint8Array): number {
 }
 
 function writeLists(writer: ByteWriter, { compare, success, failure }: TxnRequest): void {
-  writer.varint(compare.length);
-  for (const each of compare) writeCompare(writer, each);
-  for (const ops of [success, failure]) {
-    writer.varint(ops.length);
-    for (const op of ops) writeOp(writer, op);
-  }
+  writer.list(compare, (each) => writeCompare(writer, each));
+  for (const ops of [success, failure]) writer.list(ops, (op) => writeOp(writer, op));
 }
 
 export function readTxn(reader: ByteReader): TxnRequest {
@@ -103,7 +99,7 @@ function writeOp(writer: ByteWriter, op: RequestOp): void {
 }
 
 function readOp(reader: ByteReader): RequestOp {
-  const type = OPS[reader.u8()];
+  const type = readOneOf(reader, OPS);
   switch (type) {
     case 'range':
       return { type, range: readRange(reader) };
@@ -115,8 +111,6 @@ function readOp(reader: ByteReader): RequestOp {
       return { type, txn: readTxn(reader) };
     case 'none':
       return { type };
-    default:
-      throw reader.malformed('an operation of unknown kind');
   }
 }
 
@@ -219,8 +213,8 @@ function readRange(reader: ByteReader): RangeRequest {
   const bits = reader.varint();
   const range: Writable<RangeRequest> = { key: reader.bytes() };
   if (bits & 1) range.rangeEnd = reader.bytes();
-  if (bits & 2) range.sortOrder = wordAt(reader, ORDERS);
-  if (bits & 4) range.sortTarget = wordAt(reader, SORTS);
+  if (bits & 2) range.sortOrder = readOneOf(reader, ORDERS);
+  if (bits & 4) range.sortTarget = readOneOf(reader, SORTS);
   NUMBERS.forEach((name, i) => {
     if (bits & (8 << i)) range[name] = reader.signedVarint();
   });
@@ -230,10 +224,11 @@ function readRange(reader: ByteReader): RangeRequest {
   return range;
 }
 
-function wordAt<T>(reader: ByteReader, words: readonly T[]): T {
-  const word = words[reader.u8()];
-  if (word === undefined) throw reader.malformed('a sort of unknown kind');
-  return word;
+/** Reads one byte, which is a position in `values`. */
+export function readOneOf<T>(reader: ByteReader, values: readonly (T | undefined)[]): T {
+  const value = values[reader.u8()];
+  if (value === undefined) throw reader.malformed('a value of unknown kind');
+  return value;
 }
 
 type Writable<T> = { -readonly [K in keyof T]: T[K] };

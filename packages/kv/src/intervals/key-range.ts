@@ -1,4 +1,5 @@
-import { compareBytes, EMPTY_BYTES } from '@muster/base';
+import { binaryString, compareBytes, EMPTY_BYTES, fromBinaryString } from '@muster/base';
+import { AFTER_ALL_KEYS } from './interval-set.ts';
 
 /**
  * etcd's way to name keys: no `rangeEnd` is the one key, a single zero byte is "to the end of the keyspace", anything
@@ -6,9 +7,11 @@ import { compareBytes, EMPTY_BYTES } from '@muster/base';
  */
 export type KeyRange =
   | { readonly kind: 'single'; readonly key: Uint8Array }
-  /** `to` absent is to the end. */
-  | { readonly kind: 'interval'; readonly from: Uint8Array; readonly to?: Uint8Array }
+  | KeyInterval
   | { readonly kind: 'empty' };
+
+/** `to` absent is to the end. */
+export type KeyInterval = { readonly kind: 'interval'; readonly from: Uint8Array; readonly to?: Uint8Array };
 
 export function keyRange(key: Uint8Array, rangeEnd: Uint8Array = EMPTY_BYTES): KeyRange {
   if (rangeEnd.length === 0) return { kind: 'single', key };
@@ -35,4 +38,17 @@ export function keyAfter(key: Uint8Array): Uint8Array {
   const after = new Uint8Array(key.length + 1);
   after.set(key);
   return after;
+}
+
+/** The bounds of a range as binary strings, as an `IntervalSet` takes them. */
+export function boundsOf(range: Exclude<KeyRange, { kind: 'empty' }>): [start: string, end: string] {
+  const start = binaryString(range.kind === 'single' ? range.key : range.from);
+  if (range.kind === 'single') return [start, `${start}\0`];
+  return [start, range.to === undefined ? AFTER_ALL_KEYS : binaryString(range.to)];
+}
+
+/** The inverse of `boundsOf`. */
+export function intervalBetween(start: string, end: string): KeyInterval {
+  const rest = { kind: 'interval', from: fromBinaryString(start) } as const;
+  return end === AFTER_ALL_KEYS ? rest : { ...rest, to: fromBinaryString(end) };
 }

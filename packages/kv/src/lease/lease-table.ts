@@ -1,4 +1,4 @@
-import { assert, IntegerMap, mark, prefixEnd, runSteps, type Steps } from '@muster/base';
+import { assert, EMPTY_BYTES, IntegerMap, mark, prefixEnd, runSteps, type Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { keyAfter } from '../intervals/key-range.ts';
 import type { Bounds, Engine } from '../storage/engine.ts';
@@ -10,7 +10,6 @@ import {
   ID_BYTES,
   idKey,
   idOfKey,
-  type LeaseRecord,
 } from '../storage/state-records.ts';
 import { weightOf } from '../storage/work-meter.ts';
 
@@ -23,7 +22,6 @@ const STEP_KEYS = 256;
 const STEP_LEASES = 1024;
 /** Roughly the memory of one lease id in a list and in the response. */
 const LISTED_BYTES = 32;
-const NOTHING = new Uint8Array(0);
 /** The size of a lease is remembered if it has this many keys or their weight. Fewer are quickly counted again. */
 const REMEMBERED_KEYS = 8;
 /** Deleting a key costs at least as much as storing this many bytes of it again. */
@@ -278,7 +276,7 @@ export class LeaseTable {
   }
 
   attach(id: bigint, key: Uint8Array): void {
-    this.#engine.put('leaseKeys', attachmentKey(id, key), NOTHING);
+    this.#engine.put('leaseKeys', attachmentKey(id, key), EMPTY_BYTES);
     this.#resize(id, deletionBytesOf(key));
   }
 
@@ -293,8 +291,7 @@ export class LeaseTable {
   }
 
   #store(lease: Lease): Lease {
-    const record: LeaseRecord = lease;
-    this.#engine.put('leases', idKey(lease.id), encodeLease(record));
+    this.#engine.put('leases', idKey(lease.id), encodeLease(lease));
     this.#leases.set(lease.id, lease);
     return lease;
   }

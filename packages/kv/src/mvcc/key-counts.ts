@@ -1,13 +1,11 @@
 /** Counts the keys of large ranges without visiting every key each time. */
 import { compareBytes, equalBytes, mark, type Steps } from '@muster/base';
-import { type KeyRange, keyAfter, rangeContains } from '../intervals/key-range.ts';
+import { type KeyInterval, keyAfter, rangeContains } from '../intervals/key-range.ts';
 import type { EngineReader, Entry } from '../storage/engine.ts';
 import { decodeChange, isDeletion } from '../storage/key-records.ts';
 import { revisionKey, revisionMain } from '../storage/revision.ts';
 import { weightOf } from '../storage/work-meter.ts';
 import type { MvccStore } from './mvcc-store.ts';
-
-type Interval = Extract<KeyRange, { kind: 'interval' }>;
 
 /** Enough for twenty million keys. A stretch takes a few hundred bytes. */
 const STRETCHES_MAX = 100_000;
@@ -66,7 +64,7 @@ export class KeyCounts {
    * Returns the number of live keys in a range, or 'too long' if the range needs a plain scan. A call takes a
    * millisecond or two. If too many stretches are missing for that, it caches some and returns the key after them.
    */
-  count(engine: EngineReader, { from, to }: Interval): number | 'too long' | Uint8Array {
+  count(engine: EngineReader, { from, to }: KeyInterval): number | 'too long' | Uint8Array {
     let looks = 0;
     let sum = 0;
     let next = this.#indexOf(from);
@@ -140,7 +138,11 @@ export class KeyCounts {
  * Counts the live keys of a range at `revision`, which the caller holds. Returns `undefined` if so much has changed
  * since then, or the keys are so long, that a plain scan is better.
  */
-export function* countKeys(store: MvccStore, range: Interval, revision: number): Steps<number | undefined> {
+export function* countKeys(
+  store: MvccStore,
+  range: KeyInterval,
+  revision: number,
+): Steps<number | undefined> {
   const { keyCounts, engine } = store;
   const { clears } = keyCounts;
   for (let pass = 0; pass < PASSES_MAX; pass++) {
@@ -160,7 +162,7 @@ export function* countKeys(store: MvccStore, range: Interval, revision: number):
 /** Turns the count of the current revision into that of `revision`, unless a scan of the range is less work. */
 function* countBefore(
   { engine, meter, currentRevision }: MvccStore,
-  range: Interval,
+  range: KeyInterval,
   current: number,
   revision: number,
 ): Steps<number | undefined> {

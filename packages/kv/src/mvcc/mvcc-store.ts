@@ -1,4 +1,4 @@
-import { assert, mark, type Steps } from '@muster/base';
+import { assert, EMPTY_BYTES, mark, type Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Event, KeyValue } from '../api/types.ts';
 import type { LeaseTable } from '../lease/lease-table.ts';
@@ -22,8 +22,6 @@ import type { Audience } from './change-listener.ts';
 import { HeldRevisions } from './held-revisions.ts';
 import { KeyCounts } from './key-counts.ts';
 import { StoreCounters } from './store-counters.ts';
-
-const NO_VALUE = new Uint8Array(0);
 
 /** While nobody watches, a revision with more changes keeps no events. They can be read from history if needed. */
 const UNWATCHED_EVENTS_MAX = 1000;
@@ -275,7 +273,7 @@ export class RevisionWriter {
   /** Writes a tombstone over a live head. Returns the value just before, when `wantBefore`. */
   delete(key: Uint8Array, head: KeyHead, wantBefore: boolean): KeyValue | undefined {
     assert(!head.deleted, () => `deleting a key that is deleted since ${head.main}`);
-    const before = this.#write('delete', key, NO_VALUE, TOMBSTONE, head, wantBefore);
+    const before = this.#write('delete', key, EMPTY_BYTES, TOMBSTONE, head, wantBefore);
     if (head.lease !== 0n) this.#store.leases.detach(head.lease, key);
     return before;
   }

@@ -1,6 +1,6 @@
-import { compareBytes, notePayloadBytes, runSteps, Sorter, type Steps } from '@muster/base';
+import { compareBytes, EMPTY_BYTES, notePayloadBytes, runSteps, Sorter, type Steps } from '@muster/base';
 import type { KeyValue, RangeRequest, RangeResult, SortTarget } from '../api/types.ts';
-import { type KeyRange, keyAfter, keyRange } from '../intervals/key-range.ts';
+import { type KeyInterval, keyAfter, keyRange } from '../intervals/key-range.ts';
 import type { Entry } from '../storage/engine.ts';
 import { decodeHead, isDeletion, type KeyHead, mainOfRecord } from '../storage/key-records.ts';
 import { Gathered, PAIR_BYTES } from '../storage/read-memory.ts';
@@ -8,7 +8,6 @@ import type { WorkMeter } from '../storage/work-meter.ts';
 import { countKeys } from './key-counts.ts';
 import { ALL_CHANGES, type MvccStore } from './mvcc-store.ts';
 
-const NO_VALUE = new Uint8Array(0);
 /** The weight of a key that has changed since the read's revision, because its history must be walked. */
 const WEIGHT_OF_HISTORY = 16;
 
@@ -17,8 +16,6 @@ const FOUND_BYTES = 300;
 
 /** After this many steps of counting key by key, the cached counts take over. */
 const COUNTED_SINGLY = 4;
-
-type Interval = Extract<KeyRange, { kind: 'interval' }>;
 
 /** A matching key. `kv` is set only if its value has had to be read already. */
 type Found = {
@@ -94,10 +91,10 @@ export function* rangeSteps(
 }
 
 /** Scans an interval, and switches to cached counts once only a long count remains. */
-function* scanInterval(store: MvccStore, range: Interval, scan: Scan): Steps<void> {
+function* scanInterval(store: MvccStore, range: KeyInterval, scan: Scan): Steps<void> {
   const take: TakeHead = (key, record) => scan.take(key, record);
   let left = COUNTED_SINGLY * store.readStepWeight;
-  let rest: Interval | undefined;
+  let rest: KeyInterval | undefined;
   const takeSome: TakeHead = (key, record) => {
     if (!scan.onlyCounts || left-- > 0) return take(key, record);
     rest = scan.descends ? { ...range, to: keyAfter(key) } : { ...range, from: key };
@@ -114,9 +111,14 @@ function* scanInterval(store: MvccStore, range: Interval, scan: Scan): Steps<voi
 type TakeHead = (key: Uint8Array, record: Uint8Array) => number | undefined;
 
 /** An engine iterator must not outlive its event-loop turn, so each step starts a new one after the last key. */
-export function* eachHead(store: MvccStore, range: Interval, take: TakeHead, reverse = false): Steps<void> {
+export function* eachHead(
+  store: MvccStore,
+  range: KeyInterval,
+  take: TakeHead,
+  reverse = false,
+): Steps<void> {
   for (let rest = range; ; yield) {
-    const last = headsStep(headsIn(store, rest, reverse), take, store.meter);
+    const last = headsStep(store.engine.iterate('keys', { ...rest, reverse }), take, store.meter);
     if (last === undefined) return;
     rest = reverse ? { ...range, to: last } : { ...range, from: keyAfter(last) };
   }
@@ -131,17 +133,6 @@ function headsStep(heads: Iterable<Entry>, take: TakeHead, meter: WorkMeter): Ui
     if (meter.spend(weight)) return key;
   }
   return undefined;
-}
-
-/** The records of table `keys` in a range that is not a single key. */
-function headsIn(
-  store: MvccStore,
-  range: Exclude<KeyRange, { kind: 'single' }>,
-  reverse = false,
-): Iterable<Entry> {
-  if (range.kind === 'empty') return [];
-  const { from, to } = range;
-  return store.engine.iterate('keys', to === undefined ? { from, reverse } : { from, to, reverse });
 }
 
 function limitOf({ limit }: RangeRequest): number {
@@ -323,7 +314,7 @@ function toKeyValue(store: MvccStore, found: Found, keysOnly: boolean): KeyValue
   if (!keysOnly) return found.kv ?? store.valueOf(found.head);
   const { key, head, kv } = found;
   // The key of `kv` is a view of its record, and would keep the value in memory.
-  if (kv !== undefined) return { ...kv, key, value: NO_VALUE };
+  if (kv !== undefined) return { ...kv, key, value: EMPTY_BYTES };
   const { createRevision, version, lease } = head;
-  return { key, value: NO_VALUE, createRevision, modRevision: head.main, version, lease };
+  return { key, value: EMPTY_BYTES, createRevision, modRevision: head.main, version, lease };
 }

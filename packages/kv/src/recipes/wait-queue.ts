@@ -206,7 +206,7 @@ export class Queue {
         {
           compare: [createdAt(key, 0)],
           success: [
-            { type: 'put', put: { key, value: value ?? NO_VALUE, lease: id } },
+            { type: 'put', put: { key, value: value ?? EMPTY_BYTES, lease: id } },
             last ? readOneOr(last, owner) : owner,
           ],
           failure: [read({ key }), owner],
@@ -280,7 +280,7 @@ export class Queue {
     if (this.#held.get(standing.id) === createRevision) return;
     const rewrite: RequestOp = {
       type: 'put',
-      put: { key, value: NO_VALUE, ignoreValue: true, ignoreLease: true },
+      put: { key, value: EMPTY_BYTES, ignoreValue: true, ignoreLease: true },
     };
     const once: RequestOp = {
       type: 'txn',
@@ -469,5 +469,3 @@ export class Queue {
 function housekeeping(options: CallOptions): CallOptions {
   return { ...patiently(options), internal: true };
 }
-
-const NO_VALUE = EMPTY_BYTES;

@@ -1,7 +1,7 @@
 import { assertNever, mark, type Steps } from '@muster/base';
 import type { Alarm, DeleteRangeResult, Event, MemberInfo, PutResult, TxnResult } from '../api/types.ts';
 import type { AuthResult, AuthStore } from '../auth/auth-store.ts';
-import { isAuthCommand } from '../commands/auth-commands.ts';
+import { isAuthCommand } from '../commands/command-codec.ts';
 import type { Command } from '../commands/commands.ts';
 import { tellAudience } from '../mvcc/change-listener.ts';
 import { type MvccStore, RevisionWriter } from '../mvcc/mvcc-store.ts';

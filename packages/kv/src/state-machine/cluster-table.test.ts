@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { expectMarks } from '@muster/base';
 import { KvError } from '@muster/contract';
-import { decodeCommand, encodeCommand } from '../commands/commands.ts';
+import { decodeCommand, encodeCommand } from '../commands/command-codec.ts';
 import { MemoryEngine } from '../storage/memory-engine.ts';
 import { ClusterTable, type MemberChange } from './cluster-table.ts';
 

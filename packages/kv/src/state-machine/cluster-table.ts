@@ -1,4 +1,4 @@
-import { assertNever, mark } from '@muster/base';
+import { assertNever, EMPTY_BYTES, mark } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Alarm, AlarmType, MemberInfo } from '../api/types.ts';
 import type { Command } from '../commands/commands.ts';
@@ -20,7 +20,6 @@ export type MemberChange = Extract<
 
 /** Every configuration must fit into a member's record of its log position, which has room for 124 ids. */
 const MEMBERS_MAX = 100;
-const NOTHING = new Uint8Array(0);
 
 /** The members and the alarms of the cluster: small, in memory, and in their tables. */
 export class ClusterTable {
@@ -34,7 +33,7 @@ export class ClusterTable {
       const id = idOfKey(key);
       this.#members.set(id, decodeMember(id, record));
     }
-    this.#alarms = [...engine.iterate('alarms')].map(([key]) => alarmOfKey(key));
+    this.#reloadAlarms();
   }
 
   /** Ascending by id. */
@@ -149,7 +148,7 @@ export class ClusterTable {
   }
 
   activate(alarm: Alarm): void {
-    this.#engine.put('alarms', alarmKey(alarm), NOTHING);
+    this.#engine.put('alarms', alarmKey(alarm), EMPTY_BYTES);
     this.#reloadAlarms();
   }
 

@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import { Prng, runSteps, type Steps, utf8 } from '@muster/base';
 import type { Origin } from '../api/auth-api.ts';
 import type { PutRequest, RequestOp } from '../api/types.ts';
+import { decodeCommand, encodeCommand } from '../commands/command-codec.ts';
 import type { Command } from '../commands/commands.ts';
-import { decodeCommand, encodeCommand } from '../commands/commands.ts';
 import { MemoryEngine } from '../storage/memory-engine.ts';
 import { type ApplyOutcome, StateMachine, type StateMachineOptions } from './state-machine.ts';
 

@@ -12,7 +12,8 @@ import {
   txnRequest,
 } from '../../test/store-harness.ts';
 import type { AlarmType } from '../api/types.ts';
-import { type Command, decodeCommand, encodeCommand } from '../commands/commands.ts';
+import { decodeCommand, encodeCommand } from '../commands/command-codec.ts';
+import type { Command } from '../commands/commands.ts';
 
 const answer = (h: Harness, command: Command): string => {
   const outcome = h.apply(command);

@@ -36,7 +36,7 @@ import { type LateRead, readLate } from '../txn/deferred-reads.ts';
 import { DELETE_BYTES_MAX } from '../txn/delete-limit.ts';
 import { tryTxn } from '../txn/dry-run.ts';
 import { keptBytesOf } from '../txn/ignore-value-quota.ts';
-import { alarmRefusal, commandCost, isReadOnlyTxn, isSerializableTxn } from '../txn/preconditions.ts';
+import { alarmRefusal, commandCost, isReadOnlyTxn } from '../txn/preconditions.ts';
 import { readTxnSteps } from '../txn/read-txn.ts';
 
 import { Applier, type ApplyResult } from './applier.ts';
@@ -315,14 +315,6 @@ export class StateMachine {
   /** Runs a read-only transaction at once. Throws `COMPACTED` or `FUTURE_REVISION`. */
   readTxn(request: TxnRequest): TxnResult {
     return runSteps(this.readTxnSteps(request));
-  }
-
-  isReadOnlyTxn(request: TxnRequest): boolean {
-    return isReadOnlyTxn(request);
-  }
-
-  isSerializableTxn(request: TxnRequest): boolean {
-    return isSerializableTxn(request);
   }
 
   /**

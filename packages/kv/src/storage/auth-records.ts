@@ -1,8 +1,9 @@
 /** Records of table `auth`. The key is `m` for global state, `u<name>` for a user and `r<name>` for a role. */
-import { ByteReader, ByteWriter, utf8, utf8Text } from '@muster/base';
-import type { Permission, PermissionType } from '../api/auth-api.ts';
 
-const FORMAT = 1;
+import { type ByteReader, ByteWriter, utf8, utf8Text } from '@muster/base';
+import type { Permission, PermissionType } from '../api/auth-api.ts';
+import { FORMAT, openRecord } from './state-records.ts';
+
 const NO_PASSWORD = 1;
 const HAS_ADDED_AT = 2;
 const HAS_RANGE_END = 0x80;
@@ -51,13 +52,6 @@ export function authKey(key: Uint8Array): { readonly kind: 'meta' | 'user' | 'ro
   return { kind: key[0] === ROLE ? 'role' : 'meta', name };
 }
 
-function open(bytes: Uint8Array, what: string): ByteReader {
-  const reader = new ByteReader(bytes);
-  const format = reader.u8();
-  if (format !== FORMAT) throw new Error(`${what} has format ${format}; this version reads format ${FORMAT}`);
-  return reader;
-}
-
 export function encodeAuthMeta({ enabled, revision }: AuthMeta): Uint8Array {
   writer.u8(FORMAT);
   writer.u8(enabled ? 1 : 0);
@@ -66,7 +60,7 @@ export function encodeAuthMeta({ enabled, revision }: AuthMeta): Uint8Array {
 }
 
 export function decodeAuthMeta(bytes: Uint8Array): AuthMeta {
-  const reader = open(bytes, 'the authentication record');
+  const reader = openRecord(bytes, 'the authentication record');
   const enabled = reader.u8() === 1;
   return { enabled, revision: reader.varint() };
 }
@@ -75,14 +69,13 @@ export function encodeAuthUser(user: AuthUser): Uint8Array {
   writer.u8(FORMAT);
   writer.u8((user.noPassword ? NO_PASSWORD : 0) | (user.addedAt === 0 ? 0 : HAS_ADDED_AT));
   writer.text(user.hashedPassword);
-  writer.varint(user.roles.length);
-  for (const role of user.roles) writer.text(role);
+  writer.list(user.roles, (role) => writer.text(role));
   if (user.addedAt !== 0) writer.varint(user.addedAt);
   return writer.take();
 }
 
 export function decodeAuthUser(name: string, bytes: Uint8Array): AuthUser {
-  const reader = open(bytes, `the record of a user`);
+  const reader = openRecord(bytes, `the record of a user`);
   const flags = reader.u8();
   const hashedPassword = reader.text();
   const roles = reader.list(() => reader.text());
@@ -92,13 +85,12 @@ export function decodeAuthUser(name: string, bytes: Uint8Array): AuthUser {
 
 export function encodeAuthRole(role: AuthRole): Uint8Array {
   writer.u8(FORMAT);
-  writer.varint(role.permissions.length);
-  for (const permission of role.permissions) writePermission(writer, permission);
+  writer.list(role.permissions, (permission) => writePermission(writer, permission));
   return writer.take();
 }
 
 export function decodeAuthRole(name: string, bytes: Uint8Array): AuthRole {
-  const reader = open(bytes, 'the record of a role');
+  const reader = openRecord(bytes, 'the record of a role');
   return { name, permissions: reader.list(() => readPermission(reader)) };
 }
 

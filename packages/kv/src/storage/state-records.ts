@@ -8,7 +8,8 @@ import { type Revision, revisionKey, revisionMain, revisionSub } from './revisio
 export const FIRST_REVISION = 1;
 export const NEVER_COMPACTED = -1;
 
-const FORMAT = 1;
+/** The first byte of each record. */
+export const FORMAT = 1;
 const LEARNER = 1;
 const REMOVED = 2;
 const HAS_COMPACTION = 1;
@@ -46,7 +47,7 @@ export type StoreMeta = {
 
 const writer = new ByteWriter();
 
-function open(bytes: Uint8Array, what: string): ByteReader {
+export function openRecord(bytes: Uint8Array, what: string): ByteReader {
   const reader = new ByteReader(bytes);
   const format = reader.u8();
   if (format !== FORMAT) throw new Error(`${what} has format ${format}; this version reads format ${FORMAT}`);
@@ -68,7 +69,7 @@ export function encodeStoreMeta(meta: StoreMeta): Uint8Array {
 }
 
 function decodeStoreMeta(bytes: Uint8Array): StoreMeta {
-  const reader = open(bytes, 'the store record');
+  const reader = openRecord(bytes, 'the store record');
   const currentRevision = reader.varint();
   const compactRevision = reader.signedVarint();
   const finishedRevision = reader.signedVarint();
@@ -120,7 +121,7 @@ export function attachmentKey(id: bigint, key: Uint8Array): Uint8Array {
   return out;
 }
 
-export type LeaseRecord = {
+type LeaseRecord = {
   readonly ttlSeconds: number;
   readonly remainingTtlSeconds: number;
   readonly incarnation?: number;
@@ -135,7 +136,7 @@ export function encodeLease(lease: LeaseRecord): Uint8Array {
 }
 
 export function decodeLease(bytes: Uint8Array): LeaseRecord {
-  const reader = open(bytes, 'a lease record');
+  const reader = openRecord(bytes, 'a lease record');
   const ttlSeconds = reader.varint();
   return {
     ttlSeconds,
@@ -151,15 +152,12 @@ export function encodeMember(member: MemberRecord): Uint8Array {
   writer.u8(FORMAT);
   writer.u8((member.isLearner ? LEARNER : 0) | (member.removed ? REMOVED : 0));
   writer.text(member.name);
-  for (const urls of [member.peerUrls, member.clientUrls]) {
-    writer.varint(urls.length);
-    for (const url of urls) writer.text(url);
-  }
+  for (const urls of [member.peerUrls, member.clientUrls]) writer.list(urls, (url) => writer.text(url));
   return writer.take();
 }
 
 export function decodeMember(id: bigint, bytes: Uint8Array): MemberRecord {
-  const reader = open(bytes, 'a member record');
+  const reader = openRecord(bytes, 'a member record');
   const flags = reader.u8();
   const name = reader.text();
   const peerUrls = reader.list(() => reader.text());

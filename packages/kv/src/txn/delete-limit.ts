@@ -4,11 +4,11 @@
  * when they are attached. The checks run at apply, where a race cannot get past them, and count only live keys, which
  * are the same on every member.
  */
-import { binaryString, fromBinaryString, IntegerMap, mark, type Steps } from '@muster/base';
+import { binaryString, IntegerMap, mark, type Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { DeleteRangeRequest, PutRequest } from '../api/types.ts';
-import { AFTER_ALL_KEYS, IntervalSet } from '../intervals/interval-set.ts';
-import { keyRange } from '../intervals/key-range.ts';
+import { IntervalSet } from '../intervals/interval-set.ts';
+import { boundsOf, intervalBetween, keyRange } from '../intervals/key-range.ts';
 import { deletionBytesOf } from '../lease/lease-table.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
 import { eachHead } from '../mvcc/range.ts';
@@ -49,7 +49,7 @@ export class DeleteLimit {
   *deleteRange({ key, rangeEnd }: DeleteRangeRequest): Steps<void> {
     const range = keyRange(key, rangeEnd);
     if (range.kind !== 'interval') return;
-    const [start, end] = [binaryString(range.from), range.to ? binaryString(range.to) : AFTER_ALL_KEYS];
+    const [start, end] = boundsOf(range);
     for (const [from, to] of this.#counted.gaps(start, end)) {
       if (this.#store.meter.spend()) yield;
       yield* this.#count(from, to);
@@ -68,8 +68,7 @@ export class DeleteLimit {
       firstDeleted = undefined;
       deletedWeight = 0;
     };
-    const rest = { kind: 'interval', from: fromBinaryString(from) } as const;
-    const range = to === AFTER_ALL_KEYS ? rest : { ...rest, to: fromBinaryString(to) };
+    const range = intervalBetween(from, to);
     yield* eachHead(this.#store, range, (key, record) => {
       if (isDeletion(record)) {
         firstDeleted ??= key;

@@ -1,6 +1,6 @@
-import { binaryString, fromBinaryString, type Steps } from '@muster/base';
-import { AFTER_ALL_KEYS, IntervalSet } from '../intervals/interval-set.ts';
-import type { KeyRange } from '../intervals/key-range.ts';
+import { binaryString, type Steps } from '@muster/base';
+import { IntervalSet } from '../intervals/interval-set.ts';
+import { boundsOf, intervalBetween, type KeyInterval } from '../intervals/key-range.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
 import { eachHead } from '../mvcc/range.ts';
 import { decodeHead, isDeletion, type KeyHead } from '../storage/key-records.ts';
@@ -32,9 +32,9 @@ export class LiveScan {
     this.#store = store;
   }
 
-  *each({ from, to }: Extract<KeyRange, { kind: 'interval' }>, take: TakeLive): Steps<void> {
-    const end = to === undefined ? AFTER_ALL_KEYS : binaryString(to);
-    let gap = this.#vacant.firstGap(binaryString(from), end);
+  *each(range: KeyInterval, take: TakeLive): Steps<void> {
+    const [start, end] = boundsOf(range);
+    let gap = this.#vacant.firstGap(start, end);
     while (gap !== undefined && (yield* this.#scan(gap[0], gap[1], take))) {
       if (this.#store.meter.spend()) yield;
       gap = this.#vacant.firstGap(gap[1], end);
@@ -47,8 +47,7 @@ export class LiveScan {
     let deletedWeight = 0;
     let goesOn = true;
     const stretchStart = () => (lastLive === undefined ? from : `${binaryString(lastLive)}\0`);
-    const rest = { kind: 'interval', from: fromBinaryString(from) } as const;
-    const range = to === AFTER_ALL_KEYS ? rest : { ...rest, to: fromBinaryString(to) };
+    const range = intervalBetween(from, to);
     yield* eachHead(this.#store, range, (key, record) => {
       if (isDeletion(record)) {
         deletedWeight += weightOf(key.length);

@@ -1,4 +1,4 @@
-import { assert, binaryString, compareBytes, fromBinaryString, mark, type Steps } from '@muster/base';
+import { assert, binaryString, compareBytes, EMPTY_BYTES, mark, type Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type {
   Compare,
@@ -14,8 +14,8 @@ import type {
   TxnRequest,
   TxnResult,
 } from '../api/types.ts';
-import { AFTER_ALL_KEYS, IntervalSet } from '../intervals/interval-set.ts';
-import { type KeyRange, keyRange } from '../intervals/key-range.ts';
+import { IntervalSet } from '../intervals/interval-set.ts';
+import { boundsOf, intervalBetween, keyRange } from '../intervals/key-range.ts';
 import { type MvccStore, type RevisionWriter, SHORT_VALUE_READS_MAX } from '../mvcc/mvcc-store.ts';
 import { eachHead } from '../mvcc/range.ts';
 import { decodeHead, isDeletion, type KeyHead } from '../storage/key-records.ts';
@@ -25,7 +25,6 @@ import { checkKept, keptBy } from './ignore-value-quota.ts';
 import { LiveScan } from './live-key-scan.ts';
 import { checkTxnPut } from './preconditions.ts';
 
-const NO_VALUE = new Uint8Array(0);
 /** A transaction with more operations than this, at all depths together, counts as long. */
 const SHORT_OPS_MAX = 128;
 /**
@@ -116,16 +115,10 @@ function checkedOp(
     const { key } = op.put;
     checkTxnPut(store, op.put, () => !deleted.has(binaryString(key)) && store.liveHead(key) !== undefined);
   } else if (op.type === 'deleteRange') {
-    addDeleted(deleted, keyRange(op.deleteRange.key, op.deleteRange.rangeEnd));
+    const range = keyRange(op.deleteRange.key, op.deleteRange.rangeEnd);
+    if (range.kind !== 'empty') deleted.add(...boundsOf(range));
   }
   return op;
-}
-
-function addDeleted(deleted: IntervalSet, range: KeyRange): void {
-  if (range.kind === 'empty') return;
-  const from = binaryString(range.kind === 'single' ? range.key : range.from);
-  if (range.kind === 'single') deleted.add(from, `${from}\0`);
-  else deleted.add(from, range.to === undefined ? AFTER_ALL_KEYS : binaryString(range.to));
 }
 
 function checkRanges(store: MvccStore, { ops }: PlannedTxn): void {
@@ -183,7 +176,7 @@ export function holdsFor(
   switch (target) {
     case 'value': {
       if (head === undefined) return false;
-      const bytes = operand?.kind === 'value' ? operand.bytes : NO_VALUE;
+      const bytes = operand?.kind === 'value' ? operand.bytes : EMPTY_BYTES;
       const { value } = store.valueOf(head);
       if (looked) addBytes(looked, value.length);
       return satisfies(result, compareBytes(value, bytes));
@@ -304,7 +297,7 @@ function executeTxnPut(
 export function executePut(store: MvccStore, writer: RevisionWriter, put: PutRequest): PutResult {
   const { key, prevKv = false } = put;
   const head = store.head(key);
-  let value = put.value ?? NO_VALUE;
+  let value = put.value ?? EMPTY_BYTES;
   let lease = put.lease ?? 0n;
   if (put.ignoreValue || put.ignoreLease) {
     assert(head !== undefined && !head.deleted, 'a put that keeps value or lease was not checked');
@@ -350,11 +343,10 @@ export function* executeDeleteRange(
       }
       doomed = [];
     }
-    const [start, end] = [binaryString(range.from), range.to ? binaryString(range.to) : AFTER_ALL_KEYS];
+    const [start, end] = boundsOf(range);
     for (const [from, to] of deleted.gaps(start, end)) {
       if (writer.shouldPause()) yield* writer.pause();
-      const rest = { kind: 'interval', from: fromBinaryString(from) } as const;
-      const within = to === AFTER_ALL_KEYS ? rest : { ...rest, to: fromBinaryString(to) };
+      const within = intervalBetween(from, to);
       const found = eachHead(store, within, (each, record) => {
         if (!isDeletion(record)) doomed.push([each, decodeHead(record)]);
         return 1;

@@ -2,7 +2,7 @@ import { mark } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { ResponseHeader, WatchResponse } from '../api/etcd-api.ts';
 import type { Event } from '../api/types.ts';
-import type { HistorySlice } from '../mvcc/history.ts';
+import type { EventsOptions, HistorySlice } from '../mvcc/history.ts';
 import type { HistoryRing } from './history-ring.ts';
 import { eventBytes, passesFilters, rangeHolds, withoutPrevKv } from './watch-filter.ts';
 import type { WatchGroup } from './watch-groups.ts';
@@ -24,18 +24,7 @@ export interface HistorySource {
   eventsBetween(fromRevision: number, toRevision: number, options: HistoryQuery): HistorySlice;
 }
 
-export type HistoryQuery = {
-  readonly key: Uint8Array;
-  /** As in a range request: empty is the single key, one zero byte is to the end. */
-  readonly rangeEnd: Uint8Array;
-  readonly prevKv: boolean;
-  readonly maxRevisions: number;
-  readonly maxBytes: number;
-  /** The most records to read, where a large one counts several times. */
-  readonly maxWeight: number;
-  /** The change of the first revision at which to begin. */
-  readonly fromSub: number;
-};
+export type HistoryQuery = Required<EventsOptions>;
 
 /** The events of one group in a revision that takes several steps to read. A revision is never delivered in parts. */
 type LongRead = {

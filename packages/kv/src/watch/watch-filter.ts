@@ -1,6 +1,7 @@
-import { binaryString, compareBytes } from '@muster/base';
+import { binaryString, compareBytes, EMPTY_BYTES } from '@muster/base';
 import type { WatchFilter } from '../api/etcd-api.ts';
 import type { Event } from '../api/types.ts';
+import { AFTER_ALL_KEYS } from '../intervals/interval-set.ts';
 import { OBJECT_BYTES } from '../mvcc/history.ts';
 
 /**
@@ -15,19 +16,15 @@ export type WatchRange = {
   readonly end: string;
 };
 
-/** Sorts after every binary string: the upper bound of a range without one. */
-export const OPEN_END = '\u0100';
-
 const ZERO_BYTE = new Uint8Array([0]);
-const NO_BYTES = new Uint8Array(0);
 
 /** etcd's reading of (key, range_end) in a watch: an empty key is `\0`, key >= range_end holds nothing. */
-export function watchRange(key: Uint8Array, rangeEnd: Uint8Array = NO_BYTES): WatchRange {
+export function watchRange(key: Uint8Array, rangeEnd: Uint8Array = EMPTY_BYTES): WatchRange {
   const from = key.length === 0 ? ZERO_BYTE : key;
   const start = binaryString(from);
   if (rangeEnd.length === 0) return { kind: 'exact', key: from, rangeEnd, start, end: `${start}\0` };
   if (rangeEnd.length === 1 && rangeEnd[0] === 0) {
-    return { kind: 'range', key: from, rangeEnd, start, end: OPEN_END };
+    return { kind: 'range', key: from, rangeEnd, start, end: AFTER_ALL_KEYS };
   }
   const kind = compareBytes(from, rangeEnd) < 0 ? 'range' : 'empty';
   return { kind, key: from, rangeEnd, start, end: binaryString(rangeEnd) };
@@ -37,7 +34,7 @@ export function watchRange(key: Uint8Array, rangeEnd: Uint8Array = NO_BYTES): Wa
 export function rangeHolds(range: WatchRange, key: Uint8Array): boolean {
   if (range.kind === 'exact') return compareBytes(range.key, key) === 0;
   if (compareBytes(key, range.key) < 0) return false;
-  return range.end === OPEN_END || compareBytes(key, range.rangeEnd) < 0;
+  return range.end === AFTER_ALL_KEYS || compareBytes(key, range.rangeEnd) < 0;
 }
 
 /** Selects which of a range's events a watch receives. */
@@ -64,30 +61,4 @@ export function eventBytes(event: Event): number {
   const { kv, prevKv } = event;
   const previous = prevKv === undefined ? 0 : prevKv.key.length + prevKv.value.length + OBJECT_BYTES;
   return kv.key.length + kv.value.length + OBJECT_BYTES + previous;
-}
-
-/**
- * Cuts events into parts of at most `maxBytes` by `sizeOf`, each at least one event, in order: etcd's fragments of
- * one watch response. One part when all fit; no parts when there are no events.
- */
-export function fragmentEvents<T>(
-  events: readonly T[],
-  sizeOf: (event: T) => number,
-  maxBytes: number,
-): readonly (readonly T[])[] {
-  const parts: T[][] = [];
-  let part: T[] = [];
-  let bytes = 0;
-  for (const event of events) {
-    const size = sizeOf(event);
-    if (part.length > 0 && bytes + size > maxBytes) {
-      parts.push(part);
-      part = [];
-      bytes = 0;
-    }
-    part.push(event);
-    bytes += size;
-  }
-  if (part.length > 0) parts.push(part);
-  return parts;
 }

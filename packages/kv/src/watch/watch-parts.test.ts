@@ -3,9 +3,10 @@ import { test } from 'node:test';
 import { expectMarks, Prng, utf8 } from '@muster/base';
 import { fc } from '../../../../test/support/fast-check.ts';
 import { holds, WatchHistory } from '../../test/watch-history.ts';
+import { AFTER_ALL_KEYS } from '../intervals/interval-set.ts';
 import { IntervalIndex } from '../intervals/interval-tree.ts';
 import { HistoryRing } from './history-ring.ts';
-import { fragmentEvents, OPEN_END, rangeHolds, watchRange } from './watch-filter.ts';
+import { rangeHolds, watchRange } from './watch-filter.ts';
 
 test('an interval index answers as a list of intervals does, under inserts and deletes', () => {
   const prng = new Prng('intervals');
@@ -14,7 +15,7 @@ test('an interval index answers as a list of intervals does, under inserts and d
   const word = () =>
     Array.from({ length: prng.int(1, 3) }, () => prng.pick(['a', 'b', 'c', '\xff'])).join('');
   for (let i = 0; i < 5000; i++) {
-    const [start, end] = [word(), prng.chance(0.2) ? OPEN_END : word()];
+    const [start, end] = [word(), prng.chance(0.2) ? AFTER_ALL_KEYS : word()];
     const id = `${start}|${end}`;
     const there = list.has(id);
     assert.equal(index.get(start, end), there ? id : undefined);
@@ -61,8 +62,8 @@ test('no order of inserts and deletes makes an interval index deep', () => {
     // The second pass deletes what the first has inserted.
     for (let i = 0; i < 10_000; i++) {
       const start = String(order(i % 5000)).padStart(5, '0');
-      if (index.get(start, OPEN_END)) index.delete(start, OPEN_END);
-      else index.insert(start, OPEN_END, true);
+      if (index.get(start, AFTER_ALL_KEYS)) index.delete(start, AFTER_ALL_KEYS);
+      else index.insert(start, AFTER_ALL_KEYS, true);
       assert.ok(index.height < 1.45 * Math.log2(index.size + 2), `${index.height} levels for ${index.size}`);
     }
   }
@@ -120,19 +121,4 @@ test('a watch range holds what the plain rules say, as bytes and as strings', ()
   assert.equal(watchRange(utf8('b'), utf8('a')).kind, 'empty');
   assert.equal(watchRange(utf8('b'), new Uint8Array([0])).kind, 'range');
   assert.equal(watchRange(utf8('b')).kind, 'exact');
-});
-
-test('fragments hold every event once, in order, within the size where one event allows it', () => {
-  fc.assert(
-    fc.property(fc.array(fc.integer({ min: 1, max: 50 })), fc.integer({ min: 1, max: 100 }), (sizes, max) => {
-      const parts = fragmentEvents(sizes, (n) => n, max);
-      assert.deepEqual(parts.flat(), sizes);
-      for (const [i, part] of parts.entries()) {
-        const sum = part.reduce((a, b) => a + b, 0);
-        assert.ok(part.length === 1 || (part.length > 1 && sum <= max));
-        const next = parts[i + 1]?.[0];
-        if (next !== undefined) assert.ok(sum + next > max, 'cut too early');
-      }
-    }),
-  );
 });

@@ -4,7 +4,8 @@ import { AssertionFailed, utf8 } from '@muster/base';
 import { fc } from '../../../../test/support/fast-check.ts';
 import type { Permission } from '../api/auth-api.ts';
 import type { Compare, PutRequest, RangeRequest, RequestOp, TxnRequest } from '../api/types.ts';
-import { type Command, decodeCommand, encodeCommand } from './commands.ts';
+import { decodeCommand, encodeCommand } from './command-codec.ts';
+import type { Command } from './commands.ts';
 
 const bytes = fc.uint8Array({ maxLength: 20 });
 const id = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
