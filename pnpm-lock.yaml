@@ -111,6 +111,9 @@ importers:
 
   apps/gateway:
     dependencies:
+      '@muster/admission':
+        specifier: workspace:*
+        version: link:../../packages/admission
       '@muster/base':
         specifier: workspace:*
         version: link:../../packages/base
@@ -120,6 +123,9 @@ importers:
       '@muster/daemon':
         specifier: workspace:*
         version: link:../../packages/daemon
+      '@muster/etcd':
+        specifier: workspace:*
+        version: link:../../packages/etcd
       '@muster/etcd-client':
         specifier: workspace:*
         version: link:../../packages/etcd-client
@@ -238,6 +244,9 @@ importers:
       '@muster/base':
         specifier: workspace:*
         version: link:../base
+      '@muster/contract':
+        specifier: workspace:*
+        version: link:../contract
 
   packages/base: {}
 
@@ -451,6 +460,9 @@ importers:
 
   packages/peer:
     dependencies:
+      '@muster/admission':
+        specifier: workspace:*
+        version: link:../admission
       '@muster/base':
         specifier: workspace:*
         version: link:../base

@@ -45,7 +45,7 @@ const workspace = (path: string) => /^(packages|apps)\/[^/]+/.exec(path)?.[0];
 const ARROWS: Record<string, { readonly values: readonly string[]; readonly types: readonly string[] }> = {
   'packages/base': { values: [], types: [] },
   'packages/contract': { values: ['base'], types: [] },
-  'packages/admission': { values: ['base'], types: [] },
+  'packages/admission': { values: ['base', 'contract'], types: [] },
   'packages/raft': { values: ['base'], types: [] },
   'packages/kv': { values: ['base', 'admission', 'contract'], types: [] },
   'packages/member': { values: ['base', 'admission', 'contract', 'raft', 'kv'], types: [] },
@@ -78,7 +78,17 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
     types: [],
   },
   'apps/gateway': {
-    values: ['base', 'admission', 'contract', 'kv', 'etcd-client', 'gateway', 'http-server', 'daemon'],
+    values: [
+      'etcd',
+      'base',
+      'admission',
+      'contract',
+      'kv',
+      'etcd-client',
+      'gateway',
+      'http-server',
+      'daemon',
+    ],
     types: [],
   },
   'apps/musterd': { values: ['base', 'cli', 'contract', 'gateway-app', 'sdk', 'server'], types: [] },

@@ -4,18 +4,13 @@ import { clientPolicyOf } from '@muster/daemon/flags';
 import { createRuntime, openFrontend } from '@muster/daemon/frontend';
 import type { Logger } from '@muster/daemon/logger';
 import { logLoweredLimits } from '@muster/daemon/lowered-limits';
-import {
-  DEFAULT_LIMITS,
-  type GatewayLimits,
-  gatewayLimits,
-  Metrics,
-  withUpstreamTurns,
-} from '@muster/gateway';
+import { DEFAULT_LIMITS, type GatewayLimits, gatewayLimits, Metrics } from '@muster/gateway';
 import { ClientPort, TlsIdentity } from '@muster/http-server';
 import { fitHeapEvenly } from '@muster/http-server/heap';
 import { createConcurrency } from '@muster/kv';
 import type { FlagValues } from './flags.ts';
 import { countsFor, Upstream } from './upstream.ts';
+import { withClusterLimits } from './upstream-limits.ts';
 
 /** The time for clients to connect elsewhere. Each client adds a millisecond, so that they do not all come at once. */
 const DRAIN_MIN_MS = 500;
@@ -36,7 +31,7 @@ export async function startGateway(values: FlagValues, log: Logger): Promise<Run
   const upstream = new Upstream(values, clock, log);
   await upstream.start();
   const { remote } = upstream;
-  const api = withUpstreamTurns(remote.api, clock);
+  const api = withClusterLimits(remote.api, clock);
   const recipes = createConcurrency(api, clock);
   const { gateway, v1, http, places, failReadiness } = await openFrontend(runtime, {
     role: 'gateway',

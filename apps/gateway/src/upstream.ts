@@ -12,11 +12,12 @@ import {
   connectEtcd,
   type RemoteEtcd,
 } from '@muster/etcd-client';
-import { turnsAtMember, type VersionInfo } from '@muster/gateway';
+import type { VersionInfo } from '@muster/gateway';
 import { tlsReason } from '@muster/http-server';
 import { fitHeap, fitHeapSteeply, heapMib } from '@muster/http-server/heap';
 import { StartRefused } from '@muster/http-server/start-refused';
 import type { FlagValues } from './flags.ts';
+import { memberLimits } from './upstream-limits.ts';
 
 /** The interval between status requests to the cluster. */
 const LOOK_MS = 5_000;
@@ -59,7 +60,12 @@ export class Upstream {
     this.#log = log;
     this.#values = values;
     this.#pems = pemsOf(values);
-    const options = { ...connectOptions(values, this.#pems), clock, log, turns: () => turnsAtMember(clock) };
+    const options = {
+      ...connectOptions(values, this.#pems),
+      clock,
+      log,
+      createLimiter: () => memberLimits(clock),
+    };
     try {
       this.remote = connectEtcd({
         ...options,

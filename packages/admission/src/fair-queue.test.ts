@@ -1,31 +1,33 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '@muster/base';
-import { RoundRobinQueue } from './fair-queue.ts';
+import { FairQueue } from './fair-queue.ts';
 
-test("an owner's items keep their order while some are added, taken and removed", () => {
+const CLIENT = { connection: 1 };
+
+test("a client's items keep their order while some are added, taken and removed", () => {
   const prng = new Prng('fair queue');
-  const queue = new RoundRobinQueue<number>();
+  const queue = new FairQueue<number>();
   const expected: number[] = [];
   for (let item = 0; item < 5000; item++) {
     if (prng.chance(0.5)) {
-      queue.push('owner', item);
+      queue.push(CLIENT, item);
       expected.push(item);
     } else if (prng.chance(0.7)) assert.equal(queue.shift(), expected.shift());
     else {
       const recent = item - prng.int(0, 20);
       const at = expected.indexOf(recent);
-      assert.equal(queue.remove('owner', recent), at >= 0);
+      assert.equal(queue.remove(CLIENT, recent), at >= 0);
       if (at >= 0) expected.splice(at, 1);
     }
     assert.equal(queue.size, expected.length);
   }
 });
 
-test('taking an item costs the same however many its owner has', () => {
+test('taking an item costs the same however many its client has', () => {
   const count = 5000;
-  const queue = new RoundRobinQueue<object>();
-  for (let i = 0; i < count; i++) queue.push('owner', {});
+  const queue = new FairQueue<object>();
+  for (let i = 0; i < count; i++) queue.push(CLIENT, {});
   let moved = 0;
   const { shift, splice, slice, copyWithin } = Array.prototype;
   const movers = { shift, splice, slice, copyWithin };

@@ -1,11 +1,13 @@
 export { headerCharge, keyCharge } from './charges.ts';
 export { addressOf, type ClientId, clientAddress, identifyClient, inLane, type Lane } from './client-id.ts';
 export { FairQueue } from './fair-queue.ts';
-export { Limiter } from './limiter.ts';
+export { type Limit, Limiter, limiterStats, type WaitOptions } from './limiter.ts';
+export { LIMITS } from './limits.ts';
 export { longStepsOf } from './long-steps.ts';
 export { LoopTurns } from './loop-turns.ts';
 export { type BudgetShare, MemoryBudget } from './memory-budget.ts';
+export { isWithinQuota, LARGE_PART, RESERVED_PART, UNDIVIDED_RESERVE } from './quota.ts';
 export { type RefusalReason, Refusals } from './refusals.ts';
 export { Scheduler, schedulerOf, whileWanted } from './scheduler.ts';
-export { Shares, UNDIVIDED_RESERVE, withheldFrom } from './shares.ts';
+export type { Release } from './semaphore.ts';
 export { WaitQueue } from './wait-queue.ts';

@@ -1,70 +1,176 @@
-import type { Clock, Timer } from '@muster/base';
+import { type Clock, TextMap } from '@muster/base';
+import { KvError } from '@muster/contract';
 import type { ClientId } from './client-id.ts';
-import { FairQueue } from './fair-queue.ts';
+import { isWithinQuota } from './quota.ts';
+import { type Release, Semaphore, type Waiter } from './semaphore.ts';
 
-/** A client's departure is a flag and not an event, so a waiter looks at it this often. */
-const LOOK_MS = 500;
-
-/** If `timeoutMs` passes or the client is `aborted` before a job can begin, `giveUp` runs instead. */
-type Patience<T> = {
-  readonly clock: Clock;
-  readonly timeoutMs?: number | undefined;
-  giveUp(): T | Promise<T>;
+/** What a `Limiter` enforces. A number that is left out sets no limit. */
+export type Limit = {
+  /** The label of the limiter's metrics. */
+  readonly name?: string;
+  /** The most that is admitted, whether it runs or waits. A client beyond its quota of this is refused. */
+  readonly capacity?: number;
+  /** The most that is admitted for one client. */
+  readonly clientCapacity?: number;
+  /** The most that runs at a time. The rest waits in a fair queue. */
+  readonly concurrency?: number;
+  /** The most that runs at a time for one client. */
+  readonly clientConcurrency?: number;
+  /** While others wait, a permit stops counting after this long, so that slow calls cannot hold them all. */
+  readonly holdMs?: number;
 };
 
+/** With these options a job stops waiting when its client is aborted or its time is up. */
+export type WaitOptions = {
+  readonly timeoutMs?: number | undefined;
+  /** Makes the error for a job whose time is up. The default is `TIMEOUT`. */
+  readonly timeoutError?: () => Error;
+  /** Stands for the client in `capacity` and `clientConcurrency`. The default is its address. */
+  readonly key?: string;
+};
+
+/** What the limiters of one name hold now, in their own unit, and how often they have refused. */
+export type LimiterStats = { admitted: number; refused: number };
+
+const statsByClock = new WeakMap<Clock, Map<string, LimiterStats>>();
+
+/** Returns the figures of all named limiters that use this clock. */
+export function limiterStats(clock: Clock): Map<string, LimiterStats> {
+  const stats = statsByClock.get(clock) ?? new Map();
+  statsByClock.set(clock, stats);
+  return stats;
+}
+
 /**
- * Limits how many jobs run at a time. The owners of waiting jobs take turns, so one with many jobs delays only itself.
- * Callers must bound how many jobs wait.
+ * A weighted semaphore with a capacity, a quota for each client and a fair queue. What is only counted, such as watches,
+ * uses `admits`, `take` and `release`, or `tryAcquire`. Work that may wait uses `run`. A limiter without a capacity
+ * relies on another one to bound its queue.
  */
 export class Limiter {
-  readonly #waiting = new FairQueue<() => void>();
-  #free: number;
+  readonly #limit: Limit;
+  readonly #clock: Clock | undefined;
+  readonly #stats: LimiterStats = { admitted: 0, refused: 0 };
+  readonly #shared: Semaphore;
+  #ofClients: TextMap<Semaphore> | undefined;
+  #usedBy: Map<unknown, number> | undefined;
+  #used = 0;
 
-  constructor(atOnce: number) {
-    this.#free = atOnce;
+  /** Timeouts, `holdMs` and metrics need the clock. */
+  constructor(limit: Limit, clock?: Clock) {
+    this.#limit = limit;
+    this.#clock = clock;
+    this.#shared = new Semaphore(limit.concurrency ?? Number.POSITIVE_INFINITY, clock, limit.holdMs);
+    if (clock === undefined || limit.name === undefined) return;
+    this.#stats = limiterStats(clock).get(limit.name) ?? this.#stats;
+    limiterStats(clock).set(limit.name, this.#stats);
   }
 
-  /** `job` gets what is left of the timeout, in whole milliseconds, or `Infinity` if there is none. */
+  /** How much is admitted now. */
+  get used(): number {
+    return this.#used;
+  }
+
+  /** Returns whether the client is within its quota, and counts a refusal if not. `key` is usually its address. */
+  admits(key: unknown = ''): boolean {
+    const { capacity, clientCapacity = Number.POSITIVE_INFINITY } = this.#limit;
+    const own = this.#usedBy?.get(key) ?? 0;
+    if (own < clientCapacity && (capacity === undefined || isWithinQuota(own, this.#used, capacity)))
+      return true;
+    this.#stats.refused++;
+    return false;
+  }
+
+  /** Counts `weight` against the client, whatever its quota. */
+  take(key: unknown = '', weight = 1): void {
+    this.#used += weight;
+    this.#stats.admitted += weight;
+    if ((this.#limit.capacity ?? this.#limit.clientCapacity) === undefined) return;
+    this.#usedBy ??= new Map();
+    const own = (this.#usedBy.get(key) ?? 0) + weight;
+    if (own > 0) this.#usedBy.set(key, own);
+    else this.#usedBy.delete(key);
+  }
+
+  release(key: unknown = '', weight = 1): void {
+    this.take(key, -weight);
+  }
+
+  /** Takes one unit if the client is within its quota. The function that releases it may be called repeatedly. */
+  tryAcquire(key: unknown = ''): Release | undefined {
+    if (!this.admits(key)) return undefined;
+    this.take(key);
+    let isHeld = true;
+    return () => {
+      if (isHeld) this.release(key);
+      isHeld = false;
+    };
+  }
+
+  /** Calls `grant` with a permit of `concurrency`, synchronously if one is free. The caller bounds how many wait. */
+  acquire(client: ClientId | undefined, grant: (release: Release) => void): void {
+    this.#shared.acquire({ client, deadlineMs: Number.POSITIVE_INFINITY, grant, giveUp: undefined });
+  }
+
+  /**
+   * Runs `job` with a permit, synchronously if one is free. It gets what is left of the timeout, in whole milliseconds,
+   * or `Infinity`. Rejects with `TOO_MANY_REQUESTS` beyond the client's quota, and with `wait` also with `CANCELED` or
+   * the timeout's error.
+   */
   async run<T>(
-    owner: ClientId | undefined,
-    job: (leftMs: number) => Promise<T>,
-    patience?: Patience<T>,
+    client: ClientId | undefined,
+    job: (leftMs: number) => T | Promise<T>,
+    wait?: WaitOptions,
   ): Promise<T> {
-    const nowMs = () => patience?.clock.nowMs() ?? 0;
-    const startMs = nowMs();
-    const timeoutMs = patience?.timeoutMs ?? Number.POSITIVE_INFINITY;
-    const left = () => (patience && owner?.aborted ? 0 : Math.ceil(timeoutMs - (nowMs() - startMs)));
-    if (this.#free > 0) this.#free--;
-    else if (patience === undefined) await new Promise<void>((begin) => this.#waiting.push(owner, begin));
-    else if (!(await this.#turnWithin(owner, patience.clock, left))) return patience.giveUp();
+    const key = wait?.key ?? client?.address ?? '';
+    if (!this.admits(key)) throw new KvError('TOO_MANY_REQUESTS');
+    let leftMs = Math.ceil(wait?.timeoutMs ?? Number.POSITIVE_INFINITY);
+    const deadlineMs = this.#nowMs() + leftMs;
+    const own = this.#ownSemaphore(key);
+    const releases: Release[] = [];
+    this.take(key);
     try {
-      const leftMs = left();
-      return await (patience && leftMs <= 0 ? patience.giveUp() : job(leftMs));
+      for (const semaphore of own ? [own, this.#shared] : [this.#shared]) {
+        const waiting = enter(semaphore, client, deadlineMs, wait !== undefined, releases);
+        if (waiting === undefined) continue;
+        leftMs = (await waiting) ? Math.ceil(deadlineMs - this.#nowMs()) : 0;
+        if (wait !== undefined && client?.aborted) throw new KvError('CANCELED');
+        if (leftMs <= 0) break;
+      }
+      if (leftMs <= 0) throw wait?.timeoutError?.() ?? new KvError('TIMEOUT');
+      return await job(leftMs);
     } finally {
-      const next = this.#waiting.shift();
-      if (next) next();
-      else this.#free++;
+      this.release(key);
+      for (const release of releases) release();
+      if (own?.isIdle && this.#ofClients?.get(key) === own) this.#ofClients.delete(key);
     }
   }
 
-  /** Resolves with whether the waiter got its turn. */
-  #turnWithin(owner: ClientId | undefined, clock: Clock, left: () => number): Promise<boolean> {
-    return new Promise((resolve) => {
-      let timer: Timer | undefined;
-      const begin = (): void => {
-        if (timer) clock.cancel(timer);
-        resolve(true);
-      };
-      const look = (): void => {
-        const leftMs = left();
-        if (leftMs > 0) timer = clock.schedule(Math.min(leftMs, LOOK_MS), look);
-        else {
-          this.#waiting.remove(owner, begin);
-          resolve(false);
-        }
-      };
-      this.#waiting.push(owner, begin);
-      look();
-    });
+  #nowMs(): number {
+    return this.#clock?.nowMs() ?? 0;
   }
+
+  #ownSemaphore(key: string): Semaphore | undefined {
+    const { clientConcurrency } = this.#limit;
+    if (clientConcurrency === undefined) return undefined;
+    this.#ofClients ??= new TextMap();
+    const own = this.#ofClients.get(key) ?? new Semaphore(clientConcurrency, this.#clock);
+    this.#ofClients.set(key, own);
+    return own;
+  }
+}
+
+/** Adds a permit to `releases`. Returns a promise only if that takes a wait; it resolves with whether it succeeded. */
+function enter(
+  semaphore: Semaphore,
+  client: ClientId | undefined,
+  deadlineMs: number,
+  mayGiveUp: boolean,
+  releases: Release[],
+): Promise<boolean> | undefined {
+  const free = semaphore.tryAcquire();
+  if (free !== undefined) return void releases.push(free);
+  return new Promise((resolve) => {
+    const grant: Waiter['grant'] = (release) => resolve(releases.push(release) > 0);
+    semaphore.acquire({ client, deadlineMs, grant, giveUp: mayGiveUp ? () => resolve(false) : undefined });
+  });
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock, runSteps, type Steps } from '@muster/base';
-import { FairQueue, RoundRobinQueue } from './fair-queue.ts';
+import { FairQueue } from './fair-queue.ts';
 import { Scheduler, whileWanted } from './scheduler.ts';
 
 /** An event loop in which nothing but work takes time, a millisecond a step. */
@@ -99,8 +99,8 @@ test('who has many connections has no more turns than who has one', () => {
 });
 
 test('everybody has his turn, however much another put in before', () => {
-  const queue = new RoundRobinQueue<string>();
-  for (const item of ['a1', 'a2', 'a3', 'b1', 'b2', 'c1']) queue.push(item[0], item);
+  const queue = new FairQueue<string>();
+  for (const item of ['a1', 'a2', 'a3', 'b1', 'b2', 'c1']) queue.push({ connection: item[0] }, item);
   const order = Array.from({ length: 7 }, () => queue.shift());
   assert.deepEqual(order, ['a1', 'b1', 'c1', 'a2', 'b2', 'a3', undefined]);
   assert.equal(queue.size, 0);

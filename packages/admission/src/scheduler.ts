@@ -1,7 +1,8 @@
 import type { Clock, Steps } from '@muster/base';
 import type { ClientId } from './client-id.ts';
-import { FairQueue, RoundRobinQueue } from './fair-queue.ts';
-import { Shares } from './shares.ts';
+import { FairQueue } from './fair-queue.ts';
+import { Limiter } from './limiter.ts';
+import { LIMITS } from './limits.ts';
 
 /** The client that a task works for. */
 type Client = { readonly aborted: boolean; hold?(bytes: number): void };
@@ -32,8 +33,6 @@ const MEDIUM_SLICES = 4;
 const LONG_MAX = 16;
 /** Long tasks get one in this many slices while shorter ones are waiting. */
 const LONG_EVERY = 4;
-/** The most unfinished tasks. Beyond it, those with a `refusal` are refused. No address can take all slots. */
-const UNFINISHED_MAX = 500;
 
 type Work = {
   readonly steps: Steps<unknown>;
@@ -75,18 +74,19 @@ export class Scheduler {
   #firstMs = 0;
   #scheduled = false;
   readonly #waiting = new FairQueue<Waiter>();
-  readonly #abandoned = new RoundRobinQueue<() => void>();
+  readonly #abandoned = new FairQueue<() => void>();
   /** Unfinished tasks that are not long yet. They get slices round-robin, as the long ones do. */
   readonly #medium = new FairQueue<Work>();
   readonly #long: Work[] = [];
   readonly #longWaiting = new FairQueue<Work>();
-  readonly #shares = new Shares(UNFINISHED_MAX);
+  readonly #longTasks: Limiter;
   #turns = 0;
 
   /** With 0 ms every step is a slice of its own, and every turn begins one piece of work. */
   constructor(clock: Clock, sliceMs: number = SLICE_MS) {
     this.#clock = clock;
     this.#sliceMs = sliceMs;
+    this.#longTasks = new Limiter(LIMITS.longTasks, clock);
   }
 
   /** The number of tasks that are waiting to start or are unfinished. */
@@ -123,11 +123,11 @@ export class Scheduler {
   run<T>(steps: Steps<T>, owner?: ClientId, refusal?: () => Error): T | Promise<T> {
     const first = refusal === undefined ? this.#firstSlice(steps) : this.#slice(steps);
     if (first !== undefined) return first.value;
-    if (refusal !== undefined && !this.#shares.hasRoom(owner?.address)) {
+    if (refusal !== undefined && !this.#longTasks.admits(owner?.address)) {
       steps.return(undefined as never);
       throw refusal();
     }
-    this.#shares.take(owner?.address);
+    this.#longTasks.take(owner?.address);
     return new Promise<T>((resolve, reject) => {
       this.#medium.push(owner, { steps, owner, slices: 1, resolve, reject });
       this.#schedule();
@@ -234,7 +234,7 @@ export class Scheduler {
     } catch (error) {
       work.reject(error);
     }
-    this.#shares.leave(work.owner?.address);
+    this.#longTasks.release(work.owner?.address);
     return true;
   }
 }

@@ -12,7 +12,7 @@ import { NodeClock } from '@muster/http-server/clock';
 import { CertificateAuthority } from '../../../test/support/certificates.ts';
 import { recordFailure } from './call-sender.ts';
 import { CertificateProvider } from './certificate-provider.ts';
-import { type CallTurns, EndpointChannel } from './channel.ts';
+import { type CallLimiter, EndpointChannel } from './channel.ts';
 import { parseEndpoint } from './endpoint.ts';
 import type { ClientTls } from './options.ts';
 import { connectEtcd } from './remote-etcd.ts';
@@ -110,7 +110,7 @@ test('a write that waits for its turn at a frozen member may go to another, and 
   await once(server.listen(0, '127.0.0.1'), 'listening');
   t.after(() => server.close());
   const [connected, turn] = [deferred<void>(), deferred<void>()];
-  const turns: CallTurns = async (_method, _request, sending, send) => {
+  const turns: CallLimiter = async (_method, _request, sending, send) => {
     if (sending.timeoutMs === 0) throw new KvError('DEADLINE');
     await turn.promise;
     return send(sending);
@@ -123,7 +123,7 @@ test('a write that waits for its turn at a frozen member may go to another, and 
       serverName: undefined,
       keepaliveTimeMs: 0,
       keepaliveTimeoutMs: 0,
-      turns: () => turns,
+      createLimiter: () => turns,
     },
     () => connected.resolve(),
   );

@@ -49,8 +49,8 @@ type OpenCall = {
   giveUp(failure: CallFailure): void;
 };
 
-/** Runs `send` when it is the call's turn, with what is left of its timeout. Throws a `KvError` if it gives up before. */
-export type CallTurns = <A>(
+/** Runs `send` once the call has a permit, with what is left of its timeout. Throws a `KvError` if it gives up before. */
+export type CallLimiter = <A>(
   method: Method,
   request: unknown,
   sending: Sending,
@@ -58,7 +58,7 @@ export type CallTurns = <A>(
 ) => Promise<A>;
 
 export type ChannelSettings = {
-  readonly turns?: (() => CallTurns) | undefined;
+  readonly createLimiter?: (() => CallLimiter) | undefined;
   readonly onConnection?: (() => void) | undefined;
   readonly clock: Clock;
   readonly certificates: CertificateProvider;
@@ -84,7 +84,7 @@ export class EndpointChannel {
   readonly #clock: Clock;
   readonly #onChange: () => void;
   readonly #onConnection: ChannelSettings['onConnection'];
-  readonly #turns: CallTurns | undefined;
+  readonly #limiter: CallLimiter | undefined;
   /** How often the reads have been abandoned. */
   #abandoned = 0;
   #ready = false;
@@ -109,7 +109,7 @@ export class EndpointChannel {
     this.#clock = settings.clock;
     this.#onChange = onChange;
     this.#onConnection = settings.onConnection;
-    this.#turns = settings.turns?.();
+    this.#limiter = settings.createLimiter?.();
     const name = settings.serverName ?? endpoint.host ?? '';
     const address = endpoint.secure && isIP(name) !== 0 ? name : undefined;
     this.#client = new Client(
@@ -196,7 +196,7 @@ export class EndpointChannel {
     return isStalled;
   }
 
-  /** Fails reads of keys, renewals and the calls that wait for their turns, so that they move to another endpoint. */
+  /** Fails reads of keys, renewals and the calls that wait for a permit, so that they move to another endpoint. */
   abandonReads(): void {
     this.#abandoned++;
     for (const call of this.#calls) {
@@ -267,17 +267,17 @@ export class EndpointChannel {
 
   /** Rejects with a `CallFailure`. Once `isUnwanted` is true, the call is not sent, or is canceled soon. */
   unary<Q, A>(method: Method<Q, A>, request: Q, sending: Sending, isUnwanted?: () => boolean): Promise<A> {
-    return this.inTurn(method, request, sending, (left) => this.#send(method, request, left, isUnwanted));
+    return this.withPermit(method, request, sending, (left) => this.#send(method, request, left, isUnwanted));
   }
 
-  /** Runs `call` in its caller's turn at this member. Rejects with a `CallFailure`. */
-  inTurn<A>(
+  /** Runs `call` once its caller has a permit for this member. Rejects with a `CallFailure`. */
+  withPermit<A>(
     method: Method,
     request: unknown,
     sending: Sending,
     call: (left: Sending) => Promise<A>,
   ): Promise<A> {
-    if (this.#turns === undefined || sending.caller === undefined) return call(sending);
+    if (this.#limiter === undefined || sending.caller === undefined) return call(sending);
     const abandoned = this.#abandoned;
     const connection = this.#connection;
     const send = async (left: Sending): Promise<A> => {
@@ -286,7 +286,7 @@ export class EndpointChannel {
         throw new CallFailure(GrpcCode.UNAVAILABLE, `${this.endpoint.url} does not answer`, true);
       return call(left);
     };
-    return this.#turns(method, request, sending, send).catch((thrown) => {
+    return this.#limiter(method, request, sending, send).catch((thrown) => {
       throw thrown instanceof KvError ? new CallFailure(thrown.row.grpc, thrown.message, true) : thrown;
     });
   }

@@ -1,3 +1,5 @@
+import { LIMITS } from '@muster/admission';
+
 /** The limits and timeouts of the remote client. */
 export const CLIENT_LIMITS = {
   /** How long a call without a nearer deadline waits for a connection. */
@@ -38,7 +40,7 @@ export const CLIENT_LIMITS = {
   /** After a refused login the client waits this long, or else every call would cost the servers a password check. */
   loginPauseMs: 1_000,
   /** All watches together. A member grants one address more, so a gateway's own reserve for other callers stays usable. */
-  watches: 150_000,
+  watches: LIMITS.upstreamWatches.capacity,
   /** These limit the watches on one stream, and the create requests on it that await a response. */
   watchesPerStream: 512,
   watchCreatesInFlight: 64,
@@ -74,7 +76,7 @@ export const CLIENT_LIMITS = {
   /** The most keepalives that can await a response on one stream. */
   keepAlivesInFlight: 50_000,
   /** The most credentials that can have streams open at the same time. */
-  streamGroups: 10_000,
+  streamGroups: LIMITS.upstreamTokens.capacity,
 } as const;
 
 /** The limits that a program can lower to fit its memory. */

@@ -1,5 +1,5 @@
 import type { Clock, Prng } from '@muster/base';
-import type { CallTurns } from './channel.ts';
+import type { CallLimiter } from './channel.ts';
 import type { ClientCounts } from './limits.ts';
 
 /** Certificates and keys are in PEM format. */
@@ -67,8 +67,8 @@ export type ConnectOptions = {
   readonly refusal?: (url: string) => string | undefined;
   /** Called whenever a connection has opened, before any response arrives on it. */
   readonly onConnection?: () => void;
-  /** Creates the turns of one connection, for a client that serves many callers. By default no call waits. */
-  readonly turns?: () => CallTurns;
+  /** Creates the limiter of one connection, for a client that serves many callers. By default no call waits. */
+  readonly createLimiter?: () => CallLimiter;
   /** The most watches, and the most credentials that have streams open. Default: those of `CLIENT_LIMITS`. */
   readonly counts?: ClientCounts;
   readonly clock?: Clock;

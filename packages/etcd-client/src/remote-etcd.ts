@@ -89,7 +89,7 @@ class RemoteCluster implements RemoteEtcd {
       clock: this.#clock,
       certificates: this.#certificates,
       serverName: options.tls?.serverName,
-      turns: options.turns,
+      createLimiter: options.createLimiter,
       onConnection: options.onConnection,
       keepaliveTimeMs: options.keepaliveTimeMs ?? CLIENT_LIMITS.keepaliveTimeMs,
       keepaliveTimeoutMs: options.keepaliveTimeoutMs ?? CLIENT_LIMITS.keepaliveTimeoutMs,

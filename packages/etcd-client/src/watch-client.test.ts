@@ -14,7 +14,7 @@ import { SharedWatchStream } from './shared-watch-stream.ts';
 import { WatchClient } from './watch-client.ts';
 
 /** A client whose server answers only through `streams`. `ends` collects the reasons of the watches that have ended. */
-function silentClient(turns = new Limiter(Number.POSITIVE_INFINITY), options: Partial<ConnectOptions> = {}) {
+function silentClient(limiter = new Limiter({}), options: Partial<ConnectOptions> = {}) {
   const clock = new ManualClock();
   const streams: (EventEmitter & { readonly sent: WatchStreamRequest[] })[] = [];
   const duplex = () => {
@@ -23,12 +23,12 @@ function silentClient(turns = new Limiter(Number.POSITIVE_INFINITY), options: Pa
     streams.push(Object.assign(new EventEmitter(), { sent, write, cancel() {} }));
     return streams.at(-1);
   };
-  const inTurn: EndpointChannel['inTurn'] = (_method, _request, sending, send) =>
-    sending.caller ? turns.run(sending.caller, () => send(sending)) : send(sending);
+  const withPermit: EndpointChannel['withPermit'] = (_method, _request, sending, send) =>
+    sending.caller ? limiter.run(sending.caller, () => send(sending)) : send(sending);
   const channel = {
     healthy: true,
     duplex,
-    inTurn,
+    withPermit,
     succeeded() {},
     failed() {},
     unary: () => new Promise(() => {}),
@@ -145,7 +145,7 @@ test('after the loss of a member, a watch is not created behind all those of ano
 });
 
 test('a stream keeps its turn until its token has proved valid or the stream is over', async () => {
-  const { watch, streams } = silentClient(new Limiter(1));
+  const { watch, streams } = silentClient(new Limiter({ concurrency: 1 }));
   const opened = async (): Promise<number> => {
     await new Promise(setImmediate);
     return streams.length;

@@ -1,4 +1,4 @@
-import { FairQueue, keyCharge, MemoryBudget, Shares } from '@muster/admission';
+import { FairQueue, keyCharge, LIMITS, Limiter, MemoryBudget } from '@muster/admission';
 import { backoffDelayMs, type Timer } from '@muster/base';
 import { ERRORS, GrpcCode } from '@muster/contract';
 import { METHODS, NO_HEADER, type WatchMessage } from '@muster/etcd';
@@ -31,16 +31,19 @@ export class WatchClient {
   readonly #crowded: CrowdedRanges;
   readonly #budget = new MemoryBudget(CLIENT_LIMITS.heldBytesTotal);
   /** A group counts against the address of its first watch. */
-  readonly #groupShares: Shares;
-  readonly #watchShares: Shares;
+  readonly #groupLimiter: Limiter;
+  readonly #watchLimiter: Limiter;
   readonly #coalescer: WatchCoalescer | undefined;
   #unshared = 0;
 
   constructor(sender: CallSender, settings: WatchSettings) {
     const { counts = CLIENT_LIMITS } = settings;
     this.#sender = sender;
-    this.#groupShares = new Shares(counts.streamGroups);
-    this.#watchShares = new Shares(counts.watches);
+    this.#groupLimiter = new Limiter(
+      { ...LIMITS.upstreamTokens, capacity: counts.streamGroups },
+      sender.clock,
+    );
+    this.#watchLimiter = new Limiter({ ...LIMITS.upstreamWatches, capacity: counts.watches }, sender.clock);
     this.#turns = new ReadTurns(sender.clock);
     this.#crowded = new CrowdedRanges(sender.clock);
     this.#coalescer = settings.coalesceWatches ? new WatchCoalescer(this.#budget) : undefined;
@@ -51,7 +54,7 @@ export class WatchClient {
     const key = this.#groupKey(request, options);
     let group = this.#groups.get(key);
     const address = options?.caller?.address;
-    if (!this.#watchShares.hasRoom(address) || (!group && !this.#groupShares.hasRoom(address)))
+    if (!this.#watchLimiter.admits(address) || (!group && !this.#groupLimiter.admits(address)))
       return this.#refuse(request, sink, options);
     if (!group) {
       const made: WatchGroup = new WatchGroup(
@@ -60,18 +63,18 @@ export class WatchClient {
         this.#crowded,
         this.#coalescer,
         this.#budget,
-        this.#watchShares,
+        this.#watchLimiter,
         options,
         this.#settings,
         () => {
           // A new group can have replaced this one since it became empty.
           if (this.#groups.get(key) !== made) return;
           this.#groups.delete(key);
-          this.#groupShares.leave(address);
+          this.#groupLimiter.release(address);
         },
       );
       this.#groups.set(key, made);
-      this.#groupShares.take(address);
+      this.#groupLimiter.take(address);
       group = made;
     }
     return group.watch(request, sink, options);
@@ -116,11 +119,11 @@ class WatchGroup implements WatchOwner, WatchStreams {
   readonly #crowded: CrowdedRanges;
   readonly #coalescer: WatchCoalescer | undefined;
   readonly #options: CallOptions;
-  /** The client in whose turns streams are opened. Without a token there is none, because the group is everybody's. */
+  /** The client whose permits open the streams. Without a token there is none, because the group is everybody's. */
   readonly #opener: Caller | undefined;
   readonly #settings: WatchSettings;
   readonly #onEmpty: () => void;
-  readonly #shares: Shares;
+  readonly #watchLimiter: Limiter;
   /** Each watch with the stream that it was last added to. */
   readonly #all = new Map<RemoteWatch, SharedWatchStream | undefined>();
   /** Those made by `duplicate`. They count against no address, because the watches that they serve do. */
@@ -143,7 +146,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
     crowded: CrowdedRanges,
     coalescer: WatchCoalescer | undefined,
     budget: MemoryBudget,
-    shares: Shares,
+    watchLimiter: Limiter,
     options: CallOptions | undefined,
     settings: WatchSettings,
     onEmpty: () => void,
@@ -153,7 +156,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
     this.#crowded = crowded;
     this.#coalescer = coalescer;
     this.budget = budget;
-    this.#shares = shares;
+    this.#watchLimiter = watchLimiter;
     const { token, requireLeader, caller } = options ?? {};
     const { signal } = this.#abort;
     if (token && caller) {
@@ -176,7 +179,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
   watch(request: WatchRequest, sink: WatchSink, options: CallOptions | undefined): RemoteWatch {
     const watch = new RemoteWatch(request, sink, options, this, this.#sender.clock);
     this.#all.set(watch, undefined);
-    this.#shares.take(options?.caller?.address);
+    this.#watchLimiter.take(options?.caller?.address);
     options?.signal?.addEventListener('abort', () => watch.cancel(), { once: true });
     if (options?.signal?.aborted) watch.cancel();
     else this.attach(watch);
@@ -301,7 +304,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
       channel = await this.#sender.balancer.ready(undefined, this.#abort.signal);
       token = await this.#sender.tokens.of(this.#options);
       const sending = { token, requireLeader: Boolean(this.#options.requireLeader) };
-      await this.#startInTurn(channel, sending);
+      await this.#startWithPermit(channel, sending);
       this.#opening = false;
     } catch (thrown) {
       this.#opening = false;
@@ -311,19 +314,19 @@ class WatchGroup implements WatchOwner, WatchStreams {
   }
 
   /** A member checks a forged token anew for each watch, so a stream keeps its turn until one has been created. */
-  #startInTurn(channel: EndpointChannel, sending: Sending): Promise<void> {
+  #startWithPermit(channel: EndpointChannel, sending: Sending): Promise<void> {
     return new Promise((started, reject) => {
       const start = () =>
-        new Promise<void>((endTurn) => {
-          if (this.#waiting.size > 0) this.#start(channel, sending, endTurn);
-          else endTurn();
+        new Promise<void>((release) => {
+          if (this.#waiting.size > 0) this.#start(channel, sending, release);
+          else release();
           started();
         });
-      channel.inTurn(METHODS.watch, {}, { ...sending, caller: this.#opener }, start).catch(reject);
+      channel.withPermit(METHODS.watch, {}, { ...sending, caller: this.#opener }, start).catch(reject);
     });
   }
 
-  #start(channel: EndpointChannel, sending: Sending, endTurn: () => void): void {
+  #start(channel: EndpointChannel, sending: Sending, release: () => void): void {
     const stream: SharedWatchStream = new SharedWatchStream(
       channel.duplex(METHODS.watch, sending),
       sending.token,
@@ -331,7 +334,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
       {
         onMessage: (source) => this.#turns.took(source),
         onCreated: () => {
-          endTurn();
+          release();
           this.#failures = 0;
           this.#authTries = 0;
           this.#lostMs = undefined;
@@ -347,13 +350,13 @@ class WatchGroup implements WatchOwner, WatchStreams {
           } else this.#canceled(watch, answer, stream);
         },
         onEnd: (failure, watches) => {
-          endTurn();
+          release();
           this.#streams.delete(stream);
           recordFailure(channel, failure, this.#abort.signal);
           this.#failed(failure, watches, sending.token);
         },
         onEmpty: () => {
-          endTurn();
+          release();
           this.#streams.delete(stream);
           stream.close();
         },
@@ -410,7 +413,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
     const delayMs = backoffDelayMs(REOPEN, this.#failures++, this.#sender.prng);
     this.#timer = this.#sender.clock.schedule(delayMs, () => {
       this.#timer = undefined;
-      // Creating very many watches takes seconds, so their clients take turns.
+      // Creating very many watches takes seconds, so their clients are served round-robin.
       const waiting = new FairQueue<RemoteWatch>();
       for (const watch of this.#waiting) waiting.push(watch.options?.caller, watch);
       this.#waiting.clear();
@@ -470,7 +473,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
   #forget(watch: RemoteWatch): void {
     this.#coalescer?.remove(watch);
     if (this.#all.delete(watch) && !this.#copies.delete(watch))
-      this.#shares.leave(watch.options?.caller?.address);
+      this.#watchLimiter.release(watch.options?.caller?.address);
   }
 
   #sweep(): void {

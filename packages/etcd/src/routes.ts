@@ -1,4 +1,5 @@
 /** Binds the table of methods to a store. A transport looks a route up by path and feeds it requests. */
+import { LIMITS, Limiter } from '@muster/admission';
 import { assert } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions, RangeRequest } from '@muster/kv';
@@ -6,7 +7,6 @@ import type { Encoding } from './rpc/encoding.ts';
 import { METHOD_ROWS, type Method, type MethodName } from './rpc/methods.ts';
 import { KeepAliveSession } from './streams/keep-alive-session.ts';
 import { rangeInParts } from './streams/range-stream.ts';
-import { RenewalWindows } from './streams/renewal-windows.ts';
 import { ServerStreamSession } from './streams/server-stream-session.ts';
 import type { Backend, CallStream, StreamSession } from './streams/session.ts';
 import { WatchStreamSession } from './streams/watch-session.ts';
@@ -34,12 +34,12 @@ export function createRoutes<In, Out>(
   encoding: Encoding<In, Out>,
   overrides: Partial<Record<MethodName, Call>> = {},
 ): Route<In, Out>[] {
-  const windows = new RenewalWindows();
+  const renewals = new Limiter(LIMITS.streamRenewals, backend.clock);
   return METHOD_ROWS.filter(([, { servedBy }]) => servedBy !== 'transport').map(([name, method]) => {
     const streaming = (open: StreamRoute<In, Out>['open']) => ({ type: 'stream', method, open }) as const;
     if (name === 'watch') return streaming((stream) => new WatchStreamSession(backend, encoding, stream));
     if (name === 'leaseKeepAlive')
-      return streaming((stream) => new KeepAliveSession(backend.api, windows, encoding, stream));
+      return streaming((stream) => new KeepAliveSession(backend.api, renewals, encoding, stream));
     assert(method.type !== 'bidi_stream', `${name} is bidirectional and needs a session of its own`);
     const call = overrides[name] ?? bind(backend, name, method);
     if (method.type === 'unary') return unaryRoute(method, call as UnaryRoute['call'], encoding);

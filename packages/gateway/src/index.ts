@@ -9,7 +9,6 @@ export type { FastPathResponder, RequestHead, Responder } from './http/exchange.
 export { listensOnLoopback, normalOrigin, OriginPolicy } from './http/origin-policy.ts';
 export { defaultClientBytes } from './limits/default-memory-budget.ts';
 export { DEFAULT_LIMITS, type GatewayLimits, gatewayLimits } from './limits/gateway-limits.ts';
-export { turnsAtMember, withUpstreamTurns } from './limits/upstream-turns.ts';
 export type { HistogramName, SampledName } from './ops/metric-names.ts';
 export {
   Metrics,

@@ -1,6 +1,6 @@
 import { type IncomingMessage, STATUS_CODES } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { headerCharge, type MemoryBudget, Shares } from '@muster/admission';
+import { headerCharge, LIMITS, Limiter, type MemoryBudget } from '@muster/admission';
 import type { Clock } from '@muster/base';
 import { WATCH_PROTOCOL } from '@muster/contract';
 import { type WebSocket, WebSocketServer } from 'ws';
@@ -36,12 +36,12 @@ export class UpgradeHandler {
   readonly #etcdDeps: EtcdSocketDeps;
   readonly #own: WebSocketServer;
   readonly #sockets = new Set<WebSocket>();
-  readonly #shares: Shares;
+  readonly #limiter: Limiter;
   #draining = false;
 
   constructor(deps: UpgradeHandlerDeps) {
     this.#deps = deps;
-    this.#shares = new Shares(deps.limits.sockets);
+    this.#limiter = new Limiter({ ...LIMITS.webSockets, capacity: deps.limits.sockets }, deps.clock);
     const { bodyBytes, frameBytes, bufferedBytes } = deps.limits;
     this.#etcdDeps = { json: deps.json, outboxes: new Outboxes(deps.clock, lineFrames), bufferedBytes };
     // A message on etcd's paths is a request body.
@@ -86,20 +86,20 @@ export class UpgradeHandler {
   #unavailable(req: IncomingMessage, isServed: boolean): Refusal | undefined {
     if (!isServed) return { status: 404, text: '404 page not found\n' };
     if (this.#draining) return { status: 503, text: 'the server is stopping\n' };
-    if (this.#shares.hasRoom(req.socket.remoteAddress)) return undefined;
+    if (this.#limiter.admits(clientIdOf(req).address)) return undefined;
     const text = `too many sockets are open for this address or server (limit ${this.#deps.limits.sockets})\n`;
     return { status: 503, text };
   }
 
   #track(ws: WebSocket, req: IncomingMessage): void {
-    const { remoteAddress } = req.socket;
+    const { address } = clientIdOf(req);
     // `ws` closes a socket after a bad frame, and reports it even if its handler has turned the socket away.
     ws.on('error', () => {});
     this.#sockets.add(ws);
-    this.#shares.take(remoteAddress);
+    this.#limiter.take(address);
     ws.on('close', () => {
       this.#sockets.delete(ws);
-      this.#shares.leave(remoteAddress);
+      this.#limiter.release(address);
     });
     const { budget } = this.#deps.json.bodies;
     chargeMessages(ws, req, budget);

@@ -1,3 +1,4 @@
+import { LIMITS } from '@muster/admission';
 import { assert } from '@muster/base';
 
 /** Every bound of the peer transport. Times in milliseconds, sizes in bytes. */
@@ -12,7 +13,7 @@ export const PEER_LIMITS = {
   queueBytes: 32 * 1024 * 1024,
   queueMessages: 8192,
   /** Beyond this, the oldest pending handshake is dropped. The peers' addresses have as many again to themselves. */
-  pendingHandshakes: 64,
+  pendingHandshakes: LIMITS.peerHandshakes.capacity,
   handshakeMs: 2000,
   dialMs: 1000,
   /** The timeout of a joining member's query. */

@@ -1,3 +1,5 @@
+import { LIMITS } from '@muster/admission';
+
 /** The limits of the gRPC server. */
 export type GrpcLimits = {
   /**
@@ -36,7 +38,7 @@ export const GRPC_LIMITS: GrpcLimits = {
   messageBytes: 1.5 * MIB + ENVELOPE_BYTES,
   txnItems: Number.POSITIVE_INFINITY,
   concurrentStreams: 0xffff_ffff,
-  calls: 200_000,
+  calls: LIMITS.grpcCalls.capacity,
   streamBufferBytes: MIB,
   keepAliveMinMs: 5 * SECOND_MS,
   keepAliveIdleMinMs: 2 * HOUR_MS,

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { headerCharge, LoopTurns, MemoryBudget, Shares } from '@muster/admission';
+import { headerCharge, LIMITS, Limiter, LoopTurns, MemoryBudget } from '@muster/admission';
 import type { Clock } from '@muster/base';
 import { EPOCH_METADATA, GrpcCode } from '@muster/contract';
 import type { GrpcHandler, Http2Connection, RequestHeaders, ServerStream } from '@muster/http-server';
@@ -67,7 +67,7 @@ export class GrpcServer implements GrpcHandler {
       observer,
       epoch: options.epoch ?? (() => undefined),
       calls: new Set(),
-      shares: new Shares(all.calls),
+      limiter: new Limiter({ ...LIMITS.grpcCalls, capacity: all.calls }, clock),
       expiries: new LoopTurns(clock),
       onFault: (error, call) => log?.warn({ call, error: reasonOf(error) }, 'a gRPC call failed'),
     };
@@ -112,7 +112,7 @@ export class GrpcServer implements GrpcHandler {
     if (charge > 0) stream.charge(charge);
     if (stream.closed) return;
     try {
-      if (!this.#host.shares.hasRoom(connection.source)) {
+      if (!this.#host.limiter.admits(connection.clientId.address)) {
         throw new GrpcStatus(GrpcCode.RESOURCE_EXHAUSTED, 'grpc: too many calls are open');
       }
       const refusal = this.#refuse?.(headers, stream.connection.socket);

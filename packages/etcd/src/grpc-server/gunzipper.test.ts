@@ -22,10 +22,10 @@ function padded<T>(codec: Codec<T>, value: T): Buffer {
 
 test('the messages of one small packet are not all expanded in one turn of the event loop', async (t) => {
   const all = deferred<void>();
-  let [received, inTurn, most] = [0, 0, 0];
+  let [received, queued, most] = [0, 0, 0];
   const grpcReceived = () => {
-    most = Math.max(most, ++inTurn);
-    setImmediate(() => (inTurn = 0));
+    most = Math.max(most, ++queued);
+    setImmediate(() => (queued = 0));
     if (++received === 40) all.resolve();
   };
   const rig = await startGrpc({ observer: { grpcStarted() {}, grpcHandled() {}, grpcReceived } });
@@ -56,26 +56,26 @@ test("a client's message does not wait for all of another's", async () => {
   const zipped = gzipSync(PADDING);
   const order: string[] = [];
   const unzip = async (address: string) => {
-    await gunzipper.inTurn({ address, connection: address }, () => zipped);
+    await gunzipper.queued({ address, connection: address }, () => zipped);
     order.push(address);
   };
   await Promise.all(['many', 'many', 'many', 'many', 'other'].map(unzip));
   assert.deepEqual(order, ['many', 'many', 'other', 'many', 'many']);
 });
 
-test('only so many messages wait, and those of calls that have ended leave before their turn', async () => {
+test('only so many messages wait, and those of calls that have ended leave the queue', async () => {
   const clock = new ManualClock();
   const gunzipper = new Gunzipper(100_000, clock);
   const zipped = gzipSync(PADDING);
   const call = { address: 'many', connection: {}, aborted: false };
-  let turns = 0;
-  const input = () => (++turns === 1 ? zipped : undefined);
-  const flood = Array.from({ length: 9000 }, () => gunzipper.inTurn(call, input));
-  const refused = assert.rejects(gunzipper.inTurn(call, input), { code: GrpcCode.RESOURCE_EXHAUSTED });
-  const other = gunzipper.inTurn({ address: 'other', connection: {} }, () => zipped);
+  let reads = 0;
+  const input = () => (++reads === 1 ? zipped : undefined);
+  const flood = Array.from({ length: 9000 }, () => gunzipper.queued(call, input).catch(() => {}));
+  const refused = assert.rejects(gunzipper.queued(call, input), { code: 'TOO_MANY_REQUESTS' });
+  const other = gunzipper.queued({ address: 'other', connection: {} }, () => zipped);
   call.aborted = true;
   clock.advance(500);
   await Promise.all([...flood, refused]);
-  assert.deepEqual([turns, (await other)?.length], [1, PADDING.length]);
-  assert.ok(await gunzipper.inTurn({ ...call, aborted: false }, () => zipped));
+  assert.deepEqual([reads, (await other)?.length], [1, PADDING.length]);
+  assert.ok(await gunzipper.queued({ ...call, aborted: false }, () => zipped));
 });

@@ -1,38 +1,33 @@
 import { promisify } from 'node:util';
 import { gunzip, gunzipSync } from 'node:zlib';
-import { type ClientId, Limiter, Shares } from '@muster/admission';
+import { type ClientId, LIMITS, Limiter } from '@muster/admission';
 import type { Clock } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
-import { GrpcStatus, tooManyRequests } from '../messages/status.ts';
+import { GrpcStatus } from '../messages/status.ts';
 
 /** A message is decompressed at once if it is at most this long, and grows by at most this factor. */
 const SHORT_BYTES = 4096;
 const SHORT_EXPANSION = 8;
-/** Each chunk of output takes a turn of the event loop, so large chunks keep a busy server from delaying a message. */
+/** Each chunk of output takes an iteration of the event loop, so large chunks keep a busy server from delaying a message. */
 const CHUNK_BYTES = 256 * 1024;
-/** This many messages may wait. They can arrive much faster than they are decompressed. */
-const WAITING_MAX = 10_000;
 
 const gunzipOnThread = promisify(gunzip);
 
 /**
  * Decompresses the requests of all clients. A message can expand a thousandfold, so the limits on reading do not pace the
- * work that it causes. Any but a short one is therefore decompressed on another thread, one at a time, and clients take
- * turns.
+ * work that it causes. Any but a short one is therefore decompressed on another thread, one at a time, from a fair queue.
  */
 export class Gunzipper {
   readonly #messageBytes: number;
-  readonly #turns = new Limiter(1);
-  readonly #places = new Shares(WAITING_MAX);
-  readonly #patience: { readonly clock: Clock; giveUp(): undefined };
+  readonly #limiter: Limiter;
 
   /** `messageBytes` is the most that a message may expand to. */
   constructor(messageBytes: number, clock: Clock) {
     this.#messageBytes = messageBytes;
-    this.#patience = { clock, giveUp: () => undefined };
+    this.#limiter = new Limiter(LIMITS.decompressions, clock);
   }
 
-  /** Returns the message if it is short and valid. Otherwise it needs `inTurn`. */
+  /** Returns the message if it is short and valid. Otherwise it needs `queued`. */
   atOnce(compressed: Uint8Array): Uint8Array | undefined {
     if (compressed.length === 0 || compressed.length > SHORT_BYTES) return undefined;
     const maxOutputLength = Math.min(this.#messageBytes, SHORT_EXPANSION * compressed.length);
@@ -44,22 +39,11 @@ export class Gunzipper {
   }
 
   /**
-   * Decompresses what `input` returns when it is the owner's turn, so a call that has ended keeps no message in the queue.
-   * Resolves with `undefined` if the owner is `aborted` before then. Rejects with a `GrpcStatus` if the message is malformed
-   * or too large, or if too many wait.
+   * Decompresses what `input` returns once the client has a permit, so a call that has ended keeps no message in the
+   * queue. Rejects if the client is aborted before then, if the message is malformed or too large, or if too many wait.
    */
-  async inTurn(
-    owner: ClientId & { readonly aborted?: boolean },
-    input: () => Uint8Array | undefined,
-  ): Promise<Uint8Array | undefined> {
-    const { address } = owner;
-    if (!this.#places.hasRoom(address)) throw tooManyRequests();
-    this.#places.take(address);
-    try {
-      return await this.#turns.run(owner, () => this.#onThread(input()), this.#patience);
-    } finally {
-      this.#places.leave(address);
-    }
+  queued(client: ClientId, input: () => Uint8Array | undefined): Promise<Uint8Array | undefined> {
+    return this.#limiter.run(client, () => this.#onThread(input()), {});
   }
 
   async #onThread(compressed: Uint8Array | undefined): Promise<Uint8Array | undefined> {

@@ -157,7 +157,7 @@ export class MessageReader {
   async #unzip({ gunzipper, call, onReady }: Decompression): Promise<void> {
     this.#unzipping = 'running';
     try {
-      const message = await gunzipper.inTurn(call, () => (call.aborted ? undefined : this.#message));
+      const message = await gunzipper.queued(call, () => (call.aborted ? undefined : this.#message));
       if (message === undefined || call.aborted) return;
       this.#message = message;
       this.#unzipping = 'done';

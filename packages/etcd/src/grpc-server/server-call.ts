@@ -1,4 +1,4 @@
-import type { BudgetShare, LoopTurns, MemoryBudget, Shares } from '@muster/admission';
+import type { BudgetShare, Limiter, LoopTurns, MemoryBudget } from '@muster/admission';
 import type { Clock, Timer } from '@muster/base';
 import { GrpcCode, KvError } from '@muster/contract';
 import { Http2Code, type ServerStream, type StreamListener } from '@muster/http-server';
@@ -25,7 +25,7 @@ export type CallHost = {
   /** Every call whose stream is open. */
   readonly calls: Set<ServerCall>;
   /** Counts the open calls per client address. */
-  readonly shares: Shares;
+  readonly limiter: Limiter;
   /** Paces the ends of calls, because a client can give all of them the same deadline. */
   readonly expiries: LoopTurns;
   /** Receives failures of the server itself: a bug, a storage error, a full disk. */
@@ -83,7 +83,7 @@ export abstract class ServerCall implements Caller, StreamListener {
       );
     }
     host.calls.add(this);
-    host.shares.take(connection.source);
+    host.limiter.take(connection.clientId.address);
     stream.listener = this;
   }
 
@@ -190,7 +190,7 @@ export abstract class ServerCall implements Caller, StreamListener {
   }
 
   onClose(): void {
-    if (this.host.calls.delete(this)) this.host.shares.leave(this.connection.source);
+    if (this.host.calls.delete(this)) this.host.limiter.release(this.address);
     this.holdUnsent(0);
     if (this.#over) return;
     this.conclude(GrpcCode.CANCELLED);

@@ -1,12 +1,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemoryBudget, Shares } from '@muster/admission';
+import { Limiter, MemoryBudget } from '@muster/admission';
 import { ManualClock } from '@muster/base';
 import { StreamCall } from './stream-call.ts';
 
 test('a call that is over is not charged for what its session still retains', () => {
   const budget = new MemoryBudget();
-  const host = { clock: new ManualClock(), budget, limits: {}, calls: new Set(), shares: new Shares(1) };
+  const host = {
+    clock: new ManualClock(),
+    budget,
+    limits: {},
+    calls: new Set(),
+    limiter: new Limiter({ capacity: 1 }),
+  };
   const route = { method: {}, open: () => ({ close() {} }) };
   const connection = { clientId: { address: '', connection: {} }, callOpened() {}, callClosed() {} };
   const start = { stream: { resume() {} }, connection, options: {} };

@@ -106,7 +106,7 @@ test('all streams share one limit, which counts the renewals of closed streams u
 
 test('streams that flood leave an equal part to a stream of their address, and half to another address', async () => {
   for (const [address, floods, expected] of [
-    ['10.0.0.1', 7, 64],
+    ['10.0.0.1', 7, 1 + 512 / 8],
     ['10.0.0.2', 2000, 128],
   ] as const) {
     const { open, answerAll } = server();

@@ -1,9 +1,12 @@
+import type { Limiter, Release } from '@muster/admission';
 import type { EtcdApi } from '@muster/kv';
 import { type GrpcStatus, statusOf } from '../messages/status.ts';
 import type { Encoding } from '../rpc/encoding.ts';
 import { METHODS } from '../rpc/methods.ts';
-import type { RenewalWindow, RenewalWindows } from './renewal-windows.ts';
 import type { CallStream, StreamSession } from './session.ts';
+
+/** One stream has at most this many renewals under way. They share a round trip to the leader and a sync of the log. */
+const WINDOW_MAX = 128;
 
 /** A renewal whose response has not been sent. `respond` is set once its outcome is known. */
 type Renewal = { respond?: () => void };
@@ -16,7 +19,10 @@ export class KeepAliveSession<In, Out> implements StreamSession<In> {
   readonly #api: EtcdApi;
   readonly #encoding: Encoding<In, Out>;
   readonly #stream: CallStream<Out>;
-  readonly #window: RenewalWindow;
+  readonly #limiter: Limiter;
+  /** The first renewal needs no permit. A further one is read only when the stream has a permit for it. */
+  readonly #permits: Release[] = [];
+  #awaitsPermit = false;
   readonly #renewals: Renewal[] = [];
   #full = false;
   #failed = false;
@@ -24,15 +30,15 @@ export class KeepAliveSession<In, Out> implements StreamSession<In> {
   #inputError: GrpcStatus | undefined;
   #closed = false;
 
-  constructor(api: EtcdApi, windows: RenewalWindows, encoding: Encoding<In, Out>, stream: CallStream<Out>) {
+  constructor(api: EtcdApi, limiter: Limiter, encoding: Encoding<In, Out>, stream: CallStream<Out>) {
     this.#api = api;
     this.#encoding = encoding;
     this.#stream = stream;
-    this.#window = windows.open(stream.options.caller?.address ?? '');
+    this.#limiter = limiter;
   }
 
   get ready(): boolean {
-    return !this.#full && !this.#failed && this.#window.hasRoom();
+    return !this.#full && !this.#failed && this.#hasRoom;
   }
 
   message(input: In): void {
@@ -43,7 +49,7 @@ export class KeepAliveSession<In, Out> implements StreamSession<In> {
     );
     const renewal: Renewal = {};
     this.#renewals.push(renewal);
-    this.#window.take();
+    this.#askForPermit();
     renewed.then(
       (result) =>
         this.#settle(renewal, () => {
@@ -72,19 +78,37 @@ export class KeepAliveSession<In, Out> implements StreamSession<In> {
     if (this.ready) this.#stream.resumeInput();
   }
 
-  /** Renewals that are under way cannot be called off, so they keep their slot in the window until they end. */
+  /** Renewals that are under way cannot be called off, so they keep their permits until they end. */
   close(): void {
     this.#closed = true;
+  }
+
+  get #hasRoom(): boolean {
+    return this.#renewals.length <= this.#permits.length;
+  }
+
+  #askForPermit(): void {
+    if (this.#awaitsPermit || this.#hasRoom || this.#renewals.length >= WINDOW_MAX) return;
+    this.#awaitsPermit = true;
+    let hasWaited = false;
+    this.#limiter.acquire(this.#stream.options.caller, (release) => {
+      this.#awaitsPermit = false;
+      if (this.#closed || this.#hasRoom) return release();
+      this.#permits.push(release);
+      if (hasWaited && this.ready) this.#stream.resumeInput();
+    });
+    hasWaited = true;
   }
 
   #settle(renewal: Renewal, respond: () => void): void {
     renewal.respond = respond;
     while (this.#renewals[0]?.respond) {
       const first = this.#renewals.shift();
-      this.#window.leave();
       if (!this.#closed) first?.respond?.();
+      this.#permits.pop()?.();
     }
     if (this.#closed) return;
+    this.#askForPermit();
     if (this.#inputEnded) this.inputEnded();
     else if (this.ready) this.#stream.resumeInput();
   }

@@ -1,4 +1,5 @@
 /** The gateway's configurable limits. Each is a maximum unless it says otherwise. */
+import { LIMITS } from '@muster/admission';
 import { assert } from '@muster/base';
 import { CATALOG_LIMITS, type CatalogLimits } from '@muster/registry';
 
@@ -71,13 +72,13 @@ export const DEFAULT_LIMITS: GatewayLimits = {
   headerBytes: 16 * KIB,
   headersTimeoutMs: 10_000,
   requestTimeoutMs: 60_000,
-  connections: 20_000,
-  sockets: 10_000,
-  streams: 10_000,
+  connections: LIMITS.connections.capacity,
+  sockets: LIMITS.webSockets.capacity,
+  streams: LIMITS.streams.capacity,
   frameBytes: 64 * KIB,
   outFrameBytes: 256 * KIB,
   subscriptionsPerSocket: 256,
-  observers: 20_000,
+  observers: LIMITS.lostObservers.capacity,
   credit: 4096,
   creditDefault: 256,
   bufferedBytes: 1 * MIB,

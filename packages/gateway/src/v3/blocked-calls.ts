@@ -1,4 +1,4 @@
-import { Shares } from '@muster/admission';
+import { addressOf, LIMITS, Limiter } from '@muster/admission';
 import type { Clock } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { tooManyRequests, transportClosing } from '@muster/etcd';
@@ -7,21 +7,21 @@ import type { CallOptions } from '@muster/kv';
 /** Tracks lock and campaign calls. They are aborted when the client leaves, the deadline passes or the server stops. */
 export class BlockedCalls {
   readonly #clock: Clock;
-  readonly #shares: Shares;
+  readonly #limiter: Limiter;
   readonly #running = new Set<AbortController>();
   #draining = false;
 
   /** `max` limits the number of concurrent calls. */
   constructor(clock: Clock, max: number) {
     this.#clock = clock;
-    this.#shares = new Shares(max);
+    this.#limiter = new Limiter({ ...LIMITS.streams, capacity: max }, clock);
   }
 
   /** Runs `call` with a signal that fires in each of those cases. */
   async run<T>(options: CallOptions, call: (options: CallOptions) => Promise<T>): Promise<T> {
     if (this.#draining) throw transportClosing();
-    const { source } = options;
-    if (!this.#shares.hasRoom(source)) throw tooManyRequests();
+    const release = this.#limiter.tryAcquire(addressOf(options));
+    if (release === undefined) throw tooManyRequests();
     const own = new AbortController();
     const leave = (): void => own.abort();
     options.signal?.addEventListener('abort', leave, { once: true });
@@ -31,14 +31,13 @@ export class BlockedCalls {
         ? undefined
         : this.#clock.schedule(options.timeoutMs, () => own.abort(new KvError('DEADLINE')));
     this.#running.add(own);
-    this.#shares.take(source);
     try {
       return await call({ ...options, signal: own.signal });
     } catch (error) {
       throw this.#draining && own.signal.aborted ? transportClosing() : error;
     } finally {
       this.#running.delete(own);
-      this.#shares.leave(source);
+      release();
       if (timer !== undefined) this.#clock.cancel(timer);
       options.signal?.removeEventListener('abort', leave);
     }

@@ -2,7 +2,7 @@
  * Carries streaming calls over HTTP and WebSocket. Requests arrive as a sequence of JSON values; responses leave as
  * lines.
  */
-import { type BudgetShare, type ClientId, keyCharge, Shares } from '@muster/admission';
+import { type BudgetShare, type ClientId, keyCharge, LIMITS, Limiter } from '@muster/admission';
 import { Collector, type Timer } from '@muster/base';
 import { GrpcCode, KvError } from '@muster/contract';
 import {
@@ -44,26 +44,26 @@ type StreamDeps = Pick<EtcdJsonDeps, 'clock' | 'limits' | 'budget' | 'observer' 
 export class JsonStreams {
   readonly #deps: StreamDeps;
   readonly #open = new Set<JsonStream>();
-  readonly #shares: Shares;
+  readonly #limiter: Limiter;
   #draining = false;
 
   constructor(deps: StreamDeps) {
     this.#deps = deps;
-    this.#shares = new Shares(deps.limits.streams);
+    this.#limiter = new Limiter({ ...LIMITS.streams, capacity: deps.limits.streams }, deps.clock);
   }
 
   /** Returns `undefined` if the call was refused; the output has then been told why. */
   open(start: StreamStart): JsonStream | undefined {
     const { address } = start.clientId;
-    if (this.#draining || !this.#shares.hasRoom(address)) {
+    if (this.#draining || !this.#limiter.admits(address)) {
       start.output.refuse(this.#draining ? transportClosing() : tooManyRequests());
       return undefined;
     }
     const stream = new JsonStream(this.#deps, start, () => {
-      if (this.#open.delete(stream)) this.#shares.leave(address);
+      if (this.#open.delete(stream)) this.#limiter.release(address);
     });
     this.#open.add(stream);
-    this.#shares.take(address);
+    this.#limiter.take(address);
     return stream;
   }
 

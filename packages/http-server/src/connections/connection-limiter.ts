@@ -1,12 +1,16 @@
 import type { Socket } from 'node:net';
-import { identifyClient, type Refusals, UNDIVIDED_RESERVE, withheldFrom } from '@muster/admission';
+import {
+  identifyClient,
+  isWithinQuota,
+  LARGE_PART,
+  RESERVED_PART,
+  type Refusals,
+  UNDIVIDED_RESERVE,
+} from '@muster/admission';
 import { noteAccepted } from '../process/deferred-work.ts';
 
-/** This share of the places is a reserve for addresses that hold few. */
-const KEPT_SHARE = 0.1;
 /** A small limit reserves a larger share, enough for one client's concurrent requests. */
-const KEPT_SHARE_MAX = 0.25;
-const LARGE_SHARE = 0.5;
+const RESERVED_PART_MAX = 0.25;
 /** Idle connections are closed in batches, because finding them scans all addresses. */
 const CLOSED_SHARE = 0.01;
 
@@ -109,8 +113,8 @@ export class Places {
 
   #hasRoom(holder: Holder | undefined, from: string): boolean {
     const free = this.max - this.#places.size;
-    const isLarge = holder !== undefined && holder.size > this.max * LARGE_SHARE;
-    if (free > withheldFrom(holder?.size ?? 0, this.max, this.#kept)) return true;
+    const isLarge = holder !== undefined && holder.size > this.max * LARGE_PART;
+    if (isWithinQuota(holder?.size ?? 0, this.#places.size, this.max, this.#reserve)) return true;
     const fields = { from, limit: this.max };
     if (this.#closeIdle(isLarge && free > 0 ? holder : this.#mostIdle())) {
       this.#refusals?.add('connections', `idle connections were closed to make room: ${REMEDY}`, fields);
@@ -132,9 +136,9 @@ export class Places {
     return false;
   }
 
-  get #kept(): number {
-    const least = Math.min(UNDIVIDED_RESERVE, this.max * KEPT_SHARE_MAX);
-    return Math.floor(Math.max(this.max * KEPT_SHARE, least));
+  get #reserve(): number {
+    const least = Math.min(UNDIVIDED_RESERVE, this.max * RESERVED_PART_MAX);
+    return Math.floor(Math.max(this.max * RESERVED_PART, least));
   }
 
   #mostIdle(): Holder | undefined {

@@ -3,7 +3,7 @@
  * key per lease under a name, ordered by create revision; whoever is first holds.
  */
 
-import { Limiter } from '@muster/admission';
+import { LIMITS, Limiter } from '@muster/admission';
 import {
   binaryString,
   type Clock,
@@ -30,8 +30,6 @@ const LEAVE_MS = 30_000;
 /** The first and the longest pause between attempts. An overloaded member refuses without any delay. */
 const LEAVE_PAUSE_MS = 100;
 const LEAVE_PAUSE_MS_MAX = 3200;
-/** One closed connection can end more calls than a member accepts writes, so only this many removals run at a time. */
-const LEAVING_MAX = 256;
 /** Limits on each cache of keys: the number of entries, and the length of a key. */
 const LAST_MAX = 1000;
 const LAST_KEY_BYTES = 1024;
@@ -153,7 +151,7 @@ export function revisionOf(header: ResponseHeader): number {
 export class Queue {
   readonly #api: EtcdApi;
   readonly #clock: Clock | undefined;
-  readonly #leaving = new Limiter(LEAVING_MAX);
+  readonly #leaving = new Limiter(LIMITS.lockCleanups);
   readonly #standings = new TextMap<Standing>();
   /** The newest key that this process wrote to each queue. It is the next key's likely predecessor. */
   readonly #last = new Map<string, Uint8Array>();

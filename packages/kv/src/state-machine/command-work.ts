@@ -18,11 +18,11 @@ export type OpenRead =
   | { readonly lease: bigint };
 
 /** What a command shows of its work. Both branches of a transaction count. */
-type CommandWork = { operations: number; readonly reads: OpenRead[] };
+type CommandWork = { operations: number; bytes: number; readonly reads: OpenRead[] };
 
-/** Counts a command's operations and compares at all depths, and lists the reads whose size only the state can tell. */
+/** Counts a command's operations, compares and their bytes at all depths, and lists the reads whose size only the state can tell. */
 export function workOf(command: Command): CommandWork {
-  const work: CommandWork = { operations: 0, reads: [] };
+  const work: CommandWork = { operations: 0, bytes: 0, reads: [] };
   if (command.type === 'put') addPut(work, command.put);
   else if (command.type === 'deleteRange') addRange(work, command.deleteRange, false);
   else if (command.type === 'txn') addTxn(work, command.txn);
@@ -31,7 +31,8 @@ export function workOf(command: Command): CommandWork {
 }
 
 /** An overwritten value is read once at most, but a kept one can be copied again and again. */
-function addPut(work: CommandWork, { key, ignoreValue }: PutRequest): void {
+function addPut(work: CommandWork, { key, value, ignoreValue }: PutRequest): void {
+  work.bytes += key.length + (value?.length ?? 0);
   if (ignoreValue) work.reads.push({ key, values: true });
 }
 
@@ -40,13 +41,17 @@ function addRange(
   { key, rangeEnd }: { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array | undefined },
   values: boolean,
 ): void {
+  work.bytes += key.length;
   if (rangeEnd?.length) work.reads.push({ key, rangeEnd, values });
   else if (values) work.reads.push({ key, isCompared: true });
 }
 
 function addTxn(work: CommandWork, { compare, success, failure }: TxnRequest): void {
   work.operations += compare.length + success.length + failure.length;
-  for (const each of compare) addRange(work, each, each.target === 'value');
+  for (const each of compare) {
+    addRange(work, each, each.target === 'value');
+    if (each.operand?.kind === 'value') work.bytes += each.operand.bytes.length;
+  }
   for (const branch of [success, failure]) {
     for (const op of branch) {
       if (op.type === 'put') addPut(work, op.put);

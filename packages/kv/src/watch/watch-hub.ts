@@ -1,4 +1,4 @@
-import { type ClientId, Shares } from '@muster/admission';
+import { type ClientId, LIMITS, Limiter } from '@muster/admission';
 import { assert, type Clock, mark, Prng } from '@muster/base';
 import { ERRORS, type ErrorCode } from '@muster/contract';
 import type { Origin } from '../api/auth-api.ts';
@@ -66,7 +66,7 @@ export class WatchHub implements WatcherOwner, Audience {
   readonly #groups: WatchGroups<Watcher>;
   readonly #watchers = new Set<Watcher>();
   /** Counts the watchers of each client address. */
-  readonly #shares: Shares;
+  readonly #limiter: Limiter;
   /** A watcher that still lags after its step goes to the back. */
   readonly #work = new WorkQueue();
   readonly #live: LiveBudget;
@@ -91,7 +91,7 @@ export class WatchHub implements WatcherOwner, Audience {
     this.#clock = options.clock;
     this.#header = options.header;
     this.#limits = { ...DEFAULT_WATCH_LIMITS, ...options.limits };
-    this.#shares = new Shares(this.#limits.watchers);
+    this.#limiter = new Limiter({ ...LIMITS.watches, capacity: this.#limits.watchers }, options.clock);
     this.#live = new LiveBudget(options.clock, this.#limits);
     this.#groups = new WatchGroups(this.#limits.overlaps);
     const prng = options.prng ?? new Prng('watch progress');
@@ -184,7 +184,7 @@ export class WatchHub implements WatcherOwner, Audience {
     const watcher = this.#makeWatcher(request, sink, holder, client);
     this.#watchers.add(watcher);
     if (watcher.group) {
-      this.#shares.take(watcher.source);
+      this.#limiter.take(watcher.source);
       watcher.group.members++;
       if (request.progressNotify) this.#periodic.add(watcher);
     }
@@ -317,7 +317,7 @@ export class WatchHub implements WatcherOwner, Audience {
     if (this.#closedWith !== undefined) return this.#closedWith;
     if (emptyRange) return ERRORS.WATCH_EMPTY_RANGE.text;
     if (start < 0) return ERRORS.COMPACTED.text;
-    return this.#shares.hasRoom(source) ? undefined : ERRORS.TOO_MANY_REQUESTS.text;
+    return this.#limiter.admits(source) ? undefined : ERRORS.TOO_MANY_REQUESTS.text;
   }
 
   /** Plain matching has no bound, so events that may lie in very many ranges go through a preview too. */
@@ -523,7 +523,7 @@ export class WatchHub implements WatcherOwner, Audience {
     this.#watchers.delete(watcher);
     this.#periodic.delete(watcher);
     const { group } = watcher;
-    if (group) this.#shares.leave(watcher.source);
+    if (group) this.#limiter.release(watcher.source);
     if (group && --group.members === 0) {
       this.#groups.remove(group);
       this.#preview?.onGroupRemoved(group);

@@ -1,3 +1,4 @@
+import { LIMITS } from '@muster/admission';
 import { rangeHolds } from './watch-filter.ts';
 import type { Watcher } from './watcher.ts';
 
@@ -40,7 +41,7 @@ export type WatchLimits = {
 };
 
 export const DEFAULT_WATCH_LIMITS: WatchLimits = {
-  watchers: 200_000,
+  watchers: LIMITS.watches.capacity,
   overlaps: 2000,
   overlapMatches: 50_000,
   ringRevisions: 8192,

@@ -1,4 +1,4 @@
-import { addressOf, Limiter, Shares } from '@muster/admission';
+import { addressOf, LIMITS, Limiter, type Release } from '@muster/admission';
 import { mark, type Steps } from '@muster/base';
 import { epochOf, KvError } from '@muster/contract';
 import {
@@ -19,13 +19,9 @@ import type { MemberAnswer, MemberCall } from '../requests/member-call-codec.ts'
 import type { WriteDone } from '../requests/pending.ts';
 import type { AuthPorts } from './auth-ports.ts';
 import { Authenticator } from './authenticator.ts';
-import { LeaderTurns, type Period } from './leader-turns.ts';
 
-/**
- * A write is proposed again if rights changed between its check and its apply. After this many attempts it waits for a
- * turn, because of all changes of rights that are proposed together, only the first succeeds.
- */
-const ATTEMPTS_WITHOUT_TURN = 3;
+/** A write is proposed again if permissions changed between its check and its apply. Further attempts need a permit. */
+const FREE_ATTEMPTS = 3;
 
 /** The first version of the peer protocol whose members know `putTotalMax`. */
 const ROOM_SINCE = 4;
@@ -54,20 +50,19 @@ export class Calls {
   readonly member: Member;
   readonly ports: AuthPorts;
   readonly gate: Authenticator;
-  /** These count what waits by client address, so that one address cannot take every place. */
-  readonly #reads: Shares;
-  readonly #writes: Shares;
-  readonly #memberCalls: Shares;
-  readonly #forwarded: LeaderTurns;
-  readonly #outrun = new Limiter(1);
+  readonly #reads: Limiter;
+  readonly #writes: Limiter;
+  readonly #writeRetries: Limiter;
+  readonly #leaderCalls: Limiter;
 
   constructor(member: Member, ports: AuthPorts) {
     this.ports = ports;
     this.member = member;
-    this.#reads = new Shares(member.limits.pendingReadsMax);
-    this.#writes = new Shares(member.limits.pendingMax);
-    this.#memberCalls = new Shares(member.limits.forwardedMax);
-    this.#forwarded = new LeaderTurns(member.clock);
+    const { clock, limits } = member;
+    this.#reads = new Limiter({ ...LIMITS.reads, capacity: limits.pendingReadsMax }, clock);
+    this.#writes = new Limiter({ ...LIMITS.writes, capacity: limits.pendingMax }, clock);
+    this.#writeRetries = new Limiter(LIMITS.writeRetries, clock);
+    this.#leaderCalls = new Limiter({ ...LIMITS.leaderCalls, capacity: limits.forwardedMax }, clock);
     this.gate = new Authenticator(
       member,
       ports.signedTokens,
@@ -140,7 +135,7 @@ export class Calls {
 
   /** Waits for a later turn of the event loop, so that many reads released together do not block it. */
   #turn(options: CallOptions): Promise<void> {
-    const leave = takePlace(this.#reads, options, '');
+    const leave = acquire(this.#reads, addressOf(options));
     const turn = this.member.slices.turn(options.caller);
     void turn.then(leave);
     return turn;
@@ -233,7 +228,7 @@ export class Calls {
   async barrier(options: CallOptions, forLearners = false): Promise<void> {
     this.admit(options, forLearners);
     return new Promise((resolve, reject) => {
-      const leave = takePlace(this.#reads, options, '');
+      const leave = acquire(this.#reads, addressOf(options));
       const stop = onAbort(options.signal, reject);
       const done = (error: KvError | undefined) => {
         leave();
@@ -327,7 +322,7 @@ export class Calls {
           return await this.#submit(command, now, type, origin, keptBytes);
         } catch (error) {
           if (!this.#mayKnowBetter(error, origin, options)) throw error;
-          if (attempts === ATTEMPTS_WITHOUT_TURN) leave = await this.#turnToRetry(options, endMs);
+          if (attempts === FREE_ATTEMPTS) leave = await this.#permitToRetry(options, endMs);
           now = { ...options, timeoutMs: Math.floor(endMs - clock.nowMs()) };
           if ((now.timeoutMs as number) <= 0 || (options.caller?.aborted && leave)) throw error;
           mark('member: write-checked-again-by-newer-permissions');
@@ -338,13 +333,15 @@ export class Calls {
     }
   }
 
-  /** Resolves with the function that ends the turn, or without a turn if the time is up or the client is gone. */
-  #turnToRetry(options: CallOptions, endMs: number): Promise<() => void> {
+  /** Resolves with the function that releases the permit, which does nothing if the time is up or the client is gone. */
+  #permitToRetry(options: CallOptions, endMs: number): Promise<() => void> {
     const { clock } = this.member;
-    const leave = takePlace(this.#writes, options, '');
+    const leave = acquire(this.#writes, addressOf(options));
     return new Promise<() => void>((resolve) => {
-      const patience = { clock, timeoutMs: endMs - clock.nowMs(), giveUp: () => resolve(() => {}) };
-      void this.#outrun.run(options.caller, () => new Promise<void>((end) => resolve(end)), patience);
+      const hold = () => new Promise<void>((release) => resolve(release));
+      this.#writeRetries
+        .run(options.caller, hold, { timeoutMs: endMs - clock.nowMs() })
+        .catch(() => resolve(() => {}));
     }).finally(leave);
   }
 
@@ -380,7 +377,9 @@ export class Calls {
     keptBytes: number,
   ): Promise<Result<T>> {
     return new Promise((resolve, reject) => {
-      const leave = takePlace(this.#writes, options);
+      // The member's own writes have no address, and are bounded by the proposer.
+      const address = addressOf(options);
+      const leave = address === undefined ? () => {} : acquire(this.#writes, address);
       const stop = onAbort(options.signal, reject);
       let over = false;
       const done: WriteDone = (outcome, error) => {
@@ -400,12 +399,12 @@ export class Calls {
         } else resolve(outcome.result as Result<T>);
       };
       const wantsLate = options.tookPlace !== undefined;
-      const owner = options.caller;
-      const write = { origin, owner, wantsLate, keptBytes };
+      const client = options.caller;
+      const write = { origin, client, wantsLate, keptBytes };
       try {
         this.member.proposer.submit(command, options.timeoutMs, done, write);
       } catch (error) {
-        // A command that cannot be encoded must free its place too.
+        // A command that cannot be encoded must free its slot too.
         done(undefined, error as KvError);
       }
     });
@@ -435,22 +434,17 @@ export class Calls {
     }
   }
 
-  /** Runs `call`, which checks a right and asks the leader, in the client's turn. The wait counts against its timeout. */
-  async forward<T>(options: CallOptions, call: (deadlineMs: number) => Promise<T>): Promise<T> {
+  /** Runs `call`, which checks a permission and asks the leader, with a permit. The wait counts against its timeout. */
+  forward<T>(options: CallOptions, call: (deadlineMs: number) => Promise<T>): Promise<T> {
     const { clock, slices } = this.member;
-    const deadlineMs = clock.nowMs() + this.member.timeoutMs(options.timeoutMs);
-    const leave = takePlace(this.#memberCalls, options);
-    let period: Period | undefined;
-    try {
-      const turn = this.#forwarded.begin(options.caller, deadlineMs);
-      period = turn instanceof Promise ? await turn : turn;
-      // Only the check of a right can take long.
-      if (this.member.machine.auth.enabled && slices.spent) await slices.turn(options.caller);
-      return await call(deadlineMs);
-    } finally {
-      leave();
-      if (period) this.#forwarded.end(period);
-    }
+    const timeoutMs = this.member.timeoutMs(options.timeoutMs);
+    const deadlineMs = clock.nowMs() + timeoutMs;
+    const begin = () =>
+      // Only the check of a permission can take long.
+      this.member.machine.auth.enabled && slices.spent
+        ? slices.turn(options.caller).then(() => call(deadlineMs))
+        : call(deadlineMs);
+    return this.#leaderCalls.run(options.caller, begin, { timeoutMs, key: addressOf(options) ?? '' });
   }
 
   /** Call this inside `forward`, which bounds how many such calls wait. */
@@ -475,16 +469,11 @@ export class Calls {
   }
 }
 
-/**
- * Takes a place for the client's address and returns the function that frees it. Throws if the address has its share.
- * A call without an address counts as `otherwise`, or not at all.
- */
-function takePlace(places: Shares, options: CallOptions, otherwise?: string): () => void {
-  const address = addressOf(options) ?? otherwise;
-  if (address === undefined) return () => {};
-  if (!places.hasRoom(address)) throw tooMany();
-  places.take(address);
-  return () => places.leave(address);
+/** Throws if the address has used up its quota. */
+function acquire(limiter: Limiter, address: string | undefined): Release {
+  const release = limiter.tryAcquire(address);
+  if (release === undefined) throw tooMany();
+  return release;
 }
 
 function tellTookPlace(outcome: ApplyOutcome | undefined, { tookPlace }: CallOptions): void {

@@ -1,4 +1,4 @@
-import { Limiter } from '@muster/admission';
+import { LIMITS, Limiter } from '@muster/admission';
 import { KvError } from '@muster/contract';
 import {
   type CallOptions,
@@ -112,12 +112,9 @@ function respond(member: Member, members: readonly MemberInfo[]) {
 function serializedChanges(calls: Calls) {
   const { member } = calls;
   const { strictReconfigCheck } = member.options.membership;
-  const turns = new Limiter(1);
+  const changes = new Limiter(LIMITS.membershipChanges, member.clock);
   return (command: Change, options: CallOptions, check: (view: ClusterView) => void) => {
     const { clock } = member;
-    const giveUp = (): never => {
-      throw new KvError(options.caller?.aborted ? 'CANCELED' : 'TIMEOUT');
-    };
     const run = (timeoutMs: number) => {
       const deadlineMs = clock.nowMs() + timeoutMs;
       const leftMs = () => Math.max(1, deadlineMs - clock.nowMs());
@@ -130,7 +127,7 @@ function serializedChanges(calls: Calls) {
         ? strictly(member, command, { check, propose, leftMs })
         : propose(command);
     };
-    return turns.run(options.caller, run, { clock, timeoutMs: member.timeoutMs(options.timeoutMs), giveUp });
+    return changes.run(options.caller, run, { timeoutMs: member.timeoutMs(options.timeoutMs) });
   };
 }
 

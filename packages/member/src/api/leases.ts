@@ -1,4 +1,4 @@
-import { Limiter } from '@muster/admission';
+import { LIMITS, Limiter } from '@muster/admission';
 import { runSteps, type Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
 import {
@@ -26,18 +26,14 @@ const STALE_PERMISSIONS_RETRIES = 3;
 
 /** The permissions to this many keys are checked in one step. */
 const CHECKED_KEYS = 256;
-/**
- * Lists of more leases than this take turns. A list grows by megabytes in one slice, and that of an evicted client is
- * freed only at its next slice, so hundreds side by side would exceed the budget.
- */
+/** A list of more leases than this needs a permit. */
 const SHORT_LIST_LEASES = 1024;
-const LONG_LISTS_AT_ONCE = 4;
 
 /** etcd's Lease service. Grants and revokes go through the log; the leader's `Lessor` answers for renewals and time. */
 export function leaseService(calls: Calls) {
   const { member } = calls;
   const eviction = new LeaseEviction(calls);
-  const longLists = new Limiter(LONG_LISTS_AT_ONCE);
+  const longLists = new Limiter(LIMITS.leaseLists, member.clock);
   // As in etcd, a lease lives at least one and a half election timeouts.
   const minTtlSeconds = Math.ceil((1.5 * member.options.electionMs) / 1000);
   return {
@@ -91,12 +87,8 @@ export function leaseService(calls: Calls) {
 
     async leaseLeases(options = {}) {
       if (member.machine.leases.size <= SHORT_LIST_LEASES) return listLeases(calls, options);
-      const { caller } = options;
-      const giveUp = (): never => {
-        throw new KvError(caller?.aborted ? 'CANCELED' : 'TIMEOUT');
-      };
-      const patience = { clock: member.clock, timeoutMs: member.timeoutMs(options.timeoutMs), giveUp };
-      return longLists.run(caller, (timeoutMs) => listLeases(calls, { ...options, timeoutMs }), patience);
+      const wait = { timeoutMs: member.timeoutMs(options.timeoutMs) };
+      return longLists.run(options.caller, (timeoutMs) => listLeases(calls, { ...options, timeoutMs }), wait);
     },
   } satisfies Partial<EtcdApi>;
 }

@@ -1,4 +1,4 @@
-import { Limiter } from '@muster/admission';
+import { LIMITS, Limiter } from '@muster/admission';
 import { ERRORS, KvError } from '@muster/contract';
 import {
   type Alarm,
@@ -95,31 +95,25 @@ async function refuseIfFull(member: Member, targetId: bigint): Promise<void> {
   throw new KvError('BAD_LEADER_TRANSFEREE', { detail, remote: { code, text: `${text}: ${detail}` } });
 }
 
-/** Each hash keeps a view of the engine open, and those that get theirs together would all begin in one turn. */
-const HASHES_AT_ONCE = 2;
-
 /** These calls go through the whole store. Permissions can change while they wait, so each checks them again afterwards. */
 function storageCalls(calls: Calls, maintenance: StorageMaintenance | undefined) {
-  const hashes = new Limiter(HASHES_AT_ONCE);
+  const hashes = new Limiter(LIMITS.hashes, calls.member.clock);
   let defragmenting = { done: Promise.resolve() };
-  const inTurn = async <T>(options: CallOptions, hash: () => Promise<T>): Promise<T> => {
+  const queued = async <T>(options: CallOptions, hash: () => Promise<T>): Promise<T> => {
     const origin = await calls.permit(options, checkRoot);
     calls.admit(options);
     const { caller, timeoutMs } = options;
-    const giveUp = (): never => {
-      throw new KvError(caller?.aborted ? 'CANCELED' : 'TIMEOUT');
-    };
     const permitted = () => calls.permit(options, checkRoot, origin).then(hash);
-    return hashes.run(caller, permitted, { clock: calls.member.clock, timeoutMs, giveUp });
+    return hashes.run(caller, permitted, { timeoutMs });
   };
   return {
     async hash(options = {}) {
-      const hash = await inTurn(options, () => hashView(calls.member, storeHashOfView, options));
+      const hash = await queued(options, () => hashView(calls.member, storeHashOfView, options));
       return calls.withHeader({ hash });
     },
 
     async hashKv({ revision }, options = {}) {
-      return calls.withHeader(await inTurn(options, () => hashKeys(calls.member, revision, options)));
+      return calls.withHeader(await queued(options, () => hashKeys(calls.member, revision, options)));
     },
 
     async defragment(options = {}) {

@@ -1,11 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { LIMITS } from '@muster/admission';
 import { ManualClock } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { QUEUE_MAX } from './login-backoff.ts';
-import { PasswordGuard, WAITING_MAX, WAITING_PER_SOURCE_MAX } from './password-guard.ts';
+import { PasswordGuard } from './password-guard.ts';
 
 /** Returns a hasher that counts its calls and finishes them when the test says so. */
+const WAITING_MAX = LIMITS.passwordChecks.capacity;
+const WAITING_PER_SOURCE_MAX = Math.ceil(0.9 * WAITING_MAX);
+
 function counting() {
   const count = { running: 0, most: 0, verified: 0, hashed: 0 };
   let held: (() => void)[] = [];
@@ -113,7 +117,7 @@ test('few hashes run at once, few checks wait for a name and not many in all; wh
   const codes = await Promise.all(outcomes);
   const ofAnn = codes.slice(0, asked + 2);
   assert.ok(ofAnn.filter((code) => code === 'TOO_MANY_LOGINS').length >= 2, ofAnn.join());
-  assert.equal(codes.filter((code) => code === 'true').length, WAITING_MAX - asked - 2);
+  assert.equal(codes.filter((code) => code === 'true').length, WAITING_PER_SOURCE_MAX - asked - 2);
   assert.equal(count.most, 2);
   const after = guard.check('ann', 'x', '#x');
   await settle(clock, after);

@@ -1,13 +1,8 @@
-import { clientAddress, Limiter } from '@muster/admission';
+import { clientAddress, LIMITS, Limiter } from '@muster/admission';
 import type { Clock } from '@muster/base';
 import type { PasswordHasher } from './auth-ports.ts';
 import { type Attempt, type BackoffRules, LoginBackoff, tooMany } from './login-backoff.ts';
 
-/** This many different passwords may be pending, in total and per source. A check takes about 60 ms of a core. */
-export const WAITING_MAX = 768;
-export const WAITING_PER_SOURCE_MAX = 512;
-/** These extra places are reserved for clients that have logged in before. */
-const WAITING_KNOWN_MAX = 64;
 /** A correct password needs no new check for this long after its last login. */
 const REMEMBERED_MS = 10 * 60_000;
 /** A password that was last sent this long ago is not checked. A client that keeps trying keeps its place. */
@@ -67,19 +62,21 @@ export class PasswordGuard {
    */
   readonly #ownMisses: Misses = new Map();
   readonly #strangersMisses: Misses = new Map();
-  readonly #waitingBySource = new Map<string, number>();
-  readonly #turns: Limiter;
-  #waiting = 0;
+  readonly #waiting: Limiter;
+  readonly #waitingKnown: Limiter;
+  readonly #hashing: Limiter;
   #nobodys: Promise<string> | undefined;
 
   constructor(clock: Clock, hasher: PasswordHasher) {
     this.#clock = clock;
     this.#hasher = hasher;
-    this.#turns = new Limiter(hasher.atOnce);
+    this.#waiting = new Limiter(LIMITS.passwordChecks, clock);
+    this.#waitingKnown = new Limiter(LIMITS.knownUserChecks, clock);
+    this.#hashing = new Limiter({ concurrency: hasher.atOnce });
   }
 
   hash(password: string): Promise<string> {
-    return this.#counted('', false, () => this.#turns.run(undefined, () => this.#hasher.hash(password)));
+    return this.#counted('', false, () => this.#hashing.run(undefined, () => this.#hasher.hash(password)));
   }
 
   /**
@@ -150,7 +147,7 @@ export class PasswordGuard {
     // A known client has its own queue, so it does not wait for an attacker behind the same address.
     const lane = isKnown ? 'known-user' : undefined;
     const verify = () =>
-      this.#turns.run({ address: from, connection: name, lane }, () =>
+      this.#hashing.run({ address: from, connection: name, lane }, () =>
         isAbandoned() ? Promise.reject(tooMany()) : this.#verify(password, hashed),
       );
     const both = `${from} ${name}`;
@@ -211,23 +208,13 @@ export class PasswordGuard {
   }
 
   async #counted<T>(from: string, isKnown: boolean, run: () => Promise<T>): Promise<T> {
-    const more = isKnown ? WAITING_KNOWN_MAX : 0;
-    const already = from === '' ? 0 : (this.#waitingBySource.get(from) ?? 0);
-    if (this.#waiting >= WAITING_MAX + more || already >= WAITING_PER_SOURCE_MAX + more) throw tooMany();
-    this.#waiting++;
-    if (from !== '') this.#waitingBySource.set(from, already + 1);
+    const release = this.#waiting.tryAcquire(from) ?? (isKnown && this.#waitingKnown.tryAcquire(from));
+    if (!release) throw tooMany();
     try {
       return await run();
     } finally {
-      this.#waiting--;
-      if (from !== '') this.#leave(from);
+      release();
     }
-  }
-
-  #leave(from: string): void {
-    const left = (this.#waitingBySource.get(from) ?? 1) - 1;
-    if (left === 0) this.#waitingBySource.delete(from);
-    else this.#waitingBySource.set(from, left);
   }
 }
 

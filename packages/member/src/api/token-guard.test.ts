@@ -1,13 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as settled } from 'node:timers/promises';
-import { clientAddress } from '@muster/admission';
+import { clientAddress, LIMITS } from '@muster/admission';
 import { ManualClock } from '@muster/base';
 import type { CallOptions } from '@muster/kv';
 import { collectionWorkOf, HASHED_CHARS_MAX } from '../../../../test/support/collection-work.ts';
 import type { Member } from '../main-loop/member.ts';
 import { Authenticator } from './authenticator.ts';
-import { PLACES } from './token-guard.ts';
 
 const ANN = { username: 'ann', revision: 1 };
 const TIMEOUT_MS = 7000;
@@ -94,16 +93,16 @@ test('a client that leaves does not take the check from another with the same to
   assert.deepEqual(await Promise.all(answers), ['CANCELED', 'admitted']);
 });
 
-test('forged tokens do not queue without a bound, nor take the places of other addresses', async () => {
+test('forged tokens do not queue without a bound, nor take the slots of other addresses', async () => {
   const { begun, ask, finish, flood } = slowGate();
-  const answers = flood(PLACES / 2 + 1, from('10.0.0.2'));
+  const answers = flood(Math.ceil(0.9 * LIMITS.tokenChecks.capacity) + 1, from('10.0.0.2'));
   assert.equal(await Promise.race([answers.at(-1), settled()]), 'TOO_MANY_REQUESTS');
   const valid = ask('valid', from('10.0.0.1'));
   await finish(3);
   assert.equal(await valid, 'admitted');
   void ask('again', from('10.0.0.2')).then((code) => begun.push(code));
   await settled();
-  assert.ok(!begun.includes('TOO_MANY_REQUESTS'), 'a check that has ended frees its place');
+  assert.ok(!begun.includes('TOO_MANY_REQUESTS'), 'a check that has ended frees its slot');
 });
 
 test('waiting tokens that are too long for V8 to hash are not compared with one another', () => {

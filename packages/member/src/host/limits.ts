@@ -1,3 +1,4 @@
+import { LIMITS } from '@muster/admission';
 import { assert } from '@muster/base';
 
 /** The limits of a member. Times are in milliseconds and sizes in bytes. */
@@ -53,11 +54,11 @@ export type MemberLimits = {
 export const DEFAULT_LIMITS: MemberLimits = {
   requestBytesMax: 1.5 * 1024 * 1024,
   txnOpsMax: 128,
-  pendingMax: 10_000,
-  pendingBytesMax: 256 * 1024 * 1024,
+  pendingMax: LIMITS.writes.capacity,
+  pendingBytesMax: LIMITS.writeBytes.capacity,
   applyLagMax: 5000,
-  pendingReadsMax: 20_000,
-  forwardedMax: 20_000,
+  pendingReadsMax: LIMITS.reads.capacity,
+  forwardedMax: LIMITS.leaderCalls.capacity,
   proposalBatchMax: 1024,
   proposalBatchBytesMax: 4 * 1024 * 1024,
   largeFromBytes: 64 * 1024,

@@ -1,4 +1,4 @@
-import { Shares } from '@muster/admission';
+import { LIMITS, Limiter } from '@muster/admission';
 import { mark } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { checkLease, checkUser, type HashKvResult, publishedMemberOf } from '@muster/kv';
@@ -22,11 +22,14 @@ export class PeerCallHandler {
   readonly #hashes = new Map<number, Promise<HashKvResult>>();
 
   /** Counts the renewals that wait for a slice, by user. */
-  readonly #waiting: Shares;
+  readonly #waiting: Limiter;
 
   constructor(member: Member) {
     this.#member = member;
-    this.#waiting = new Shares(member.limits.forwardedMax, (username) => username);
+    this.#waiting = new Limiter(
+      { ...LIMITS.renewalChecks, capacity: member.limits.forwardedMax },
+      member.clock,
+    );
   }
 
   answer(call: MemberCall, done: Done): void {
@@ -62,10 +65,10 @@ export class PeerCallHandler {
     const { slices } = this.#member;
     if (call.type !== 'keepAlive' || typeof call.origin !== 'object' || !slices.spent) return work();
     const { username } = call.origin;
-    if (!this.#waiting.hasRoom(username)) return done({ type: 'error', code: 'TOO_MANY_REQUESTS' });
+    if (!this.#waiting.admits(username)) return done({ type: 'error', code: 'TOO_MANY_REQUESTS' });
     this.#waiting.take(username);
     void slices.turn({ address: `user ${username}`, connection: undefined }).then(() => {
-      this.#waiting.leave(username);
+      this.#waiting.release(username);
       if (this.#member.isServing) work();
       else done({ type: 'error', code: 'NOT_LEADER' });
     });

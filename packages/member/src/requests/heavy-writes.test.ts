@@ -35,11 +35,11 @@ function stage(limits: Partial<MemberLimits> = {}) {
     member,
     submit(name: string, command: Command, count = 1, timeoutMs = 5000): void {
       // The first letter of a name is the client's address.
-      const owner = { address: name[0], connection: name };
+      const client = { address: name[0], connection: name };
       for (let i = 0; i < count; i++) {
         names.push(name);
         proposer.submit(command, timeoutMs, (_, error) => error && refused.push(`${name} ${error.code}`), {
-          owner,
+          client,
         });
       }
     },

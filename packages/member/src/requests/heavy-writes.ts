@@ -1,4 +1,4 @@
-import { FairQueue } from '@muster/admission';
+import { FairQueue, LIMITS, Limiter } from '@muster/admission';
 import { mark } from '@muster/base';
 import { type Command, commandCost, type OpenRead, workOf } from '@muster/kv';
 import type { MemberState } from '../state/member-state.ts';
@@ -13,12 +13,13 @@ const READING_RECORDS_MAX = 512;
  * a lane, and a write that has more counts as slow. That bounds how many wrong estimates are in flight.
  */
 const UNCERTAIN_READS_MAX = 16;
-/** One turn of the pump makes at most this many estimates that find a slow write. */
+/** One call of `release` makes at most this many estimates that find a slow write. */
 const SLOW_ESTIMATES_MAX = 16;
 /** Waiting heavy writes may take this share of the room for pending writes. */
 const WAITING_SHARE = 0.75;
-/** What a client's connection has waiting counts this much more against it, and so does what its address has. */
-const OWN_SURCHARGE = 0.25;
+/** One address and one connection may take these shares of that, so that a flood leaves room for the others. */
+const ADDRESS_SHARE = 4 / 5;
+const CONNECTION_SHARE = 2 / 3;
 /** A member's light writes may take this share of the room below the quota, since it cannot see those of the others. */
 const LIGHT_QUOTA_SHARE = 1 / 8;
 /** A write takes about this much more in the store than in the log. */
@@ -44,18 +45,12 @@ type Flight = { readonly dueMs: number; committed?: number };
 
 const laneOf = (costMax: number): Lane => ({ costMax, waiting: new FairQueue(), inFlight: new Map() });
 
-function addTo(sums: Map<unknown, number>, key: unknown, amount: number): void {
-  const sum = (sums.get(key) ?? 0) + amount;
-  if (sum === 0) sums.delete(key);
-  else sums.set(key, sum);
-}
-
 /**
  * Limits the work that is in the log ahead of a light write. Heavy writes are of three kinds: large ones, small ones
  * that read the state, and slow ones, which an estimate shows to read much of it. Each kind has its own room, so that
- * none can starve another, and within a kind clients take turns.
+ * none can starve another, and each kind has a fair queue.
  *
- * This also bounds by how much the quota is exceeded. A heavy write is checked against it when its turn comes, and near
+ * This also bounds by how much the quota is exceeded. A heavy write is checked against it when it leaves the queue, and near
  * the quota every write that adds data counts as large.
  */
 export class HeavyWrites {
@@ -65,10 +60,9 @@ export class HeavyWrites {
   readonly #reading = laneOf(READING_RECORDS_MAX);
   readonly #slow = laneOf(1);
   readonly #lanes: readonly Lane[];
-  /** The bytes that waiting writes count as: by connection, by address, and in all. */
-  readonly #ofConnection = new Map<unknown, number>();
-  readonly #ofAddress = new Map<unknown, number>();
-  #bytes = 0;
+  /** These count the bytes of waiting writes. */
+  readonly #byAddress: Limiter;
+  readonly #byConnection: Limiter;
   #size = 0;
   /** The length of the waiting writes. */
   #dataBytes = 0;
@@ -76,6 +70,12 @@ export class HeavyWrites {
   constructor(member: MemberState, pending: PendingWrites) {
     this.#member = member;
     this.#pending = pending;
+    const capacity = WAITING_SHARE * member.limits.pendingBytesMax;
+    this.#byAddress = new Limiter(
+      { ...LIMITS.writeBytes, capacity, clientCapacity: ADDRESS_SHARE * capacity },
+      member.clock,
+    );
+    this.#byConnection = new Limiter({ clientCapacity: CONNECTION_SHARE * capacity });
     this.#large = laneOf(member.limits.largeBytesMax);
     this.#lanes = [this.#reading, this.#large, this.#slow];
   }
@@ -91,21 +91,20 @@ export class HeavyWrites {
 
   /**
    * Returns `light` if the write may be proposed at once. Otherwise it `waits` for `release`, or is `refused` so that
-   * heavy writes do not take the places of light ones.
+   * heavy writes do not take the slots of light ones.
    */
   offer(write: PendingWrite, command: Command, keptBytes: number): 'light' | 'waits' | 'refused' {
     // A leader's decisions must keep their order, and leases must end whatever clients do.
     if (write.onlyInTerm !== undefined) return 'light';
-    const { largeFromBytes, pendingBytesMax } = this.#member.limits;
+    const { largeFromBytes } = this.#member.limits;
     const { operations, reads } = workOf(command);
     const bytes = write.data.length + operations * OPERATION_BYTES;
     const stores = commandCost(command) + keptBytes;
     const isSmall = bytes < largeFromBytes && !this.#isNearQuota(stores);
     if (reads.length === 0 && isSmall) return 'light';
-    // The more a client has waiting, the sooner it is refused, so its flood leaves room for the others.
-    const { owner } = write;
-    const own = (this.#ofConnection.get(owner?.connection) ?? 0) + (this.#ofAddress.get(owner?.address) ?? 0);
-    if (this.#bytes + OWN_SURCHARGE * own >= WAITING_SHARE * pendingBytesMax) return 'refused';
+    const { client } = write;
+    if (!this.#byAddress.admits(client?.address) || !this.#byConnection.admits(client?.connection))
+      return 'refused';
     if (isSmall) this.#add(this.#reading, { write, stores, cost: 0, reads });
     else this.#add(this.#large, { write, stores, cost: Math.max(bytes, stores), reads });
     return 'waits';
@@ -168,7 +167,7 @@ export class HeavyWrites {
   }
 
   #add(lane: Lane, heavy: Heavy): void {
-    lane.waiting.push(heavy.write.owner, heavy);
+    lane.waiting.push(heavy.write.client, heavy);
     this.#count(heavy.write, 1);
   }
 
@@ -178,15 +177,14 @@ export class HeavyWrites {
     return heavy;
   }
 
-  #count({ owner, data }: PendingWrite, by: 1 | -1): void {
+  #count({ client, data }: PendingWrite, by: 1 | -1): void {
     this.#size += by;
     this.#dataBytes += by * data.length;
     const { pendingMax, pendingBytesMax } = this.#member.limits;
-    // A short write counts as the bytes of one place, so that one sum bounds both the number and the size.
+    // A short write counts as the bytes of one slot, so that one sum bounds both the number and the size.
     const bytes = by * Math.max(data.length, Math.ceil(pendingBytesMax / pendingMax));
-    this.#bytes += bytes;
-    addTo(this.#ofConnection, owner?.connection, bytes);
-    addTo(this.#ofAddress, owner?.address, bytes);
+    this.#byAddress.take(client?.address, bytes);
+    this.#byConnection.take(client?.connection, bytes);
   }
 
   #room({ costMax, inFlight }: Lane): number {

@@ -16,7 +16,7 @@ export type PendingWrite = {
   readonly deadlineMs: number;
   readonly done: WriteDone;
   /** Heavy writes take turns by their client. */
-  readonly owner: ClientId | undefined;
+  readonly client: ClientId | undefined;
   /** If this is set, the write is proposed only while this member leads in that term, and after earlier such writes. */
   readonly onlyInTerm: number | undefined;
   /** If this is true, `done` is called a second time when the write is applied after its deadline. */

@@ -11,7 +11,7 @@ type Done = (error: KvError | undefined) => void;
 type Leadership = { beforeChange(steps: readonly ConfChangeStep[]): void };
 /** `origin` says in whose name the command runs; the default is the member's own. For `keptBytes`, see `quotaAllows`. */
 type WriteOptions = Partial<
-  Pick<PendingWrite, 'owner' | 'wantsLate' | 'onlyInTerm'> & { origin: Origin; keptBytes: number }
+  Pick<PendingWrite, 'client' | 'wantsLate' | 'onlyInTerm'> & { origin: Origin; keptBytes: number }
 >;
 
 /**
@@ -57,7 +57,7 @@ export class Proposer {
       done,
       onlyInTerm: options.onlyInTerm,
       steps: confChangeSteps(command),
-      owner: options.owner,
+      client: options.client,
       wantsLate: options.wantsLate ?? false,
       proposedInTerm: 0,
       proposedAs: 0,

@@ -1,10 +1,17 @@
-import { Limiter, MemoryBudget, Shares, schedulerOf, whileWanted } from '@muster/admission';
+import {
+  addressOf,
+  LIMITS,
+  Limiter,
+  MemoryBudget,
+  type Release,
+  schedulerOf,
+  whileWanted,
+} from '@muster/admission';
 import type { Clock, Log, Prng, Steps } from '@muster/base';
 import { epochOf, KvError, permitted } from '@muster/contract';
 import type { Caller, CallOptions, EtcdApi, KeyValue, ResponseHeader } from '@muster/kv';
 import { Catalog, RegistryWriter } from '@muster/registry';
 import type { GatewayLimits } from '../../limits/gateway-limits.ts';
-import { turnsByName } from '../../limits/upstream-turns.ts';
 import type { RateLimit } from '../../rate/rate-limit.ts';
 import type { AskOthers } from '../observers/peer-observers.ts';
 import { Pace } from './pace.ts';
@@ -34,10 +41,6 @@ const LARGE_BYTES = 64 * 1024;
 /** So can parsing a document of this size and writing it again, if it consists of very small parts. */
 const COSTLY_DOCUMENT_BYTES = 1024;
 
-const RENEWING_MAX = 100;
-/** The turns of a flood end late and together, so neither one address nor two may have them all. */
-export const RENEWING_OF_ADDRESS = 48;
-
 const UNKNOWN: ResponseHeader = { clusterId: -1n, memberId: 0n, raftTerm: 0 };
 
 /** State and helpers that all `/v1` handlers share. */
@@ -51,12 +54,9 @@ export class V1Context {
   readonly catalog: Catalog;
   readonly registry: RegistryWriter;
   readonly pace: Pace;
-  /** Batches of renewals take turns, because a few would fill the store's queue of reads for everybody. */
-  readonly renewals = new Limiter(RENEWING_MAX);
-  readonly renewalsOfAddress: ReturnType<typeof turnsByName>;
+  readonly renewalBatches: Limiter;
   readonly #held = new Set<() => void>();
-  readonly #shares: Shares;
-  #streams = 0;
+  readonly #streams: Limiter;
   #isStopping = false;
   #last = UNKNOWN;
   #epochText = '';
@@ -69,10 +69,10 @@ export class V1Context {
     this.pace = new Pace(deps.clock);
     this.prng = deps.prng;
     this.limits = deps.limits;
-    this.#shares = new Shares(deps.limits.streams);
+    this.#streams = new Limiter({ ...LIMITS.streams, capacity: deps.limits.streams }, deps.clock);
     this.budget = deps.budget ?? new MemoryBudget();
     this.log = deps.log;
-    this.renewalsOfAddress = turnsByName(RENEWING_OF_ADDRESS, this.clock);
+    this.renewalBatches = new Limiter(LIMITS.renewalBatches, deps.clock);
   }
 
   /** Returns the epoch of the store that produced `header`, and remembers it. */
@@ -181,25 +181,15 @@ export class V1Context {
 
   /** The number of open streams and long polls. */
   get streams(): number {
-    return this.#streams;
+    return this.#streams.used;
   }
 
   /** Reserves a slot for a stream or long poll, or throws RATE_LIMITED. Returns an idempotent release function. */
-  takeStream({ source }: CallOptions): () => void {
-    if (!this.#shares.hasRoom(source)) {
-      throw new KvError('RATE_LIMITED', {
-        detail: `too many streams are open for this address or server (limit ${this.limits.streams})`,
-      });
-    }
-    this.#streams++;
-    this.#shares.take(source);
-    let taken = true;
-    return () => {
-      if (!taken) return;
-      taken = false;
-      this.#streams--;
-      this.#shares.leave(source);
-    };
+  takeStream(call: CallOptions): Release {
+    const release = this.#streams.tryAcquire(addressOf(call));
+    if (release !== undefined) return release;
+    const detail = `too many streams are open for this address or server (limit ${this.limits.streams})`;
+    throw new KvError('RATE_LIMITED', { detail });
   }
 
   /** Registers `release` to be called by `releaseHeld`, or soon if that has run. Returns a function that unregisters it. */

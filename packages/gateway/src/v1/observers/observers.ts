@@ -1,6 +1,6 @@
 /** Tracks which clients of this gateway call which service, and the revision that each has seen. */
 
-import { Shares, schedulerOf } from '@muster/admission';
+import { LIMITS, Limiter, schedulerOf } from '@muster/admission';
 import type { Clock, Steps } from '@muster/base';
 import { CALLER_RETURN_MS, type Observer, type ObserverList } from '@muster/contract';
 
@@ -80,7 +80,7 @@ export class Observers {
   readonly #byService = new Map<string, Set<Entry>>();
   /** Disconnected clients, oldest first. */
   readonly #lost = new Set<Entry>();
-  readonly #lostPlaces: Shares;
+  readonly #lostLimiter: Limiter;
   /** Until when each service expects callers that did not fit into `#lost`, earliest first. */
   readonly #expected = new Map<string, number>();
   #allExpectedUntilMs = Number.NEGATIVE_INFINITY;
@@ -89,7 +89,7 @@ export class Observers {
   constructor(clock: Clock, countMax: number) {
     this.#clock = clock;
     this.#countMax = countMax;
-    this.#lostPlaces = new Shares(countMax, (service) => service);
+    this.#lostLimiter = new Limiter({ ...LIMITS.lostObservers, capacity: countMax }, clock);
   }
 
   /** Records that any service may have callers which this table does not know, and which are about to reconnect. */
@@ -235,12 +235,12 @@ export class Observers {
     this.#forgetLost();
     const now = this.#clock.nowMs();
     const { service, seen } = entry;
-    if (this.#lostPlaces.hasRoom(service)) {
+    if (this.#lostLimiter.admits(service)) {
       const last = seen?.();
       if (last !== undefined) entry.seen = () => last;
       entry.lostAtMs = now;
       entry.permission = undefined;
-      this.#lostPlaces.take(service);
+      this.#lostLimiter.take(service);
       this.#lost.add(entry);
       return;
     }
@@ -261,7 +261,7 @@ export class Observers {
     for (const entry of this.#lost) {
       if (now - (entry.lostAtMs ?? now) < CALLER_RETURN_MS) break;
       this.#lost.delete(entry);
-      this.#lostPlaces.leave(entry.service);
+      this.#lostLimiter.release(entry.service);
       this.#forget(entry);
     }
     for (const [service, untilMs] of this.#expected) {

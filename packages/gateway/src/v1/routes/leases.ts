@@ -5,7 +5,6 @@ import { ITEM_BYTES, LEASE_ID_BYTES } from '@muster/etcd';
 import type { CallOptions, ResponseHeader } from '@muster/kv';
 import { badRequest, problemOf } from '../../http/problem-details.ts';
 import { emptyReply, headerMap, type Reply, type ReplyHeaders } from '../../http/reply.ts';
-import { networkIn } from '../../limits/upstream-turns.ts';
 import { revisionOf, type V1Context } from '../context/context.ts';
 import { keyName } from '../json/kv-entries.ts';
 import { namedLease } from '../params/keys.ts';
@@ -13,7 +12,7 @@ import { json, storeHeaders } from '../responses/json-response.ts';
 import { lazyMap, streamedJson } from '../responses/streamed-json.ts';
 import type { V1Request } from '../routing/router.ts';
 
-/** A batch renews this many leases in one turn of `V1Context.renewals`. */
+/** A batch renews this many leases with one permit of `V1Context.renewalBatches`. */
 const RENEWED_AT_ONCE = 50;
 /** A batch of this size costs little more than any request, so it need not wait behind its address's other work. */
 const SMALL_BATCH = 16;
@@ -121,15 +120,15 @@ export async function renewLeases(context: V1Context, ids: readonly string[], ca
   };
   let isPrompt = ids.length <= SMALL_BATCH;
   const renew = async () => {
-    // A store that refuses at once never makes this wait, so all queued batches would run in one turn of the event loop.
+    // A store that refuses at once never makes this wait, so all queued batches would run in one iteration of the event loop.
     if (!isPrompt) await context.turn(call);
     if (caller?.aborted || leftMs() <= 0) return [];
     const [some, timeoutMs] = [ids.slice(results.length, results.length + RENEWED_AT_ONCE), leftMs()];
     return Promise.all(some.map((text) => one(text, timeoutMs)));
   };
   while (results.length < ids.length && !caller?.aborted && leftMs() > 0) {
-    const renewing = inTurn(context, { caller, timeoutMs: leftMs() }, renew);
-    // With a free turn, `renew` has begun by now.
+    const renewing = context.renewalBatches.run(caller, renew, { timeoutMs: leftMs() }).catch(noneIfLate);
+    // With a free permit, `renew` has begun by now.
     isPrompt = false;
     results.push(...(await renewing));
   }
@@ -141,20 +140,10 @@ export async function renewLeases(context: V1Context, ids: readonly string[], ca
   return { results, revision };
 }
 
-/** Renews nothing if the time is up or the client has left before its turn. */
-async function inTurn(
-  { clock, renewals, renewalsOfAddress }: V1Context,
-  waiting: { readonly caller: CallOptions['caller']; readonly timeoutMs: number },
-  renew: () => Promise<Renewal[]>,
-): Promise<Renewal[]> {
-  try {
-    return await renewalsOfAddress(networkIn(waiting), waiting, ({ caller, timeoutMs }) =>
-      renewals.run(caller, renew, { clock, timeoutMs, giveUp: () => [] }),
-    );
-  } catch (error) {
-    if (error instanceof KvError && (error.code === 'DEADLINE' || error.code === 'CANCELED')) return [];
-    throw error;
-  }
+/** A batch renews nothing if the time is up or the client has left before it gets its permit. */
+function noneIfLate(error: unknown): Renewal[] {
+  if (error instanceof KvError && (error.code === 'TIMEOUT' || error.code === 'CANCELED')) return [];
+  throw error;
 }
 
 function leaseId(text: string): bigint {

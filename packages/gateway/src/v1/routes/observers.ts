@@ -1,6 +1,6 @@
 /** `/v1/services/{name}/observers` lists a service's callers and whether they have seen its latest change. */
 
-import { type ClientId, Shares, schedulerOf } from '@muster/admission';
+import { type ClientId, LIMITS, Limiter, schedulerOf } from '@muster/admission';
 import { deferred } from '@muster/base';
 import { KvError, type ObserverList } from '@muster/contract';
 import type { ResponseHeader } from '@muster/kv';
@@ -22,8 +22,6 @@ type Found = Omit<ObserverList, 'service' | 'revision'>;
 const POLL_BACKOFF_MS = { first: 5, most: 1_000 };
 /** Once all known clients have seen the change, a silent member is asked this many times: it may be busy. */
 const SILENT_CHANCES = 2;
-/** Bounds waiting requests, because each of them polls. */
-const HELD_MAX = 1_000;
 const NOBODY_TO_ASK = 'the clients of other gateways, and of the cluster itself';
 
 export class ObserversRoute {
@@ -32,9 +30,9 @@ export class ObserversRoute {
   /** Absent in a standalone gateway. */
   readonly #others: PeerObservers | undefined;
   readonly #userOf: V1Deps['userOf'];
-  /** Waiting requests count against both, so that neither one service nor one user can take all places. */
-  readonly #heldByService = new Shares(HELD_MAX, (service) => service);
-  readonly #heldByAsker = new Shares(HELD_MAX, (asker) => asker);
+  /** Waiting requests count against both, so that neither one service nor one user can take all slots. */
+  readonly #heldByService: Limiter;
+  readonly #heldByAsker: Limiter;
 
   constructor(
     context: V1Context,
@@ -44,6 +42,8 @@ export class ObserversRoute {
   ) {
     this.#userOf = userOf;
     this.#context = context;
+    this.#heldByService = new Limiter(LIMITS.observerWaits, context.clock);
+    this.#heldByAsker = new Limiter({ capacity: LIMITS.observerWaits.capacity });
     this.#table = table;
     this.#others = others;
   }
@@ -97,7 +97,7 @@ export class ObserversRoute {
     request: ObserversRequest,
   ): Promise<void> {
     const { clock, limits } = this.#context;
-    const leave = this.#takePlace(question, clientId, request.call.token);
+    const leave = this.#takeSlot(question, clientId, request.call.token);
     const over = deferred<true>();
     const end = () => over.resolve(true);
     const timer = clock.schedule(Math.min(waitMs, limits.longPollSeconds * 1000), end);
@@ -122,8 +122,8 @@ export class ObserversRoute {
     }
   }
 
-  /** Returns the function that frees the place. It is not a stream's place, since anybody's watches can fill those. */
-  #takePlace(
+  /** Returns the function that frees the slot. It is not a stream's slot, since anybody's watches can fill those. */
+  #takeSlot(
     { ns, service }: ObserverQuestion,
     { address = '' }: ClientId,
     token: string | undefined,
@@ -132,15 +132,15 @@ export class ObserversRoute {
     // A token whose user a member does not know may be invented. A stand-alone gateway takes each token for a user.
     const user = token && (this.#userOf ? this.#userOf(token) : token);
     const asker = user ? `user ${user}` : address;
-    if (!this.#heldByService.hasRoom(name) || !this.#heldByAsker.hasRoom(asker)) {
-      const detail = `too many requests are waiting (limit ${HELD_MAX}): omit wait, or retry later`;
+    if (!this.#heldByService.admits(name) || !this.#heldByAsker.admits(asker)) {
+      const detail = `too many requests are waiting (limit ${LIMITS.observerWaits.capacity}): omit wait, or retry later`;
       throw new KvError('RATE_LIMITED', { detail });
     }
     this.#heldByService.take(name);
     this.#heldByAsker.take(asker);
     return () => {
-      this.#heldByService.leave(name);
-      this.#heldByAsker.leave(asker);
+      this.#heldByService.release(name);
+      this.#heldByAsker.release(asker);
     };
   }
 

@@ -65,7 +65,7 @@ function setup(budget = new MemoryBudget()) {
     const outlet: FeedSink = {
       readyForRevision: () => true,
       hasRoom,
-      turns: new Limiter(1),
+      snapshotPages: new Limiter({ concurrency: 1 }),
       clientId: { address, connection: {} },
       subscribed() {},
       snapshot: (_rev, items) => told.push(`snapshot of ${JSON.parse(items).length}`),

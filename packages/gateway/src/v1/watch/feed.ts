@@ -18,8 +18,8 @@ export interface FeedSink {
   readyForRevision(behind: number): boolean;
   /** Whether the send buffer has room. */
   readonly hasRoom: boolean;
-  /** Feeds that share a send buffer take turns, so that only one snapshot slice is in memory at a time. */
-  readonly turns: Limiter;
+  /** Feeds that share a send buffer share this, so that only one page of a snapshot is in memory at a time. */
+  readonly snapshotPages: Limiter;
   /** The client whose budget is charged. */
   readonly clientId: ClientId;
   /** `newest` is the store's revision, if that is ahead of `rev`. */
@@ -440,7 +440,7 @@ export class Feed {
     };
     hold(0);
     try {
-      while (await this.#sink.turns.run(undefined, () => sendSlice().finally(() => hold(0)))) {}
+      while (await this.#sink.snapshotPages.run(undefined, () => sendSlice().finally(() => hold(0)))) {}
     } finally {
       this.#held.hold(0);
       this.#abort = undefined;

@@ -1,6 +1,6 @@
 /** One subscription as an HTTP response: Server-Sent Events or newline-delimited JSON. */
 
-import { type BudgetShare, type ClientId, Limiter } from '@muster/admission';
+import { type BudgetShare, type ClientId, LIMITS, Limiter } from '@muster/admission';
 import type { Timer } from '@muster/base';
 import type { GapReason, KvError, StreamFrame } from '@muster/contract';
 import { problemOf } from '../../http/problem-details.ts';
@@ -65,7 +65,7 @@ export class HttpWatch implements FeedSink {
   readonly #release: () => void;
   readonly feed: Feed | ClusterFeed;
   #sink: ReadableStreamDefaultController<Uint8Array> | undefined;
-  readonly turns = new Limiter(1);
+  readonly snapshotPages = new Limiter(LIMITS.snapshotPages);
   readonly clientId: ClientId;
   /** Accounts for bytes that are queued but not yet handed to Node. */
   readonly #unsent: BudgetShare;

@@ -1,6 +1,7 @@
+import { LIMITS } from '@muster/admission';
 import type { Timer } from '@muster/base';
 import type { CallOptions } from '@muster/kv';
-import { RENEWING_OF_ADDRESS, type V1Context, type V1Deps } from '../context/context.ts';
+import type { V1Context, V1Deps } from '../context/context.ts';
 import { renewLeases } from '../routes/leases.ts';
 
 const LINGER_MS_MAX = 250;
@@ -30,7 +31,8 @@ export class RenewalBatcher {
       const atMs = this.#flushedMs + Math.min(lingerMs, LINGER_MS_MAX);
       const leftMs = Math.floor(atMs - clock.nowMs());
       // Behind a proxy, the rest of a larger batch would only queue.
-      if (leftMs <= 0 || this.#waiting.length === RENEWING_OF_ADDRESS) return this.#flush();
+      if (leftMs <= 0 || this.#waiting.length === LIMITS.renewalBatches.clientConcurrency)
+        return this.#flush();
       if (this.#due && this.#due.atMs <= atMs) return;
       if (this.#due) clock.cancel(this.#due.timer);
       this.#due = { atMs, timer: clock.schedule(leftMs, () => this.#flush()) };

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type TestContext, test } from 'node:test';
+import { LIMITS } from '@muster/admission';
 import { ManualClock } from '@muster/base';
 import { GOOD, READER, tokenApi } from '../../../test/token-api.ts';
 import { json, putJson, serveV1, type TestOptions, Watcher } from '../../../test/v1-harness.ts';
-import { RENEWING_OF_ADDRESS } from '../context/context.ts';
 
 /** A server with the lease 1, whose timers wait for the test. */
 async function serve(t: TestContext, options: TestOptions = {}) {
@@ -55,7 +55,9 @@ test('renewals start together, when the least patient is due or the batch is ful
   const patient = await renew(3_600_000);
   clock.advance(250);
   await patient.next('renewed');
-  const full = await Promise.all(Array.from({ length: RENEWING_OF_ADDRESS }, () => renew(250)));
+  const full = await Promise.all(
+    Array.from({ length: LIMITS.renewalBatches.clientConcurrency }, () => renew(250)),
+  );
   for (const watcher of full) await watcher.next('renewed');
 });
 

@@ -1,7 +1,7 @@
 /** One WebSocket of the watch protocol. */
 
 import type { IncomingMessage } from 'node:http';
-import { type BudgetShare, keyCharge, Limiter } from '@muster/admission';
+import { type BudgetShare, keyCharge, LIMITS, Limiter } from '@muster/admission';
 import type { Timer } from '@muster/base';
 import {
   type ClientFrame,
@@ -117,7 +117,7 @@ export class WsSession {
       context: this.#context,
       cluster: deps.cluster,
       outbox: this.#outbox,
-      turns: new Limiter(1),
+      snapshotPages: new Limiter(LIMITS.snapshotPages),
       clientId,
       call: () => this.#call(),
       onProgress: (id, rev) => this.#progressed(id, rev),

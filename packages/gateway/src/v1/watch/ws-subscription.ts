@@ -18,7 +18,7 @@ export type SessionHooks = {
   readonly context: V1Context;
   readonly cluster: ClusterWatch;
   readonly outbox: Outbox;
-  readonly turns: Limiter;
+  readonly snapshotPages: Limiter;
   readonly clientId: ClientId;
   /** Returns call options with the client's latest token. */
   call(): CallOptions;
@@ -83,8 +83,8 @@ export class SocketSubscription implements FeedSink {
     this.feed.pump();
   }
 
-  get turns(): Limiter {
-    return this.#hooks.turns;
+  get snapshotPages(): Limiter {
+    return this.#hooks.snapshotPages;
   }
 
   get clientId(): ClientId {

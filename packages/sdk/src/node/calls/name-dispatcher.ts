@@ -38,8 +38,8 @@ export class NameDispatcher extends Dispatcher {
   #last: { readonly origin: string; readonly name: string | undefined } = { origin: '', name: undefined };
   /** This becomes false if the user lacks permission to watch all services. */
   #maySeeAll = true;
-  /** Without the shared view, a burst of new names takes turns, so that it fits the subscriptions of a socket. */
-  readonly #opening = new Limiter(NAMES_ALONE_MAX / 2);
+  /** Without the shared view, a burst of new names is queued, so that it fits the subscriptions of a socket. */
+  readonly #opening = new Limiter({ concurrency: NAMES_ALONE_MAX / 2 });
   #isEnded = false;
 
   constructor(options: NameDispatcherOptions) {

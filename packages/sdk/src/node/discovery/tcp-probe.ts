@@ -7,11 +7,11 @@ import { codeOf } from '../calls/attempt.ts';
 
 /** Returns a probe that opens TCP connections, a bounded number at a time. */
 export function tcpProbe(): Probe {
-  const turns = new Limiter(PROBE_CONCURRENCY);
+  const limiter = new Limiter({ concurrency: PROBE_CONCURRENCY });
   return (url, done) => {
     const cancelled = new AbortController();
     const { signal } = cancelled;
-    void turns.run(undefined, async () => {
+    void limiter.run(undefined, async () => {
       const result = signal.aborted ? 'silent' : await connectTo(url, signal);
       if (!signal.aborted) done(result);
     });

@@ -1,6 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { Limiter } from '@muster/admission';
+import { KvError } from '@muster/contract';
 import { Agent, buildConnector, request, WebSocket } from 'undici';
 import { RESPONSE_BYTES_MAX, SOCKET_OPEN_TIMEOUT_MS } from '../../core/limits.ts';
 import {
@@ -101,16 +102,18 @@ function queued(agent: Agent): Transport['request'] {
   return (what) => {
     const { url, signal } = what;
     const origin = url.split('/', 3).join('/');
-    const queue = queues.get(origin) ?? new Limiter(CONNECTIONS_PER_ENDPOINT);
+    const queue = queues.get(origin) ?? new Limiter({ concurrency: CONNECTIONS_PER_ENDPOINT }, nodeClock);
     queues.set(origin, queue);
     const caller = {
       connection: agent,
-      get over() {
+      get aborted() {
         return signal.aborted;
       },
     };
-    const giveUp = () => Promise.reject(signal.reason);
-    return queue.run(caller, () => send(agent, what), { clock: nodeClock, giveUp });
+    if (signal.aborted) return Promise.reject(signal.reason);
+    return queue
+      .run(caller, () => send(agent, what), {})
+      .catch((error) => Promise.reject(error instanceof KvError ? signal.reason : error));
   };
 }
 

@@ -5,14 +5,14 @@ import { ManualClock, utf8 } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { METHODS, type Method } from '@muster/etcd';
 import type { CallOptions, EtcdApi } from '@muster/kv';
-import { collectionWorkOf, HASHED_CHARS_MAX } from '../../../../test/support/collection-work.ts';
-import { turnsAtMember, withUpstreamTurns } from './upstream-turns.ts';
+import { collectionWorkOf, HASHED_CHARS_MAX } from '../../../test/support/collection-work.ts';
+import { memberLimits, withClusterLimits } from './upstream-limits.ts';
 
 test("a client's ranges wait for its earlier ones, within their deadlines, and nothing else does", async () => {
   const clock = new ManualClock();
   const underWay: (() => void)[] = [];
   const call = () => new Promise<void>((resolve) => underWay.push(resolve));
-  const api = withUpstreamTurns({ range: call, txn: call } as unknown as EtcdApi, clock);
+  const api = withClusterLimits({ range: call, txn: call } as unknown as EtcdApi, clock);
   const range = { key: utf8('a'), rangeEnd: utf8('b') };
   const as = (address: string, timeoutMs = 1000) => ({
     caller: { address, connection: {}, aborted: false },
@@ -36,7 +36,7 @@ test("a client's ranges wait for its earlier ones, within their deadlines, and n
 test("a client's renewals do not pile up on the stream that other addresses share", async () => {
   const underWay: (() => void)[] = [];
   const leaseKeepAlive = () => new Promise<void>((resolve) => underWay.push(resolve));
-  const api = withUpstreamTurns({ leaseKeepAlive } as unknown as EtcdApi, new ManualClock());
+  const api = withClusterLimits({ leaseKeepAlive } as unknown as EtcdApi, new ManualClock());
   const renew = (address: string) =>
     void api.leaseKeepAlive({ id: 1n }, { caller: { address, connection: {}, aborted: false } });
   for (let i = 0; i < 100; i++) renew('many');
@@ -50,7 +50,7 @@ test("a client's renewals do not pile up on the stream that other addresses shar
 test('invented tokens give an address only so many renewals', () => {
   let underWay = 0;
   const leaseKeepAlive = () => new Promise(() => underWay++);
-  const api = withUpstreamTurns({ leaseKeepAlive } as unknown as EtcdApi, new ManualClock());
+  const api = withClusterLimits({ leaseKeepAlive } as unknown as EtcdApi, new ManualClock());
   const caller = { address: 'one', connection: {}, aborted: false };
   for (let i = 0; i < 300; i++) void api.leaseKeepAlive({ id: 1n }, { caller, token: `invented ${i}` });
   assert.equal(underWay, 256);
@@ -58,13 +58,13 @@ test('invented tokens give an address only so many renewals', () => {
 
 function member() {
   const clock = new ManualClock();
-  const turns = turnsAtMember(clock);
+  const limit = memberLimits(clock);
   const sent: ((bytes: number) => void)[] = [];
   const ask = (times: number, method: Method, request: object, address: string): void => {
     const send = () =>
       new Promise((resolve) => sent.push((bytes) => resolve({ kvs: [{ value: new Uint8Array(bytes) }] })));
     for (let i = 0; i < times; i++)
-      void turns(method, request, { caller: { address, connection: {}, aborted: false } }, send);
+      void limit(method, request, { caller: { address, connection: {}, aborted: false } }, send);
   };
   return { clock, sent, ask };
 }
@@ -113,7 +113,7 @@ test('serializable ranges and transactions do not wait behind calls that wait fo
   }
 });
 
-test('a flood of reads of a large value leaves the turns to small reads, even of the same address', async () => {
+test('a flood of reads of a large value leaves the permits to small reads, even of the same address', async () => {
   const { sent, ask } = member();
   ask(500, METHODS.range, { key }, 'proxy');
   ask(1, METHODS.range, { key: utf8('small') }, 'proxy');
@@ -130,7 +130,7 @@ test('a flood of reads of a large value leaves the turns to small reads, even of
 test('a transaction of many keys counts as a range', () => {
   let begun = 0;
   const txn = () => new Promise(() => begun++);
-  const api = withUpstreamTurns({ txn } as unknown as EtcdApi, new ManualClock());
+  const api = withClusterLimits({ txn } as unknown as EtcdApi, new ManualClock());
   const caller = { address: 'one', connection: {}, aborted: false };
   for (let i = 0; i < 100; i++) void api.txn(reading(5), { caller });
   assert.equal(begun, 8);
@@ -140,7 +140,7 @@ test('invented tokens give an address only so many ranges, and its other connect
   const underWay: { token: string | undefined; end: () => void }[] = [];
   const call = (_: unknown, { token }: CallOptions) =>
     new Promise<void>((end) => underWay.push({ token, end }));
-  const api = withUpstreamTurns({ range: call } as unknown as EtcdApi, new ManualClock());
+  const api = withClusterLimits({ range: call } as unknown as EtcdApi, new ManualClock());
   const range = { key: utf8('a'), rangeEnd: utf8('b') };
   const caller = { address: 'one', connection: {}, aborted: false };
   for (let i = 0; i < 100; i++) void api.range(range, { caller, token: `invented ${i}` });
@@ -160,7 +160,7 @@ test("an address's flood of logins holds up neither other addresses nor the user
     names.push(name);
     return name.startsWith('guess') ? new Promise(() => {}) : Promise.resolve({ token: name });
   };
-  const api = withUpstreamTurns({ authenticate } as unknown as EtcdApi, new ManualClock());
+  const api = withClusterLimits({ authenticate } as unknown as EtcdApi, new ManualClock());
   const logIn = (name: string, address: string) =>
     api.authenticate({ name, password: '' }, { caller: { address, connection: {}, aborted: false } });
   await logIn('ann', '10.0.0.1');
@@ -172,7 +172,7 @@ test("an address's flood of logins holds up neither other addresses nor the user
 test("one address's guesses at a name do not fill that name's line at a member", async () => {
   const underWay: (() => void)[] = [];
   const authenticate = () => new Promise<void>((resolve) => underWay.push(resolve));
-  const api = withUpstreamTurns({ authenticate } as unknown as EtcdApi, new ManualClock());
+  const api = withClusterLimits({ authenticate } as unknown as EtcdApi, new ManualClock());
   for (const address of [...Array(100).fill('many'), 'other'])
     void api.authenticate(
       { name: 'ann', password: '' },
@@ -188,7 +188,7 @@ test('lists of leases and of their keys take turns like ranges', () => {
   let underWay = 0;
   const call = () => new Promise(() => underWay++);
   const remote = { leaseLeases: call, leaseTimeToLive: call } as unknown as EtcdApi;
-  const api = withUpstreamTurns(remote, new ManualClock());
+  const api = withClusterLimits(remote, new ManualClock());
   const caller = { address: 'one', connection: {}, aborted: false };
   for (let i = 0; i < 20; i++) {
     void api.leaseLeases({ caller });
@@ -200,7 +200,7 @@ test('lists of leases and of their keys take turns like ranges', () => {
 });
 
 test('the tokens of waiting ranges are not compared with one another, however long they are', () => {
-  const api = withUpstreamTurns(
+  const api = withClusterLimits(
     { range: () => new Promise(() => {}) } as unknown as EtcdApi,
     new ManualClock(),
   );
@@ -243,8 +243,8 @@ test("one address's writes and other calls do not fill the gateway's queues at a
 
 test('the cleanup after a client that has left is sent', async () => {
   const caller = { address: 'one', connection: {}, aborted: true };
-  const turns = turnsAtMember(new ManualClock());
-  assert.equal(await turns(METHODS.leaseRevoke, { id: 1n }, { caller }, async () => 'sent'), 'sent');
+  const limit = memberLimits(new ManualClock());
+  assert.equal(await limit(METHODS.leaseRevoke, { id: 1n }, { caller }, async () => 'sent'), 'sent');
 });
 
 test('a short timeout does not let an address send more guesses at a name', async () => {
@@ -254,7 +254,7 @@ test('a short timeout does not let an address send more guesses at a name', asyn
     sent++;
     throw new KvError('DEADLINE');
   };
-  const api = withUpstreamTurns({ authenticate } as unknown as EtcdApi, clock);
+  const api = withClusterLimits({ authenticate } as unknown as EtcdApi, clock);
   const caller = { address: 'many', connection: {}, aborted: false };
   const guess = () =>
     assert.rejects(api.authenticate({ name: 'ann', password: '' }, { caller }), { code: 'DEADLINE' });
@@ -275,7 +275,7 @@ test('a renewal whose client gave up keeps its turn until the member has answere
       underWay.push(resolve);
       clock.schedule(timeoutMs, () => reject(new KvError('DEADLINE')));
     });
-  const api = withUpstreamTurns({ leaseKeepAlive } as unknown as EtcdApi, clock);
+  const api = withClusterLimits({ leaseKeepAlive } as unknown as EtcdApi, clock);
   const caller = { address: 'many', connection: {}, aborted: false };
   for (let i = 0; i < 20; i++) {
     const late = assert.rejects(api.leaseKeepAlive({ id: 1n }, { caller, timeoutMs: 2 }), {
