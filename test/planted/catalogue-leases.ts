@@ -128,7 +128,7 @@ export const LEASES: readonly Planted[] = [
   },
   {
     id: 'lock-released-by-another-lease',
-    what: 'Two leases share one place in the queue of a lock: both hold it, and the end of one takes it from the other.',
+    what: 'Two leases share one entry in the queue of a lock: both hold it, and the end of one takes it from the other.',
     source: 'Burrows, "The Chubby lock service" (OSDI 2006), section 2.4; Jepsen, etcd 3.4.3 (2020): locks',
     edits: [
       {
@@ -141,7 +141,7 @@ export const LEASES: readonly Planted[] = [
   },
   {
     id: 'lock-goes-to-the-lowest-key',
-    what: 'The queue of a lock is ordered by key, not by the revision at which places were taken.',
+    what: 'The queue of a lock is ordered by key, not by the revision at which entries were added.',
     source:
       'etcd concurrency recipe: lowest create revision owns; Hunt et al., "ZooKeeper" (ATC 2010), section 2.4',
     edits: [
@@ -160,9 +160,9 @@ export const LEASES: readonly Planted[] = [
     edits: [
       {
         file: QUEUE,
-        find: '      await this.#deletionOf([place.key, before.key], revisionOf(result.header) + 1, options);\n',
+        find: '      await this.#deletionOf([entry.key, before.key], revisionOf(result.header) + 1, options);\n',
         replace:
-          '      await this.#deletionOf([place.key, before.key], revisionOf(result.header) + 1, options);\n      if (before.createRevision > 0) return result.header;\n',
+          '      await this.#deletionOf([entry.key, before.key], revisionOf(result.header) + 1, options);\n      if (before.createRevision > 0) return result.header;\n',
       },
     ],
     oracle: ['lock'],
@@ -183,7 +183,7 @@ export const LEASES: readonly Planted[] = [
   {
     id: 'election-ordered-by-modification',
     what: 'Who stands before a candidate is told by the last change of their keys, which a proclamation moves.',
-    source: 'etcd-io/etcd#5199: places are kept by create revision',
+    source: 'etcd-io/etcd#5199: the order is kept by create revision',
     edits: [
       {
         file: QUEUE,

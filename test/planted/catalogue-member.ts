@@ -61,11 +61,11 @@ export const MEMBER: readonly Planted[] = [
   },
   {
     id: 'long-command-seen-half-done',
-    what: 'Between two turns of a command that takes several, reads without a revision see what it has done so far.',
+    what: 'Between two slices of a command that takes several, reads without a revision see what it has done so far.',
     source: 'etcd API: a request that changes several keys is atomic',
     edits: [
-      { file: APPLY_LOOP, find: '      this.#member.engine.setAside();\n', replace: '' },
-      { file: APPLY_LOOP, find: '      engine.takeUp();\n', replace: '' },
+      { file: APPLY_LOOP, find: '      this.#member.engine.suspendUnit();\n', replace: '' },
+      { file: APPLY_LOOP, find: '      engine.resumeUnit();\n', replace: '' },
     ],
     oracle: ['linearizability', 'watch', 'store-hash', 'fatal'],
   },

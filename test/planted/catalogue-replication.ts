@@ -129,7 +129,7 @@ export const REPLICATION: readonly Planted[] = [
   },
   {
     id: 'conflicting-entries-kept',
-    what: 'Entries at a place that is taken are skipped, whatever is there.',
+    what: 'Entries at an index that is taken are skipped, whatever is there.',
     source: 'Raft, section 5.3: a conflict removes the entry and all that follow',
     edits: [
       {

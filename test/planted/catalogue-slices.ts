@@ -1,4 +1,4 @@
-/** Reads that take several turns of the event loop, while writes, compactions and snapshots go on. */
+/** Reads that take several iterations of the event loop, while writes, compactions and snapshots go on. */
 import type { Planted } from './planted.ts';
 
 const STATE_MACHINE = 'packages/kv/src/state-machine/state-machine.ts';

@@ -24,9 +24,9 @@ export const STORE: readonly Planted[] = [
       },
       {
         file: TXN,
-        find: "      responses.push({ type: 'put', put: executeTxnPut(store, writer, op.put, lateReads) });\n",
+        find: "      responses.push({ type: 'put', put: executeTxnPut(store, writer, op.put, deferredReads) });\n",
         replace:
-          "      checkTxnPut(store, op.put, () => store.liveHead(op.put.key) !== undefined);\n      responses.push({ type: 'put', put: executeTxnPut(store, writer, op.put, lateReads) });\n",
+          "      checkTxnPut(store, op.put, () => store.liveHead(op.put.key) !== undefined);\n      responses.push({ type: 'put', put: executeTxnPut(store, writer, op.put, deferredReads) });\n",
       },
     ],
     oracle: ['linearizability', 'watch', 'store-hash', 'fatal'],

@@ -10,7 +10,7 @@ export interface Clock {
   /** Calls `run` once, `delayMs` from now at the earliest. */
   schedule(delayMs: number, run: () => void): Timer;
   cancel(timer: Timer): void;
-  /** Calls `run` in a later turn of the event loop, after pending I/O has been processed. */
+  /** Calls `run` in a later iteration of the event loop, after pending I/O has been processed. */
   defer(run: () => void): void;
 }
 

@@ -12,7 +12,7 @@ export {
 export { type AuthStore, ROOT } from './auth/auth-store.ts';
 
 export {
-  changesRights,
+  changesPermissions,
   decodeCommand,
   encodeCommand,
   publishedMemberOf,
@@ -46,7 +46,7 @@ export type {
   Table,
 } from './storage/engine.ts';
 export { MemoryEngine, type MemoryEngineOptions } from './storage/memory-engine.ts';
-export { needsTrial } from './txn/dry-run.ts';
+export { needsDryRun } from './txn/dry-run.ts';
 export { keepsValues } from './txn/ignore-value-quota.ts';
 export { commandCost, isReadOnlyTxn, isSerializableTxn } from './txn/preconditions.ts';
 export {

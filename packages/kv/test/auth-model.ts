@@ -102,7 +102,7 @@ export class AuthModel {
   }
 
   /** Whether a command may be done, before what it does is looked at. */
-  judge(who: Holder, command: Command): Verdict {
+  check(who: Holder, command: Command): Verdict {
     if (!this.enabled) return 'ok';
     if (who === 'anonymous') return 'USER_EMPTY';
     if (who.revision !== this.revision) return 'AUTH_OLD_REVISION';
@@ -161,7 +161,7 @@ export class AuthModel {
 
   /**
    * A gap in what is granted would begin where the request does, or where something granted ends: it is enough to look
-   * at those places.
+   * at those points.
    */
   may(name: string, what: 'read' | 'write', key: Uint8Array, rangeEnd?: Uint8Array): boolean {
     const held = [...(this.users.get(name) ?? [])];
@@ -170,7 +170,7 @@ export class AuthModel {
       .filter(({ type }) => type === what || type === 'readwrite')
       .map((permission) => span(permission.key, permission.rangeEnd));
     const [from, to] = span(key, rangeEnd);
-    const places = [from, ...granted.map(([, end]) => end).filter((end) => end > from && end < to)];
-    return places.every((place) => granted.some(([start, end]) => start <= place && place < end));
+    const points = [from, ...granted.map(([, end]) => end).filter((end) => end > from && end < to)];
+    return points.every((point) => granted.some(([start, end]) => start <= point && point < end));
   }
 }

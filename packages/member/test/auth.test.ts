@@ -709,7 +709,7 @@ test('every call with a password is answered in time, whatever became of the has
 test('what a user wrote is what the user could write when it was applied', async (t) => {
   expectMarks(
     t,
-    'kv: rights-changed-since-a-caller-was-known',
+    'kv: permissions-changed-since-a-caller-was-known',
     'member: write-checked-again-by-newer-permissions',
   );
   const cluster = await cluster3(50);

@@ -24,7 +24,7 @@ async function filled() {
     ['read', 'a long key'],
   ]);
   const [ann, root] = [await login(cluster, m, 'ann'), await login(cluster, m, 'root')];
-  const permissions = (m.member as Member).machine.auth.rightsOf('ann');
+  const permissions = (m.member as Member).machine.auth.permissionsOf('ann');
   assert.ok(permissions);
   return { cluster, api: m.api, ann, root, permissions };
 }

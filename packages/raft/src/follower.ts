@@ -55,7 +55,7 @@ export function maybeStand(s: RaftState): void {
 
 /**
  * Speeds up the election after the leader's process has died. To avoid a split vote, the voter with the lowest id
- * campaigns at once and each further voter a tick later. `takeTurn` in step.ts handles a first candidate whose log is
+ * campaigns at once and each further voter a tick later. `yieldOrCampaign` in step.ts handles a first candidate whose log is
  * too old, and `deferVote` one that asks before this node has noticed the death.
  */
 export function hurryAfterLeader(s: RaftState): void {
@@ -68,7 +68,7 @@ export function hurryAfterLeader(s: RaftState): void {
     s.hurryElection();
     campaign(s, 'preElection');
   } else {
-    mark('raft: later-survivor-waits-its-turn');
+    mark('raft: later-survivor-waits-by-its-rank');
     s.electionElapsed = 0;
     s.electionTimeout = Math.min(rank, s.electionTimeout);
   }

@@ -103,14 +103,14 @@ function receiveVote(s: RaftState, m: VoteRequest): void {
   learnCommit(s, m);
   const granted = answerVote(s, m);
   if (s.goneLeader === NONE || s.role !== 'follower') return;
-  if (m.type === 'preVote') takeTurn(s, granted);
+  if (m.type === 'preVote') yieldOrCampaign(s, granted);
 }
 
 /**
  * When the leader is known to be dead, a node that grants a pre-vote lets the candidate try first. A node that refuses
  * has the newer log, so it campaigns at once: the candidate cannot win its vote.
  */
-function takeTurn(s: RaftState, granted: boolean): void {
+function yieldOrCampaign(s: RaftState, granted: boolean): void {
   s.hurryElection();
   if (granted) return;
   mark('raft: survivor-with-the-newer-log-stands');

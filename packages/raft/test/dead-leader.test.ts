@@ -55,7 +55,7 @@ describe("a leader's process is known dead", () => {
   });
 
   test('when the first in line is dead too, the next one stands within few ticks', (t) => {
-    expectMarks(t, 'raft: dead-leader-counts-as-a-refusal', 'raft: later-survivor-waits-its-turn');
+    expectMarks(t, 'raft: dead-leader-counts-as-a-refusal', 'raft: later-survivor-waits-by-its-rank');
     const group = ledBy(1n, [1n, 2n, 3n, 4n, 5n]);
     for (const id of [1n, 2n]) group.crash(id);
     for (const m of group.up) m.running.leaderGone(1n);

@@ -37,7 +37,7 @@ describe('section 3.10: leadership transfer', () => {
     assert.deepEqual(group.node(1n).propose([bytes('b')]), { accepted: true });
   });
 
-  test('to a learner or a stranger it is refused; to oneself it calls another one off', (t) => {
+  test('to a learner or an unknown node it is refused; to oneself it calls another one off', (t) => {
     expectMarks(t, 'raft: transfer-taken-back');
     const group = ledBy(1n, [1n, 2n, 3n], [4n]);
     for (const id of [4n, 9n]) {

@@ -38,7 +38,7 @@ const count = async (m: SimMember, serializable: boolean): Promise<number> =>
   (await m.api.range({ ...ALL, countOnly: true, serializable })).count;
 
 test('a delete of very many keys costs no leader its place, and its state is seen before or after', async (t) => {
-  expectMarks(t, 'member: long-command-left-for-other-work', 'kv: audience-previews-a-long-command');
+  expectMarks(t, 'member: long-command-left-for-other-work', 'kv: listener-previews-a-long-command');
   const { cluster, leader } = await slowCluster();
   const [follower] = cluster.members.filter((m) => m !== leader) as [SimMember];
   const { term } = (leader.member as Member).soft;

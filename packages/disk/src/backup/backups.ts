@@ -7,7 +7,7 @@ import { called, type Fs, type FsFile, inDirectory, removeMatching } from '../fs
 import { nodeFs } from '../fs/node-fs.ts';
 import type { LmdbEngine } from '../lmdb/engine.ts';
 import { ensureRoom } from '../lmdb/schema.ts';
-import { type BackendStamp, etcdBuckets } from './export-buckets.ts';
+import { type BackendMeta, etcdBuckets } from './export-buckets.ts';
 import { type PacedChunks, withMinSpeed } from './min-download-speed.ts';
 
 /** Backups that are made or downloaded at once: each needs room for a copy of the data. */
@@ -94,7 +94,7 @@ export class Backups {
     }
   }
 
-  #stamp(view: EngineView): BackendStamp {
+  #stamp(view: EngineView): BackendMeta {
     const { clusterVersion, storageVersion } = this.#options;
     const record = view.get('meta', RAFT_META_KEY);
     if (!record) throw new KvError('UNAVAILABLE', { detail: 'nothing is stored yet' });
@@ -135,7 +135,7 @@ export async function openBackups(options: BackupOptions): Promise<Backups> {
 /** Writes the file and returns its size. It yields to the event loop often and buffers only one block. */
 async function writeBackend(
   view: EngineView,
-  stamp: BackendStamp,
+  stamp: BackendMeta,
   file: FsFile,
   signal?: AbortSignal,
 ): Promise<number> {

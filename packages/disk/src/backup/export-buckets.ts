@@ -34,7 +34,7 @@ import { AlarmSchema, LeaseSchema, RoleSchema, UserSchema } from './gen/backend_
 type BackendBucket = { readonly name: string; readonly entries: Iterable<Entry> };
 
 /** The metadata that the file needs beyond the contents of the tables. */
-export type BackendStamp = {
+export type BackendMeta = {
   readonly index: number;
   readonly term: number;
   readonly voters: readonly bigint[];
@@ -45,7 +45,7 @@ export type BackendStamp = {
 };
 
 /** Returns all buckets sorted by name. If `reader` is a view, reading them may span event-loop turns. */
-export function etcdBuckets(reader: EngineReader, stamp: BackendStamp): readonly BackendBucket[] {
+export function etcdBuckets(reader: EngineReader, stamp: BackendMeta): readonly BackendBucket[] {
   return [
     { name: 'alarm', entries: alarms(reader) },
     { name: 'auth', entries: authState(reader) },
@@ -159,7 +159,7 @@ function goJson(value: unknown): string {
   );
 }
 
-function meta(reader: EngineReader, stamp: BackendStamp): Entry[] {
+function meta(reader: EngineReader, stamp: BackendMeta): Entry[] {
   const { compactRevision, finishedRevision } = readStoreMeta(reader);
   const confState = {
     voters: stamp.voters,

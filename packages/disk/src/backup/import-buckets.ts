@@ -13,10 +13,10 @@ import {
   encodeAuthRole,
   encodeAuthUser,
   encodeChange,
+  encodeEpochs,
   encodeHead,
   encodeLease,
   encodeMember,
-  encodeNames,
   encodeStoreMeta,
   FIRST_REVISION,
   idKey,
@@ -135,7 +135,7 @@ export class BackendImport {
     // Members that were restored from one file with the same flags agree on it without having met.
     const flags = concatBytes(...ids.map(idKey), revisionKey(currentRevision, 0));
     const restoredAs = (BigInt(crc32c(flags)) << 32n) | BigInt(this.#checksum);
-    this.#engine.put('meta', EPOCH_KEY, encodeNames([0n, restoredAs]));
+    this.#engine.put('meta', EPOCH_KEY, encodeEpochs([0n, restoredAs]));
     return currentRevision;
   }
 

@@ -89,12 +89,12 @@ export class LmdbEngine implements Engine {
     this.#store.commit(tag);
   }
 
-  setAside(): void {
-    this.#store.setAside();
+  suspendUnit(): void {
+    this.#store.suspendUnit();
   }
 
-  takeUp(): void {
-    this.#store.takeUp();
+  resumeUnit(): void {
+    this.#store.resumeUnit();
   }
 
   flush(done: (error?: Error) => void): void {

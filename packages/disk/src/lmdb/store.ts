@@ -89,7 +89,7 @@ export class Store {
   readonly #options: StoreOptions;
   /** The layer that takes writes. */
   #current = new Layer();
-  /** The open unit while `setAside` hides it from readers. */
+  /** The open unit while `suspendUnit` hides it from readers. */
   #aside: Layer | undefined;
   /** Layers waiting to be committed, oldest first. The first may be in flight. */
   #sealed: Layer[] = [];
@@ -152,7 +152,7 @@ export class Store {
     this.#current.set(table, keyText(key), null);
   }
 
-  setAside(): void {
+  suspendUnit(): void {
     assert(this.#aside === undefined, 'the open unit is set aside twice');
     const layer = this.#current;
     if (layer.tag !== undefined) this.#aside = layer.splitOpen();
@@ -162,7 +162,7 @@ export class Store {
     }
   }
 
-  takeUp(): void {
+  resumeUnit(): void {
     const aside = this.#aside;
     assert(aside !== undefined, 'no unit is set aside');
     // The resumed unit becomes the top layer, so the layer under it is closed.

@@ -52,7 +52,7 @@ export interface CoreApi {
   leaseLeases(options?: CallOptions): Promise<WithHeader<{ readonly leases: readonly bigint[] }>>;
 
   /**
-   * Starts one watch. The sink gets `created` first, in a later event-loop turn, never from inside this call. Nothing
+   * Starts one watch. The sink gets `created` first, in a later event-loop iteration, never from inside this call. Nothing
    * is queued for a full sink: the watch remembers its position and catches up from history after `resume`.
    */
   watch(request: WatchRequest, sink: WatchSink, options?: CallOptions): WatchHandle;
@@ -129,7 +129,7 @@ export type CallOptions = {
    * Called if a transaction was applied although its call fails or has failed. It is not called if this member received
    * the result in a snapshot, or stopped before applying it.
    */
-  readonly tookPlace?: (result: TxnResult) => void;
+  readonly onLateApply?: (result: TxnResult) => void;
   /** Credential as it came with the request; checked where authentication is on. */
   readonly token?: string;
   /**

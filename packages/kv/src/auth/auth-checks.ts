@@ -10,59 +10,61 @@ import type { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from '../a
 import type { Command } from '../commands/commands.ts';
 import type { LeaseTable } from '../lease/lease-table.ts';
 import type { AuthStore } from './auth-store.ts';
-import { EVERY_RIGHT, type KeyRights } from './key-permissions.ts';
+import { ALL_PERMISSIONS, type KeyPermissions } from './key-permissions.ts';
 
 /** The check of a lease reads this many keys in a row before it skips ahead, since a seek costs as much as several. */
 const LEASE_BATCH = 8;
 const LOWEST_KEY = new Uint8Array(1);
 
 /** Returns `undefined` if nothing is restricted. Throws `USER_EMPTY`, `AUTH_OLD_REVISION` or `PERMISSION_DENIED`. */
-function rightsOf(auth: AuthStore, origin: Origin): KeyRights | undefined {
+function permissionsOf(auth: AuthStore, origin: Origin): KeyPermissions | undefined {
   if (!auth.enabled || origin === 'internal') return undefined;
   if (origin === 'anonymous') throw new KvError('USER_EMPTY');
   if (origin.authRevision !== auth.revision) {
-    mark('kv: rights-changed-since-a-caller-was-known');
+    mark('kv: permissions-changed-since-a-caller-was-known');
     throw new KvError('AUTH_OLD_REVISION');
   }
-  const rights = auth.rightsOf(origin.username);
-  if (rights === undefined) throw denied('there is no such user any more');
-  return rights;
+  const permissions = auth.permissionsOf(origin.username);
+  if (permissions === undefined) throw denied('there is no such user any more');
+  return permissions;
 }
 
-/** Throws if authentication is on and the origin is not a valid user; see `rightsOf`. */
+/** Throws if authentication is on and the origin is not a valid user; see `permissionsOf`. */
 export function checkUser(auth: AuthStore, origin: Origin): void {
-  rightsOf(auth, origin);
+  permissionsOf(auth, origin);
 }
 
 /** Throws unless the origin holds the role root. */
 export function checkRoot(auth: AuthStore, origin: Origin): void {
-  if (rightsOf(auth, origin) === undefined) return;
+  if (permissionsOf(auth, origin) === undefined) return;
   if (!auth.isRoot((origin as Identity).username)) throw denied('this requires the root role');
 }
 
 export function checkRead(auth: AuthStore, origin: Origin, key: Uint8Array, rangeEnd?: Uint8Array): void {
-  requireRead(rightsOf(auth, origin), key, rangeEnd);
+  requireRead(permissionsOf(auth, origin), key, rangeEnd);
 }
 
 type Batches = (keyBytes: number) => Iterable<readonly Uint8Array[]>;
 
 /**
- * Requires read permission on every key, by the rights at the time of the call. Each batch is a step, and `batches` may cut
+ * Requires read permission on every key, as granted at the time of the call. Each batch is a step, and `batches` may cut
  * each key to the given number of bytes.
  */
 export function checkReadAll(auth: AuthStore, origin: Origin, batches: Batches): Steps<void> {
-  return requireReadAll(rightsOf(auth, origin), batches);
+  return requireReadAll(permissionsOf(auth, origin), batches);
 }
 
-function* requireReadAll(rights: KeyRights | undefined, batches: Batches): Steps<void> {
-  if (rights === undefined || rights === EVERY_RIGHT) return;
+function* requireReadAll(permissions: KeyPermissions | undefined, batches: Batches): Steps<void> {
+  if (permissions === undefined || permissions === ALL_PERMISSIONS) return;
   let isFirst = true;
-  for (const keys of batches(rights.keyBytes)) {
+  for (const keys of batches(permissions.keyBytes)) {
     if (!isFirst) yield;
     isFirst = false;
     for (const key of keys) {
       // The message must not reveal the key.
-      if (!rights.mayRead(key.length > rights.keyBytes ? key.subarray(0, rights.keyBytes) : key))
+      if (
+        !permissions.mayRead(key.length > permissions.keyBytes ? key.subarray(0, permissions.keyBytes) : key)
+      )
         throw denied('there are keys on leases that this user may not read');
     }
   }
@@ -70,13 +72,13 @@ function* requireReadAll(rights: KeyRights | undefined, batches: Batches): Steps
 
 /** Requires write permission on all keys of a lease, in order to renew it, revoke it or attach another key. */
 export function checkLease(auth: AuthStore, origin: Origin, leases: LeaseTable, id: bigint): void {
-  const rights = rightsOf(auth, origin);
-  if (rights !== undefined) requireLease(rights, leases, id);
+  const permissions = permissionsOf(auth, origin);
+  if (permissions !== undefined) requireLease(permissions, leases, id);
 }
 
 export function checkTxn(auth: AuthStore, origin: Origin, leases: LeaseTable, txn: TxnRequest): void {
-  const rights = rightsOf(auth, origin);
-  if (rights !== undefined) requireTxn(rights, leases, txn, new IntegerMap());
+  const permissions = permissionsOf(auth, origin);
+  if (permissions !== undefined) requireTxn(permissions, leases, txn, new IntegerMap());
 }
 
 /** Throws if the origin is not permitted to run the command. Any kind that is not listed requires the root role. */
@@ -84,12 +86,12 @@ export function checkCommand(auth: AuthStore, origin: Origin, leases: LeaseTable
   if (!auth.enabled || origin === 'internal') return;
   switch (command.type) {
     case 'put': {
-      const rights = rightsOf(auth, origin);
-      return rights && requirePut(rights, leases, command.put);
+      const permissions = permissionsOf(auth, origin);
+      return permissions && requirePut(permissions, leases, command.put);
     }
     case 'deleteRange': {
-      const rights = rightsOf(auth, origin);
-      return rights && requireDeleteRange(rights, command.deleteRange);
+      const permissions = permissionsOf(auth, origin);
+      return permissions && requireDeleteRange(permissions, command.deleteRange);
     }
     case 'txn':
       return checkTxn(auth, origin, leases, command.txn);
@@ -109,62 +111,65 @@ export function checkCommand(auth: AuthStore, origin: Origin, leases: LeaseTable
 
 /** `checked` holds the leases that earlier puts of the same transaction have passed. */
 function requirePut(
-  rights: KeyRights,
+  permissions: KeyPermissions,
   leases: LeaseTable,
   { key, lease = 0n, prevKv }: PutRequest,
   checked?: IntegerMap<bigint, true>,
 ): void {
-  requireWrite(rights, key);
+  requireWrite(permissions, key);
   if (lease !== 0n && !checked?.has(lease)) {
-    requireLease(rights, leases, lease);
+    requireLease(permissions, leases, lease);
     checked?.set(lease, true);
   }
-  if (prevKv) requireRead(rights, key);
+  if (prevKv) requireRead(permissions, key);
 }
 
-function requireDeleteRange(rights: KeyRights, { key, rangeEnd, prevKv }: DeleteRangeRequest): void {
-  requireWrite(rights, key, rangeEnd);
-  if (prevKv) requireRead(rights, key, rangeEnd);
+function requireDeleteRange(
+  permissions: KeyPermissions,
+  { key, rangeEnd, prevKv }: DeleteRangeRequest,
+): void {
+  requireWrite(permissions, key, rangeEnd);
+  if (prevKv) requireRead(permissions, key, rangeEnd);
 }
 
 /** Checks all compares and both branches at any depth. Otherwise a denial would reveal which branch was chosen. */
 function requireTxn(
-  rights: KeyRights,
+  permissions: KeyPermissions,
   leases: LeaseTable,
   txn: TxnRequest,
   checked: IntegerMap<bigint, true>,
 ): void {
-  for (const { key, rangeEnd } of txn.compare) requireRead(rights, key, rangeEnd);
-  for (const op of txn.success) requireOp(rights, leases, op, checked);
-  for (const op of txn.failure) requireOp(rights, leases, op, checked);
+  for (const { key, rangeEnd } of txn.compare) requireRead(permissions, key, rangeEnd);
+  for (const op of txn.success) requireOp(permissions, leases, op, checked);
+  for (const op of txn.failure) requireOp(permissions, leases, op, checked);
 }
 
 function requireOp(
-  rights: KeyRights,
+  permissions: KeyPermissions,
   leases: LeaseTable,
   op: RequestOp,
   checked: IntegerMap<bigint, true>,
 ): void {
   switch (op.type) {
     case 'range':
-      return requireRead(rights, op.range.key, op.range.rangeEnd);
+      return requireRead(permissions, op.range.key, op.range.rangeEnd);
     case 'put':
-      return requirePut(rights, leases, op.put, checked);
+      return requirePut(permissions, leases, op.put, checked);
     case 'deleteRange':
-      return requireDeleteRange(rights, op.deleteRange);
+      return requireDeleteRange(permissions, op.deleteRange);
     case 'txn':
-      return requireTxn(rights, leases, op.txn, checked);
+      return requireTxn(permissions, leases, op.txn, checked);
     case 'none':
       return;
   }
 }
 
 /** Skips the ranges that the user may write, so the cost depends on the user's permissions and not on the lease's size. */
-function requireLease(rights: KeyRights, leases: LeaseTable, id: bigint): void {
-  for (let from = rights.nextUnwritable(LOWEST_KEY); from !== undefined; ) {
-    const { keys, next } = leases.keyBatch(id, LEASE_BATCH, from, rights.keyBytes);
-    from = next && rights.nextUnwritable(next);
-    if (keys.every((key) => rights.mayWrite(key))) continue;
+function requireLease(permissions: KeyPermissions, leases: LeaseTable, id: bigint): void {
+  for (let from = permissions.nextUnwritable(LOWEST_KEY); from !== undefined; ) {
+    const { keys, next } = leases.keyBatch(id, LEASE_BATCH, from, permissions.keyBytes);
+    from = next && permissions.nextUnwritable(next);
+    if (keys.every((key) => permissions.mayWrite(key))) continue;
     // The message must not reveal the keys or their owners.
     throw denied(
       `lease ${idToHex(id)} has keys on it that this user may not write: expected another lease id, or none, or a role ` +
@@ -173,12 +178,13 @@ function requireLease(rights: KeyRights, leases: LeaseTable, id: bigint): void {
   }
 }
 
-function requireRead(rights: KeyRights | undefined, key: Uint8Array, rangeEnd?: Uint8Array): void {
-  if (rights !== undefined && !rights.mayRead(key, rangeEnd)) throw deniedKeys('read', key, rangeEnd);
+function requireRead(permissions: KeyPermissions | undefined, key: Uint8Array, rangeEnd?: Uint8Array): void {
+  if (permissions !== undefined && !permissions.mayRead(key, rangeEnd))
+    throw deniedKeys('read', key, rangeEnd);
 }
 
-function requireWrite(rights: KeyRights, key: Uint8Array, rangeEnd?: Uint8Array): void {
-  if (!rights.mayWrite(key, rangeEnd)) throw deniedKeys('write', key, rangeEnd);
+function requireWrite(permissions: KeyPermissions, key: Uint8Array, rangeEnd?: Uint8Array): void {
+  if (!permissions.mayWrite(key, rangeEnd)) throw deniedKeys('write', key, rangeEnd);
 }
 
 /** The message may show these keys, because the caller supplied them. */

@@ -95,7 +95,7 @@ const step = fc.record({
 
 const isManagement = (command: Command): boolean => /^(auth|user|role)/.test(command.type);
 
-/** The users and rights that make something possible at all; without them most commands are refused for one reason. */
+/** The users and permissions that make something possible at all; without them most commands are refused for one reason. */
 const BEGINNING: readonly Command[] = [
   { type: 'userAdd', name: 'root', hashedPassword: 'h', noPassword: false },
   { type: 'userAdd', name: 'ann', hashedPassword: 'h', noPassword: false },
@@ -110,7 +110,7 @@ const BEGINNING: readonly Command[] = [
   },
 ];
 
-test('users, roles and rights are what the plain rules say, also after a restart and on every member alike', () => {
+test('users, roles and permissions are what the plain rules say, also after a restart and on every member alike', () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), fc.boolean(), (steps, isOnFromStart) => {
       const engine = new MemoryEngine();
@@ -146,12 +146,12 @@ test('users, roles and rights are what the plain rules say, also after a restart
           const keys = machine.leases.keysOf(id).map((each) => String.fromCharCode(...each));
           model.leases.set(id, new Set(keys));
         }
-        const judged = model.judge(holder, command);
-        assert.equal(machine.refusalFor(command, origin)?.code ?? 'ok', judged);
+        const verdict = model.check(holder, command);
+        assert.equal(machine.refusalFor(command, origin)?.code ?? 'ok', verdict);
         const storeBefore = machine.currentRevision;
         const outcome = both(command, origin);
-        if (judged !== 'ok') {
-          assert.equal(outcome, judged);
+        if (verdict !== 'ok') {
+          assert.equal(outcome, verdict);
           assert.equal(machine.currentRevision, storeBefore);
         } else if (isManagement(command)) {
           assert.equal(outcome, model.manage(command));
@@ -192,10 +192,10 @@ test('a range is allowed when what was granted covers it together, and not with 
       for (const { span, type } of granted) {
         run({ type: 'roleGrantPermission', name: 'r1', permission: { type, ...span } });
       }
-      const rights = machine.auth.rightsOf('ann');
+      const permissions = machine.auth.permissionsOf('ann');
       for (const { key, rangeEnd } of asked as { key: Uint8Array; rangeEnd?: Uint8Array }[]) {
-        assert.equal(rights?.mayRead(key, rangeEnd), model.may('ann', 'read', key, rangeEnd));
-        assert.equal(rights?.mayWrite(key, rangeEnd), model.may('ann', 'write', key, rangeEnd));
+        assert.equal(permissions?.mayRead(key, rangeEnd), model.may('ann', 'read', key, rangeEnd));
+        assert.equal(permissions?.mayWrite(key, rangeEnd), model.may('ann', 'write', key, rangeEnd));
       }
     }),
     { numRuns: 2000 },

@@ -17,7 +17,12 @@ import {
   userKey,
 } from '../storage/auth-records.ts';
 import type { Engine } from '../storage/engine.ts';
-import { EVERY_RIGHT, GrantedRights, isPermissionRange, type KeyRights } from './key-permissions.ts';
+import {
+  ALL_PERMISSIONS,
+  GrantedPermissions,
+  isPermissionRange,
+  type KeyPermissions,
+} from './key-permissions.ts';
 
 /** The user and the role that can do everything. The role need not be added for the user to hold it. */
 export const ROOT = 'root';
@@ -32,13 +37,13 @@ export type AuthResult =
 
 /**
  * The replicated users and roles (docs/internals/etcd-behaviour.md#214-auth), kept in memory and in table `auth`. As in
- * etcd, every change but `authEnable` increments the auth revision. Each user's rights are cached until the next change.
+ * etcd, every change but `authEnable` increments the auth revision. Each user's permissions are cached until the next change.
  */
 export class AuthStore {
   readonly #engine: Engine;
   readonly #users = new Map<string, AuthUser>();
   readonly #roles = new Map<string, AuthRole>();
-  readonly #rights = new Map<string, KeyRights>();
+  readonly #permissions = new Map<string, KeyPermissions>();
   #enabled = false;
   #revision = FIRST_AUTH_REVISION;
 
@@ -60,7 +65,7 @@ export class AuthStore {
     return this.#revision;
   }
 
-  /** This number grows with every change of rights. Unlike the revision, it also does when authentication is enabled. */
+  /** This number grows with every change of permissions. Unlike the revision, it also does when authentication is enabled. */
   get generation(): number {
     return 2 * this.#revision + Number(this.#enabled);
   }
@@ -87,16 +92,16 @@ export class AuthStore {
     return this.#users.get(username)?.roles.includes(ROOT) === true;
   }
 
-  /** Returns the user's current rights on keys, or `undefined` if there is no such user. */
-  rightsOf(username: string): KeyRights | undefined {
-    const known = this.#rights.get(username);
+  /** Returns the user's current permissions on keys, or `undefined` if there is no such user. */
+  permissionsOf(username: string): KeyPermissions | undefined {
+    const known = this.#permissions.get(username);
     if (known !== undefined) return known;
     const user = this.#users.get(username);
     if (user === undefined) return undefined;
     const granted = user.roles.map((role) => this.#roles.get(role)?.permissions ?? []);
-    const rights = user.roles.includes(ROOT) ? EVERY_RIGHT : new GrantedRights(granted);
-    this.#rights.set(username, rights);
-    return rights;
+    const permissions = user.roles.includes(ROOT) ? ALL_PERMISSIONS : new GrantedPermissions(granted);
+    this.#permissions.set(username, permissions);
+    return permissions;
   }
 
   /** Applies the command at log `index`, whose permissions are already checked. A `KvError` changes nothing. */
@@ -174,7 +179,7 @@ export class AuthStore {
 
   #deleteUser(name: string): boolean {
     if (this.#enabled && name === ROOT) throw rootProtected('user root cannot be deleted');
-    this.#userOr404(name);
+    this.#existingUser(name);
     this.#users.delete(name);
     this.#engine.delete('auth', userKey(name));
     return true;
@@ -182,14 +187,14 @@ export class AuthStore {
 
   /** A user created without a password never gets one, as in etcd. */
   #changePassword(name: string, hashedPassword: string): boolean {
-    const user = this.#userOr404(name);
+    const user = this.#existingUser(name);
     this.#putUser({ ...user, hashedPassword: user.noPassword ? '' : hashedPassword });
     return true;
   }
 
   #grantRole(name: string, role: string): boolean {
-    const user = this.#userOr404(name);
-    if (role !== ROOT) this.#roleOr404(role);
+    const user = this.#existingUser(name);
+    if (role !== ROOT) this.#existingRole(role);
     if (user.roles.includes(role)) return false;
     this.#putUser({ ...user, roles: [...user.roles, role].sort(byText) });
     return true;
@@ -199,7 +204,7 @@ export class AuthStore {
     if (this.#enabled && name === ROOT && role === ROOT) {
       throw rootProtected('role root cannot be taken from user root');
     }
-    const user = this.#userOr404(name);
+    const user = this.#existingUser(name);
     if (!user.roles.includes(role)) throw new KvError('ROLE_NOT_GRANTED');
     this.#putUser({ ...user, roles: user.roles.filter((each) => each !== role) });
     return true;
@@ -214,7 +219,7 @@ export class AuthStore {
 
   #deleteRole(name: string): boolean {
     if (this.#enabled && name === ROOT) throw rootProtected('role root cannot be deleted');
-    this.#roleOr404(name);
+    this.#existingRole(name);
     this.#roles.delete(name);
     this.#engine.delete('auth', roleKey(name));
     for (const user of [...this.#users.values()]) {
@@ -231,27 +236,27 @@ export class AuthStore {
         'the permission covers no key: expected a key, and a range end above it or one zero byte';
       throw new KvError('INVALID_AUTH_MANAGEMENT', { detail });
     }
-    const role = this.#roleOr404(name);
+    const role = this.#existingRole(name);
     const others = role.permissions.filter((each) => compareRanges(each, permission) !== 0);
     this.#putRole({ name, permissions: [...others, kept(permission)].sort(compareRanges) });
     return true;
   }
 
   #revokePermission(name: string, key: Uint8Array, rangeEnd: Uint8Array): boolean {
-    const role = this.#roleOr404(name);
+    const role = this.#existingRole(name);
     const left = role.permissions.filter((each) => compareRanges(each, { key, rangeEnd }) !== 0);
     if (left.length === role.permissions.length) throw new KvError('PERMISSION_NOT_GRANTED');
     this.#putRole({ name, permissions: left });
     return true;
   }
 
-  #userOr404(name: string): AuthUser {
+  #existingUser(name: string): AuthUser {
     const user = this.#users.get(name);
     if (user === undefined) throw new KvError('USER_NOT_FOUND');
     return user;
   }
 
-  #roleOr404(name: string): AuthRole {
+  #existingRole(name: string): AuthRole {
     const role = this.#roles.get(name);
     if (role === undefined) throw new KvError('ROLE_NOT_FOUND');
     return role;
@@ -269,7 +274,7 @@ export class AuthStore {
 
   #record(change: AuthCommand): void {
     if (change.type !== 'authEnable' || !change.keepsRevision) this.#revision++;
-    this.#rights.clear();
+    this.#permissions.clear();
     const meta = { enabled: this.#enabled, revision: this.#revision };
     this.#engine.put('auth', AUTH_META_KEY, encodeAuthMeta(meta));
   }

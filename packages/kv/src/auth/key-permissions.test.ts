@@ -32,14 +32,14 @@ test('a large role is not read again for each of its users, nor when something e
   for (const large of [MANY, LONG]) {
     const { auth, run } = storeWith(['ann', 'bob'], { large });
     const { key } = large[0] as Permission;
-    assert.ok(auth.rightsOf('ann')?.mayRead(key));
+    assert.ok(auth.permissionsOf('ann')?.mayRead(key));
     run({ type: 'roleAdd', name: 'other' });
     const { mock } = t.mock.method(IntervalSet.prototype, 'add');
-    for (const name of ['ann', 'bob']) assert.ok(auth.rightsOf(name)?.mayRead(key));
+    for (const name of ['ann', 'bob']) assert.ok(auth.permissionsOf(name)?.mayRead(key));
     assert.equal(mock.callCount(), 0);
     mock.restore();
     run({ type: 'roleRevokePermission', role: 'large', key, rangeEnd: utf8('') });
-    assert.equal(auth.rightsOf('bob')?.mayRead(key), false);
+    assert.equal(auth.permissionsOf('bob')?.mayRead(key), false);
   }
 });
 
@@ -49,23 +49,23 @@ test('large and small roles cover a range together, and not with a gap between',
     long: [...LONG, onRange('c', 'd'), onRange('g', 'h'), onRange('y', '\0')],
     small: [onRange('a', 'b'), onRange('d', 'e'), { ...onRange('f', 'g'), type: 'read' }],
   });
-  const rights = auth.rightsOf('ann');
-  assert.ok(rights);
-  assert.equal(rights.mayRead(utf8('a'), utf8('h')), true);
-  assert.equal(rights.mayRead(utf8('a'), utf8('h\0')), false);
-  assert.equal(rights.mayWrite(utf8('a'), utf8('f')), true);
-  assert.equal(rights.mayWrite(utf8('a'), utf8('h')), false);
-  assert.deepEqual(rights.nextUnwritable(utf8('a')), utf8('f'));
-  assert.equal(rights.nextUnwritable(utf8('y')), undefined);
-  assert.ok(rights.keyBytes > 100_000);
+  const permissions = auth.permissionsOf('ann');
+  assert.ok(permissions);
+  assert.equal(permissions.mayRead(utf8('a'), utf8('h')), true);
+  assert.equal(permissions.mayRead(utf8('a'), utf8('h\0')), false);
+  assert.equal(permissions.mayWrite(utf8('a'), utf8('f')), true);
+  assert.equal(permissions.mayWrite(utf8('a'), utf8('h')), false);
+  assert.deepEqual(permissions.nextUnwritable(utf8('a')), utf8('f'));
+  assert.equal(permissions.nextUnwritable(utf8('y')), undefined);
+  assert.ok(permissions.keyBytes > 100_000);
 });
 
 test('a range that two large roles cover in alternating pieces is walked once', (t) => {
   const pieces = (first: number) => MANY.map((_, i) => onRange(`${first + 2 * i}`, `${first + 2 * i + 1}`));
-  const rights = storeWith(['ann'], { even: pieces(1000), odd: pieces(1001) }).auth.rightsOf('ann');
-  assert.ok(rights?.mayRead(utf8('1000'), utf8('1200')));
+  const permissions = storeWith(['ann'], { even: pieces(1000), odd: pieces(1001) }).auth.permissionsOf('ann');
+  assert.ok(permissions?.mayRead(utf8('1000'), utf8('1200')));
   const { mock } = t.mock.method(IntervalSet.prototype, 'nextGap');
-  assert.ok(rights?.mayRead(utf8('1000'), utf8('1200')));
+  assert.ok(permissions?.mayRead(utf8('1000'), utf8('1200')));
   assert.ok(mock.callCount() < 20, `${mock.callCount()} lookups`);
-  assert.equal(rights?.mayRead(utf8('1000'), utf8('1201')), false);
+  assert.equal(permissions?.mayRead(utf8('1000'), utf8('1201')), false);
 });

@@ -4,8 +4,8 @@ import { AFTER_ALL_KEYS, IntervalSet } from '../intervals/interval-set.ts';
 import { watchRange } from '../watch/watch-filter.ts';
 
 /** What one user may do with keys. */
-export interface KeyRights {
-  /** All keys that share their first this many bytes have the same rights. It exceeds the length of every bound. */
+export interface KeyPermissions {
+  /** All keys that share their first this many bytes have the same permissions. It exceeds the length of every bound. */
   readonly keyBytes: number;
   /** Whether there are so many permissions that the check of a lease's keys can take milliseconds. */
   readonly areMany: boolean;
@@ -16,8 +16,8 @@ export interface KeyRights {
   nextUnwritable(key: Uint8Array): Uint8Array | undefined;
 }
 
-/** The rights of a user with the root role. */
-export const EVERY_RIGHT: KeyRights = {
+/** The permissions of a user with the root role. */
+export const ALL_PERMISSIONS: KeyPermissions = {
   keyBytes: 1,
   areMany: false,
   mayRead: () => true,
@@ -34,13 +34,13 @@ const FEW_PERMISSIONS = 64;
 type Grants = { readonly read: IntervalSet; readonly write: IntervalSet; readonly keyBytes: number };
 
 /**
- * One change of rights has the rights of all watching users built anew in one turn, so they share the grants of large
+ * After a change, the permissions of all watching users are built anew at once, so they share the grants of large
  * roles. A role that changes gets a new list of permissions, which makes its entry here unreachable.
  */
 const ofLargeRoles = new WeakMap<readonly Permission[], Grants>();
 
 /** The union of the intervals granted: a range that no single permission covers may still be covered by several. */
-export class GrantedRights implements KeyRights {
+export class GrantedPermissions implements KeyPermissions {
   readonly keyBytes: number;
   readonly areMany: boolean;
   readonly #read: readonly IntervalSet[];

@@ -92,7 +92,7 @@ export function publishedMemberOf(bytes: Uint8Array): bigint | undefined {
 }
 
 /** Whether an encoded command changes users, roles, or whether authentication is on. */
-export function changesRights(bytes: Uint8Array): boolean {
+export function changesPermissions(bytes: Uint8Array): boolean {
   const kind = KINDS[(bytes[1] ?? 0) & KIND_BITS];
   return kind !== 'authenticate' && AUTH_KINDS.has(kind);
 }

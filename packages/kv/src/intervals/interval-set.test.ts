@@ -59,8 +59,8 @@ const numbered = (n: number) => String(n).padStart(6, '0');
 
 test('a set of thousands of intervals agrees with a list of flags', () => {
   const SIZE = 6000;
-  const place = fc.nat(SIZE - 1);
-  const change = fc.tuple(place, fc.oneof(fc.constant(0), fc.nat(5), fc.nat(SIZE / 2)));
+  const position = fc.nat(SIZE - 1);
+  const change = fc.tuple(position, fc.oneof(fc.constant(0), fc.nat(5), fc.nat(SIZE / 2)));
   fc.assert(
     fc.property(fc.array(change), (changes) => {
       const set = new IntervalSet();

@@ -86,7 +86,7 @@ export class IntervalSet {
     return chunk[at];
   }
 
-  /** Returns the place of that interval, or the end of the last chunk if there is none. */
+  /** Returns the position of that interval, or the end of the last chunk if there is none. */
   #find(value: string): [index: number, chunk: Interval[], at: number] {
     const chunks = this.#chunks;
     const index = firstReaching(chunks.length - 1, (i) => chunks[i]?.at(-1) as Interval, value);

@@ -17,7 +17,7 @@ type Side = 'left' | 'right';
  * in O(log n + answers). It is an AVL tree ordered by (start, end), in which each node knows the greatest end below it.
  * Clients choose the intervals, so its balance must not rest on chance.
  */
-export class IntervalIndex<T> {
+export class IntervalTree<T> {
   #root: Node<T> | undefined;
   #size = 0;
 
@@ -104,7 +104,7 @@ function balance<T>(node: Node<T>): Node<T> {
   return raise(node, high, low);
 }
 
-/** Rotates the child on `side` into the node's place. */
+/** Rotates the child on `side` into the node's position. */
 function raise<T>(node: Node<T>, side: Side, other: Side): Node<T> {
   const child = node[side] as Node<T>;
   node[side] = child[other];

@@ -4,7 +4,7 @@ import type { Change } from '../storage/key-records.ts';
 import type { MvccStore, RevisionWriter } from './mvcc-store.ts';
 
 /** Receives the changes of a long command one by one, before their revision is published without events. */
-export interface Audience {
+export interface ChangeListener {
   /**
    * Takes an event that has no previous value. `readPrevious` reads that, and is valid only during the call. Returns the
    * number of operations that the event has cost.
@@ -12,16 +12,16 @@ export interface Audience {
   preview(event: Event, readPrevious: () => KeyValue | undefined): number;
 }
 
-/** Reads back the changes of a revision that is still being written, in steps, and gives them to the store's audience. */
-export function* tellAudience(store: MvccStore, writer: RevisionWriter): Steps<void> {
-  mark('kv: audience-previews-a-long-command');
-  const { audience, meter } = store;
+/** Reads back the changes of a revision that is still being written, in steps, and gives them to the store's listener. */
+export function* notifyChangeListener(store: MvccStore, writer: RevisionWriter): Steps<void> {
+  mark('kv: listener-previews-a-long-command');
+  const { changeListener, meter } = store;
   const { main, changes, events } = writer;
   events.length = 0;
-  if (audience === undefined) return;
+  if (changeListener === undefined) return;
   for (let sub = 0; sub < changes; sub++) {
     const { deleted, kv, prev } = store.changeAt({ main, sub }) as Change;
-    const cost = audience.preview({ type: deleted ? 'delete' : 'put', kv }, () =>
+    const cost = changeListener.preview({ type: deleted ? 'delete' : 'put', kv }, () =>
       kv.version === 1 ? undefined : store.stateBefore(main, prev),
     );
     if (meter.spend(cost)) yield* writer.pause();

@@ -18,14 +18,14 @@ import {
 import { type Revision, revisionKey } from '../storage/revision.ts';
 import { FIRST_REVISION, NEVER_COMPACTED } from '../storage/state-records.ts';
 import { WorkMeter, weightOf } from '../storage/work-meter.ts';
-import type { Audience } from './change-listener.ts';
+import type { ChangeListener } from './change-listener.ts';
 import { HeldRevisions } from './held-revisions.ts';
 import { KeyCounts } from './key-counts.ts';
 import { StoreCounters } from './store-counters.ts';
 
 /** While nobody watches, a revision with more changes keeps no events. They can be read from history if needed. */
 const UNWATCHED_EVENTS_MAX = 1000;
-/** A revision whose events weigh more than this many steps goes to the `Audience`, since `publish` is one step. */
+/** A revision whose events weigh more than this many steps goes to the `ChangeListener`, since `publish` is one step. */
 const PUBLISHED_STEPS_MAX = 8;
 /** A revision with more changes clears the key counts instead of updating them, to keep its last step short. */
 const COUNTED_CHANGES_MAX = 1000;
@@ -107,7 +107,7 @@ export class MvccReader {
     return change === undefined || change.deleted ? undefined : change.kv;
   }
 
-  /** Throws if `revision` is compacted or in the future, judged by the revisions in `at` (by default the current). */
+  /** Throws if `revision` is compacted or in the future, going by the revisions in `at` (by default the current). */
   checkReadable(revision: number, at: Pick<MvccReader, 'currentRevision' | 'compactRevision'> = this): void {
     const { currentRevision, compactRevision } = at;
     const extra = { compactRevision, revision: currentRevision };
@@ -157,22 +157,22 @@ export class MvccStore extends MvccReader {
   declare readonly engine: Engine;
   readonly leases: LeaseTable;
   readonly counters = new StoreCounters();
-  /** The revisions used by reads that span several event-loop turns. */
+  /** The revisions used by reads that span several event-loop iterations. */
   readonly held = new HeldRevisions();
   /** How much one step of such a read looks at: see work-meter.ts. */
   readonly readStepWeight: number;
   readonly keyCounts: KeyCounts;
   /**
    * Events carry `prevKv` only while this is true: it costs one read for each change of a live key. While it is false, a
-   * revision of very many changes has no events at all. If it becomes true during a command, `audience` gets its changes.
+   * revision of very many changes has no events at all. If it becomes true during a command, `changeListener` gets its changes.
    */
   wantPrevValues = true;
   /** If there is one, it gets the changes of a long command, whose outcome then has no events. */
-  audience: Audience | undefined;
+  changeListener: ChangeListener | undefined;
   /**
    * The bytes of all keys and values put. Unlike the size of an engine, it is the same on every member, so a command's
    * outcome may depend on it. It stays 0 until a command with `putTotalMax` puts something, because members are upgraded
-   * at different places of the log.
+   * at different positions of the log.
    */
   putTotal = 0;
 
@@ -342,9 +342,9 @@ export class RevisionWriter {
 
   /** Whether the next change needs an event with its previous value. Once one has not, no later one does. */
   #needsWholeEvent(): boolean {
-    const { wantPrevValues, audience, readStepWeight } = this.#store;
+    const { wantPrevValues, changeListener, readStepWeight } = this.#store;
     const isHeavy = this.#hasPaused && this.#eventsWeight > PUBLISHED_STEPS_MAX * readStepWeight;
-    if (!wantPrevValues || (isHeavy && audience !== undefined)) this.lacksEvents = true;
+    if (!wantPrevValues || (isHeavy && changeListener !== undefined)) this.lacksEvents = true;
     return !this.lacksEvents;
   }
 }

@@ -3,7 +3,7 @@ import type { KeyValue, RangeRequest, RangeResult, SortTarget } from '../api/typ
 import { type KeyInterval, keyAfter, keyRange } from '../intervals/key-range.ts';
 import type { Entry } from '../storage/engine.ts';
 import { decodeHead, isDeletion, type KeyHead, mainOfRecord } from '../storage/key-records.ts';
-import { Gathered, PAIR_BYTES } from '../storage/read-memory.ts';
+import { PAIR_BYTES, ReadMemory } from '../storage/read-memory.ts';
 import type { WorkMeter } from '../storage/work-meter.ts';
 import { countKeys } from './key-counts.ts';
 import { ALL_CHANGES, type MvccStore } from './mvcc-store.ts';
@@ -52,20 +52,20 @@ function isPlainGet(request: RangeRequest): boolean {
 
 /**
  * Like `readRange`, but in steps. If the store can change between them, the caller must hold the revision
- * (`MvccStore.held`). With `changes`, the read sees only that many changes of `revision`. What the last step has
- * gathered stays in `gathered`, for a caller that goes on reading to report.
+ * (`MvccStore.held`). With `changes`, the read sees only that many changes of `revision`. The bytes that the last step has
+ * read stay in `memory`, for a caller that goes on reading to report.
  */
 export function* rangeSteps(
   store: MvccStore,
   request: RangeRequest,
   revision: number,
   visibleRevision: number,
-  gathered = new Gathered(),
+  memory = new ReadMemory(),
   changes: number = ALL_CHANGES,
 ): Steps<RangeResult> {
   store.counters.ranges++;
   store.meter.beginStep();
-  const scan = new Scan(store, request, revision, changes, gathered);
+  const scan = new Scan(store, request, revision, changes, memory);
   const range = keyRange(request.key, request.rangeEnd);
   if (range.kind === 'single') {
     const record = store.engine.get('keys', request.key);
@@ -110,7 +110,7 @@ function* scanInterval(store: MvccStore, range: KeyInterval, scan: Scan): Steps<
 /** Visits a key's newest record. Returns the number of operations to count, or `undefined` to stop the scan. */
 type TakeHead = (key: Uint8Array, record: Uint8Array) => number | undefined;
 
-/** An engine iterator must not outlive its event-loop turn, so each step starts a new one after the last key. */
+/** An engine iterator must not outlive its event-loop iteration, so each step starts a new one after the last key. */
 export function* eachHead(
   store: MvccStore,
   range: KeyInterval,
@@ -154,8 +154,8 @@ class Scan {
   readonly #changes: number;
   readonly #limit: number;
   readonly #collectMax: number;
-  readonly #gathered: Gathered;
-  /** The part of the sorter's bytes that `#gathered` has been told of, and the part that the result has taken over. */
+  readonly #memory: ReadMemory;
+  /** The part of the sorter's bytes that `#memory` has been told of, and the part that the result has taken over. */
   #sortedBytes = 0;
   #takenOverBytes = 0;
   /** Keys that passed the filters, as far as they were looked at. */
@@ -166,9 +166,9 @@ class Scan {
     request: RangeRequest,
     revision: number,
     changes: number,
-    gathered: Gathered,
+    memory: ReadMemory,
   ) {
-    this.#gathered = gathered;
+    this.#memory = memory;
     this.#store = store;
     this.#request = request;
     this.revision = revision;
@@ -222,13 +222,13 @@ class Scan {
     this.payloadBytes += bytes;
     // A value that was read for sorting has been counted already.
     if (this.sorter !== undefined && kv === found.kv) this.#takenOverBytes += PAIR_BYTES + bytes;
-    else this.#gathered.add(PAIR_BYTES + bytes);
+    else this.#memory.add(PAIR_BYTES + bytes);
   }
 
   /** Estimates by how much the memory of this read has changed since the last call. */
   report(): number | undefined {
     this.#countSorted(this.sorter?.bytes ?? 0);
-    return this.#gathered.report();
+    return this.#memory.report();
   }
 
   /** Stops counting what the sorter held, except for the values that are now in the result. */
@@ -237,7 +237,7 @@ class Scan {
   }
 
   #countSorted(bytes: number): void {
-    this.#gathered.add(bytes - this.#sortedBytes);
+    this.#memory.add(bytes - this.#sortedBytes);
     this.#sortedBytes = bytes;
   }
 

@@ -30,7 +30,7 @@ const revisionBytes = new Uint8Array(32);
  * At or below the compact revision it hashes only changes that compacting at `revision` would keep; when nothing
  * at all is alive at `revision`, those that the compaction kept (measured on etcd 3.4.23).
  *
- * Steps may be turns apart when `reader` is a view. Throws `FUTURE_REVISION` or `COMPACTED`.
+ * Other work may run between the steps when `reader` is a view. Throws `FUTURE_REVISION` or `COMPACTED`.
  */
 export function* hashKvSteps(
   reader: EngineReader,

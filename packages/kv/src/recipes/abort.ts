@@ -26,7 +26,7 @@ export function onAbort(signal: AbortSignal | undefined, run: (reason: KvError) 
  * Returns options for a call whose outcome must be learnt even if the client has gone. The signal, the deadline and the
  * `aborted` flag would leave it unknown, so they are dropped. The caller's identity stays, for fair scheduling.
  */
-export function patiently({ signal: _, timeoutMs: __, caller, ...rest }: CallOptions): CallOptions {
+export function uncancelable({ signal: _, timeoutMs: __, caller, ...rest }: CallOptions): CallOptions {
   return caller === undefined
     ? rest
     : { ...rest, caller: { connection: caller.connection, address: caller.address, aborted: false } };

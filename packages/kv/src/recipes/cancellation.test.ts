@@ -14,7 +14,7 @@ const name = utf8('my');
 function made() {
   const clock = new ManualClock();
   const api = new StoreApi(clock);
-  const turns = async (count = 6): Promise<void> => {
+  const iterations = async (count = 6): Promise<void> => {
     for (let i = 0; i < count; i++) {
       clock.advance(1);
       await new Promise((resolve) => setImmediate(resolve));
@@ -24,7 +24,7 @@ function made() {
     const { kvs } = await api.range({ key: new Uint8Array([0]), rangeEnd: new Uint8Array([0]) });
     return kvs.map((kv) => utf8Text(kv.key));
   };
-  return { api, turns, keys };
+  return { api, iterations, keys };
 }
 
 /** The store with one call in the place of its own. */
@@ -40,7 +40,7 @@ function withCall<K extends keyof EtcdApi>(api: StoreApi, call: K, instead: Etcd
 
 test('who gives up while the cluster is between leaders leaves nothing behind', async (t) => {
   expectMarks(t, 'kv: leaving-a-queue-tried-again');
-  const { api, turns, keys } = made();
+  const { api, iterations, keys } = made();
   for (const id of [1n, 2n]) await api.leaseGrant({ id, ttlSeconds: 60 });
   let failures = 0;
   const { lock } = bound(
@@ -54,48 +54,48 @@ test('who gives up while the cluster is between leaders leaves nothing behind', 
   const gone = new AbortController();
   const waiting = lock({ name, lease: 2n }, { signal: gone.signal });
   const outcome = assert.rejects(waiting, { code: 'CANCELED' });
-  await turns();
+  await iterations();
   failures = 2;
   gone.abort();
-  await turns();
+  await iterations();
   await outcome;
   assert.deepEqual([failures, await keys()], [0, ['my/1']]);
 });
 
-test('a caller that gives up does not take the turn that another call of its lease was given', async (t) => {
-  expectMarks(t, 'kv: place-of-a-shared-lease-left');
-  const { api, turns, keys } = made();
+test('a caller that gives up does not take the lock that another call of its lease was given', async (t) => {
+  expectMarks(t, 'kv: entry-of-a-shared-lease-left');
+  const { api, iterations, keys } = made();
   for (const id of [1n, 2n]) await api.leaseGrant({ id, ttlSeconds: 60 });
   const { lock, unlock } = bound(api);
   const { key } = await lock({ name, lease: 1n });
   const first = lock({ name, lease: 2n });
-  await turns();
+  await iterations();
   const gone = new AbortController();
   const other = bound(api);
   const second = assert.rejects(other.lock({ name, lease: 2n }, { signal: gone.signal }), {
     code: 'CANCELED',
   });
-  await turns();
-  // Before the abort has taken its place back, the place has come first.
+  await iterations();
+  // Before the abort has removed its entry, the entry has come first.
   gone.abort();
   await unlock({ key });
-  await turns();
+  await iterations();
   await second;
   assert.equal(utf8Text((await first).key), 'my/2');
   assert.deepEqual(await keys(), ['my/2']);
 });
 
 test('a second try with the same lease keeps what the first gives up', async (t) => {
-  expectMarks(t, 'kv: queue-entered-while-the-place-is-taken-back');
-  const { api, turns, keys } = made();
+  expectMarks(t, 'kv: queue-entered-while-the-entry-is-removed');
+  const { api, iterations, keys } = made();
   await api.leaseGrant({ id: 1n, ttlSeconds: 60 });
   // Later and later: before the first has written, while it takes its key back, and after.
   for (let wait = 0; wait < 8; wait++) {
     let steps = 0;
     const slow = withCall(api, 'txn', async (request) => {
-      await turns(1);
+      await iterations(1);
       const result = await api.txn(request);
-      await turns(1);
+      await iterations(1);
       steps++;
       return result;
     });
@@ -103,33 +103,33 @@ test('a second try with the same lease keeps what the first gives up', async (t)
     const gone = new AbortController();
     const first = assert.rejects(lock({ name, lease: 1n }, { signal: gone.signal }), { code: 'CANCELED' });
     gone.abort();
-    await turns(wait);
+    await iterations(wait);
     const { key } = await lock({ name, lease: 1n });
     await first;
-    await turns();
-    assert.deepEqual(await keys(), ['my/1'], `after ${wait} turns, ${steps} steps`);
+    await iterations();
+    assert.deepEqual(await keys(), ['my/1'], `after ${wait} iterations, ${steps} steps`);
     await unlock({ key });
   }
 });
 
 test('who had left when his key was written, and is heard of only then, does not hold', async () => {
-  const { api, turns, keys } = made();
+  const { api, iterations, keys } = made();
   await api.leaseGrant({ id: 1n, ttlSeconds: 60 });
   const clock = new ManualClock();
   const gone = new AbortController();
   const call = createConcurrency(api, clock).lock({ name, lease: 1n }, { signal: gone.signal });
   const over = assert.rejects(call, { code: 'CANCELED' });
-  await turns();
+  await iterations();
   assert.deepEqual(await keys(), ['my/1']);
   gone.abort();
   clock.runDeferred();
-  await turns();
+  await iterations();
   await over;
   assert.deepEqual(await keys(), []);
 });
 
-test('a place stays for those who wait for it, and goes with the last of them', async () => {
-  const { api, turns, keys } = made();
+test('an entry stays for those who wait for it, and goes with the last of them', async () => {
+  const { api, iterations, keys } = made();
   for (const id of [1n, 2n]) await api.leaseGrant({ id, ttlSeconds: 60 });
   const { lock } = bound(api);
   await lock({ name, lease: 1n });
@@ -137,42 +137,42 @@ test('a place stays for those who wait for it, and goes with the last of them', 
     gone,
     over: assert.rejects(lock({ name, lease: 2n }, { signal: gone.signal }), { code: 'CANCELED' }),
   }));
-  await turns();
+  await iterations();
   for (const [i, { gone, over }] of calls.entries()) {
     assert.deepEqual(await keys(), ['my/1', 'my/2'], `${i} have given up`);
     gone.abort();
-    await turns();
+    await iterations();
     await over;
   }
   assert.deepEqual(await keys(), ['my/1']);
 });
 
 test('a key that is written after its call has failed goes again, unless a later call holds it', async (t) => {
-  expectMarks(t, 'kv: place-in-a-queue-taken-unnoticed');
-  const { api, turns, keys } = made();
+  expectMarks(t, 'kv: entry-in-a-queue-taken-unnoticed');
+  const { api, iterations, keys } = made();
   await api.leaseGrant({ id: 1n, ttlSeconds: 60 });
   let write: (() => Promise<void>) | undefined;
   const { lock } = bound(
     withCall(api, 'txn', async (request, options) => {
       if (write !== undefined) return api.txn(request);
-      write = async () => options?.tookPlace?.(await api.txn(request));
+      write = async () => options?.onLateApply?.(await api.txn(request));
       throw new KvError('TIMEOUT');
     }),
   );
   await assert.rejects(lock({ name, lease: 1n }), { code: 'TIMEOUT' });
   await write?.();
-  await turns();
+  await iterations();
   assert.deepEqual(await keys(), []);
   const again = write;
   await lock({ name, lease: 1n });
   await again?.();
-  await turns();
+  await iterations();
   assert.deepEqual(await keys(), ['my/1']);
 });
 
 test('who observes an election sees its first leader although a compaction came in between', async (t) => {
   expectMarks(t, 'kv: first-leader-lost-to-compaction');
-  const { api, turns } = made();
+  const { api, iterations } = made();
   let compacted = false;
   const recipes = createConcurrency(
     withCall(api, 'range', async (request) => {
@@ -187,10 +187,10 @@ test('who observes an election sees its first leader although a compaction came 
   );
   const seen = recipes.observe({ name })[Symbol.asyncIterator]();
   const next = seen.next();
-  await turns();
+  await iterations();
   await api.leaseGrant({ id: 1n, ttlSeconds: 60 });
   await recipes.campaign({ name, lease: 1n, value: utf8('me') });
-  await turns();
+  await iterations();
   const { value } = await next;
   assert.equal(utf8Text(value.kv.value), 'me');
   await seen.return?.();
@@ -198,7 +198,7 @@ test('who observes an election sees its first leader although a compaction came 
 
 /** Contenders wait behind a holder. Their store passes each transaction through `gate`, which may throw or wait. */
 async function crowd(count: number) {
-  const { api, turns, keys } = made();
+  const { api, iterations, keys } = made();
   const clock = new ManualClock();
   const store = { gate: async (_request: TxnRequest, _options?: CallOptions): Promise<void> => {} };
   const recipes = createConcurrency(
@@ -213,7 +213,7 @@ async function crowd(count: number) {
   const pass = async (ms: number): Promise<void> => {
     for (let passed = 0; passed < ms; passed += 100) {
       clock.advance(100);
-      await turns(1);
+      await iterations(1);
     }
   };
   await pass(500);
@@ -285,7 +285,7 @@ function bound(api: EtcdApi) {
 for (const recipe of ['lock', 'campaign'] as const) {
   /** A waiter gives up at a member whose removal is held back, and the holder may release the lock meanwhile. */
   async function withLateRemoval(isReleased = true) {
-    const { api, turns, keys } = made();
+    const { api, iterations, keys } = made();
     for (const id of [1n, 2n]) await api.leaseGrant({ id, ttlSeconds: 60 });
     const request = { name, lease: 2n, value: utf8('v') };
     const { key } = await createConcurrency(api).lock({ name, lease: 1n });
@@ -297,14 +297,14 @@ for (const recipe of ['lock', 'campaign'] as const) {
     });
     const waiting = createConcurrency(slow)[recipe](request, { signal: gone.signal });
     const canceled = assert.rejects(waiting, { code: 'CANCELED' });
-    await turns();
+    await iterations();
     gone.abort();
     if (isReleased) await api.deleteRange({ key });
     const remove = (): Promise<void> => {
       delay.resolve();
       return canceled;
     };
-    return { api, turns, keys, request, remove };
+    return { api, iterations, keys, request, remove };
   }
 
   test(`a late removal does not take what a retry through another member holds: ${recipe}`, async () => {
@@ -329,29 +329,29 @@ for (const recipe of ['lock', 'campaign'] as const) {
   });
 
   test(`a waiting retry queues again after the removal: ${recipe}`, async () => {
-    const { api, turns, keys, request, remove } = await withLateRemoval(false);
+    const { api, iterations, keys, request, remove } = await withLateRemoval(false);
     const retry = createConcurrency(api)[recipe](request);
-    await turns();
+    await iterations();
     await remove();
-    await turns();
+    await iterations();
     assert.deepEqual(await keys(), ['my/1', 'my/2']);
     await api.leaseRevoke({ id: 1n });
-    await turns();
+    await iterations();
     await retry;
   });
 
   test(`a waiting retry is told when its lease ends: ${recipe}`, async () => {
-    const { api, turns, request } = await withLateRemoval(false);
+    const { api, iterations, request } = await withLateRemoval(false);
     const retry = assert.rejects(createConcurrency(api)[recipe](request), { code: 'SESSION_EXPIRED' });
-    await turns();
+    await iterations();
     await api.leaseRevoke({ id: 2n });
-    await turns();
+    await iterations();
     await retry;
   });
 }
 
 test('refused calls that overlap do not keep the key of a caller that gave up', async () => {
-  const { api, turns, keys } = made();
+  const { api, iterations, keys } = made();
   for (const id of [1n, 2n]) await api.leaseGrant({ id, ttlSeconds: 60 });
   const refusals: (() => void)[] = [];
   const { lock } = bound(
@@ -360,17 +360,17 @@ test('refused calls that overlap do not keep the key of a caller that gave up', 
       return new Promise((_, reject) => refusals.push(() => reject(new KvError('INVALID_AUTH_TOKEN'))));
     }),
   );
-  const stranger = () => void lock({ name, lease: 2n }, { token: 'forged' }).catch(() => {});
+  const intruder = () => void lock({ name, lease: 2n }, { token: 'forged' }).catch(() => {});
   await lock({ name, lease: 1n });
   const gone = new AbortController();
   const outcome = assert.rejects(lock({ name, lease: 2n }, { signal: gone.signal }), { code: 'CANCELED' });
-  await turns();
-  stranger();
+  await iterations();
+  intruder();
   gone.abort();
   for (let i = 0; i < 3; i++) {
-    await turns();
-    stranger();
-    await turns();
+    await iterations();
+    intruder();
+    await iterations();
     refusals.shift()?.();
   }
   await outcome;

@@ -14,10 +14,10 @@ const LEASES = 4;
 const name = utf8('q');
 const QUEUE = { key: utf8('q/'), rangeEnd: utf8('q0') } as const;
 
-type Step = { readonly type: 'lock' | 'giveUp' | 'unlock' | 'lose' | 'turn'; readonly who: number };
+type Step = { readonly type: 'lock' | 'giveUp' | 'unlock' | 'lose' | 'iterate'; readonly who: number };
 
 const step: fc.Arbitrary<Step> = fc.record({
-  type: fc.constantFrom('lock', 'lock', 'lock', 'giveUp', 'unlock', 'unlock', 'lose', 'turn', 'turn'),
+  type: fc.constantFrom('lock', 'lock', 'lock', 'giveUp', 'unlock', 'unlock', 'lose', 'iterate', 'iterate'),
   who: fc.integer({ min: 1, max: LEASES }),
 });
 
@@ -64,14 +64,14 @@ class Run {
     for (let id = 1; id <= LEASES; id++) await this.#api.leaseGrant({ id: BigInt(id), ttlSeconds: 600 });
     for (const each of steps) {
       await this.#take(each);
-      await this.#turn(1);
+      await this.#iterate(1);
       if (this.#failure !== undefined) throw this.#failure;
     }
     for (const [, controller] of this.#waiting) controller.abort();
     for (;;) {
       for (const who of [...this.#holders.keys()]) await this.#take({ type: 'unlock', who });
       if (this.#pending === 0 && this.#holders.size === 0) break;
-      await this.#turn(20);
+      await this.#iterate(20);
     }
     await Promise.all(this.#calls);
     if (this.#failure !== undefined) throw this.#failure;
@@ -99,7 +99,7 @@ class Run {
       this.#holders.delete(who);
       await this.#api.leaseRevoke({ id: BigInt(who) });
     }
-    if (type === 'turn') await this.#turn(6);
+    if (type === 'iterate') await this.#iterate(6);
   }
 
   #lock(who: number): void {
@@ -122,7 +122,7 @@ class Run {
         const expected = this.#lost.has(who)
           ? ['CANCELED', 'SESSION_EXPIRED', 'LEASE_NOT_FOUND']
           : ['CANCELED'];
-        // A release that was still under way may meet the place that the same lease has taken anew.
+        // A release that was still under way may meet the entry that the same lease has taken anew.
         if (!expected.includes(code)) assert.equal(code, 'SESSION_EXPIRED');
       },
     );
@@ -150,7 +150,7 @@ class Run {
     assert.equal(alive.length, 1, 'one holder at a time');
   }
 
-  async #turn(n: number): Promise<void> {
+  async #iterate(n: number): Promise<void> {
     for (let i = 0; i < n; i++) {
       this.#clock.advance(1);
       if (this.#scheduler.count() > 0) await this.#scheduler.waitOne();

@@ -11,7 +11,7 @@ type Made = { readonly api: StoreApi; readonly recipes: ConcurrencyApi };
 
 const name = utf8('my');
 const code = (expected: string) => (error: unknown) => error instanceof KvError && error.code === expected;
-const turns = async (api: StoreApi, n = 5): Promise<void> => {
+const iterations = async (api: StoreApi, n = 5): Promise<void> => {
   for (let i = 0; i < n; i++) {
     clockOf(api).advance(1);
     await new Promise((resolve) => setImmediate(resolve));
@@ -103,12 +103,12 @@ describe('locks', () => {
         order.push(Number(id));
         held.push(key);
       });
-      await turns(api);
+      await iterations(api);
     }
     for (let n = 1; n <= 4; n++) {
       assert.equal(order.length, n);
       await recipes.unlock({ key: held[n - 1] as Uint8Array });
-      await turns(api);
+      await iterations(api);
     }
     assert.deepEqual(order, [9, 3, 7, 1]);
     assert.deepEqual(await keys(api), []);
@@ -132,25 +132,25 @@ describe('locks', () => {
       await api.leaseGrant({ id, ttlSeconds: 60 });
       void recipes.lock({ name, lease: id }).then(({ key }) => held.push(key));
     }
-    await turns(api, 20);
+    await iterations(api, 20);
     assert.deepEqual([(await keys(api)).length, held.length, ranges.length], [20, 1, 0]);
     for (let n = 1; n < 20; n++) {
       await recipes.unlock({ key: held[n - 1] as Uint8Array });
-      await turns(api);
+      await iterations(api);
       assert.equal(held.length, n + 1);
     }
     assert.ok(ranges.length < 20, `${ranges.length} looks for 19 releases`);
   });
 
-  test('a lease that is lost while its place waits', async (t) => {
-    expectMarks(t, 'kv: place-in-a-queue-lost');
+  test('a lease that is lost while its entry waits', async (t) => {
+    expectMarks(t, 'kv: entry-in-a-queue-lost');
     const { api, recipes } = made();
     for (const id of [1n, 2n]) await api.leaseGrant({ id, ttlSeconds: 60 });
     await recipes.lock({ name, lease: 1n });
     const waiting = follow(recipes.lock({ name, lease: 2n }));
-    await turns(api);
+    await iterations(api);
     await api.leaseRevoke({ id: 2n });
-    await turns(api);
+    await iterations(api);
     assert.ok(code('SESSION_EXPIRED')(waiting.error), String(waiting.error));
     assert.deepEqual(await keys(api), ['my/1']);
   });
@@ -161,16 +161,16 @@ describe('locks', () => {
     const { key } = await recipes.lock({ name, lease: 1n });
     const gone = new AbortController();
     const second = follow(recipes.lock({ name, lease: 2n }, { signal: gone.signal }));
-    await turns(api);
+    await iterations(api);
     const third = follow(recipes.lock({ name, lease: 3n }));
-    await turns(api);
+    await iterations(api);
     gone.abort(new KvError('DEADLINE'));
-    await turns(api);
+    await iterations(api);
     assert.ok(code('DEADLINE')(second.error), String(second.error));
     assert.deepEqual(await keys(api), ['my/1', 'my/3']);
     assert.deepEqual(Object.keys(third), []);
     await recipes.unlock({ key });
-    await turns(api);
+    await iterations(api);
     assert.equal(utf8Text(third.value?.key ?? new Uint8Array()), 'my/3');
     assert.deepEqual(api.hub.stats().watchers, 0);
   });
@@ -181,26 +181,26 @@ describe('locks', () => {
     await recipes.lock({ name, lease: 1n });
     const gone = new AbortController();
     const second = follow(recipes.lock({ name, lease: 0n }, { signal: gone.signal }));
-    await turns(api);
+    await iterations(api);
     assert.equal((await api.leaseLeases()).leases.length, 2);
     gone.abort();
-    await turns(api);
+    await iterations(api);
     assert.ok(code('CANCELED')(second.error));
     assert.deepEqual((await api.leaseLeases()).leases, [1n]);
     assert.deepEqual(await keys(api), ['my/1']);
   });
 
-  test('giving up just as the turn comes', async (t) => {
-    expectMarks(t, 'kv: turn-given-back');
+  test('giving up just as the lock is granted', async (t) => {
+    expectMarks(t, 'kv: wait-in-a-queue-given-up');
     const { api, recipes } = made();
     for (const id of [1n, 2n]) await api.leaseGrant({ id, ttlSeconds: 60 });
     const { key } = await recipes.lock({ name, lease: 1n });
     const gone = new AbortController();
     const second = follow(recipes.lock({ name, lease: 2n }, { signal: gone.signal }));
-    await turns(api);
+    await iterations(api);
     await recipes.unlock({ key });
     gone.abort();
-    await turns(api);
+    await iterations(api);
     assert.ok(code('CANCELED')(second.error));
     assert.deepEqual(await keys(api), []);
   });
@@ -210,13 +210,13 @@ describe('locks', () => {
     for (const id of [1n, 2n]) await api.leaseGrant({ id, ttlSeconds: 60 });
     const { key } = await recipes.lock({ name, lease: 1n });
     const first = follow(recipes.lock({ name, lease: 2n }));
-    await turns(api);
+    await iterations(api);
     const gone = new AbortController();
     const second = follow(recipes.lock({ name, lease: 2n }, { signal: gone.signal }));
-    await turns(api);
+    await iterations(api);
     await recipes.unlock({ key });
     gone.abort();
-    await turns(api);
+    await iterations(api);
     assert.ok(first.value !== undefined && code('CANCELED')(second.error));
     assert.deepEqual(await keys(api), ['my/2']);
   });
@@ -263,19 +263,19 @@ describe('elections', () => {
         seen.push(`${utf8Text(kv.key)}=${utf8Text(kv.value)} at ${header.revision}`);
       }
     })();
-    await turns(api);
+    await iterations(api);
     assert.deepEqual(seen, []);
     const { leader } = await recipes.campaign({ name, lease: 1n, value: utf8('a') });
     const second = recipes.campaign({ name, lease: 2n, value: utf8('z') });
-    await turns(api);
+    await iterations(api);
     await recipes.proclaim({ leader, value: utf8('b') });
-    await turns(api);
+    await iterations(api);
     await recipes.resign({ leader });
-    await turns(api);
+    await iterations(api);
     await recipes.resign({ leader: (await second).leader });
-    await turns(api);
+    await iterations(api);
     await recipes.campaign({ name, lease: 1n, value: utf8('c') });
-    await turns(api);
+    await iterations(api);
     assert.deepEqual(seen, ['my/1=a at 2', 'my/1=b at 4', 'my/2=z at 5', 'my/1=c at 7']);
     stop.abort();
     await done;
@@ -295,10 +295,10 @@ describe('elections', () => {
     };
     await fallBehind();
     const next = follow(leaders.next());
-    await turns(api);
+    await iterations(api);
     assert.deepEqual(next, {});
     await recipes.proclaim({ leader, value: utf8('b') });
-    await turns(api);
+    await iterations(api);
     assert.equal(utf8Text(next.value?.value?.kv.value ?? name), 'b');
     await recipes.proclaim({ leader, value: utf8('c') });
     await fallBehind();
@@ -311,7 +311,7 @@ describe('elections', () => {
     await api.leaseGrant({ id: 1n, ttlSeconds: 60 });
     const leaders = recipes.observe({ name })[Symbol.asyncIterator]();
     const next = leaders.next();
-    await turns(api);
+    await iterations(api);
     const key = utf8('my/ghost');
     await api.txn({
       compare: [],
@@ -321,7 +321,7 @@ describe('elections', () => {
       ],
       failure: [],
     });
-    await turns(api);
+    await iterations(api);
     await recipes.campaign({ name, lease: 1n, value: utf8('a') });
     assert.equal(utf8Text((await next).value?.kv.key ?? name), 'my/1');
     await leaders.return?.();
@@ -331,10 +331,10 @@ describe('elections', () => {
     const { api, recipes } = made();
     const leaders = recipes.observe({ name })[Symbol.asyncIterator]();
     const next = follow(leaders.next());
-    await turns(api);
+    await iterations(api);
     assert.equal(api.hub.stats().watchers, 1);
     await leaders.return?.();
-    await turns(api);
+    await iterations(api);
     assert.equal((next.value as { done?: boolean }).done, true);
     assert.equal(api.hub.stats().watchers, 0);
     const stop = new AbortController();
@@ -343,7 +343,7 @@ describe('elections', () => {
     await recipes.campaign({ name, lease: 1n, value: utf8('a') });
     await idle.next();
     stop.abort();
-    await turns(api);
+    await iterations(api);
     assert.equal(api.hub.stats().watchers, 0, 'nobody asks for the next leader, and still the watch is gone');
   });
 

@@ -10,8 +10,15 @@ import type {
 } from '../api/etcd-api.ts';
 import type { KeyValue } from '../api/types.ts';
 import { onAbort, throwIfAborted } from './abort.ts';
-import { Leaders } from './leader-observer.ts';
-import { createdAt, firstUnder, type Place, prefixOf, Queue, type QueueRequest } from './wait-queue.ts';
+import { LeaderObserver } from './leader-observer.ts';
+import {
+  createdAt,
+  firstUnder,
+  prefixOf,
+  type QueueEntry,
+  type QueueRequest,
+  WaitQueue,
+} from './wait-queue.ts';
 
 /**
  * etcd's lock and election services over any store (docs/internals/etcd-behaviour.md#211-lock-and-election). They throw
@@ -32,20 +39,20 @@ const KEY_GONE: ReadonlySet<string> = new Set(['SESSION_EXPIRED', 'ELECTION_NOT_
 class Recipes implements ConcurrencyApi {
   readonly #api: EtcdApi;
   readonly #clock: Clock | undefined;
-  readonly #queue: Queue;
+  readonly #queue: WaitQueue;
 
   constructor(api: EtcdApi, clock: Clock | undefined) {
     this.#api = api;
     this.#clock = clock;
-    this.#queue = new Queue(api, clock);
+    this.#queue = new WaitQueue(api, clock);
   }
 
   async lock(
     request: { readonly name: Uint8Array; readonly lease: bigint },
     options: CallOptions = {},
   ): Promise<WithHeader<{ readonly key: Uint8Array }>> {
-    const { place, header } = await this.#first(request, options);
-    return { header, key: place.key };
+    const { entry, header } = await this.#first(request, options);
+    return { header, key: entry.key };
   }
 
   async unlock(
@@ -60,8 +67,8 @@ class Recipes implements ConcurrencyApi {
     request: Required<QueueRequest>,
     options: CallOptions = {},
   ): Promise<WithHeader<{ readonly leader: LeaderKey }>> {
-    const { place } = await this.#first(request, options);
-    const { key, createRevision, lease, header } = place;
+    const { entry } = await this.#first(request, options);
+    const { key, createRevision, lease, header } = entry;
     return { header, leader: { name: request.name, key, rev: createRevision, lease } };
   }
 
@@ -111,7 +118,7 @@ class Recipes implements ConcurrencyApi {
       [Symbol.asyncIterator]() {
         const stop = new AbortController();
         const stopListening = onAbort(options.signal, () => stop.abort());
-        const leaders = new Leaders(api, prefixOf(name), { ...options, signal: stop.signal });
+        const leaders = new LeaderObserver(api, prefixOf(name), { ...options, signal: stop.signal });
         const end = (): IteratorReturnResult<undefined> => {
           stopListening();
           stop.abort();
@@ -142,53 +149,57 @@ class Recipes implements ConcurrencyApi {
   async #first(
     request: QueueRequest,
     given: CallOptions,
-  ): Promise<{ readonly place: Place; readonly header: ResponseHeader }> {
+  ): Promise<{ readonly entry: QueueEntry; readonly header: ResponseHeader }> {
     const options = { ...given, login: { isProven: false } };
-    let place = await this.#queue.enter(request, options);
+    let entry = await this.#queue.enter(request, options);
     options.login.isProven = true;
     for (;;) {
       try {
-        return { place, header: await this.#turnOf(place, request.value, options) };
+        return { entry, header: await this.#acquire(entry, request.value, options) };
       } catch (lost) {
-        if (place.created || !KEY_GONE.has(KvError.from(lost).code)) throw lost;
-        place = await this.#queue.enter(request, options).catch((error) => {
+        if (entry.created || !KEY_GONE.has(KvError.from(lost).code)) throw lost;
+        entry = await this.#queue.enter(request, options).catch((error) => {
           throw KvError.from(error).code === 'LEASE_NOT_FOUND' ? lost : error;
         });
       }
     }
   }
 
-  /** Waits until the place is first. If that fails for any reason, it leaves the queue. */
-  async #turnOf(place: Place, value: Uint8Array | undefined, options: CallOptions): Promise<ResponseHeader> {
-    let waiting = !place.first;
+  /** Waits until the entry is first. If that fails for any reason, it leaves the queue. */
+  async #acquire(
+    entry: QueueEntry,
+    value: Uint8Array | undefined,
+    options: CallOptions,
+  ): Promise<ResponseHeader> {
+    let waiting = !entry.first;
     try {
       throwIfAborted(options.signal);
-      if (value && !place.hasValue) await this.#proclaim(place, value, options);
-      const header = waiting ? await this.#queue.turn(place, options) : place.header;
+      if (value && !entry.hasValue) await this.#proclaim(entry, value, options);
+      const header = waiting ? await this.#queue.waitUntilFirst(entry, options) : entry.header;
       waiting = false;
-      if (!place.created && place.hasValue) await this.#queue.adopt(place, options);
-      await this.#newsOfClients();
+      if (!entry.created && entry.hasValue) await this.#queue.adopt(entry, options);
+      await this.#pollDisconnects();
       throwIfAborted(options.signal);
-      this.#queue.hold(place);
+      this.#queue.hold(entry);
       return header;
     } catch (error) {
-      mark('kv: turn-given-back');
+      mark('kv: wait-in-a-queue-given-up');
       // What the lease held before this call stays held.
-      if (place.created || waiting) await this.#queue.leave(place, options);
-      else await this.#queue.letBe(place);
+      if (entry.created || waiting) await this.#queue.leave(entry, options);
+      else await this.#queue.endCall(entry);
       throw error;
     }
   }
 
-  /** Waits through a full turn of the event loop, so that any disconnect that has already arrived is noticed. */
-  async #newsOfClients(): Promise<void> {
+  /** Waits through a full iteration of the event loop, so that any disconnect that has already arrived is noticed. */
+  async #pollDisconnects(): Promise<void> {
     const clock = this.#clock;
     if (clock === undefined) return;
     await new Promise<void>((resolve) => clock.defer(() => clock.defer(resolve)));
   }
 
   async #proclaim(
-    { key, createRevision, lease }: Pick<Place, 'key' | 'createRevision' | 'lease'>,
+    { key, createRevision, lease }: Pick<QueueEntry, 'key' | 'createRevision' | 'lease'>,
     value: Uint8Array,
     options: CallOptions,
   ): Promise<ResponseHeader> {

@@ -2,7 +2,7 @@ import { equalBytes, mark, prefixEnd } from '@muster/base';
 import type { CallOptions, EtcdApi, WithHeader } from '../api/etcd-api.ts';
 import type { Event, KeyValue } from '../api/types.ts';
 import { firstUnder, revisionOf } from './wait-queue.ts';
-import { KeyEvents } from './watch-reader.ts';
+import { WatchReader } from './watch-reader.ts';
 
 type Leader = WithHeader<{ readonly kv: KeyValue }>;
 
@@ -13,7 +13,7 @@ type Reported = Pick<KeyValue, 'key' | 'modRevision'>;
  * Follows the leaders of one election and their values. It is not a generator, because a suspended one keeps its
  * variables, and each of thousands of observers would hold its own copy of a large value. Has to be closed.
  */
-export class Leaders {
+export class LeaderObserver {
   readonly #api: EtcdApi;
   readonly #prefix: Uint8Array;
   readonly #options: CallOptions;
@@ -21,7 +21,7 @@ export class Leaders {
   #last: Reported | undefined;
   /** The revision from which the last leader's key is watched; `undefined` while the leader has to be looked up. */
   #from: number | undefined;
-  #watch: KeyEvents | undefined;
+  #watch: WatchReader | undefined;
   /** The events of the latest batch that have not been reported, the next one last. */
   #rest: WithHeader<Event>[] = [];
 
@@ -64,7 +64,7 @@ export class Leaders {
   /** The next put under an empty prefix; `undefined` when its history is gone, or its own revision deleted the key. */
   async #firstPut(revision: number): Promise<Leader | undefined> {
     const request = { key: this.#prefix, rangeEnd: prefixEnd(this.#prefix), startRevision: revision + 1 };
-    const events = new KeyEvents(this.#api, request, this.#options);
+    const events = new WatchReader(this.#api, request, this.#options);
     try {
       const next = await events.next();
       if (next === 'compacted') {
@@ -87,7 +87,7 @@ export class Leaders {
     if (this.#watch === undefined) {
       // What the lookup has read has been sent by now.
       this.#options.caller?.hold?.(0);
-      this.#watch = new KeyEvents(this.#api, { key, startRevision }, this.#options);
+      this.#watch = new WatchReader(this.#api, { key, startRevision }, this.#options);
     }
     if (this.#rest.length === 0) {
       const next = await this.#watch.next();

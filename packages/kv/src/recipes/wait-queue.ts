@@ -20,8 +20,8 @@ import {
 import { KvError } from '@muster/contract';
 import type { CallOptions, EtcdApi, ResponseHeader, WithHeader } from '../api/etcd-api.ts';
 import type { Compare, KeyValue, RangeRequest, RequestOp, TxnResult } from '../api/types.ts';
-import { onAbort, patiently, throwIfAborted } from './abort.ts';
-import { KeyEvents } from './watch-reader.ts';
+import { onAbort, throwIfAborted, uncancelable } from './abort.ts';
+import { WatchReader } from './watch-reader.ts';
 
 /** The TTL of the lease that is granted when the caller brings none. */
 const OWN_LEASE_TTL_SECONDS = 60;
@@ -34,11 +34,11 @@ const LEAVE_PAUSE_MS_MAX = 3200;
 const LAST_MAX = 1000;
 const LAST_KEY_BYTES = 1024;
 
-export type Place = {
+export type QueueEntry = {
   readonly prefix: Uint8Array;
   readonly key: Uint8Array;
   readonly lease: bigint;
-  /** The lease was granted for this place and goes with it. */
+  /** The lease was granted for this entry and goes with it. */
   readonly ownLease: boolean;
   /** The queue is ordered by this. */
   readonly createRevision: number;
@@ -51,23 +51,23 @@ export type Place = {
   /** A key known to have been ahead at that time, most likely directly ahead. */
   readonly behind: Uint8Array | undefined;
   readonly header: ResponseHeader;
-  readonly standing: Standing;
+  readonly keyCalls: KeyCalls;
 };
 
-/** The fields needed to remove a place from the queue. */
-type Taken = Pick<Place, 'prefix' | 'key' | 'lease' | 'ownLease' | 'createRevision' | 'created'>;
+/** The fields needed to remove an entry from the queue. */
+type Removable = Pick<QueueEntry, 'prefix' | 'key' | 'lease' | 'ownLease' | 'createRevision' | 'created'>;
 
 /** The state shared by this process's running calls for one key, that is, for one lease and name. */
-type Standing = {
+type KeyCalls = {
   readonly id: string;
   calls: number;
-  /** The calls whose write has not been answered. They may lack the right to it. */
+  /** The calls whose write has not been answered. They may lack the permission for it. */
   entering: number;
-  /** The create revision of the place, once one of the calls has reported it as held. */
+  /** The create revision of the entry, once one of the calls has reported it as held. */
   heldSince: number;
-  /** A place that an aborted call has left for the last remaining call to remove, with the aborted call's credentials. */
-  left: { readonly place: Taken; readonly options: CallOptions } | undefined;
-  /** Further calls wait for this while the place is being removed, or while only entering calls delay its removal. */
+  /** An entry that an aborted call has left for the last remaining call to remove, with the aborted call's credentials. */
+  left: { readonly entry: Removable; readonly options: CallOptions } | undefined;
+  /** Further calls wait for this while the entry is being removed, or while only entering calls delay its removal. */
   closed: Deferred<void> | undefined;
 };
 
@@ -126,9 +126,9 @@ function rangeOf(result: TxnResult, index: number): readonly KeyValue[] {
   return response.range.kvs;
 }
 
-function reopen(standing: Standing): void {
-  standing.closed?.resolve();
-  standing.closed = undefined;
+function reopen(keyCalls: KeyCalls): void {
+  keyCalls.closed?.resolve();
+  keyCalls.closed = undefined;
 }
 
 function remember<T>(cache: Map<string, T>, name: string, value: T): void {
@@ -148,11 +148,11 @@ export function revisionOf(header: ResponseHeader): number {
  * Queues over any store. The queue itself lives in the store. This class tracks the running calls, so that an aborted
  * call does not remove a key that another call with the same lease, such as its own retry, still needs.
  */
-export class Queue {
+export class WaitQueue {
   readonly #api: EtcdApi;
   readonly #clock: Clock | undefined;
   readonly #leaving = new Limiter(LIMITS.lockCleanups);
-  readonly #standings = new TextMap<Standing>();
+  readonly #keyCalls = new TextMap<KeyCalls>();
   /** The newest key that this process wrote to each queue. It is the next key's likely predecessor. */
   readonly #last = new Map<string, Uint8Array>();
   /** The create revisions of the keys that this process last reported as held. They need no `adopt`. */
@@ -164,39 +164,39 @@ export class Queue {
   }
 
   /**
-   * Takes a place, or finds the lease's existing one. `hold`, `letBe` or `leave` must follow. The caller's signal does
+   * Adds an entry, or finds the lease's existing one. `hold`, `endCall` or `leave` must follow. The caller's signal does
    * not abort the write, because its outcome decides what has to be cleaned up.
    */
-  async enter(request: QueueRequest, options: CallOptions): Promise<Place> {
+  async enter(request: QueueRequest, options: CallOptions): Promise<QueueEntry> {
     throwIfAborted(options.signal);
     const { name, lease } = request;
-    const id = lease === 0n ? await this.grant(patiently(options)) : lease;
+    const id = lease === 0n ? await this.grant(uncancelable(options)) : lease;
     const prefix = prefixOf(name);
     const key = concatBytes(prefix, utf8(id.toString(16)));
-    const standing = await this.#join(key, options.signal);
-    standing.entering++;
+    const keyCalls = await this.#joinKey(key, options.signal);
+    keyCalls.entering++;
     try {
-      const place = await this.#write(request, { id, prefix, key, standing }, options);
-      standing.entering--;
-      reopen(standing);
-      return place;
+      const entry = await this.#write(request, { id, prefix, key, keyCalls }, options);
+      keyCalls.entering--;
+      reopen(keyCalls);
+      return entry;
     } catch (error) {
-      standing.entering--;
-      await this.#part(standing);
+      keyCalls.entering--;
+      await this.#leaveKey(keyCalls);
       throw error;
     }
   }
 
   async #write(
     { lease, value }: QueueRequest,
-    { id, prefix, key, standing }: { id: bigint; prefix: Uint8Array; key: Uint8Array; standing: Standing },
+    { id, prefix, key, keyCalls }: { id: bigint; prefix: Uint8Array; key: Uint8Array; keyCalls: KeyCalls },
     options: CallOptions,
-  ): Promise<Place> {
+  ): Promise<QueueEntry> {
     const owner = read({ ...firstUnder(prefix), keysOnly: true });
     const last = this.#cameLast(prefix, key);
     const taken = { prefix, key, lease: id, ownLease: lease === 0n };
-    const tookPlace = ({ succeeded, revision }: TxnResult): void => {
-      if (succeeded) void this.#takeBackLate({ ...taken, createRevision: revision, created: true }, options);
+    const onLateApply = ({ succeeded, revision }: TxnResult): void => {
+      if (succeeded) void this.#removeLate({ ...taken, createRevision: revision, created: true }, options);
     };
     let result: WithHeader<TxnResult>;
     try {
@@ -209,12 +209,12 @@ export class Queue {
           ],
           failure: [read({ key }), owner],
         },
-        { ...patiently(options), tookPlace },
+        { ...uncancelable(options), onLateApply },
       );
     } catch (error) {
       mark('kv: outcome-of-entering-a-queue-unknown');
       // The lease was granted for this call, so revoking it removes the key if the write did happen.
-      if (lease === 0n) await this.#take(options, (quiet) => this.#api.leaseRevoke({ id }, quiet));
+      if (lease === 0n) await this.#retry(options, (quiet) => this.#api.leaseRevoke({ id }, quiet));
       throw error;
     }
     const own = result.succeeded ? undefined : rangeOf(result, 0)[0];
@@ -229,7 +229,7 @@ export class Queue {
       first: before === undefined || before.createRevision === createRevision,
       behind: isBehindLast ? last : undefined,
       header: result.header,
-      standing,
+      keyCalls,
     };
   }
 
@@ -243,29 +243,29 @@ export class Queue {
   }
 
   /** Removes a key whose write was applied although its call had failed. */
-  async #takeBackLate(taken: Taken, options: CallOptions): Promise<void> {
-    mark('kv: place-in-a-queue-taken-unnoticed');
-    await this.leave({ ...taken, standing: await this.#join(taken.key) }, options);
+  async #removeLate(taken: Removable, options: CallOptions): Promise<void> {
+    mark('kv: entry-in-a-queue-taken-unnoticed');
+    await this.leave({ ...taken, keyCalls: await this.#joinKey(taken.key) }, options);
   }
 
   /**
-   * Waits until the place is first, and returns the header of the read that showed it. Rejects with SESSION_EXPIRED if
+   * Waits until the entry is first, and returns the header of the read that showed it. Rejects with SESSION_EXPIRED if
    * the key is gone, or with the signal's reason. It does not remove the key.
    */
-  async turn(place: Place, options: CallOptions): Promise<ResponseHeader> {
-    if (place.behind !== undefined) {
-      await this.#deletionOf([place.key, place.behind], revisionOf(place.header) + 1, options);
+  async waitUntilFirst(entry: QueueEntry, options: CallOptions): Promise<ResponseHeader> {
+    if (entry.behind !== undefined) {
+      await this.#deletionOf([entry.key, entry.behind], revisionOf(entry.header) + 1, options);
     }
     for (;;) {
-      const result = await this.#untilAborted(this.#look(place, options), options.signal);
+      const result = await this.#untilAborted(this.#readPredecessor(entry, options), options.signal);
       const own = rangeOf(result, 0)[0];
-      if (own?.createRevision !== place.createRevision) {
-        mark('kv: place-in-a-queue-lost');
+      if (own?.createRevision !== entry.createRevision) {
+        mark('kv: entry-in-a-queue-lost');
         throw new KvError('SESSION_EXPIRED');
       }
       const before = rangeOf(result, 1)[0];
       if (before === undefined) return result.header;
-      await this.#deletionOf([place.key, before.key], revisionOf(result.header) + 1, options);
+      await this.#deletionOf([entry.key, before.key], revisionOf(result.header) + 1, options);
     }
   }
 
@@ -274,8 +274,8 @@ export class Queue {
    * whose removal can come late. That removal spares a key that was written again, so this writes it, once. Rejects with
    * SESSION_EXPIRED if the removal came first.
    */
-  async adopt({ key, createRevision, standing }: Place, options: CallOptions): Promise<void> {
-    if (this.#held.get(standing.id) === createRevision) return;
+  async adopt({ key, createRevision, keyCalls }: QueueEntry, options: CallOptions): Promise<void> {
+    if (this.#held.get(keyCalls.id) === createRevision) return;
     const rewrite: RequestOp = {
       type: 'put',
       put: { key, value: EMPTY_BYTES, ignoreValue: true, ignoreLease: true },
@@ -286,21 +286,21 @@ export class Queue {
     };
     const { succeeded } = await this.#api.txn(
       { compare: [createdAt(key, createRevision)], success: [once], failure: [] },
-      patiently(options),
+      uncancelable(options),
     );
     if (!succeeded) throw new KvError('SESSION_EXPIRED');
   }
 
   /** Ends a call that has acquired the lock or leadership. */
-  hold(place: Place): void {
-    place.standing.heldSince = place.createRevision;
-    if (place.key.length <= LAST_KEY_BYTES) remember(this.#held, place.standing.id, place.createRevision);
-    void this.letBe(place);
+  hold(entry: QueueEntry): void {
+    entry.keyCalls.heldSince = entry.createRevision;
+    if (entry.key.length <= LAST_KEY_BYTES) remember(this.#held, entry.keyCalls.id, entry.createRevision);
+    void this.endCall(entry);
   }
 
   /** Ends a call without asking for its key to be removed. */
-  letBe({ standing }: Place): Promise<void> {
-    return this.#part(standing);
+  endCall({ keyCalls }: QueueEntry): Promise<void> {
+    return this.#leaveKey(keyCalls);
   }
 
   /**
@@ -308,54 +308,54 @@ export class Queue {
    * rejects: if the cluster stays unwritable or this member stops, the key goes when its lease ends.
    */
   leave(
-    { standing, ...taken }: Taken & { readonly standing: Standing },
+    { keyCalls, ...taken }: Removable & { readonly keyCalls: KeyCalls },
     options: CallOptions,
   ): Promise<void> {
-    const { left } = standing;
-    if (left?.place.createRevision !== taken.createRevision || taken.created)
-      standing.left = { place: taken, options };
-    return this.#part(standing);
+    const { left } = keyCalls;
+    if (left?.entry.createRevision !== taken.createRevision || taken.created)
+      keyCalls.left = { entry: taken, options };
+    return this.#leaveKey(keyCalls);
   }
 
   /** Registers a call. It first waits for a removal in progress, so that the call does not adopt a doomed key. */
-  async #join(key: Uint8Array, signal?: AbortSignal): Promise<Standing> {
+  async #joinKey(key: Uint8Array, signal?: AbortSignal): Promise<KeyCalls> {
     const id = binaryString(key);
-    let standing = this.#standings.get(id);
-    while (standing?.closed !== undefined) {
-      mark('kv: queue-entered-while-the-place-is-taken-back');
-      await this.#untilAborted(standing.closed.promise, signal);
-      standing = this.#standings.get(id);
+    let keyCalls = this.#keyCalls.get(id);
+    while (keyCalls?.closed !== undefined) {
+      mark('kv: queue-entered-while-the-entry-is-removed');
+      await this.#untilAborted(keyCalls.closed.promise, signal);
+      keyCalls = this.#keyCalls.get(id);
     }
-    if (standing === undefined) {
-      standing = { id, calls: 0, entering: 0, heldSince: 0, left: undefined, closed: undefined };
-      this.#standings.set(id, standing);
+    if (keyCalls === undefined) {
+      keyCalls = { id, calls: 0, entering: 0, heldSince: 0, left: undefined, closed: undefined };
+      this.#keyCalls.set(id, keyCalls);
     }
-    standing.calls++;
-    return standing;
+    keyCalls.calls++;
+    return keyCalls;
   }
 
-  async #part(standing: Standing): Promise<void> {
-    const { id, left, heldSince } = standing;
-    const calls = --standing.calls;
-    const isAbandoned = left !== undefined && left.place.createRevision !== heldSince;
-    // Otherwise a chain of overlapping calls that are all refused would keep the place for ever.
-    if (isAbandoned && calls === standing.entering) standing.closed ??= deferred();
+  async #leaveKey(keyCalls: KeyCalls): Promise<void> {
+    const { id, left, heldSince } = keyCalls;
+    const calls = --keyCalls.calls;
+    const isAbandoned = left !== undefined && left.entry.createRevision !== heldSince;
+    // Otherwise a chain of overlapping calls that are all refused would keep the entry for ever.
+    if (isAbandoned && calls === keyCalls.entering) keyCalls.closed ??= deferred();
     if (calls > 0) return;
-    if (isAbandoned) await this.#remove(left.place, left.options);
-    this.#standings.delete(id);
-    reopen(standing);
+    if (isAbandoned) await this.#remove(left.entry, left.options);
+    this.#keyCalls.delete(id);
+    reopen(keyCalls);
   }
 
   /**
-   * Removes a place. A key that predates the call or was adopted since stays if it is first by now, because a call through
+   * Removes an entry. A key that predates the call or was adopted since stays if it is first by now, because a call through
    * another member may have reported it as held.
    */
   #remove(
-    { key, prefix, createRevision, lease, ownLease, created }: Taken,
+    { key, prefix, createRevision, lease, ownLease, created }: Removable,
     options: CallOptions,
   ): Promise<void> {
-    if (ownLease) return this.#take(options, (quiet) => this.#api.leaseRevoke({ id: lease }, quiet));
-    if (!created) mark('kv: place-of-a-shared-lease-left');
+    if (ownLease) return this.#retry(options, (quiet) => this.#api.leaseRevoke({ id: lease }, quiet));
+    if (!created) mark('kv: entry-of-a-shared-lease-left');
     const remove: RequestOp = { type: 'deleteRange', deleteRange: { key } };
     const nobodyBefore: Compare = {
       key: prefix,
@@ -372,7 +372,7 @@ export class Queue {
       type: 'txn',
       txn: { compare: [writtenOnce(key)], success: [remove], failure: [] },
     };
-    return this.#take(options, async (quiet) => {
+    return this.#retry(options, async (quiet) => {
       const ifThere = (op: RequestOp) =>
         this.#api.txn({ compare: [createdAt(key, createRevision)], success: [op], failure: [] }, quiet);
       // A compare of a range costs a scan of the queue even in a branch that is not taken, so it is sent only if needed.
@@ -390,7 +390,10 @@ export class Queue {
     return id;
   }
 
-  #look({ key, prefix, createRevision }: Place, options: CallOptions): Promise<WithHeader<TxnResult>> {
+  #readPredecessor(
+    { key, prefix, createRevision }: QueueEntry,
+    options: CallOptions,
+  ): Promise<WithHeader<TxnResult>> {
     const older: RangeRequest = {
       key: prefix,
       rangeEnd: prefixEnd(prefix),
@@ -406,7 +409,7 @@ export class Queue {
         failure: [],
       },
       // The read scans the whole queue, and its outcome matters only while the call waits.
-      { ...patiently(options), ...(options.signal && { signal: options.signal }) },
+      { ...uncancelable(options), ...(options.signal && { signal: options.signal }) },
     );
   }
 
@@ -416,7 +419,7 @@ export class Queue {
    */
   async #deletionOf(keys: readonly Uint8Array[], startRevision: number, options: CallOptions): Promise<void> {
     const watches = keys.map(
-      (key) => new KeyEvents(this.#api, { key, startRevision, filters: ['noput'] }, options),
+      (key) => new WatchReader(this.#api, { key, startRevision, filters: ['noput'] }, options),
     );
     try {
       await Promise.race(watches.map((watch) => watch.next()));
@@ -442,8 +445,8 @@ export class Queue {
     if (clock !== undefined) await new Promise<void>((resolve) => clock.schedule(ms, resolve));
   }
 
-  /** Repeats a call that removes a place until it succeeds or its time is up. Without a clock, only the pauses count. */
-  async #take(options: CallOptions, call: (quiet: CallOptions) => Promise<unknown>): Promise<void> {
+  /** Repeats a call that removes an entry until it succeeds or its time is up. Without a clock, only the pauses count. */
+  async #retry(options: CallOptions, call: (quiet: CallOptions) => Promise<unknown>): Promise<void> {
     let pausedMs = 0;
     const nowMs = () => this.#clock?.nowMs() ?? pausedMs;
     const endMs = nowMs() + LEAVE_MS;
@@ -463,7 +466,7 @@ export class Queue {
   }
 }
 
-/** Cleanup runs with the server's own rights, since the user may have lost the permission by now. */
+/** Cleanup runs with the server's own permissions, since the user may have lost theirs by now. */
 function housekeeping(options: CallOptions): CallOptions {
-  return { ...patiently(options), internal: true };
+  return { ...uncancelable(options), internal: true };
 }

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { utf8, utf8Text } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { WatchResponse, WatchSink } from '../api/etcd-api.ts';
-import { KeyEvents } from './watch-reader.ts';
+import { WatchReader } from './watch-reader.ts';
 
 const header = { clusterId: 1n, memberId: 1n, raftTerm: 1, revision: 9 };
 
@@ -22,7 +22,7 @@ function made(signal?: AbortSignal) {
       };
     },
   };
-  const events = new KeyEvents(api, { key: utf8('k') }, signal ? { signal } : {});
+  const events = new WatchReader(api, { key: utf8('k') }, signal ? { signal } : {});
   const take = (response: WatchResponse) => (state.sink as WatchSink)(response);
   const put = (revision: number) => {
     const kv = {

@@ -2,7 +2,7 @@ import { keyCharge } from '@muster/admission';
 import { type Deferred, deferred } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions, EtcdApi, WatchHandle, WatchRequest, WatchResponse } from '../api/etcd-api.ts';
-import { onAbort, patiently } from './abort.ts';
+import { onAbort, uncancelable } from './abort.ts';
 
 /** The most batches buffered for a slow reader before the watch is paused. */
 const QUEUE_MAX = 16;
@@ -20,7 +20,7 @@ function bytesOf({ batch }: EventsResponse): number {
  * One watch, read batch by batch. Has to be closed. The caller is charged for the key, for the batches that wait, and
  * for the one that it has got last.
  */
-export class KeyEvents {
+export class WatchReader {
   readonly #handle: WatchHandle;
   readonly #stopListening: () => void;
   readonly #queue: EventsResponse[] = [];
@@ -33,7 +33,7 @@ export class KeyEvents {
 
   constructor(api: Pick<EtcdApi, 'watch'>, request: WatchRequest, options: CallOptions) {
     this.#caller = options.caller;
-    this.#handle = api.watch(request, (response) => this.#take(response), patiently(options));
+    this.#handle = api.watch(request, (response) => this.#take(response), uncancelable(options));
     this.#stopListening = onAbort(options.signal, (reason) => {
       this.#finish(reason);
       this.#handle.cancel();

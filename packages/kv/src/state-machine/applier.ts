@@ -3,9 +3,9 @@ import type { Alarm, DeleteRangeResult, Event, MemberInfo, PutResult, TxnResult 
 import type { AuthResult, AuthStore } from '../auth/auth-store.ts';
 import { isAuthCommand } from '../commands/command-codec.ts';
 import type { Command } from '../commands/commands.ts';
-import { tellAudience } from '../mvcc/change-listener.ts';
+import { notifyChangeListener } from '../mvcc/change-listener.ts';
 import { type MvccStore, RevisionWriter } from '../mvcc/mvcc-store.ts';
-import type { LateRead } from '../txn/deferred-reads.ts';
+import type { DeferredRead } from '../txn/deferred-reads.ts';
 import { DeleteLimit } from '../txn/delete-limit.ts';
 import { checkKept, keptBy } from '../txn/ignore-value-quota.ts';
 import { checkCompact, checkPut } from '../txn/preconditions.ts';
@@ -22,13 +22,13 @@ import type { ClusterTable } from './cluster-table.ts';
 /** The result of a command, tagged with the command's type. */
 export type ApplyResult =
   | { readonly type: 'put'; readonly put: PutResult }
-  /** The response is incomplete until `StateMachine.readLate` has run `lateReads`. */
+  /** The response is incomplete until `StateMachine.runDeferredReads` has run `deferredReads`. */
   | {
       readonly type: 'deleteRange';
       readonly deleteRange: DeleteRangeResult;
-      readonly lateReads: readonly LateRead[];
+      readonly deferredReads: readonly DeferredRead[];
     }
-  | { readonly type: 'txn'; readonly txn: TxnResult; readonly lateReads: readonly LateRead[] }
+  | { readonly type: 'txn'; readonly txn: TxnResult; readonly deferredReads: readonly DeferredRead[] }
   | { readonly type: 'compact' }
   | { readonly type: 'leaseGrant'; readonly id: bigint; readonly ttlSeconds: number }
   | { readonly type: 'leaseRevoke' }
@@ -73,7 +73,7 @@ export class Applier {
     this.#onEpoch = options.onEpoch;
   }
 
-  /** `index` is the command's place in the log. `deleteBytesMax` is the limit of its user, if there is one. */
+  /** `index` is the command's position in the log. `deleteBytesMax` is the limit of its user, if there is one. */
   *run(command: Command, index: number, deleteBytesMax: number | undefined): Steps<Applied> {
     this.#store.meter.beginStep();
     if (isAuthCommand(command)) return { result: this.#auth.apply(command, index), events: NO_EVENTS };
@@ -133,20 +133,20 @@ export class Applier {
       if (limit) yield* limit.put(command.put);
       result = { type: 'put', put: executePut(store, writer, command.put) };
     } else if (command.type === 'deleteRange') {
-      const lateReads: LateRead[] = [];
+      const deferredReads: DeferredRead[] = [];
       if (limit) yield* limit.deleteRange(command.deleteRange);
       const deleteRange = yield* executeDeleteRange(
         store,
         writer,
         command.deleteRange,
-        lateReads,
+        deferredReads,
         limit?.vacant,
       );
-      result = { type: 'deleteRange', deleteRange, lateReads };
+      result = { type: 'deleteRange', deleteRange, deferredReads };
     } else {
       result = yield* runTxn(store, writer, command, limit);
     }
-    if (writer.lacksEvents && store.wantPrevValues) yield* tellAudience(store, writer);
+    if (writer.lacksEvents && store.wantPrevValues) yield* notifyChangeListener(store, writer);
     writer.finish();
     return { result, events: writer.events };
   }
@@ -175,7 +175,7 @@ export class Applier {
       }
       from = next;
     } while (from !== undefined);
-    if (writer.lacksEvents && store.wantPrevValues) yield* tellAudience(store, writer);
+    if (writer.lacksEvents && store.wantPrevValues) yield* notifyChangeListener(store, writer);
     writer.finish();
     store.leases.remove(id);
     store.counters.leasesRevoked++;
@@ -203,7 +203,7 @@ function* runTxn(
   const planned = yield* planTxn(store, txn, putTotalMax);
   if (limit) yield* limitTxn(store, planned, limit);
   if (isLongTxn(store, planned)) yield* writer.pause();
-  const lateReads: LateRead[] = [];
-  const result = yield* executeTxn(store, writer, planned, lateReads, limit?.vacant);
-  return { type: 'txn', txn: { ...result, revision: writer.visibleRevision }, lateReads };
+  const deferredReads: DeferredRead[] = [];
+  const result = yield* executeTxn(store, writer, planned, deferredReads, limit?.vacant);
+  return { type: 'txn', txn: { ...result, revision: writer.visibleRevision }, deferredReads };
 }

@@ -41,7 +41,7 @@ describe('changes of the members', () => {
     }
   });
 
-  it('are judged in the order of etcd, and survive a restart', (t) => {
+  it('are checked in the order of etcd, and survive a restart', (t) => {
     expectMarks(t, 'kv: last-voter-stays', 'kv: removed-id-does-not-come-back');
     const engine = new MemoryEngine();
     const table = new ClusterTable(engine);

@@ -132,11 +132,12 @@ class Twin {
       const step = steps.next();
       if (step.done) {
         const result = 'result' in step.value ? step.value.result : step.value.applied;
-        if (result && 'lateReads' in result) runSteps(this.machine.readLate(result.lateReads));
+        if (result && 'deferredReads' in result)
+          runSteps(this.machine.runDeferredReads(result.deferredReads));
         return step.value;
       }
-      this.#engine.setAside();
-      this.#engine.takeUp();
+      this.#engine.suspendUnit();
+      this.#engine.resumeUnit();
     }
   }
 
@@ -153,7 +154,7 @@ function comparable(outcome: ApplyOutcome): unknown {
   const events = outcome.events.map(({ type, kv }) => ({ type, kv }));
   const isFull = 'error' in outcome && outcome.applied !== undefined;
   const result = 'result' in outcome ? outcome.result : isFull ? outcome.applied : outcome.error.code;
-  const answer = typeof result === 'object' ? { ...result, lateReads: undefined } : result;
+  const answer = typeof result === 'object' ? { ...result, deferredReads: undefined } : result;
   return { revision: outcome.revision, events, answer };
 }
 

@@ -119,7 +119,7 @@ test('the quota counts what was written since it was last measured', () => {
   assert.match(answer(h, big), /space exceeded/);
 });
 
-test("kept values are judged by the proposer's room, alike after a restart and with another quota", () => {
+test("kept values are checked against the proposer's room, alike after a restart and with another quota", () => {
   const stores = [new Harness({ quotaBytes: 5000 }), new Harness()] as const;
   const key = utf8('k');
   for (const h of stores) h.run({ type: 'put', put: { key, value: new Uint8Array(1500) } });

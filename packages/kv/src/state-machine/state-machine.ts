@@ -15,7 +15,7 @@ import { checkCommand } from '../auth/auth-checks.ts';
 import { AuthStore } from '../auth/auth-store.ts';
 import type { Command } from '../commands/commands.ts';
 import { LeaseTable } from '../lease/lease-table.ts';
-import type { Audience } from '../mvcc/change-listener.ts';
+import type { ChangeListener } from '../mvcc/change-listener.ts';
 import { Compactor } from '../mvcc/compaction.ts';
 import { type EventsOptions, eventsBetween, type HistorySlice } from '../mvcc/history.ts';
 import { MvccStore } from '../mvcc/mvcc-store.ts';
@@ -24,17 +24,17 @@ import type { StoreCounters } from '../mvcc/store-counters.ts';
 import { hashKvSteps, storeHashSteps } from '../mvcc/store-hash.ts';
 import type { Engine } from '../storage/engine.ts';
 import {
-  decodeNames,
+  decodeEpochs,
   EPOCH_KEY,
-  encodeNames,
+  encodeEpochs,
   encodeStoreMeta,
   readStoreMeta,
   STORE_META_KEY,
   type StoreMeta,
 } from '../storage/state-records.ts';
-import { type LateRead, readLate } from '../txn/deferred-reads.ts';
+import { type DeferredRead, runDeferredReads } from '../txn/deferred-reads.ts';
 import { DELETE_BYTES_MAX } from '../txn/delete-limit.ts';
-import { tryTxn } from '../txn/dry-run.ts';
+import { dryRunTxn } from '../txn/dry-run.ts';
 import { keptBytesOf } from '../txn/ignore-value-quota.ts';
 import { alarmRefusal, commandCost, isReadOnlyTxn } from '../txn/preconditions.ts';
 import { readTxnSteps } from '../txn/read-txn.ts';
@@ -65,7 +65,7 @@ export type StateMachineOptions = {
 export type ApplyOutcome = {
   /** The store's revision afterwards. */
   readonly revision: number;
-  /** The changes of `revision`, in order of sub-revision; see `wantPrevValues` and `audience`. They must not change. */
+  /** The changes of `revision`, in order of sub-revision; see `wantPrevValues` and `changeListener`. They must not change. */
   readonly events: readonly Event[];
 } & (
   | { readonly result: ApplyResult }
@@ -92,7 +92,7 @@ export class StateMachine {
   readonly #deleteBytesMax: number;
   #metaChanged = false;
   /** The epochs that this store has had, the current one first. */
-  #names: readonly bigint[];
+  #epochs: readonly bigint[];
   #printed: { readonly name: bigint; readonly text: string | undefined } = { name: 0n, text: undefined };
   /** The size of the engine's sealed units, and an estimate of the bytes written since the last `flushMeta`. */
   #bytesInUse = 0;
@@ -119,7 +119,7 @@ export class StateMachine {
       onCompact: (revision) => this.#compact(revision),
       onEpoch: (epoch, instead) => this.#setEpoch(epoch, instead),
     });
-    this.#names = decodeNames(engine.get('meta', EPOCH_KEY));
+    this.#epochs = decodeEpochs(engine.get('meta', EPOCH_KEY));
   }
 
   get currentRevision(): number {
@@ -136,7 +136,7 @@ export class StateMachine {
    * has proposed one. Snapshots carry it. Backups do not, so a restored store gets a new one.
    */
   get epoch(): string | undefined {
-    const name = this.#names[0] ?? 0n;
+    const name = this.#epochs[0] ?? 0n;
     // Every response header asks for it.
     if (name !== this.#printed.name) this.#printed = { name, text: name === 0n ? undefined : idToHex(name) };
     return this.#printed.text;
@@ -144,13 +144,13 @@ export class StateMachine {
 
   /** The store's current and recent epochs. Two members belong together if one's list has the other's first. */
   get epochs(): readonly bigint[] {
-    return this.#names.filter((name) => name !== 0n);
+    return this.#epochs.filter((name) => name !== 0n);
   }
 
   /** Makes this a new store, for when acknowledged writes may have been lost. */
   forgetEpoch(): void {
     this.#engine.delete('meta', EPOCH_KEY);
-    this.#names = [];
+    this.#epochs = [];
   }
 
   /** The counters start at zero when the state machine is opened. */
@@ -167,23 +167,23 @@ export class StateMachine {
     this.#store.wantPrevValues = wanted;
   }
 
-  /** See `MvccStore`: the outcome of a long command has no events if the audience has had its changes. */
-  set audience(audience: Audience) {
-    this.#store.audience = audience;
+  /** See `MvccStore`: the outcome of a long command has no events if the listener has had its changes. */
+  set changeListener(changeListener: ChangeListener) {
+    this.#store.changeListener = changeListener;
   }
 
   /** `index` is the command's log index, which becomes part of a login's token. */
   apply(command: Command, origin?: Origin, index?: number): ApplyOutcome {
     const outcome = runSteps(this.applySteps(command, origin, index));
     const result = 'result' in outcome ? outcome.result : outcome.applied;
-    if (result && 'lateReads' in result) runSteps(this.readLate(result.lateReads));
+    if (result && 'deferredReads' in result) runSteps(this.runDeferredReads(result.deferredReads));
     return outcome;
   }
 
   /**
-   * Like `apply`, but in steps and without the late reads (`readLate`). Until the last step only the engine's open unit
-   * changes, and the first step changes nothing unless it is also the last. Other commands, compaction and
-   * `engine.commit` must wait until it has finished.
+   * Like `apply`, but in steps and without the deferred reads (`runDeferredReads`). Until the last step only the
+   * engine's open unit changes, and the first step changes nothing unless it is also the last. Other commands,
+   * compaction and `engine.commit` must wait until it has finished.
    */
   *applySteps(command: Command, origin: Origin = 'anonymous', index = 0): Steps<ApplyOutcome> {
     const refusal = alarmRefusal(command, this.#cluster) ?? this.refusalFor(command, origin);
@@ -218,11 +218,11 @@ export class StateMachine {
   }
 
   /**
-   * Completes the result of an applied write by running its late reads in steps. The first step must be taken before
+   * Completes the result of an applied write by running its deferred reads in steps. The first step must be taken before
    * anything else is applied or compacted. A caller that stops early must call `return`.
    */
-  *readLate(reads: readonly LateRead[]): Steps<void> {
-    if (reads.length > 0) yield* readLate(this.#store, reads);
+  *runDeferredReads(reads: readonly DeferredRead[]): Steps<void> {
+    if (reads.length > 0) yield* runDeferredReads(this.#store, reads);
   }
 
   /** Returns the error if the origin is not currently permitted to run the command. */
@@ -278,7 +278,7 @@ export class StateMachine {
   }
 
   /**
-   * Like `range`, but in steps that may span event-loop turns. It reads at the revision of its first step, whatever is
+   * Like `range`, but in steps that may span event-loop iterations. It reads at the revision of its first step, whatever is
    * applied or compacted meanwhile. A caller that stops early must call `return`.
    */
   *rangeSteps(request: RangeRequest): Steps<RangeResult> {
@@ -296,8 +296,8 @@ export class StateMachine {
   }
 
   /** Throws if a writing transaction reads so many keys or bytes that applying it would stall other writes. */
-  *tryTxn(request: TxnRequest): Steps<object> {
-    yield* tryTxn(this.#store, request);
+  *dryRunTxn(request: TxnRequest): Steps<object> {
+    yield* dryRunTxn(this.#store, request);
     return {};
   }
 
@@ -394,10 +394,10 @@ export class StateMachine {
 
   /** Sets the epoch only if the current one is `instead` (0n: none), since two leaders may each have proposed one. */
   #setEpoch(epoch: bigint, instead: bigint): void {
-    if ((this.#names[0] ?? 0n) !== instead) return mark('kv: epoch-proposed-twice');
-    const record = encodeNames([epoch, ...this.epochs]);
+    if ((this.#epochs[0] ?? 0n) !== instead) return mark('kv: epoch-proposed-twice');
+    const record = encodeEpochs([epoch, ...this.epochs]);
     this.#engine.put('meta', EPOCH_KEY, record);
-    this.#names = decodeNames(record);
+    this.#epochs = decodeEpochs(record);
   }
 
   #compact(revision: number): void {

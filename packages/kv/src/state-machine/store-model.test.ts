@@ -268,7 +268,7 @@ function* slowTxn(h: Harness, request: TxnRequest): Steps<string> {
   return `${result.revision} ${txnText(result)}`;
 }
 
-test('a read that takes many turns shows the store as it was when it began', () => {
+test('a read that takes many steps shows the store as it was when it began', () => {
   let finished = 0;
   fc.assert(
     fc.property(fc.array(step, { minLength: 15, maxLength: 100, size: 'max' }), (steps) => {

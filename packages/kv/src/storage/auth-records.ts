@@ -24,7 +24,7 @@ export type AuthUser = {
   readonly roles: readonly string[];
   /**
    * The first auth revision that has this user, which tells it from an earlier user of the same name. It is 0 for a user
-   * from a backup, because etcd's format has no place for it.
+   * from a backup, because etcd's format has no field for it.
    */
   readonly addedAt: number;
 };

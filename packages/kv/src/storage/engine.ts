@@ -36,14 +36,14 @@ export type Entry = readonly [key: Uint8Array, value: Uint8Array];
 export interface EngineReader {
   get(table: Table, key: Uint8Array): Uint8Array | undefined;
   /**
-   * Iterates in key order. The caller must finish or abandon the iteration within the same event-loop turn, and must
+   * Iterates in key order. The caller must finish or abandon the iterator within the same event-loop iteration, and must
    * not write to the table meanwhile. It may keep the bytes but must not change them.
    */
   iterate(table: Table, bounds?: Bounds): Iterable<Entry>;
 }
 
 /**
- * A fixed view of the state as of one sealed unit. Its iterations may span many event-loop turns. It throws once the
+ * A fixed view of the state as of one sealed unit. Its iterators may span many event-loop iterations. It throws once the
  * engine is closed. The storage that it needs is not reused until the view is closed.
  */
 export interface EngineView extends EngineReader {
@@ -59,11 +59,11 @@ export interface Engine extends EngineReader {
   /** Seals the open unit. `tag` (the applied index) is reported by `flushedTag` once the unit is durable. */
   commit(tag: number): void;
   /**
-   * Hides the open unit until `takeUp`: reads see only sealed units, and writes are forbidden. This lets a command run
-   * over many turns of the event loop without exposing a half-done state.
+   * Hides the open unit until `resumeUnit`: reads see only sealed units, and writes are forbidden. This lets a command run
+   * over many iterations of the event loop without exposing a half-done state.
    */
-  setAside(): void;
-  takeUp(): void;
+  suspendUnit(): void;
+  resumeUnit(): void;
   /** The tag of the newest durable unit; 0 when none. */
   readonly flushedTag: number;
   /** Calls `done` once every unit sealed so far is durable, or with the error that prevents it. */

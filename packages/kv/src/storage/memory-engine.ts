@@ -22,8 +22,8 @@ export class MemoryEngine implements Engine {
   #tables = new Map<Table, SortedTable>(TABLES.map((table) => [table, new SortedTable()]));
   #open: Undo[] = [];
   #openBytes = 0;
-  /** The open unit's writes while `setAside` hides them. */
-  #aside:
+  /** The open unit's writes while `suspendUnit` hides them. */
+  #suspended:
     | { readonly table: Table; readonly key: Uint8Array; readonly after: Uint8Array | undefined }[]
     | undefined;
   #sealed: Unit[] = [];
@@ -51,7 +51,7 @@ export class MemoryEngine implements Engine {
   }
 
   put(table: Table, key: Uint8Array, value: Uint8Array): void {
-    assert(this.#aside === undefined, 'a write while the open unit is set aside');
+    assert(this.#suspended === undefined, 'a write while the open unit is suspended');
     this.#set(table, key, value);
   }
 
@@ -61,34 +61,34 @@ export class MemoryEngine implements Engine {
   }
 
   delete(table: Table, key: Uint8Array): void {
-    assert(this.#aside === undefined, 'a deletion while the open unit is set aside');
+    assert(this.#suspended === undefined, 'a deletion while the open unit is suspended');
     const before = this.#table(table).delete(key);
     if (before === undefined) return;
     this.#open.push({ table, key, before });
     this.#openBytes += key.length;
   }
 
-  setAside(): void {
-    assert(this.#aside === undefined, 'the open unit is set aside twice');
-    const aside = this.#open.map(({ table, key }) => ({ table, key, after: this.get(table, key) }));
+  suspendUnit(): void {
+    assert(this.#suspended === undefined, 'the open unit is suspended twice');
+    const suspended = this.#open.map(({ table, key }) => ({ table, key, after: this.get(table, key) }));
     this.#revert(this.#open);
     this.#open = [];
     this.#openBytes = 0;
-    this.#aside = aside;
+    this.#suspended = suspended;
   }
 
-  takeUp(): void {
-    const aside = this.#aside;
-    assert(aside !== undefined, 'no unit is set aside');
-    this.#aside = undefined;
-    for (const { table, key, after } of aside) {
+  resumeUnit(): void {
+    const suspended = this.#suspended;
+    assert(suspended !== undefined, 'no unit is suspended');
+    this.#suspended = undefined;
+    for (const { table, key, after } of suspended) {
       if (after === undefined) this.delete(table, key);
       else this.#set(table, key, after);
     }
   }
 
   commit(tag: number): void {
-    assert(this.#aside === undefined, 'a commit while the open unit is set aside');
+    assert(this.#suspended === undefined, 'a commit while the open unit is suspended');
     assert(tag >= this.lastTag, () => `commit of tag ${tag} after ${this.lastTag}`);
     this.#sealed.push({ tag, undo: this.#open, bytes: this.#openBytes });
     this.#sealedBytes += this.#openBytes;
@@ -143,7 +143,7 @@ export class MemoryEngine implements Engine {
     this.#tables = copy.#tables;
     this.#flushedTag = copy.#flushedTag;
     this.#open = [];
-    this.#aside = undefined;
+    this.#suspended = undefined;
     this.#sealed = [];
     this.#openBytes = 0;
     this.#sealedBytes = 0;

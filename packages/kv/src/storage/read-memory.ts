@@ -7,7 +7,7 @@ const SMALL_BYTES = 16 * 1024;
  * The memory that a read has taken or released since it last reported to its client's budget. All ranges of a
  * transaction share one, because each may end before its first report.
  */
-export class Gathered {
+export class ReadMemory {
   #bytes = 0;
 
   add(bytes: number): void {

@@ -1,5 +1,5 @@
 /**
- * A place in history: `main` is the store revision of a transaction, `sub` the number of the change within it. Their
+ * A position in history: `main` is the store revision of a transaction, `sub` the number of the change within it. Their
  * bytes (main as u64, sub as u32, big-endian) sort as they do.
  */
 export type Revision = { readonly main: number; readonly sub: number };

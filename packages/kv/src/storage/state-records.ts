@@ -19,18 +19,18 @@ export const STORE_META_KEY: Uint8Array = utf8('store');
 /** This record is absent after `forgetEpoch`, and in stores written before epochs existed. */
 export const EPOCH_KEY: Uint8Array = utf8('epoch');
 /** A store remembers this many of its most recent epochs. */
-const NAMES_MAX = 8;
+const EPOCHS_MAX = 8;
 
 /** Encodes the epochs in 8 bytes each, the current one first. That is 0 while a restored store has none yet. */
-export function encodeNames(names: readonly bigint[]): Uint8Array {
-  return concatBytes(...names.slice(0, NAMES_MAX).map(idKey));
+export function encodeEpochs(epochs: readonly bigint[]): Uint8Array {
+  return concatBytes(...epochs.slice(0, EPOCHS_MAX).map(idKey));
 }
 
-export function decodeNames(bytes: Uint8Array | undefined): readonly bigint[] {
-  const names: bigint[] = [];
+export function decodeEpochs(bytes: Uint8Array | undefined): readonly bigint[] {
+  const epochs: bigint[] = [];
   for (let at = 0; at < (bytes?.length ?? 0); at += 8)
-    names.push(idOfKey((bytes as Uint8Array).subarray(at, at + 8)));
-  return names;
+    epochs.push(idOfKey((bytes as Uint8Array).subarray(at, at + 8)));
+  return epochs;
 }
 
 /** A compaction under way: everything it has to remove before `cursor` is removed. */

@@ -164,7 +164,7 @@ for (const command of [DELETE, REVOKE]) {
     const [h, watched] = [filled('', LARGE, 70), filled('', LARGE, 70)];
     watched.machine.wantPrevValues = true;
     const events: Event[] = [];
-    h.machine.audience = {
+    h.machine.changeListener = {
       preview(event, readPrevious) {
         events.push({ ...event, prevKv: readPrevious() as KeyValue });
         return 1;

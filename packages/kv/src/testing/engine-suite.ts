@@ -280,11 +280,11 @@ async function runStep(
     for (const [k, v] of twin) sealed.set(k, v);
   } else if (s.op === 'flush') await flushed(engine);
   else if (s.op === 'aside') {
-    engine.setAside();
+    engine.suspendUnit();
     assert.deepEqual(all(engine), sorted(sealed));
     if (s.flushes) await flushed(engine);
     assert.deepEqual(all(engine), sorted(sealed));
-    engine.takeUp();
+    engine.resumeUnit();
   } else {
     const [from, to] = [keyBytes(s.from), keyBytes(s.to)];
     const got = [...engine.iterate('keys', { from, to, reverse: s.reverse })];

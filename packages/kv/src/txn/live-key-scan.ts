@@ -23,7 +23,7 @@ type TakeLive = (key: Uint8Array, head: KeyHead) => boolean;
  * Scans ranges of a store that does not change meanwhile, and skips the stretches of deleted keys that it has passed
  * before. No limit can count those keys at apply, because members purge them at different times.
  */
-export class LiveScan {
+export class LiveKeyScan {
   readonly #store: MvccStore;
   #vacant = new IntervalSet();
   #bytes = 0;

@@ -112,7 +112,7 @@ test('what a deletion of many keys has deleted is read after it, for its caller 
   assert.ok('result' in outcome && outcome.result.type === 'deleteRange');
   const { result } = outcome;
   assert.deepEqual([result.deleteRange.deleted, result.deleteRange.prevKvs], [20, []]);
-  const reads = h.machine.readLate(result.lateReads);
+  const reads = h.machine.runDeferredReads(result.deferredReads);
   reads.next();
   h.put('k00', 'again');
   h.compact(h.machine.currentRevision, false);

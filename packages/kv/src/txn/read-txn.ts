@@ -6,7 +6,7 @@ import { keyRange } from '../intervals/key-range.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
 import { eachHead, rangeSteps } from '../mvcc/range.ts';
 import { decodeHead } from '../storage/key-records.ts';
-import { Gathered } from '../storage/read-memory.ts';
+import { ReadMemory } from '../storage/read-memory.ts';
 import { holdsFor } from './write-txn.ts';
 
 /** A transaction with its path chosen. */
@@ -15,7 +15,7 @@ type ChosenOp =
   | { readonly type: 'range'; readonly range: RangeRequest }
   | { readonly type: 'txn'; readonly txn: ChosenTxn };
 
-/** Reads at the revision of the first step. `COMPACTED` and `FUTURE_REVISION` are judged as of that step too. */
+/** Reads at the revision of the first step. `COMPACTED` and `FUTURE_REVISION` are decided as of that step too. */
 export function* readTxnSteps(store: MvccStore, request: TxnRequest): Steps<TxnResult> {
   store.counters.txns++;
   const { held, currentRevision, compactRevision } = store;
@@ -28,7 +28,10 @@ export function* readTxnSteps(store: MvccStore, request: TxnRequest): Steps<TxnR
       // Within a transaction 0 is the newest state, and a negative revision too unless it is below the compact one.
       if (revision !== 0) store.checkReadable(revision, { currentRevision, compactRevision });
     }
-    return { ...(yield* runTxn(store, chosen, currentRevision, new Gathered())), revision: currentRevision };
+    return {
+      ...(yield* runTxn(store, chosen, currentRevision, new ReadMemory())),
+      revision: currentRevision,
+    };
   } finally {
     held.release(compactRevision);
   }
@@ -85,17 +88,17 @@ function* runTxn(
   store: MvccStore,
   { succeeded, ops }: ChosenTxn,
   at: number,
-  gathered: Gathered,
+  memory: ReadMemory,
 ): Steps<TxnResult> {
   const responses: ResponseOp[] = [];
   for (const op of ops) {
-    if (op.type === 'txn') responses.push({ type: 'txn', txn: yield* runTxn(store, op.txn, at, gathered) });
+    if (op.type === 'txn') responses.push({ type: 'txn', txn: yield* runTxn(store, op.txn, at, memory) });
     else {
       const { revision = 0 } = op.range;
-      const range = yield* rangeSteps(store, op.range, revision > 0 ? revision : at, at, gathered);
+      const range = yield* rangeSteps(store, op.range, revision > 0 ? revision : at, at, memory);
       responses.push({ type: 'range', range });
     }
-    yield gathered.reportResponse();
+    yield memory.reportResponse();
   }
   return { revision: 0, succeeded, responses };
 }

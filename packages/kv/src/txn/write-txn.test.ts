@@ -14,7 +14,7 @@ import {
   txnRequest,
 } from '../../test/store-harness.ts';
 import type { Compare, RequestOp, ResponseOp, TxnRequest } from '../api/types.ts';
-import { needsTrial } from './dry-run.ts';
+import { needsDryRun } from './dry-run.ts';
 import { isReadOnlyTxn, isSerializableTxn } from './preconditions.ts';
 import { validateTxnSteps } from './request-validation.ts';
 
@@ -399,7 +399,7 @@ test('compares that look at too many keys are refused, nested ones too, before a
   const whole = compare('k/', 'mod', 'greater', 0, 'k0');
   const compares = (count: number, inner: RequestOp[] = [op.put('a')]) =>
     txnRequest({ compare: times(count, () => whole), success: inner });
-  const tried = (request: TxnRequest) => runSteps(h.machine.tryTxn(request));
+  const tried = (request: TxnRequest) => runSteps(h.machine.dryRunTxn(request));
   const applied = (request: TxnRequest) => h.apply({ type: 'txn', txn: request });
   const fine = compares(100, [op.txn(compares(100))]);
   tried(fine);
@@ -425,10 +425,10 @@ test('the trial counts the values that puts return or copy', () => {
   h.put('k', 'x'.repeat(1024 * 1024));
   const puts = (options: PutText) => txnRequest({ success: times(257, () => op.put('k', '', options)) });
   for (const request of [puts({ prevKv: true }), puts({ ignoreValue: true })]) {
-    assert.ok(needsTrial(request));
-    assert.throws(() => runSteps(h.machine.tryTxn(request)), { code: 'TOO_MANY_OPS' });
+    assert.ok(needsDryRun(request));
+    assert.throws(() => runSteps(h.machine.dryRunTxn(request)), { code: 'TOO_MANY_OPS' });
   }
-  assert.ok(!needsTrial(puts({})));
+  assert.ok(!needsDryRun(puts({})));
 });
 
 /** Applies a transaction, and counts the iterators that it opens and the records that they return. */

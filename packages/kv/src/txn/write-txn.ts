@@ -19,17 +19,17 @@ import { boundsOf, intervalBetween, keyRange } from '../intervals/key-range.ts';
 import { type MvccStore, type RevisionWriter, SHORT_VALUE_READS_MAX } from '../mvcc/mvcc-store.ts';
 import { eachHead } from '../mvcc/range.ts';
 import { decodeHead, isDeletion, type KeyHead } from '../storage/key-records.ts';
-import { type LateRead, leaveRead } from './deferred-reads.ts';
+import { type DeferredRead, deferRead } from './deferred-reads.ts';
 import type { DeleteLimit } from './delete-limit.ts';
 import { checkKept, keptBy } from './ignore-value-quota.ts';
-import { LiveScan } from './live-key-scan.ts';
+import { LiveKeyScan } from './live-key-scan.ts';
 import { checkTxnPut } from './preconditions.ts';
 
 /** A transaction with more operations than this, at all depths together, counts as long. */
 const SHORT_OPS_MAX = 128;
 /**
  * The most bytes of previous values that a deletion or a whole transaction keeps while it is applied, on every member
- * and outside any client's budget. More become late reads.
+ * and outside any client's budget. More become deferred reads.
  */
 const PREV_BYTES_MAX = 64 * 1024;
 
@@ -51,31 +51,31 @@ type PlannedOp =
 export function* planTxn(store: MvccStore, request: TxnRequest, putTotalMax?: number): Steps<PlannedTxn> {
   // An entry without `putTotalMax` may also be applied by an older member, which does not limit the bytes.
   const bytes = putTotalMax === undefined ? Number.NEGATIVE_INFINITY : 0;
-  const looked = { keys: 0, bytes, keptBytes: 0, scan: new LiveScan(store) };
-  const planned = yield* planWithin(store, request, new IntervalSet(), looked);
+  const cost = { keys: 0, bytes, keptBytes: 0, scan: new LiveKeyScan(store) };
+  const planned = yield* planWithin(store, request, new IntervalSet(), cost);
   // Ranges are checked after all puts, as in etcd, so that clients get the same error when several apply.
   checkRanges(store, planned);
-  checkKept(store, looked.keptBytes, putTotalMax);
+  checkKept(store, cost.keptBytes, putTotalMax);
   return planned;
 }
 
 /** The keys that all compares have visited so far, and the stored bytes that compares and puts have read. */
-export type Looked = { keys: number; bytes: number };
+export type ReadCost = { keys: number; bytes: number };
 
 /** What the planning of one transaction keeps across its nested ones. */
-type Planning = Looked & { keptBytes: number; readonly scan: LiveScan };
+type Planning = ReadCost & { keptBytes: number; readonly scan: LiveKeyScan };
 
 /** Counts one compared key. Throws `TOO_MANY_OPS` beyond the limit. */
-export function look(looked: Looked): void {
-  if (++looked.keys <= COMPARED_MAX) return;
+export function addKey(cost: ReadCost): void {
+  if (++cost.keys <= COMPARED_MAX) return;
   const detail = `its compares look at more than ${COMPARED_MAX} keys: compare fewer, or shorter ranges`;
   throw new KvError('TOO_MANY_OPS', { detail });
 }
 
 /** Counts bytes that were read. Throws `TOO_MANY_OPS` beyond the limit. */
-export function addBytes(looked: Looked, bytes: number): void {
-  looked.bytes += bytes;
-  if (looked.bytes <= READ_MIB_MAX * 1024 * 1024) return;
+export function addBytes(cost: ReadCost, bytes: number): void {
+  cost.bytes += bytes;
+  if (cost.bytes <= READ_MIB_MAX * 1024 * 1024) return;
   const detail = `its compares and puts read more than ${READ_MIB_MAX} MiB: compare revisions instead of values, or split it`;
   throw new KvError('TOO_MANY_OPS', { detail });
 }
@@ -85,22 +85,22 @@ function* planWithin(
   store: MvccStore,
   request: TxnRequest,
   deleted: IntervalSet,
-  looked: Planning,
+  cost: Planning,
 ): Steps<PlannedTxn> {
   let succeeded = true;
   for (const compare of request.compare) {
-    succeeded = yield* holds(store, compare, looked);
+    succeeded = yield* holds(store, compare, cost);
     if (!succeeded) break;
   }
   if (!succeeded) mark('kv: transaction-takes-its-failure-branch');
   const ops: PlannedOp[] = [];
   for (const op of succeeded ? request.success : request.failure) {
     if (store.meter.spend()) yield;
-    if (op.type === 'txn') ops.push({ type: 'txn', txn: yield* planWithin(store, op.txn, deleted, looked) });
+    if (op.type === 'txn') ops.push({ type: 'txn', txn: yield* planWithin(store, op.txn, deleted, cost) });
     else ops.push(checkedOp(store, op, deleted));
     const keptBytes = op.type === 'put' ? keptBy(store, op.put) : 0;
-    looked.keptBytes += keptBytes;
-    addBytes(looked, keptBytes);
+    cost.keptBytes += keptBytes;
+    addBytes(cost, keptBytes);
   }
   return { succeeded, ops };
 }
@@ -149,36 +149,36 @@ export function* limitTxn(store: MvccStore, { ops }: PlannedTxn, limit: DeleteLi
 // --- compares ---
 
 /** etcd's compare: true when every key of the range satisfies it; an empty range is compared as a missing key. */
-function* holds(store: MvccStore, compare: Compare, looked: Planning): Steps<boolean> {
+function* holds(store: MvccStore, compare: Compare, cost: Planning): Steps<boolean> {
   if (store.meter.spend()) yield;
   const range = keyRange(compare.key, compare.rangeEnd);
-  if (range.kind === 'single') return holdsFor(store, compare, store.liveHead(compare.key), looked);
+  if (range.kind === 'single') return holdsFor(store, compare, store.liveHead(compare.key), cost);
   let found = false;
   let holdsForAll = true;
   if (range.kind === 'interval') {
-    yield* looked.scan.each(range, (key, head) => {
-      look(looked);
-      addBytes(looked, key.length);
+    yield* cost.scan.each(range, (key, head) => {
+      addKey(cost);
+      addBytes(cost, key.length);
       found = true;
-      holdsForAll = holdsFor(store, compare, head, looked);
+      holdsForAll = holdsFor(store, compare, head, cost);
       return holdsForAll;
     });
   }
-  return found ? holdsForAll : holdsFor(store, compare, undefined, looked);
+  return found ? holdsForAll : holdsFor(store, compare, undefined, cost);
 }
 
 export function holdsFor(
   store: MvccStore,
   { target, result, operand }: Compare,
   head: KeyHead | undefined,
-  looked?: Looked,
+  cost?: ReadCost,
 ): boolean {
   switch (target) {
     case 'value': {
       if (head === undefined) return false;
       const bytes = operand?.kind === 'value' ? operand.bytes : EMPTY_BYTES;
       const { value } = store.valueOf(head);
-      if (looked) addBytes(looked, value.length);
+      if (cost) addBytes(cost, value.length);
       return satisfies(result, compareBytes(value, bytes));
     }
     case 'lease': {
@@ -222,27 +222,28 @@ function satisfies(result: Compare['result'], difference: number): boolean {
 // --- execution ---
 
 /**
- * Runs a planned transaction except for its reads, which are left to `readLate`. Each inner response carries the
+ * Runs a planned transaction except for its reads, which are left to `runDeferredReads`. Each inner response carries the
  * revision visible at that point; a nested transaction's carries none.
  */
 export function* executeTxn(
   store: MvccStore,
   writer: RevisionWriter,
   planned: PlannedTxn,
-  lateReads: LateRead[],
+  deferredReads: DeferredRead[],
   deleted = new IntervalSet(),
 ): Steps<TxnResult> {
   const responses: ResponseOp[] = [];
   for (const op of planned.ops) {
     if (writer.shouldPause()) yield* writer.pause();
-    if (op.type === 'range') responses.push(leaveRead(writer, op.range, lateReads));
+    if (op.type === 'range') responses.push(deferRead(writer, op.range, deferredReads));
     else if (op.type === 'put') {
-      responses.push({ type: 'put', put: executeTxnPut(store, writer, op.put, lateReads) });
+      responses.push({ type: 'put', put: executeTxnPut(store, writer, op.put, deferredReads) });
       if (!deleted.isEmpty) deleted.remove(binaryString(op.put.key));
     } else if (op.type === 'deleteRange') {
-      const deleteRange = yield* executeDeleteRange(store, writer, op.deleteRange, lateReads, deleted);
+      const deleteRange = yield* executeDeleteRange(store, writer, op.deleteRange, deferredReads, deleted);
       responses.push({ type: 'deleteRange', deleteRange });
-    } else responses.push({ type: 'txn', txn: yield* executeTxn(store, writer, op.txn, lateReads, deleted) });
+    } else
+      responses.push({ type: 'txn', txn: yield* executeTxn(store, writer, op.txn, deferredReads, deleted) });
   }
   return { revision: 0, succeeded: planned.succeeded, responses };
 }
@@ -276,7 +277,7 @@ function executeTxnPut(
   store: MvccStore,
   writer: RevisionWriter,
   put: PutRequest,
-  lateReads: LateRead[],
+  deferredReads: DeferredRead[],
 ): PutResult {
   if (!put.prevKv) return executePut(store, writer, put);
   const { main, changes } = writer;
@@ -289,7 +290,7 @@ function executeTxnPut(
   const take = ({ kvs: [before] }: RangeResult): void => {
     if (before !== undefined) result.prevKv = before;
   };
-  lateReads.push({ request: { key: put.key }, main, changes, visible: main, take });
+  deferredReads.push({ request: { key: put.key }, main, changes, visible: main, take });
   return result;
 }
 
@@ -309,14 +310,14 @@ export function executePut(store: MvccStore, writer: RevisionWriter, put: PutReq
 }
 
 /**
- * Deletes a range. If it is large, the first step changes nothing and previous values are left to `readLate`. Intervals
+ * Deletes a range. If it is large, the first step changes nothing and previous values are left to `runDeferredReads`. Intervals
  * in `deleted` are skipped, because a transaction may delete the same range thousands of times.
  */
 export function* executeDeleteRange(
   store: MvccStore,
   writer: RevisionWriter,
   { key, rangeEnd, prevKv = false }: DeleteRangeRequest,
-  lateReads: LateRead[],
+  deferredReads: DeferredRead[],
   deleted = new IntervalSet(),
 ): Steps<DeleteRangeResult> {
   let prevKvs: KeyValue[] = [];
@@ -369,7 +370,7 @@ export function* executeDeleteRange(
       result.prevKvs = [...kvs];
     };
     const request = rangeEnd === undefined ? { key } : { key, rangeEnd };
-    lateReads.push({ request, main: writer.main, changes: changesBefore, visible, take });
+    deferredReads.push({ request, main: writer.main, changes: changesBefore, visible, take });
   }
   return result;
 }

@@ -33,7 +33,7 @@ type LongRead = {
   /** Whether the revision's previous values were compacted when the read began. */
   readonly isCompacted: boolean;
   readonly events: Event[];
-  /** The watcher that asked last. Once it has moved on, the read may give its place to another. */
+  /** The watcher that asked last. Once it has moved on, the read may give its slot to another. */
   reader: Watcher;
   /** It is `undefined` once the read is complete. */
   nextSub: number | undefined;
@@ -54,7 +54,7 @@ type Group = WatchGroup<Watcher>;
 
 /** The most batches cached for watchers at the same position. */
 const REFILLS_KEPT = 8;
-/** The most long reads at a time, since each holds its events in memory. Other watchers wait for a place. */
+/** The most long reads at a time, since each holds its events in memory. Other watchers wait for a slot. */
 const LONG_READS_MAX = 4;
 /** The most revisions that are remembered as long. */
 const LONG_REVISIONS_MAX = 1024;
@@ -69,7 +69,7 @@ export class RefillCache {
   readonly #limits: RefillLimits;
   #kept: { readonly group: Group; readonly from: number; readonly refill: Refill }[] = [];
   #longReads: LongRead[] = [];
-  /** Watchers at these revisions wait for a place without reading anything. */
+  /** Watchers at these revisions wait for a slot without reading anything. */
   readonly #longRevisions = new Set<number>();
 
   constructor(source: HistorySource, ring: HistoryRing, limits: RefillLimits) {
@@ -172,7 +172,7 @@ export class RefillCache {
     return { events: read.events, nextRevision: revision + 1, cost };
   }
 
-  /** Returns `undefined` if all places are taken. */
+  /** Returns `undefined` if all slots are taken. */
   #longReadFor(reader: Watcher, revision: number): LongRead | undefined {
     const group = reader.group as Group;
     const isCompacted = revision <= this.#source.compactRevision;
@@ -183,10 +183,10 @@ export class RefillCache {
       return known;
     }
     const isLeft = (read: LongRead) => read.reader.state !== 'lagging' || read.reader.next !== read.revision;
-    let place = known ? reads.indexOf(known) : reads.length;
-    if (place >= LONG_READS_MAX) place = reads.findIndex(isLeft);
-    if (place < 0) return undefined;
-    return (reads[place] = { group, revision, isCompacted, events: [], reader, nextSub: 0 });
+    let slot = known ? reads.indexOf(known) : reads.length;
+    if (slot >= LONG_READS_MAX) slot = reads.findIndex(isLeft);
+    if (slot < 0) return undefined;
+    return (reads[slot] = { group, revision, isCompacted, events: [], reader, nextSub: 0 });
   }
 
   #fromSource(group: Group, from: number, newest: number, fromSub = 0): HistorySlice | 'compacted' {

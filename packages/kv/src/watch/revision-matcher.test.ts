@@ -24,12 +24,12 @@ function deletions(from: number, to: number, prevKv: boolean): string[] {
   });
 }
 
-/** Runs the hub's deferred work one turn at a time. */
+/** Runs the hub's deferred work one iteration at a time. */
 class TurnClock extends ManualClock {
-  readonly turns: (() => void)[] = [];
+  readonly iterations: (() => void)[] = [];
 
   override defer(run: () => void): void {
-    this.turns.push(run);
+    this.iterations.push(run);
   }
 }
 
@@ -47,7 +47,7 @@ class World {
     const header = (revision: number) => ({ clusterId: 1n, memberId: 2n, raftTerm: 3, revision });
     const limits = { batchBytes: 4000, stepWeight: STEP_WEIGHT, turnWork: STEP_WEIGHT, ...more };
     this.hub = new WatchHub({ source: machine, clock: this.#clock, header, limits });
-    machine.audience = this.hub;
+    machine.changeListener = this.hub;
     const { reads } = this;
     const [get, iterate] = [engine.get.bind(engine), engine.iterate.bind(engine)];
     engine.get = (table, key) => {
@@ -87,13 +87,13 @@ class World {
     }
   }
 
-  /** Runs the hub for up to `turns`, and checks that each is short. */
-  settle(turns = Number.POSITIVE_INFINITY): void {
-    for (let turn = 0; turn < turns && this.#clock.turns.length > 0; turn++) {
+  /** Runs the hub for up to `iterations`, and checks that each is short. */
+  settle(iterations = Number.POSITIVE_INFINITY): void {
+    for (let n = 0; n < iterations && this.#clock.iterations.length > 0; n++) {
       const before = this.reads.iterated;
-      this.#clock.turns.shift()?.();
+      this.#clock.iterations.shift()?.();
       const read = this.reads.iterated - before;
-      assert.ok(read <= 3 * STEP_WEIGHT, `one turn read ${read} records`);
+      assert.ok(read <= 3 * STEP_WEIGHT, `one iteration read ${read} records`);
     }
   }
 }
@@ -134,7 +134,7 @@ test('watches of all the keys get the revision as one batch, read in steps, and 
   assert.ok(world.reads.iterated < 2 * KEYS, 'equal watches share one read');
 });
 
-test('more watches from the past than there are places for long reads all get the revision whole', () => {
+test('more watches from the past than there are slots for long reads all get the revision whole', () => {
   const world = new World();
   world.apply(DELETE);
   const watches = Array.from({ length: 10 }, (_, i) =>

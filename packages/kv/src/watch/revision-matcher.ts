@@ -17,18 +17,18 @@ const MATCH_BYTES = 512;
 export const matchWeight = (key: Uint8Array): number => 1 + Math.floor(key.length / MATCH_BYTES);
 
 /** What a revision holds for one group. Without `events`, the group's watchers have to read them from history. */
-type Share = { events: Event[] | undefined; bytes: number };
+type Match = { events: Event[] | undefined; bytes: number };
 
 /**
  * Sorts the changes of one long command by group, a few in each step. It keeps up to one batch for each group, and reads
  * a previous value only for a group that asks for it.
  */
-export class Preview {
+export class RevisionMatcher {
   /** A key that lies in too many watched ranges, if there was one. */
   crowdedKey: Uint8Array | undefined;
   readonly #groups: WatchGroups<Watcher>;
   readonly #limits: WatchLimits;
-  readonly #shares = new Map<Group, Share>();
+  readonly #matches = new Map<Group, Match>();
   /** These groups were made after the first change, so they may have missed some. */
   readonly #late = new Set<Group>();
   #lowest: string | undefined;
@@ -41,22 +41,22 @@ export class Preview {
     this.#limits = limits;
   }
 
-  /** See `Audience.preview`. */
+  /** See `ChangeListener.preview`. */
   add(event: Event, readPrevious: () => KeyValue | undefined): number {
     const key = binaryString(event.kv.key);
     if (this.#lowest === undefined || key < this.#lowest) this.#lowest = key;
     if (key > this.#highest) this.#highest = key;
     let whole: Event | undefined;
     const ranges = this.#groups.eachOf(key, event, !this.#isCrowded, (group) => {
-      let share = this.#shares.get(group);
-      if (share === undefined) this.#shares.set(group, (share = { events: [], bytes: 0 }));
+      let match = this.#matches.get(group);
+      if (match === undefined) this.#matches.set(group, (match = { events: [], bytes: 0 }));
       const { prevKv } = group.options;
       const isFull = prevKv && this.#previousBytes > this.#limits.previewBytes;
-      if (isFull || share.bytes > this.#limits.batchBytes) share.events = undefined;
-      if (share.events === undefined) return;
+      if (isFull || match.bytes > this.#limits.batchBytes) match.events = undefined;
+      if (match.events === undefined) return;
       const shown = prevKv ? (whole ??= this.#withPrevious(event, readPrevious())) : event;
-      share.events.push(shown);
-      share.bytes += eventBytes(shown);
+      match.events.push(shown);
+      match.bytes += eventBytes(shown);
     });
     if (ranges > this.#limits.overlaps) this.crowdedKey = event.kv.key;
     const weight = matchWeight(event.kv.key);
@@ -75,24 +75,24 @@ export class Preview {
 
   onGroupRemoved(group: Group): void {
     this.#late.delete(group);
-    this.#shares.delete(group);
+    this.#matches.delete(group);
   }
 
   /** Returns the groups that the revision may concern. */
-  shares(): ReadonlyMap<Group, Readonly<Share>> {
+  matches(): ReadonlyMap<Group, Readonly<Match>> {
     for (const group of this.#late)
       if (this.#leaveToHistory(group)) mark('kv: watch-begins-during-a-preview');
-    if (!this.#isCrowded) return this.#shares;
+    if (!this.#isCrowded) return this.#matches;
     mark('kv: overlapping-ranges-read-from-history');
     for (const group of this.#groups) if (group.range.kind !== 'exact') this.#leaveToHistory(group);
-    return this.#shares;
+    return this.#matches;
   }
 
   /** Returns false if the group lies outside the changed keys. */
   #leaveToHistory(group: Group): boolean {
     const { start, end } = group.range;
     if (start > this.#highest || end <= (this.#lowest ?? '')) return false;
-    this.#shares.set(group, { events: undefined, bytes: 0 });
+    this.#matches.set(group, { events: undefined, bytes: 0 });
     return true;
   }
 

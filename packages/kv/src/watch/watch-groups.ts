@@ -1,6 +1,6 @@
 import { binaryString, TextMap } from '@muster/base';
 import type { Event } from '../api/types.ts';
-import { IntervalIndex } from '../intervals/interval-tree.ts';
+import { IntervalTree } from '../intervals/interval-tree.ts';
 import { passesFilters, type WatchOptions, type WatchRange, withoutPrevKv } from './watch-filter.ts';
 
 /**
@@ -41,7 +41,7 @@ type Slot<W> = (WatchGroup<W> | undefined)[];
  */
 export class WatchGroups<W> {
   readonly #exact = new TextMap<Slot<W>>();
-  readonly #ranges = new IntervalIndex<Slot<W>>();
+  readonly #ranges = new IntervalTree<Slot<W>>();
   readonly #found: Slot<W>[] = [];
   readonly #all = new Set<WatchGroup<W>>();
   readonly #overlapsMax: number;

@@ -10,7 +10,7 @@ import { WatchHub } from './watch-hub.ts';
 /**
  * Random writes, compactions, store resets and watchers with sinks that stall, refuse and resume at random, against the list
  * of all events: each watcher gets exactly what matches from its start on, in order, in whole revisions, once, or a
- * compaction cancel at a place where history is really gone. Replay a failure with WATCH_SEED=<seed>.
+ * compaction cancel at a revision where history is really gone. Replay a failure with WATCH_SEED=<seed>.
  */
 const RUNS = 300;
 const STEPS = 250;

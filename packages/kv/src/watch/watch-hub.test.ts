@@ -5,7 +5,7 @@ import { END, lines, SMALL, type Taken, World } from '../../test/watch-world.ts'
 import type { WatchHandle, WatchSink } from '../api/etcd-api.ts';
 import { THINNING_REST_MS } from './watch-limits.ts';
 
-test('created comes first, in a later turn, with the revision of the call', (t) => {
+test('created comes first, in a later iteration, with the revision of the call', (t) => {
   expectMarks(t, 'kv: watch-refilled-from-the-ring');
   const world = new World();
   world.put('a');
@@ -532,7 +532,7 @@ test('closeAll: each watcher gets canceled with the text, later watches too', ()
   assert.equal(world.hub.stats().watchers, 0);
 });
 
-test('cursors of one group at one place share each historical batch and each read of the store', (t) => {
+test('cursors of one group at one revision share each historical batch and each read of the store', (t) => {
   expectMarks(t, 'kv: cursors-share-a-batch');
   const world = new World({ ...SMALL, ringRevisions: 1, turnWork: 100_000 });
   for (let i = 0; i < 20; i++) world.put('a');

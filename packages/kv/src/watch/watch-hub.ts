@@ -4,12 +4,12 @@ import { ERRORS, type ErrorCode } from '@muster/contract';
 import type { Origin } from '../api/auth-api.ts';
 import type { ResponseHeader, WatchHandle, WatchRequest, WatchResponse, WatchSink } from '../api/etcd-api.ts';
 import type { Event, KeyValue } from '../api/types.ts';
-import type { Audience } from '../mvcc/change-listener.ts';
+import type { ChangeListener } from '../mvcc/change-listener.ts';
 import { type HistorySource, RefillCache } from './catch-up.ts';
 import { FutureWatchers } from './future-watchers.ts';
 import { HistoryRing } from './history-ring.ts';
 import { PeriodicProgress } from './progress-notify.ts';
-import { matchWeight, Preview, USUAL_OVERLAPS } from './revision-matcher.ts';
+import { matchWeight, RevisionMatcher, USUAL_OVERLAPS } from './revision-matcher.ts';
 import { type WatchRange, watchOptions, watchRange, withoutPrevKv } from './watch-filter.ts';
 import { type WatchGroup, WatchGroups } from './watch-groups.ts';
 import { DEFAULT_WATCH_LIMITS, overlapVictims, THINNING_REST_MS, type WatchLimits } from './watch-limits.ts';
@@ -56,7 +56,7 @@ export type WatchStats = {
  * on a handle. A sink may call any handle or `watch`; `resume` counts only after the sink has returned false.
  * A refused watch (empty range, negative start, too many) gets a lone `canceled` with no `created` before it.
  */
-export class WatchHub implements WatcherOwner, Audience {
+export class WatchHub implements WatcherOwner, ChangeListener {
   readonly #source: HistorySource;
   readonly #clock: Clock;
   readonly #header: (revision: number) => ResponseHeader;
@@ -79,7 +79,7 @@ export class WatchHub implements WatcherOwner, Audience {
   #leaving: Watcher[] = [];
   #thinsFromMs = Number.NEGATIVE_INFINITY;
   /** The changes of the next revision, if a long command is writing it. */
-  #preview: Preview | undefined;
+  #preview: RevisionMatcher | undefined;
   #newest: number;
   #eventsSent = 0;
   #turnScheduled = false;
@@ -127,9 +127,9 @@ export class WatchHub implements WatcherOwner, Audience {
     return matches / overlapMatches;
   }
 
-  /** See `Audience`. The next call of `publish` must be for the revision of these events. */
+  /** See `ChangeListener`. The next call of `publish` must be for the revision of these events. */
   preview(event: Event, readPrevious: () => KeyValue | undefined): number {
-    this.#preview ??= new Preview(this.#groups, this.#limits);
+    this.#preview ??= new RevisionMatcher(this.#groups, this.#limits);
     return this.#preview.add(event, readPrevious);
   }
 
@@ -172,7 +172,7 @@ export class WatchHub implements WatcherOwner, Audience {
   }
 
   /**
-   * Starts a watch; see `EtcdApi.watch`. `revoke` checks the rights of `holder`. The watch counts against the share of
+   * Starts a watch; see `EtcdApi.watch`. `revoke` checks the permissions of `holder`. The watch counts against the share of
    * `client`'s address, and catches up in that client's turns.
    */
   watch(
@@ -192,7 +192,7 @@ export class WatchHub implements WatcherOwner, Audience {
     return watcher;
   }
 
-  /** Returns a refused watch. Its sink gets only `canceled`, in a later turn of the event loop. */
+  /** Returns a refused watch. Its sink gets only `canceled`, in a later iteration of the event loop. */
   refuse(sink: WatchSink, reason: string): WatchHandle {
     const at = {
       createdRevision: this.#newest,
@@ -321,20 +321,20 @@ export class WatchHub implements WatcherOwner, Audience {
   }
 
   /** Plain matching has no bound, so events that may lie in very many ranges go through a preview too. */
-  #previewIfCrowded(events: readonly Event[]): Preview | undefined {
+  #previewIfCrowded(events: readonly Event[]): RevisionMatcher | undefined {
     const unusual = this.#groups.ranges - USUAL_OVERLAPS;
     if (events.length === 1 || unusual <= 0) return undefined;
     const weight = events.reduce((sum, { kv }) => sum + matchWeight(kv.key), 0);
     if (weight * unusual <= this.#limits.overlapMatches) return undefined;
-    const preview = new Preview(this.#groups, this.#limits);
+    const preview = new RevisionMatcher(this.#groups, this.#limits);
     for (const event of events) preview.add(withoutPrevKv(event), () => event.prevKv);
     return preview;
   }
 
   /** Returns the groups whose events the preview has kept. The watchers of its other groups become cursors. */
-  #match(revision: number, preview: Preview): WatchGroup<Watcher>[] {
+  #match(revision: number, preview: RevisionMatcher): WatchGroup<Watcher>[] {
     const touched: WatchGroup<Watcher>[] = [];
-    for (const [group, { events }] of preview.shares()) {
+    for (const [group, { events }] of preview.matches()) {
       group.lastMatched = revision;
       group.events = events ?? [];
       if (events) touched.push(group);
@@ -363,7 +363,7 @@ export class WatchHub implements WatcherOwner, Audience {
     const response: WatchResponse = { type: 'events', header, batch };
     for (let i = synced.length - 1; i >= 0; i--) {
       const watcher = synced[i];
-      // A watcher that left moved the last one to its place, where it may come up a second time.
+      // A watcher that left moved the last one to its slot, where it may come up a second time.
       if (watcher === undefined || watcher.next > revision) {
         mark('kv: sink-changed-the-group-it-is-in');
         continue;

@@ -4,13 +4,13 @@ import { expectMarks, Prng, utf8 } from '@muster/base';
 import { fc } from '../../../../test/support/fast-check.ts';
 import { holds, WatchHistory } from '../../test/watch-history.ts';
 import { AFTER_ALL_KEYS } from '../intervals/interval-set.ts';
-import { IntervalIndex } from '../intervals/interval-tree.ts';
+import { IntervalTree } from '../intervals/interval-tree.ts';
 import { HistoryRing } from './history-ring.ts';
 import { rangeHolds, watchRange } from './watch-filter.ts';
 
 test('an interval index answers as a list of intervals does, under inserts and deletes', () => {
   const prng = new Prng('intervals');
-  const index = new IntervalIndex<string>();
+  const index = new IntervalTree<string>();
   const list = new Map<string, { start: string; end: string }>();
   const word = () =>
     Array.from({ length: prng.int(1, 3) }, () => prng.pick(['a', 'b', 'c', '\xff'])).join('');
@@ -37,7 +37,7 @@ test('an interval index answers as a list of intervals does, under inserts and d
 });
 
 test('an interval index with ten thousand prefixes inserted in order stays flat', () => {
-  const index = new IntervalIndex<number>();
+  const index = new IntervalTree<number>();
   const name = (i: number) => `k${String(i).padStart(5, '0')}`;
   for (let i = 0; i < 10_000; i++) index.insert(`${name(i)}/`, `${name(i)}0`, i);
   for (let i = 0; i < 10_000; i += 97) {
@@ -58,7 +58,7 @@ test('no order of inserts and deletes makes an interval index deep', () => {
     () => prng.int(0, 2000),
   ];
   for (const order of orders) {
-    const index = new IntervalIndex<true>();
+    const index = new IntervalTree<true>();
     // The second pass deletes what the first has inserted.
     for (let i = 0; i < 10_000; i++) {
       const start = String(order(i % 5000)).padStart(5, '0');

@@ -111,7 +111,7 @@ export class Watcher implements WatchHandle {
     this.slot = synced.push(this) - 1;
   }
 
-  /** Leaves the group's list; the last one takes its place, so that leaving costs the same at any size. */
+  /** Leaves the group's list; the last one takes its slot, so that leaving costs the same at any size. */
   leave(): void {
     const { synced } = this.group as WatchGroup<Watcher>;
     assert(synced[this.slot] === this, 'a watcher left a group that it had not joined');

@@ -1,6 +1,6 @@
 import { mark } from '@muster/base';
 import { epochOf, KvError } from '@muster/contract';
-import { type CallOptions, changesRights, type Origin } from '@muster/kv';
+import { type CallOptions, changesPermissions, type Origin } from '@muster/kv';
 import type { Member } from '../main-loop/member.ts';
 import { entriesAfter } from '../replication/recovery.ts';
 import type { AuthPorts, SignedTokens, TokenClaims } from './auth-ports.ts';
@@ -148,7 +148,7 @@ export class Authenticator {
 
 function lastAuthChange({ memoryLog, applied }: Member): number {
   const entries = entriesAfter(memoryLog, applied);
-  return entries.findLast(({ type, data }) => type !== 'config' && changesRights(data))?.index ?? 0;
+  return entries.findLast(({ type, data }) => type !== 'config' && changesPermissions(data))?.index ?? 0;
 }
 
 function invalidToken(): never {

@@ -8,7 +8,7 @@ import {
   type CallOptions,
   type Command,
   keepsValues,
-  needsTrial,
+  needsDryRun,
   type Origin,
   type StateMachine,
   type WithHeader,
@@ -192,7 +192,9 @@ export class Calls {
 
   /** The check of a lease may visit one key for each of the user's permissions, so such a user's checks take turns. */
   #isSlowToCheck(origin: Origin): boolean {
-    return typeof origin === 'object' && this.member.machine.auth.rightsOf(origin.username)?.areMany === true;
+    return (
+      typeof origin === 'object' && this.member.machine.auth.permissionsOf(origin.username)?.areMany === true
+    );
   }
 
   /**
@@ -256,7 +258,7 @@ export class Calls {
       await this.#refuseIfFull(command, keptBytes, options);
     }
     try {
-      const mayGrow = keeps || (command.type === 'txn' && needsTrial(command.txn));
+      const mayGrow = keeps || (command.type === 'txn' && needsDryRun(command.txn));
       const isChecked = mayGrow && this.member.options.transport.oldestProtocol() >= ROOM_SINCE;
       const proposed = isChecked ? this.member.machine.withRoom(command) : command;
       return await this.replicate(proposed, options, type, keptBytes);
@@ -394,11 +396,11 @@ export class Calls {
           reject(outcome.error);
         } else if (outcome.result.type !== type) {
           reject(new KvError('INTERNAL', { detail: `${command.type} answered ${outcome.result.type}` }));
-        } else if ('lateReads' in outcome.result && outcome.result.lateReads.length > 0) {
+        } else if ('deferredReads' in outcome.result && outcome.result.deferredReads.length > 0) {
           resolve(this.#withReads(outcome.result, options) as Promise<Result<T>>);
         } else resolve(outcome.result as Result<T>);
       };
-      const wantsLate = options.tookPlace !== undefined;
+      const wantsLate = options.onLateApply !== undefined;
       const client = options.caller;
       const write = { origin, client, wantsLate, keptBytes };
       try {
@@ -416,7 +418,7 @@ export class Calls {
    */
   async #withReads(result: Result<'txn' | 'deleteRange'>, options: CallOptions): Promise<typeof result> {
     const { machine, slices } = this.member;
-    const reads = machine.readLate(result.lateReads);
+    const reads = machine.runDeferredReads(result.deferredReads);
     reads.next();
     try {
       if (slices.spent) await slices.turn(options.caller);
@@ -426,7 +428,7 @@ export class Calls {
       mark('member: snapshot-ends-the-reads-of-a-transaction');
       throw new KvError('TIMEOUT', { detail: 'the write was applied, but the values it read are lost' });
     } catch (error) {
-      if (result.type === 'txn') options.tookPlace?.(result.txn);
+      if (result.type === 'txn') options.onLateApply?.(result.txn);
       const isRefusal = error instanceof KvError && error.code === 'TOO_MANY_REQUESTS';
       throw isRefusal ? new KvError('RESPONSE_DROPPED') : error;
     } finally {
@@ -476,10 +478,10 @@ function acquire(limiter: Limiter, address: string | undefined): Release {
   return release;
 }
 
-function tellTookPlace(outcome: ApplyOutcome | undefined, { tookPlace }: CallOptions): void {
+function tellTookPlace(outcome: ApplyOutcome | undefined, { onLateApply }: CallOptions): void {
   if (outcome === undefined) return;
   const result = 'error' in outcome ? outcome.applied : outcome.result;
-  if (result?.type === 'txn') tookPlace?.(result.txn);
+  if (result?.type === 'txn') onLateApply?.(result.txn);
 }
 
 function* ending<T>(steps: Steps<void>, result: T): Steps<T> {

@@ -5,7 +5,7 @@ import {
   type EtcdApi,
   isReadOnlyTxn,
   isSerializableTxn,
-  needsTrial,
+  needsDryRun,
   validateDeleteRange,
   validatePut,
   validateRange,
@@ -55,10 +55,10 @@ export function kvService(calls: Calls) {
           calls.inSlices(options, (machine) => machine.readTxnSteps(txn)),
         );
       }
-      if (needsTrial(txn)) {
+      if (needsDryRun(txn)) {
         calls.admit(options);
         await calls.permitRead(options, true, check, () =>
-          calls.inSlices(options, (machine) => machine.tryTxn(txn)),
+          calls.inSlices(options, (machine) => machine.dryRunTxn(txn)),
         );
       }
       const result = await calls.write({ type: 'txn', txn }, options, 'txn');

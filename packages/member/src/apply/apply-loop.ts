@@ -1,5 +1,5 @@
 import { assert, IntegerMap, mark, type Steps } from '@muster/base';
-import { type ApplyOutcome, changesRights, decodeCommand, revokedLease } from '@muster/kv';
+import { type ApplyOutcome, changesPermissions, decodeCommand, revokedLease } from '@muster/kv';
 import { type ConfState, decodeConfChange, type Entry, type SnapshotMeta } from '@muster/raft';
 import { commitAt } from '../replication/raft-meta.ts';
 import { type Applying, afterResponse, beforeResponse, onTermApplied } from './effects.ts';
@@ -54,7 +54,7 @@ export class ApplyLoop {
     for (const entry of entries) {
       this.#queue.push(entry);
       if (entry.type === 'config') continue;
-      if (changesRights(entry.data)) this.#authChangeIndex = entry.index;
+      if (changesPermissions(entry.data)) this.#authChangeIndex = entry.index;
       const lease = revokedLease(entry.data);
       if (lease !== undefined) this.#revoked.set(lease, entry.index);
     }
@@ -86,7 +86,7 @@ export class ApplyLoop {
     const { machine, engine, clock, limits, meta, hub } = this.#member;
     const endMs = clock.nowMs() + limits.applySliceMs;
     if (this.#long) {
-      engine.takeUp();
+      engine.resumeUnit();
       return this.#goOn(this.#long, endMs);
     }
     const end = Math.min(this.#queue.length, this.#head + limits.applyBatchMax);
@@ -123,7 +123,7 @@ export class ApplyLoop {
     const { entry, decoded, steps } = long;
     this.#long = long;
     const { machine, hub } = this.#member;
-    machine.audience = hub;
+    machine.changeListener = hub;
     if (hub.active) machine.wantPrevValues = true;
     for (;;) {
       const step = steps.next();
@@ -137,7 +137,7 @@ export class ApplyLoop {
       }
       if (this.#member.clock.nowMs() < endMs) continue;
       mark('member: long-command-left-for-other-work');
-      this.#member.engine.setAside();
+      this.#member.engine.suspendUnit();
       return true;
     }
   }

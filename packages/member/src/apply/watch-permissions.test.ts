@@ -7,7 +7,7 @@ import { reasonAgainstWatch } from './watch-permissions.ts';
 
 test('a change of permissions makes no error for each of the watches that it ends', (t) => {
   const from = t.mock.method(KvError, 'from');
-  const auth = { enabled: true, revision: 2, user: () => undefined, rightsOf: () => undefined };
+  const auth = { enabled: true, revision: 2, user: () => undefined, permissionsOf: () => undefined };
   const range = { key: utf8('a'), rangeEnd: utf8('b') };
   const reasons = (['internal', 'anonymous', { username: 'gone', authRevision: 1 }] as const).map((holder) =>
     reasonAgainstWatch(auth as unknown as AuthStore, holder, range),

@@ -40,7 +40,7 @@ export function reasonAgainstWatch(
 ): string | undefined {
   if (!auth.enabled || holder === 'internal') return undefined;
   if (holder === 'anonymous') return NO_USER;
-  const permissions = isReplaced(auth, holder) ? undefined : auth.rightsOf(holder.username);
+  const permissions = isReplaced(auth, holder) ? undefined : auth.permissionsOf(holder.username);
   return permissions?.mayRead(range.key, range.rangeEnd) ? undefined : DENIED;
 }
 
