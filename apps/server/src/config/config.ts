@@ -91,13 +91,7 @@ export function configOf(line: CommandLine, warnings: string[] = []) {
     etcdJson: values['enable-grpc-gateway'],
     gateway: gatewayOf(line),
     dashboardDir: values['dashboard-dir'] === '' ? undefined : values['dashboard-dir'],
-    logLevel: values['log-level'] === 'panic' ? 'fatal' : values['log-level'],
-    logFormat: values['log-format'],
-    /** `stderr`, `stdout`, or paths of files. */
-    logOutputs: logOutputsOf(values['log-outputs']),
-    stallWarningMs: values['stall-warning'],
-    slowApplyMs: values['warning-apply-duration'],
-    slowRequestMs: values['warning-unary-request-duration'],
+    ...loggingOf(line),
     shutdownMs: values['shutdown-timeout'],
     shutdownDelayMs: values['shutdown-delay'],
   };
@@ -171,6 +165,18 @@ function checksOf({ values, given }: CommandLine, warnings: string[]) {
     /** Compare with the other members before serving. */
     initialCorruptCheck: initial ?? false,
   };
+}
+
+function loggingOf({ values }: CommandLine) {
+  return {
+    logLevel: values['log-level'] === 'panic' ? 'fatal' : values['log-level'],
+    logFormat: values['log-format'],
+    /** `stderr`, `stdout`, or paths of files. */
+    logOutputs: logOutputsOf(values['log-outputs']),
+    stallWarningMs: values['stall-warning'],
+    slowApplyMs: values['warning-apply-duration'],
+    slowRequestMs: values['warning-unary-request-duration'],
+  } as const;
 }
 
 function logOutputsOf(names: readonly string[]): readonly string[] {
