@@ -199,7 +199,7 @@ test('ids that a client chooses are keys of an IntegerMap, and not of a Map or S
 
 test('what a client sent or stored is read with parseUrl, and not checked with URL.canParse', () => {
   // These read only the settings of their own process.
-  const allowed = /\/(project|core\/endpoints)\.ts$/;
+  const allowed = /\/(project|transport\/endpoints)\.ts$/;
   const wrong = sources
     .filter(({ path }) => workspace(path) !== undefined && !isTest(path) && !allowed.test(path))
     .filter(({ text }) => withoutComments(text).includes('URL.canParse'));

@@ -20,7 +20,7 @@ function setup(
   const clock = new ManualClock();
   const transport = new FakeTransport();
   let ids = 0n;
-  const client = createClient(
+  const { client } = createClient(
     { endpoints: ENDPOINTS, ...options },
     {
       clock,

@@ -85,33 +85,29 @@ type Platform = {
   readonly keyMap?: KeyMapClass;
   /** Reorders the endpoints, so that clients spread over the members. Without it, the first endpoint is preferred. */
   readonly shuffle?: (urls: string[]) => string[];
-  /** Lets the platform pause and wake the connection, and make calls of its own. The returned function runs on close. */
-  readonly supervise?: (connection: Connection, restClient: RestClient) => Off;
+  /** Lets the platform pause and wake the connection. The returned function runs on close. */
+  readonly supervise?: (connection: Connection) => Off;
 };
 
-export function createClient(options: ConnectOptions, platform: Platform): InternalClient {
+/** Returns the client, with the parts that a platform builds on. `watchOnAnySocket` leaves room for the application's watches. */
+export function createClient(options: ConnectOptions, platform: Platform) {
   const { clock, prng, transport } = platform;
   const logger = options.logger ?? SILENT_LOGGER;
   const { namespace } = options;
-  const { restClient, loginClient, connection, pickConnection, route, slowCalls } = createChannels(
-    options,
-    platform,
-  );
+  const channels = createChannels(options, platform);
+  const { restClient, connection, slowCalls } = channels;
   warnOfDisconnects(connection, slowCalls);
-  const keepAlive = new KeepAliveManager({ restClient, route, clock, prng, logger });
+  const keepAlive = new KeepAliveManager({ ...channels, clock, prng, logger });
   const closers = new Set<() => Promise<void>>();
-  const unsupervise = platform.supervise?.(connection, restClient);
+  const unsupervise = platform.supervise?.(connection);
   const shared = {
     ...platform,
-    restClient,
-    connection,
-    pickConnection,
+    ...channels,
     keepAlive,
     logger,
     warnings: options.logger,
     namespace,
     closers,
-    slowCalls,
   };
   let closing: Promise<void> | undefined;
   const close = async () => {
@@ -119,25 +115,28 @@ export function createClient(options: ConnectOptions, platform: Platform): Inter
     await Promise.all([...closers].map((end) => end()));
     unsupervise?.();
     keepAlive.close();
-    connection.close();
-    restClient.close();
-    loginClient.close();
+    channels.close();
     await transport.close();
   };
   const open = () => {
     if (closing) throw closedError('the client');
   };
+  const watch = <T>(
+    selector: WatchSelector,
+    watchOptions: WatchOptions<T> = {},
+    over = connection,
+  ): Watch<T> => {
+    open();
+    checkWatchable(selector);
+    const begun = new KvWatch(selector, watchOptions, { ...shared, connection: over });
+    slowCalls.track(`watch(${JSON.stringify(selector)})`, begun.ready);
+    return begun;
+  };
   const client: InternalClient = {
     kv: createKv(restClient),
     leases: createLeases(shared),
     services: createServices(shared),
-    watch: (selector, watchOptions = {}) => {
-      open();
-      checkWatchable(selector);
-      const watch = new KvWatch(selector, watchOptions, shared);
-      slowCalls.track(`watch(${JSON.stringify(selector)})`, watch.ready);
-      return watch;
-    },
+    watch: (selector, watchOptions) => watch(selector, watchOptions),
     cluster: () => {
       open();
       const view = new LiveClusterView(connection);
@@ -152,7 +151,9 @@ export function createClient(options: ConnectOptions, platform: Platform): Inter
     close: () => (closing ??= close()),
     [Symbol.asyncDispose]: () => client.close(),
   };
-  return client;
+  const watchOnAnySocket: Client['watch'] = (selector, how) =>
+    watch(selector, how, channels.pickConnection());
+  return { client, restClient, watchOnAnySocket };
 }
 
 /** Creates the ways to reach the registry: HTTP calls, logins and the shared socket, with warnings if they stall. */
@@ -168,10 +169,10 @@ function createChannels(options: ConnectOptions, platform: Platform) {
   const urls = platform.shuffle?.([...found()]) ?? found();
   const endpoints =
     named === undefined ? new DynamicEndpoints(urls, clock, prng, found) : new Endpoints(urls, clock, prng);
-  const callerOptions = { endpoints, transport, clock, prng, headers };
-  const loginClient = new RestClient(callerOptions);
+  const restOptions = { endpoints, transport, clock, prng, headers };
+  const loginClient = new RestClient(restOptions);
   const login = options.auth && new Login(options.auth, loginClient);
-  const restClient = new RestClient({ ...callerOptions, login });
+  const restClient = new RestClient({ ...restOptions, login });
   const clientName = options.clientName ?? 'muster-sdk';
   const sockets = new SseFallback({
     transport,
@@ -182,23 +183,20 @@ function createChannels(options: ConnectOptions, platform: Platform) {
       warnings.warn(sentences.filter(Boolean).join(' '), { endpoint });
     },
   });
-  const open = () => new Connection({ ...callerOptions, transport: sockets, logger, clientName, login });
+  const open = () => new Connection({ ...restOptions, transport: sockets, logger, clientName, login });
   const connection = open();
-  // A connection has no socket without subscriptions, so the further ones need no closing.
-  const all = [connection];
+  const connections = [connection];
+  /** A member limits the subscriptions of a socket, so the SDK's own watches spread over further ones. */
   const pickConnection = (): Connection => {
-    if (all.every(({ size }) => size >= SOCKET_SHARE_MAX)) all.push(open());
-    return all.find(({ size }) => size < SOCKET_SHARE_MAX) as Connection;
+    if (connections.every(({ size }) => size >= SOCKET_SHARE_MAX)) connections.push(open());
+    return connections.find(({ size }) => size < SOCKET_SHARE_MAX) as Connection;
   };
   const slowCalls = createSlowCallWarnings(connection, endpoints, sockets, warnings, platform);
-  return {
-    restClient,
-    loginClient,
-    connection,
-    pickConnection,
-    route: renewOverSocket(connection, endpoints, clock),
-    slowCalls,
+  const route = renewOverSocket(connection, endpoints, clock);
+  const close = () => {
+    for (const channel of [...connections, restClient, loginClient]) channel.close();
   };
+  return { restClient, connection, pickConnection, route, slowCalls, close };
 }
 
 function createSlowCallWarnings(
@@ -221,15 +219,8 @@ function createSlowCallWarnings(
         return { endpoint, cause, remedy: 'Show the page to resume.' };
       }
       const streamLimit = sockets.refusing.has(endpoint) ? platform.streamLimit : undefined;
-      return {
-        endpoint,
-        ...(await diagnose(
-          { endpoint, lastFailure, error, streamLimit },
-          transport,
-          clock,
-          platform.explain,
-        )),
-      };
+      const symptoms = { endpoint, lastFailure, error, streamLimit };
+      return { endpoint, ...(await diagnose(symptoms, transport, clock, platform.explain)) };
     },
   });
 }

@@ -26,5 +26,5 @@ export function connect(options: ConnectOptions = {}): Client {
     explain: explainTo(location.origin),
     streamLimit: STREAM_LIMIT,
     supervise: (connection) => followVisibility(connection, browserClock),
-  });
+  }).client;
 }

@@ -135,9 +135,7 @@ export const LOCK_CALL_MS = 3_000;
 export const LOCK_RELEASE_MS = 3_000;
 /** The page size for reading a lock's queue. A page may include keys to skip, such as those of the lock `a/b` under `a`. */
 export const LOCK_PAGE_SIZE = 16;
-/** Locks use at most this many watches per socket. A member allows 256, and the application needs some too. */
-export const LOCK_WATCHES_MAX = 64;
-/** A registration watches its key on another socket if one has this many subscriptions already. */
+/** Locks and registrations watch on another socket if one has this many subscriptions. A member allows 256. */
 export const SOCKET_SHARE_MAX = 64;
 /** At most this many calls of one client can wait for locks. */
 export const LOCK_WAITERS_MAX = 10_000;

@@ -23,7 +23,7 @@ async function setup(limits: { leases?: number } = { leases: 64 }) {
     overHttp.push(new URL(url).hostname);
     return server.isHttpSilent ? new Promise(() => {}) : { status: 200, body: RENEWED };
   };
-  const client = createClient(
+  const { client } = createClient(
     { endpoints: 'a:1,b:1', logger: SILENT_LOGGER, auth: { name: 'n', password: 'p' } },
     {
       clock,

@@ -17,13 +17,13 @@ function setup() {
   const restClient = new RestClient({ endpoints, transport, clock, prng, headers: {} });
   const warnings: string[] = [];
   const manager = new LockManager({
-    client: {} as LockManagerOptions['client'],
-    open: () => assert.fail('no socket is needed'),
+    kv: {} as LockManagerOptions['kv'],
+    watch: () => assert.fail('no socket is needed'),
     restClient,
     clock,
     prng,
     randomId: () => 1n,
-    logger: { info() {}, warn: (queue) => warnings.push(queue) },
+    logger: { info() {}, warn: (line) => warnings.push(line) },
     self: 'test',
     whileBusy: () => () => {},
   });

@@ -20,12 +20,10 @@ import { LocalQueue } from './local-queue.ts';
 import { type Lock, LockAttempt, type LockAttemptOptions } from './lock-attempt.ts';
 import { LockStore, textOf } from './lock-store.ts';
 import { suspendAwareClock } from './suspend-aware-clock.ts';
-import { WatchPool } from './watch-pool.ts';
 
 export type LockManagerOptions = {
-  readonly client: Pick<Client, 'kv' | 'watch'>;
-  /** Opens another connection when one socket cannot carry all the watches. */
-  readonly open: () => Pick<Client, 'watch' | 'close'>;
+  readonly kv: Client['kv'];
+  readonly watch: Client['watch'];
   readonly restClient: RestClient;
   readonly clock: Clock;
   readonly prng: Chance;
@@ -55,7 +53,7 @@ type LockRequest = {
 export class LockManager {
   readonly options: LockManagerOptions;
   readonly #parts: LockAttemptOptions;
-  readonly #watchers: WatchPool;
+
   readonly #localQueue: LocalQueue;
   /** The waiting calls, oldest first. */
   readonly #waiting = new Map<AbortController, { readonly queue: string; readonly sinceMs: number }>();
@@ -71,12 +69,12 @@ export class LockManager {
   #closing: Promise<void> | undefined;
 
   constructor(options: LockManagerOptions) {
-    const { client, restClient, prng, open, logger } = options;
+    const { kv, watch, restClient, prng, logger } = options;
     const clock = suspendAwareClock(options.clock);
     const keepAlive = new KeepAliveManager({ restClient, clock, prng, logger: SILENT_LOGGER });
     this.options = options;
-    this.#watchers = new WatchPool(client, open);
-    const store = new LockStore(client.kv, restClient, this.#watchers);
+
+    const store = new LockStore(kv, restClient, watch);
     this.#parts = { store, restClient, keepAlive, clock, logger };
     this.#localQueue = new LocalQueue(clock);
   }
@@ -184,7 +182,7 @@ export class LockManager {
     // A function that has returned late still gets the whole time for its release.
     await Promise.all(releases);
     keepAlive.close();
-    await this.#watchers.close();
+
     if (this.#tick) clock.cancel(this.#tick);
   }
 

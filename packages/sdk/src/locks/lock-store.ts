@@ -1,5 +1,6 @@
 import { TextMap, utf8Text } from '@muster/base';
 import type { KeyPage } from '@muster/contract';
+import type { Client } from '../client.ts';
 import { LOCK_PAGE_SIZE } from '../core/limits.ts';
 import { type RawValue, rawCodec } from '../kv/codec.ts';
 import { type Entry, entryOf } from '../kv/entry.ts';
@@ -7,7 +8,6 @@ import type { Kv } from '../kv/kv.ts';
 import { type CallOptions, jsonOf, type RestClient } from '../transport/rest-client.ts';
 import type { WatchSelector } from '../watch/kv-watch.ts';
 import type { QueueEntry } from './lock-session.ts';
-import type { WatchPool } from './watch-pool.ts';
 
 /** A request for a lock, or for a place in a semaphore. */
 export type Contender = {
@@ -30,12 +30,12 @@ type Present = TextMap<Entry<RawValue>>;
 export class LockStore {
   readonly #kv: Kv;
   readonly #restClient: RestClient;
-  readonly #watchers: WatchPool;
+  readonly #watch: Client['watch'];
 
-  constructor(kv: Kv, restClient: RestClient, watchers: WatchPool) {
+  constructor(kv: Kv, restClient: RestClient, watch: Client['watch']) {
     this.#kv = kv;
     this.#restClient = restClient;
-    this.#watchers = watchers;
+    this.#watch = watch;
   }
 
   /**
@@ -155,16 +155,15 @@ export class LockStore {
   ): Promise<void> {
     const present = new TextMap<Entry<RawValue>>();
     let isWhole = false;
-    await this.#watchers.during(selector, { codec: rawCodec, ...(signal && { signal }) }, async (watch) => {
-      for await (const { changes } of watch.batches()) {
-        for (const change of changes) {
-          if (change.type === 'put') present.set(change.entry.key, change.entry);
-          else if (change.type === 'delete') present.delete(change.key);
-          else isWhole = true;
-        }
-        if (isWhole && isOver(present)) return;
+    const watch = this.#watch(selector, { codec: rawCodec, ...(signal && { signal }) });
+    for await (const { changes } of watch.batches()) {
+      for (const change of changes) {
+        if (change.type === 'put') present.set(change.entry.key, change.entry);
+        else if (change.type === 'delete') present.delete(change.key);
+        else isWhole = true;
       }
-    });
+      if (isWhole && isOver(present)) return;
+    }
   }
 
   /**

@@ -6,7 +6,6 @@ import { MusterError } from '../core/errors.ts';
 import { checkOptions } from '../core/options.ts';
 import { randomId } from '../core/random-id.ts';
 import type { Instance } from '../services/service-view.ts';
-import type { RestClient } from '../transport/rest-client.ts';
 import { CONSOLE } from '../transport/slow-call-warnings.ts';
 import { type InstanceTls, tlsOfInstances } from './calls/instance-tls.ts';
 import { CacheFile } from './discovery/cache-file.ts';
@@ -61,35 +60,27 @@ export function connect(options: ConnectOptions = {}): Client {
   const auth = options.auth ?? authOf(env);
   const tls = options.tls ?? tlsOf(env);
   const prng = new Prng(String(randomId()));
-  const open = (supervise: (restClient: RestClient) => void = () => {}) =>
-    createClient(
-      { clientName: programName(), ...common, ...(auth && { auth }) },
-      {
-        clock: nodeClock,
-        prng,
-        randomId,
-        transport: createUndiciTransport(tls, registry?.refusal),
-        shuffle: (urls) => prng.shuffle(urls),
-        explain: explainFailure,
-        keyMap: TextMap,
-        defaultEndpoints: registry?.members ?? (() => ''),
-        supervise: (_connection, restClient) => {
-          supervise(restClient);
-          return () => {};
-        },
-      },
-    );
-  let restClient: RestClient | undefined;
-  const client = open((made) => {
-    restClient = made;
-  });
+  const { client, restClient, watchOnAnySocket } = createClient(
+    { clientName: programName(), ...common, ...(auth && { auth }) },
+    {
+      clock: nodeClock,
+      prng,
+      randomId,
+      transport: createUndiciTransport(tls, registry?.refusal),
+      shuffle: (urls) => prng.shuffle(urls),
+      explain: explainFailure,
+      keyMap: TextMap,
+      defaultEndpoints: registry?.members ?? (() => ''),
+    },
+  );
+
   Object.assign(client, { kv: withListRetry(client.kv) });
-  const parts = { restClient: restClient as unknown as RestClient, prng, logger };
+  const parts = { restClient, prng, logger };
   return withLocks(withServiceCalls(client, { ...parts, ...calls }), {
     ...parts,
     randomId,
     self,
-    open: () => open(),
+    watch: watchOnAnySocket,
   });
 }
 

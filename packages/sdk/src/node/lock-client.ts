@@ -16,7 +16,7 @@ import type { Client as CallingClient } from './service-client.ts';
 /** A client of a Muster cluster. It connects on first use. */
 export interface Client extends CallingClient, Locks {}
 
-type Options = Omit<LockManagerOptions, 'client' | 'clock' | 'whileBusy'>;
+type Options = Omit<LockManagerOptions, 'kv' | 'clock' | 'whileBusy'>;
 
 /** Adds locks and leaders to a client. */
 export function withLocks(client: CallingClient, options: Options): Client {
@@ -25,11 +25,8 @@ export function withLocks(client: CallingClient, options: Options): Client {
     beforeEnd(SIGNALS, async (cut) => {
       await Promise.race([closeLocks(SHUTDOWN_REASON), cut.aborted || once(cut, 'abort')]);
     });
-  const {
-    close: closeLocks,
-    isRunning,
-    ...locks
-  } = createLocks({ ...options, client, clock: nodeClock, whileBusy });
+  const created = createLocks({ ...options, kv: client.kv, clock: nodeClock, whileBusy });
+  const { close: closeLocks, isRunning, ...locks } = created;
   const { close } = client;
   const closeAll = async () => {
     offDisconnect();

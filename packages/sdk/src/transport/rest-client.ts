@@ -164,10 +164,8 @@ export class RestClient {
     const { clock, endpoints } = this.#options;
     const { spec, repeat, timeoutMs, deadlineMs, callSignal } = state;
     const { length: members } = endpoints.urls;
-    const hedgeDelayMs =
-      repeat === 'once'
-        ? Number.POSITIVE_INFINITY
-        : Math.min(spec.hedgeDelayMs ?? HEDGE_DELAY_MS, timeoutMs / 3);
+    const inFlightMax = repeat === 'once' ? 1 : members > 1 ? members : SINGLE_ENDPOINT_ATTEMPTS_MAX;
+    const hedgeDelayMs = Math.min(spec.hedgeDelayMs ?? HEDGE_DELAY_MS, timeoutMs / 3);
     const inFlight = new Map<PendingAttempt, string>();
     const tried = new Set<string>();
     let failures = 0;
@@ -204,10 +202,7 @@ export class RestClient {
           pending,
         }));
         inFlight.set(pending, latest);
-        waitMs =
-          inFlight.size < (members > 1 ? members : SINGLE_ENDPOINT_ATTEMPTS_MAX)
-            ? hedgeDelayMs
-            : Number.POSITIVE_INFINITY;
+        waitMs = inFlight.size < inFlightMax ? hedgeDelayMs : Number.POSITIVE_INFINITY;
         continue;
       }
       inFlight.delete(attempt.pending);
