@@ -10,6 +10,7 @@ import {
   type Transport,
   TransportError,
 } from '../transport/transport.ts';
+import { adaptWebSocket } from '../transport/websocket.ts';
 
 /** Creates a transport over `fetch` and `WebSocket`. Browsers do not reveal why a connection failed. */
 export function createBrowserTransport(): Transport {
@@ -50,24 +51,5 @@ export function openSocket(
   _headers: Readonly<Record<string, string>>,
   handlers: SocketHandlers,
 ): Socket {
-  const socket = new WebSocket(url, [...protocols]);
-  let over = false;
-  socket.addEventListener('open', () => over || handlers.onOpen());
-  socket.addEventListener('message', ({ data }) => {
-    if (!over && typeof data === 'string') handlers.onMessage(data);
-  });
-  socket.addEventListener('close', ({ code, reason }) => {
-    if (over) return;
-    over = true;
-    handlers.onClose(code, reason);
-  });
-  return {
-    send(text) {
-      if (socket.readyState === WebSocket.OPEN) socket.send(text);
-    },
-    close(code, reason) {
-      over = true;
-      socket.close(code, reason);
-    },
-  };
+  return adaptWebSocket(new WebSocket(url, [...protocols]), handlers);
 }

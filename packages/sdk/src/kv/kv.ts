@@ -9,6 +9,7 @@ import { type Duration, durationMs } from '../core/duration.ts';
 import { errorOf, MusterError } from '../core/errors.ts';
 import { checkOptions, definedOf } from '../core/options.ts';
 import {
+  ACCEPT_JSON,
   CALL_OPTIONS,
   type CallOptions,
   type CallResult,
@@ -156,7 +157,6 @@ export interface Kv {
   txn(txn: Txn, options?: TxnOptions): Promise<TxnResult>;
 }
 
-const ACCEPT_JSON = { accept: 'application/json' } as const;
 const GET_OPTIONS = { ...CALL_OPTIONS, codec: 1, at: 1, consistency: 1 } as const;
 const DEFAULT_CODEC = textCodec as Codec<unknown>;
 

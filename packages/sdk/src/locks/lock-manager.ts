@@ -1,5 +1,6 @@
 import { backoffDelayMs, type Chance, type Clock, type Timer } from '@muster/base';
 import type { Client } from '../client.ts';
+import { onAbort } from '../core/abort.ts';
 import { type Duration, durationMs } from '../core/duration.ts';
 import { abortedError, closedError, MusterError } from '../core/errors.ts';
 import { type Logger, type Off, SILENT_LOGGER } from '../core/events.ts';
@@ -118,10 +119,9 @@ export class LockManager {
     const deadlineMs = sinceMs + waitMs;
     const queue = queueOf(request);
     const over = new AbortController();
-    const onAbort = () => over.abort(abortedError(signal as AbortSignal));
+
     this.#waiting.set(over, { queue, sinceMs });
-    signal?.addEventListener('abort', onAbort, { once: true });
-    if (signal?.aborted) onAbort();
+    const off = onAbort(signal, () => over.abort(abortedError(signal as AbortSignal)));
     if (this.#isClosed) over.abort(closedError('the client'));
     let leave: (() => void) | undefined;
     try {
@@ -137,7 +137,7 @@ export class LockManager {
     } finally {
       leave?.();
       this.#waiting.delete(over);
-      signal?.removeEventListener('abort', onAbort);
+      off();
     }
   }
 
@@ -197,11 +197,10 @@ export class LockManager {
         this.options.logger.warn(text);
       }
       const attempt = await this.#begin(request, deadlineMs, over);
-      const stop = () => attempt.stop();
-      over.addEventListener('abort', stop, { once: true });
+      const off = onAbort(over, () => attempt.stop());
       let isHeld = false;
       try {
-        // The listener misses an abort that came just after the lease was granted.
+        // The abort may have come just after the lease was granted.
         over.throwIfAborted();
         const outcome = await attempt.wait(request.onQueued);
         over.throwIfAborted();
@@ -210,7 +209,7 @@ export class LockManager {
         const isLate = clock.nowMs() >= deadlineMs;
         if (outcome === 'late' || isLate) throw await this.#lockedError(request);
       } finally {
-        over.removeEventListener('abort', stop);
+        off();
         if (!isHeld) void attempt.release();
       }
     }

@@ -5,7 +5,7 @@ import { LOCK_PAGE_SIZE } from '../core/limits.ts';
 import { type RawValue, rawCodec } from '../kv/codec.ts';
 import { type Entry, entryOf } from '../kv/entry.ts';
 import type { Kv } from '../kv/kv.ts';
-import { type CallOptions, jsonOf, type RestClient } from '../transport/rest-client.ts';
+import { type CallOptions, getJson, type RestClient } from '../transport/rest-client.ts';
 import type { WatchSelector } from '../watch/kv-watch.ts';
 import type { QueueEntry } from './lock-session.ts';
 
@@ -178,11 +178,7 @@ export class LockStore {
   ): AsyncGenerator<Entry<RawValue>> {
     const query = new URLSearchParams({ prefix, sort: 'create', order, limit: String(LOCK_PAGE_SIZE) });
     if (order === 'desc') query.set('maxCreateRevision', String(newest));
-    const response = await this.#restClient.call(
-      { method: 'GET', path: `/v1/kv?${query}`, headers: { accept: 'application/json' }, repeat: 'safe' },
-      options,
-    );
-    const { items, more } = jsonOf<KeyPage>(response);
+    const { items, more } = await getJson<KeyPage>(this.#restClient, `/v1/kv?${query}`, options);
     yield* items.map((item) => entryOf(item, rawCodec)).filter(isQueueEntry(prefix));
     if (!more) return;
     const all: Entry<RawValue>[] = [];

@@ -1,4 +1,5 @@
 import { backoffDelayMs } from '@muster/base';
+import { onAbort } from '../core/abort.ts';
 import type { Duration } from '../core/duration.ts';
 import { errorOf, MusterError } from '../core/errors.ts';
 import { QUEUE_BACKOFF } from '../core/limits.ts';
@@ -127,12 +128,9 @@ async function lead<T>(manager: LockManager, who: Candidate, run: Run<T>): Promi
   for (;;) {
     const lock = await campaign(manager, who, history);
     if (!lock) return undefined;
-    const stop = () => {
-      const reason: unknown = signal?.reason;
-      lock.stop(typeof reason === 'string' ? reason : 'its `signal` has fired');
-    };
-    signal?.addEventListener('abort', stop, { once: true });
-    if (signal?.aborted) stop();
+    const off = onAbort(signal, () =>
+      lock.stop(typeof signal?.reason === 'string' ? signal.reason : 'its `signal` has fired'),
+    );
     let isLost = false;
     const watched = async () => {
       try {
@@ -150,7 +148,7 @@ async function lead<T>(manager: LockManager, who: Candidate, run: Run<T>): Promi
       if (manager.isClosed || signal?.aborted) return undefined;
       manager.options.logger.warn(`Muster: leader ${name}: this process is a candidate again after ${error}`);
     } finally {
-      signal?.removeEventListener('abort', stop);
+      off();
     }
   }
 }

@@ -99,12 +99,9 @@ class FollowedConfig<T> implements LiveConfig<T> {
     return this.#invalid;
   }
 
-  on(
-    event: 'change' | 'invalid',
-    listener: ((change: ConfigChange<T>) => void) & ((invalid: InvalidConfig) => void),
-  ): Off {
+  on(event: 'change' | 'invalid', listener: (value: never) => void): Off {
     checkEvent('a config', event, 'change', 'invalid');
-    return event === 'change' ? this.#changes.add(listener) : this.#refusals.add(listener);
+    return (event === 'change' ? this.#changes : this.#refusals).add(listener as (value: unknown) => void);
   }
 
   async close(): Promise<void> {

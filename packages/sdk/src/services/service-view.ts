@@ -1,6 +1,7 @@
 import { type Clock, type Deferred, deferred, type Timer } from '@muster/base';
 import type { InstanceStatus, ServiceEvent, Instance as WireInstance } from '@muster/contract';
-import { abortedError, closedError, MusterError } from '../core/errors.ts';
+import { abortable } from '../core/abort.ts';
+import { closedError, MusterError } from '../core/errors.ts';
 import { Listeners, type Logger, type Off } from '../core/events.ts';
 import { MASS_LOSS_MIN, MASS_LOSS_RATIO, MASS_LOSS_WINDOW_MS, SUSPECT_MAX_MS } from '../core/limits.ts';
 import { checkEvent, checkOptions } from '../core/options.ts';
@@ -103,7 +104,7 @@ export async function discover(
   const { signal, ...filter } = wanted;
   const view = new LiveServiceView(name, filter, options);
   try {
-    await view.loaded(signal);
+    await abortable(view.loaded, signal);
   } catch (error) {
     await view.close();
     throw error;
@@ -186,21 +187,13 @@ export class LiveServiceView implements InternalView {
   }
 
   /** Resolves when the first snapshot is complete. */
-  async loaded(signal?: AbortSignal): Promise<void> {
-    const onAbort = () => this.#ready.reject(abortedError(signal as AbortSignal));
-    if (signal?.aborted) onAbort();
-    signal?.addEventListener('abort', onAbort);
-    await this.#ready.promise.finally(() => signal?.removeEventListener('abort', onAbort));
+  get loaded(): Promise<void> {
+    return this.#ready.promise;
   }
 
-  on(event: 'change' | 'stale', listener: ((diff: Diff) => void) & ((stale: Stale) => void)): Off;
-  on(event: 'change', listener: (diff: Diff) => void): Off;
-  on(event: 'stale', listener: (stale: Stale) => void): Off;
-  on(event: 'change' | 'stale', listener: ((diff: Diff) => void) | ((stale: Stale) => void)): Off {
+  on(event: 'change' | 'stale', listener: (value: never) => void): Off {
     checkEvent('a view', event, 'change', 'stale');
-    return event === 'change'
-      ? this.#changes.add(listener as (diff: Diff) => void)
-      : this.#staleness.add(listener as (stale: Stale) => void);
+    return (event === 'change' ? this.#changes : this.#staleness).add(listener as (value: unknown) => void);
   }
 
   async close(): Promise<void> {

@@ -1,7 +1,8 @@
-import { deferred, type Timer } from '@muster/base';
+import type { Timer } from '@muster/base';
 import { type InstancePut, idToHex } from '@muster/contract';
+import { abortable } from '../core/abort.ts';
 import { type Duration, durationMs } from '../core/duration.ts';
-import { abortedError, MusterError } from '../core/errors.ts';
+import { MusterError } from '../core/errors.ts';
 import type { Off } from '../core/events.ts';
 import { DEREGISTER_TIMEOUT_MS, LEAVE_WAIT_MS, REGISTRATION_TTL_MS, WAIT_WARN_MS } from '../core/limits.ts';
 import { checkEvent, checkOptions, checkWatchable, definedOf } from '../core/options.ts';
@@ -210,13 +211,9 @@ async function register(
   );
   const registration = new ReconciledRegistration(reconciler, options);
   begun?.(registration);
-  const givenUp = deferred<never>();
-  const onAbort = () => givenUp.reject(abortedError(signal as AbortSignal));
-  signal?.addEventListener('abort', onAbort, { once: true });
-  if (signal?.aborted) onAbort();
   try {
     const call = `register(${JSON.stringify(name)})`;
-    const confirmed = Promise.race([givenUp.promise, reconciler.nextConfirmation()]);
+    const confirmed = abortable(reconciler.nextConfirmation(), signal);
     await options.slowCalls.track(call, confirmed, () => reconciler.lastError);
     void options.slowCalls.track(`the watch of ${call}`, reconciler.watched.promise);
   } catch (error) {
@@ -224,8 +221,6 @@ async function register(
     // After an abort, the cleanup runs in the background, because the registry may be unreachable.
     if (!signal?.aborted) await closed;
     throw error;
-  } finally {
-    signal?.removeEventListener('abort', onAbort);
   }
   return registration;
 }

@@ -36,7 +36,8 @@ export type CallOptions = {
 /** The option names, for `checkOptions`. */
 export const CALL_OPTIONS = { timeout: 1, signal: 1, idempotent: 1 } as const;
 
-/** The headers of a call that sends and receives JSON. */
+/** The headers of a call that receives JSON, and of one that sends JSON too. */
+export const ACCEPT_JSON = { accept: 'application/json' } as const;
 export const JSON_HEADERS = { accept: 'application/json', 'content-type': 'application/json' } as const;
 
 /** Calls share this abort reason, because a stack trace is costly. With a falsy one, undici would still send the request. */
@@ -363,6 +364,11 @@ export function jsonOf<T>(response: HttpResponse): T {
   } catch (cause) {
     throw new MusterError('BAD_RESPONSE', 'expected a JSON body', { status: response.status, cause });
   }
+}
+
+/** Reads a JSON resource, with retries. */
+export async function getJson<T>(client: RestClient, path: string, options?: CallOptions): Promise<T> {
+  return jsonOf<T>(await client.call({ method: 'GET', path, headers: ACCEPT_JSON, repeat: 'safe' }, options));
 }
 
 /** Derives an error code for a response that has none, such as one from a proxy. */

@@ -2,7 +2,7 @@ import type { ServiceList } from '@muster/contract';
 import type { Explanation } from '../../balancer/balancer.ts';
 import { MusterError } from '../../core/errors.ts';
 import { NAMES_CACHE_MS } from '../../core/limits.ts';
-import { jsonOf, type RestClient } from '../../transport/rest-client.ts';
+import { getJson, type RestClient } from '../../transport/rest-client.ts';
 import { nodeClock } from '../process/node-clock.ts';
 
 /** An error message lists at most this many instances or names. */
@@ -55,8 +55,7 @@ export class ServiceNames {
 
   async ask(timeout?: number): Promise<readonly string[]> {
     const path = '/v1/services?consistency=serializable';
-    const request = { method: 'GET', path, repeat: 'safe' } as const;
-    const answer = await this.#restClient.call(request, timeout === undefined ? {} : { timeout });
-    return jsonOf<ServiceList>(answer).services.map(({ name }) => name);
+    const list = await getJson<ServiceList>(this.#restClient, path, timeout === undefined ? {} : { timeout });
+    return list.services.map(({ name }) => name);
   }
 }

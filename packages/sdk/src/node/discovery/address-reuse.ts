@@ -2,7 +2,7 @@ import type { Timer } from '@muster/base';
 import { type InstancesAtUrls, socketAddress } from '@muster/contract';
 import { ADDRESS_REUSE_CHECK, PROBE_INTERVAL_MS, RENEW_AFTER } from '../../core/limits.ts';
 import type { Instance } from '../../services/service-view.ts';
-import { jsonOf, type RestClient } from '../../transport/rest-client.ts';
+import { getJson, type RestClient } from '../../transport/rest-client.ts';
 import type { ServicePool } from '../calls/service-pool.ts';
 import { nodeClock } from '../process/node-clock.ts';
 
@@ -65,8 +65,7 @@ async function registeredAt(
 ): Promise<readonly Instance[]> {
   const query = suspects.map(({ url = '' }) => `url=${encodeURIComponent(`tcp://${socketAddress(url)}`)}`);
   try {
-    const path = `/v1/instances?${query.join('&')}`;
-    return jsonOf<InstancesAtUrls>(await restClient.call({ method: 'GET', path, repeat: 'safe' })).instances;
+    return (await getJson<InstancesAtUrls>(restClient, `/v1/instances?${query.join('&')}`)).instances;
   } catch {
     return [];
   }

@@ -1,3 +1,4 @@
+import { onAbort } from '../../core/abort.ts';
 import { errorOf } from '../../core/errors.ts';
 import { Listeners, type Logger, type Off } from '../../core/events.ts';
 import { CACHE_FALLBACK_MS, CONFIG_RETRY_MS } from '../../core/limits.ts';
@@ -22,9 +23,7 @@ export function withCache(
   let waiting = 0;
   return async (name, { signal, ...filter }) => {
     const closed = new AbortController();
-    const abort = () => closed.abort(signal?.reason);
-    if (signal?.aborted) abort();
-    signal?.addEventListener('abort', abort);
+    const off = onAbort(signal, () => closed.abort(signal?.reason));
     const open = () => discover(name, { ...filter, signal: closed.signal });
     const live = open();
     const settled = new AbortController();
@@ -36,7 +35,7 @@ export function withCache(
       cached.then<Saved | InternalView>((saved) => saved ?? live),
     ]).finally(() => {
       settled.abort(0);
-      signal?.removeEventListener('abort', abort);
+      off();
     });
     if (!('savedAt' in first)) return first;
     const view = new CachedView(
@@ -122,8 +121,6 @@ class CachedView implements InternalView {
     return this.#shown.epoch;
   }
 
-  on(event: 'change', listener: (diff: Diff) => void): Off;
-  on(event: 'stale', listener: (stale: Stale) => void): Off;
   on(event: 'change' | 'stale', listener: (value: never) => void): Off {
     checkEvent('a view', event, 'change', 'stale');
     return (event === 'change' ? this.#changes : this.#staleness).add(listener as (value: unknown) => void);

@@ -2,8 +2,8 @@ import type { InstanceList } from '@muster/contract';
 import type { Change, InstanceSource } from '../../balancer/retained-view.ts';
 import { NAME_CHECK_MS } from '../../core/limits.ts';
 import { sleep } from '../../core/sleep.ts';
-import type { Diff, Instance, ServiceView } from '../../services/service-view.ts';
-import { jsonOf, type RestClient } from '../../transport/rest-client.ts';
+import type { Instance, ServiceView } from '../../services/service-view.ts';
+import { getJson, type RestClient } from '../../transport/rest-client.ts';
 import { nodeClock } from '../process/node-clock.ts';
 
 /**
@@ -16,12 +16,12 @@ export class SharedView {
 
   constructor(view: Pick<ServiceView, 'all' | 'on'>) {
     this.#view = view;
-    for (const instance of view.all) this.#partOf(instance.service).add(instance);
+    for (const instance of view.all) this.#partOf(instance.service).apply({ added: [instance] });
     view.on('change', ({ added, changed, removed }) => {
-      for (const instance of added) this.#partOf(instance.service).add(instance);
-      for (const one of changed) this.#partOf(one.after.service).change(one);
+      for (const instance of added) this.#partOf(instance.service).apply({ added: [instance] });
+      for (const one of changed) this.#partOf(one.after.service).apply({ changed: [one] });
       for (const one of removed) {
-        this.#partOf(one.instance.service).remove(one);
+        this.#partOf(one.instance.service).apply({ removed: [one] });
         this.#forgetUnused(one.instance.service);
       }
     });
@@ -35,9 +35,8 @@ export class SharedView {
     const isShown = () => (this.#services.get(service)?.all.length ?? 0) > 0;
     if (isShown()) return;
     const path = `/v1/services/${encodeURIComponent(service)}/instances`;
-    const isRegistered = await restClient
-      .call({ method: 'GET', path, repeat: 'safe' }, { timeout: NAME_CHECK_MS })
-      .then((answer) => jsonOf<InstanceList>(answer).instances.length > 0)
+    const isRegistered = await getJson<InstanceList>(restClient, path, { timeout: NAME_CHECK_MS })
+      .then(({ instances }) => instances.length > 0)
       .catch(() => false);
     if (!isRegistered || isShown()) return;
     const shown = new AbortController();
@@ -84,23 +83,11 @@ class Part {
     return this.#all;
   }
 
-  add(instance: Instance): void {
-    this.#instances.set(instance.id, instance);
-    this.#changed({ added: [instance], changed: [], removed: [] });
-  }
-
-  change(one: Diff['changed'][number]): void {
-    this.#instances.set(one.after.id, one.after);
-    this.#changed({ added: [], changed: [one], removed: [] });
-  }
-
-  remove(one: Diff['removed'][number]): void {
-    this.#instances.delete(one.instance.id);
-    this.#changed({ added: [], changed: [], removed: [one] });
-  }
-
-  #changed(change: Change): void {
+  apply({ added = [], changed = [], removed = [] }: Partial<Change>): void {
+    for (const instance of added) this.#instances.set(instance.id, instance);
+    for (const { after } of changed) this.#instances.set(after.id, after);
+    for (const { instance } of removed) this.#instances.delete(instance.id);
     this.#all = undefined;
-    for (const listener of this.listeners) listener(change);
+    for (const listener of this.listeners) listener({ added, changed, removed });
   }
 }

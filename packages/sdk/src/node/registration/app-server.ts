@@ -1,11 +1,13 @@
 /** Derives an instance's URL, health check and shutdown from a server of this process. */
+
 import http, { type IncomingMessage, type ServerResponse } from 'node:http';
 import https from 'node:https';
 import type { Server } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
 import { deferred } from '@muster/base';
 import { isWildcard } from '@muster/contract';
-import { abortedError, MusterError } from '../../core/errors.ts';
+import { abortable } from '../../core/abort.ts';
+import { MusterError } from '../../core/errors.ts';
 import { CHECK_TIMEOUT_MS, IDLE_CHECK_MS } from '../../core/limits.ts';
 import type { Health } from '../../services/reconciler.ts';
 import { interfaceWith } from './local-address.ts';
@@ -147,14 +149,9 @@ function dropNeedless(server: Server): void {
 
 /** Unlike `events.once`, this leaves the server's `error` event to the application. */
 async function untilListening(server: Server, signal: AbortSignal | undefined): Promise<void> {
-  const woken = deferred<void>();
-  const wake = () => woken.resolve();
-  server.on('listening', wake);
-  signal?.addEventListener('abort', wake);
-  if (!signal?.aborted) await woken.promise;
-  server.off('listening', wake);
-  signal?.removeEventListener('abort', wake);
-  if (signal?.aborted) throw abortedError(signal);
+  const { promise, resolve } = deferred<void>();
+  server.on('listening', resolve);
+  await abortable(promise, signal).finally(() => server.off('listening', resolve));
 }
 
 /** Returns a health check that requests `path` from the instance. */

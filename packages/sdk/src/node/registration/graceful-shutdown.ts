@@ -1,5 +1,5 @@
-import { deferred } from '@muster/base';
 import type { ObserverList } from '@muster/contract';
+import { abortable } from '../../core/abort.ts';
 import { type Duration, durationMs } from '../../core/duration.ts';
 import { errorOf } from '../../core/errors.ts';
 import {
@@ -12,7 +12,7 @@ import {
 import { checkOptions } from '../../core/options.ts';
 import { sleep } from '../../core/sleep.ts';
 import type { InternalRegistration } from '../../services/services.ts';
-import { jsonOf, type RestClient } from '../../transport/rest-client.ts';
+import { getJson, type RestClient } from '../../transport/rest-client.ts';
 import { withAnySignal } from '../process/any-signal.ts';
 import { nodeClock } from '../process/node-clock.ts';
 import { settingMs } from './validation.ts';
@@ -126,11 +126,13 @@ export class GracefulShutdown {
     for (let leftMs = observersMs; leftMs > 0 && !cut.aborted; leftMs = endMs - nodeClock.nowMs()) {
       const heldMs = Math.ceil(Math.min(leftMs, OBSERVERS_POLL_MS));
       try {
-        const answer = await this.#restClient.call(
-          { method: 'GET', path: `${path}?wait=${heldMs}ms${revision}`, repeat: 'safe' },
-          { timeout: heldMs + OBSERVERS_GRACE_MS, signal: cut },
+        const options = { timeout: heldMs + OBSERVERS_GRACE_MS, signal: cut };
+        const list = await getJson<ObserverList>(
+          this.#restClient,
+          `${path}?wait=${heldMs}ms${revision}`,
+          options,
         );
-        const { service: _, revision: asked, ...found } = jsonOf<ObserverList>(answer);
+        const { service: _, revision: asked, ...found } = list;
         report = found;
         // Later polls keep this revision, so that changes to other instances do not extend the wait.
         revision = `&revision=${asked}`;
@@ -154,12 +156,7 @@ export class GracefulShutdown {
 
 /** Runs `stop`, and resolves when it settles or `cut` fires. */
 async function ended(stop: () => void | Promise<void>, cut?: AbortSignal): Promise<void> {
-  const over = deferred<void>();
-  cut?.addEventListener('abort', () => over.resolve(), { once: true });
-  const stopped = Promise.resolve()
-    .then(stop)
-    .catch(() => {});
-  await Promise.race([stopped, over.promise]);
+  await abortable(Promise.resolve().then(stop), cut).catch(() => {});
 }
 
 const UNCONFIRMED = 'the registry has not confirmed that this instance is draining';

@@ -13,6 +13,7 @@ import {
   type Transport,
   TransportError,
 } from '../../transport/transport.ts';
+import { adaptWebSocket } from '../../transport/websocket.ts';
 import type { Tls } from '../process/environment.ts';
 import { nodeClock } from '../process/node-clock.ts';
 import { sharedLookup } from './dns-lookup.ts';
@@ -158,29 +159,11 @@ function openSocket(
   handlers: SocketHandlers,
 ): Socket {
   const socket = new WebSocket(url, { protocols: [...protocols], dispatcher: agent, headers });
-  let over = false;
   let failure = '';
-  socket.addEventListener('open', () => over || handlers.onOpen());
-  socket.addEventListener('message', ({ data }) => {
-    if (!over && typeof data === 'string') handlers.onMessage(data);
-  });
   socket.addEventListener('error', (event) => {
     failure = describe(event.error ?? event.message);
   });
-  socket.addEventListener('close', ({ code, reason }) => {
-    if (over) return;
-    over = true;
-    handlers.onClose(code, reason || failure);
-  });
-  return {
-    send: (text) => {
-      if (socket.readyState === WebSocket.OPEN) socket.send(text);
-    },
-    close(code, reason) {
-      over = true;
-      socket.close(code, reason);
-    },
-  };
+  return adaptWebSocket(socket as unknown as globalThis.WebSocket, handlers, () => failure);
 }
 
 function notSent(error: unknown): boolean {
