@@ -158,7 +158,6 @@ export interface Kv {
 }
 
 const GET_OPTIONS = { ...CALL_OPTIONS, codec: 1, at: 1, consistency: 1 } as const;
-const DEFAULT_CODEC = textCodec as Codec<unknown>;
 
 export function createKv(restClient: RestClient): Kv {
   const kv: Kv = {
@@ -364,7 +363,7 @@ function undecoded<T>(): Codec<T> {
 }
 
 function codecOf<T>(codec: Codec<T> | undefined): Codec<T> {
-  return codec ?? (DEFAULT_CODEC as Codec<T>);
+  return codec ?? (textCodec as Codec<unknown> as Codec<T>);
 }
 
 function rawOf<T>(value: T, codec: Codec<T> | undefined): RawValue {

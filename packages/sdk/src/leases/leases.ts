@@ -101,6 +101,8 @@ class KeptAliveLease implements Lease {
   readonly #keepAlive: KeepAliveManager;
   readonly #lost: Deferred<LossReason> = deferred();
   readonly #abort = new AbortController();
+  readonly lost = this.#lost.promise;
+  readonly signal = this.#abort.signal;
 
   constructor(id: string, session: LeaseSession, restClient: RestClient, keepAlive: KeepAliveManager) {
     this.id = id;
@@ -111,14 +113,6 @@ class KeptAliveLease implements Lease {
 
   get ttlMs(): number {
     return this.session.ttlMs;
-  }
-
-  get lost(): Promise<LossReason> {
-    return this.#lost.promise;
-  }
-
-  get signal(): AbortSignal {
-    return this.#abort.signal;
   }
 
   onLost(reason: LossReason): void {

@@ -56,6 +56,8 @@ export class LockAttempt implements Lock {
   #isWatched = false;
   /** The reason that was passed to `stop`. */
   #why = '';
+  readonly name: string;
+  readonly places: number | undefined;
   fence = 0;
   place = 0;
 
@@ -68,6 +70,8 @@ export class LockAttempt implements Lock {
   ) {
     this.#parts = parts;
     this.#contender = contender;
+    this.name = contender.name;
+    this.places = contender.places;
     this.#deadlineMs = deadlineMs;
     this.#session = new LockSession({ ...lease, hasPlaces: contender.places !== undefined });
     checkOnRead(this.#held.signal, () => this.check());
@@ -76,14 +80,6 @@ export class LockAttempt implements Lock {
       session: this.#session.lease,
       onLost: () => this.check(),
     });
-  }
-
-  get name(): string {
-    return this.#contender.name;
-  }
-
-  get places(): number | undefined {
-    return this.#contender.places;
   }
 
   get signal(): AbortSignal {

@@ -55,7 +55,7 @@ export type RegistrarOptions = {
   readonly randomId: () => bigint;
 };
 
-type Desired = {
+export type Desired = {
   readonly name: string;
   readonly id: string;
   readonly ttlSeconds: number;

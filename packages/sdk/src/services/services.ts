@@ -10,7 +10,13 @@ import { sleep } from '../core/sleep.ts';
 import { ttlSeconds } from '../leases/leases.ts';
 import type { Connection } from '../transport/connection.ts';
 import { CONSOLE, type SlowCallWarnings } from '../transport/slow-call-warnings.ts';
-import { type Health, Reconciler, type RegistrarOptions, type RegistrationEvent } from './reconciler.ts';
+import {
+  type Desired,
+  type Health,
+  Reconciler,
+  type RegistrarOptions,
+  type RegistrationEvent,
+} from './reconciler.ts';
 import type { RegistrationState } from './registration-session.ts';
 import {
   checkName,
@@ -197,7 +203,7 @@ async function register(
     const expected = 'expected url, or address and port, so that the instance can be called';
     throw new MusterError('BAD_REQUEST', `register ${name}: ${expected}`);
   }
-  const reconciler = new Reconciler(
+  const registration = new ReconciledRegistration(
     {
       name,
       // An id, like a name, has at most 128 characters.
@@ -209,13 +215,13 @@ async function register(
     },
     options,
   );
-  const registration = new ReconciledRegistration(reconciler, options);
+
   begun?.(registration);
   try {
     const call = `register(${JSON.stringify(name)})`;
-    const confirmed = abortable(reconciler.nextConfirmation(), signal);
-    await options.slowCalls.track(call, confirmed, () => reconciler.lastError);
-    void options.slowCalls.track(`the watch of ${call}`, reconciler.watched.promise);
+    const confirmed = abortable(registration.nextConfirmation(), signal);
+    await options.slowCalls.track(call, confirmed, () => registration.lastError);
+    void options.slowCalls.track(`the watch of ${call}`, registration.watched.promise);
   } catch (error) {
     const closed = registration.close();
     // After an abort, the cleanup runs in the background, because the registry may be unreachable.
@@ -234,49 +240,29 @@ function documentOf(what: InstanceDescription): Omit<InstancePut, 'ttl' | 'lease
   };
 }
 
-class ReconciledRegistration implements InternalRegistration {
-  readonly #reconciler: Reconciler;
+/** Adds the public methods of a registration to its reconciler. */
+class ReconciledRegistration extends Reconciler implements InternalRegistration {
   readonly #options: ServicesOptions;
   readonly #close = () => this.close();
   #leaving: Promise<void> | undefined;
   readonly #cut = new AbortController();
 
-  constructor(reconciler: Reconciler, options: ServicesOptions) {
-    this.#reconciler = reconciler;
+  constructor(desired: Desired, options: ServicesOptions) {
+    super(desired, options);
     this.#options = options;
     options.closers.add(this.#close);
   }
 
-  get name(): string {
-    return this.#reconciler.name;
-  }
-
-  get id(): string {
-    return this.#reconciler.id;
-  }
-
-  get state(): RegistrationState {
-    return this.#reconciler.state;
-  }
-
-  get leaseId(): string {
-    return this.#reconciler.leaseId;
-  }
-
-  get lastError(): MusterError | undefined {
-    return this.#reconciler.lastError;
-  }
-
   on(event: 'state', listener: (event: RegistrationEvent) => void): Off {
     checkEvent('a registration', event, 'state');
-    return this.#reconciler.onState(listener);
+    return this.onState(listener);
   }
 
   async update(part: InstanceDescription): Promise<void> {
     checkOptions('update', part, DESCRIPTION);
-    const changed = this.#reconciler.change(documentOf(part));
+    const changed = this.change(documentOf(part));
     const call = `update of ${this.name}/${this.id}`;
-    return this.#options.slowCalls.track(call, changed, () => this.#reconciler.lastError);
+    return this.#options.slowCalls.track(call, changed, () => this.lastError);
   }
 
   drain(meanwhile?: (cut: AbortSignal) => Promise<void>): Promise<void> {
@@ -301,17 +287,16 @@ class ReconciledRegistration implements InternalRegistration {
     await this.#mark();
     const leftMs = DEREGISTER_TIMEOUT_MS - (clock.nowMs() - sinceMs);
     await meanwhile?.(this.#cut.signal);
-    await this.#reconciler.leave(leftMs);
+    await this.leave(leftMs);
     closers.delete(this.#close);
   }
 
   /** Sets the status to `draining`, which tells watchers that the coming deletion is deliberate. */
   async #mark(): Promise<void> {
-    const { state } = this.#reconciler;
+    const { state } = this;
     if (state !== 'registered' && state !== 'lost') return;
     const marked = new AbortController();
-    this.#reconciler
-      .change({ status: 'draining' })
+    this.change({ status: 'draining' })
       .catch(() => {})
       .finally(() => marked.abort());
     // A lost registration must not come back as `up`, but its confirmation is not worth waiting for.
