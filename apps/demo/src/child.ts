@@ -63,10 +63,6 @@ export class Child {
     this.ready = this.#whenReady();
   }
 
-  get pid(): number | undefined {
-    return this.#process.pid;
-  }
-
   get alive(): boolean {
     return !this.#over;
   }

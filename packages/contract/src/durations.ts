@@ -1,9 +1,6 @@
 const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
 const PATTERN = /^([0-9]{1,12}(?:\.[0-9]{1,3})?)(ms|s|m|h)$/;
 
-/** Describes the input of `parseDurationMs` in error messages. */
-export const DURATION_EXPECTED = "a duration like '500ms', '30s', '10m' or '1h'";
-
 /** Milliseconds of `500ms`, `30s`, `1.5m`, `1h`; `undefined` for anything else. Rounded up to a whole number. */
 export function parseDurationMs(text: string): number | undefined {
   const match = PATTERN.exec(text);

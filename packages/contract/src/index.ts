@@ -10,7 +10,7 @@ export {
   encodeConfigVersion,
   isConfigName,
 } from './config-keys.ts';
-export { DURATION_EXPECTED, parseDurationMs, parseSeconds } from './durations.ts';
+export { parseDurationMs, parseSeconds } from './durations.ts';
 export { ANY_EPOCH, EPOCH_METADATA, epochOf } from './epoch.ts';
 export {
   DISK_FULL_PREFIX,
@@ -48,56 +48,13 @@ export {
   fromBase64,
   idFromHex,
   idToHex,
-  int64FromJson,
-  int64ToJson,
   leaseIdFromHex,
   toBase64,
   toBase64Url,
 } from './json-codec.ts';
 export { parseServerFrame } from './parse-server-frame.ts';
 export { parseUrl } from './parse-url.ts';
-export type {
-  BatchRequestResource,
-  BatchResultResource,
-  ClusterState,
-  DeleteResource,
-  EntryResource,
-  Heartbeat,
-  Instance,
-  InstanceHealth,
-  InstanceList,
-  InstanceOverride,
-  InstancePatch,
-  InstancePut,
-  InstanceStatus,
-  InstancesAtUrls,
-  KeepAliveRequest,
-  KeepAliveResult,
-  KeptAlive,
-  KeyPage,
-  LeaseGrantResource,
-  LeaseList,
-  LeaseResource,
-  LoginRequest,
-  LoginResult,
-  MemberResource,
-  Observer,
-  ObserverList,
-  OpenApiOperations,
-  OpenApiPaths,
-  OverrideList,
-  Problem,
-  PutResource,
-  RegistrationResult,
-  ServiceList,
-  ServiceSummary,
-  StatusResource,
-  TxnCompareResource,
-  TxnOpResource,
-  TxnOpResultResource,
-  TxnRequestResource,
-  TxnResultResource,
-} from './resources.ts';
+export type * from './resources.ts';
 export { INSTANCE_HEALTHS, INSTANCE_STATUSES } from './resources.ts';
 export {
   DEFAULT_NAMESPACE,

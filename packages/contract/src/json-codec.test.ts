@@ -5,8 +5,6 @@ import {
   fromBase64,
   idFromHex,
   idToHex,
-  int64FromJson,
-  int64ToJson,
   leaseIdFromHex,
   parseDurationMs,
   parseSeconds,
@@ -45,15 +43,6 @@ test('ids are 16 hex digits, negative ones as two’s complement', () => {
   fc.assert(
     fc.property(fc.bigInt(-(1n << 63n), (1n << 63n) - 1n), (id) => leaseIdFromHex(idToHex(id)) === id),
   );
-});
-
-test('int64 takes decimal text and safe numbers, and nothing else', () => {
-  assert.equal(int64FromJson('-9223372036854775808'), -(1n << 63n));
-  assert.equal(int64FromJson(42), 42n);
-  assert.equal(int64ToJson(1n << 62n), '4611686018427387904');
-  for (const bad of ['9223372036854775808', '1.5', '', '1e3', ' 1', 1.5, 2 ** 53, null, true, {}]) {
-    assert.equal(int64FromJson(bad), undefined, String(bad));
-  }
 });
 
 test('durations', () => {

@@ -1,4 +1,4 @@
-/** Bytes, 64-bit integers and ids as JSON carries them. */
+/** Bytes and ids as JSON carries them. */
 import { binaryString, fromBinaryString } from '@muster/base';
 
 type NodeBuffer = {
@@ -50,20 +50,4 @@ export function idFromHex(text: string): bigint | undefined {
 export function leaseIdFromHex(text: string): bigint | undefined {
   const id = idFromHex(text);
   return id === undefined ? undefined : BigInt.asIntN(64, id);
-}
-
-const INT64_MIN = -(1n << 63n);
-const INT64_MAX = (1n << 63n) - 1n;
-
-/** Parses a signed 64-bit integer from decimal digits or a safe JSON number; `undefined` for anything else. */
-export function int64FromJson(value: unknown): bigint | undefined {
-  if (typeof value === 'number') return Number.isSafeInteger(value) ? BigInt(value) : undefined;
-  if (typeof value !== 'string' || !/^-?[0-9]{1,20}$/.test(value)) return undefined;
-  const number = BigInt(value);
-  return number >= INT64_MIN && number <= INT64_MAX ? number : undefined;
-}
-
-/** A 64-bit integer as proto3 JSON carries it. */
-export function int64ToJson(value: bigint | number): string {
-  return value.toString();
 }

@@ -1,26 +1,20 @@
 /** Short names for the REST resources. Their shapes are defined in `openapi/gateway.v1.yaml`. */
-import type { components, operations, paths } from './gen/openapi.ts';
+import type { components, operations } from './gen/openapi.ts';
 
 type Schemas = components['schemas'];
 
-export type OpenApiPaths = paths;
 export type OpenApiOperations = operations;
 
 export type EntryResource = Schemas['Entry'];
 export type KeyPage = Schemas['KeyPage'];
 export type PutResource = Schemas['PutResult'];
-export type DeleteResource = Schemas['DeleteResult'];
 export type TxnRequestResource = Schemas['TxnRequest'];
 export type TxnCompareResource = Schemas['TxnCompare'];
 export type TxnOpResource = Schemas['TxnOp'];
 export type TxnOpResultResource = Schemas['TxnOpResult'];
 export type TxnResultResource = Schemas['TxnResult'];
-export type BatchRequestResource = Schemas['BatchRequest'];
 export type BatchResultResource = Schemas['BatchResult'];
-export type LeaseGrantResource = Schemas['LeaseGrant'];
 export type LeaseResource = Schemas['Lease'];
-export type LeaseList = Schemas['LeaseList'];
-export type KeepAliveRequest = Schemas['KeepAliveRequest'];
 export type KeptAlive = Schemas['KeptAlive'];
 export type KeepAliveResult = Schemas['KeepAliveResult'];
 export type InstanceStatus = Schemas['InstanceStatus'];

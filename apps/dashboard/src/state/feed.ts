@@ -26,7 +26,7 @@ export function linesOfDiff(diff: Diff): FeedDraft[] {
   for (const instance of diff.added) {
     lines.push({
       kind: 'arrived',
-      subject: subjectOf(instance),
+      subject: identityOf(instance),
       text: instance.malformed ? MALFORMED : `registered${locationOf(instance)}`,
       revision,
     });
@@ -34,7 +34,7 @@ export function linesOfDiff(diff: Diff): FeedDraft[] {
   for (const { before, after } of diff.changed) {
     const draining = after.status === 'draining' && before.status !== 'draining';
     const kind: FeedKind = draining || after.suspect ? 'draining' : 'changed';
-    lines.push({ kind, subject: subjectOf(after), text: differenceOf(before, after), revision });
+    lines.push({ kind, subject: identityOf(after), text: differenceOf(before, after), revision });
   }
   for (const { instance, reason } of diff.removed) {
     const text =
@@ -43,7 +43,7 @@ export function linesOfDiff(diff: Diff): FeedDraft[] {
         : reason === 'filtered'
           ? 'left the view'
           : 'deregistered';
-    lines.push({ kind: 'gone', subject: subjectOf(instance), text, revision });
+    lines.push({ kind: 'gone', subject: identityOf(instance), text, revision });
   }
   return lines;
 }
@@ -64,7 +64,7 @@ function previewOf(value: RawValue): string {
   return line.length > PREVIEW_MAX ? `= ${line.slice(0, PREVIEW_MAX)}…` : `= ${line}`;
 }
 
-function subjectOf(instance: Instance): string {
+export function identityOf(instance: Instance): string {
   return `${instance.service}/${instance.id}`;
 }
 

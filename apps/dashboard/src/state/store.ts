@@ -10,7 +10,7 @@ import {
 } from '@muster/sdk/browser';
 import { computed, signal } from '@preact/signals';
 import { failOver } from './failover.ts';
-import { type FeedDraft, type FeedLine, lineOfChange, linesOfDiff } from './feed.ts';
+import { type FeedDraft, type FeedLine, identityOf, lineOfChange, linesOfDiff } from './feed.ts';
 import { type Group, groupsOf, type Row } from './groups.ts';
 import { logIn } from './login.ts';
 import { readableServices } from './permissions.ts';
@@ -76,10 +76,6 @@ function seeStore(next: ConnectionStatus): void {
 
 function seeRevision(seen: number): void {
   if (seen > revision.value) revision.value = seen;
-}
-
-function identityOf(instance: Instance): string {
-  return `${instance.service}/${instance.id}`;
 }
 
 /** Returns the start time, which a document written by another program may lack. */
