@@ -30,7 +30,6 @@ export const CLOSE_SILENT = 4408;
 /** WebSocket close codes. Those from 4000 up are specific to this protocol. */
 export const CloseCode = {
   GOING_AWAY: 1001,
-
   LATER: 1013,
   BAD_FRAME: CLOSE_BAD_FRAME,
   UNAUTHENTICATED: 4401,

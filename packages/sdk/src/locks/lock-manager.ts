@@ -54,7 +54,6 @@ type LockRequest = {
 export class LockManager {
   readonly options: LockManagerOptions;
   readonly #parts: LockAttemptOptions;
-
   readonly #localQueue: LocalQueue;
   /** The waiting calls, oldest first. */
   readonly #waiting = new Map<AbortController, { readonly queue: string; readonly sinceMs: number }>();
@@ -74,7 +73,6 @@ export class LockManager {
     const clock = suspendAwareClock(options.clock);
     const keepAlive = new KeepAliveManager({ restClient, clock, prng, logger: SILENT_LOGGER });
     this.options = options;
-
     const store = new LockStore(kv, restClient, watch);
     this.#parts = { store, restClient, keepAlive, clock, logger };
     this.#localQueue = new LocalQueue(clock);
@@ -119,7 +117,6 @@ export class LockManager {
     const deadlineMs = sinceMs + waitMs;
     const queue = queueOf(request);
     const over = new AbortController();
-
     this.#waiting.set(over, { queue, sinceMs });
     const off = onAbort(signal, () => over.abort(abortedError(signal as AbortSignal)));
     if (this.#isClosed) over.abort(closedError('the client'));
@@ -182,7 +179,6 @@ export class LockManager {
     // A function that has returned late still gets the whole time for its release.
     await Promise.all(releases);
     keepAlive.close();
-
     if (this.#tick) clock.cancel(this.#tick);
   }
 

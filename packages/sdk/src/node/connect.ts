@@ -73,7 +73,6 @@ export function connect(options: ConnectOptions = {}): Client {
       defaultEndpoints: registry?.members ?? (() => ''),
     },
   );
-
   Object.assign(client, { kv: withListRetry(client.kv) });
   const parts = { restClient, prng, logger };
   return withLocks(withServiceCalls(client, { ...parts, ...calls }), {

@@ -104,7 +104,7 @@ export async function discover(
   const { signal, ...filter } = wanted;
   const view = new LiveServiceView(name, filter, options);
   try {
-    await abortable(view.loaded, signal);
+    await view.loaded(signal);
   } catch (error) {
     await view.close();
     throw error;
@@ -187,8 +187,8 @@ export class LiveServiceView implements InternalView {
   }
 
   /** Resolves when the first snapshot is complete. */
-  get loaded(): Promise<void> {
-    return this.#ready.promise;
+  loaded(signal?: AbortSignal): Promise<void> {
+    return abortable(this.#ready.promise, signal);
   }
 
   on(event: 'change' | 'stale', listener: (value: never) => void): Off {

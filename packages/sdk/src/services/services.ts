@@ -215,7 +215,6 @@ async function register(
     },
     options,
   );
-
   begun?.(registration);
   try {
     const call = `register(${JSON.stringify(name)})`;

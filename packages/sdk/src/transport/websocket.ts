@@ -1,7 +1,7 @@
 import type { Socket, SocketHandlers } from './transport.ts';
 
-/** Adapts a standard `WebSocket`. `failure` supplies the reason of a closure that has none. */
-export function adaptWebSocket(socket: WebSocket, handlers: SocketHandlers, failure?: () => string): Socket {
+/** Adapts a standard `WebSocket`, which browsers and undici both have. */
+export function adaptWebSocket(socket: WebSocket, handlers: SocketHandlers): Socket {
   let over = false;
   socket.addEventListener('open', () => over || handlers.onOpen());
   socket.addEventListener('message', ({ data }) => {
@@ -10,7 +10,7 @@ export function adaptWebSocket(socket: WebSocket, handlers: SocketHandlers, fail
   socket.addEventListener('close', ({ code, reason }) => {
     if (over) return;
     over = true;
-    handlers.onClose(code, reason || (failure?.() ?? ''));
+    handlers.onClose(code, reason);
   });
   return {
     send(text) {

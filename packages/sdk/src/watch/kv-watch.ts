@@ -1,6 +1,8 @@
 import { type Clock, type Deferred, deferred } from '@muster/base';
 import type { KvEvent, KvItem, KvSelection } from '@muster/contract';
+import { onAbort } from '../core/abort.ts';
 import { abortedError, closedError, MusterError } from '../core/errors.ts';
+import type { Off } from '../core/events.ts';
 import { checkOptions } from '../core/options.ts';
 import { type Codec, textCodec } from '../kv/codec.ts';
 import { type Entry, entryOf, keyOfIdentity } from '../kv/entry.ts';
@@ -107,8 +109,7 @@ export class KvWatch<T> implements Watch<T> {
   readonly #codec: Codec<T>;
   readonly #queue: WaitingBatch[] = [];
   readonly #ready: Deferred<Cursor> = deferred();
-  readonly #signal: AbortSignal | undefined;
-  readonly #onAbort = () => this.#finish(abortedError(this.#signal as AbortSignal));
+  readonly #offAbort: Off;
   #taken: WaitingBatch | undefined;
   #cursor: Position | undefined;
   #wake: Deferred<void> | undefined;
@@ -129,10 +130,10 @@ export class KvWatch<T> implements Watch<T> {
     const from = options.from === undefined ? undefined : positionOf(options.from);
     this.#codec = options.codec ?? (textCodec as Codec<unknown> as Codec<T>);
     this.#cursor = from;
-    this.#signal = options.signal;
     this.#ready.promise.catch(() => {});
-    if (options.signal?.aborted) throw abortedError(options.signal);
-    options.signal?.addEventListener('abort', this.#onAbort, { once: true });
+    const { signal } = options;
+    if (signal?.aborted) throw abortedError(signal);
+    this.#offAbort = onAbort(signal, () => this.#finish(abortedError(signal as AbortSignal)));
     const { repair = true, previous = false, snapshot = !from && repair } = options;
     if (snapshot && !repair) {
       throw new MusterError('BAD_REQUEST', 'watch: snapshot requires repair');
@@ -230,7 +231,7 @@ export class KvWatch<T> implements Watch<T> {
   #finish(error: MusterError | undefined): void {
     if (this.#ended) return;
     this.#ended = { error };
-    this.#signal?.removeEventListener('abort', this.#onAbort);
+    this.#offAbort();
     this.#subscription?.close();
     this.#ready.reject(error ?? closedError('the watch'));
     this.#wake?.resolve();

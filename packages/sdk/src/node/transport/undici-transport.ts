@@ -163,7 +163,10 @@ function openSocket(
   socket.addEventListener('error', (event) => {
     failure = describe(event.error ?? event.message);
   });
-  return adaptWebSocket(socket as unknown as globalThis.WebSocket, handlers, () => failure);
+  return adaptWebSocket(socket as unknown as globalThis.WebSocket, {
+    ...handlers,
+    onClose: (code, reason) => handlers.onClose(code, reason || failure),
+  });
 }
 
 function notSent(error: unknown): boolean {
