@@ -23,7 +23,7 @@ export function setup(login?: Tokens) {
     clientName: 't',
     login,
   });
-  const view = new LiveServiceView('orders', {}, { connection, clock, logger, namespace: undefined });
+  const view = new LiveServiceView('orders', {}, { connection, clock, namespace: undefined });
   const diffs: Diff[] = [];
   view.on('change', (diff) => diffs.push(diff));
   let rev = 10;

@@ -119,7 +119,7 @@ test('a candidate for leader outlasts a full store', async (t) => {
   const { clock, transport, manager, warnings } = setup();
   const withRoom = transport.respond;
   transport.respond = () => ({ status: 507, body: { code: 'NO_SPACE', detail: 'full', retryable: false } });
-  const led = createLocks(manager.options)
+  const led = createLocks(manager)
     .leader('job', () => 'led')
     .catch((error) => error.code);
   await settle();

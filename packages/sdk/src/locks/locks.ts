@@ -8,7 +8,7 @@ import { sleep } from '../core/sleep.ts';
 import type { RawValue } from '../kv/codec.ts';
 import type { Entry } from '../kv/entry.ts';
 import type { Lock, LockAttempt } from './lock-attempt.ts';
-import { LockManager, type LockManagerOptions } from './lock-manager.ts';
+import type { LockManager } from './lock-manager.ts';
 import { textOf } from './lock-store.ts';
 
 type CommonOptions = {
@@ -87,11 +87,8 @@ export function optionsAndRun<O extends object, T>(
   throw new MusterError('BAD_REQUEST', expected);
 }
 
-export function createLocks(
-  options: LockManagerOptions,
-): Locks & { close(why?: string): Promise<void>; isRunning(): boolean } {
-  const manager = new LockManager(options);
-  const locks: Locks = {
+export function createLocks(manager: LockManager): Locks {
+  return {
     lock: async <T>(name: string, given?: LockOptions | Run<T>, last?: Run<T>) => {
       const [what, run] = optionsAndRun('lock', given, last);
       checkOptions('lock', what, LOCK_OPTIONS);
@@ -117,7 +114,6 @@ export function createLocks(
       };
     },
   } as Locks;
-  return { ...locks, close: (why) => manager.close(why), isRunning: () => manager.isRunning };
 }
 
 type Candidate = LeaderOptions & { readonly name: string };

@@ -1,8 +1,3 @@
-/**
- * The read-only part of the client as separate functions, so that a bundler can drop the unused ones. They need only a
- * `WebSocket`.
- */
-import type { Clock } from '@muster/base';
 import { browserClock } from '../browser/browser-clock.ts';
 import { createBrowserTransport, openSocket } from '../browser/browser-transport.ts';
 import { STREAM_LIMIT } from '../browser/network-errors.ts';
@@ -15,6 +10,7 @@ import {
   type DiscoverOptions,
   discover as discoverOver,
   type ServiceView,
+  type ServiceViewOptions,
 } from '../services/service-view.ts';
 import { Connection } from '../transport/connection.ts';
 import { Endpoints, listOf } from '../transport/endpoints.ts';
@@ -45,16 +41,9 @@ export interface WatchClient extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-type Parts = {
-  readonly connection: Connection;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly namespace: string | undefined;
-};
+const parts = new WeakMap<WatchClient, ServiceViewOptions>();
 
-const parts = new WeakMap<WatchClient, Parts>();
-
-function partsOf(client: WatchClient): Parts {
+function partsOf(client: WatchClient): ServiceViewOptions {
   const found = parts.get(client);
   if (found) return found;
   throw new MusterError('BAD_REQUEST', 'expected a client from createWatchClient()');
@@ -95,7 +84,7 @@ export function createWatchClient(options: WatchClientOptions = {}): WatchClient
     },
     [Symbol.asyncDispose]: () => client.close(),
   };
-  parts.set(client, { connection, clock, logger, namespace });
+  parts.set(client, { connection, clock, namespace });
   return client;
 }
 

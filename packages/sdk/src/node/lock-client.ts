@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import type { LockManagerOptions } from '../locks/lock-manager.ts';
+import { LockManager, type LockManagerOptions } from '../locks/lock-manager.ts';
 import { createLocks, type LeaderOptions, type Locks, optionsAndRun, type Run } from '../locks/locks.ts';
 import { withAnySignal } from './process/any-signal.ts';
 import { nodeClock } from './process/node-clock.ts';
@@ -23,14 +23,14 @@ export function withLocks(client: CallingClient, options: Options): Client {
   // Locks are released before the process exits, so that others need not wait for the ttl.
   const whileBusy = () =>
     beforeEnd(SIGNALS, async (cut) => {
-      await Promise.race([closeLocks(SHUTDOWN_REASON), cut.aborted || once(cut, 'abort')]);
+      await Promise.race([manager.close(SHUTDOWN_REASON), cut.aborted || once(cut, 'abort')]);
     });
-  const created = createLocks({ ...options, kv: client.kv, clock: nodeClock, whileBusy });
-  const { close: closeLocks, isRunning, ...locks } = created;
+  const manager = new LockManager({ ...options, kv: client.kv, clock: nodeClock, whileBusy });
+  const locks = createLocks(manager);
   const { close } = client;
   const closeAll = async () => {
     offDisconnect();
-    await closeLocks();
+    await manager.close();
     await close();
   };
   let closing: Promise<void> | undefined;
@@ -41,7 +41,7 @@ export function withLocks(client: CallingClient, options: Options): Client {
   // A call may be nested in the function of another lock, which is released only when that function returns.
   const holding = <K extends 'lock' | 'semaphore'>(kind: K) =>
     ((...given: unknown[]) =>
-      interruptible(kind, Reflect.apply(locks[kind], locks, given), isRunning)) as Locks[K];
+      interruptible(kind, Reflect.apply(locks[kind], locks, given), () => manager.isRunning)) as Locks[K];
   const offDisconnect = onWorkerDisconnect(() => client.close());
   return Object.assign(client, {
     ...locks,

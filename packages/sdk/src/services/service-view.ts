@@ -2,7 +2,7 @@ import { type Clock, type Deferred, deferred, type Timer } from '@muster/base';
 import type { InstanceStatus, ServiceEvent, Instance as WireInstance } from '@muster/contract';
 import { abortable } from '../core/abort.ts';
 import { closedError, MusterError } from '../core/errors.ts';
-import { Listeners, type Logger, type Off } from '../core/events.ts';
+import { Listeners, type Off } from '../core/events.ts';
 import { MASS_LOSS_MIN, MASS_LOSS_RATIO, MASS_LOSS_WINDOW_MS, SUSPECT_MAX_MS } from '../core/limits.ts';
 import { checkEvent, checkOptions } from '../core/options.ts';
 import type { Connection } from '../transport/connection.ts';
@@ -73,10 +73,9 @@ export interface ServiceView extends AsyncDisposable {
 /** A view that also tells the platform which store its `revision` belongs to. */
 export type InternalView = ServiceView & { readonly epoch: string };
 
-type ServiceViewOptions = {
+export type ServiceViewOptions = {
   readonly connection: Connection;
   readonly clock: Clock;
-  readonly logger: Logger;
   readonly namespace: string | undefined;
 };
 

@@ -5,7 +5,6 @@ import type { WireShape } from './watch-session.ts';
 /** Describes the items and events of a key watch. */
 export const KV_SHAPE: WireShape<KvItem, KvEvent> = {
   identity: wireKeyIdentity,
-  modRevision: (item) => item.modRevision,
   event: (event) =>
     event.type === 'put'
       ? { ...event, identity: wireKeyIdentity(event.entry), item: event.entry }
@@ -19,7 +18,6 @@ export const instanceIdentity = ({ service, id }: { readonly service: string; re
 /** Describes the items and events of a service watch. */
 export const SERVICE_SHAPE: WireShape<ServiceItem, ServiceEvent> = {
   identity: instanceIdentity,
-  modRevision: (item) => item.modRevision,
   event: (event) =>
     event.type === 'put'
       ? { ...event, identity: instanceIdentity(event.instance), item: event.instance }

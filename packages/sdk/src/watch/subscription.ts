@@ -1,15 +1,15 @@
 import type { Clock } from '@muster/base';
-import type { SubFrame, WatchSelection } from '@muster/contract';
+import type { SubFrame } from '@muster/contract';
 import { closedError, type MusterError } from '../core/errors.ts';
 import { WATCH_CREDIT } from '../core/limits.ts';
 import type { Attachment, Connection, NamedFrame, Subscriber, Verdict } from '../transport/connection.ts';
 import type { Position } from './cursor.ts';
 import {
-  type KeyMapClass,
+  type Item,
   type SessionBatch,
   type SessionStatus,
   WatchSession,
-  type WireShape,
+  type WatchSessionOptions,
 } from './watch-session.ts';
 
 type SubscriptionHandlers<I> = {
@@ -21,21 +21,15 @@ type SubscriptionHandlers<I> = {
   onFailed(error: MusterError): void;
 };
 
-type SubscriptionOptions<I, E> = {
+type SubscriptionOptions<I, E> = Omit<WatchSessionOptions<I, E>, 'credit' | 'repair'> & {
   readonly connection: Connection;
   readonly clock: Clock;
-  readonly keyMap?: KeyMapClass | undefined;
-  readonly selection: WatchSelection;
-  readonly shape: WireShape<I, E>;
-  readonly from?: Position | undefined;
-  readonly snapshot: boolean;
-  readonly keepItems: boolean;
   /** Whether to report the difference after a gap. Default: true. */
   readonly repair?: boolean;
 };
 
 /** Connects a watch session to the client's socket. It passes outputs to the handlers and sends acknowledgements back. */
-export class Subscription<I, E> implements Subscriber {
+export class Subscription<I extends Item, E> implements Subscriber {
   readonly #session: WatchSession<I, E>;
   readonly #handlers: SubscriptionHandlers<I>;
   readonly #clock: Clock;

@@ -19,7 +19,6 @@ export type SubscriptionFrame = Extract<
 /** Tells a session how to read items and events. `identity` returns a stable, unique name for an item. */
 export type WireShape<I, E> = {
   identity(item: I): string;
-  modRevision(item: I): number;
   event(event: E): WireEvent<I>;
 };
 
@@ -31,6 +30,9 @@ type WireEvent<I> =
       readonly prev?: I;
       readonly filtered?: boolean;
     };
+
+/** Keys and instances both carry the revision of their last change. */
+export type Item = { readonly modRevision: number };
 
 type Cause = 'live' | 'snapshot' | 'repair';
 
@@ -112,7 +114,7 @@ type KeyMap<V> = Map<string, V> | TextMap<V>;
 /** Node passes `TextMap`, because whoever writes under a watched prefix chooses the keys. Pages save its size. */
 export type KeyMapClass = new <V>() => KeyMap<V>;
 
-type WatchSessionOptions<I, E> = {
+export type WatchSessionOptions<I, E> = {
   /** Default: `Map`. */
   readonly keyMap?: KeyMapClass | undefined;
   readonly selection: WatchSelection;
@@ -144,7 +146,7 @@ type WatchSessionOptions<I, E> = {
  * A session that starts without a snapshot does not know the earlier keys, so a repair cannot report their deletion.
  * It names the remaining keys instead.
  */
-export class WatchSession<I, E> {
+export class WatchSession<I extends Item, E> {
   readonly #options: WatchSessionOptions<I, E>;
   readonly #known: KeyMap<Known<I>>;
   #phase: Phase<I> = { kind: 'detached' };
@@ -250,7 +252,7 @@ export class WatchSession<I, E> {
       case 'subd':
         return this.#onSubscribed(phase, frame);
       case 'snap':
-        return this.#onSnapshot(phase, frame.rev, frame.items as readonly I[], frame.more);
+        return this.#onSnapshot(phase, frame.rev, frame.items as readonly Item[] as readonly I[], frame.more);
       case 'ev':
         return this.#onEvents(phase, frame.rev, frame.events as readonly E[], frame.part);
       case 'gap':
@@ -346,7 +348,6 @@ export class WatchSession<I, E> {
 
   /** Replaces the known items with `items`, and returns the minimal list of changes. */
   #diff(items: KeyMap<I>, sameStore: boolean): SessionChange<I>[] {
-    const { shape } = this.#options;
     const changes: SessionChange<I>[] = [];
     const cause: Cause = this.#everSynced ? 'repair' : 'snapshot';
     for (const [identity, known] of this.#known) {
@@ -355,9 +356,9 @@ export class WatchSession<I, E> {
       changes.push({ type: 'delete', identity, cause: 'repair', ...prevOf(known) });
     }
     for (const [identity, item] of items) {
-      const modRevision = shape.modRevision(item);
+      const { modRevision } = item;
       const known = this.#known.get(identity);
-      this.#learn(identity, modRevision, item);
+      this.#learn(identity, item);
       // A consumer that resumed from a cursor has seen everything up to it, even items that this session has not.
       const seen = known
         ? known.modRevision === modRevision
@@ -432,9 +433,8 @@ export class WatchSession<I, E> {
   #apply(event: WireEvent<I>, rev: number): SessionChange<I> | undefined {
     const known = this.#known.get(event.identity);
     if (event.type === 'put') {
-      const modRevision = this.#options.shape.modRevision(event.item);
-      if (known && known.modRevision >= modRevision) return undefined;
-      this.#learn(event.identity, modRevision, event.item);
+      if (known && known.modRevision >= event.item.modRevision) return undefined;
+      this.#learn(event.identity, event.item);
       return {
         type: 'put',
         item: event.item,
@@ -453,9 +453,12 @@ export class WatchSession<I, E> {
     };
   }
 
-  #learn(identity: string, modRevision: number, item: I): void {
+  #learn(identity: string, item: I): void {
     if (!this.#options.repair) return;
-    this.#known.set(identity, { modRevision, item: this.#options.keepItems ? item : undefined });
+    this.#known.set(identity, {
+      modRevision: item.modRevision,
+      item: this.#options.keepItems ? item : undefined,
+    });
   }
 
   #onEnd(problem: Problem | undefined): SessionOutput<I>[] {
