@@ -430,7 +430,7 @@ test('a stream that has closed is not charged for what its session still retains
   const observer = { grpcStarted() {}, grpcHandled() {} };
   const deps = { clock: new RealClock(), limits: gatewayLimits(), budget, observer };
   const route = { open: () => ({ close() {} }) };
-  const start = { route, options: {}, holder: { address: '', connection: {} } };
+  const start = { route, options: {}, clientId: { address: '', connection: {} } };
   const stream = new JsonStream(deps as never, start as never, () => {});
   stream.close();
   assert.equal(stream.retain(100_000), false);

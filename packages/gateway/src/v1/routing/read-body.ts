@@ -1,4 +1,5 @@
 import type { IncomingMessage } from 'node:http';
+import { Collector } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Context } from 'hono';
 import { nodeEnv } from '../../http/node-bindings.ts';
@@ -12,15 +13,20 @@ export function readBody(c: Context, options: BodyOptions): Uint8Array | Promise
     throw new KvError('UNSUPPORTED_MEDIA_TYPE', { detail });
   }
   const { body, incoming } = nodeEnv(c);
-  if (body !== undefined) return bounded(body, options);
-  if (incoming !== undefined) return readStream(incoming as IncomingMessage, options);
-  // Only `app.request` makes a request without a connection, and its body is in memory already.
-  return c.req.raw.arrayBuffer().then((whole) => bounded(new Uint8Array(whole), options));
-}
-
-function bounded(body: Uint8Array, options: BodyOptions): Uint8Array {
+  if (body === undefined)
+    return incoming ? readStream(incoming as IncomingMessage, options) : readFetchBody(c.req.raw, options);
   if (body.length > options.maxBytes) throw tooLarge(options);
   return body;
+}
+
+/** Reads the body of a request that did not come through Node's HTTP server, as in tests. */
+async function readFetchBody(request: Request, options: BodyOptions): Promise<Uint8Array> {
+  const collector = new Collector(options.maxBytes);
+  for await (const chunk of request.body ?? []) {
+    if (collector.length + chunk.length > options.maxBytes) throw tooLarge(options);
+    collector.push(chunk);
+  }
+  return collector.bytes;
 }
 
 const tooLarge = ({ maxBytes }: BodyOptions): KvError =>
