@@ -43,17 +43,12 @@ export function longTimers<Handle>(
   };
 }
 
-type ManualTimer = {
-  cancelled: boolean;
-  readonly at: number;
-  readonly order: number;
-  readonly run: () => void;
-};
+type ManualTimer = { cancelled: boolean; readonly at: number; readonly run: () => void };
 
 /** A clock that moves only when told: for tests and simulation. Timers run in order of time, then of scheduling. */
 export class ManualClock implements Clock {
   #now: number;
-  #order = 0;
+  /** In the order in which they will run. */
   #timers: ManualTimer[] = [];
   #deferred: (() => void)[] = [];
   readonly #epochMs: number;
@@ -72,13 +67,8 @@ export class ManualClock implements Clock {
   }
 
   schedule(delayMs: number, run: () => void): Timer {
-    const timer: ManualTimer = {
-      cancelled: false,
-      at: this.#now + Math.max(0, delayMs),
-      order: this.#order++,
-      run,
-    };
-    this.#timers.push(timer);
+    const timer: ManualTimer = { cancelled: false, at: this.#now + Math.max(0, delayMs), run };
+    this.#timers.splice(this.#timers.findLastIndex(({ at }) => at <= timer.at) + 1, 0, timer);
     return timer;
   }
 
@@ -103,23 +93,16 @@ export class ManualClock implements Clock {
 
   /** Milliseconds until the next timer, or `undefined` when there is none. */
   untilNext(): number | undefined {
-    const at = this.#timers.reduce((min, t) => Math.min(min, t.at), Number.POSITIVE_INFINITY);
-    return at === Number.POSITIVE_INFINITY ? undefined : Math.max(0, at - this.#now);
+    const next = this.#timers[0];
+    return next && Math.max(0, next.at - this.#now);
   }
 
   /** Moves time forward, running every timer that falls due at its own time, and all deferred work. */
   advance(byMs: number): void {
     const end = this.#now + byMs;
     this.runDeferred();
-    for (;;) {
-      const due = this.#timers
-        .filter((t) => t.at <= end)
-        .reduce<ManualTimer | undefined>(
-          (min, t) => (!min || t.at < min.at || (t.at === min.at && t.order < min.order) ? t : min),
-          undefined,
-        );
-      if (!due) break;
-      this.#timers = this.#timers.filter((t) => t !== due);
+    for (let due = this.#timers[0]; due && due.at <= end; due = this.#timers[0]) {
+      this.#timers.shift();
       this.#now = Math.max(this.#now, due.at);
       due.run();
       this.runDeferred();

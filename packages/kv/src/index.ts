@@ -18,25 +18,21 @@ export {
   publishedMemberOf,
   revokedLease,
 } from './commands/command-codec.ts';
-export type { AuthCommand, Command, RequestId } from './commands/commands.ts';
-export {
-  type Lease,
-  type LeaseCheckpoint,
-  type LeaseTable,
-  MAX_LEASE_TTL_SECONDS,
+export type { Command } from './commands/commands.ts';
+export type {
+  Lease,
+  LeaseCheckpoint,
+  LeaseTable,
 } from './lease/lease-table.ts';
-export type { EventsOptions, HistorySlice } from './mvcc/history.ts';
 export { hashKvOfView, storeHashOfView } from './mvcc/store-hash.ts';
 export { createConcurrency } from './recipes/concurrency.ts';
 export type { ApplyResult } from './state-machine/applier.ts';
 export { type OpenRead, workOf } from './state-machine/command-work.ts';
 export {
   type ApplyOutcome,
-  COMPACTION_BATCH,
   StateMachine,
   type StateMachineOptions,
 } from './state-machine/state-machine.ts';
-export type { AuthRole, AuthUser } from './storage/auth-records.ts';
 export type {
   Bounds,
   Engine,
@@ -45,7 +41,7 @@ export type {
   Entry,
   Table,
 } from './storage/engine.ts';
-export { MemoryEngine, type MemoryEngineOptions } from './storage/memory-engine.ts';
+export { MemoryEngine } from './storage/memory-engine.ts';
 export { needsDryRun } from './txn/dry-run.ts';
 export { keepsValues } from './txn/ignore-value-quota.ts';
 export { commandCost, isReadOnlyTxn, isSerializableTxn } from './txn/preconditions.ts';
@@ -58,10 +54,7 @@ export {
 } from './txn/request-validation.ts';
 
 export {
-  type HistoryQuery,
-  type HistorySource,
   WatchHub,
-  type WatchHubOptions,
   type WatchStats,
 } from './watch/watch-hub.ts';
 export { DEFAULT_WATCH_LIMITS, type WatchLimits } from './watch/watch-limits.ts';

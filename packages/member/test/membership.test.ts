@@ -338,7 +338,7 @@ describe('members', () => {
     // The message that commits the change is still in flight when they lose the leader.
     cluster.network.options.delayMs = 50;
     void code(leader.api.memberRemove({ id: gone.id }));
-    const isKnown = () => leader.member?.machine.removedMembers().includes(gone.id) === true;
+    const isKnown = () => leader.member?.machine.cluster.removedIds().includes(gone.id) === true;
     assert.ok(await cluster.run(5000, isKnown));
     for (const m of others) cluster.crash(m);
     await cluster.run(5000);

@@ -113,14 +113,14 @@ function populate(to: Site, prng: Prng): void {
     { type: 'userAdd', name: 'by certificate', hashedPassword: '', noPassword: true },
     { type: 'alarm', action: 'activate', memberId: 9n, alarm: 'nospace' },
   );
-  to.machine.setMember({
+  to.machine.cluster.setMember({
     id: 1n,
     name: 'a<b',
     peerUrls: ['http://a:2380'],
     clientUrls: ['http://a'],
     isLearner: false,
   });
-  to.machine.removeMember(4n);
+  to.machine.cluster.removeMember(4n);
   seal(to);
 }
 

@@ -90,7 +90,7 @@ export class Store {
   /** The layer that takes writes. */
   #current = new Layer();
   /** The open unit while `suspendUnit` hides it from readers. */
-  #aside: Layer | undefined;
+  #suspended: Layer | undefined;
   /** Layers waiting to be committed, oldest first. The first may be in flight. */
   #sealed: Layer[] = [];
   #flushedTag: number;
@@ -143,36 +143,36 @@ export class Store {
   }
 
   put(table: number, key: Uint8Array, value: Uint8Array): void {
-    assert(this.#aside === undefined, 'a write while the open unit is set aside');
+    assert(this.#suspended === undefined, 'a write while the open unit is suspended');
     this.#current.set(table, keyText(key), value);
   }
 
   delete(table: number, key: Uint8Array): void {
-    assert(this.#aside === undefined, 'a deletion while the open unit is set aside');
+    assert(this.#suspended === undefined, 'a deletion while the open unit is suspended');
     this.#current.set(table, keyText(key), null);
   }
 
   suspendUnit(): void {
-    assert(this.#aside === undefined, 'the open unit is set aside twice');
+    assert(this.#suspended === undefined, 'the open unit is suspended twice');
     const layer = this.#current;
-    if (layer.tag !== undefined) this.#aside = layer.splitOpen();
+    if (layer.tag !== undefined) this.#suspended = layer.splitOpen();
     else {
-      this.#aside = layer;
+      this.#suspended = layer;
       this.#current = new Layer();
     }
   }
 
   resumeUnit(): void {
-    const aside = this.#aside;
-    assert(aside !== undefined, 'no unit is set aside');
+    const suspended = this.#suspended;
+    assert(suspended !== undefined, 'no unit is suspended');
     // The resumed unit becomes the top layer, so the layer under it is closed.
     if (this.#current.tag !== undefined) this.#sealed.push(this.#current);
-    this.#current = aside;
-    this.#aside = undefined;
+    this.#current = suspended;
+    this.#suspended = undefined;
   }
 
   commit(tag: number): void {
-    assert(this.#aside === undefined, 'a commit while the open unit is set aside');
+    assert(this.#suspended === undefined, 'a commit while the open unit is suspended');
     assert(tag >= this.#sealedTag, () => `commit of tag ${tag} after ${this.#sealedTag}`);
     const layer = this.#current;
     this.#sealedTag = tag;
@@ -253,7 +253,7 @@ export class Store {
     const old = this.#environment;
     this.#environment = replacement;
     this.#current = new Layer();
-    this.#aside = undefined;
+    this.#suspended = undefined;
     this.#sealed = [];
     this.#sealedBytes = 0;
     this.#flushedTag = storedTag(replacement);

@@ -14,7 +14,7 @@ import {
 import { weightOf } from '../storage/work-meter.ts';
 
 /** etcd's upper bound of a time to live, in seconds. */
-export const MAX_LEASE_TTL_SECONDS = 9_000_000_000;
+const MAX_LEASE_TTL_SECONDS = 9_000_000_000;
 
 /** Attached keys that one step looks at. */
 const STEP_KEYS = 256;
@@ -243,9 +243,8 @@ export class LeaseTable {
   }
 
   checkUnused(id: bigint): void {
-    if (this.keyBatch(id, 1, undefined, 1).keys.length > 0) {
-      throw new KvError('CONFLICT', { detail: `keys are attached to lease ${id}` });
-    }
+    this.checkExists(id);
+    if (!this.isUnused(id)) throw new KvError('CONFLICT', { detail: `keys are attached to lease ${id}` });
   }
 
   grant(id: bigint, ttlSeconds: number, incarnation?: number): Lease {

@@ -97,7 +97,7 @@ test('storeHash is equal for equal state, however far compaction is, and sees ev
     (h) => h.grant(2n),
     (h) => h.run({ type: 'leaseCheckpoint', checkpoints: [{ id: 1n, remainingTtlSeconds: 5 }] }),
     (h) => h.run({ type: 'alarm', action: 'activate', memberId: 1n, alarm: 'nospace' }),
-    (h) => h.machine.setMember(member),
+    (h) => h.machine.cluster.setMember(member),
     (h) => h.compact(16),
   ];
   for (const change of changes) {

@@ -1,19 +1,12 @@
 import { type Clock, mark } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type {
-  CallOptions,
-  ConcurrencyApi,
-  EtcdApi,
-  LeaderKey,
-  ResponseHeader,
-  WithHeader,
-} from '../api/etcd-api.ts';
-import type { KeyValue } from '../api/types.ts';
-import { onAbort, throwIfAborted } from './abort.ts';
+import type { CallOptions, ConcurrencyApi, EtcdApi, ResponseHeader } from '../api/etcd-api.ts';
+import type { RequestOp } from '../api/types.ts';
+import { throwIfAborted } from './abort.ts';
 import { LeaderObserver } from './leader-observer.ts';
 import {
-  createdAt,
   firstUnder,
+  ifCreatedAt,
   prefixOf,
   type QueueEntry,
   type QueueRequest,
@@ -31,122 +24,65 @@ import {
  * does a key that the member cannot remove because it is stopping or cannot write.
  */
 export function createConcurrency(api: EtcdApi, clock?: Clock): ConcurrencyApi {
-  return new Recipes(api, clock);
+  const queue = new WaitQueue(api, clock);
+  const contenders = new Contenders(api, queue, clock);
+  return {
+    async lock(request, options = {}) {
+      const { entry, header } = await contenders.first(request, options);
+      return { header, key: entry.key };
+    },
+    async unlock({ key }, options = {}) {
+      const { header } = await api.deleteRange({ key }, options);
+      return { header };
+    },
+    async campaign(request, options = {}) {
+      const { entry } = await contenders.first(request, options);
+      const { key, createRevision, lease, header } = entry;
+      return { header, leader: { name: request.name, key, rev: createRevision, lease } };
+    },
+    async proclaim({ leader, value }, options = {}) {
+      if (leader === undefined) throw new KvError('ELECTION_LEADER_MISSING');
+      const lease = leader.lease === 0n ? await queue.grant(options) : leader.lease;
+      const entry = { key: leader.key, createRevision: leader.rev, lease };
+      return { header: await proclaim(api, entry, value, options) };
+    },
+    async leader({ name }, options = {}) {
+      const { header, kvs } = await api.range(firstUnder(prefixOf(name)), options);
+      const kv = kvs[0];
+      if (kv === undefined) throw new KvError('ELECTION_NO_LEADER');
+      return { header, kv };
+    },
+    async resign({ leader }, options = {}) {
+      if (leader === undefined) throw new KvError('ELECTION_LEADER_MISSING');
+      const remove: RequestOp = { type: 'deleteRange', deleteRange: { key: leader.key } };
+      const { header } = await api.txn(ifCreatedAt(leader.key, leader.rev, remove), options);
+      return { header };
+    },
+    observe: ({ name }, options = {}) => ({
+      [Symbol.asyncIterator]: () => new LeaderObserver(api, prefixOf(name), options),
+    }),
+  };
 }
 
 const KEY_GONE: ReadonlySet<string> = new Set(['SESSION_EXPIRED', 'ELECTION_NOT_LEADER']);
 
-class Recipes implements ConcurrencyApi {
+/** Takes the calls of `lock` and `campaign` from entering the queue to holding or leaving it. */
+class Contenders {
   readonly #api: EtcdApi;
-  readonly #clock: Clock | undefined;
   readonly #queue: WaitQueue;
+  readonly #clock: Clock | undefined;
 
-  constructor(api: EtcdApi, clock: Clock | undefined) {
+  constructor(api: EtcdApi, queue: WaitQueue, clock: Clock | undefined) {
     this.#api = api;
+    this.#queue = queue;
     this.#clock = clock;
-    this.#queue = new WaitQueue(api, clock);
-  }
-
-  async lock(
-    request: { readonly name: Uint8Array; readonly lease: bigint },
-    options: CallOptions = {},
-  ): Promise<WithHeader<{ readonly key: Uint8Array }>> {
-    const { entry, header } = await this.#first(request, options);
-    return { header, key: entry.key };
-  }
-
-  async unlock(
-    { key }: { readonly key: Uint8Array },
-    options: CallOptions = {},
-  ): Promise<WithHeader<unknown>> {
-    const { header } = await this.#api.deleteRange({ key }, options);
-    return { header };
-  }
-
-  async campaign(
-    request: Required<QueueRequest>,
-    options: CallOptions = {},
-  ): Promise<WithHeader<{ readonly leader: LeaderKey }>> {
-    const { entry } = await this.#first(request, options);
-    const { key, createRevision, lease, header } = entry;
-    return { header, leader: { name: request.name, key, rev: createRevision, lease } };
-  }
-
-  async proclaim(
-    { leader, value }: { readonly leader: LeaderKey | undefined; readonly value: Uint8Array },
-    options: CallOptions = {},
-  ): Promise<WithHeader<unknown>> {
-    if (leader === undefined) throw new KvError('ELECTION_LEADER_MISSING');
-    const lease = leader.lease === 0n ? await this.#queue.grant(options) : leader.lease;
-    return {
-      header: await this.#proclaim({ key: leader.key, createRevision: leader.rev, lease }, value, options),
-    };
-  }
-
-  async leader(
-    { name }: { readonly name: Uint8Array },
-    options: CallOptions = {},
-  ): Promise<WithHeader<{ readonly kv: KeyValue }>> {
-    const { header, kvs } = await this.#api.range(firstUnder(prefixOf(name)), options);
-    const kv = kvs[0];
-    if (kv === undefined) throw new KvError('ELECTION_NO_LEADER');
-    return { header, kv };
-  }
-
-  async resign(
-    { leader }: { readonly leader: LeaderKey | undefined },
-    options: CallOptions = {},
-  ): Promise<WithHeader<unknown>> {
-    if (leader === undefined) throw new KvError('ELECTION_LEADER_MISSING');
-    const { header } = await this.#api.txn(
-      {
-        compare: [createdAt(leader.key, leader.rev)],
-        success: [{ type: 'deleteRange', deleteRange: { key: leader.key } }],
-        failure: [],
-      },
-      options,
-    );
-    return { header };
-  }
-
-  observe(
-    { name }: { readonly name: Uint8Array },
-    options: CallOptions = {},
-  ): AsyncIterable<WithHeader<{ readonly kv: KeyValue }>> {
-    const api = this.#api;
-    return {
-      [Symbol.asyncIterator]() {
-        const stop = new AbortController();
-        const stopListening = onAbort(options.signal, () => stop.abort());
-        const leaders = new LeaderObserver(api, prefixOf(name), { ...options, signal: stop.signal });
-        const end = (): IteratorReturnResult<undefined> => {
-          stopListening();
-          stop.abort();
-          leaders.close();
-          return { done: true, value: undefined };
-        };
-        return {
-          async next() {
-            if (stop.signal.aborted) return end();
-            try {
-              return { done: false, value: await leaders.next() };
-            } catch (error) {
-              if (stop.signal.aborted) return end();
-              end();
-              throw error;
-            }
-          },
-          return: async () => end(),
-        };
-      },
-    };
   }
 
   /**
    * Joins the queue and waits to be first. A retry finds the key of the call that it replaces, which another member may
    * be about to remove. It then joins again, at the end.
    */
-  async #first(
+  async first(
     request: QueueRequest,
     given: CallOptions,
   ): Promise<{ readonly entry: QueueEntry; readonly header: ResponseHeader }> {
@@ -174,7 +110,7 @@ class Recipes implements ConcurrencyApi {
     let waiting = !entry.first;
     try {
       throwIfAborted(options.signal);
-      if (value && !entry.hasValue) await this.#proclaim(entry, value, options);
+      if (value && !entry.hasValue) await proclaim(this.#api, entry, value, options);
       const header = waiting ? await this.#queue.waitUntilFirst(entry, options) : entry.header;
       waiting = false;
       if (!entry.created && entry.hasValue) await this.#queue.adopt(entry, options);
@@ -197,21 +133,16 @@ class Recipes implements ConcurrencyApi {
     if (clock === undefined) return;
     await new Promise<void>((resolve) => clock.defer(() => clock.defer(resolve)));
   }
+}
 
-  async #proclaim(
-    { key, createRevision, lease }: Pick<QueueEntry, 'key' | 'createRevision' | 'lease'>,
-    value: Uint8Array,
-    options: CallOptions,
-  ): Promise<ResponseHeader> {
-    const { header, succeeded } = await this.#api.txn(
-      {
-        compare: [createdAt(key, createRevision)],
-        success: [{ type: 'put', put: { key, value, lease } }],
-        failure: [],
-      },
-      options,
-    );
-    if (!succeeded) throw new KvError('ELECTION_NOT_LEADER');
-    return header;
-  }
+async function proclaim(
+  api: EtcdApi,
+  { key, createRevision, lease }: Pick<QueueEntry, 'key' | 'createRevision' | 'lease'>,
+  value: Uint8Array,
+  options: CallOptions,
+): Promise<ResponseHeader> {
+  const put: RequestOp = { type: 'put', put: { key, value, lease } };
+  const { header, succeeded } = await api.txn(ifCreatedAt(key, createRevision, put), options);
+  if (!succeeded) throw new KvError('ELECTION_NOT_LEADER');
+  return header;
 }

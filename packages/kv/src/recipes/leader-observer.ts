@@ -1,6 +1,7 @@
 import { equalBytes, mark, prefixEnd } from '@muster/base';
 import type { CallOptions, EtcdApi, WithHeader } from '../api/etcd-api.ts';
 import type { Event, KeyValue } from '../api/types.ts';
+import { onAbort } from './abort.ts';
 import { firstUnder, revisionOf } from './wait-queue.ts';
 import { WatchReader } from './watch-reader.ts';
 
@@ -11,13 +12,16 @@ type Reported = Pick<KeyValue, 'key' | 'modRevision'>;
 
 /**
  * Follows the leaders of one election and their values. It is not a generator, because a suspended one keeps its
- * variables, and each of thousands of observers would hold its own copy of a large value. Has to be closed.
+ * variables, and each of thousands of observers would hold its own copy of a large value. It has to be ended with
+ * `return`, unless `next` has reported the end or has rejected.
  */
-export class LeaderObserver {
+export class LeaderObserver implements AsyncIterator<Leader, undefined> {
   readonly #api: EtcdApi;
   readonly #prefix: Uint8Array;
   readonly #options: CallOptions;
   readonly #login = { isProven: false };
+  readonly #stop = new AbortController();
+  readonly #stopListening: () => void;
   #last: Reported | undefined;
   /** The revision from which the last leader's key is watched; `undefined` while the leader has to be looked up. */
   #from: number | undefined;
@@ -28,18 +32,33 @@ export class LeaderObserver {
   constructor(api: EtcdApi, prefix: Uint8Array, options: CallOptions) {
     this.#api = api;
     this.#prefix = prefix;
-    this.#options = { ...options, login: this.#login };
+    this.#options = { ...options, login: this.#login, signal: this.#stop.signal };
+    this.#stopListening = onAbort(options.signal, () => this.#stop.abort());
   }
 
-  /** Resolves with the next leader or value. Rejects if a call fails, or when the signal fires. */
-  async next(): Promise<Leader> {
-    for (;;) {
-      const leader = await (this.#from === undefined ? this.#lookUp() : this.#nextValue(this.#from));
-      if (leader !== undefined) return leader;
+  /** Resolves with the next leader or value, or with the end once the signal has fired. Rejects if a call fails. */
+  async next(): Promise<IteratorResult<Leader, undefined>> {
+    if (this.#stop.signal.aborted) return this.return();
+    try {
+      for (;;) {
+        const value = await (this.#from === undefined ? this.#lookUp() : this.#nextValue(this.#from));
+        if (value !== undefined) return { done: false, value };
+      }
+    } catch (error) {
+      if (this.#stop.signal.aborted) return this.return();
+      void this.return();
+      throw error;
     }
   }
 
-  close(): void {
+  async return(): Promise<IteratorReturnResult<undefined>> {
+    this.#stopListening();
+    this.#stop.abort();
+    this.#unwatch();
+    return { done: true, value: undefined };
+  }
+
+  #unwatch(): void {
     this.#watch?.close();
     this.#watch = undefined;
     this.#from = undefined;
@@ -91,11 +110,11 @@ export class LeaderObserver {
     }
     if (this.#rest.length === 0) {
       const next = await this.#watch.next();
-      if (next === 'compacted') return void this.close();
+      if (next === 'compacted') return void this.#unwatch();
       this.#rest = next.batch.events.map((event) => ({ ...event, header: next.header })).reverse();
     }
     const { type, kv, header } = this.#rest.pop() as WithHeader<Event>;
-    if (type === 'delete') return void this.close();
+    if (type === 'delete') return void this.#unwatch();
     this.#last = { key, modRevision: kv.modRevision };
     return { header: { ...header, revision: kv.modRevision }, kv };
   }

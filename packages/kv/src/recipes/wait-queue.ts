@@ -19,7 +19,7 @@ import {
 } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions, EtcdApi, ResponseHeader, WithHeader } from '../api/etcd-api.ts';
-import type { Compare, KeyValue, RangeRequest, RequestOp, TxnResult } from '../api/types.ts';
+import type { Compare, KeyValue, RangeRequest, RequestOp, TxnRequest, TxnResult } from '../api/types.ts';
 import { onAbort, throwIfAborted, uncancelable } from './abort.ts';
 import { WatchReader } from './watch-reader.ts';
 
@@ -88,12 +88,17 @@ export function firstUnder(prefix: Uint8Array): RangeRequest {
   return { key: prefix, rangeEnd: prefixEnd(prefix), sortTarget: 'create', sortOrder: 'ascend', limit: 1 };
 }
 
-export const createdAt = (key: Uint8Array, revision: number): Compare => ({
+const createdAt = (key: Uint8Array, revision: number): Compare => ({
   key,
   target: 'create',
   result: 'equal',
   operand: { kind: 'create', number: revision },
 });
+
+/** A transaction that runs `op` only if `key` is still the one that was created at `revision`. */
+export function ifCreatedAt(key: Uint8Array, revision: number, op: RequestOp): TxnRequest {
+  return { compare: [createdAt(key, revision)], success: [op], failure: [] };
+}
 
 const writtenOnce = (key: Uint8Array): Compare => ({
   key,
@@ -284,10 +289,7 @@ export class WaitQueue {
       type: 'txn',
       txn: { compare: [writtenOnce(key)], success: [rewrite], failure: [] },
     };
-    const { succeeded } = await this.#api.txn(
-      { compare: [createdAt(key, createRevision)], success: [once], failure: [] },
-      uncancelable(options),
-    );
+    const { succeeded } = await this.#api.txn(ifCreatedAt(key, createRevision, once), uncancelable(options));
     if (!succeeded) throw new KvError('SESSION_EXPIRED');
   }
 
@@ -373,8 +375,7 @@ export class WaitQueue {
       txn: { compare: [writtenOnce(key)], success: [remove], failure: [] },
     };
     return this.#retry(options, async (quiet) => {
-      const ifThere = (op: RequestOp) =>
-        this.#api.txn({ compare: [createdAt(key, createRevision)], success: [op], failure: [] }, quiet);
+      const ifThere = (op: RequestOp) => this.#api.txn(ifCreatedAt(key, createRevision, op), quiet);
       // A compare of a range costs a scan of the queue even in a branch that is not taken, so it is sent only if needed.
       if (created) {
         const [inner] = (await ifThere(unlessAdopted)).responses;

@@ -43,6 +43,15 @@ export type ApplyResult =
 
 export type Applied = { readonly result: ApplyResult; readonly events: readonly Event[] };
 
+type ApplierOptions = {
+  readonly store: MvccStore;
+  readonly cluster: ClusterTable;
+  readonly auth: AuthStore;
+  readonly minLeaseTtlSeconds: number;
+  readonly onCompact: (revision: number) => void;
+  readonly onEpoch: (epoch: bigint, instead: bigint) => void;
+};
+
 const NO_EVENTS: readonly Event[] = [];
 
 /**
@@ -51,32 +60,18 @@ const NO_EVENTS: readonly Event[] = [];
  */
 export class Applier {
   readonly #store: MvccStore;
-  readonly #cluster: ClusterTable;
-  readonly #auth: AuthStore;
-  readonly #minLeaseTtlSeconds: number;
-  readonly #onCompact: (revision: number) => void;
-  readonly #onEpoch: (epoch: bigint, instead: bigint) => void;
+  readonly #options: ApplierOptions;
 
-  constructor(options: {
-    readonly store: MvccStore;
-    readonly cluster: ClusterTable;
-    readonly auth: AuthStore;
-    readonly minLeaseTtlSeconds: number;
-    readonly onCompact: (revision: number) => void;
-    readonly onEpoch: (epoch: bigint, instead: bigint) => void;
-  }) {
+  constructor(options: ApplierOptions) {
     this.#store = options.store;
-    this.#cluster = options.cluster;
-    this.#auth = options.auth;
-    this.#minLeaseTtlSeconds = options.minLeaseTtlSeconds;
-    this.#onCompact = options.onCompact;
-    this.#onEpoch = options.onEpoch;
+    this.#options = options;
   }
 
   /** `index` is the command's position in the log. `deleteBytesMax` is the limit of its user, if there is one. */
   *run(command: Command, index: number, deleteBytesMax: number | undefined): Steps<Applied> {
     this.#store.meter.beginStep();
-    if (isAuthCommand(command)) return { result: this.#auth.apply(command, index), events: NO_EVENTS };
+    if (isAuthCommand(command))
+      return { result: this.#options.auth.apply(command, index), events: NO_EVENTS };
     switch (command.type) {
       case 'put':
       case 'deleteRange':
@@ -84,12 +79,11 @@ export class Applier {
         return yield* this.#write(command, deleteBytesMax);
       case 'compact':
         checkCompact(this.#store, command.revision);
-        this.#onCompact(command.revision);
+        this.#options.onCompact(command.revision);
         return { result: { type: 'compact' }, events: NO_EVENTS };
       case 'leaseGrant':
         return { result: this.#grant(command), events: NO_EVENTS };
       case 'leaseRevokeUnused':
-        this.#store.leases.checkExists(command.id);
         this.#store.leases.checkUnused(command.id);
         return { result: { type: 'leaseRevoke' }, events: yield* this.#revoke(command.id) };
       case 'leaseRevoke':
@@ -101,16 +95,16 @@ export class Applier {
       case 'alarm':
         return { result: this.#alarm(command), events: NO_EVENTS };
       case 'memberAttributes':
-        this.#cluster.setAttributes(command.id, command.name, command.clientUrls);
+        this.#options.cluster.setAttributes(command.id, command.name, command.clientUrls);
         return { result: { type: 'memberAttributes' }, events: NO_EVENTS };
       case 'memberAdd':
       case 'memberRemove':
       case 'memberPromote':
       case 'memberUpdate':
-        this.#cluster.change(command);
-        return { result: { type: 'members', members: this.#cluster.members() }, events: NO_EVENTS };
+        this.#options.cluster.change(command);
+        return { result: { type: 'members', members: this.#options.cluster.members() }, events: NO_EVENTS };
       case 'storeEpoch':
-        this.#onEpoch(command.epoch, command.instead ?? 0n);
+        this.#options.onEpoch(command.epoch, command.instead ?? 0n);
         return { result: { type: 'storeEpoch' }, events: NO_EVENTS };
       case 'noop':
         return { result: { type: 'noop' }, events: NO_EVENTS };
@@ -155,7 +149,7 @@ export class Applier {
     const { leases } = this.#store;
     leases.checkGrant(id, ttlSeconds);
     this.#store.counters.leasesGranted++;
-    const granted = leases.grant(id, Math.max(ttlSeconds, this.#minLeaseTtlSeconds), incarnation);
+    const granted = leases.grant(id, Math.max(ttlSeconds, this.#options.minLeaseTtlSeconds), incarnation);
     return { type: 'leaseGrant', id, ttlSeconds: granted.ttlSeconds };
   }
 
@@ -186,8 +180,8 @@ export class Applier {
     // Newer etcd ignores an alarm of type NONE, which would block nothing but stay listed.
     if (alarm === 'none') return { type: 'alarm', alarms: [] };
     const which: Alarm = { memberId, alarm };
-    if (action === 'activate') this.#cluster.activate(which);
-    else if (!this.#cluster.deactivate(which)) return { type: 'alarm', alarms: [] };
+    if (action === 'activate') this.#options.cluster.activate(which);
+    else if (!this.#options.cluster.deactivate(which)) return { type: 'alarm', alarms: [] };
     return { type: 'alarm', alarms: [which] };
   }
 }

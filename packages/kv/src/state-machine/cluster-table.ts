@@ -42,11 +42,12 @@ export class ClusterTable {
     return present.sort((a, b) => (a.id < b.id ? -1 : 1)).map(({ removed: _, ...member }) => member);
   }
 
+  /** Whether the id belonged to a removed member. Such an id must never be used again. */
   isRemoved(id: bigint): boolean {
     return this.#members.get(id)?.removed === true;
   }
 
-  /** Returns the ids in ascending order. */
+  /** Returns the ids that were members once, in ascending order. */
   removedIds(): bigint[] {
     const gone = [...this.#members.values()].filter((member) => member.removed);
     return gone.map(({ id }) => id).sort((a, b) => (a < b ? -1 : 1));
@@ -121,6 +122,7 @@ export class ClusterTable {
     if (this.members().some(inUse)) throw new KvError('PEER_URL_EXISTS');
   }
 
+  /** Adds or replaces a member without the checks of `change`, as for a new cluster. */
   setMember(member: MemberInfo): void {
     this.#store({ ...member, removed: false });
   }

@@ -161,14 +161,14 @@ test('members: set, attributes, removal that is never taken back, all kept over 
     clientUrls: [],
     isLearner,
   });
-  h.machine.setMember(member(2n ** 64n - 1n));
-  h.machine.setMember(member(3n, true));
-  h.machine.setMember(member(4n));
+  h.machine.cluster.setMember(member(2n ** 64n - 1n));
+  h.machine.cluster.setMember(member(3n, true));
+  h.machine.cluster.setMember(member(4n));
   const attributes = (id: bigint) =>
     h.run({ type: 'memberAttributes', id, name: 'n1', clientUrls: ['http://a:2379', 'http://b:2379'] });
   attributes(3n);
   attributes(99n);
-  h.machine.removeMember(4n);
+  h.machine.cluster.removeMember(4n);
   attributes(4n);
   h.seal();
   h.crash();
@@ -176,7 +176,7 @@ test('members: set, attributes, removal that is never taken back, all kept over 
     { ...member(3n, true), name: 'n1', clientUrls: ['http://a:2379', 'http://b:2379'] },
     member(2n ** 64n - 1n),
   ]);
-  assert.deepEqual([h.machine.isRemovedMember(4n), h.machine.isRemovedMember(3n)], [true, false]);
+  assert.deepEqual([h.machine.cluster.isRemoved(4n), h.machine.cluster.isRemoved(3n)], [true, false]);
 });
 
 test('meta is written when something changed, and only then', () => {

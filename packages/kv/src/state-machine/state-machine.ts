@@ -44,7 +44,7 @@ import { ClusterTable } from './cluster-table.ts';
 import { type OpenRead, weighReads } from './command-work.ts';
 
 /** Records that one `compactStep` looks at: a few milliseconds of work. */
-export const COMPACTION_BATCH = 512;
+const COMPACTION_BATCH = 512;
 
 export type StateMachineOptions = {
   /** Grants below it are raised to it. All members must agree on it, or their leases differ. */
@@ -83,9 +83,10 @@ export type ApplyOutcome = {
 export class StateMachine {
   readonly leases: LeaseTable;
   readonly auth: AuthStore;
+  readonly cluster: ClusterTable;
   readonly #engine: Engine;
   readonly #store: MvccStore;
-  readonly #cluster: ClusterTable;
+
   readonly #compactor: Compactor;
   readonly #applier: Applier;
   readonly #quotaBytes: number;
@@ -103,7 +104,7 @@ export class StateMachine {
     this.leases = new LeaseTable(engine);
     this.auth = new AuthStore(engine);
     this.#store = new MvccStore(engine, this.leases, options.readStepWeight);
-    this.#cluster = new ClusterTable(engine);
+    this.cluster = new ClusterTable(engine);
     const meta = readStoreMeta(engine);
     this.#store.currentRevision = meta.currentRevision;
     this.#store.compactRevision = meta.compactRevision;
@@ -113,7 +114,7 @@ export class StateMachine {
     this.#quotaBytes = options.quotaBytes ?? 0;
     this.#applier = new Applier({
       store: this.#store,
-      cluster: this.#cluster,
+      cluster: this.cluster,
       auth: this.auth,
       minLeaseTtlSeconds: options.minLeaseTtlSeconds,
       onCompact: (revision) => this.#compact(revision),
@@ -186,7 +187,7 @@ export class StateMachine {
    * compaction and `engine.commit` must wait until it has finished.
    */
   *applySteps(command: Command, origin: Origin = 'anonymous', index = 0): Steps<ApplyOutcome> {
-    const refusal = alarmRefusal(command, this.#cluster) ?? this.refusalFor(command, origin);
+    const refusal = alarmRefusal(command, this.cluster) ?? this.refusalFor(command, origin);
     if (refusal) return { revision: this.currentRevision, events: [], error: refusal };
     const before = this.currentRevision;
     const room = this.roomBytes;
@@ -360,31 +361,12 @@ export class StateMachine {
 
   /** Ordered by member, then by kind. */
   alarms(): readonly Alarm[] {
-    return this.#cluster.alarms();
+    return this.cluster.alarms();
   }
 
   /** Ascending by id, without removed ones. */
   members(): readonly MemberInfo[] {
-    return this.#cluster.members();
-  }
-
-  /** Ids that were members once, ascending. */
-  removedMembers(): readonly bigint[] {
-    return this.#cluster.removedIds();
-  }
-
-  /** Adds or replaces a member of a new cluster. */
-  setMember(member: MemberInfo): void {
-    this.#cluster.setMember(member);
-  }
-
-  removeMember(id: bigint): void {
-    this.#cluster.removeMember(id);
-  }
-
-  /** Whether the id belonged to a removed member. Such an id must never be used again. */
-  isRemovedMember(id: bigint): boolean {
-    return this.#cluster.isRemoved(id);
+    return this.cluster.members();
   }
 
   /** Bytes on disk and in use. */

@@ -3,7 +3,7 @@ import type { Bounds, Engine, EngineView, Entry, Table } from './engine.ts';
 import { TABLES } from './engine.ts';
 import { SortedTable } from './sorted-table.ts';
 
-export type MemoryEngineOptions = {
+type MemoryEngineOptions = {
   /**
    * When a sealed unit becomes durable: `onCommit` (the default) at once, `onFlush` when `flush` asks for it, so that
    * `crashCopy` can lose sealed units as a real disk may.

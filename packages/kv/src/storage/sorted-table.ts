@@ -34,8 +34,7 @@ export class SortedTable {
   /** Returns what the key held before. */
   set(key: Uint8Array, value: Uint8Array): Uint8Array | undefined {
     const index = this.#chunkAt(key);
-    const chunk = this.#chunks[index];
-    if (chunk === undefined) return this.#first(key, value);
+    const chunk = (this.#chunks[index] ??= { keys: [], values: [] });
     const at = lowerBound(chunk.keys, key);
     const found = chunk.keys[at];
     this.#bytes += value.length;
@@ -70,9 +69,8 @@ export class SortedTable {
     return old;
   }
 
-  *iterate(bounds: Bounds): Generator<Entry> {
-    if (bounds.reverse) yield* this.#descend(bounds);
-    else yield* this.#ascend(bounds);
+  iterate(bounds: Bounds): Generator<Entry> {
+    return bounds.reverse ? this.#descend(bounds) : this.#ascend(bounds);
   }
 
   copy(): SortedTable {
@@ -123,13 +121,6 @@ export class SortedTable {
       else high = middle - 1;
     }
     return low;
-  }
-
-  #first(key: Uint8Array, value: Uint8Array): undefined {
-    this.#chunks.push({ keys: [key.slice()], values: [value] });
-    this.#size = 1;
-    this.#bytes = key.length + value.length;
-    return undefined;
   }
 
   #split(index: number, chunk: Chunk): void {

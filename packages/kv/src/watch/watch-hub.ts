@@ -18,7 +18,7 @@ import { Watcher, type WatcherOwner } from './watcher.ts';
 
 export type { HistoryQuery, HistorySource } from './catch-up.ts';
 
-export type WatchHubOptions = {
+type WatchHubOptions = {
   readonly source: HistorySource;
   readonly clock: Clock;
   /** The answering member's header at a revision. */

@@ -99,7 +99,7 @@ function newMemberId(member: Member, peerUrls: readonly string[]): bigint {
   const { memberIdOf, unixSeconds } = member.options.membership;
   for (let seconds = unixSeconds(); ; seconds++) {
     const id = memberIdOf(peerUrls, seconds);
-    if (!member.machine.isRemovedMember(id)) return id;
+    if (!member.machine.cluster.isRemoved(id)) return id;
   }
 }
 

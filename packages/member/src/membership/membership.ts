@@ -49,7 +49,7 @@ export class Membership {
   }
 
   #removedMembers(): ReadonlySet<NodeId> {
-    return new Set(this.#member.machine.removedMembers());
+    return new Set(this.#member.machine.cluster.removedIds());
   }
 
   /**

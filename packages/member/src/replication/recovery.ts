@@ -106,8 +106,8 @@ function startAlone(start: Recovered, { id: self, engine }: MemberOptions): Reco
         'Go on from another member, or restore a backup into a new cluster.',
     );
   }
-  for (const { id } of machine.members()) if (id !== self) machine.removeMember(id);
-  machine.setMember({ ...member, isLearner: false });
+  for (const { id } of machine.members()) if (id !== self) machine.cluster.removeMember(id);
+  machine.cluster.setMember({ ...member, isLearner: false });
   // Writes that the others acknowledged may be missing, so this is a different store from now on.
   machine.forgetEpoch();
   const alone: SnapshotMeta = { ...meta, confState: { ...EMPTY_CONF_STATE, voters: [self] } };
@@ -155,7 +155,7 @@ function seed(
   const voters = members.filter((m) => !m.isLearner).map((m) => m.id);
   const learners = members.filter((m) => m.isLearner).map((m) => m.id);
   const meta: SnapshotMeta = { index: 0, term: 0, confState: { ...EMPTY_CONF_STATE, voters, learners } };
-  for (const member of members) machine.setMember(member);
+  for (const member of members) machine.cluster.setMember(member);
   commitAt(options.engine, machine, meta);
   return meta;
 }
