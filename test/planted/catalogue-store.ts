@@ -51,9 +51,9 @@ export const STORE: readonly Planted[] = [
     edits: [
       {
         file: TXN,
-        find: "if (range.kind === 'single') return holdsFor(store, compare, store.liveHead(compare.key), looked);",
+        find: "if (range.kind === 'single') return holdsFor(store, compare, store.liveHead(compare.key), cost);",
         replace:
-          "if (range.kind === 'single') return holdsFor(store, compare, store.head(compare.key), looked);",
+          "if (range.kind === 'single') return holdsFor(store, compare, store.head(compare.key), cost);",
       },
     ],
     oracle: ['linearizability'],

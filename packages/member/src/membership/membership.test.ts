@@ -17,7 +17,7 @@ function knowing(removed: readonly bigint[], self = { isLearner: false }) {
   };
   const machine: Partial<StateMachine> = {
     members: () => [{ id: 1n, name: 'm1', peerUrls: [], clientUrls: [], ...self }],
-    removedMembers: () => removed,
+    cluster: { removedIds: () => [...removed] } as StateMachine['cluster'],
   };
   const onRemoved = () => assert.fail('it is a member');
   const membership = new Membership(standIn({ clock, transport, onRemoved }, { machine, engine }));
