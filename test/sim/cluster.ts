@@ -5,7 +5,7 @@ import { awaitsFirstSnapshot, localApi, Member, type WalContents } from '@muster
 import { GroupInvariants } from '@muster/raft';
 import { SALT_BYTES } from '../../packages/disk/src/wal/record.ts';
 import { simAuth } from '../../packages/member/test/sim-auth.ts';
-import { slowSlices } from '../../packages/member/test/slow-slices.ts';
+import { slowScheduler } from '../../packages/member/test/slow-scheduler.ts';
 import { History } from './history.ts';
 import { SimNetwork } from './network.ts';
 import { type Life, SimNode } from './node.ts';
@@ -252,10 +252,10 @@ export class SimCluster {
       quotaBytes: QUOTA_BYTES,
       watchProgressMs: 500,
       // Time stands still within a simulated turn, so only a budget of 0 ms makes watchers fall behind under load.
-      ...(limits.applyBatchMax === 8 && { watchLimits: { liveCalls: 2, liveMs: 0 } }),
+      ...(limits.applyBatchMax === 8 && { watchLimits: { sinksPerCheck: 2 } }),
       limits,
       clock: process,
-      slices: slowSlices(process, settings.turnMs),
+      scheduler: slowScheduler(process, settings.turnMs),
       prng: new Prng(this.#prng.uint32()),
       engine: node.engine,
       wal: node.shadow.over(wal),

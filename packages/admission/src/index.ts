@@ -3,11 +3,10 @@ export { addressOf, type ClientId, clientAddress, identifyClient, inLane, type L
 export { FairQueue } from './fair-queue.ts';
 export { type Limit, Limiter, limiterStats, type WaitOptions } from './limiter.ts';
 export { LIMITS } from './limits.ts';
-export { longStepsOf } from './long-steps.ts';
-export { LoopTurns } from './loop-turns.ts';
 export { type BudgetShare, MemoryBudget } from './memory-budget.ts';
 export { isWithinQuota, LARGE_PART, RESERVED_PART, UNDIVIDED_RESERVE } from './quota.ts';
 export { type RefusalReason, Refusals } from './refusals.ts';
-export { Scheduler, schedulerOf, whileWanted } from './scheduler.ts';
+export type { RunQueue } from './run-queue.ts';
+export { type Priority, Scheduler, schedulerOf, whileWanted } from './scheduler.ts';
 export type { Release } from './semaphore.ts';
 export { WaitQueue } from './wait-queue.ts';

@@ -125,7 +125,7 @@ export class Limiter {
     if (!this.admits(key)) throw new KvError('TOO_MANY_REQUESTS');
     let leftMs = Math.ceil(wait?.timeoutMs ?? Number.POSITIVE_INFINITY);
     const deadlineMs = this.#nowMs() + leftMs;
-    const own = this.#ownSemaphore(key);
+    const own = client && this.#ownSemaphore(key);
     const releases: Release[] = [];
     this.take(key);
     try {

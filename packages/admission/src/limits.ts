@@ -3,6 +3,7 @@
  * docs/reference/limits.md, and each row's name labels its metrics. Flags and small heaps can replace a `capacity`.
  */
 import type { Limit } from './limiter.ts';
+import type { PriorityClass } from './run-queue.ts';
 
 type Row = Omit<Limit, 'name'> & { readonly counts: string };
 
@@ -15,6 +16,8 @@ function named<Table extends Record<string, Row>>(table: Table) {
 
 export const LIMITS = /* @__PURE__ */ named({
   connections: { counts: 'TCP connections (`--max-connections`)', capacity: 20_000 },
+  // They have their own limit, so that monitoring works when the client port is full.
+  metricsConnections: { counts: 'connections to `--listen-metrics-urls`', capacity: 32 },
   peerHandshakes: {
     counts: "unfinished handshakes from peers' addresses, and as many from others",
     capacity: 64,
@@ -126,3 +129,29 @@ export const LIMITS = /* @__PURE__ */ named({
   },
   upstreamUserLogins: { counts: 'the same, by address and name', clientConcurrency: 1 },
 });
+
+/** Each class has its own time slice in every iteration of the event loop, so none can starve another. */
+export const PRIORITY_CLASSES = {
+  /** Accepts, reads and closes the connections of clients. */
+  input: { sliceMs: 3, chargesCpu: true },
+  /** Decrypts the input of clients, and runs their handshakes. */
+  tls: { sliceMs: 3, chargesCpu: true },
+  /** Runs the TLS handshakes of peers. */
+  peer: { sliceMs: 3, chargesCpu: true },
+  /** Reads the connections to `--listen-metrics-urls`. */
+  monitoring: { sliceMs: 3, chargesCpu: true },
+  /** Starts HTTP requests, answers health checks, and ends gRPC calls at their deadlines. */
+  request: { sliceMs: 3, chargesCpu: true },
+  /** Goes on with requests that waited together, such as the reads behind one read index. */
+  resume: { sliceMs: 3 },
+  /** Ends the tasks of clients that have gone. */
+  aborted: { sliceMs: 3 },
+  /** Parses large bodies, which cannot be cut into steps. */
+  parse: { sliceMs: 0, pauses: true },
+  /** Delivers new events. The watchers that it does not reach catch up from history. */
+  publish: { sliceMs: 25, chargesCpu: true },
+  /** Encodes events and snapshots under `/v1`. */
+  feed: { sliceMs: 3 },
+  /** Reads the watch streams of a remote cluster. */
+  upstream: { sliceMs: 10 },
+} satisfies Record<string, PriorityClass>;

@@ -10,7 +10,7 @@ import {
   type V1Deps,
 } from '@muster/gateway';
 import { connectionsThatFit, descriptorLimit, Places } from '@muster/http-server';
-import { NodeClock } from '@muster/http-server/clock';
+import { nodeClock } from '@muster/http-server/clock';
 import type { ClientPolicy } from './flags.ts';
 import type { Logger } from './logger.ts';
 import { failingReadiness } from './readiness-gate.ts';
@@ -20,7 +20,7 @@ import { SecurePrng } from './secure-prng.ts';
 export type Runtime = Readonly<ReturnType<typeof createRuntime>>;
 
 export function createRuntime(policy: ClientPolicy, log: Logger, metrics: Metrics) {
-  const clock = new NodeClock();
+  const clock = nodeClock;
   const refusals = new Refusals(clock, log);
   const budget = new MemoryBudget(policy.clientBytes, refusals);
   metrics.addRefusals(() => refusals.totals);

@@ -1,6 +1,6 @@
 import { type Clock, Prng, type Timer } from '@muster/base';
 import { METHODS, type RangePart } from '@muster/etcd';
-import { NodeClock } from '@muster/http-server/clock';
+import { nodeClock } from '@muster/http-server/clock';
 import type { CallOptions, ConcurrencyApi, EtcdApi, RangeRequest } from '@muster/kv';
 import { Balancer } from './balancer.ts';
 import { CallSender } from './call-sender.ts';
@@ -82,7 +82,7 @@ class RemoteCluster implements RemoteEtcd {
 
   constructor(options: ConnectOptions) {
     this.#options = options;
-    this.#clock = options.clock ?? new NodeClock();
+    this.#clock = options.clock ?? nodeClock;
     this.#prng = options.prng ?? new Prng(crypto.randomUUID());
     this.#certificates = new CertificateProvider(options.tls ?? {});
     this.#settings = {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { EventEmitter } from 'node:events';
+import { Readable } from 'node:stream';
 import { test } from 'node:test';
 import { MemoryBudget } from '@muster/admission';
 import { ManualClock, utf8 } from '@muster/base';
@@ -15,7 +16,6 @@ test('a request for progress follows a response soon, unless that response was o
   const write = ({ type }: WatchStreamRequest) => (requests += type === 'progress' ? 1 : 0);
   const server = Object.assign(new EventEmitter(), { write });
   const stream = new SharedWatchStream(server as never, undefined, clock, {
-    onMessage() {},
     onCreated() {},
   } as never);
   stream.progressTrusted = true;
@@ -35,7 +35,7 @@ test('a request for progress follows a response soon, unless that response was o
 test("a progress response that etcd made before a watch existed does not skip that watch's history", () => {
   const clock = new ManualClock();
   const server = Object.assign(new EventEmitter(), { write() {} });
-  const hooks = { onMessage() {}, onCreated() {} };
+  const hooks = { onCreated() {} };
   const stream = new SharedWatchStream(server as never, undefined, clock, hooks as never);
   stream.progressTrusted = true;
   const header = { ...NO_HEADER, revision: 9 };
@@ -58,4 +58,24 @@ test("a progress response that etcd made before a watch existed does not skip th
   server.emit('data', { header, watchId: -1n });
   assert.deepEqual(withHistory, ['created', 'events', 'progress']);
   assert.deepEqual(without, ['created', 'progress']);
+});
+
+test('messages that have piled up are handled over several iterations, and no stream waits for another', async () => {
+  let nowMs = 0;
+  const clock = Object.assign(new ManualClock(), { nowMs: () => nowMs, defer: setImmediate });
+  const handled: string[] = [];
+  for (const name of ['a', 'b']) {
+    const server = new Readable({ objectMode: true, read() {} });
+    for (let i = 0; i < 50; i++) server.push({ header: NO_HEADER, watchId: 7n });
+    server.on('data', () => {
+      handled.push(name);
+      nowMs++;
+    });
+    new SharedWatchStream(server as never, undefined, clock, {} as never);
+  }
+  for (let before = 0; before < 100; before = handled.length) {
+    await new Promise(setImmediate);
+    assert.ok(handled.length - before <= 30, `${handled.length - before} messages in one iteration`);
+  }
+  assert.ok(handled.slice(0, 50).filter((name) => name === 'b').length > 10, handled.join(''));
 });

@@ -1,10 +1,10 @@
 import type { ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
+import { schedulerOf } from '@muster/admission';
 import type { Clock, Timer } from '@muster/base';
 import { IntegerMap } from '@muster/base';
 import type { WatchMessage, WatchStreamRequest } from '@muster/etcd';
 import { type CallFailure, failureOf } from './call-failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
-import type { Pausable } from './read-turns.ts';
 import type { RemoteWatch } from './remote-watch.ts';
 
 /** A watch's slot on a stream. `watch` is cleared when the watch leaves. */
@@ -20,8 +20,6 @@ type Entry = {
 };
 
 type WatchStreamHooks = {
-  /** A message has been handled. The stream may be paused now. */
-  onMessage(stream: Pausable): void;
   /** A watch was created: the stream works. */
   onCreated(): void;
   /** A watch has taken a response, and is still on the stream. */
@@ -70,9 +68,13 @@ export class SharedWatchStream {
     this.token = token;
     this.#clock = clock;
     this.#hooks = hooks;
+    const { upstream } = schedulerOf(clock).queues;
     stream.on('data', (answer: WatchMessage) => {
       this.#take(answer);
-      hooks.onMessage(stream);
+      // grpc-js would deliver all that has arrived, which can take seconds. Flow control passes the pause on to the server.
+      if (upstream.hasTime()) return;
+      stream.pause();
+      upstream.enqueue({ connection: stream }, () => stream.resume());
     });
     stream.on('error', (error: ServiceError) => this.#end(failureOf(error)));
     stream.on('end', () => this.#end(failureOf({ code: 14, details: 'Connection dropped' } as ServiceError)));

@@ -9,7 +9,6 @@ import type { EndpointChannel, Sending } from './channel.ts';
 import { CrowdedRanges } from './crowded-ranges.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import type { ConnectOptions } from './options.ts';
-import { ReadTurns } from './read-turns.ts';
 import { RemoteWatch, type WatchOwner } from './remote-watch.ts';
 import { SharedWatchStream } from './shared-watch-stream.ts';
 import { WatchCoalescer, type WatchStreams } from './watch-coalescer.ts';
@@ -27,7 +26,6 @@ export class WatchClient {
   readonly #sender: CallSender;
   readonly #settings: WatchSettings;
   readonly #groups = new Map<string, WatchGroup>();
-  readonly #turns: ReadTurns;
   readonly #crowded: CrowdedRanges;
   readonly #budget = new MemoryBudget(CLIENT_LIMITS.heldBytesTotal);
   /** A group counts against the address of its first watch. */
@@ -44,7 +42,6 @@ export class WatchClient {
       sender.clock,
     );
     this.#watchLimiter = new Limiter({ ...LIMITS.upstreamWatches, capacity: counts.watches }, sender.clock);
-    this.#turns = new ReadTurns(sender.clock);
     this.#crowded = new CrowdedRanges(sender.clock);
     this.#coalescer = settings.coalesceWatches ? new WatchCoalescer(this.#budget) : undefined;
     this.#settings = settings;
@@ -59,7 +56,6 @@ export class WatchClient {
     if (!group) {
       const made: WatchGroup = new WatchGroup(
         this.#sender,
-        this.#turns,
         this.#crowded,
         this.#coalescer,
         this.#budget,
@@ -115,7 +111,6 @@ export class WatchClient {
 class WatchGroup implements WatchOwner, WatchStreams {
   readonly budget: MemoryBudget;
   readonly #sender: CallSender;
-  readonly #turns: ReadTurns;
   readonly #crowded: CrowdedRanges;
   readonly #coalescer: WatchCoalescer | undefined;
   readonly #options: CallOptions;
@@ -142,7 +137,6 @@ class WatchGroup implements WatchOwner, WatchStreams {
 
   constructor(
     sender: CallSender,
-    turns: ReadTurns,
     crowded: CrowdedRanges,
     coalescer: WatchCoalescer | undefined,
     budget: MemoryBudget,
@@ -152,7 +146,6 @@ class WatchGroup implements WatchOwner, WatchStreams {
     onEmpty: () => void,
   ) {
     this.#sender = sender;
-    this.#turns = turns;
     this.#crowded = crowded;
     this.#coalescer = coalescer;
     this.budget = budget;
@@ -332,7 +325,6 @@ class WatchGroup implements WatchOwner, WatchStreams {
       sending.token,
       this.#sender.clock,
       {
-        onMessage: (source) => this.#turns.took(source),
         onCreated: () => {
           release();
           this.#failures = 0;

@@ -2,7 +2,7 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { inLane, LoopTurns, MemoryBudget } from '@muster/admission';
+import { inLane, MemoryBudget, schedulerOf } from '@muster/admission';
 import type { Clock, Log, Prng } from '@muster/base';
 import type { ConcurrencyApi, EtcdApi } from '@muster/kv';
 import { Hono } from 'hono';
@@ -238,7 +238,7 @@ function makeListener(
 ): Gateway['listener'] {
   const { clock, limits, budget, log, bodyDeadline, requests } = options;
   const rest = honoListener(app);
-  const turns = new LoopTurns(clock);
+  const queue = schedulerOf(clock).queues.request;
   const route: Gateway['listener'] = (req, res) => {
     const target = normalizeTarget(req.url as string);
     if (target !== req.url) req.url = target;
@@ -263,10 +263,10 @@ function makeListener(
     requests.add(req, res);
     bodyDeadline.add(req);
     const client = URGENT.test(req.url as string) ? inLane(clientIdOf(req), 'health') : clientIdOf(req);
-    const withdraw = turns.begin(client, () =>
+    const withdraw = queue.submit(client, () =>
       req.destroyed ? undefined : void rest(req, res).catch((error) => abortOnError(log, req, error)),
     );
-    // A closed request counts against no limit, and clients can abandon them faster than their turns come.
+    // A closed request counts against no limit, and clients can abandon them faster than they are started.
     if (withdraw !== undefined) req.once('close', withdraw);
   };
   return serializePipelined(withErrorBoundary(log, route, undefined), {

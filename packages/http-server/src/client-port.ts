@@ -1,4 +1,5 @@
 /** Serves gRPC, HTTP/1.1, HTTP/2 and WebSocket upgrades on every listen URL, with or without TLS. */
+
 import {
   createServer as createHttpServer,
   type IncomingMessage,
@@ -9,20 +10,19 @@ import { createServer as createHttpsServer } from 'node:https';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
-import { MemoryBudget } from '@muster/admission';
+import { MemoryBudget, type Priority } from '@muster/admission';
 import { assert } from '@muster/base';
 import { bind, bindAddress } from './connections/bind.ts';
 import type { Places } from './connections/connection-limiter.ts';
 import { acceptBacklog, closeServers } from './connections/graceful-close.ts';
 import { detectProtocol } from './connections/protocol-detection.ts';
-import { InputTurns } from './connections/read-pacing.ts';
+import { ReadPacer } from './connections/read-pacing.ts';
 import { takeListener } from './connections/take-listener.ts';
 import { FastPathConnection, type FastPathHandler, type FastPathOptions } from './http1/fast-path.ts';
 import { Http2Connection, type ServerStream } from './http2/connection.ts';
 import { refuse, serveRequest } from './http2/http1-compat.ts';
 import { Http2Code } from './http2/protocol.ts';
 import { shutDown } from './http2/shutdown.ts';
-import { NodeClock } from './process/node-clock.ts';
 import { acceptTls } from './tls/acceptor.ts';
 import type { TlsIdentity } from './tls/identity.ts';
 
@@ -59,6 +59,8 @@ type ListenOptions = {
   readonly reusePort?: boolean;
   /** Turns HTTP/2 off, and gRPC with it. */
   readonly http1Only?: boolean;
+  /** The scheduler's class for reading its connections. The default is `input`. */
+  readonly priority?: Priority;
   /** Limits the open connections. Several ports can share it. */
   readonly places: Places;
   /** Limits unparsed input, HTTP/2's buffers, and open HTTP/2 requests other than gRPC. Default: a new budget. */
@@ -93,13 +95,13 @@ export class ClientPort {
   readonly #undecided = new Set<Socket>();
   readonly #options: ListenOptions;
   readonly #budget: MemoryBudget;
-  readonly #inputs: InputTurns;
+  readonly #inputs: ReadPacer;
   #closing = false;
 
   private constructor(options: ListenOptions) {
     this.#options = options;
     this.#budget = options.budget ?? new MemoryBudget();
-    this.#inputs = new InputTurns(new NodeClock(), this.#budget);
+    this.#inputs = new ReadPacer(options.priority ?? 'input', this.#budget);
   }
 
   /** Binds every URL, or none. Throws `StartRefused` if an address is not available. */

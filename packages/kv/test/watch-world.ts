@@ -1,5 +1,7 @@
 /** A watch hub over the plainest store, and what its watchers took as text. */
+
 import assert from 'node:assert/strict';
+import { Scheduler } from '@muster/admission';
 import { ManualClock, utf8, utf8Text } from '@muster/base';
 import type { WatchHandle, WatchRequest, WatchResponse } from '../src/api/etcd-api.ts';
 import { WatchHub } from '../src/watch/watch-hub.ts';
@@ -26,9 +28,15 @@ export class World {
   readonly store = new WatchHistory();
   readonly hub: WatchHub;
 
-  constructor(limits: Partial<WatchLimits> = SMALL) {
+  constructor(limits: Partial<WatchLimits> = SMALL, sliceMs?: number) {
     const header = (revision: number) => ({ clusterId: 1n, memberId: 2n, raftTerm: 3, revision });
-    this.hub = new WatchHub({ source: this.store, clock: this.clock, header, limits });
+    this.hub = new WatchHub({
+      source: this.store,
+      clock: this.clock,
+      scheduler: new Scheduler(this.clock, sliceMs),
+      header,
+      limits,
+    });
   }
 
   put(key: string, value = 'v'): number {

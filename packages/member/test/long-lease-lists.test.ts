@@ -95,9 +95,9 @@ test('the writes of a user with many permissions wait for a turn before their le
     Array.from({ length: 100 }, (_, i) => ['readwrite', `a${i}`] as const),
   );
   const ann = await login(cluster, m, 'ann');
-  const { machine, slices } = m.member as Member;
-  t.mock.getter(slices, 'spent', () => true);
-  const turns = t.mock.method(slices, 'turn').mock;
+  const { machine, scheduler } = m.member as Member;
+  t.mock.getter(scheduler, 'shouldYield', () => true);
+  const turns = t.mock.method(scheduler, 'yield').mock;
   const checks = t.mock.method(machine, 'refusalFor').mock;
   const puts = Array.from({ length: 10 }, (_, i) => m.api.put({ key: utf8(`a${i}`), lease: 1n }, ann));
   assert.equal(checks.callCount(), 0);

@@ -103,12 +103,12 @@ test('a transaction whose reads a snapshot overtakes says that it took place', a
 
 test('a write whose reads find no room is not called refused', async () => {
   const { cluster, m } = await filled();
-  const { slices } = m.member as Member;
+  const { scheduler } = m.member as Member;
   let isBusy = true;
   function* busy(): Steps<void> {
     while (isBusy) yield;
   }
-  for (let i = 0; i < 500; i++) void slices.run(busy());
+  for (let i = 0; i < 500; i++) void scheduler.run(busy());
   const ops: RequestOp[] = [{ type: 'put', put: { key: utf8('other'), value: utf8('v') } }];
   for (let i = 0; i < 20; i++) ops.push({ type: 'range', range: ALL });
   const answer = m.api.txn({ compare: [], success: ops, failure: [] }).finally(() => {

@@ -12,7 +12,7 @@ import { decodeRaftMeta, RAFT_META_KEY } from '../src/replication/raft-meta.ts';
 import { PausableClock } from './pausable-clock.ts';
 import { simAuth } from './sim-auth.ts';
 import { SimDisk, SimNetwork, SimSnapshots, SimTransport, SimWal } from './sim-ports.ts';
-import { slowSlices } from './slow-slices.ts';
+import { slowScheduler } from './slow-scheduler.ts';
 
 export type SimMember = {
   readonly id: bigint;
@@ -128,7 +128,7 @@ export class SimCluster {
       quotaBytes: this.quotaBytes,
       limits: this.#limits,
       clock: m.clock,
-      slices: slowSlices(m.clock, 1),
+      scheduler: slowScheduler(m.clock, 1),
       prng: new Prng(this.prng.uint32()),
       engine: m.disk.engine,
       wal: new SimWal(m.disk, m.clock, this.prng),

@@ -14,8 +14,8 @@ import {
   PROTOCOL_VERSION_MIN,
   type Welcome,
 } from './handshake.ts';
+import { PeerHosts } from './handshake-limiter.ts';
 import { openSocket } from './open-socket.ts';
-import { PeerHosts } from './peer-places.ts';
 import { PeerRoutes } from './peer-routes.ts';
 import { type PeerAddress, peerAddressOf } from './peer-url.ts';
 

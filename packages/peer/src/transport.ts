@@ -9,10 +9,10 @@ import type { NodeId } from '@muster/raft';
 import { encodeClusterInfo } from './cluster-info.ts';
 import type { PeerCounters, PeerEnv } from './env.ts';
 import { PROTOCOL_VERSION } from './handshake.ts';
+import { HandshakeLimiter } from './handshake-limiter.ts';
 import { Inbound } from './inbound.ts';
 import { PEER_LIMITS, type PeerLimits } from './limits.ts';
 import { Outbound, type PeerStats } from './outbound.ts';
-import { PeerPlaces } from './peer-places.ts';
 import type { PeerAddress } from './peer-url.ts';
 import { SnapshotSender } from './snapshot-sender.ts';
 
@@ -239,7 +239,7 @@ export class TcpPeerTransport implements PeerTransport {
       handshakeTimeout: limits.handshakeMs,
     });
     // This limits pending TLS handshakes. `Inbound` has its own limit for the peer handshake.
-    const places = new PeerPlaces(this.#env);
+    const places = new HandshakeLimiter(this.#env);
     const admit = (socket: Socket): boolean => {
       socket.on('error', () => {});
       if (!places.admit(socket)) socket.destroy();

@@ -1,6 +1,8 @@
 /** Listens on a member's client URLs, HTTP-only URLs and metrics URLs. */
+
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { MemoryBudget } from '@muster/admission';
+import { LIMITS } from '@muster/admission';
 import {
   ClientPort,
   type GrpcHandler,
@@ -18,9 +20,6 @@ type ClientPortsOptions = {
   readonly places: Places;
   readonly budget?: MemoryBudget | undefined;
 };
-
-/** `--listen-metrics-urls` has its own connection limit, so that monitoring works when the client port is full. */
-const METRICS_CONNECTIONS = 32;
 
 /** The paths that `--listen-metrics-urls` serves. */
 const METRICS_PATH = /^\/(metrics|health|(livez|readyz)(\/[a-z_]+)?)(\?|$)/;
@@ -43,7 +42,8 @@ export class ClientPorts {
         urls: listenMetricsUrls,
         http: metricsOnly(http),
         grpc: undefined,
-        places: new Places(METRICS_CONNECTIONS),
+        places: new Places(LIMITS.metricsConnections.capacity),
+        priority: 'monitoring' as const,
       },
     ].filter(({ urls }) => urls.length > 0);
     const ports: ClientPort[] = [];

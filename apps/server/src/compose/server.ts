@@ -4,7 +4,7 @@ import { idText } from '@muster/base';
 import { createRuntime } from '@muster/daemon/frontend';
 import { logLoweredLimits } from '@muster/daemon/lowered-limits';
 import { Metrics, type V1 } from '@muster/gateway';
-import { NodeClock } from '@muster/http-server/clock';
+import { nodeClock } from '@muster/http-server/clock';
 import { MUSTER_VERSION } from '../config/version.ts';
 import { warnBeforeQuota } from '../monitoring/quota-warning.ts';
 import { slowCallLog } from '../monitoring/slow-calls.ts';
@@ -90,7 +90,7 @@ export class Server {
 
 async function open(options: ServerOptions, undo: Startup['undo']) {
   const { config, logger } = options;
-  const clock = new NodeClock();
+  const clock = nodeClock;
   const metrics = new Metrics({
     extensive: config.metrics === 'extensive',
     slowCall: {

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { headerCharge, LIMITS, Limiter, LoopTurns, MemoryBudget } from '@muster/admission';
+import { headerCharge, LIMITS, Limiter, MemoryBudget, schedulerOf } from '@muster/admission';
 import type { Clock } from '@muster/base';
 import { EPOCH_METADATA, GrpcCode } from '@muster/contract';
 import type { GrpcHandler, Http2Connection, RequestHeaders, ServerStream } from '@muster/http-server';
@@ -68,7 +68,7 @@ export class GrpcServer implements GrpcHandler {
       epoch: options.epoch ?? (() => undefined),
       calls: new Set(),
       limiter: new Limiter({ ...LIMITS.grpcCalls, capacity: all.calls }, clock),
-      expiries: new LoopTurns(clock),
+      expiries: schedulerOf(clock).queues.request,
       onFault: (error, call) => log?.warn({ call, error: reasonOf(error) }, 'a gRPC call failed'),
     };
     const backend = {

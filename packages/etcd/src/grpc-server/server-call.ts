@@ -1,4 +1,4 @@
-import type { BudgetShare, Limiter, LoopTurns, MemoryBudget } from '@muster/admission';
+import type { BudgetShare, Limiter, MemoryBudget, RunQueue } from '@muster/admission';
 import type { Clock, Timer } from '@muster/base';
 import { GrpcCode, KvError } from '@muster/contract';
 import { Http2Code, type ServerStream, type StreamListener } from '@muster/http-server';
@@ -27,7 +27,7 @@ export type CallHost = {
   /** Counts the open calls per client address. */
   readonly limiter: Limiter;
   /** Paces the ends of calls, because a client can give all of them the same deadline. */
-  readonly expiries: LoopTurns;
+  readonly expiries: RunQueue;
   /** Receives failures of the server itself: a bug, a storage error, a full disk. */
   readonly onFault: (error: KvError, path: string) => void;
 };
@@ -79,7 +79,7 @@ export abstract class ServerCall implements Caller, StreamListener {
     host.observer?.grpcStarted(method, clientVersion);
     if (options.timeoutMs !== undefined) {
       this.#deadline = host.clock.schedule(options.timeoutMs, () =>
-        host.expiries.begin(connection.clientId, () => this.#expire()),
+        host.expiries.submit(connection.clientId, () => this.#expire()),
       );
     }
     host.calls.add(this);

@@ -38,7 +38,7 @@ export class ItemCount {
  * what the steps yield are charged to the caller. If the caller is gone or evicted, `call` is never called.
  */
 export async function callWhenDecoded<T, R>(
-  slices: Scheduler,
+  scheduler: Scheduler,
   { steps, length }: { readonly steps: Steps<T>; readonly length: number },
   caller: Caller | undefined,
   call: (request: T) => Promise<R>,
@@ -57,7 +57,7 @@ export async function callWhenDecoded<T, R>(
   }
   let request: T | Promise<T>;
   try {
-    request = slices.run(charged(), caller, () => new KvError('TOO_MANY_REQUESTS'));
+    request = scheduler.run(charged(), caller, () => new KvError('TOO_MANY_REQUESTS'));
     if (request instanceof Promise) {
       request = await request;
       requireCaller();

@@ -99,8 +99,8 @@ export class ServerStreamSession<In, Out> implements StreamSession<In> {
     const next = await responses.next();
     if (next.done) return false;
     // One write can wake thousands of streams, and each encodes its own response.
-    const slices = schedulerOf(this.#clock);
-    if (slices.spent) await slices.turn(caller);
+    const scheduler = schedulerOf(this.#clock);
+    if (scheduler.shouldYield) await scheduler.yield(caller);
     if (signal.aborted) return false;
     // This comes first because sending can close the session, when the client is over its memory budget.
     this.#room = deferred();

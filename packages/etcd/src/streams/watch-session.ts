@@ -292,14 +292,14 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
 
   /** The watch is paused until its batch has been sent, so that nothing overtakes the batch. */
   async #sendLong(watcher: Watcher, response: Events): Promise<void> {
-    const slices = schedulerOf(this.#backend.clock);
+    const scheduler = schedulerOf(this.#backend.clock);
     const charge = chargeForEvents(response.batch.events);
     this.#isEncoding = true;
     if (!this.#charge(charge)) return;
     try {
       // Without this, each of the streams that get the batch would use a slice of the current event-loop iteration.
-      await slices.turn();
-      const messages = await slices.run(this.#encodeLong(watcher, response));
+      await scheduler.yield();
+      const messages = await scheduler.run(this.#encodeLong(watcher, response));
       if (!this.#closed) this.#charge(-charge);
       if (this.#isOpen(watcher)) for (const message of messages) this.#sendEncoded(message);
     } catch (thrown) {

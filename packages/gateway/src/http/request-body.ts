@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import { type ClientId, identifyClient, longStepsOf, type MemoryBudget } from '@muster/admission';
+import { type ClientId, identifyClient, type MemoryBudget, schedulerOf } from '@muster/admission';
 import { type Clock, Collector, EMPTY_BYTES } from '@muster/base';
 import type { Context } from 'hono';
 import type { RequestHead } from './exchange.ts';
@@ -76,7 +76,7 @@ export function readRequestBody(
     const { socket } = req;
     // Uploads that share the thread fairly also end together. While they wait, they still count against the budget.
     // A client that left in the meantime is not served: its address, which the limits need, may be gone too.
-    longStepsOf(clock).run(clientIdOf(req), () => (socket.destroyed ? abandon() : deliver()));
+    schedulerOf(clock).queues.parse.submit(clientIdOf(req), () => (socket.destroyed ? abandon() : deliver()));
   });
   req.on('close', () => {
     if (!req.readableEnded) abandon();

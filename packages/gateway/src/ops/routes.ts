@@ -55,7 +55,7 @@ export function opsRoutes(deps: OpsDeps): Hono {
       serializable: c.req.query('serializable') === 'true',
     };
     const health = probes.run(JSON.stringify(query), () => checkHealth(api, query, options));
-    const { ok, reason } = await probes.inTurn(c, health);
+    const { ok, reason } = await probes.queued(c, health);
     metrics.health(ok);
     return c.body(JSON.stringify({ health: String(ok), reason }), ok ? 200 : 503, TEXT);
   });
@@ -68,7 +68,7 @@ export function opsRoutes(deps: OpsDeps): Hono {
   });
   app.all('/debug/vars', async (c) =>
     c.json(
-      await probes.inTurn(
+      await probes.queued(
         c,
         probes.run('vars', () => vars(api)),
       ),
@@ -79,7 +79,7 @@ export function opsRoutes(deps: OpsDeps): Hono {
     const text = metrics.scrape();
     const bytes = encoded.get(text) ?? text.then(utf8);
     encoded.set(text, bytes);
-    const body = (await probes.inTurn(c, bytes)) as Uint8Array<ArrayBuffer>;
+    const body = (await probes.queued(c, bytes)) as Uint8Array<ArrayBuffer>;
     return c.body(body, 200, { 'Content-Type': metrics.registry.contentType, ...UNCACHED });
   });
   for (const path of ['/health', '/livez', '/readyz', '/version']) app.all(path, onlyGet);
@@ -101,7 +101,7 @@ function checkRoutes(
       verbose: c.req.query('verbose') !== undefined,
       exclude: c.req.queries('exclude') ?? [],
     };
-    const { ok, text } = await probes.inTurn(c, runChecks(selected, api, query, options));
+    const { ok, text } = await probes.queued(c, runChecks(selected, api, query, options));
     return c.body(text, ok ? 200 : 503, TEXT);
   };
   app.get(`/${name}`, (c) => (c.req.method === 'GET' ? answer(c, checks) : onlyGet()));

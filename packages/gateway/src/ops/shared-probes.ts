@@ -1,18 +1,18 @@
-import { LoopTurns } from '@muster/admission';
+import { type RunQueue, schedulerOf } from '@muster/admission';
 import type { Clock } from '@muster/base';
 import type { Context } from 'hono';
 import { clientIdIn } from '../http/request-body.ts';
 
 /**
  * Health checks and scrapes need no login and have no rate limit, so a flood of them must cost little. Requests share the
- * probe that is under way, and are then answered in turn by client.
+ * probe that is under way, and are then answered from the scheduler's fair queue.
  */
 export class SharedProbes {
-  readonly #turns: LoopTurns;
+  readonly #queue: RunQueue;
   readonly #running = new Map<string, Promise<unknown>>();
 
   constructor(clock: Clock) {
-    this.#turns = new LoopTurns(clock);
+    this.#queue = schedulerOf(clock).queues.request;
   }
 
   /** `name` must cover all that the result depends on, and have few possible values. */
@@ -22,10 +22,10 @@ export class SharedProbes {
     return running as Promise<T>;
   }
 
-  /** Resolves with the result when it is this request's turn to be answered. */
-  async inTurn<T>(c: Context, result: Promise<T>): Promise<T> {
+  /** Resolves with the result when the scheduler lets this request be answered. */
+  async queued<T>(c: Context, result: Promise<T>): Promise<T> {
     const value = await result;
-    await new Promise<void>((resolve) => this.#turns.later(clientIdIn(c), resolve));
+    await new Promise<void>((resolve) => this.#queue.enqueue(clientIdIn(c), resolve));
     return value;
   }
 }

@@ -248,8 +248,8 @@ test("a small batch of renewals does not wait behind its address's other work", 
   const clock = new ManualClock();
   const { api, ask } = testV1({ clock });
   await api.leaseGrant({ id: 1n, ttlSeconds: 5 });
-  t.mock.getter(schedulerOf(clock), 'spent', () => true);
-  const turn = t.mock.method(schedulerOf(clock), 'turn', async () => {});
+  t.mock.getter(schedulerOf(clock), 'shouldYield', () => true);
+  const turn = t.mock.method(schedulerOf(clock), 'yield', async () => {});
   const response = await ask('/v1/leases/keepalive', putJson({ ids: ['0000000000000001'] }, 'POST'));
   assert.match(await response.text(), /"ttl":5/);
   assert.equal(turn.mock.callCount(), 0);

@@ -96,7 +96,7 @@ test('others are served while very long keys are looked at', async (t) => {
   const { api, ask } = testV1({ clock });
   const prefix = '/muster/default/services/';
   for (let i = 0; i < 4; i++) await api.put({ key: utf8(`${prefix}${i}`.padEnd(300_000, 'x')) });
-  const { mock } = t.mock.method(schedulerOf(clock), 'turn', async () => {});
+  const { mock } = t.mock.method(schedulerOf(clock), 'yield', async () => {});
   assert.equal((await ask('/v1/kv?delimiter=/&keysOnly=true')).status, 200);
   assert.ok(mock.callCount() >= 4, `${mock.callCount()} turns`);
 });

@@ -14,15 +14,15 @@ export async function sendParts(
   req: RequestHead,
   res: Responder,
   { texts, heldBytes }: TextParts,
-  shared: { readonly slices: Scheduler; readonly budget: MemoryBudget },
+  shared: { readonly scheduler: Scheduler; readonly budget: MemoryBudget },
 ): Promise<void> {
   const clientId = clientIdOf(req);
   const share = shared.budget.share(clientId, () => abortResponse(req));
   const caller = streamCaller(clientId, () => res.destroyed);
   share.hold(heldBytes);
   while (!res.destroyed) {
-    if (shared.slices.spent) await shared.slices.turn(caller);
-    const written = shared.slices.run(writeUntilFull(res, texts), caller);
+    if (shared.scheduler.shouldYield) await shared.scheduler.yield(caller);
+    const written = shared.scheduler.run(writeUntilFull(res, texts), caller);
     if (written instanceof Promise ? await written : written) {
       res.end();
       break;

@@ -78,7 +78,7 @@ export class EtcdJson {
   readonly routes: ReadonlyMap<string, JsonRoute>;
   readonly streams: JsonStreams;
   /** Schedules the encoding of long responses. */
-  readonly slices: Scheduler;
+  readonly scheduler: Scheduler;
   readonly bodies: BodyOptions;
   readonly #deps: EtcdJsonDeps;
   readonly #blocked: BlockedCalls;
@@ -86,7 +86,7 @@ export class EtcdJson {
   constructor(deps: EtcdJsonDeps) {
     this.routes = routesByPath(deps);
     this.streams = new JsonStreams(deps);
-    this.slices = schedulerOf(deps.clock);
+    this.scheduler = schedulerOf(deps.clock);
     this.bodies = { maxBytes: deps.limits.bodyBytes, clock: deps.clock, budget: deps.budget };
     this.#deps = deps;
     this.#blocked = new BlockedCalls(deps.clock, deps.limits.streams);
@@ -111,7 +111,7 @@ export class EtcdJson {
       const result = await (length < LONG_REQUEST_BYTES
         ? ask(this.#decode(method, body))
         : callWhenDecoded(
-            this.slices,
+            this.scheduler,
             { steps: this.#decodeInSteps(method, body), length },
             options.caller,
             ask,

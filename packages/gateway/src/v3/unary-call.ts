@@ -5,7 +5,7 @@ import { HttpCaller } from '../http/http-caller.ts';
 import { clientIdOf } from '../http/request-body.ts';
 import { sendParts } from './chunked-response.ts';
 import { callOptions, type EtcdJson, type Reply, withSource } from './etcd-json.ts';
-import { TurnEnd } from './turn-end.ts';
+import { ResponseBatch } from './response-batch.ts';
 
 export const JSON_TYPE: RawHeaders = ['Content-Type', 'application/json'];
 export const GRPC_TYPE: RawHeaders = [...JSON_TYPE, 'Grpc-Metadata-Content-Type', 'application/grpc'];
@@ -43,10 +43,10 @@ export class HttpUnaryCall {
         isRepeatable = route.method.repeatable(request);
         return charged.call(request, given);
       };
-      const turnEnd = TurnEnd.current;
+      const batch = ResponseBatch.current;
       const options = signal === undefined ? { caller, ...known } : { caller, signal, ...known };
       json.unary({ type: 'unary', method: route.method, call }, body, options).then((answer) =>
-        turnEnd.run(() => {
+        batch.run(() => {
           share.hold(0);
           this.reply(answer);
         }),
@@ -64,8 +64,8 @@ export class HttpUnaryCall {
     if (typeof body === 'string') return send(res, status, headers, body);
     if (res.destroyed || res.headersSent) return;
     res.writeHead(status, [...headers]);
-    const { slices, bodies } = this.#json;
-    sendParts(this.#req, res, body, { slices, budget: bodies.budget }).catch((thrown) => {
+    const { scheduler, bodies } = this.#json;
+    sendParts(this.#req, res, body, { scheduler, budget: bodies.budget }).catch((thrown) => {
       this.#json.failure(thrown);
       res.destroy();
     });

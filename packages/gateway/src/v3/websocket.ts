@@ -126,7 +126,7 @@ function serveUnary(
       .then(({ body }) =>
         typeof body === 'string'
           ? sendLast(ws, Buffer.from(body))
-          : sendFragments(ws, body, caller, json.slices),
+          : sendFragments(ws, body, caller, json.scheduler),
       )
       .catch((thrown) => {
         json.failure(thrown);
@@ -141,13 +141,13 @@ async function sendFragments(
   ws: WebSocket,
   parts: TextParts,
   caller: HttpCaller,
-  slices: Scheduler,
+  scheduler: Scheduler,
 ): Promise<void> {
   caller.hold(parts.heldBytes);
   for (const text of parts.texts) {
     if (caller.aborted) return;
     await new Promise((sent) => ws.send(text, { fin: false }, sent));
-    if (slices.spent) await slices.turn(caller);
+    if (scheduler.shouldYield) await scheduler.yield(caller);
   }
   sendLast(ws, Buffer.alloc(0));
 }

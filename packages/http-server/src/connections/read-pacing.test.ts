@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { MemoryBudget } from '@muster/admission';
 import { ManualClock } from '@muster/base';
-import { InputTurns } from './read-pacing.ts';
+import { ReadPacer } from './read-pacing.ts';
 
 const KIB = 1024;
 const RESET = Object.assign(new Error('reset'), { syscall: 'read' });
@@ -27,7 +27,7 @@ function openInputs(
   budget: MemoryBudget = new MemoryBudget(),
 ) {
   const clock = new WorkClock();
-  const inputs = new InputTurns(clock, budget);
+  const inputs = new ReadPacer('input', budget, clock);
   const open = (remoteAddress: string): Socket => {
     const stream = new Duplex({ read() {} });
     const socket = Object.assign(stream, { remoteAddress }) as unknown as Socket;
@@ -274,7 +274,7 @@ for (const ending of ['reads', 'leaves']) {
     const budget = new MemoryBudget();
     const waiting: (() => void)[] = [];
     const socket = new Duplex({ read() {}, writev: (_, done) => waiting.push(done) });
-    new InputTurns(new ManualClock(), budget).serve(socket as Socket, () => {});
+    new ReadPacer('input', budget, new ManualClock()).serve(socket as Socket, () => {});
     for (let i = 0; i < 1000; i++) socket.write('x');
     assert.ok(budget.used > 200_000, `${budget.used} bytes`);
     if (ending === 'leaves') socket.destroy();
@@ -288,7 +288,7 @@ test('a request that was paused when its client finished is read to its end, and
   const clock = new ManualClock();
   const server = createServer();
   const socket = new Duplex({ read() {}, write: (_piece, _encoding, done) => done() }) as Socket;
-  new InputTurns(clock).serve(socket, () => server.emit('connection', socket));
+  new ReadPacer('input', undefined, clock).serve(socket, () => server.emit('connection', socket));
   const arrived = once(server, 'request');
   socket.push(`POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 1000000\r\n\r\n${'x'.repeat(1_000_000)}`);
   socket.push(null);

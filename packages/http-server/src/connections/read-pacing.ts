@@ -4,18 +4,21 @@ import {
   type ClientId,
   identifyClient,
   inLane,
-  LoopTurns,
   type MemoryBudget,
+  type Priority,
+  type RunQueue,
+  schedulerOf,
 } from '@muster/admission';
 import type { Clock } from '@muster/base';
 import { fitHeap } from '../process/heap-limits.ts';
+import { nodeClock } from '../process/node-clock.ts';
 import { chargeUnread, chargeUnsent } from './buffer-accounting.ts';
 
 /** The size of the first piece that a reader gets. Most requests fit in it. */
 const FIRST_BYTES = 4096;
 /** One waiting piece of this size is not charged: any open connection costs more. */
 const FREE_BYTES = 1024;
-/** If a piece was parsed this quickly, the next one follows in the same turn. */
+/** If a piece was parsed this quickly, the next one follows at once. */
 const CHEAP_MS = 0.2;
 /** Reading pauses while a connection has this many unanswered HTTP/1.1 requests. */
 const OPEN_MAX = 32;
@@ -30,76 +33,68 @@ const GONE_MAX = fitHeap(20_000);
  * The queue that a connection's input joins. Handshakes have their own, so that they do not delay the requests of their
  * address. Input that is `unpaced` is delivered as it arrives.
  */
-type Lane = 'usual' | 'handshake' | 'unpaced';
+type Pacing = 'usual' | 'handshake' | 'unpaced';
 
-/** What the connections of a port share. */
-class Pacing {
+/**
+ * Shares parsing time fairly among clients. One packet can hold thousands of requests or frames, and Node delivers up
+ * to two megabytes in one iteration of the event loop. This class delivers input in pieces over several iterations, alternating
+ * between client addresses. Thousands of connections can also begin or end at one moment, so that is spread out too.
+ */
+export class ReadPacer {
   readonly clock: Clock;
-  readonly turns: LoopTurns;
+  readonly #queue: RunQueue;
+  /** The number of ended connections that wait to be cleaned up. */
   #gone = 0;
+  readonly #budget: MemoryBudget | undefined;
+  readonly #known = new WeakMap<Socket, PacedInput>();
+  /** Sockets that their clients have reset. They are not `destroyed` until the scheduler gets to them. */
+  readonly #reset = new WeakSet<Socket>();
 
-  constructor(clock: Clock) {
+  constructor(priority: Priority, budget?: MemoryBudget, clock: Clock = nodeClock) {
     this.clock = clock;
-    this.turns = new LoopTurns(clock);
+    this.#budget = budget;
+    this.#queue = schedulerOf(clock).queues[priority];
   }
 
   /** Whether a connection that has ended should wait to be cleaned up. */
   get isBusy(): boolean {
-    return this.#gone < GONE_MAX && !this.turns.isFree();
+    return this.#gone < GONE_MAX && !this.#queue.hasTime();
   }
 
   /**
-   * Clean-ups queue separately, so that requests from the same address do not wait for them. Each of their two steps has
-   * a queue, because a common one would finish only one connection while the address begins two.
+   * Clean-ups have their own lanes, so that requests from the same address do not wait for them. Each of their two steps
+   * has one, because a common one would finish only one connection while the address begins two.
    */
   cleanUpLater(lane: 'reset' | 'close', client: ClientId, work: () => void): void {
     this.#gone++;
-    this.turns.later(inLane(client, lane), () => {
+    this.#queue.enqueue(inLane(client, lane), () => {
       this.#gone--;
       work();
     });
   }
-}
 
-/**
- * Shares parsing time fairly among clients. One packet can hold thousands of requests or frames, and Node delivers up
- * to two megabytes in one turn of the event loop. This class delivers input in pieces over several turns, alternating
- * between client addresses. Thousands of connections can also begin or end at one moment, so that is spread out too.
- */
-export class InputTurns {
-  readonly #pacing: Pacing;
-  readonly #budget: MemoryBudget | undefined;
-  readonly #known = new WeakMap<Socket, PacedInput>();
-  /** Sockets that their clients have reset. They are not `destroyed` until their turn. */
-  readonly #reset = new WeakSet<Socket>();
-
-  constructor(clock: Clock, budget?: MemoryBudget) {
-    this.#budget = budget;
-    this.#pacing = new Pacing(clock);
-  }
-
-  /** Runs `begin` when it is this new connection's turn, unless the connection has been reset or destroyed by then. */
+  /** Runs `begin` when the scheduler gets to this new connection, unless the connection has been reset or destroyed by then. */
   open(socket: Socket, begin: () => void): void {
-    this.#pacing.turns.begin(inLane(identifyClient(socket), 'accept'), () => {
+    this.#queue.submit(inLane(identifyClient(socket), 'accept'), () => {
       if (!socket.destroyed && !this.#reset.has(socket)) begin();
     });
   }
 
-  /** Queues work on input that has been read already. It takes turns with long input. Returns what withdraws it. */
+  /** Queues work on input that has been read already. It shares the lane of long input. Returns what withdraws it. */
   later(socket: Socket, work: () => void): () => void {
-    return this.#pacing.turns.later(inLane(identifyClient(socket), 'bulk'), work);
+    return this.#queue.enqueue(inLane(identifyClient(socket), 'bulk'), work);
   }
 
-  /** Makes a socket that its client has reset wait for its turn to be closed. Node has stopped reading it by then. */
+  /** Makes a socket that its client has reset wait for the scheduler before it is closed. Node has stopped reading it by then. */
   paceResets(socket: Socket): void {
     const { destroy } = socket;
     const client = identifyClient(socket);
     socket.destroy = (...args) => {
       const [error] = args as [NodeJS.ErrnoException?];
-      if (error?.syscall !== 'read' || !this.#pacing.isBusy) return destroy.apply(socket, args);
+      if (error?.syscall !== 'read' || !this.isBusy) return destroy.apply(socket, args);
       this.#reset.add(socket);
       this.#known.get(socket)?.dropInput();
-      this.#pacing.cleanUpLater('reset', client, () => destroy.apply(socket, args));
+      this.cleanUpLater('reset', client, () => destroy.apply(socket, args));
       return socket;
     };
   }
@@ -109,7 +104,7 @@ export class InputTurns {
     const clientId = identifyClient(socket);
     const cut = (): void => void socket.destroy();
     const [paced, unread, unsent] = [0, 1, 2].map(() => this.#budget?.share(clientId, cut));
-    this.#known.set(socket, new PacedInput(socket, this.#pacing, paced));
+    this.#known.set(socket, new PacedInput(socket, this, this.#queue, paced));
     if (unread !== undefined && unsent !== undefined) {
       chargeUnread(socket, (bytes) => unread.hold(bytes));
       chargeUnsent(socket, (bytes) => unsent.hold(bytes));
@@ -122,9 +117,9 @@ export class InputTurns {
   }
 
   /** Moves a socket that `serve` has taken to another queue, from its next input on. */
-  setLane(socket: Socket, lane: Lane): void {
+  setPacing(socket: Socket, pacing: Pacing): void {
     const input = this.#known.get(socket);
-    if (input !== undefined) input.lane = lane;
+    if (input !== undefined) input.pacing = pacing;
   }
 
   /** Counts a request as unanswered until `end` is called. */
@@ -149,8 +144,9 @@ export class InputTurns {
 
 /** Paces one socket by patching its methods. A separate stream would cost more per request than parsing does. */
 class PacedInput {
-  lane: Lane = 'usual';
-  readonly #pacing: Pacing;
+  pacing: Pacing = 'usual';
+  readonly #pacer: ReadPacer;
+  readonly #queue: RunQueue;
   readonly #client: ClientId;
   readonly #share: BudgetShare | undefined;
   readonly #give: (piece: Buffer) => void;
@@ -167,11 +163,12 @@ class PacedInput {
   #open = 0;
   #closed = false;
   readonly #emit: (event: string | symbol, args: readonly unknown[]) => boolean;
-  /** The endings that wait for this connection's turn. Those that come after that turn do not wait again. */
+  /** The endings that wait for the scheduler. Those that come after it has served them do not wait again. */
   #endings: (() => void)[] | 'none' | 'served' = 'none';
 
-  constructor(socket: Socket, pacing: Pacing, share: BudgetShare | undefined) {
-    this.#pacing = pacing;
+  constructor(socket: Socket, pacer: ReadPacer, queue: RunQueue, share: BudgetShare | undefined) {
+    this.#pacer = pacer;
+    this.#queue = queue;
     this.#share = share;
     this.#client = identifyClient(socket);
     const emit = socket.emit as (event: string | symbol, ...args: unknown[]) => boolean;
@@ -242,7 +239,7 @@ class PacedInput {
     if (
       this.#rest.length === 0 &&
       this.#isWanted &&
-      (this.lane === 'unpaced' || (chunk.length <= FIRST_BYTES && this.#pacing.turns.isFree()))
+      (this.pacing === 'unpaced' || (chunk.length <= FIRST_BYTES && this.#queue.hasTime()))
     ) {
       this.#give(chunk);
       if (!this.#isWanted) this.#pause();
@@ -252,7 +249,7 @@ class PacedInput {
     this.#restBytes += chunk.length;
     // Most clients now wait for a response, and pausing their sockets would only cost time.
     if (!this.#holdsLittle || !this.#isWanted) this.#pause();
-    if (this.#isWanted && !this.#waiting && this.#pacing.turns.isFree()) this.#read();
+    if (this.#isWanted && !this.#waiting && this.#queue.hasTime()) this.#read();
     else this.#goOn();
   }
 
@@ -265,15 +262,15 @@ class PacedInput {
     });
   }
 
-  /** Emits an ending when it is this connection's turn. */
+  /** Emits an ending when the scheduler gets to this connection. */
   #finish(event: string | symbol, args: readonly unknown[]): void {
     if (event === 'close') this.dropInput();
     const emit = (): void => void this.#emit(event, args);
     if (Array.isArray(this.#endings)) return void this.#endings.push(emit);
-    if (this.#endings === 'served' || !this.#pacing.isBusy) return emit();
+    if (this.#endings === 'served' || !this.#pacer.isBusy) return emit();
     const endings = [emit];
     this.#endings = endings;
-    this.#pacing.cleanUpLater('close', this.#client, () => {
+    this.#pacer.cleanUpLater('close', this.#client, () => {
       for (const each of endings) each();
       this.#endings = 'served';
     });
@@ -291,14 +288,14 @@ class PacedInput {
       return this.#finish('end', []);
     }
     this.#waiting = true;
-    this.#pacing.turns.later(this.#queuedAs, () => {
+    this.#queue.enqueue(this.#queuedAs, () => {
       this.#waiting = false;
       if (this.#isWanted) this.#read();
     });
   }
 
   get #queuedAs(): ClientId {
-    if (this.lane === 'handshake') return inLane(this.#client, 'handshake');
+    if (this.pacing === 'handshake') return inLane(this.#client, 'handshake');
     // Long input queues separately, so that it does not delay health checks and heartbeats.
     return this.#restBytes > FIRST_BYTES ? inLane(this.#client, 'bulk') : this.#client;
   }
@@ -307,10 +304,10 @@ class PacedInput {
     // A reader that resumes the socket meanwhile, as a new listener for `data` does, must not get the end before its piece.
     this.#waiting = true;
     for (let bytes = FIRST_BYTES; this.#rest.length > 0 && this.#isWanted; bytes *= 2) {
-      const beganMs = this.#pacing.clock.nowMs();
+      const beganMs = this.#pacer.clock.nowMs();
       this.#give(this.#next(bytes));
       // Let the work that this piece started run first.
-      if (this.#pacing.clock.nowMs() - beganMs > CHEAP_MS) break;
+      if (this.#pacer.clock.nowMs() - beganMs > CHEAP_MS) break;
     }
     this.#waiting = false;
     this.#goOn();

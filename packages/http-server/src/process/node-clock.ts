@@ -36,3 +36,6 @@ export class NodeClock implements Clock {
     deferWork(run);
   }
 }
+
+/** The clock of this thread. What shares it also shares one scheduler. */
+export const nodeClock: Clock = new NodeClock();

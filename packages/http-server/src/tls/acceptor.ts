@@ -3,9 +3,8 @@ import type { Socket } from 'node:net';
 import { type Server, TLSSocket } from 'node:tls';
 import type { BudgetShare, MemoryBudget } from '@muster/admission';
 import { identifyClient } from '@muster/admission';
-import { InputTurns } from '../connections/read-pacing.ts';
+import { ReadPacer } from '../connections/read-pacing.ts';
 import { takeListener } from '../connections/take-listener.ts';
-import { NodeClock } from '../process/node-clock.ts';
 import { CiphertextStream } from './ciphertext-stream.ts';
 import { HandshakeScreen } from './handshake-screen.ts';
 import type { TlsIdentity } from './identity.ts';
@@ -35,8 +34,8 @@ export function acceptTls(
   admitted: (socket: TLSSocket) => void,
   { admit = () => true, budget, isExpected, trustsClients = false }: GuardOptions = {},
 ): void {
-  const commonTurns = new InputTurns(new NodeClock(), budget);
-  const keptTurns = new InputTurns(new NodeClock(), budget);
+  const commonPacer = new ReadPacer('tls', budget);
+  const peerPacer = new ReadPacer('peer', budget);
   const startTls = takeListener(server, 'connection');
   let edition = identity.edition;
   server.on('connection', (socket: Socket) => {
@@ -46,10 +45,10 @@ export function acceptTls(
     if (identity.edition !== edition) server.setSecureContext(identity.serverOptions);
     edition = identity.edition;
     const share = budget?.share(identifyClient(socket), () => socket.destroy());
-    const turns = isExpected?.(socket) ? keptTurns : commonTurns;
-    turns.serve(socket, () => turns.setLane(socket, 'handshake'));
+    const pacer = isExpected?.(socket) ? peerPacer : commonPacer;
+    pacer.serve(socket, () => pacer.setPacing(socket, 'handshake'));
     const connection = new GuardedConnection(socket, identity, share, (secure) => {
-      turns.setLane(socket, trustsClients ? 'unpaced' : 'usual');
+      pacer.setPacing(socket, trustsClients ? 'unpaced' : 'usual');
       admitted(secure);
     });
     connection.start(server, startTls);

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Scheduler } from '@muster/admission';
 import { ManualClock, Prng, utf8 } from '@muster/base';
 import { SEED } from '../../../../test/support/stress.ts';
 import { type Change, holds, WatchHistory } from '../../test/watch-history.ts';
@@ -124,11 +125,16 @@ class Run {
       batchRevisions: this.prng.pick([1, 3, 10]),
       batchBytes: this.prng.pick([1, 1000, 1_000_000]),
       turnWork: this.prng.pick([1, 7, 1000]),
-      liveCalls: this.prng.pick([1, 5, 1e9]),
-      liveMs: 0,
+      sinksPerCheck: this.prng.pick([1, 5, 1e9]),
       progressIntervalMs: 1000,
     };
-    this.hub = new WatchHub({ source: this.store, clock: this.clock, header, limits });
+    this.hub = new WatchHub({
+      source: this.store,
+      clock: this.clock,
+      scheduler: new Scheduler(this.clock, 0),
+      header,
+      limits,
+    });
   }
 
   step(): void {

@@ -47,7 +47,7 @@ test('watchers of one range with equal options get the same batch object, others
 
 test('a burst of revisions for a crowd is spread over turns, and other clients do not wait for the crowd', (t) => {
   expectMarks(t, 'kv: load-makes-a-cursor');
-  const world = new World({ liveCalls: 10, liveMs: 0 });
+  const world = new World({ sinksPerCheck: 10 }, 0);
   const served: string[] = [];
   const watch = (address: string, connection: object) => {
     const revisions: number[] = [];

@@ -1,4 +1,11 @@
-import { type ClientId, LIMITS, Limiter } from '@muster/admission';
+import {
+  type ClientId,
+  LIMITS,
+  Limiter,
+  type RunQueue,
+  type Scheduler,
+  schedulerOf,
+} from '@muster/admission';
 import { assert, type Clock, mark, Prng } from '@muster/base';
 import { ERRORS, type ErrorCode } from '@muster/contract';
 import type { Origin } from '../api/auth-api.ts';
@@ -13,14 +20,16 @@ import { matchWeight, RevisionMatcher, USUAL_OVERLAPS } from './revision-matcher
 import { type WatchRange, watchOptions, watchRange, withoutPrevKv } from './watch-filter.ts';
 import { type WatchGroup, WatchGroups } from './watch-groups.ts';
 import { DEFAULT_WATCH_LIMITS, overlapVictims, THINNING_REST_MS, type WatchLimits } from './watch-limits.ts';
-import { LiveBudget, WorkQueue } from './watch-turns.ts';
 import { Watcher, type WatcherOwner } from './watcher.ts';
+import { WorkQueue } from './work-queue.ts';
 
 export type { HistoryQuery, HistorySource } from './catch-up.ts';
 
 type WatchHubOptions = {
   readonly source: HistorySource;
   readonly clock: Clock;
+  /** The default is the clock's. */
+  readonly scheduler?: Scheduler;
   /** The answering member's header at a revision. */
   readonly header: (revision: number) => ResponseHeader;
   readonly limits?: Partial<WatchLimits>;
@@ -69,7 +78,8 @@ export class WatchHub implements WatcherOwner, ChangeListener {
   readonly #limiter: Limiter;
   /** A watcher that still lags after its step goes to the back. */
   readonly #work = new WorkQueue();
-  readonly #live: LiveBudget;
+  readonly #publishQueue: RunQueue;
+  #sinkCalls = 0;
   /** Watchers that start beyond the next revision wait for the last one that they must not see. */
   readonly #future = new FutureWatchers((watcher) => watcher.next - 1);
   /** Watchers that wait for the revision of their progress floor. */
@@ -92,7 +102,7 @@ export class WatchHub implements WatcherOwner, ChangeListener {
     this.#header = options.header;
     this.#limits = { ...DEFAULT_WATCH_LIMITS, ...options.limits };
     this.#limiter = new Limiter({ ...LIMITS.watches, capacity: this.#limits.watchers }, options.clock);
-    this.#live = new LiveBudget(options.clock, this.#limits);
+    this.#publishQueue = (options.scheduler ?? schedulerOf(options.clock)).queues.publish;
     this.#groups = new WatchGroups(this.#limits.overlaps);
     const prng = options.prng ?? new Prng('watch progress');
     this.#periodic = new PeriodicProgress(options.clock, prng, this.#limits);
@@ -368,7 +378,7 @@ export class WatchHub implements WatcherOwner, ChangeListener {
         mark('kv: sink-changed-the-group-it-is-in');
         continue;
       }
-      if (!this.#live.take()) {
+      if (!this.#mayDeliver()) {
         mark('kv: load-makes-a-cursor');
         this.#fallBehind(watcher, revision);
         continue;
@@ -379,6 +389,13 @@ export class WatchHub implements WatcherOwner, ChangeListener {
       if (taken !== true && watcher.state === 'synced') this.#stall(watcher);
       if (taken === 'later') watcher.next = revision;
     }
+  }
+
+  /** Without this limit, one iteration of the event loop could call as many sinks as watchers times revisions. */
+  #mayDeliver(): boolean {
+    if (this.#sinkCalls % this.#limits.sinksPerCheck === 0 && !this.#publishQueue.hasTime()) return false;
+    this.#sinkCalls++;
+    return true;
   }
 
   #thin(key: Uint8Array): void {

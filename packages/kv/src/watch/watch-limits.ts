@@ -28,12 +28,8 @@ export type WatchLimits = {
   /** The hub yields to the event loop after this many sink calls and revisions read, or after this time. */
   readonly turnWork: number;
   readonly turnMs: number;
-  /**
-   * Once `publish` has called this many sinks in one turn of the event loop, it goes on for this much CPU time. The
-   * remaining watchers become cursors, and get the events in later turns.
-   */
-  readonly liveCalls: number;
-  readonly liveMs: number;
+  /** `publish` looks at its time slice once in this many sinks, because reading the CPU time costs as much as a sink. */
+  readonly sinksPerCheck: number;
   /** The interval of periodic progress. etcd's default is ten minutes and its minimum 100 ms. */
   readonly progressIntervalMs: number;
   /** Up to this share of the interval is added, so that watchers do not all fire at once. */
@@ -52,8 +48,7 @@ export const DEFAULT_WATCH_LIMITS: WatchLimits = {
   previewBytes: 32 * 1024 * 1024,
   turnWork: 4096,
   turnMs: 5,
-  liveCalls: 128,
-  liveMs: 25,
+  sinksPerCheck: 32,
   progressIntervalMs: 600_000,
   progressJitter: 0.1,
 };

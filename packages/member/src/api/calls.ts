@@ -88,7 +88,7 @@ export class Calls {
     }
     mark('member: refusal-checked-against-the-newest-permissions');
     await this.barrier(options);
-    if (this.member.slices.spent) await this.#turn(options);
+    if (this.member.scheduler.shouldYield) await this.#yield(options);
     return this.#checked(options, origin, check);
   }
 
@@ -108,7 +108,7 @@ export class Calls {
     // A removed member stays only for its vote, and its data will never be current again.
     if (serializable && this.member.removed && !options.internal) throw new KvError('STOPPED');
     for (;;) {
-      if (this.member.slices.spent) await this.#turn(options);
+      if (this.member.scheduler.shouldYield) await this.#yield(options);
       // An internal read may be part of cleaning up after the client.
       if (options.caller?.aborted && !options.internal) throw new KvError('CANCELED');
       let now = this.gate.again(origin, options);
@@ -134,16 +134,16 @@ export class Calls {
   }
 
   /** Waits for a later turn of the event loop, so that many reads released together do not block it. */
-  #turn(options: CallOptions): Promise<void> {
+  #yield(options: CallOptions): Promise<void> {
     const leave = acquire(this.#reads, addressOf(options));
-    const turn = this.member.slices.turn(options.caller);
-    void turn.then(leave);
-    return turn;
+    const resumed = this.member.scheduler.yield(options.caller);
+    void resumed.then(leave);
+    return resumed;
   }
 
   /** Runs work that does not look at the state, in slices if it is long. */
   compute<T>({ caller }: CallOptions, steps: Steps<T>): T | Promise<T> {
-    return this.member.slices.run(steps, caller, tooMany);
+    return this.member.scheduler.run(steps, caller, tooMany);
   }
 
   /** Runs a long read: the first slice at once, the others in later turns of the event loop. */
@@ -152,7 +152,7 @@ export class Calls {
     stepsOf: (machine: StateMachine) => Steps<T>,
   ): WithHeader<T> | Promise<WithHeader<T> | typeof REPLACED> {
     const steps = this.#wanted(options, stepsOf);
-    const answer = this.member.slices.run(steps, options.caller, tooMany);
+    const answer = this.member.scheduler.run(steps, options.caller, tooMany);
     return answer as WithHeader<T> | Promise<WithHeader<T> | typeof REPLACED>;
   }
 
@@ -183,7 +183,7 @@ export class Calls {
   }
 
   async #checked(options: CallOptions, before: Origin, check: Check): Promise<Origin> {
-    if (this.#isSlowToCheck(before) && this.member.slices.spent) await this.#turn(options);
+    if (this.#isSlowToCheck(before) && this.member.scheduler.shouldYield) await this.#yield(options);
     let now = this.gate.again(before, options);
     while (now instanceof Promise) now = this.gate.again(await now, options);
     check(this.member.machine.auth, now);
@@ -277,7 +277,7 @@ export class Calls {
     this.admit(options);
     await this.#writer(command, options);
     for (;;) {
-      if (this.member.slices.spent) await this.#turn(options);
+      if (this.member.scheduler.shouldYield) await this.#yield(options);
       const measured = await this.inSlices(options, (machine) => machine.measureKept(command));
       if (measured !== REPLACED) return measured.keptBytes;
     }
@@ -417,11 +417,11 @@ export class Calls {
    * after the apply, because its first step pins the revision that it reads.
    */
   async #withReads(result: Result<'txn' | 'deleteRange'>, options: CallOptions): Promise<typeof result> {
-    const { machine, slices } = this.member;
+    const { machine, scheduler } = this.member;
     const reads = machine.runDeferredReads(result.deferredReads);
     reads.next();
     try {
-      if (slices.spent) await slices.turn(options.caller);
+      if (scheduler.shouldYield) await scheduler.yield(options.caller);
       const isSame = this.member.machine === machine;
       const read = isSame ? await this.inSlices(options, () => ending(reads, result)) : REPLACED;
       if (read !== REPLACED) return result;
@@ -438,13 +438,13 @@ export class Calls {
 
   /** Runs `call`, which checks a permission and asks the leader, with a permit. The wait counts against its timeout. */
   forward<T>(options: CallOptions, call: (deadlineMs: number) => Promise<T>): Promise<T> {
-    const { clock, slices } = this.member;
+    const { clock, scheduler } = this.member;
     const timeoutMs = this.member.timeoutMs(options.timeoutMs);
     const deadlineMs = clock.nowMs() + timeoutMs;
     const begin = () =>
       // Only the check of a permission can take long.
-      this.member.machine.auth.enabled && slices.spent
-        ? slices.turn(options.caller).then(() => call(deadlineMs))
+      this.member.machine.auth.enabled && scheduler.shouldYield
+        ? scheduler.yield(options.caller).then(() => call(deadlineMs))
         : call(deadlineMs);
     return this.#leaderCalls.run(options.caller, begin, { timeoutMs, key: addressOf(options) ?? '' });
   }

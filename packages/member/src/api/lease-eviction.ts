@@ -88,7 +88,7 @@ export class LeaseEviction {
 
   /** Returns the next candidate that still holds no key. */
   #takeFound(): bigint | undefined | Promise<bigint | undefined> {
-    return this.#calls.member.slices.run(this.#stillUnused());
+    return this.#calls.member.scheduler.run(this.#stillUnused());
   }
 
   *#stillUnused(): Steps<bigint | undefined> {
@@ -100,9 +100,9 @@ export class LeaseEviction {
   }
 
   async #searchAll(): Promise<boolean> {
-    const { slices, limits, clock } = this.#calls.member;
+    const { scheduler, limits, clock } = this.#calls.member;
     const countMax = Math.ceil(limits.leasesMax * FOUND_SHARE);
-    this.#found = await slices.run(longestUnused(this.#leases, countMax));
+    this.#found = await scheduler.run(longestUnused(this.#leases, countMax));
     if (this.#found.length === 0) this.#searchAgainMs = clock.nowMs() + SEARCH_AGAIN_MS;
     return this.#found.length < countMax;
   }

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { ManualClock } from '@muster/base';
 import type { KvError } from '@muster/contract';
-import { slowSlices } from '../../test/slow-slices.ts';
+import { slowScheduler } from '../../test/slow-scheduler.ts';
 import { standIn } from '../../test/stand-in.ts';
 import { Lessor } from '../leases/lessor.ts';
 import { PeerCallHandler } from '../main-loop/peer-call-handler.ts';
@@ -17,7 +17,7 @@ function follower(iterationMs?: number) {
   const clock = new ManualClock();
   const sent: { readonly id: bigint; answer(): void }[] = [];
   const member = standIn(
-    { clock, ...(iterationMs && { slices: slowSlices(clock, iterationMs) }) },
+    { clock, ...(iterationMs && { scheduler: slowScheduler(clock, iterationMs) }) },
     {
       memberCalls: {
         callLeader: (call, _, done) => {
@@ -78,7 +78,7 @@ function leader() {
   const clock = new ManualClock();
   const rounds: ((error: KvError | undefined) => void)[] = [];
   const member = standIn(
-    { clock, slices: slowSlices(clock, 1), limits: { forwardedMax: 20 } },
+    { clock, scheduler: slowScheduler(clock, 1), limits: { forwardedMax: 20 } },
     { reads: { wait: (_, done) => rounds.push(done) } },
   );
   member.machine.leases.grant(7n, 60);

@@ -42,7 +42,7 @@ export type MemberOptions = {
   readonly limits?: Partial<MemberLimits>;
   readonly clock: Clock;
   /** The scheduler for long work. By default all users of `clock` share one. */
-  readonly slices?: Scheduler;
+  readonly scheduler?: Scheduler;
   readonly prng: Prng;
   readonly engine: Engine;
   readonly wal: Wal;

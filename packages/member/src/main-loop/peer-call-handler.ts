@@ -62,12 +62,12 @@ export class PeerCallHandler {
    * therefore share the thread's slices, in which users take turns as addresses do.
    */
   #inTurn(call: LeaderCall, done: Done, work: () => void): void {
-    const { slices } = this.#member;
-    if (call.type !== 'keepAlive' || typeof call.origin !== 'object' || !slices.spent) return work();
+    const { scheduler } = this.#member;
+    if (call.type !== 'keepAlive' || typeof call.origin !== 'object' || !scheduler.shouldYield) return work();
     const { username } = call.origin;
     if (!this.#waiting.admits(username)) return done({ type: 'error', code: 'TOO_MANY_REQUESTS' });
     this.#waiting.take(username);
-    void slices.turn({ address: `user ${username}`, connection: undefined }).then(() => {
+    void scheduler.yield({ address: `user ${username}`, connection: undefined }).then(() => {
       this.#waiting.release(username);
       if (this.#member.isServing) work();
       else done({ type: 'error', code: 'NOT_LEADER' });

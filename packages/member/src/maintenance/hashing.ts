@@ -24,7 +24,7 @@ export async function hashView<T>(
   );
   try {
     if (client.aborted) throw canceled();
-    return await member.slices.run(whileWanted(stepsOf(view), client, canceled), caller);
+    return await member.scheduler.run(whileWanted(stepsOf(view), client, canceled), caller);
   } catch (error) {
     throw KvError.from(error);
   } finally {

@@ -38,7 +38,7 @@ export abstract class MemberState {
   readonly clock: Clock;
   readonly engine: Engine;
   /** Runs long work in slices, so that it does not block the event loop. */
-  readonly slices: Scheduler;
+  readonly scheduler: Scheduler;
   readonly raft: RaftNode;
   /** The durable entries that raft may still need. */
   readonly memoryLog: MemoryLog;
@@ -69,7 +69,7 @@ export abstract class MemberState {
     this.id = options.id;
     this.clock = options.clock;
     this.engine = options.engine;
-    this.slices = options.slices ?? schedulerOf(options.clock);
+    this.scheduler = options.scheduler ?? schedulerOf(options.clock);
     this.memoryLog = log;
     this.soft = { role: 'follower', leader: NONE, term: hardState.term };
     this.hardState = hardState;
@@ -190,6 +190,7 @@ export abstract class MemberState {
 function openHub(member: MemberState): WatchHub {
   const { clock, prng, watchProgressMs, watchLimits } = member.options;
   return new WatchHub({
+    scheduler: member.scheduler,
     source: {
       get currentRevision() {
         return member.machine.currentRevision;

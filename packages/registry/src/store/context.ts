@@ -9,7 +9,7 @@ export type RegistryContext = {
   readonly prng: Prng;
   readonly log: Log<'debug' | 'warn'>;
   /** Awaited after a value was read, so that a server can charge its client for it. It may throw to refuse the call. */
-  turnFor?(kv: KeyValue | undefined, call: CallOptions): Promise<void> | undefined;
+  yieldToDecode?(kv: KeyValue | undefined, call: CallOptions): Promise<void> | undefined;
   /** Awaited before a value is parsed, so that a server can serve other clients first. */
-  turnToParse?(kv: KeyValue | undefined, call: CallOptions): Promise<void> | undefined;
+  yieldToParse?(kv: KeyValue | undefined, call: CallOptions): Promise<void> | undefined;
 };

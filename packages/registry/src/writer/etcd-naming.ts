@@ -81,7 +81,7 @@ export async function withoutMirror<T extends object | string>(
   write: (mirror: Mirrored) => Promise<T>,
 ): Promise<T> {
   const alone = () => write({ also: [], with: [] });
-  await context.turnToParse?.(kv, call);
+  await context.yieldToParse?.(kv, call);
   const stored = decodeStored(kv.value);
   if (!stored?.etcdNaming) return alone();
   const after = { lease: kv.lease, stored: { ...stored, etcdNaming: '' } };

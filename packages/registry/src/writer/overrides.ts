@@ -40,10 +40,10 @@ export async function readOverride(
       const detail = `through a stand-alone gateway or musterctl, this call needs the permission to read ${utf8Text(key)}`;
       throw new KvError('PERMISSION_DENIED', { detail });
     }
-    await (context.turnFor?.(own, call) ?? context.turnToParse?.(own, call));
+    await (context.yieldToDecode?.(own, call) ?? context.yieldToParse?.(own, call));
     return { override: own && decodeOverride(own.value), unchanged: [] };
   }
-  await (context.turnFor?.(kv, call) ?? context.turnToParse?.(kv, call));
+  await (context.yieldToDecode?.(kv, call) ?? context.yieldToParse?.(kv, call));
   return { override: kv && decodeOverride(kv.value), unchanged: [ifModRevision(key, kv?.modRevision)] };
 }
 
@@ -83,12 +83,12 @@ export async function pruneOverrides(
   { ns, service }: InstanceId,
   call: CallOptions,
 ): Promise<void> {
-  const slices = schedulerOf(context.clock);
+  const scheduler = schedulerOf(context.clock);
   try {
     const { snapshot } = await catalog.read({ ns, service }, call);
-    const { entries } = await slices.run(snapshot.overrides(), call.caller);
+    const { entries } = await scheduler.run(snapshot.overrides(), call.caller);
     const left = entries.filter(({ value }) => !value.registered);
-    const newestFirst = await slices.run(
+    const newestFirst = await scheduler.run(
       sortInSteps(left, (a, b) => b.modRevision - a.modRevision),
       call.caller,
     );

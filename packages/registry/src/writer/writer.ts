@@ -178,7 +178,7 @@ export class RegistryWriter {
         modRevision: kv.modRevision,
       };
       if ((beat.health ?? beat.load) === undefined && !mayHaveMirror(kv)) return registered;
-      await this.#context.turnToParse?.(kv, call);
+      await this.#context.yieldToParse?.(kv, call);
       const before = decodeStored(kv.value);
       const news = before && heartbeatChanges(beat, before, this.#context.clock);
       if (before === undefined || news === undefined) {
@@ -214,7 +214,7 @@ export class RegistryWriter {
     call: CallOptions,
   ): Promise<never> {
     if (!kv || KvError.from(error).code !== 'NO_SPACE') throw error;
-    await this.#context.turnToParse?.(kv, call);
+    await this.#context.yieldToParse?.(kv, call);
     const listed = decodeStored(kv.value);
     if (!listed || !wantsCalls(listed) || wantsCalls(wanted)) throw error;
     // A write that crosses the quota is applied although it is refused, and then the revision differs.
@@ -239,7 +239,7 @@ export class RegistryWriter {
       const { kv } = current;
       if (!kv) throw noSuchInstance(name);
       precondition?.(current);
-      await this.#context.turnToParse?.(kv, call);
+      await this.#context.yieldToParse?.(kv, call);
       const before = decodeStored(kv.value);
       if (!before) throw malformed(name);
       const lasting = await readOverride(this.#context, name, call);
@@ -249,7 +249,7 @@ export class RegistryWriter {
       if (isSameOverride(override, before.override) && isSameOverride(override, lasting.override))
         return { ...current, kv };
       const isEmpty = Object.keys(override).length === 0;
-      await this.#context.turnToParse?.(kv, call);
+      await this.#context.yieldToParse?.(kv, call);
       const value = withMembers(kv.value, { override: isEmpty ? undefined : override });
       const after = { lease: kv.lease, stored: { ...before, override } };
       const mirror = await mirrored(this.#context, name, false, { kv, stored: before }, after, call);
@@ -281,7 +281,7 @@ export class RegistryWriter {
     if (forgotten) return forgotten;
     const { kv } = await this.#read(name, call);
     const lasting = await readOverride(this.#context, name, call);
-    await this.#context.turnToParse?.(kv, call);
+    await this.#context.yieldToParse?.(kv, call);
     if (!kv || !withOverride(decodeStored(kv.value), lasting)?.override) {
       throw new KvError('NOT_FOUND', { detail: `there is no override for ${name.service}/${name.id}` });
     }
@@ -318,11 +318,11 @@ export class RegistryWriter {
    * an instance is therefore set to `draining` first. Returns its new revision, if it was.
    */
   async #markLeaving(name: InstanceId, kv: KeyValue, call: CallOptions): Promise<number | undefined> {
-    await this.#context.turnToParse?.(kv, call);
+    await this.#context.yieldToParse?.(kv, call);
     const stored = decodeStored(kv.value);
     if (!stored || { ...stored, ...applying(stored, stored.override) }.status !== 'up') return undefined;
     try {
-      await this.#context.turnToParse?.(kv, call);
+      await this.#context.yieldToParse?.(kv, call);
       const value = withMembers(kv.value, { status: 'draining' });
       const header = await withoutMirror(this.#context, name, kv, call, (mirror) =>
         this.#putIf(name, kv, { value, ignoreLease: true }, call, mirror),
@@ -373,7 +373,7 @@ export class RegistryWriter {
   async #read(name: InstanceId, call: CallOptions): Promise<Current> {
     const key = instanceKey(name);
     const { header, kvs } = await this.#context.api.range({ key }, call);
-    await this.#context.turnFor?.(kvs[0], call);
+    await this.#context.yieldToDecode?.(kvs[0], call);
     return { header, kv: kvs[0] };
   }
 
@@ -395,7 +395,7 @@ export class RegistryWriter {
     const read = instance.then(async (current) => {
       precondition?.(current);
       const lasting = await override;
-      await this.#context.turnToParse?.(current.kv, call);
+      await this.#context.yieldToParse?.(current.kv, call);
       return { current, lasting, listed: current.kv && decodeStored(current.kv.value) };
     });
     return wanted === undefined ? read : renewingIfLate(this.#context, instanceKey(name), wanted, call, read);

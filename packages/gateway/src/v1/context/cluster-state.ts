@@ -130,7 +130,7 @@ export class ClusterWatch {
     const { clock, limits } = this.#context;
     let count = 0;
     for (const listener of this.#listeners.keys()) {
-      if (++count % NOTIFY_BATCH === 0) await schedulerOf(clock).turn({ connection: this });
+      if (++count % NOTIFY_BATCH === 0) await schedulerOf(clock).yield({ connection: this });
       if (clock.nowMs() - this.#polledAtMs < UNKNOWN_AFTER_POLLS * limits.clusterPollMs) return;
       const told = this.#listeners.get(listener);
       if (!told) continue;
@@ -228,7 +228,7 @@ export class ClusterWatch {
       first = this.#state;
       const listeners = [...this.#listeners.keys()];
       for (let at = 0; at < listeners.length; at += NOTIFY_BATCH) {
-        if (at > 0) await schedulerOf(this.#context.clock).turn({ connection: this });
+        if (at > 0) await schedulerOf(this.#context.clock).yield({ connection: this });
         const state = this.#state as ClusterState;
         const text = JSON.stringify(state);
         const some = listeners.slice(at, at + NOTIFY_BATCH).filter((one) => this.#listeners.has(one));

@@ -4,6 +4,7 @@ import {
   Limiter,
   MemoryBudget,
   type Release,
+  type Scheduler,
   schedulerOf,
   whileWanted,
 } from '@muster/admission';
@@ -14,7 +15,6 @@ import { Catalog, RegistryWriter } from '@muster/registry';
 import type { GatewayLimits } from '../../limits/gateway-limits.ts';
 import type { RateLimit } from '../../rate/rate-limit.ts';
 import type { AskOthers } from '../observers/peer-observers.ts';
-import { Pace } from './pace.ts';
 
 export type V1Deps = {
   readonly api: EtcdApi;
@@ -53,7 +53,7 @@ export class V1Context {
   readonly log: Log<'debug' | 'info' | 'warn'>;
   readonly catalog: Catalog;
   readonly registry: RegistryWriter;
-  readonly pace: Pace;
+  readonly scheduler: Scheduler;
   readonly renewalBatches: Limiter;
   readonly #held = new Set<() => void>();
   readonly #streams: Limiter;
@@ -66,7 +66,7 @@ export class V1Context {
     this.clock = deps.clock;
     this.catalog = new Catalog(deps, deps.limits);
     this.registry = new RegistryWriter(this, this.catalog);
-    this.pace = new Pace(deps.clock);
+    this.scheduler = schedulerOf(deps.clock);
     this.prng = deps.prng;
     this.limits = deps.limits;
     this.#streams = new Limiter({ ...LIMITS.streams, capacity: deps.limits.streams }, deps.clock);
@@ -125,39 +125,37 @@ export class V1Context {
   }
 
   /**
-   * Runs `work`, which decodes a value that was read. Large values take turns, because reads that wait together also end
+   * Runs `work`, which decodes a value that was read. Large values yield first, because reads that wait together also end
    * together. They count against the budget meanwhile. Throws TOO_MANY_REQUESTS if one finds no room.
    */
   decoding<T>(kv: KeyValue | undefined, call: CallOptions, work: () => T | Promise<T>): T | Promise<T> {
     const release = this.#reserveIfLarge(kv, call);
-    return release ? schedulerOf(this.clock).turn(call.caller).then(work).finally(release) : work();
+    return release ? this.scheduler.yield(call.caller).then(work).finally(release) : work();
   }
 
   /** Like `decoding`, for work that follows an `await` of the result. */
-  turnFor(kv: KeyValue | undefined, call: CallOptions): Promise<void> | undefined {
+  yieldToDecode(kv: KeyValue | undefined, call: CallOptions): Promise<void> | undefined {
     const release = this.#reserveIfLarge(kv, call);
     if (release === undefined) return undefined;
     // The caller needs this very promise. Each one chained to it would let another waiter begin in the same slice.
-    const turn = schedulerOf(this.clock).turn(call.caller);
-    void turn.then(release);
-    return turn;
+    const resumed = this.scheduler.yield(call.caller);
+    void resumed.then(release);
+    return resumed;
   }
 
   /** Await this before decoding a previous value. The write cannot be refused any more, so without room it does not wait. */
-  turnAfterWrite(prev: KeyValue | undefined, call: CallOptions): Promise<void> | undefined {
+  yieldAfterWrite(prev: KeyValue | undefined, call: CallOptions): Promise<void> | undefined {
     try {
-      return this.turnFor(prev, call);
+      return this.yieldToDecode(prev, call);
     } catch {
       return undefined;
     }
   }
 
   /** Await this right before parsing an instance's document or override. It never refuses. */
-  turnToParse(kv: KeyValue | undefined, call: CallOptions): Promise<void> | undefined {
+  yieldToParse(kv: KeyValue | undefined, call: CallOptions): Promise<void> | undefined {
     if (kv === undefined || kv.value.length < COSTLY_DOCUMENT_BYTES) return undefined;
-    return kv.value.length < LARGE_BYTES
-      ? schedulerOf(this.clock).turn(call.caller)
-      : this.turnAfterWrite(kv, call);
+    return kv.value.length < LARGE_BYTES ? this.scheduler.yield(call.caller) : this.yieldAfterWrite(kv, call);
   }
 
   #reserveIfLarge(kv: KeyValue | undefined, { caller }: CallOptions): (() => void) | undefined {
@@ -167,16 +165,15 @@ export class V1Context {
     return release;
   }
 
-  /** Await this before a short piece of work. It waits only if this turn of the event loop has no time left. */
-  turn({ caller }: CallOptions): Promise<void> | undefined {
-    const slices = schedulerOf(this.clock);
-    return slices.spent ? slices.turn(caller) : undefined;
+  /** Await this before a short piece of work. It waits only if the time slice is used up. */
+  yieldIfBusy({ caller }: CallOptions): Promise<void> | undefined {
+    return this.scheduler.shouldYield ? this.scheduler.yield(caller) : undefined;
   }
 
   /** Runs long work for a client in slices. It ends with CANCELED if the client leaves. */
   inSlices<T>({ caller }: CallOptions, steps: Steps<T>): T | Promise<T> {
     const wanted = whileWanted(steps, caller, () => new KvError('CANCELED'));
-    return schedulerOf(this.clock).run(wanted, caller);
+    return this.scheduler.run(wanted, caller);
   }
 
   /** The number of open streams and long polls. */

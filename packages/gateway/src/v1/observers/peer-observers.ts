@@ -84,7 +84,7 @@ export class PeerObservers {
  */
 export function peerQueryHandler(
   table: Observers,
-  slices: Scheduler,
+  scheduler: Scheduler,
 ): (question: Uint8Array) => Promise<Uint8Array | undefined> {
   const members = { connection: table };
   let answering = 0;
@@ -93,8 +93,8 @@ export function peerQueryHandler(
     if (observers === undefined || answering === ANSWERING_MAX) return undefined;
     answering++;
     try {
-      await slices.turn(members);
-      return utf8(JSON.stringify(await slices.run(table.reports(observers), members)));
+      await scheduler.yield(members);
+      return utf8(JSON.stringify(await scheduler.run(table.reports(observers), members)));
     } finally {
       answering--;
     }

@@ -117,8 +117,8 @@ async function waitForChange(
 
 /** One write may wake thousands of polls. */
 async function lookInTurn(context: V1Context, request: Conditional): Promise<ReadResult> {
-  const slices = schedulerOf(context.clock);
-  if (slices.spent) await slices.turn(request.call.caller);
+  const scheduler = schedulerOf(context.clock);
+  if (scheduler.shouldYield) await scheduler.yield(request.call.caller);
   return request.read();
 }
 

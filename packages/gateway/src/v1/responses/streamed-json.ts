@@ -163,14 +163,14 @@ function streamOf(
   const share = context.budget.share(clientId, () => abortResponseIn(hono));
   let isCanceled = false;
   const caller = streamCaller(clientId, () => isCanceled);
-  const slices = schedulerOf(context.clock);
+  const scheduler = schedulerOf(context.clock);
   const texts = parts[Symbol.iterator]();
   return new ReadableStream(
     {
       async pull(controller) {
         // The charge starts here, because the body of a HEAD response is never read or cancelled.
         share.hold(heldBytes);
-        await slices.turn(caller);
+        await scheduler.yield(caller);
         if (isCanceled) return;
         const next = texts.next();
         if (!next.done) return controller.enqueue(bytesOf(next.value));

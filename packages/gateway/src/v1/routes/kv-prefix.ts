@@ -390,7 +390,7 @@ async function readGrouped(
       scanned += kv.key.length;
       if (scanned > SLICE_BYTES) {
         scanned = 0;
-        await schedulerOf(context.clock).turn(call.caller);
+        await schedulerOf(context.clock).yield(call.caller);
         if (call.caller?.aborted) throw new KvError('CANCELED');
       }
       if (next && compareBytes(kv.key, next) < 0) continue;

@@ -89,7 +89,7 @@ export async function putKey(context: V1Context, request: PutKeyRequest, key: Ui
       : { lease: wanted.lease, written: await write(wanted.lease) };
   const former = written.hidden ? written.former : written.prev;
   if (former?.lease !== lease) await revokePrevious(context, key, former, request.call);
-  if (query.prev && !written.hidden) await context.turnAfterWrite(written.prev, request.call);
+  if (query.prev && !written.hidden) await context.yieldAfterWrite(written.prev, request.call);
   return putResponse(context, request, key, lease, written);
 }
 
@@ -143,7 +143,7 @@ export async function deleteKey(
   if (result.deleted === 0) throw notFound(revisionOf(header));
   const headers = storeHeaders(context, header);
   if (parsePrefer(request.header('prefer')).minimal) return emptyReply(204, headers);
-  await context.turnAfterWrite(result.prevKvs[0], request.call);
+  await context.yieldAfterWrite(result.prevKvs[0], request.call);
   const encoding = request.query.encoding ?? 'auto';
   return json(
     {

@@ -121,7 +121,7 @@ export async function renewLeases(context: V1Context, ids: readonly string[], ca
   let isPrompt = ids.length <= SMALL_BATCH;
   const renew = async () => {
     // A store that refuses at once never makes this wait, so all queued batches would run in one iteration of the event loop.
-    if (!isPrompt) await context.turn(call);
+    if (!isPrompt) await context.yieldIfBusy(call);
     if (caller?.aborted || leftMs() <= 0) return [];
     const [some, timeoutMs] = [ids.slice(results.length, results.length + RENEWED_AT_ONCE), leftMs()];
     return Promise.all(some.map((text) => one(text, timeoutMs)));
@@ -133,7 +133,7 @@ export async function renewLeases(context: V1Context, ids: readonly string[], ca
     results.push(...(await renewing));
   }
   // Batches that arrive together also run out of time together.
-  if (results.length < ids.length) await context.turn(call);
+  if (results.length < ids.length) await context.yieldIfBusy(call);
   if (caller?.aborted) throw new KvError('CANCELED');
   const late = results.length < ids.length ? problemOf(new KvError('TIMEOUT')) : undefined;
   for (const text of ids.slice(results.length)) results.push({ id: leaseId(text), ttl: 0, problem: late });

@@ -146,9 +146,9 @@ export class ObserversRoute {
 
   async #collect(question: ObserverQuestion, clientId: ClientId): Promise<Found> {
     const others = await this.#others?.ask(question, clientId);
-    const slices = schedulerOf(this.#context.clock);
-    await slices.turn(clientId);
-    const reports = await slices.run(this.#table.reports([question]), clientId);
+    const scheduler = schedulerOf(this.#context.clock);
+    await scheduler.yield(clientId);
+    const reports = await scheduler.run(this.#table.reports([question]), clientId);
     const unknown = others ? [] : [NOBODY_TO_ASK];
     for (const { member, report } of others ?? []) {
       if (report) reports.push(report);

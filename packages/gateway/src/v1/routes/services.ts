@@ -146,7 +146,7 @@ async function getInstance(context: V1Context, request: V1Request<'getInstance'>
   const serializable = request.query.consistency === 'serializable';
   const { header, kvs } = await context.api.range({ key, serializable }, request.call);
   const kv = kvs[0];
-  await (context.turnFor(kv, request.call) ?? context.turnToParse(kv, request.call));
+  await (context.yieldToDecode(kv, request.call) ?? context.yieldToParse(kv, request.call));
   const instance = kv && instanceOf(kv, name.ns);
   if (!kv || !instance) throw noSuchInstance(name);
   const headers = storeHeaders(context, header);
@@ -255,7 +255,7 @@ async function patchInstance(context: V1Context, request: V1Request<'patchInstan
   const { header, kv } = await context.registry.patch(name, await request.json(), conditions, request.call);
   const headers = storeHeaders(context, header);
   headers.set('etag', keyEtag(context.epochOf(header), kv.modRevision));
-  await context.turnToParse(kv, request.call);
+  await context.yieldToParse(kv, request.call);
   return json(instanceOf(kv, name.ns), 200, headers);
 }
 

@@ -150,7 +150,7 @@ test('slow readers of one long snapshot are charged for it once, whichever of th
 test('the slice of a snapshot is charged while it waits for a time slice, also on a socket', async () => {
   const { clock, context, write, subscribe } = setup();
   await write(120);
-  void context.pace.run(
+  void context.scheduler.queues.feed.advance(
     { connection: {} },
     (function* () {
       yield void (clock.looks += LOOKS_MAX);

@@ -229,14 +229,14 @@ export class Feed {
 
   /** Returns false if part of the batch has to wait, for a time slice or for room. */
   #takeBatch(batch: WatchBatch): boolean {
-    const { limits, pace } = this.#context;
+    const { limits, scheduler } = this.#context;
     const encoding = encodingOf(batch, this.#selection, this.#options.coalesce, limits.outFrameBytes);
     const { revisions, bytes } = encoding;
     if (revisions && bytes <= SMALL_BYTES)
       return this.#deliver({ revisions, at: 0, last: batch.lastRevision });
     this.#encoding = encoding;
     this.#encodingBytes = 0;
-    const rest = pace.run(this.#sink.clientId, this.#encode());
+    const rest = scheduler.queues.feed.advance(this.#sink.clientId, this.#encode());
     if (rest === undefined) return this.#pending === undefined;
     rest.then(() => this.pump()).catch((thrown) => this.#end(KvError.from(thrown)));
     // The first steps may have been too much for the budget.
@@ -435,7 +435,7 @@ export class Feed {
       const steps = slice.steps(
         (text, more) => this.#closed || this.#sink.snapshot(revision, text, more, replace),
       );
-      await this.#context.pace.run(owner, steps);
+      await this.#context.scheduler.queues.feed.advance(owner, steps);
       return slice.more && !this.#closed;
     };
     hold(0);

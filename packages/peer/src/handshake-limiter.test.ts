@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { PeerHosts } from './peer-places.ts';
+import { PeerHosts } from './handshake-limiter.ts';
 
 test('a peer is known by its latest addresses, in either notation', () => {
   const hosts = new PeerHosts();

@@ -2,7 +2,7 @@ import { Scheduler } from '@muster/admission';
 import type { Clock } from '@muster/base';
 
 /** Returns a scheduler that runs one step per slice, with pauses in which other things happen. */
-export function slowSlices(clock: Clock, iterationMs: number): Scheduler {
+export function slowScheduler(clock: Clock, iterationMs: number): Scheduler {
   return new Scheduler(
     {
       nowMs: () => clock.nowMs(),

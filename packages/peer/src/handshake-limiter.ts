@@ -3,10 +3,10 @@ import { Places } from '@muster/http-server';
 import type { PeerEnv } from './env.ts';
 
 /**
- * Limits pending handshakes. Connections from the peers' addresses have places of their own. Otherwise a stranger with
- * more addresses than there are places would displace each of them before its handshake is over.
+ * Limits pending handshakes. Connections from the peers' addresses have slots of their own. Otherwise an unknown
+ * client with more addresses than there are slots would displace each of them before its handshake is over.
  */
-export class PeerPlaces {
+export class HandshakeLimiter {
   readonly #isFromPeer: PeerEnv['isFromPeer'];
   readonly #ofPeers: Places;
   readonly #ofOthers: Places;

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FairQueue } from '@muster/admission';
-import { WorkQueue } from './watch-turns.ts';
 import type { Watcher } from './watcher.ts';
+import { WorkQueue } from './work-queue.ts';
 
 test('watchers that have ended do not pile up while another address has work', (t) => {
   const push = t.mock.method(FairQueue.prototype, 'push');
