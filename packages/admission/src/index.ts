@@ -5,6 +5,7 @@ export { type Limit, Limiter, limiterStats, type WaitOptions } from './limiter.t
 export { LIMITS } from './limits.ts';
 export { type BudgetShare, MemoryBudget } from './memory-budget.ts';
 export { isWithinQuota, LARGE_PART, RESERVED_PART, UNDIVIDED_RESERVE } from './quota.ts';
+export { type Ledger, RateLimiter, type RateVerdict } from './rate-limiter.ts';
 export { type RefusalReason, Refusals } from './refusals.ts';
 export type { RunQueue } from './run-queue.ts';
 export { type Priority, Scheduler, schedulerOf, whileWanted } from './scheduler.ts';

@@ -6,7 +6,7 @@ import {
   type GatewayOptions,
   type Metrics,
   OriginPolicy,
-  openRateLimit,
+  openRatePolicy,
   type V1Deps,
 } from '@muster/gateway';
 import { connectionsThatFit, descriptorLimit, Places } from '@muster/http-server';
@@ -44,7 +44,7 @@ export async function openFrontend(runtime: Runtime, options: FrontendOptions) {
   const { policy, clock, log, refusals } = runtime;
   const { role, memberUrls, userOf, authEnabled, limits } = options;
   const originPolicy = new OriginPolicy({ ...policy.pages, memberUrls }, refusals);
-  const rate = await openRateLimit({
+  const rate = await openRatePolicy({
     ...policy.rate,
     ...(userOf && { userOf }),
     authEnabled,

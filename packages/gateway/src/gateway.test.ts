@@ -12,7 +12,7 @@ import { ask, startServer, type TestServer, testGateway } from '../test/gateway-
 import { StoreApi } from '../test/store-api.ts';
 import { OriginPolicy } from './http/origin-policy.ts';
 import { gatewayLimits } from './limits/gateway-limits.ts';
-import type { RateLimit } from './rate/rate-limit.ts';
+import type { RatePolicy } from './rate/rate-policy.ts';
 
 let server: TestServer | undefined;
 
@@ -98,7 +98,7 @@ test('each kind of request gets its status, and the same response when its path 
 
 test('a path with dot segments counts against the rate limit', async () => {
   const rate = { take: () => ({ ok: false, resetMs: 1000 }), close() {} };
-  server = await startServer({ rate: rate as unknown as RateLimit });
+  server = await startServer({ rate: rate as unknown as RatePolicy });
   for (const path of ['/v3/kv/range', '/./v3/kv/range', '/x/%2e%2e/v3/kv/range']) {
     assert.equal((await ask(server.port, path, { body: '{"key":"YQ=="}' })).status, 429, path);
   }

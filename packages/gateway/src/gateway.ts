@@ -23,7 +23,7 @@ import { getPath, normalizeTarget, targetError } from './http/request-target.ts'
 import type { GatewayLimits } from './limits/gateway-limits.ts';
 import type { Metrics } from './ops/metrics.ts';
 import { opsRoutes, pageNotFound, type VersionInfo } from './ops/routes.ts';
-import type { RateLimit } from './rate/rate-limit.ts';
+import type { RatePolicy } from './rate/rate-policy.ts';
 import { fastPathAdapter } from './v1/fast-path.ts';
 import { type V1Handler, v1Handler } from './v1/http-handler.ts';
 import type { V1 } from './v1/index.ts';
@@ -58,7 +58,7 @@ export type GatewayOptions = {
   /** Decides which origins and host names are accepted. Default: the server's own pages, under any host name. */
   readonly originPolicy?: OriginPolicy;
   /** The rate limit per client. Default: none. */
-  readonly rate?: RateLimit | undefined;
+  readonly rate?: RatePolicy | undefined;
   /** Whether etcd's JSON API is served (`--enable-grpc-gateway`). Default true. */
   readonly etcdJson?: boolean;
   readonly metrics: Metrics;

@@ -16,8 +16,8 @@ export {
   type MetricsSource,
 } from './ops/metrics.ts';
 export type { VersionInfo } from './ops/routes.ts';
-export { openRateLimit } from './rate/open.ts';
-export type { RateLimit } from './rate/rate-limit.ts';
+export { openRatePolicy } from './rate/open-rate-policy.ts';
+export type { RatePolicy } from './rate/rate-policy.ts';
 export { isRedisUrl } from './rate/redis-url.ts';
 export { createV1, type V1, type V1Deps } from './v1/index.ts';
 export { isWebSocketUpgrade } from './websocket-server.ts';

@@ -7,8 +7,8 @@ import type { DescMethod } from '@bufbuild/protobuf';
 import * as grpc from '@grpc/grpc-js';
 import { request } from 'undici';
 import { type ClientOptions, WebSocket } from 'ws';
+import { RateLimiter } from '../../../packages/admission/src/rate-limiter.ts';
 import { KV } from '../../../packages/etcd/src/gen/rpc_pb.js';
-import { Budgets } from '../../../packages/gateway/src/rate/budgets.ts';
 import { openLedger } from '../../../packages/gateway/src/rate/ledger.ts';
 import { Child } from '../../support/child.ts';
 import { debianProgram } from '../../support/debian.ts';
@@ -44,7 +44,7 @@ describe('a rate limit in Redis', { skip: redisServer === undefined }, () => {
     const redisUrl = `redis://127.0.0.1:${port}`;
     const open = () => openLedger({ clock: new RealClock(), max, windowMs, redisUrl, log, role: 'member' });
     const ledgers = [await open(), await open()];
-    const servers = ledgers.map(({ ledger }) => new Budgets(new RealClock(), ledger, max, windowMs));
+    const servers = ledgers.map(({ ledger }) => new RateLimiter(new RealClock(), ledger, max, windowMs));
     try {
       // What is asked before there is a connection counts in one server alone.
       await until(shared);

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { testGateway } from '../../test/gateway-harness.ts';
-import type { RateLimit } from '../rate/rate-limit.ts';
+import type { RatePolicy } from '../rate/rate-policy.ts';
 import { GENERATION_IDS, RecentAttempts } from './duplicate-attempts.ts';
 
 test('the copy of a write is not told that it had no effect, even beyond the rate limit', async () => {
   let left = 3;
   const take = () => ({ ok: left-- > 0, by: 'address', max: 3, left: 0, resetMs: 1000 });
-  const { gateway } = testGateway({ rate: { take, windowMs: 1000 } as unknown as RateLimit });
+  const { gateway } = testGateway({ rate: { take, windowMs: 1000 } as unknown as RatePolicy });
   const put = async (id: string) => {
     const init = { method: 'POST', body: 'v', headers: { 'x-attempt-id': id } };
     const response = await gateway.app.request('http://x/v1/put?key=k', init);

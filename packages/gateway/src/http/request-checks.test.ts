@@ -10,7 +10,7 @@ import { RateLimiterMemory } from 'rate-limiter-flexible';
 import { ClientPort, Places } from '../../../http-server/src/index.ts';
 import { testGateway } from '../../test/gateway-harness.ts';
 import { gatewayLimits } from '../limits/gateway-limits.ts';
-import { RateLimit } from '../rate/rate-limit.ts';
+import { RatePolicy } from '../rate/rate-policy.ts';
 import type { RequestHead } from './exchange.ts';
 import { OriginPolicy } from './origin-policy.ts';
 
@@ -51,7 +51,7 @@ async function exhaustedGateway(t: TestContext) {
   const ledger = new RateLimiterMemory({ points: 1, duration: 600 });
   const { gateway } = testGateway({
     originPolicy: new OriginPolicy({ hosts: ['127.0.0.1'] }, refusals),
-    rate: new RateLimit({ clock, ledger, max: 1, windowMs: 600_000, refusals }),
+    rate: new RatePolicy({ clock, ledger, max: 1, windowMs: 600_000, refusals }),
     authEnabled: () => true,
   });
   t.after(() => gateway.close());

@@ -6,7 +6,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
 import type { CallOptions } from '@muster/kv';
-import type { RateLimit, RateVerdict } from '../rate/rate-limit.ts';
+import type { RatePolicy, TightestVerdict } from '../rate/rate-policy.ts';
 import type { RawHeaders } from './cors.ts';
 import { bearerToken, etcdSocketToken, etcdToken, hasCommonName, socketToken } from './credentials.ts';
 import { RecentAttempts } from './duplicate-attempts.ts';
@@ -74,11 +74,11 @@ const DUPLICATE: Refusal = {
 
 export class RequestChecks {
   readonly originPolicy: OriginPolicy;
-  readonly #rate: RateLimit | undefined;
+  readonly #rate: RatePolicy | undefined;
   readonly #authEnabled: (() => boolean) | undefined;
   readonly #attempts = new RecentAttempts();
 
-  constructor(originPolicy: OriginPolicy, rate?: RateLimit, authEnabled?: () => boolean) {
+  constructor(originPolicy: OriginPolicy, rate?: RatePolicy, authEnabled?: () => boolean) {
     this.originPolicy = originPolicy;
     this.#rate = rate;
     this.#authEnabled = authEnabled;
@@ -130,7 +130,7 @@ export class RequestChecks {
 const seconds = (ms: number): string => String(Math.max(1, Math.ceil(ms / 1000)));
 
 /** Follows the IETF httpapi draft on `RateLimit` headers. The policy is named `address`, `token` or `user`. */
-function rateHeaders({ by, max, left, resetMs }: RateVerdict, windowMs: number): RawHeaders {
+function rateHeaders({ by, max, left, resetMs }: TightestVerdict, windowMs: number): RawHeaders {
   const policy = `"${by}";q=${max};w=${seconds(windowMs)}`;
   return ['ratelimit-policy', policy, 'ratelimit', `"${by}";r=${left};t=${seconds(resetMs)}`];
 }

@@ -1,8 +1,8 @@
 import type { Readable } from 'node:stream';
+import type { Ledger } from '@muster/admission';
 import type { Clock, Log } from '@muster/base';
 import type { Redis } from 'ioredis';
 import { RateLimiterMemory, RateLimiterRedis, RateLimiterRes } from 'rate-limiter-flexible';
-import type { Ledger } from './budgets.ts';
 
 type LedgerOptions = {
   readonly clock: Clock;

@@ -12,7 +12,7 @@ import { testGateway } from '../../test/gateway-harness.ts';
 import { StoreApi } from '../../test/store-api.ts';
 import { OriginPolicy } from '../http/origin-policy.ts';
 import { gatewayLimits } from '../limits/gateway-limits.ts';
-import { RateLimit } from '../rate/rate-limit.ts';
+import { RatePolicy } from '../rate/rate-policy.ts';
 import { createV1 } from './index.ts';
 
 type Asked = readonly [line: string, headers?: Record<string, string>, body?: string];
@@ -28,7 +28,7 @@ async function open(t: TestContext, isFast: boolean, max = 1_000_000) {
   };
   const v1 = createV1({ ...shared, clock, prng: new Prng(1), log: { debug() {}, info() {}, warn() {} } });
   const ledger = new RateLimiterMemory({ points: max, duration: 600 });
-  const rate = new RateLimit({ clock: new ManualClock(), ledger, max, windowMs: 600_000 });
+  const rate = new RatePolicy({ clock: new ManualClock(), ledger, max, windowMs: 600_000 });
   const { gateway, errors } = testGateway({
     ...shared,
     v1,

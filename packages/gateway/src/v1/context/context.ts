@@ -13,7 +13,7 @@ import { epochOf, KvError, permitted } from '@muster/contract';
 import type { Caller, CallOptions, EtcdApi, KeyValue, ResponseHeader } from '@muster/kv';
 import { Catalog, RegistryWriter } from '@muster/registry';
 import type { GatewayLimits } from '../../limits/gateway-limits.ts';
-import type { RateLimit } from '../../rate/rate-limit.ts';
+import type { RatePolicy } from '../../rate/rate-policy.ts';
 import type { AskOthers } from '../observers/peer-observers.ts';
 
 export type V1Deps = {
@@ -29,7 +29,7 @@ export type V1Deps = {
   /** Lets limits count all tokens of a user together. A standalone gateway cannot tell whose a token is. */
   readonly userOf?: (token: string) => string | undefined;
   /** Counts the renewals on sockets, which pass no middleware. */
-  readonly rate?: Pick<RateLimit, 'take'> | undefined;
+  readonly rate?: Pick<RatePolicy, 'take'> | undefined;
   /** Reports whether a member is up. If it returns `undefined`, `probe` decides. */
   readonly memberHealth?: (memberId: bigint) => boolean | undefined;
   /** Whether anything answers at a member's client URL. Without a result, a GET of `/livez` decides. */

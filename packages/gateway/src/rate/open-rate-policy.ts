@@ -1,7 +1,7 @@
 import type { Refusals } from '@muster/admission';
 import type { Clock } from '@muster/base';
 import { openLedger } from './ledger.ts';
-import { RateLimit } from './rate-limit.ts';
+import { RatePolicy } from './rate-policy.ts';
 
 /** A short window lets a refused client continue within a second. */
 const WINDOW_MS = 1000;
@@ -19,15 +19,15 @@ type OpenOptions = {
 };
 
 /** The gateway that is given the result also closes it. */
-export async function openRateLimit({
+export async function openRatePolicy({
   perSecond,
   redisUrl,
   role,
   log,
   ...rest
-}: OpenOptions): Promise<RateLimit | undefined> {
+}: OpenOptions): Promise<RatePolicy | undefined> {
   if (perSecond === 0) return undefined;
   const window = { max: perSecond, windowMs: WINDOW_MS };
   const { ledger, close } = await openLedger({ ...window, clock: rest.clock, redisUrl, role, log });
-  return new RateLimit({ ...rest, ...window, ledger, close });
+  return new RatePolicy({ ...rest, ...window, ledger, close });
 }

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { type Ledger, RateLimiter } from '@muster/admission';
 import { ManualClock, utf8 } from '@muster/base';
 import { METHODS } from '@muster/etcd';
 import RedisMock from 'ioredis-mock';
 import { RateLimiterMemory, RateLimiterRes } from 'rate-limiter-flexible';
-import { Budgets, type Ledger } from './budgets.ts';
 import { sharedLedger } from './ledger.ts';
-import { RateLimit } from './rate-limit.ts';
+import { RatePolicy } from './rate-policy.ts';
 
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
@@ -37,7 +37,10 @@ function countingLedger(clock: ManualClock, max: number, windowMs: number) {
 test('a budget is held to a hundredth, over several servers, and the ledger is asked for slices alone', async () => {
   const clock = new ManualClock();
   const ledger = countingLedger(clock, 10_000, 1000);
-  const servers = [new Budgets(clock, ledger, 10_000, 1000), new Budgets(clock, ledger, 10_000, 1000)];
+  const servers = [
+    new RateLimiter(clock, ledger, 10_000, 1000),
+    new RateLimiter(clock, ledger, 10_000, 1000),
+  ];
   for (let window = 0; window < 3; window++) {
     let passed = 0;
     for (let i = 0; i < 20_000; i++) {
@@ -53,7 +56,7 @@ test('a budget is held to a hundredth, over several servers, and the ledger is a
 
 test('calls that come in one piece cannot outrun the ledger', () => {
   const clock = new ManualClock();
-  const budgets = new Budgets(clock, countingLedger(clock, 10, 1000), 10, 1000);
+  const budgets = new RateLimiter(clock, countingLedger(clock, 10, 1000), 10, 1000);
   const passed = Array.from({ length: 100 }, () => budgets.take('a')).filter(({ ok }) => ok).length;
   assert.equal(passed, 10);
 });
@@ -63,7 +66,7 @@ test('two servers with one Redis hold one budget', async () => {
   const budget = { points: 1000, duration: 60, keyPrefix: 'test' };
   const servers = [0, 1].map(() => {
     const ledger = sharedLedger(new RedisMock(), budget, new RateLimiterMemory(budget));
-    return new Budgets(clock, ledger, 1000, 60_000);
+    return new RateLimiter(clock, ledger, 1000, 60_000);
   });
   let passed = 0;
   for (let i = 0; i < 2000; i++) {
@@ -76,7 +79,7 @@ test('two servers with one Redis hold one budget', async () => {
 test('address, token and user have a budget each; renewals count and pass; others are refused with a reason', async () => {
   const clock = new ManualClock();
   const refused: unknown[] = [];
-  const rate = new RateLimit({
+  const rate = new RatePolicy({
     clock,
     ledger: countingLedger(clock, 10, 1000),
     max: 10,
@@ -120,7 +123,7 @@ test('address, token and user have a budget each; renewals count and pass; other
 
 test('without its ledger a server holds the budget alone, and nobody can fill the memory with tokens', async () => {
   const clock = new ManualClock();
-  const budgets = new Budgets(clock, { consume: () => Promise.reject(new Error('down')) }, 10, 1000);
+  const budgets = new RateLimiter(clock, { consume: () => Promise.reject(new Error('down')) }, 10, 1000);
   for (let i = 0; i < 20; i++) {
     assert.equal(budgets.take('a').ok, i < 10);
     await settled();
@@ -131,12 +134,12 @@ test('without its ledger a server holds the budget alone, and nobody can fill th
 
 test('rounding does not make the time until a refill longer than the window', () => {
   const clock = new ManualClock(1048.3);
-  assert.equal(new Budgets(clock, countingLedger(clock, 5, 1000), 5, 1000).take('a').resetMs, 1000);
+  assert.equal(new RateLimiter(clock, countingLedger(clock, 5, 1000), 5, 1000).take('a').resetMs, 1000);
 });
 
 test('beyond the limit, gRPC serves only what heartbeats and health checks read', () => {
   const clock = new ManualClock();
-  const rate = new RateLimit({ clock, ledger: countingLedger(clock, 1, 1000), max: 1, windowMs: 1000 });
+  const rate = new RatePolicy({ clock, ledger: countingLedger(clock, 1, 1000), max: 1, windowMs: 1000 });
   const passes = ({ path }: { path: string }, request: object) => {
     const verdict = rate.admit({ source: '10.0.0.1' }, path);
     return typeof verdict === 'boolean' ? verdict : verdict(request);
@@ -157,7 +160,7 @@ test('a user who logs in by certificate does not escape the limit by using sever
   const clock = new ManualClock();
   let isOn = false;
   const ledger = countingLedger(clock, 2, 1000);
-  const rate = new RateLimit({
+  const rate = new RatePolicy({
     clock,
     ledger,
     max: 2,

@@ -1,15 +1,19 @@
-import { createHash } from 'node:crypto';
 import type { Clock } from '@muster/base';
-import { RateLimiterRes } from 'rate-limiter-flexible';
 
-/** Counts requests. It is a limiter of rate-limiter-flexible, either local or shared between servers. */
-export type Ledger = { consume(key: string, points: number): Promise<RateLimiterRes> };
+/** What a key has used in its window, and the time until that ends. */
+type Usage = { readonly consumedPoints: number; readonly msBeforeNext: number };
+
+/**
+ * Counts requests, locally or for several servers. As a limiter of rate-limiter-flexible does, it rejects with the
+ * `Usage` when a budget is spent.
+ */
+export type Ledger = { consume(key: string, points: number): Promise<Usage> };
 
 /** `resetMs` is the time until the budget is refilled. */
-export type Verdict = { readonly ok: boolean; readonly left: number; readonly resetMs: number };
+export type RateVerdict = { readonly ok: boolean; readonly left: number; readonly resetMs: number };
 
-/** A budget is reserved from the ledger in this many slices. */
-const SLICES = 100;
+/** A budget is reserved from the ledger in this many parts. */
+const PARTS = 100;
 /** Beyond this many keys, the one with the oldest window is evicted. */
 const KEYS_MAX = 20_000;
 
@@ -23,16 +27,16 @@ type Budget = {
 };
 
 /**
- * Tracks a request budget per key and time window. Slices are reserved from the ledger in the background, so no request
+ * Tracks a request budget per key and time window. Parts of it are reserved from the ledger in the background, so no request
  * waits for it and light users never reach it. Servers that share a ledger can therefore each exceed a budget by one
- * slice, plus the requests of one round trip to the ledger.
+ * part, plus the requests of one round trip to the ledger.
  */
-export class Budgets {
+export class RateLimiter {
   readonly max: number;
   readonly #clock: Clock;
   readonly #ledger: Ledger;
   readonly #windowMs: number;
-  readonly #slice: number;
+  readonly #part: number;
   readonly #budgets = new Map<string, Budget>();
 
   constructor(clock: Clock, ledger: Ledger, max: number, windowMs: number) {
@@ -40,22 +44,22 @@ export class Budgets {
     this.#clock = clock;
     this.#ledger = ledger;
     this.#windowMs = windowMs;
-    this.#slice = Math.ceil(max / SLICES);
+    this.#part = Math.ceil(max / PARTS);
   }
 
   get size(): number {
     return this.#budgets.size;
   }
 
-  /** Charges one request to the key's budget. A `kept` request is counted but never refused. */
-  take(key: string, kept = false): Verdict {
+  /** Charges one request to the key's budget. An `exempt` request is counted but never refused. */
+  take(key: string, exempt = false): RateVerdict {
     const now = this.#clock.nowMs();
     let budget = this.#budgets.get(key);
     if (budget === undefined || now >= budget.endMs) budget = this.#begin(key, now);
     // The local count matters too, because a burst can arrive before the ledger responds.
-    const ok = kept || (!budget.spent && budget.used + budget.elsewhere < this.max);
+    const ok = exempt || (!budget.spent && budget.used + budget.elsewhere < this.max);
     if (ok) budget.used++;
-    if (!budget.spent && !budget.asking && budget.used - budget.paid >= this.#slice / 2)
+    if (!budget.spent && !budget.asking && budget.used - budget.paid >= this.#part / 2)
       this.#ask(key, budget);
     const left = budget.spent ? 0 : Math.max(0, this.max - budget.elsewhere - budget.used);
     return { ok, left, resetMs: Math.min(budget.endMs - now, this.#windowMs) };
@@ -81,24 +85,19 @@ export class Budgets {
     return budget;
   }
 
-  /** Reports the requests made so far and reserves half a slice more. */
+  /** Reports the requests made so far and reserves half a part more. */
   #ask(key: string, budget: Budget): void {
     budget.asking = true;
-    const points = budget.used - budget.paid + Math.floor(this.#slice / 2);
-    const settled = (answer: unknown): void => {
+    const points = budget.used - budget.paid + Math.floor(this.#part / 2);
+    const settled = (answer: Usage | Error): void => {
       budget.asking = false;
       // The ledger itself failed, which is no reason to refuse requests.
-      if (!(answer instanceof RateLimiterRes)) return;
+      if (!('consumedPoints' in answer)) return;
       budget.paid += points;
       budget.elsewhere = Math.max(0, answer.consumedPoints - budget.paid);
       budget.spent = answer.consumedPoints >= this.max;
       budget.endMs = this.#clock.nowMs() + answer.msBeforeNext;
     };
-    this.#ledger.consume(digestOf(key), points).then(settled, settled);
+    this.#ledger.consume(key, points).then(settled, settled);
   }
-}
-
-/** Keys are hashed because they may be long or contain credentials. */
-export function digestOf(key: string): string {
-  return createHash('sha256').update(key).digest('base64url');
 }

@@ -1,10 +1,10 @@
 /** Limits requests per second by address, by token and by the token's user. */
 
+import { createHash } from 'node:crypto';
 import type { Refusals } from '@muster/admission';
-import { clientAddress } from '@muster/admission';
+import { clientAddress, type Ledger, RateLimiter, type RateVerdict } from '@muster/admission';
 import type { Clock } from '@muster/base';
 import type { CallOptions } from '@muster/kv';
-import { Budgets, digestOf, type Ledger, type Verdict } from './budgets.ts';
 import { RATE_EXEMPT_CALLS } from './rate-exempt.ts';
 
 type RateCaller = {
@@ -15,9 +15,12 @@ type RateCaller = {
 type KnownCaller = RateCaller & { readonly user: string | undefined };
 
 /** The verdict of the caller's tightest budget. */
-export type RateVerdict = Verdict & { readonly by: 'address' | 'token' | 'user'; readonly max: number };
+export type TightestVerdict = RateVerdict & {
+  readonly by: 'address' | 'token' | 'user';
+  readonly max: number;
+};
 
-type RateLimitOptions = {
+type RatePolicyOptions = {
   readonly clock: Clock;
   readonly ledger: Ledger;
   /** Requests per window for each address, token and user. */
@@ -39,25 +42,30 @@ const TOKEN_CHARS_MAX = 64;
  * Lease renewals, heartbeats and the logins that they need are counted but never refused, or a healthy service would
  * appear dead. Members limit logins separately.
  */
-export class RateLimit {
+export class RatePolicy {
   readonly windowMs: number;
-  readonly #budgets: Budgets;
+  readonly #limiter: RateLimiter;
   readonly close: () => void;
   readonly #userOf: (token: string) => string | undefined;
   readonly #authEnabled: (() => boolean) | undefined;
   readonly #refusals: Pick<Refusals, 'add'> | undefined;
 
-  constructor({ clock, ledger, max, windowMs, userOf, authEnabled, refusals, close }: RateLimitOptions) {
+  constructor({ clock, ledger, max, windowMs, userOf, authEnabled, refusals, close }: RatePolicyOptions) {
     this.windowMs = windowMs;
     this.close = close ?? (() => {});
     this.#userOf = userOf ?? (() => undefined);
-    this.#budgets = new Budgets(clock, ledger, max, windowMs);
+    this.#limiter = new RateLimiter(
+      clock,
+      { consume: (key, points) => ledger.consume(digestOf(key), points) },
+      max,
+      windowMs,
+    );
     this.#authEnabled = authEnabled;
     this.#refusals = refusals;
   }
 
   /** Charges an HTTP request. */
-  take({ address, token }: RateCaller, path: string): RateVerdict {
+  take({ address, token }: RateCaller, path: string): TightestVerdict {
     const caller = { address, token, user: token === undefined ? undefined : this.#userOf(token) };
     const verdict = this.#charge(caller, path);
     if (!verdict.ok) this.#report(caller, verdict);
@@ -77,26 +85,26 @@ export class RateLimit {
       this.#report(caller, verdict, '. If that is a muster-gateway, list its address in --trusted-gateways');
       return false;
     };
-    const isVital = RATE_EXEMPT_CALLS.get(path);
-    return isVital === undefined ? refuse() : (request) => isVital(request) || refuse();
+    const isExempt = RATE_EXEMPT_CALLS.get(path);
+    return isExempt === undefined ? refuse() : (request) => isExempt(request) || refuse();
   }
 
-  #charge({ address, token, user }: KnownCaller, path: string): RateVerdict {
-    const kept = RENEWALS.test(path) || LOGINS.test(path);
-    let verdict = this.#of('address', clientAddress(address), kept);
-    if (token !== undefined) verdict = tighter(verdict, this.#of('token', shortened(token), kept));
-    if (user !== undefined) verdict = tighter(verdict, this.#of('user', user, kept));
+  #charge({ address, token, user }: KnownCaller, path: string): TightestVerdict {
+    const exempt = RENEWALS.test(path) || LOGINS.test(path);
+    let verdict = this.#of('address', clientAddress(address), exempt);
+    if (token !== undefined) verdict = tighter(verdict, this.#of('token', shortened(token), exempt));
+    if (user !== undefined) verdict = tighter(verdict, this.#of('user', user, exempt));
     return verdict;
   }
 
-  #report({ address, user }: KnownCaller, { by }: RateVerdict, remedy = ''): void {
+  #report({ address, user }: KnownCaller, { by }: TightestVerdict, remedy = ''): void {
     const text = `a request was refused: more than --rate-limit from one ${by}${remedy}`;
     this.#refusals?.add('rate', text, { from: address, ...(user !== undefined && { user }) });
   }
 
-  #of(by: RateVerdict['by'], who: string, kept: boolean): RateVerdict {
-    const { ok, left, resetMs } = this.#budgets.take(`${by}:${who}`, kept);
-    return { ok, left, resetMs, by, max: this.#budgets.max };
+  #of(by: TightestVerdict['by'], who: string, exempt: boolean): TightestVerdict {
+    const { ok, left, resetMs } = this.#limiter.take(`${by}:${who}`, exempt);
+    return { ok, left, resetMs, by, max: this.#limiter.max };
   }
 }
 
@@ -106,10 +114,13 @@ const RENEWALS =
 
 const LOGINS = /^\/(?:etcdserverpb\.Auth\/Authenticate|v3(?:beta)?\/auth\/authenticate|v1\/auth\/login)$/;
 
-function tighter(a: RateVerdict, b: RateVerdict): RateVerdict {
+function tighter(a: TightestVerdict, b: TightestVerdict): TightestVerdict {
   if (a.ok !== b.ok) return a.ok ? b : a;
   return b.left < a.left ? b : a;
 }
+
+/** Keys are hashed because they may be long or contain credentials. */
+const digestOf = (key: string): string => createHash('sha256').update(key).digest('base64url');
 
 function shortened(token: string): string {
   return token.length <= TOKEN_CHARS_MAX ? token : digestOf(token);
