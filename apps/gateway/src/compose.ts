@@ -33,7 +33,7 @@ export async function startGateway(values: FlagValues, log: Logger): Promise<Run
   const { remote } = upstream;
   const api = withClusterLimits(remote.api, clock);
   const recipes = createConcurrency(api, clock);
-  const { gateway, v1, http, places, failReadiness } = await openFrontend(runtime, {
+  const { gateway, v1, http, connectionLimiter, failReadiness } = await openFrontend(runtime, {
     role: 'gateway',
     api,
     // Observing through ranges and watches lets the gateway charge and pace it like those.
@@ -45,7 +45,7 @@ export async function startGateway(values: FlagValues, log: Logger): Promise<Run
   });
   upstream.onConnection = () => v1.catalog.reconnected();
   const tls = identityOf(values, log);
-  const port = await ClientPort.open({ urls, http, http1Only: true, tls, limits, places, budget });
+  const port = await ClientPort.open({ urls, http, http1Only: true, tls, limits, connectionLimiter, budget });
   metrics.addGauge('muster_gateway_connections', 'Open connections of callers.', () => port.connections);
   metrics.addGauge('muster_gateway_sockets', 'Open WebSockets under /v1.', () => v1.stats().sockets);
   metrics.addGauge('muster_gateway_streams', 'Open streams and held requests.', () => v1.stats().streams);

@@ -30,7 +30,7 @@ export type WaitOptions = {
 };
 
 /** What the limiters of one name hold now, in their own unit, and how often they have refused. */
-export type LimiterStats = { admitted: number; refused: number };
+type LimiterStats = { admitted: number; refused: number };
 
 const statsByClock = new WeakMap<Clock, Map<string, LimiterStats>>();
 

@@ -1,6 +1,6 @@
 import type { Clock } from '@muster/base';
 
-/** The most waiters woken in one turn of the event loop. The first few usually take all the room anyway. */
+/** The most waiters woken in one iteration of the event loop. The first few usually take all the room anyway. */
 const WOKEN_MAX = 64;
 
 /** A first-in, first-out queue of waiters for room in a shared resource. */

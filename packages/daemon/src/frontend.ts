@@ -9,7 +9,7 @@ import {
   openRatePolicy,
   type V1Deps,
 } from '@muster/gateway';
-import { connectionsThatFit, descriptorLimit, Places } from '@muster/http-server';
+import { ConnectionLimiter, connectionsThatFit, descriptorLimit } from '@muster/http-server';
 import { nodeClock } from '@muster/http-server/clock';
 import type { ClientPolicy } from './flags.ts';
 import type { Logger } from './logger.ts';
@@ -24,6 +24,7 @@ export function createRuntime(policy: ClientPolicy, log: Logger, metrics: Metric
   const refusals = new Refusals(clock, log);
   const budget = new MemoryBudget(policy.clientBytes, refusals);
   metrics.addRefusals(() => refusals.totals);
+  metrics.addLimiters(clock);
   metrics.addGauge(
     'muster_client_bytes',
     'Bytes of partial requests and unread responses.',
@@ -39,7 +40,7 @@ type FrontendOptions = Omit<GatewayOptions & V1Deps, keyof Runtime | 'originPoli
   readonly memberUrls: () => readonly string[];
 };
 
-/** In the result, `http` and `places` are options for `ClientPort`. Closing `gateway` also closes its rate limiter. */
+/** In the result, `http` and `connectionLimiter` are options for `ClientPort`. Closing `gateway` also closes its rate limiter. */
 export async function openFrontend(runtime: Runtime, options: FrontendOptions) {
   const { policy, clock, log, refusals } = runtime;
   const { role, memberUrls, userOf, authEnabled, limits } = options;
@@ -65,5 +66,11 @@ export async function openFrontend(runtime: Runtime, options: FrontendOptions) {
   const failReadiness = (): void => {
     http.request = failingReadiness(gateway.listener, role);
   };
-  return { gateway, v1, http, places: new Places(connections, refusals), failReadiness };
+  return {
+    gateway,
+    v1,
+    http,
+    connectionLimiter: new ConnectionLimiter(connections, refusals),
+    failReadiness,
+  };
 }

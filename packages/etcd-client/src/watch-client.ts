@@ -306,7 +306,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
     if (this.#waiting.size > 0 && !this.#timer) void this.#open();
   }
 
-  /** A member checks a forged token anew for each watch, so a stream keeps its turn until one has been created. */
+  /** A member checks a forged token anew for each watch, so a stream keeps its permit until one has been created. */
   #startWithPermit(channel: EndpointChannel, sending: Sending): Promise<void> {
     return new Promise((started, reject) => {
       const start = () =>

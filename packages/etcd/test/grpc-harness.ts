@@ -8,7 +8,7 @@ import {
 import { MemoryBudget } from '@muster/admission';
 import { type Clock, deferred } from '@muster/base';
 import { type Codec, encodeFramed, type GrpcObserver, type Method } from '@muster/etcd';
-import { ClientPort, Places } from '@muster/http-server';
+import { ClientPort, ConnectionLimiter } from '@muster/http-server';
 import { NodeClock } from '@muster/http-server/clock';
 import { type ConcurrencyApi, createConcurrency } from '@muster/kv';
 import { StoreApi } from '../../gateway/test/store-api.ts';
@@ -58,7 +58,7 @@ export async function startGrpc(options: Options = {}): Promise<Rig> {
     urls: ['http://127.0.0.1:0'],
     http: undefined,
     grpc: server,
-    places: new Places(1000),
+    connectionLimiter: new ConnectionLimiter(1000),
     budget: options.portBudget ?? budget,
     limits: { headerBytes: 16_384, headersTimeoutMs: 60_000 },
   });

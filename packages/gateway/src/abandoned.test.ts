@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { deferred, ManualClock } from '@muster/base';
 import { collectGarbage } from '../../../test/support/garbage.ts';
-import { ClientPort, Places } from '../../http-server/src/index.ts';
+import { ClientPort, ConnectionLimiter } from '../../http-server/src/index.ts';
 import { testGateway } from '../test/gateway-harness.ts';
 
 /** Every time slice is used up at once, and the next one never comes. */
@@ -36,7 +36,7 @@ test('a request that is abandoned while it waits for a time slice is not kept un
       upgrade: gateway.upgrade,
       shouldUpgrade: () => false,
     },
-    places: new Places(1),
+    connectionLimiter: new ConnectionLimiter(1),
     limits: { headerBytes: 16_384, headersTimeoutMs: 60_000 },
   });
   const session = connect(`http://${port.addresses[0]}`);
@@ -71,7 +71,7 @@ for (const path of ['/v3/nothing', '/v3/watch', '/nothing']) {
         upgrade: gateway.upgrade,
         shouldUpgrade: () => false,
       },
-      places: new Places(1),
+      connectionLimiter: new ConnectionLimiter(1),
       limits: { headerBytes: 16_384, headersTimeoutMs: 60_000 },
     });
     t.after(() => {

@@ -7,7 +7,7 @@ import { ManualClock, Prng } from '@muster/base';
 import type { CallOptions, RangeRequest } from '@muster/kv';
 import { WebSocket } from 'ws';
 import { RealClock } from '../../../test/support/real-clock.ts';
-import { ClientPort, Places } from '../../http-server/src/index.ts';
+import { ClientPort, ConnectionLimiter } from '../../http-server/src/index.ts';
 import { ask, startServer, type TestServer, testGateway } from '../test/gateway-harness.ts';
 import { StoreApi } from '../test/store-api.ts';
 import { OriginPolicy } from './http/origin-policy.ts';
@@ -133,7 +133,7 @@ test('all requests on one HTTP/2 connection are scheduled as one client', async 
   const port = await ClientPort.open({
     urls: ['http://127.0.0.1:0'],
     http: { request: gateway.listener, upgrade: gateway.upgrade, shouldUpgrade: () => false },
-    places: new Places(1),
+    connectionLimiter: new ConnectionLimiter(1),
     limits: { headerBytes: 16_384, headersTimeoutMs: 60_000 },
   });
   const session = connectHttp2(`http://${port.addresses[0]}`);
@@ -580,7 +580,7 @@ test('a fault while a request is routed ends its connection, and not the process
   const port = await ClientPort.open({
     urls: ['http://127.0.0.1:0'],
     http: { request, fastPath, upgrade, shouldUpgrade: serverOptions.shouldUpgradeCallback },
-    places: new Places(100),
+    connectionLimiter: new ConnectionLimiter(100),
     limits: gatewayLimits(),
   });
   t.after(() => {

@@ -14,7 +14,7 @@ import { CertificateAuthority, type KeyPair } from '../../../test/support/certif
 import { HTTP2_PREFACE, http2Frame } from '../../../test/support/http2-frames.ts';
 import { freePorts } from '../../../test/support/ports.ts';
 import { ClientPort, type GrpcHandler, type HttpHandler } from './client-port.ts';
-import { Places } from './connections/connection-limiter.ts';
+import { ConnectionLimiter } from './connections/connection-limiter.ts';
 import { encodeFields } from './http2/hpack.ts';
 import { TlsIdentity, type TlsIdentityOptions } from './tls/identity.ts';
 
@@ -87,7 +87,7 @@ async function withPort(
       tls &&
       new TlsIdentity({ name: 'client port', files: tls.files, policy: { ...POLICY, ...tls.policy }, log }),
     limits,
-    places: new Places(20),
+    connectionLimiter: new ConnectionLimiter(20),
   });
   try {
     await run({ port, number: Number(port.addresses[0]?.split(':')[1]), logged, grpc });
@@ -144,7 +144,7 @@ describe('a port that two URLs name, one with TLS and one without', () => {
       grpc: new FakeGrpc(),
       tls,
       limits: LIMITS,
-      places: new Places(20),
+      connectionLimiter: new ConnectionLimiter(20),
     });
     assert.deepEqual(port.addresses, [`127.0.0.1:${number}`]);
     const ca = readFileSync(authority.cert);
@@ -229,7 +229,7 @@ describe('the client port without TLS', () => {
     const waiting: ServerResponse[] = [];
     const http: HttpHandler = { ...echo, request: (_, res) => void waiting.push(res) };
     const options = { urls: ['http://127.0.0.1:0'], http, grpc: undefined, tls: undefined, limits: LIMITS };
-    const port = await ClientPort.open({ ...options, places: new Places(2) });
+    const port = await ClientPort.open({ ...options, connectionLimiter: new ConnectionLimiter(2) });
     const url = `http://${port.addresses[0]}`;
     const sessions = [connectHttp2(url), connectHttp2(url)] as const;
     const answers = sessions.map((session) => http2Request(session, { ':path': '/' }));
@@ -253,7 +253,11 @@ describe('the client port without TLS', () => {
 
   it('keeps no idle HTTP/2 connection whose client stays when it is told to go', async () => {
     const options = { urls: ['http://127.0.0.1:0'], http: echo, grpc: undefined, tls: undefined };
-    const port = await ClientPort.open({ ...options, limits: LIMITS, places: new Places(2) });
+    const port = await ClientPort.open({
+      ...options,
+      limits: LIMITS,
+      connectionLimiter: new ConnectionLimiter(2),
+    });
     const number = Number(port.addresses[0]?.split(':')[1]);
     const stubborn: Socket[] = [];
     for (let i = 0; i < 10; i++) {
@@ -277,7 +281,7 @@ describe('the client port without TLS', () => {
       grpc: undefined,
       tls: undefined,
       limits: LIMITS,
-      places: new Places(20),
+      connectionLimiter: new ConnectionLimiter(20),
     };
     const port = await ClientPort.open(options);
     assert.deepEqual(port.addresses, [path]);
@@ -539,7 +543,7 @@ describe('the client port with TLS', () => {
   });
 
   it('notices a file that is rewritten with the same size and time of modification', (t) => {
-    const ca = join(temporaryDirectory('in-place'), 'ca.pem');
+    const ca = join(temporaryDirectory('in-slot'), 'ca.pem');
     const write = (comment: string) => {
       writeFileSync(ca, `# ${comment}\n${readFileSync(server.cert)}`);
       utimesSync(ca, 1, 1);
@@ -605,10 +609,16 @@ describe('a crowd of TLS handshakes', () => {
       log: { info() {}, warn() {} },
     });
     const limits = { ...LIMITS, headersTimeoutMs: 600_000 };
-    const places = new Places(2 * crowd);
+    const connectionLimiter = new ConnectionLimiter(2 * crowd);
     let served = 0;
     const http: HttpHandler = { ...echo, request: (_, res) => void res.end(String(++served)) };
-    const port = await ClientPort.open({ urls: ['https://127.0.0.1:0'], http, tls, limits, places });
+    const port = await ClientPort.open({
+      urls: ['https://127.0.0.1:0'],
+      http,
+      tls,
+      limits,
+      connectionLimiter,
+    });
     try {
       const number = Number(port.addresses[0]?.split(':')[1]);
       const sockets = Array.from({ length: crowd }, () => connectTcp(number, '127.0.0.1'));

@@ -7,7 +7,7 @@ import { describe, it, type TestContext } from 'node:test';
 import { until } from '../../../test/support/until.ts';
 import { ClientPort, type HttpHandler } from './client-port.ts';
 import { bindAddress } from './connections/bind.ts';
-import { Places } from './connections/connection-limiter.ts';
+import { ConnectionLimiter } from './connections/connection-limiter.ts';
 import { StartRefused } from './process/start-refused.ts';
 
 /** Clients share this process and stall with it, so real time never reaches their deadline. Tests advance mock timers. */
@@ -31,7 +31,7 @@ async function withPort(
     http,
     ...REST,
     limits,
-    places: new Places(3),
+    connectionLimiter: new ConnectionLimiter(3),
   });
   try {
     await run(port, Number(port.addresses[0]?.split(':')[1]));
@@ -157,7 +157,7 @@ describe('the client port', () => {
       urls,
       http: hello,
       http1Only: true,
-      places: new Places(1),
+      connectionLimiter: new ConnectionLimiter(1),
     });
     t.after(() => port.destroy());
     const socket = await dial(Number(port.addresses[0]?.split(':')[1]));
@@ -195,20 +195,25 @@ describe('the client port', () => {
         urls: ['http://127.0.0.1:0'],
         http: hello,
         ...REST,
-        places: new Places(3),
+        connectionLimiter: new ConnectionLimiter(3),
       });
       const url = `http://${free.addresses[0]}`;
       await free.close(0);
       const urls = [url, `http://127.0.0.1:${number}`];
       await assert.rejects(
-        ClientPort.open({ urls, http: hello, ...REST, places: new Places(3) }),
+        ClientPort.open({ urls, http: hello, ...REST, connectionLimiter: new ConnectionLimiter(3) }),
         (error) => {
           assert.ok(error instanceof StartRefused);
           assert.equal(error.message, `listen tcp 127.0.0.1:${number}: bind: address already in use`);
           return true;
         },
       );
-      const again = await ClientPort.open({ urls: [url], http: hello, ...REST, places: new Places(3) });
+      const again = await ClientPort.open({
+        urls: [url],
+        http: hello,
+        ...REST,
+        connectionLimiter: new ConnectionLimiter(3),
+      });
       await again.close(0);
     });
   });

@@ -13,7 +13,7 @@ import type { TLSSocket } from 'node:tls';
 import { MemoryBudget, type Priority } from '@muster/admission';
 import { assert } from '@muster/base';
 import { bind, bindAddress } from './connections/bind.ts';
-import type { Places } from './connections/connection-limiter.ts';
+import type { ConnectionLimiter } from './connections/connection-limiter.ts';
 import { acceptBacklog, closeServers } from './connections/graceful-close.ts';
 import { detectProtocol } from './connections/protocol-detection.ts';
 import { ReadPacer } from './connections/read-pacing.ts';
@@ -62,7 +62,7 @@ type ListenOptions = {
   /** The scheduler's class for reading its connections. The default is `input`. */
   readonly priority?: Priority;
   /** Limits the open connections. Several ports can share it. */
-  readonly places: Places;
+  readonly connectionLimiter: ConnectionLimiter;
   /** Limits unparsed input, HTTP/2's buffers, and open HTTP/2 requests other than gRPC. Default: a new budget. */
   readonly budget?: MemoryBudget | undefined;
   readonly limits: {
@@ -194,7 +194,7 @@ export class ClientPort {
   }
 
   #answering(server: Server): Server {
-    const { http, places } = this.#options;
+    const { http, connectionLimiter } = this.#options;
     const inputs = this.#inputs;
     server.on('request', (req, res) => {
       if (http === undefined) return void req.socket.destroy();
@@ -206,17 +206,17 @@ export class ClientPort {
         return refuseBadRequest(BAD_CODING, socket, req);
       // A request behind a refused one would get no response. Counting it bounds how many more are read.
       if (socket.writableEnded) return inputs.begin(socket);
-      const place = places.of(socket);
-      place?.begin();
+      const slot = connectionLimiter.of(socket);
+      slot?.begin();
       inputs.begin(socket);
       res.once('close', () => {
-        place?.end();
+        slot?.end();
         inputs.end(socket);
       });
       http.request(req, res);
     });
     server.on('upgrade', (req, socket, head) => {
-      places.of(req.socket)?.begin();
+      connectionLimiter.of(req.socket)?.begin();
       // Older versions of Node do not call `shouldUpgradeCallback`.
       if (http === undefined || inputs.hasUnanswered(req.socket)) socket.destroy();
       else http.upgrade(req, socket, inputs.behind(req.socket, head));
@@ -255,8 +255,8 @@ export class ClientPort {
       if (!this.#admit(socket)) return;
       this.#undecided.add(socket);
       socket.once('close', () => this.#undecided.delete(socket));
-      const inTurn = (work: () => void) => this.#inputs.open(socket, work);
-      detectProtocol(socket, { timeoutMs: this.#options.limits.headersTimeoutMs, inTurn }, (what) => {
+      const submit = (work: () => void) => this.#inputs.open(socket, work);
+      detectProtocol(socket, { timeoutMs: this.#options.limits.headersTimeoutMs, submit }, (what) => {
         // Only Node's HTTP/1.1 server handles half-closed connections. The others would leak them.
         if (what !== 'http1') socket.allowHalfOpen = false;
         this.#undecided.delete(socket);
@@ -290,7 +290,7 @@ export class ClientPort {
 
   /** Returns the reader of HTTP/1.1 connections, which tries the fast path before `parse`. */
   #http1(parse: (socket: Socket) => void): (socket: Socket) => void {
-    const { http, limits, places } = this.#options;
+    const { http, limits, connectionLimiter } = this.#options;
     const passOn = (socket: Socket): void => {
       parse(socket);
       // Without a second listener, Node's parser would bypass the socket's events, and with them the pacing.
@@ -307,7 +307,7 @@ export class ClientPort {
       firstMs: Math.ceil(limits.headersTimeoutMs / 10),
       keepAliveMs: KEEP_ALIVE_MS,
     };
-    return (socket) => void new FastPathConnection(socket, places.of(socket), options);
+    return (socket) => void new FastPathConnection(socket, connectionLimiter.of(socket), options);
   }
 
   #serveHttp2(socket: Socket): void {
@@ -320,7 +320,7 @@ export class ClientPort {
         budget: this.#budget,
         later: (work) => this.#inputs.later(socket, work),
       });
-      this.#place(connection);
+      this.#trackSlot(connection);
       if (this.#closing) return shutDown(connection);
       this.#http2.add(connection);
       connection.once('close', () => this.#http2.delete(connection));
@@ -336,16 +336,16 @@ export class ClientPort {
   }
 
   /** Marks a connection as busy while it has streams. An idle one is evicted with a GOAWAY, without waiting for the client. */
-  #place(connection: Http2Connection): void {
-    const place = this.#options.places.of(connection.socket);
-    if (place === undefined) return;
-    const cut = place.close;
-    place.close = () => {
+  #trackSlot(connection: Http2Connection): void {
+    const slot = this.#options.connectionLimiter.of(connection.socket);
+    if (slot === undefined) return;
+    const cut = slot.close;
+    slot.close = () => {
       connection.abort(Http2Code.NO_ERROR, 'the server has too many connections');
       setImmediate(cut);
     };
-    connection.on('busy', () => place.begin());
-    connection.on('idle', () => place.end());
+    connection.on('busy', () => slot.begin());
+    connection.on('idle', () => slot.end());
   }
 
   #admit(socket: Socket): boolean {
@@ -357,7 +357,7 @@ export class ClientPort {
     // The socket has no other error listener between two owners or after a refusal, and an unhandled error ends the
     // process.
     socket.on('error', () => {});
-    if (!this.#options.places.admit(socket)) {
+    if (!this.#options.connectionLimiter.admit(socket)) {
       socket.destroy();
       return false;
     }
@@ -409,7 +409,7 @@ const BAD_CODING: ClientError = { code: 'BAD_CODING', reason: 'Transfer-Encoding
  * Whether a client would take a refusal for the response to an earlier request, which may have taken effect, or for a
  * part of that response. `refused` is the request, if its head could be parsed.
  */
-function isOutOfTurn(socket: Duplex, refused: IncomingMessage | undefined): boolean {
+function isOutOfOrder(socket: Duplex, refused: IncomingMessage | undefined): boolean {
   const { _httpMessage: current } = socket as { _httpMessage?: ServerResponse | null };
   if (!current || current.req === refused) return false;
   return current.req.complete || (current.headersSent && !current.writableEnded);
@@ -430,7 +430,7 @@ function refuseBadRequest(error: ClientError, socket: Duplex, refused?: Incoming
   // A problem document, so that the SDK shows the reason.
   const text = `${JSON.stringify({ title: status.slice(4), detail })}\n`;
   const head = `HTTP/1.1 ${status}\r\nContent-Type: application/problem+json\r\nContent-Length: ${text.length}\r\n`;
-  socket.end(isOutOfTurn(socket, refused) ? '' : `${head}Connection: close\r\n\r\n${text}`);
+  socket.end(isOutOfOrder(socket, refused) ? '' : `${head}Connection: close\r\n\r\n${text}`);
   // Keep reading to see the client's close, but do not wait for it forever.
   socket.resume();
   setTimeout(() => socket.destroy(), REFUSED_MS).unref();

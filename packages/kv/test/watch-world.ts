@@ -12,7 +12,7 @@ export const SMALL: Partial<WatchLimits> = {
   ringRevisions: 8,
   ringBytes: 100_000,
   batchRevisions: 5,
-  turnWork: 16,
+  sliceWork: 16,
 };
 
 export type Taken = {

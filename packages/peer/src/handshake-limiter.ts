@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { Places } from '@muster/http-server';
+import { ConnectionLimiter } from '@muster/http-server';
 import type { PeerEnv } from './env.ts';
 
 /**
@@ -8,20 +8,20 @@ import type { PeerEnv } from './env.ts';
  */
 export class HandshakeLimiter {
   readonly #isFromPeer: PeerEnv['isFromPeer'];
-  readonly #ofPeers: Places;
-  readonly #ofOthers: Places;
+  readonly #ofPeers: ConnectionLimiter;
+  readonly #ofOthers: ConnectionLimiter;
 
   constructor({ isFromPeer, limits }: PeerEnv) {
     this.#isFromPeer = isFromPeer;
-    this.#ofPeers = new Places(limits.pendingHandshakes);
-    this.#ofOthers = new Places(limits.pendingHandshakes);
+    this.#ofPeers = new ConnectionLimiter(limits.pendingHandshakes);
+    this.#ofOthers = new ConnectionLimiter(limits.pendingHandshakes);
   }
 
   admit(socket: Socket): boolean {
     return (this.#isFromPeer(socket) ? this.#ofPeers : this.#ofOthers).admit(socket);
   }
 
-  of(socket: Socket): ReturnType<Places['of']> {
+  of(socket: Socket): ReturnType<ConnectionLimiter['of']> {
     return this.#ofPeers.of(socket) ?? this.#ofOthers.of(socket);
   }
 }

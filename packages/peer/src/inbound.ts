@@ -57,7 +57,7 @@ export class Inbound {
   readonly #host: InboundHost;
   readonly #pending = new Map<FramedSocket, { readonly timer: Timer; readonly settle: () => void }>();
   /** Limits the pending handshakes. */
-  readonly #places: HandshakeLimiter;
+  readonly #handshakes: HandshakeLimiter;
   readonly #bySender = new Map<NodeId, FramedSocket>();
   readonly #hellos = new WeakMap<FramedSocket, Hello>();
   readonly #receivers = new Map<NodeId, SnapshotReceiver>();
@@ -70,7 +70,7 @@ export class Inbound {
 
   constructor(host: InboundHost) {
     this.#host = host;
-    this.#places = new HandshakeLimiter(host.env);
+    this.#handshakes = new HandshakeLimiter(host.env);
   }
 
   /** Bytes of messages received since the start. */
@@ -83,12 +83,12 @@ export class Inbound {
   accept(socket: Socket): void {
     const { env } = this.#host;
     // A TLS handshake can finish after `close`, and its connection would keep the listener open.
-    if (this.#closed || !this.#places.admit(socket)) {
+    if (this.#closed || !this.#handshakes.admit(socket)) {
       socket.on('error', () => socket.destroy());
       socket.destroy();
       return;
     }
-    const place = this.#places.of(socket);
+    const slot = this.#handshakes.of(socket);
     const link: FramedSocket = new FramedSocket(socket, env.clock, env.limits, {
       onFrame: (frame) => this.#onHello(link, frame),
       onEnd: (end) => {
@@ -101,7 +101,7 @@ export class Inbound {
       this.#settle(link);
       link.destroy();
     });
-    this.#pending.set(link, { timer, settle: () => place?.leave() });
+    this.#pending.set(link, { timer, settle: () => slot?.leave() });
   }
 
   /** Runs every `pingMs`. Closes connections that have been silent for too long or belong to another store. */

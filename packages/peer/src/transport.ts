@@ -239,14 +239,14 @@ export class TcpPeerTransport implements PeerTransport {
       handshakeTimeout: limits.handshakeMs,
     });
     // This limits pending TLS handshakes. `Inbound` has its own limit for the peer handshake.
-    const places = new HandshakeLimiter(this.#env);
+    const handshakes = new HandshakeLimiter(this.#env);
     const admit = (socket: Socket): boolean => {
       socket.on('error', () => {});
-      if (!places.admit(socket)) socket.destroy();
+      if (!handshakes.admit(socket)) socket.destroy();
       return !socket.destroyed;
     };
     const accept = (socket: Socket): void => {
-      places.of(socket)?.leave();
+      handshakes.of(socket)?.leave();
       this.#inbound.accept(socket);
     };
     acceptTls(server, tls, accept, { admit, isExpected: this.#env.isFromPeer, trustsClients: true });

@@ -19,7 +19,7 @@ import { type Done, detectCopy, nodeFs } from '@muster/disk';
 import { openStorage } from '../../../apps/server/src/compose/storage.ts';
 import { archiveData } from '../../../apps/server/src/container/archive-data.ts';
 
-type Places = { readonly dataDir: string; readonly walDir: string | undefined };
+type ConnectionLimiter = { readonly dataDir: string; readonly walDir: string | undefined };
 
 const FOREIGN = /the log in .* does not belong to the data in .*--wal-dir/;
 const GONE = /the log of this member is gone.*--wal-dir/;
@@ -34,8 +34,11 @@ function fresh() {
 }
 
 /** Starts and stops. All members have the same ids, as after a wipe or a restore with the same flags. */
-async function run(places: Places, meanwhile?: () => unknown): Promise<{ isCopy: boolean }> {
-  const storage = await openStorage(places, logger, hooks);
+async function run(
+  connectionLimiter: ConnectionLimiter,
+  meanwhile?: () => unknown,
+): Promise<{ isCopy: boolean }> {
+  const storage = await openStorage(connectionLimiter, logger, hooks);
   try {
     const { copyDetection } = await storage.open({ memberId: 1n, clusterId: 2n }, 'a');
     await meanwhile?.();
@@ -46,9 +49,9 @@ async function run(places: Places, meanwhile?: () => unknown): Promise<{ isCopy:
 }
 
 async function used() {
-  const places = fresh();
-  await run(places);
-  return places;
+  const connectionLimiter = fresh();
+  await run(connectionLimiter);
+  return connectionLimiter;
 }
 
 const remove = (path: string) => rmSync(path, { recursive: true });
@@ -59,7 +62,7 @@ function replace(path: string, by: string): void {
 }
 
 /** Leaves the directories as a version without pairing would have. */
-function unpair({ dataDir, walDir = `${dataDir}/wal` }: Places): void {
+function unpair({ dataDir, walDir = `${dataDir}/wal` }: ConnectionLimiter): void {
   for (const directory of [`${dataDir}/kv`, walDir]) rmSync(`${directory}/PAIR`, { force: true });
 }
 
@@ -72,22 +75,24 @@ test('the log of another member is refused, and stays usable for that member', a
 
 test('an emptied data directory does not take up the old log, also from before pairing', async () => {
   for (const isOld of [false, true]) {
-    const places = await used();
-    if (isOld) unpair(places);
-    remove(places.dataDir);
-    for (let i = 0; i < 2; i++) await assert.rejects(run(places), FOREIGN);
+    const connectionLimiter = await used();
+    if (isOld) unpair(connectionLimiter);
+    remove(connectionLimiter.dataDir);
+    for (let i = 0; i < 2; i++) await assert.rejects(run(connectionLimiter), FOREIGN);
   }
 });
 
 test('an older copy of the log or of the data is refused', async () => {
   for (const side of ['walDir', 'dataDir'] as const) {
-    const places = await used();
-    const path = places[side];
+    const connectionLimiter = await used();
+    const path = connectionLimiter[side];
     copy(path, `${path}.stopped`);
-    await run(places, () => cpSync(path, `${path}.running`, { recursive: true, filter: isNoSpare }));
+    await run(connectionLimiter, () =>
+      cpSync(path, `${path}.running`, { recursive: true, filter: isNoSpare }),
+    );
     for (const older of ['stopped', 'running']) {
       replace(path, `${path}.${older}`);
-      await assert.rejects(run(places), FOREIGN);
+      await assert.rejects(run(connectionLimiter), FOREIGN);
     }
   }
 });
@@ -96,50 +101,50 @@ test('an older copy of the log or of the data is refused', async () => {
 const isNoSpare = (path: string) => !path.endsWith('.spare');
 
 test('a copy of the log that still matches counts as a copy of the member', async () => {
-  const places = await used();
-  copy(places.walDir, `${places.walDir}.copy`);
-  replace(places.walDir, `${places.walDir}.copy`);
-  assert.equal((await run(places)).isCopy, true);
+  const connectionLimiter = await used();
+  copy(connectionLimiter.walDir, `${connectionLimiter.walDir}.copy`);
+  replace(connectionLimiter.walDir, `${connectionLimiter.walDir}.copy`);
+  assert.equal((await run(connectionLimiter)).isCopy, true);
 });
 
 /** As `cp -a` does, this keeps the inode of the file that it overwrites. */
-const copyOver = (saved: Buffer, { dataDir }: Places) => writeFileSync(`${dataDir}/PLACE`, saved);
-const saveOf = ({ dataDir }: Places) => readFileSync(`${dataDir}/PLACE`);
+const copyOver = (saved: Buffer, { dataDir }: ConnectionLimiter) => writeFileSync(`${dataDir}/PLACE`, saved);
+const saveOf = ({ dataDir }: ConnectionLimiter) => readFileSync(`${dataDir}/PLACE`);
 
 test('a copy from the last run is noticed when it is put back over the original', async () => {
-  const places = fresh();
+  const connectionLimiter = fresh();
   let saved = Buffer.of();
-  await run(places, async () => {
-    saved = saveOf(places);
+  await run(connectionLimiter, async () => {
+    saved = saveOf(connectionLimiter);
     // Creation times have the resolution of the kernel's tick.
     await sleep(20);
   });
-  copyOver(saved, places);
-  assert.equal((await run(places)).isCopy, true);
+  copyOver(saved, connectionLimiter);
+  assert.equal((await run(connectionLimiter)).isCopy, true);
 });
 
 test('a copy that is put back while the member runs is noticed at the next start', async () => {
-  const places = await used();
-  const saved = saveOf(places);
+  const connectionLimiter = await used();
+  const saved = saveOf(connectionLimiter);
   await sleep(20);
-  await run(places, () => copyOver(saved, places));
-  assert.equal((await run(places)).isCopy, true);
+  await run(connectionLimiter, () => copyOver(saved, connectionLimiter));
+  assert.equal((await run(connectionLimiter)).isCopy, true);
 });
 
 test('a copy becomes outdated while the member runs, in case that is killed', {
   timeout: 20_000,
 }, async (t) => {
   t.mock.timers.enable({ apis: ['setInterval'] });
-  const places = fresh();
-  await run(places, async () => {
-    const saved = saveOf(places);
-    while (saveOf(places).equals(saved)) {
+  const connectionLimiter = fresh();
+  await run(connectionLimiter, async () => {
+    const saved = saveOf(connectionLimiter);
+    while (saveOf(connectionLimiter).equals(saved)) {
       t.mock.timers.tick(5_000);
       await sleep(1, undefined, { signal: t.signal });
     }
-    assert.equal((await detectCopy(places.dataDir)).isCopy, false);
-    copyOver(saved, places);
-    assert.equal((await detectCopy(places.dataDir)).isCopy, true);
+    assert.equal((await detectCopy(connectionLimiter.dataDir)).isCopy, false);
+    copyOver(saved, connectionLimiter);
+    assert.equal((await detectCopy(connectionLimiter.dataDir)).isCopy, true);
   });
 });
 
@@ -159,7 +164,7 @@ test('--wal-dir can be added and dropped if the log moves along, but a log that 
 test('directories from before pairing start and are paired, unless the data has a log of its own too', async () => {
   const [a, b] = [await used(), { ...fresh(), walDir: undefined }];
   await run(b);
-  for (const places of [a, b]) unpair(places);
+  for (const connectionLimiter of [a, b]) unpair(connectionLimiter);
   await assert.rejects(run({ ...b, walDir: a.walDir }), /there are two logs.*snapshot restore/);
   await run(a);
   await run(b);
@@ -167,13 +172,13 @@ test('directories from before pairing start and are paired, unless the data has 
 });
 
 test('a member that has lost only kv/ may rebuild it from the log in its own directory', async () => {
-  const places = { ...fresh(), walDir: undefined };
-  await run(places);
-  remove(`${places.dataDir}/kv`);
-  await run(places);
+  const connectionLimiter = { ...fresh(), walDir: undefined };
+  await run(connectionLimiter);
+  remove(`${connectionLimiter.dataDir}/kv`);
+  await run(connectionLimiter);
 });
 
-test('a stop does not pair the log with data that was put in place while the member ran', async () => {
+test('a stop does not pair the log with data that was put in slot while the member ran', async () => {
   const [a, b] = [await used(), await used()];
   await run(a, () => {
     renameSync(a.dataDir, `${a.dataDir}.old`);
@@ -198,24 +203,24 @@ test('a first start that fails at any step of the pairing can be repeated, and a
       : rename(from, to, done),
   );
   for (const steps of [0, 1, 2]) {
-    const places = fresh();
+    const connectionLimiter = fresh();
     [left, code] = [steps, 'EIO'];
-    await assert.rejects(run(places), /EIO/);
+    await assert.rejects(run(connectionLimiter), /EIO/);
     [left, code] = [steps, 'ENOSPC'];
-    await run(places);
+    await run(connectionLimiter);
     left = Number.POSITIVE_INFINITY;
-    await run(places);
+    await run(connectionLimiter);
   }
 });
 
 test('a container that sets its data aside starts afresh, wherever its log is', async () => {
   for (const where of ['../log', '.', 'log', '..']) {
     const { dataDir } = fresh();
-    const places = { dataDir, walDir: `${dataDir}/${where}` };
+    const connectionLimiter = { dataDir, walDir: `${dataDir}/${where}` };
     mkdirSync(dataDir);
-    await run(places);
-    archiveData(places);
+    await run(connectionLimiter);
+    archiveData(connectionLimiter);
     assert.ok(existsSync(`${dataDir}/removed/member.json`));
-    await run(places);
+    await run(connectionLimiter);
   }
 });

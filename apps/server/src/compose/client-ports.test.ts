@@ -4,7 +4,7 @@ import { connect as connectHttp2 } from 'node:http2';
 import { connect } from 'node:net';
 import { describe, it } from 'node:test';
 import type { GrpcHandler, HttpHandler } from '@muster/http-server';
-import { encodeFields, Places } from '@muster/http-server';
+import { ConnectionLimiter, encodeFields } from '@muster/http-server';
 import { readCommandLine } from '../config/command-line.ts';
 import { configOf } from '../config/config.ts';
 import { ClientPorts } from './client-ports.ts';
@@ -32,7 +32,13 @@ async function withPorts(
 ): Promise<void> {
   const advertise = '--advertise-client-urls=http://127.0.0.1:1';
   const config = configOf(readCommandLine([...flags, advertise], {}));
-  const ports = await ClientPorts.open({ config, http, grpc, tls: undefined, places: new Places(100) });
+  const ports = await ClientPorts.open({
+    config,
+    http,
+    grpc,
+    tls: undefined,
+    connectionLimiter: new ConnectionLimiter(100),
+  });
   try {
     await run(ports.addresses.map((address) => `http://${address}`));
   } finally {

@@ -5,9 +5,9 @@ import type { MemoryBudget } from '@muster/admission';
 import { LIMITS } from '@muster/admission';
 import {
   ClientPort,
+  ConnectionLimiter,
   type GrpcHandler,
   type HttpHandler,
-  Places,
   type TlsIdentity,
 } from '@muster/http-server';
 import type { Config } from '../config/config.ts';
@@ -17,7 +17,7 @@ type ClientPortsOptions = {
   readonly http: HttpHandler;
   readonly grpc: GrpcHandler;
   readonly tls: TlsIdentity | undefined;
-  readonly places: Places;
+  readonly connectionLimiter: ConnectionLimiter;
   readonly budget?: MemoryBudget | undefined;
 };
 
@@ -32,9 +32,22 @@ export class ClientPorts {
   }
 
   /** Binds every URL, or none. Throws `StartRefused`. */
-  static async open({ config, http, grpc, tls, places, budget }: ClientPortsOptions): Promise<ClientPorts> {
+  static async open({
+    config,
+    http,
+    grpc,
+    tls,
+    connectionLimiter,
+    budget,
+  }: ClientPortsOptions): Promise<ClientPorts> {
     const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = config;
-    const common = { tls, places, budget, reusePort: config.socketReusePort, limits: config.gateway };
+    const common = {
+      tls,
+      connectionLimiter,
+      budget,
+      reusePort: config.socketReusePort,
+      limits: config.gateway,
+    };
     const wanted = [
       { urls: listenClientUrls, http: listenClientHttpUrls.length === 0 ? http : undefined, grpc },
       { urls: listenClientHttpUrls, http, grpc: undefined },
@@ -42,7 +55,7 @@ export class ClientPorts {
         urls: listenMetricsUrls,
         http: metricsOnly(http),
         grpc: undefined,
-        places: new Places(LIMITS.metricsConnections.capacity),
+        connectionLimiter: new ConnectionLimiter(LIMITS.metricsConnections.capacity),
         priority: 'monitoring' as const,
       },
     ].filter(({ urls }) => urls.length > 0);

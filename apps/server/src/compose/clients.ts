@@ -36,7 +36,7 @@ export async function serveClients(
     version: () => ({ server: ETCD_VERSION, cluster: ETCD_CLUSTER_VERSION, storage: ETCD_STORAGE_VERSION }),
     staticFiles: await loadStatic(dashboardDirOf(config)),
   });
-  const { gateway, v1, http, places } = frontend;
+  const { gateway, v1, http, connectionLimiter } = frontend;
   undo.push(async () => gateway.close());
   let isReady = true;
   const grpc = new GrpcServer({
@@ -64,7 +64,7 @@ export async function serveClients(
       keepAliveTimeoutMs: config.grpc.keepAliveTimeoutMs,
     },
   });
-  const port = await ClientPorts.open({ config, http, grpc, tls, places, budget });
+  const port = await ClientPorts.open({ config, http, grpc, tls, connectionLimiter, budget });
   undo.push(() => port.close(0));
   const failReadiness = (): void => {
     isReady = false;

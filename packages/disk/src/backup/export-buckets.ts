@@ -44,7 +44,7 @@ export type BackendMeta = {
   readonly storageVersion: string;
 };
 
-/** Returns all buckets sorted by name. If `reader` is a view, reading them may span event-loop turns. */
+/** Returns all buckets sorted by name. If `reader` is a view, reading them may span iterations of the event loop. */
 export function etcdBuckets(reader: EngineReader, stamp: BackendMeta): readonly BackendBucket[] {
   return [
     { name: 'alarm', entries: alarms(reader) },

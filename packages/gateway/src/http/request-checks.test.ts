@@ -7,7 +7,7 @@ import { type TestContext, test } from 'node:test';
 import { Refusals } from '@muster/admission';
 import { ManualClock } from '@muster/base';
 import { RateLimiterMemory } from 'rate-limiter-flexible';
-import { ClientPort, Places } from '../../../http-server/src/index.ts';
+import { ClientPort, ConnectionLimiter } from '../../../http-server/src/index.ts';
 import { testGateway } from '../../test/gateway-harness.ts';
 import { gatewayLimits } from '../limits/gateway-limits.ts';
 import { RatePolicy } from '../rate/rate-policy.ts';
@@ -113,7 +113,7 @@ for (const [transport, line, applying] of PATHS) {
         upgrade: (req, socket, head) => gateway.upgrade(certified(req), socket, head),
         shouldUpgrade: gateway.serverOptions.shouldUpgradeCallback,
       },
-      places: new Places(100),
+      connectionLimiter: new ConnectionLimiter(100),
       limits: gatewayLimits(),
     });
     t.after(() => port.destroy());

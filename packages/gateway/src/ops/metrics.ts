@@ -1,5 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { RefusalReason } from '@muster/admission';
+import { limiterStats } from '@muster/admission';
+import type { Clock } from '@muster/base';
 import { type GrpcMethod, METHODS } from '@muster/etcd';
 import { Counter, collectDefaultMetrics, Gauge, Histogram, type Metric, Registry } from 'prom-client';
 import { GrpcMetrics } from './grpc-metrics.ts';
@@ -183,6 +185,23 @@ export class Metrics extends GrpcMetrics {
     this.addCounter('muster_refused_total', help, ['reason'], () =>
       [...read()].map(([reason, total]) => [{ reason }, total]),
     );
+  }
+
+  /** Reports the limiters that use `clock`, under their names in `LIMITS`. */
+  addLimiters(clock: Clock): void {
+    const read = (field: 'admitted' | 'refused') =>
+      [...limiterStats(clock)].map(([limiter, stats]) => [{ limiter }, stats[field]] as const);
+    const refused = 'Requests that a limiter has refused because their client had used up its quota.';
+    this.addCounter('muster_limiter_refused_total', refused, ['limiter'], () => read('refused'));
+    new Gauge({
+      name: 'muster_limiter_admitted',
+      help: 'What a limiter has admitted and not released, whether it runs or waits.',
+      labelNames: ['limiter'],
+      registers: [this.registry],
+      collect() {
+        for (const [labels, value] of read('admitted')) this.set(labels, value);
+      },
+    });
   }
 
   #addMember(): void {

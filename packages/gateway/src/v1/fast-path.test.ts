@@ -7,7 +7,7 @@ import { ManualClock, Prng, utf8 } from '@muster/base';
 import { RateLimiterMemory } from 'rate-limiter-flexible';
 import { RealClock } from '../../../../test/support/real-clock.ts';
 import { until } from '../../../../test/support/until.ts';
-import { ClientPort, Places } from '../../../http-server/src/index.ts';
+import { ClientPort, ConnectionLimiter } from '../../../http-server/src/index.ts';
 import { testGateway } from '../../test/gateway-harness.ts';
 import { StoreApi } from '../../test/store-api.ts';
 import { OriginPolicy } from '../http/origin-policy.ts';
@@ -48,7 +48,7 @@ async function open(t: TestContext, isFast: boolean, max = 1_000_000) {
       shouldUpgrade: () => false,
     },
     budget: shared.budget,
-    places: new Places(10),
+    connectionLimiter: new ConnectionLimiter(10),
     limits: { headerBytes: 16_384, headersTimeoutMs: 600_000 },
   });
   const agent = new Agent({ keepAlive: true, maxSockets: 1 });

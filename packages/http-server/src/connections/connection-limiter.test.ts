@@ -5,11 +5,11 @@ import { test } from 'node:test';
 import { Refusals } from '@muster/admission';
 import { ManualClock } from '@muster/base';
 import { connectionsThatFit, descriptorLimit } from '../process/descriptor-limit.ts';
-import { Places } from './connection-limiter.ts';
+import { ConnectionLimiter } from './connection-limiter.ts';
 
 let port = 1024;
 
-/** A connection as far as `Places` looks at one. */
+/** A connection as far as `ConnectionLimiter` looks at one. */
 class Connection extends EventEmitter {
   readonly remotePort: number = ++port;
   readonly localAddress = '10.0.0.1';
@@ -30,21 +30,21 @@ class Connection extends EventEmitter {
 
 const socketOf = (connection: Connection): Socket => connection as unknown as Socket;
 
-function open(places: Places, address: string, inUse: boolean): Connection | undefined {
+function open(connectionLimiter: ConnectionLimiter, address: string, inUse: boolean): Connection | undefined {
   const connection = new Connection(address);
-  if (!places.admit(socketOf(connection))) return undefined;
-  if (inUse) places.of(socketOf(connection))?.begin();
+  if (!connectionLimiter.admit(socketOf(connection))) return undefined;
+  if (inUse) connectionLimiter.of(socketOf(connection))?.begin();
   return connection;
 }
 
 test('one address cannot shut out the health check of another, and a proxy has nine tenths', () => {
   const refusals = new Refusals(new ManualClock(), { warn() {} });
-  const places = new Places(400, refusals);
+  const connectionLimiter = new ConnectionLimiter(400, refusals);
   let held = 0;
-  while (open(places, '10.1.1.1', true)) held++;
+  while (open(connectionLimiter, '10.1.1.1', true)) held++;
   assert.equal(held, 360);
-  for (let i = 0; i < 40; i++) assert.ok(open(places, `10.1.2.${i}`, true), `${i}`);
-  assert.equal(open(places, '10.1.3.1', true), undefined, 'full');
+  for (let i = 0; i < 40; i++) assert.ok(open(connectionLimiter, `10.1.2.${i}`, true), `${i}`);
+  assert.equal(open(connectionLimiter, '10.1.3.1', true), undefined, 'full');
   assert.deepEqual(
     [...refusals.totals],
     [
@@ -55,39 +55,39 @@ test('one address cannot shut out the health check of another, and a proxy has n
 });
 
 test('a few addresses cannot shut out the health check of another together', () => {
-  const places = new Places(20_000);
-  for (let i = 0; i < 20; i++) while (open(places, `10.1.1.${i}`, true));
-  assert.ok(open(places, '10.1.2.1', true));
+  const connectionLimiter = new ConnectionLimiter(20_000);
+  for (let i = 0; i < 20; i++) while (open(connectionLimiter, `10.1.1.${i}`, true));
+  assert.ok(open(connectionLimiter, '10.1.2.1', true));
 });
 
-test('of few places a client finds room for requests that come at once', () => {
-  const places = new Places(60);
-  while (open(places, '10.1.1.1', true));
-  for (let i = 0; i < 15; i++) assert.ok(open(places, '10.1.2.1', true), `${i}`);
+test('of few slots a client finds room for requests that come at once', () => {
+  const connectionLimiter = new ConnectionLimiter(60);
+  while (open(connectionLimiter, '10.1.1.1', true));
+  for (let i = 0; i < 15; i++) assert.ok(open(connectionLimiter, '10.1.2.1', true), `${i}`);
 });
 
 test('idle connections make room, first those that were idle longest, of whoever has most of them', () => {
-  const places = new Places(10);
-  const few = [open(places, '10.1.1.2', false), open(places, '10.1.1.2', true)];
-  const many = Array.from({ length: 5 }, () => open(places, '10.1.1.1', false));
+  const connectionLimiter = new ConnectionLimiter(10);
+  const few = [open(connectionLimiter, '10.1.1.2', false), open(connectionLimiter, '10.1.1.2', true)];
+  const many = Array.from({ length: 5 }, () => open(connectionLimiter, '10.1.1.1', false));
   const used = socketOf(many[0] as Connection);
-  places.of(used)?.begin();
-  places.of(used)?.end();
-  const others = [3, 4, 5, 6, 7].map((i) => open(places, `10.1.1.${i}`, true));
+  connectionLimiter.of(used)?.begin();
+  connectionLimiter.of(used)?.end();
+  const others = [3, 4, 5, 6, 7].map((i) => open(connectionLimiter, `10.1.1.${i}`, true));
   assert.ok(others.every((one) => one?.destroyed === false));
   assert.deepEqual(
     many.map((one) => one?.destroyed),
     [false, true, true, false, false],
   );
   assert.ok(few.every((one) => one?.destroyed === false));
-  assert.equal(places.taken, 10);
+  assert.equal(connectionLimiter.taken, 10);
 });
 
 test('a client with a network of IPv6 is one address', () => {
-  const places = new Places(20);
-  for (let i = 0; i < 15; i++) assert.ok(open(places, `2001:db8::${i.toString(16)}:1`, true));
-  assert.equal(open(places, '2001:db8:0:0:5::1', true), undefined);
-  assert.ok(open(places, '2001:db8:1::1', true));
+  const connectionLimiter = new ConnectionLimiter(20);
+  for (let i = 0; i < 15; i++) assert.ok(open(connectionLimiter, `2001:db8::${i.toString(16)}:1`, true));
+  assert.equal(open(connectionLimiter, '2001:db8:0:0:5::1', true), undefined);
+  assert.ok(open(connectionLimiter, '2001:db8:1::1', true));
 });
 
 test('clients get what the process may open, less what the member itself needs', () => {

@@ -17,55 +17,55 @@ const CLOSED_SHARE = 0.01;
 const REMEDY = 'see --max-connections, and ulimit -n (LimitNOFILE), which bounds it';
 
 /** All connections from one address. */
-type Holder = { size: number; readonly idle: Set<Place> };
+type ClientSlots = { size: number; readonly idle: Set<Slot> };
 
 /** One open connection. It is idle whenever it has no request in progress. */
-export class Place {
-  readonly #holder: Holder;
+export class Slot {
+  readonly #client: ClientSlots;
   readonly #leave: () => void;
   #asked = 0;
   #left = false;
   /** Ends the connection while it is idle. */
   close: () => void;
 
-  constructor(holder: Holder, close: () => void, leave: () => void) {
-    this.#holder = holder;
+  constructor(client: ClientSlots, close: () => void, leave: () => void) {
+    this.#client = client;
     this.#leave = leave;
     this.close = close;
-    holder.size++;
-    holder.idle.add(this);
+    client.size++;
+    client.idle.add(this);
   }
 
   /** A request, a stream or an upgrade begins. */
   begin(): void {
-    if (this.#asked++ === 0) this.#holder.idle.delete(this);
+    if (this.#asked++ === 0) this.#client.idle.delete(this);
   }
 
   end(): void {
-    if (--this.#asked === 0 && !this.#left) this.#holder.idle.add(this);
+    if (--this.#asked === 0 && !this.#left) this.#client.idle.add(this);
   }
 
   leave(): void {
     if (this.#left) return;
     this.#left = true;
-    this.#holder.idle.delete(this);
-    this.#holder.size--;
+    this.#client.idle.delete(this);
+    this.#client.size--;
     this.#leave();
   }
 }
 
 /**
- * Limits the open connections: each takes one place. When none is free, the address with the most idle connections
- * loses its oldest ones. Busy connections are never closed. The last tenth of the places, or 32, is withheld from
+ * Limits the open connections: each takes one slot. When none is free, the address with the most idle connections
+ * loses its oldest ones. Busy connections are never closed. The last tenth of the slots, or 32, is withheld from
  * addresses that hold many, so that a health check still gets in beside a proxy or a few attackers.
  */
-export class Places {
+export class ConnectionLimiter {
   readonly max: number;
   readonly #refusals: Refusals | undefined;
-  readonly #holders = new Map<string, Holder>();
+  readonly #clients = new Map<string, ClientSlots>();
   /** The key is the TCP four-tuple, the only link from a TLS socket to its connection. */
-  readonly #places = new Map<unknown, Place>();
-  readonly #known = new WeakMap<Socket, Place>();
+  readonly #slots = new Map<unknown, Slot>();
+  readonly #known = new WeakMap<Socket, Slot>();
 
   constructor(max: number, refusals?: Refusals) {
     this.max = max;
@@ -74,49 +74,49 @@ export class Places {
 
   /** Open connections. */
   get taken(): number {
-    return this.#places.size;
+    return this.#slots.size;
   }
 
-  /** Takes a place until the socket closes. If it returns false, the caller must close the socket. */
+  /** Takes a slot until the socket closes. If it returns false, the caller must close the socket. */
   admit(socket: Socket): boolean {
     noteAccepted();
     const from = identifyClient(socket).address || 'unix';
-    if (!this.#hasRoom(this.#holders.get(from), from)) return false;
-    // Look the holder up again, because making room may have removed it.
-    const holder = this.#holders.get(from) ?? { size: 0, idle: new Set() };
-    this.#holders.set(from, holder);
+    if (!this.#hasRoom(this.#clients.get(from), from)) return false;
+    // Look the address up again, because making room may have removed it.
+    const client = this.#clients.get(from) ?? { size: 0, idle: new Set() };
+    this.#clients.set(from, client);
     const key = keyOf(socket);
-    const place: Place = new Place(
-      holder,
+    const slot: Slot = new Slot(
+      client,
       () => socket.destroy(),
       () => {
         // A newer connection may have reused the client's port.
-        if (this.#places.get(key) === place) this.#places.delete(key);
-        if (holder.size === 0) this.#holders.delete(from);
+        if (this.#slots.get(key) === slot) this.#slots.delete(key);
+        if (client.size === 0) this.#clients.delete(from);
       },
     );
     // Requests on Unix sockets cannot be traced to their connection, so these always count as busy.
-    if (socket.remotePort === undefined) place.begin();
-    this.#places.set(key, place);
-    socket.once('close', () => place.leave());
+    if (socket.remotePort === undefined) slot.begin();
+    this.#slots.set(key, slot);
+    socket.once('close', () => slot.leave());
     return true;
   }
 
-  /** Finds a connection's place by its TCP socket, or by a TLS socket on top of it. */
-  of(socket: Socket): Place | undefined {
+  /** Finds a connection's slot by its TCP socket, or by a TLS socket on top of it. */
+  of(socket: Socket): Slot | undefined {
     const known = this.#known.get(socket);
     if (known !== undefined) return known;
-    const place = this.#places.get(keyOf(socket));
-    if (place !== undefined) this.#known.set(socket, place);
-    return place;
+    const slot = this.#slots.get(keyOf(socket));
+    if (slot !== undefined) this.#known.set(socket, slot);
+    return slot;
   }
 
-  #hasRoom(holder: Holder | undefined, from: string): boolean {
-    const free = this.max - this.#places.size;
-    const isLarge = holder !== undefined && holder.size > this.max * LARGE_PART;
-    if (isWithinQuota(holder?.size ?? 0, this.#places.size, this.max, this.#reserve)) return true;
+  #hasRoom(client: ClientSlots | undefined, from: string): boolean {
+    const free = this.max - this.#slots.size;
+    const isLarge = client !== undefined && client.size > this.max * LARGE_PART;
+    if (isWithinQuota(client?.size ?? 0, this.#slots.size, this.max, this.#reserve)) return true;
     const fields = { from, limit: this.max };
-    if (this.#closeIdle(isLarge && free > 0 ? holder : this.#mostIdle())) {
+    if (this.#closeIdle(isLarge && free > 0 ? client : this.#mostIdle())) {
       this.#refusals?.add('connections', `idle connections were closed to make room: ${REMEDY}`, fields);
       return true;
     }
@@ -141,21 +141,21 @@ export class Places {
     return Math.floor(Math.max(this.max * RESERVED_PART, least));
   }
 
-  #mostIdle(): Holder | undefined {
-    let most: Holder | undefined;
-    for (const holder of this.#holders.values()) {
-      if (holder.idle.size > (most?.idle.size ?? 0)) most = holder;
+  #mostIdle(): ClientSlots | undefined {
+    let most: ClientSlots | undefined;
+    for (const client of this.#clients.values()) {
+      if (client.idle.size > (most?.idle.size ?? 0)) most = client;
     }
     return most;
   }
 
-  #closeIdle(holder: Holder | undefined): boolean {
+  #closeIdle(client: ClientSlots | undefined): boolean {
     const count = Math.max(1, Math.floor(this.max * CLOSED_SHARE));
     let closed = 0;
-    for (const place of holder?.idle ?? []) {
+    for (const slot of client?.idle ?? []) {
       if (closed === count) break;
-      place.leave();
-      place.close();
+      slot.leave();
+      slot.close();
       closed++;
     }
     return closed > 0;

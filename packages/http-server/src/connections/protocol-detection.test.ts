@@ -18,7 +18,7 @@ for (const length of [10, 1_000_000]) {
     t.after(() => [client.destroy(), socket.destroy()]);
     const asked = deferred<() => void>();
     const sniffed = deferred<string>();
-    detectProtocol(socket, { timeoutMs: 60_000, inTurn: asked.resolve }, sniffed.resolve);
+    detectProtocol(socket, { timeoutMs: 60_000, submit: asked.resolve }, sniffed.resolve);
     const work = await asked.promise;
     for (let i = 0; i < 20; i++) await nextIteration();
     assert.ok(socket.bytesRead < 200_000, 'what it holds meanwhile is bounded');

@@ -16,7 +16,7 @@ type Sniffed = 'http1' | 'http2' | 'tls' | 'late';
 type SniffOptions = {
   readonly timeoutMs: number;
   /** Runs `work` now or in a later event-loop iteration. */
-  readonly inTurn: (work: () => void) => void;
+  readonly submit: (work: () => void) => void;
 };
 
 /**
@@ -27,7 +27,7 @@ type SniffOptions = {
  */
 export function detectProtocol(
   socket: Socket,
-  { timeoutMs, inTurn }: SniffOptions,
+  { timeoutMs, submit }: SniffOptions,
   done: (what: Sniffed) => void,
 ): void {
   let lastRead: NodeJS.Immediate | undefined;
@@ -42,7 +42,7 @@ export function detectProtocol(
   const decide = (what: Sniffed | undefined): void => {
     if (what === undefined || isDecided) return;
     isDecided = true;
-    inTurn(() => {
+    submit(() => {
       cancelDeadline();
       socket.off('close', cancelDeadline);
       socket.push = push;
@@ -54,7 +54,7 @@ export function detectProtocol(
   socket.push = (bytes: Buffer | null): boolean => {
     if (bytes !== null) held = held.length === 0 ? bytes : Buffer.concat([held, bytes]);
     else if (isDecided) hasEnded = true;
-    else inTurn(() => socket.destroy());
+    else submit(() => socket.destroy());
     decide(protocolOf(held));
     return held.length < HELD_BYTES_MAX;
   };

@@ -6,7 +6,7 @@ import { MemoryBudget } from '@muster/admission';
 import { deferred, Prng } from '@muster/base';
 import { until } from '../../../../test/support/until.ts';
 import { ClientPort } from '../client-port.ts';
-import { Places } from '../connections/connection-limiter.ts';
+import { ConnectionLimiter } from '../connections/connection-limiter.ts';
 import type { FastPathHandler, FastPathResponse } from './fast-path.ts';
 import { HeadParser } from './head-parser.ts';
 
@@ -41,7 +41,7 @@ async function open(t: TestContext, fastPath: FastPathHandler | undefined, budge
       upgrade: (_, socket) => socket.destroy(),
     },
     budget,
-    places: new Places(2),
+    connectionLimiter: new ConnectionLimiter(2),
     limits: { headerBytes: 2048, headersTimeoutMs: 600_000 },
   });
   t.after(() => port.destroy());

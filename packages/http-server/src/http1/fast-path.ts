@@ -9,7 +9,7 @@ import { STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 import type { BudgetShare, MemoryBudget } from '@muster/admission';
 import { identifyClient } from '@muster/admission';
-import type { Place } from '../connections/connection-limiter.ts';
+import type { Slot } from '../connections/connection-limiter.ts';
 import { type Head, HeadParser } from './head-parser.ts';
 
 /** A request without its body. The names of its headers are in lower case. */
@@ -48,7 +48,7 @@ const HEAD_END = Buffer.from('\r\n\r\n');
 export class FastPathConnection {
   readonly socket: Socket;
   readonly options: FastPathOptions;
-  readonly #place: Place | undefined;
+  readonly #slot: Slot | undefined;
   #response: FastPathResponse | undefined;
   /** Input that arrived before the last response was sent. The socket is paused meanwhile. */
   #early: Buffer | undefined;
@@ -69,10 +69,10 @@ export class FastPathConnection {
   #isOver = false;
   #bytesRead = 0;
 
-  constructor(socket: Socket, place: Place | undefined, options: FastPathOptions) {
+  constructor(socket: Socket, slot: Slot | undefined, options: FastPathOptions) {
     this.socket = socket;
     this.options = options;
-    this.#place = place;
+    this.#slot = slot;
     options.all.add(this);
     for (const [event, listener] of Object.entries(this.#listeners)) socket.on(event, listener);
     socket.setTimeout(options.firstMs);
@@ -95,7 +95,7 @@ export class FastPathConnection {
   /** Called when the response has left. */
   readonly sent = (): void => {
     this.#response = undefined;
-    this.#place?.end();
+    this.#slot?.end();
     const early = this.#early;
     this.#early = undefined;
     this.#share?.hold(0);
@@ -125,7 +125,7 @@ export class FastPathConnection {
     if (!this.options.serve(req, piece.subarray(bodyAt), this.#response)) return false;
     if (this.#bytesRead === 0) this.socket.setTimeout(this.options.keepAliveMs + KEEP_ALIVE_MARGIN_MS);
     this.#bytesRead += piece.length;
-    this.#place?.begin();
+    this.#slot?.begin();
     return true;
   }
 

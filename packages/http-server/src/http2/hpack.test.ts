@@ -4,7 +4,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { connect } from 'node:http2';
 import { test } from 'node:test';
 import { ClientPort } from '../client-port.ts';
-import { Places } from '../connections/connection-limiter.ts';
+import { ConnectionLimiter } from '../connections/connection-limiter.ts';
 import { encodeFields, HpackDecoder } from './hpack.ts';
 import { Http2Code } from './protocol.ts';
 
@@ -74,7 +74,7 @@ test("nghttp2's encoder is understood: each Huffman code of a legal value, and e
       upgrade() {},
     },
     limits: { headerBytes: 16_384, headersTimeoutMs: 60_000 },
-    places: new Places(1),
+    connectionLimiter: new ConnectionLimiter(1),
   });
   const session = connect(`http://${port.addresses[0]}`);
   t.after(() => {

@@ -14,7 +14,7 @@ import { METHODS } from '../../../etcd/src/rpc/methods.ts';
 import { StoreApi } from '../../../gateway/test/store-api.ts';
 import { createConcurrency } from '../../../kv/src/index.ts';
 import { ClientPort, type HttpHandler } from '../client-port.ts';
-import { Places } from '../connections/connection-limiter.ts';
+import { ConnectionLimiter } from '../connections/connection-limiter.ts';
 import { NodeClock } from '../process/node-clock.ts';
 
 const TYPE = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, goaway: 7 } as const;
@@ -80,7 +80,7 @@ test('requests that are given up in the same piece end nothing but themselves, a
       grpc,
       tls: undefined,
       limits: LIMITS,
-      places: new Places(20),
+      connectionLimiter: new ConnectionLimiter(20),
     });
     for (const { fields, body } of REQUESTS) {
       for (const end of Object.values(ENDS)) {
@@ -111,7 +111,7 @@ async function serving(t: TestContext, request: HttpHandler['request']): Promise
     urls: ['http://127.0.0.1:0'],
     http: { ...hello, request },
     limits: LIMITS,
-    places: new Places(1),
+    connectionLimiter: new ConnectionLimiter(1),
   });
   // Node's client resets its own streams while more than this many megabytes are unsent.
   const session = connectHttp2(`http://${port.addresses[0]}`, { maxSessionMemory: 100 });

@@ -7,7 +7,7 @@ import { GrpcServer } from '../../../etcd/src/grpc-server/index.ts';
 import { StoreApi } from '../../../gateway/test/store-api.ts';
 import { createConcurrency } from '../../../kv/src/index.ts';
 import { ClientPort } from '../client-port.ts';
-import { Places } from '../connections/connection-limiter.ts';
+import { ConnectionLimiter } from '../connections/connection-limiter.ts';
 import { NodeClock } from '../process/node-clock.ts';
 
 const [DATA, HEADERS, SETTINGS, PING, GOAWAY] = [0, 1, 4, 6, 7];
@@ -71,7 +71,7 @@ async function connected(t: TestContext) {
     http: undefined,
     grpc: new GrpcServer({ api, concurrency: createConcurrency(api), clock }),
     tls: undefined,
-    places: new Places(1),
+    connectionLimiter: new ConnectionLimiter(1),
     limits: { headerBytes: 2048, headersTimeoutMs: 60_000 },
   });
   t.after(() => port.destroy());

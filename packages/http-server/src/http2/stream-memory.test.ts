@@ -4,7 +4,7 @@ import { connect } from 'node:http2';
 import { type TestContext, test } from 'node:test';
 import { MemoryBudget } from '@muster/admission';
 import { ClientPort } from '../client-port.ts';
-import { Places } from '../connections/connection-limiter.ts';
+import { ConnectionLimiter } from '../connections/connection-limiter.ts';
 
 const OPTIONS = { timeout: 30_000 };
 
@@ -22,7 +22,7 @@ async function start(t: TestContext, initialWindowSize = 65_535) {
       upgrade() {},
     },
     limits: { headerBytes: 16_384, headersTimeoutMs: 60_000 },
-    places: new Places(1),
+    connectionLimiter: new ConnectionLimiter(1),
     budget,
   });
   const session = connect(`http://${port.addresses[0]}`, { settings: { initialWindowSize } });

@@ -6,7 +6,7 @@ import { setImmediate as nextIteration } from 'node:timers/promises';
 import { MemoryBudget } from '@muster/admission';
 import { deferred } from '@muster/base';
 import { ClientPort } from '../client-port.ts';
-import { Places } from '../connections/connection-limiter.ts';
+import { ConnectionLimiter } from '../connections/connection-limiter.ts';
 import type { ServerStream } from './connection.ts';
 import { Http2Stream, type StreamHost } from './stream.ts';
 
@@ -27,7 +27,7 @@ test('streams that resume together do not get their buffered input in one event-
     http: undefined,
     grpc: { serve, endStreams: ignore, concurrentStreams: 1000 },
     limits: { headerBytes: 16_384, headersTimeoutMs: 60_000 },
-    places: new Places(1),
+    connectionLimiter: new ConnectionLimiter(1),
   });
   const session = connect(`http://${port.addresses[0]}`);
   t.after(() => {

@@ -9,7 +9,7 @@ import type { Sender } from './sender.ts';
 /** How much of a request's body a client may send ahead of its handler. It fits etcd's largest message. */
 export const STREAM_WINDOW = 2.5 * 1024 * 1024;
 /** This much buffered input is delivered at a time, in blocks of 16 KiB. */
-const BLOCKS_PER_TURN = 4;
+const BLOCKS_PER_TASK = 4;
 /** Short unsent pieces are joined up to this size, because each takes far more memory than its bytes. */
 const JOINED_BYTES = 1024;
 
@@ -141,7 +141,7 @@ export class Http2Stream<Connection extends StreamHost = StreamHost> {
     if (last === undefined || last.length + data.length > JOINED_BYTES) this.#unsent.push(data);
     else this.#unsent[this.#unsent.length - 1] = Buffer.concat([last, data]);
     this.#unsentBytes += data.length;
-    this.#awaitTurn();
+    this.#scheduleRead();
     return false;
   }
 
@@ -170,7 +170,7 @@ export class Http2Stream<Connection extends StreamHost = StreamHost> {
     if (this.#withdrawDelivery !== undefined || this.#unread?.isEmpty !== false) return;
     this.#withdrawDelivery = this.connection.later(() => {
       this.#withdrawDelivery = undefined;
-      for (let blocks = 0; blocks < BLOCKS_PER_TURN && !this.#paused; blocks++) {
+      for (let blocks = 0; blocks < BLOCKS_PER_TASK && !this.#paused; blocks++) {
         const chunk = this.#unread?.shift();
         if (chunk !== undefined) this.#deliver(chunk);
       }
@@ -196,7 +196,7 @@ export class Http2Stream<Connection extends StreamHost = StreamHost> {
   /** @internal Adds to the send window. Returns false if that overflows it. */
   widen(bytes: number): boolean {
     this.#sendCredit += bytes;
-    this.#awaitTurn();
+    this.#scheduleRead();
     return this.#sendWindow <= UINT31_MAX;
   }
 
@@ -213,7 +213,7 @@ export class Http2Stream<Connection extends StreamHost = StreamHost> {
     if (this.#unsentBytes > 0) {
       // A stream whose client always lags a little would otherwise grow this array for ever.
       if (2 * this.#unsentAt > unsent.length) this.#dropSent();
-      return this.#awaitTurn();
+      return this.#scheduleRead();
     }
     this.#unsent = undefined;
     this.#unsentAt = 0;
@@ -284,7 +284,7 @@ export class Http2Stream<Connection extends StreamHost = StreamHost> {
   }
 
   /** A stream whose own window is closed does not queue, so that it costs the others nothing. */
-  #awaitTurn(): void {
+  #scheduleRead(): void {
     if (this.#unsent !== undefined && this.#sendWindow > 0) this.connection.sender.wait(this);
   }
 

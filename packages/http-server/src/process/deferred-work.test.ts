@@ -3,19 +3,19 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as nextIteration } from 'node:timers/promises';
-import { Places } from '../connections/connection-limiter.ts';
+import { ConnectionLimiter } from '../connections/connection-limiter.ts';
 import { deferWork, noteAccepted } from './deferred-work.ts';
 
 const CLIENTS = 100;
 
 /** Counts the pieces of deferred work that run while a burst of connections is accepted, each in `acceptMs`. */
 async function piecesDuringBurst(t: TestContext, acceptMs: number): Promise<number> {
-  const places = new Places(1000);
+  const connectionLimiter = new ConnectionLimiter(1000);
   const taken: Socket[] = [];
   t.mock.method(performance, 'now', () => taken.length * acceptMs);
   const server = createServer((socket) => {
     taken.push(socket);
-    places.admit(socket);
+    connectionLimiter.admit(socket);
   });
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');

@@ -14,9 +14,9 @@ type GuardOptions = {
   readonly admit?: (socket: Socket) => boolean;
   /** Is charged for input that waits, and for large handshakes. */
   readonly budget?: MemoryBudget;
-  /** Connections for which this holds take turns only with each other, however many others there are. */
+  /** Connections for which this holds have a priority class of their own, however many others there are. */
   readonly isExpected?: (socket: Socket) => boolean;
-  /** Clients are trusted once admitted, so their input takes no turns from then on. */
+  /** Clients are trusted once admitted, so their input is not paced from then on. */
   readonly trustsClients?: boolean;
 };
 

@@ -45,7 +45,7 @@ class World {
     this.store.grant(1n);
     for (let i = 0; i < KEYS; i++) this.store.put(keyAt(i), 'v', { lease: 1n });
     const header = (revision: number) => ({ clusterId: 1n, memberId: 2n, raftTerm: 3, revision });
-    const limits = { batchBytes: 4000, stepWeight: STEP_WEIGHT, turnWork: STEP_WEIGHT, ...more };
+    const limits = { batchBytes: 4000, stepWeight: STEP_WEIGHT, sliceWork: STEP_WEIGHT, ...more };
     this.hub = new WatchHub({ source: machine, clock: this.#clock, header, limits });
     machine.changeListener = this.hub;
     const { reads } = this;

@@ -124,7 +124,7 @@ class Run {
       ringBytes: this.prng.pick([500, 5000, 1_000_000]),
       batchRevisions: this.prng.pick([1, 3, 10]),
       batchBytes: this.prng.pick([1, 1000, 1_000_000]),
-      turnWork: this.prng.pick([1, 7, 1000]),
+      sliceWork: this.prng.pick([1, 7, 1000]),
       sinksPerCheck: this.prng.pick([1, 5, 1e9]),
       progressIntervalMs: 1000,
     };

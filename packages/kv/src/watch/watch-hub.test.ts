@@ -534,7 +534,7 @@ test('closeAll: each watcher gets canceled with the text, later watches too', ()
 
 test('cursors of one group at one revision share each historical batch and each read of the store', (t) => {
   expectMarks(t, 'kv: cursors-share-a-batch');
-  const world = new World({ ...SMALL, ringRevisions: 1, turnWork: 100_000 });
+  const world = new World({ ...SMALL, ringRevisions: 1, sliceWork: 100_000 });
   for (let i = 0; i < 20; i++) world.put('a');
   const crowd = Array.from({ length: 50 }, () => world.watch({ key: 'a', startRevision: 2 }));
   world.settle();
@@ -550,7 +550,7 @@ test('cursors of one group at one revision share each historical batch and each 
 });
 
 test('a turn does bounded work and lagging watchers take turns', () => {
-  const world = new World({ ...SMALL, ringRevisions: 1, batchRevisions: 10, turnWork: 20 });
+  const world = new World({ ...SMALL, ringRevisions: 1, batchRevisions: 10, sliceWork: 20 });
   for (let i = 0; i < 100; i++) world.put(`k${i % 2}`);
   const a = world.watch({ key: 'k0', startRevision: 2 });
   const b = world.watch({ key: 'k1', startRevision: 2 });
@@ -611,7 +611,7 @@ test('a fan-out to many watchers of one group is one batch and one call each', (
 });
 
 test('keys of every byte find their watchers', (t) => {
-  expectMarks(t, 'kv: watchers-take-turns');
+  expectMarks(t, 'kv: watchers-wait-for-the-next-slice');
   const world = new World();
   const all = Array.from({ length: 256 }, (_, byte) => {
     const seen: string[] = [];

@@ -56,12 +56,12 @@ export type WatchStats = {
  * Hands the events of applied revisions to watchers (docs/internals/etcd-behaviour.md#28-watch).
  *
  * Watchers of one range with equal options are a group. A synced group gets one batch object per revision, shared by
- * all its sinks. A watcher whose sink is full, or for which a turn has no time left, is a cursor and nothing else. When
- * it has room it is refilled, in slices and in turn by client, from a bounded ring of recent revisions or from the
+ * all its sinks. A watcher whose sink is full, or for which the time slice has no time left, is a cursor and nothing else. When
+ * it has room it is refilled, in slices and round-robin by client, from a bounded ring of recent revisions or from the
  * store, until it is synced again.
  * When compaction overtakes a cursor it is canceled with the compact revision.
  *
- * Sinks are called from `publish`, from `closeAll` and from turns taken with `clock.defer`, never from inside a call
+ * Sinks are called from `publish`, from `closeAll` and from calls deferred with `clock.defer`, never from inside a call
  * on a handle. A sink may call any handle or `watch`; `resume` counts only after the sink has returned false.
  * A refused watch (empty range, negative start, too many) gets a lone `canceled` with no `created` before it.
  */
@@ -92,7 +92,7 @@ export class WatchHub implements WatcherOwner, ChangeListener {
   #preview: RevisionMatcher | undefined;
   #newest: number;
   #eventsSent = 0;
-  #turnScheduled = false;
+  #isScheduled = false;
   #publishing = false;
   #closedWith: string | undefined;
 
@@ -123,7 +123,7 @@ export class WatchHub implements WatcherOwner, ChangeListener {
   }
 
   /**
-   * Estimates the cost of matching these events against overlapping ranges, as a share of what one turn of the event
+   * Estimates the cost of matching these events against overlapping ranges, as a share of what one iteration of the event
    * loop may spend on that. It stops counting at 1.
    */
   costOf(events: readonly Event[]): number {
@@ -183,7 +183,7 @@ export class WatchHub implements WatcherOwner, ChangeListener {
 
   /**
    * Starts a watch; see `EtcdApi.watch`. `revoke` checks the permissions of `holder`. The watch counts against the share of
-   * `client`'s address, and catches up in that client's turns.
+   * `client`'s address, and catches up from a fair queue.
    */
   watch(
     request: WatchRequest,
@@ -402,32 +402,32 @@ export class WatchHub implements WatcherOwner, ChangeListener {
     if (this.#clock.nowMs() < this.#thinsFromMs) return;
     mark('kv: crowd-of-ranges-is-thinned');
     this.#leaving = overlapVictims(this.#watchers, key, this.#limits.overlaps);
-    if (this.#leaving.length > 0) this.#scheduleTurn();
+    if (this.#leaving.length > 0) this.#scheduleWork();
     else this.#thinsFromMs = this.#clock.nowMs() + THINNING_REST_MS;
   }
 
   #enqueue(watcher: Watcher): void {
     this.#work.add(watcher);
-    this.#scheduleTurn();
+    this.#scheduleWork();
   }
 
-  #scheduleTurn(): void {
-    if (this.#turnScheduled) return;
-    this.#turnScheduled = true;
-    this.#clock.defer(() => this.#turn());
+  #scheduleWork(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#clock.defer(() => this.#runWork());
   }
 
-  #turn(): void {
-    this.#turnScheduled = false;
-    let budget = this.#limits.turnWork;
-    const endMs = this.#clock.nowMs() + this.#limits.turnMs;
+  #runWork(): void {
+    this.#isScheduled = false;
+    let budget = this.#limits.sliceWork;
+    const endMs = this.#clock.nowMs() + this.#limits.sliceMs;
     for (; this.#leaving.length > 0 && budget > 0; budget--) {
       const watcher = this.#leaving.pop() as Watcher;
       if (watcher.state !== 'closed') this.#finish(watcher, 0, ERRORS.TOO_MANY_REQUESTS.text);
     }
     for (;;) {
       if (budget <= 0 && this.#work.size > 0) {
-        mark('kv: watchers-take-turns');
+        mark('kv: watchers-wait-for-the-next-slice');
         break;
       }
       const watcher = this.#work.shift();
@@ -435,7 +435,7 @@ export class WatchHub implements WatcherOwner, ChangeListener {
       budget -= this.#step(watcher);
       if (this.#clock.nowMs() >= endMs) break;
     }
-    if (this.#work.size > 0 || this.#leaving.length > 0) this.#scheduleTurn();
+    if (this.#work.size > 0 || this.#leaving.length > 0) this.#scheduleWork();
     if (this.#work.size === 0) this.#refills.close();
   }
 

@@ -26,8 +26,8 @@ export type WatchLimits = {
   /** About this many bytes of previous values are kept during a long command. Further ones are read from history. */
   readonly previewBytes: number;
   /** The hub yields to the event loop after this many sink calls and revisions read, or after this time. */
-  readonly turnWork: number;
-  readonly turnMs: number;
+  readonly sliceWork: number;
+  readonly sliceMs: number;
   /** `publish` looks at its time slice once in this many sinks, because reading the CPU time costs as much as a sink. */
   readonly sinksPerCheck: number;
   /** The interval of periodic progress. etcd's default is ten minutes and its minimum 100 ms. */
@@ -46,8 +46,8 @@ export const DEFAULT_WATCH_LIMITS: WatchLimits = {
   batchBytes: 256 * 1024,
   stepWeight: 1024,
   previewBytes: 32 * 1024 * 1024,
-  turnWork: 4096,
-  turnMs: 5,
+  sliceWork: 4096,
+  sliceMs: 5,
   sinksPerCheck: 32,
   progressIntervalMs: 600_000,
   progressJitter: 0.1,

@@ -28,7 +28,7 @@ export class Watcher implements WatchHandle {
   readonly sink: WatchSink;
   /** The user who watches. */
   readonly holder: Origin;
-  /** The client whose turn the watcher takes. */
+  /** The client that the watcher's work and quota count against. */
   readonly client: ClientId | undefined;
   /** Absent on a refused watcher. */
   readonly group: WatchGroup<Watcher> | undefined;
@@ -51,7 +51,7 @@ export class Watcher implements WatchHandle {
   progressDueMs = Number.POSITIVE_INFINITY;
   /** `next` when the last periodic progress was due: unchanged means idle since. */
   progressMark = 0;
-  /** The watcher's place in the hub's `WorkQueue`. */
+  /** The watcher's state in the hub's `WorkQueue`. */
   work: 'none' | 'due' | 'withdrawn' = 'none';
   /** Index in `group.synced`. */
   slot = -1;

@@ -72,7 +72,7 @@ export class Calls {
   }
 
   /**
-   * Resolves with the client's identity if `check` passes. This member's view of the rights may be stale, so it catches
+   * Resolves with the client's identity if `check` passes. This member's view of the permissions may be stale, so it catches
    * up with the cluster before it denies permission.
    */
   async permit(
@@ -112,7 +112,7 @@ export class Calls {
       // An internal read may be part of cleaning up after the client.
       if (options.caller?.aborted && !options.internal) throw new KvError('CANCELED');
       let now = this.gate.again(origin, options);
-      // Rights may change again while a token is being verified.
+      // Permissions may change again while a token is being verified.
       while (now instanceof Promise) now = this.gate.again(await now, options);
       check(this.member.machine.auth, now);
       const answer = read(now);
@@ -133,7 +133,7 @@ export class Calls {
     return this.barrier(waiting, true).then(() => this.gate.identify(options));
   }
 
-  /** Waits for a later turn of the event loop, so that many reads released together do not block it. */
+  /** Waits for a later iteration of the event loop, so that many reads released together do not block it. */
   #yield(options: CallOptions): Promise<void> {
     const leave = acquire(this.#reads, addressOf(options));
     const resumed = this.member.scheduler.yield(options.caller);
@@ -146,7 +146,7 @@ export class Calls {
     return this.member.scheduler.run(steps, caller, tooMany);
   }
 
-  /** Runs a long read: the first slice at once, the others in later turns of the event loop. */
+  /** Runs a long read: the first slice at once, the others in later iterations of the event loop. */
   inSlices<T extends object>(
     options: CallOptions,
     stepsOf: (machine: StateMachine) => Steps<T>,
@@ -190,7 +190,7 @@ export class Calls {
     return now;
   }
 
-  /** The check of a lease may visit one key for each of the user's permissions, so such a user's checks take turns. */
+  /** The check of a lease may visit one key for each of the user's permissions, so such a user's checks yield first. */
   #isSlowToCheck(origin: Origin): boolean {
     return (
       typeof origin === 'object' && this.member.machine.auth.permissionsOf(origin.username)?.areMany === true
@@ -348,7 +348,7 @@ export class Calls {
   }
 
   /**
-   * Returns whether a write failed only because this member identified its client by stale rights. Such a write changed
+   * Returns whether a write failed only because this member identified its client by stale permissions. Such a write changed
    * nothing and can be retried. A signed token names its revision, so its retry fails at once.
    */
   #mayKnowBetter(error: unknown, origin: Origin, { token, certificateName }: CallOptions): boolean {
@@ -386,13 +386,13 @@ export class Calls {
       let over = false;
       const done: WriteDone = (outcome, error) => {
         stop();
-        if (over) return tellTookPlace(outcome, options);
+        if (over) return reportLateApply(outcome, options);
         over = true;
         leave();
         if (error) reject(error);
         else if (!outcome) reject(new KvError('INTERNAL', { detail: 'a write ended without an outcome' }));
         else if ('error' in outcome) {
-          tellTookPlace(outcome, options);
+          reportLateApply(outcome, options);
           reject(outcome.error);
         } else if (outcome.result.type !== type) {
           reject(new KvError('INTERNAL', { detail: `${command.type} answered ${outcome.result.type}` }));
@@ -478,7 +478,7 @@ function acquire(limiter: Limiter, address: string | undefined): Release {
   return release;
 }
 
-function tellTookPlace(outcome: ApplyOutcome | undefined, { onLateApply }: CallOptions): void {
+function reportLateApply(outcome: ApplyOutcome | undefined, { onLateApply }: CallOptions): void {
   if (outcome === undefined) return;
   const result = 'error' in outcome ? outcome.applied : outcome.result;
   if (result?.type === 'txn') onLateApply?.(result.txn);

@@ -5,11 +5,11 @@ import { type Attempt, type BackoffRules, LoginBackoff, tooMany } from './login-
 
 /** A correct password needs no new check for this long after its last login. */
 const REMEMBERED_MS = 10 * 60_000;
-/** A password that was last sent this long ago is not checked. A client that keeps trying keeps its place. */
+/** A password that was last sent this long ago is not checked. A client that keeps trying stays in the queue. */
 const WANTED_MS = 10_000;
 /** The first rules apply to one name from one source, the second to one name from all unknown sources together. */
 const OWN_RULES: BackoffRules = { free: 3, atOnce: 4, slowestMs: 1000 };
-const STRANGERS_RULES: BackoffRules = { free: 30, atOnce: 32, slowestMs: 200 };
+const UNKNOWN_RULES: BackoffRules = { free: 30, atOnce: 32, slowestMs: 200 };
 /** Each map of past failures or successes holds this many records, and forgets the oldest first. */
 const RECORDS_MAX = 4096;
 /** Longer names are stored as a digest, because a request can carry megabytes. */
@@ -47,7 +47,7 @@ export class PasswordGuard {
   /** There is one line for each pair of source and name. */
   readonly #own: Lines = new Map();
   /** There is one line for each name, which all unknown sources share. */
-  readonly #strangers: Lines = new Map();
+  readonly #unknown: Lines = new Map();
   /** Maps each pair of source and name that has logged in to the time of its last login. */
   readonly #known = new Map<string, number>();
   /** Maps the digest of each correct password to the time of its last login. */
@@ -61,7 +61,7 @@ export class PasswordGuard {
    * that send one password make only one guess.
    */
   readonly #ownMisses: Misses = new Map();
-  readonly #strangersMisses: Misses = new Map();
+  readonly #unknownMisses: Misses = new Map();
   readonly #waiting: Limiter;
   readonly #waitingKnown: Limiter;
   readonly #hashing: Limiter;
@@ -98,7 +98,7 @@ export class PasswordGuard {
     const digest = this.#hasher.digest(JSON.stringify([name, hashed, password]));
     const isSlowed =
       isSuspect(both, this.#own, this.#ownMisses, OWN_RULES) ||
-      (!isKnown && isSuspect(name, this.#strangers, this.#strangersMisses, STRANGERS_RULES));
+      (!isKnown && isSuspect(name, this.#unknown, this.#unknownMisses, UNKNOWN_RULES));
     const isCacheAsked = hashed !== undefined && !isSlowed;
     if (isCacheAsked && this.#remembers(digest)) {
       this.#wasRight(both, digest);
@@ -115,13 +115,13 @@ export class PasswordGuard {
     const { times = 0, firstMs = lastMs } = this.#refused.get(question) ?? {};
     const attempt = { times: times + 1, firstMs, lastMs };
     if (isCacheAsked) addMiss(this.#ownMisses, both, digest);
-    if (isCacheAsked && !isKnown) addMiss(this.#strangersMisses, name, digest);
+    if (isCacheAsked && !isKnown) addMiss(this.#unknownMisses, name, digest);
     const look = async (): Promise<boolean> => {
       try {
         const right = await this.#look({ name, password, hashed, from, isKnown, client }, attempt);
         dropMiss(this.#ownMisses, both, digest);
-        // The failure of a known source does not count among the strangers', so their miss has to stay.
-        if (right || !isKnown) dropMiss(this.#strangersMisses, name, digest);
+        // The failure of a known source does not count among those of unknown sources, so their miss has to stay.
+        if (right || !isKnown) dropMiss(this.#unknownMisses, name, digest);
         if (right) {
           this.#ownMisses.delete(both);
           this.#wasRight(both, digest);
@@ -151,10 +151,10 @@ export class PasswordGuard {
         isAbandoned() ? Promise.reject(tooMany()) : this.#verify(password, hashed),
       );
     const both = `${from} ${name}`;
-    const asStranger = () =>
-      this.#inLine(this.#strangers, name, STRANGERS_RULES, attempt, verify, this.#own.get(both)?.failures);
+    const asUnknown = () =>
+      this.#inLine(this.#unknown, name, UNKNOWN_RULES, attempt, verify, this.#own.get(both)?.failures);
     return this.#counted(from, isKnown, () =>
-      this.#inLine(this.#own, both, OWN_RULES, attempt, isKnown ? verify : asStranger),
+      this.#inLine(this.#own, both, OWN_RULES, attempt, isKnown ? verify : asUnknown),
     );
   }
 

@@ -54,14 +54,14 @@ export class PeerCallHandler {
       );
       return;
     }
-    this.#inTurn(call, done, () => this.#confirm(call, done));
+    this.#scheduled(call, done, () => this.#confirm(call, done));
   }
 
   /**
    * A user's permission for a lease is read from its keys, and calls arrive and are confirmed by the hundred. Such checks
-   * therefore share the thread's slices, in which users take turns as addresses do.
+   * therefore share the thread's slices, which are divided among users as among addresses.
    */
-  #inTurn(call: LeaderCall, done: Done, work: () => void): void {
+  #scheduled(call: LeaderCall, done: Done, work: () => void): void {
     const { scheduler } = this.#member;
     if (call.type !== 'keepAlive' || typeof call.origin !== 'object' || !scheduler.shouldYield) return work();
     const { username } = call.origin;
@@ -82,7 +82,7 @@ export class PeerCallHandler {
     const confirmed = (error: KvError | undefined): void => {
       if (error) done({ type: 'error', code: error.code });
       else if (isPermitted && isUnchanged()) this.#answerAsLeader(call, done, true);
-      else this.#inTurn(call, done, () => this.#answerAsLeader(call, done, false));
+      else this.#scheduled(call, done, () => this.#answerAsLeader(call, done, false));
     };
     const isUnaffected = call.type === 'keepAlive' ? () => this.#outlastsQueue(call.id) : undefined;
     this.#member.reads.wait(undefined, confirmed, { isUnaffected });

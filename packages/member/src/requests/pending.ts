@@ -15,7 +15,7 @@ export type PendingWrite = {
   /** The deadline is a time on the monotonic clock. */
   readonly deadlineMs: number;
   readonly done: WriteDone;
-  /** Heavy writes take turns by their client. */
+  /** Heavy writes are queued by client. */
   readonly client: ClientId | undefined;
   /** If this is set, the write is proposed only while this member leads in that term, and after earlier such writes. */
   readonly onlyInTerm: number | undefined;

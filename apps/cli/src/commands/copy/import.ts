@@ -249,10 +249,10 @@ class Importer {
       const { key } = first.kv;
       const before = stateBefore(first);
       const after = last.type === 'put' ? last.kv : undefined;
-      // A leased key that is created anew goes to the end of its queue. A put alone would leave it in its place.
-      const losesPlace = before && after?.version === 1 && after.lease !== 0n;
-      if (losesPlace) removals.push({ key, before, after: undefined });
-      if (before || after) changes.push({ key, before: losesPlace ? undefined : before, after });
+      // A leased key that is created anew goes to the end of its queue. A put alone would leave it where it is.
+      const losesPosition = before && after?.version === 1 && after.lease !== 0n;
+      if (losesPosition) removals.push({ key, before, after: undefined });
+      if (before || after) changes.push({ key, before: losesPosition ? undefined : before, after });
     }
     if (removals.length > 0) {
       await writer.drain();

@@ -79,7 +79,7 @@ async function waitForChange(
   let last = first;
   /** Returns the response if the selection has changed. It has its own function so that nothing else outlives it. */
   const readAgain = async (isSure: boolean): Promise<Reply | undefined> => {
-    const result = await lookInTurn(context, request);
+    const result = await yieldAndRead(context, request);
     const mayDiffer = isSure || result.etag !== last.etag;
     last = withoutBody(result);
     return mayDiffer && changed(result) ? result.respond() : undefined;
@@ -97,7 +97,7 @@ async function waitForChange(
     if (!change.hasReadHistory) {
       if (request.signal()?.aborted) throw new KvError('CANCELED');
       // The history may hold a change, so 304 could be wrong. The current state is always right.
-      return await (await lookInTurn(context, request)).respond();
+      return await (await yieldAndRead(context, request)).respond();
     }
     if (last.respondMissing) return last.respondMissing();
     return notModified(context, last, Math.round(waitMs / 1000));
@@ -105,9 +105,9 @@ async function waitForChange(
     const code = error instanceof KvError ? error.code : undefined;
     // A client without a cursor only asked for a change, and a new store is one.
     if (code === 'FOREIGN_EPOCH' && !request.since)
-      return await (await lookInTurn(context, request)).respond();
+      return await (await yieldAndRead(context, request)).respond();
     // The watch of a deleted user ends as forbidden. A read tells whether the token has ended, so that a login can help.
-    if (code === 'PERMISSION_DENIED') await lookInTurn(context, request);
+    if (code === 'PERMISSION_DENIED') await yieldAndRead(context, request);
     throw error;
   } finally {
     change.close();
@@ -116,7 +116,7 @@ async function waitForChange(
 }
 
 /** One write may wake thousands of polls. */
-async function lookInTurn(context: V1Context, request: Conditional): Promise<ReadResult> {
+async function yieldAndRead(context: V1Context, request: Conditional): Promise<ReadResult> {
   const scheduler = schedulerOf(context.clock);
   if (scheduler.shouldYield) await scheduler.yield(request.call.caller);
   return request.read();
