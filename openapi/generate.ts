@@ -3,18 +3,21 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import openapiTS, { astToString, COMMENT_HEADER } from 'openapi-typescript';
 import { parse } from 'yaml';
 import { compileFrameSchemas, compileSchemas } from '../packages/gateway/src/v1/openapi/compile-schemas.ts';
+import { withLimitTables } from './limits-table.ts';
 
 const SOURCE = new URL('./gateway.v1.yaml', import.meta.url);
 const FRAMES = new URL('./ws-frames.v1.schema.json', import.meta.url);
+const LIMITS = new URL('../docs/reference/limits.md', import.meta.url);
 
 type Generated = { readonly target: URL; readonly text: string };
 
-/** The generated files: types for both sides of the wire, the document as the gateway serves it, and its validators. */
+/** The generated files: types for both sides of the wire, the document as the gateway serves it, its validators, and the tables of limiters. */
 export async function generate(): Promise<Generated[]> {
   const yaml = readFileSync(SOURCE, 'utf8');
   const types = await openapiTS(yaml, { silent: true, defaultNonNullable: false });
   const json = `${JSON.stringify(parse(yaml), null, 1)}\n`;
   return [
+    { target: LIMITS, text: withLimitTables(readFileSync(LIMITS, 'utf8')) },
     {
       target: new URL('../packages/contract/src/gen/openapi.ts', import.meta.url),
       text: COMMENT_HEADER + astToString(types),

@@ -97,7 +97,7 @@ function whole(value: number): string {
 const COLUMNS: Readonly<Record<string, (figures: Figures) => string>> = {
   'longest wait, ms': ({ waits }) =>
     whole(waits.longestMs) + (waits.failed > 0 ? ` (${waits.failed} failed)` : ''),
-  'longest turn, ms of CPU': ({ turnMs }) => (turnMs === undefined ? '-' : whole(turnMs)),
+  'longest iteration, ms of CPU': ({ turnMs }) => (turnMs === undefined ? '-' : whole(turnMs)),
   'peak memory, MB': ({ peakBytes }) => whole(peakBytes / 1e6),
   'leader changes': ({ leaderChanges }) => whole(leaderChanges),
 };

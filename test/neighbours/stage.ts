@@ -36,7 +36,7 @@ export class Stage {
 
   /**
    * Plays the scenario against the leader for `ms`, and further until it has been served. Rejects if it never is. Returns
-   * the longest turn of any member meanwhile, in ms of CPU time, or `undefined` if the members are etcd's.
+   * the longest iteration of any member meanwhile, in ms of CPU time, or `undefined` if the members are etcd's.
    */
   async play(scenario: Scenario, ms: number): Promise<number | undefined> {
     await this.#takeLongestTurn();

@@ -12,7 +12,7 @@ export function measuredMuster(): Program {
   return { ...program, args: [MEASURED, ...program.args] };
 }
 
-/** Returns the member's longest turn since the previous call, in ms of CPU time. Rejects if the member has ended. */
+/** Returns the member's longest iteration since the previous call, in ms of CPU time. Rejects if the member has ended. */
 export async function takeLongestTurn(pid: number): Promise<number> {
   return JSON.parse(await text(connect(`\0muster-turns-${pid}`))) as number;
 }

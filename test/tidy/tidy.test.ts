@@ -281,6 +281,33 @@ test('files stay below 600 lines, tests and generated code aside', () => {
   assert.deepEqual(long, []);
 });
 
+const product = sources.filter(({ path }) => /^(packages|apps)\/[^/]+\/src\//.test(path) && !isTest(path));
+
+test('no folder has more than 25 product files', () => {
+  const folders = [...Map.groupBy(product, ({ path }) => dirname(path))];
+  assert.deepEqual(
+    folders.filter(([, inside]) => inside.length > 25).map(([folder]) => folder),
+    [],
+  );
+});
+
+test('the folders of a package do not import each other in a cycle, not even for types', () => {
+  const edges = new Map<string, Set<string>>();
+  for (const { path, imports } of product) {
+    const targets = edges.get(dirname(path)) ?? new Set();
+    edges.set(dirname(path), targets);
+    for (const { from } of imports) if (from.startsWith('.')) targets.add(dirname(join(dirname(path), from)));
+    targets.delete(dirname(path));
+  }
+  const isInCycle = (folder: string): boolean => {
+    // Iterating over a set also visits what is added meanwhile.
+    const reached = new Set(edges.get(folder));
+    for (const next of reached) for (const further of edges.get(next) ?? []) reached.add(further);
+    return reached.has(folder);
+  };
+  assert.deepEqual([...edges.keys()].filter(isInCycle), []);
+});
+
 test('nothing names a path of one machine', () => {
   const wrong = files
     .filter((path) => !/pnpm-lock|\.(png|ico|woff2|bin)$/.test(path) && path !== 'test/tidy/tidy.test.ts')

@@ -8,6 +8,15 @@ const RULES: readonly (readonly [pattern: RegExp, advice: string])[] = [
   [/\btall(y|ies)\b/gi, 'say "counters"'],
   [/\bleader[ -](link|calls)\b/gi, 'say "calls to members"'],
   [
+    /\b(takes?|taking) turns\b|\bturns? of the event\b/gi,
+    'say "iteration", "time slice", "permit" or "round-robin"',
+  ],
+  [/\brights\b/gi, 'say "permissions"'],
+  [/\bjudg(e[sd]?|ing)\b/gi, 'say "check"'],
+  [/\bstrangers?\b/gi, 'say "unknown client"'],
+  [/\bshort way\b/gi, 'say "fast path"'],
+  [/\bupkeep\b/gi, 'say "maintenance"'],
+  [
     /(\/\*\*[\s*]+|\/\/ )(Of|Whose|Whom|Who|Whoever|Told|So (many|much|long))\b/g,
     'start the comment with its subject or with a verb',
   ],

@@ -42,7 +42,7 @@ export const LIMITS = /* @__PURE__ */ named({
     counts: 'their bytes, of which heavy writes that wait to be proposed may take three quarters',
     capacity: 256 * 1024 * 1024,
   },
-  // Of all changes of permissions that are proposed together, only the first succeeds.
+  // Only the first succeeds among changes of permissions that are proposed together.
   writeRetries: { counts: 'writes that changes of permissions have overtaken three times', concurrency: 1 },
   membershipChanges: { counts: 'changes of the membership', concurrency: 1 },
   // Each keeps a view of the engine open.
@@ -62,7 +62,7 @@ export const LIMITS = /* @__PURE__ */ named({
   lostObservers: { counts: 'disconnected callers that are remembered for 8 s, by service', capacity: 20_000 },
 
   // The leader does not know the clients' addresses, so they are queued where they arrive.
-  leaderCalls: {
+  forwardedCalls: {
     counts: "renewals and requests for a lease's time that a member sends to the leader",
     capacity: 20_000,
     concurrency: 512,

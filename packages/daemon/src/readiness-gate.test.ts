@@ -20,7 +20,7 @@ it('a stopping server fails readiness over both HTTP versions, and serves everyt
   const runtime = createRuntime(POLICY, log, new Metrics());
   const api = new StoreApi(runtime.clock);
   const limits = gatewayLimits();
-  const { gateway, http, places, failReadiness } = await openFrontend(runtime, {
+  const { gateway, http, connectionLimiter, failReadiness } = await openFrontend(runtime, {
     role: 'member',
     api,
     limits,
@@ -28,7 +28,7 @@ it('a stopping server fails readiness over both HTTP versions, and serves everyt
     memberUrls: () => [],
     version: () => ({ server: '3.7.4', cluster: '3.7.0', storage: '3.7.0' }),
   });
-  const port = await ClientPort.open({ urls: ['http://127.0.0.1:0'], http, places, limits });
+  const port = await ClientPort.open({ urls: ['http://127.0.0.1:0'], http, connectionLimiter, limits });
   const url = `http://${port.addresses[0]}`;
   const statusOf = async (path: string) => (await fetch(`${url}${path}`)).status;
   const session = connect(url);

@@ -190,7 +190,10 @@ export class Metrics extends GrpcMetrics {
   /** Reports the limiters that use `clock`, under their names in `LIMITS`. */
   addLimiters(clock: Clock): void {
     const read = (field: 'admitted' | 'refused') =>
-      [...limiterStats(clock)].map(([limiter, stats]) => [{ limiter }, stats[field]] as const);
+      [...limiterStats(clock)].map(([limiter, stats]): [{ limiter: string }, number] => [
+        { limiter },
+        stats[field],
+      ]);
     const refused = 'Requests that a limiter has refused because their client had used up its quota.';
     this.addCounter('muster_limiter_refused_total', refused, ['limiter'], () => read('refused'));
     new Gauge({

@@ -53,7 +53,7 @@ export class Calls {
   readonly #reads: Limiter;
   readonly #writes: Limiter;
   readonly #writeRetries: Limiter;
-  readonly #leaderCalls: Limiter;
+  readonly #forwardedCalls: Limiter;
 
   constructor(member: Member, ports: AuthPorts) {
     this.ports = ports;
@@ -62,7 +62,7 @@ export class Calls {
     this.#reads = new Limiter({ ...LIMITS.reads, capacity: limits.pendingReadsMax }, clock);
     this.#writes = new Limiter({ ...LIMITS.writes, capacity: limits.pendingMax }, clock);
     this.#writeRetries = new Limiter(LIMITS.writeRetries, clock);
-    this.#leaderCalls = new Limiter({ ...LIMITS.leaderCalls, capacity: limits.forwardedMax }, clock);
+    this.#forwardedCalls = new Limiter({ ...LIMITS.forwardedCalls, capacity: limits.forwardedMax }, clock);
     this.gate = new Authenticator(
       member,
       ports.signedTokens,
@@ -446,7 +446,7 @@ export class Calls {
       this.member.machine.auth.enabled && scheduler.shouldYield
         ? scheduler.yield(options.caller).then(() => call(deadlineMs))
         : call(deadlineMs);
-    return this.#leaderCalls.run(options.caller, begin, { timeoutMs, key: addressOf(options) ?? '' });
+    return this.#forwardedCalls.run(options.caller, begin, { timeoutMs, key: addressOf(options) ?? '' });
   }
 
   /** Call this inside `forward`, which bounds how many such calls wait. */

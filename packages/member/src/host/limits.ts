@@ -58,7 +58,7 @@ export const DEFAULT_LIMITS: MemberLimits = {
   pendingBytesMax: LIMITS.writeBytes.capacity,
   applyLagMax: 5000,
   pendingReadsMax: LIMITS.reads.capacity,
-  forwardedMax: LIMITS.leaderCalls.capacity,
+  forwardedMax: LIMITS.forwardedCalls.capacity,
   proposalBatchMax: 1024,
   proposalBatchBytesMax: 4 * 1024 * 1024,
   largeFromBytes: 64 * 1024,
