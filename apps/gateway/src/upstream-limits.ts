@@ -1,6 +1,6 @@
 /** A cluster sees all clients of a gateway as one, so the gateway limits what each of them has under way there. */
 import { LIMITS, type Limit, Limiter } from '@muster/admission';
-import { binaryString, type Clock, deferred } from '@muster/base';
+import { addRecent, binaryString, type Clock, deferred, sleep } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { METHODS, type Method } from '@muster/etcd';
 import {
@@ -115,7 +115,8 @@ export function memberLimits(clock: Clock) {
     const read = async (left: O): Promise<T> => {
       const response = await call(left);
       if (key === undefined) return response;
-      if (((response as RangeResult).kvs[0]?.value.length ?? 0) >= LARGE_BYTES) remember(large, key);
+      if (((response as RangeResult).kvs[0]?.value.length ?? 0) >= LARGE_BYTES)
+        addRecent(large, key, KNOWN_MAX);
       else large.delete(key);
       return response;
     };
@@ -229,7 +230,7 @@ function limitedLogins(api: EtcdApi, clock: Clock): EtcdApi['authenticate'] {
     const isKnown = () => pair !== undefined && known.has(pair);
     const logIn = async (left: CallOptions) => {
       const result = await api.authenticate(request, left);
-      if (pair !== undefined) remember(known, pair);
+      if (pair !== undefined) addRecent(known, pair, KNOWN_MAX);
       return result;
     };
     if (isKnown()) return logIn(options);
@@ -242,20 +243,12 @@ function limitedLogins(api: EtcdApi, clock: Clock): EtcdApi['authenticate'] {
         outcome.resolve(await ofAddress(left, logIn));
       } catch (error) {
         outcome.reject(error);
-        if (ABANDONED.has(KvError.from(error).code) && clock.nowMs() < endMs)
-          await new Promise<void>((resolve) => void clock.schedule(endMs - clock.nowMs(), resolve));
+        if (ABANDONED.has(KvError.from(error).code)) await sleep(clock, endMs - clock.nowMs());
       }
     };
     ofName(options, begin, name).catch(outcome.reject);
     return outcome.promise;
   };
-}
-
-function remember(known: Set<string>, name: string): void {
-  known.delete(name);
-  known.add(name);
-  const [oldest] = known;
-  if (known.size > KNOWN_MAX) known.delete(oldest as string);
 }
 
 /** The most pairs that the response can have. */

@@ -17,8 +17,10 @@ export {
   utf8TextOrUndefined,
 } from './bytes.ts';
 export { type Clock, longTimers, ManualClock, type Timer } from './clock.ts';
+export { binarySearch } from './collections/binary-search.ts';
 export { InFlightMap } from './collections/in-flight-map.ts';
 export { IntegerMap } from './collections/integer-map.ts';
+export { addRecent, setRecent } from './collections/recent.ts';
 export { objectOf, setMember } from './collections/safe-object.ts';
 export { HASHED_CHARS_MAX, TextMap } from './collections/text-map.ts';
 export { Collector } from './collector.ts';
@@ -36,4 +38,5 @@ export { type Chance, Prng } from './prng.ts';
 export { SAME_SIGNAL_MS } from './signals.ts';
 export { Sorter, sortInSteps } from './sorter.ts';
 export { runSteps, type Steps } from './steps.ts';
+export { onAbort, sleep, waitAtMost } from './waiting.ts';
 export { pickByWeight } from './weighted-pick.ts';

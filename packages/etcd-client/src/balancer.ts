@@ -3,8 +3,6 @@ import { GrpcCode } from '@muster/contract';
 import { CallFailure } from './call-failure.ts';
 import type { EndpointChannel } from './channel.ts';
 
-type Waiter = { readonly wake: () => void };
-
 /**
  * Picks the endpoint for each call. It rotates over the healthy endpoints or, if sticky, keeps one while it is healthy.
  * An endpoint whose latest call failed is used only if no other is connected.
@@ -14,7 +12,7 @@ export class Balancer {
   readonly #dialTimeoutMs: number;
   readonly #sticky: boolean;
   readonly #allows: (channel: EndpointChannel) => boolean;
-  readonly #waiters = new Set<Waiter>();
+  readonly #waiters = new Set<() => void>();
   #channels: readonly EndpointChannel[] = [];
   #cursor = 0;
   #closed = false;
@@ -55,7 +53,7 @@ export class Balancer {
 
   /** Wakes the waiting calls after a connection has opened or closed. */
   wake(): void {
-    for (const { wake } of [...this.#waiters]) wake();
+    for (const wake of [...this.#waiters]) wake();
   }
 
   close(): void {
@@ -112,13 +110,12 @@ export class Balancer {
   #change(withinMs: number, signal: AbortSignal | undefined): Promise<void> {
     return new Promise((resolve) => {
       const done = () => {
-        this.#waiters.delete(waiter);
+        this.#waiters.delete(done);
         this.#clock.cancel(timer);
         signal?.removeEventListener('abort', done);
         resolve();
       };
-      const waiter = { wake: done };
-      this.#waiters.add(waiter);
+      this.#waiters.add(done);
       const timer = this.#clock.schedule(withinMs, done);
       signal?.addEventListener('abort', done, { once: true });
     });

@@ -1,4 +1,4 @@
-import type { Clock, Prng } from '@muster/base';
+import { type Clock, type Prng, sleep } from '@muster/base';
 import { ERRORS, GrpcCode } from '@muster/contract';
 import type { Method } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
@@ -83,7 +83,7 @@ export class CallSender {
         if (channel) recordCallFailure(channel, failure, mayRetry, options);
         if (this.tokens.renewable(options, failure) && authTries++ < CLIENT_LIMITS.authTriesMax) {
           this.tokens.forget(token);
-          if (authTries > 1) await this.pause(CLIENT_LIMITS.retryPauseMs, options?.signal);
+          if (authTries > 1) await sleep(this.clock, CLIENT_LIMITS.retryPauseMs, options?.signal);
           continue;
         }
         const mayMove = failure.byUnfitMember && ++refusals < this.balancer.size;
@@ -105,23 +105,11 @@ export class CallSender {
     return failure.unavailable && (failure.notSent || repeatable || mayBeElection);
   }
 
-  pause(ms: number, signal?: AbortSignal): Promise<void> {
-    return new Promise((resolve) => {
-      const done = () => {
-        this.clock.cancel(timer);
-        signal?.removeEventListener('abort', done);
-        resolve();
-      };
-      const timer = this.clock.schedule(ms, done);
-      signal?.addEventListener('abort', done, { once: true });
-    });
-  }
-
   /** Pauses, with 10 % jitter, each time that a quorum of the endpoints has been tried. */
   async #pauseAfter(tries: number, signal: AbortSignal | undefined): Promise<void> {
     const quorum = Math.floor(this.balancer.size / 2) + 1;
     if (tries % quorum !== 0) return;
-    await this.pause(CLIENT_LIMITS.retryPauseMs * (0.9 + this.prng.float() * 0.2), signal);
+    await sleep(this.clock, CLIENT_LIMITS.retryPauseMs * (0.9 + this.prng.float() * 0.2), signal);
   }
 }
 

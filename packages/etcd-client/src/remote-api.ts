@@ -1,6 +1,6 @@
 /** `EtcdApi` and `ConcurrencyApi` on a remote cluster: the table of methods, plus the few calls that need more. */
 
-import { equalBytes } from '@muster/base';
+import { equalBytes, sleep } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { METHOD_ROWS, type Method } from '@muster/etcd';
 import type { CallOptions, ConcurrencyApi, EtcdApi } from '@muster/kv';
@@ -62,7 +62,7 @@ export function remoteConcurrency(sender: CallSender): ConcurrencyApi {
         } catch (error) {
           const lost = error instanceof KvError && error.row.retryable && yielded > 0;
           if (!lost || options?.signal?.aborted) throw error;
-          await sender.pause(CLIENT_LIMITS.watchReopenFirstMs, options?.signal);
+          await sleep(sender.clock, CLIENT_LIMITS.watchReopenFirstMs, options?.signal);
         }
       }
     },

@@ -1,3 +1,4 @@
+import { addRecent } from '@muster/base';
 import { ERRORS, GrpcCode } from '@muster/contract';
 import { METHODS } from '@muster/etcd';
 import { CallFailure } from './call-failure.ts';
@@ -29,8 +30,7 @@ export class TokenVerifier {
     if (tokens.has(token)) return undefined;
     return isAccepted(channel, sending).then((accepted) => {
       if (!accepted || token.length > CLIENT_LIMITS.verifiedTokenCharsMax) return;
-      const [oldest] = tokens.add(token);
-      if (tokens.size > CLIENT_LIMITS.verifiedTokensMax) tokens.delete(oldest as string);
+      addRecent(tokens, token, CLIENT_LIMITS.verifiedTokensMax);
     });
   }
 }

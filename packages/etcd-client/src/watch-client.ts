@@ -1,5 +1,5 @@
 import { FairQueue, keyCharge, LIMITS, Limiter, MemoryBudget } from '@muster/admission';
-import { backoffDelayMs, type Timer } from '@muster/base';
+import { backoffDelayMs, sleep, type Timer } from '@muster/base';
 import { ERRORS, GrpcCode } from '@muster/contract';
 import { METHODS, NO_HEADER, type WatchMessage } from '@muster/etcd';
 import type { Caller, CallOptions, WatchHandle, WatchRequest, WatchSink } from '@muster/kv';
@@ -283,7 +283,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
         if (newest < revision && this.#all.has(watch)) this.replaced(watch);
         return;
       }
-      await this.#sender.pause(CLIENT_LIMITS.catchUpPauseMs);
+      await sleep(this.#sender.clock, CLIENT_LIMITS.catchUpPauseMs);
     }
   }
 

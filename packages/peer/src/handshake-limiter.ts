@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { addRecent } from '@muster/base';
 import { ConnectionLimiter } from '@muster/http-server';
 import type { PeerEnv } from './env.ts';
 
@@ -34,12 +35,7 @@ export class PeerHosts {
   readonly #hosts = new Set<string>();
 
   add(address: string | undefined): void {
-    if (address === undefined) return;
-    const host = hostOf(address);
-    this.#hosts.delete(host);
-    this.#hosts.add(host);
-    const [oldest] = this.#hosts;
-    if (this.#hosts.size > HOSTS_MAX) this.#hosts.delete(oldest as string);
+    if (address !== undefined) addRecent(this.#hosts, hostOf(address), HOSTS_MAX);
   }
 
   has(address: string | undefined): boolean {

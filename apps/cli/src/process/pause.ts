@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { onAbort } from '@muster/base';
 
 /** Node's timers fire at once if their delay is longer than this. */
 const SLEEP_MS_MAX = 2 ** 31 - 1;
@@ -16,8 +17,5 @@ export async function pause(ms: number, signal: AbortSignal): Promise<void> {
 
 /** Resolves when the signal aborts. */
 export function aborted(signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal.aborted) resolve();
-    else signal.addEventListener('abort', () => resolve(), { once: true });
-  });
+  return new Promise((resolve) => onAbort(signal, resolve));
 }

@@ -1,5 +1,6 @@
 import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
+import { setRecent } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { StartRefused } from '@muster/http-server/start-refused';
 import type { SignedTokens, TokenClaims } from '@muster/member';
@@ -57,7 +58,7 @@ export class JwtTokens implements SignedTokens {
       .setExpirationTime(exp)
       .sign(signing);
     const claims = { username, revision, ...(epoch !== undefined && { epoch }) };
-    this.#remember(token, { claims, endMs: exp * 1000 });
+    setRecent(this.#verified, token, { claims, endMs: exp * 1000 }, VERIFIED_MAX);
     return token;
   }
 
@@ -77,19 +78,16 @@ export class JwtTokens implements SignedTokens {
       if (typeof username !== 'string' || !Number.isSafeInteger(revision)) return undefined;
       if (epoch !== undefined && typeof epoch !== 'string') return undefined;
       const claims = { username, revision: revision as number, ...(epoch !== undefined && { epoch }) };
-      this.#remember(token, { claims, endMs: exp === undefined ? Number.POSITIVE_INFINITY : exp * 1000 });
+      setRecent(
+        this.#verified,
+        token,
+        { claims, endMs: exp === undefined ? Number.POSITIVE_INFINITY : exp * 1000 },
+        VERIFIED_MAX,
+      );
       return claims;
     } catch (error) {
       if (error instanceof errors.JOSEError) return undefined;
       throw error;
-    }
-  }
-
-  #remember(token: string, verified: Verified): void {
-    this.#verified.set(token, verified);
-    for (const oldest of this.#verified.keys()) {
-      if (this.#verified.size <= VERIFIED_MAX) break;
-      this.#verified.delete(oldest);
     }
   }
 }

@@ -1,4 +1,4 @@
-import type { Clock } from '@muster/base';
+import { type Clock, waitAtMost } from '@muster/base';
 import type { EtcdApi } from '@muster/kv';
 
 /** The longest time that a scrape waits for the count. */
@@ -24,13 +24,7 @@ export class KeyTotal {
 
   async read(): Promise<number> {
     this.#counting ??= this.#count();
-    await new Promise<void>((resolve) => {
-      const timer = this.#clock.schedule(PATIENCE_MS, resolve);
-      this.#counting?.then(() => {
-        this.#clock.cancel(timer);
-        resolve();
-      });
-    });
+    await waitAtMost(this.#clock, PATIENCE_MS, this.#counting);
     return this.#known;
   }
 

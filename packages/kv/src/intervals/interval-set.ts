@@ -1,3 +1,5 @@
+import { binarySearch } from '@muster/base';
+
 /** Sorts after the binary string of every key. */
 export const AFTER_ALL_KEYS = '\u0100';
 
@@ -89,23 +91,12 @@ export class IntervalSet {
   /** Returns the position of that interval, or the end of the last chunk if there is none. */
   #find(value: string): [index: number, chunk: Interval[], at: number] {
     const chunks = this.#chunks;
-    const index = firstReaching(chunks.length - 1, (i) => chunks[i]?.at(-1) as Interval, value);
+    const endsBelow = (interval: Interval | undefined) => (interval as Interval)[1] < value;
+    const index = binarySearch(chunks.length - 1, (i) => endsBelow(chunks[i]?.at(-1)));
     const chunk = chunks[index] as Interval[];
-    return [index, chunk, firstReaching(chunk.length, (i) => chunk[i] as Interval, value)];
+    return [index, chunk, binarySearch(chunk.length, (i) => endsBelow(chunk[i]))];
   }
 }
 
 const startsBy = (interval: Interval | undefined, value: string): boolean =>
   interval !== undefined && interval[0] <= value;
-
-/** Returns the index of the first of `count` sorted intervals whose end is not below `value`, or `count`. */
-function firstReaching(count: number, intervalAt: (index: number) => Interval, value: string): number {
-  let low = 0;
-  let high = count;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (intervalAt(middle)[1] < value) low = middle + 1;
-    else high = middle;
-  }
-  return low;
-}

@@ -1,5 +1,5 @@
 /** Counts the keys of large ranges without visiting every key each time. */
-import { compareBytes, equalBytes, mark, type Steps } from '@muster/base';
+import { binarySearch, compareBytes, equalBytes, mark, type Steps } from '@muster/base';
 import { type KeyInterval, keyAfter, rangeContains } from '../intervals/key-range.ts';
 import type { EngineReader, Entry } from '../storage/engine.ts';
 import { decodeChange, isDeletion } from '../storage/key-records.ts';
@@ -123,14 +123,8 @@ export class KeyCounts {
 
   /** Returns the index of the last stretch that begins at or before `key`, or -1. */
   #indexOf(key: Uint8Array): number {
-    let low = 0;
-    let high = this.#stretches.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (compareBytes((this.#stretches[middle] as Stretch).from, key) <= 0) low = middle + 1;
-      else high = middle;
-    }
-    return low - 1;
+    const all = this.#stretches;
+    return binarySearch(all.length, (i) => compareBytes((all[i] as Stretch).from, key) <= 0) - 1;
   }
 }
 

@@ -1,3 +1,4 @@
+import { onAbort as onSignal } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions } from '../api/etcd-api.ts';
 
@@ -12,14 +13,7 @@ export function throwIfAborted(signal: AbortSignal | undefined): void {
 
 /** Calls `run` on abort, or at once if the signal has already fired. Returns a function that stops listening. */
 export function onAbort(signal: AbortSignal | undefined, run: (reason: KvError) => void): () => void {
-  if (signal === undefined) return () => {};
-  if (signal.aborted) {
-    run(reasonOf(signal));
-    return () => {};
-  }
-  const listener = (): void => run(reasonOf(signal));
-  signal.addEventListener('abort', listener, { once: true });
-  return () => signal.removeEventListener('abort', listener);
+  return onSignal(signal, () => run(reasonOf(signal as AbortSignal)));
 }
 
 /**

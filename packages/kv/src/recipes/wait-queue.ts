@@ -14,6 +14,8 @@ import {
   equalBytes,
   mark,
   prefixEnd,
+  setRecent,
+  sleep,
   TextMap,
   utf8,
 } from '@muster/base';
@@ -136,13 +138,6 @@ function reopen(keyCalls: KeyCalls): void {
   keyCalls.closed = undefined;
 }
 
-function remember<T>(cache: Map<string, T>, name: string, value: T): void {
-  cache.delete(name);
-  cache.set(name, value);
-  const [oldest] = cache.keys();
-  if (cache.size > LAST_MAX) cache.delete(oldest as string);
-}
-
 export function revisionOf(header: ResponseHeader): number {
   if (header.revision === undefined)
     throw new KvError('INTERNAL', { detail: 'an answer without a revision' });
@@ -243,7 +238,7 @@ export class WaitQueue {
     if (key.length > LAST_KEY_BYTES) return undefined;
     const name = binaryString(prefix);
     const last = this.#last.get(name);
-    remember(this.#last, name, key);
+    setRecent(this.#last, name, key, LAST_MAX);
     return last === undefined || equalBytes(last, key) ? undefined : last;
   }
 
@@ -296,7 +291,8 @@ export class WaitQueue {
   /** Ends a call that has acquired the lock or leadership. */
   hold(entry: QueueEntry): void {
     entry.keyCalls.heldSince = entry.createRevision;
-    if (entry.key.length <= LAST_KEY_BYTES) remember(this.#held, entry.keyCalls.id, entry.createRevision);
+    if (entry.key.length <= LAST_KEY_BYTES)
+      setRecent(this.#held, entry.keyCalls.id, entry.createRevision, LAST_MAX);
     void this.endCall(entry);
   }
 
@@ -442,8 +438,7 @@ export class WaitQueue {
   }
 
   async #pause(ms: number): Promise<void> {
-    const clock = this.#clock;
-    if (clock !== undefined) await new Promise<void>((resolve) => clock.schedule(ms, resolve));
+    if (this.#clock !== undefined) await sleep(this.#clock, ms);
   }
 
   /** Repeats a call that removes an entry until it succeeds or its time is up. Without a clock, only the pauses count. */

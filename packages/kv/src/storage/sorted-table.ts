@@ -1,4 +1,4 @@
-import { compareBytes } from '@muster/base';
+import { binarySearch, compareBytes } from '@muster/base';
 import type { Bounds, Entry } from './engine.ts';
 
 const CHUNK_MAX = 256;
@@ -112,15 +112,9 @@ export class SortedTable {
   /** The chunk that holds `key` or would: the last one that begins at or before it, else the first. */
   #chunkAt(key: Uint8Array): number {
     const chunks = this.#chunks;
-    let low = 0;
-    let high = chunks.length - 1;
-    if (high >= 0 && compareBytes((chunks[high] as Chunk).keys[0] as Uint8Array, key) <= 0) return high;
-    while (low < high) {
-      const middle = (low + high + 1) >>> 1;
-      if (compareBytes((chunks[middle] as Chunk).keys[0] as Uint8Array, key) <= 0) low = middle;
-      else high = middle - 1;
-    }
-    return low;
+    const beginsBy = (i: number) => compareBytes((chunks[i] as Chunk).keys[0] as Uint8Array, key) <= 0;
+    const last = chunks.length - 1;
+    return last >= 0 && beginsBy(last) ? last : binarySearch(last, (i) => beginsBy(i + 1));
   }
 
   #split(index: number, chunk: Chunk): void {
@@ -138,13 +132,6 @@ function insertAt<T>(list: T[], at: number, item: T): void {
 
 /** The index of the first key that is not below `key`. */
 function lowerBound(keys: readonly Uint8Array[], key: Uint8Array): number {
-  let low = 0;
-  let high = keys.length;
-  if (high > 0 && compareBytes(keys[high - 1] as Uint8Array, key) < 0) return high;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (compareBytes(keys[middle] as Uint8Array, key) < 0) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  const isBelow = (i: number) => compareBytes(keys[i] as Uint8Array, key) < 0;
+  return keys.length > 0 && isBelow(keys.length - 1) ? keys.length : binarySearch(keys.length, isBelow);
 }

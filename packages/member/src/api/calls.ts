@@ -1,5 +1,5 @@
 import { addressOf, LIMITS, Limiter, type Release } from '@muster/admission';
-import { mark, type Steps } from '@muster/base';
+import { mark, onAbort, type Steps } from '@muster/base';
 import { epochOf, KvError } from '@muster/contract';
 import {
   type ApplyOutcome,
@@ -231,7 +231,7 @@ export class Calls {
     this.admit(options, forLearners);
     return new Promise((resolve, reject) => {
       const leave = acquire(this.#reads, addressOf(options));
-      const stop = onAbort(options.signal, reject);
+      const stop = onAbort(options.signal, () => reject(new KvError('CANCELED')));
       const done = (error: KvError | undefined) => {
         leave();
         stop();
@@ -382,7 +382,7 @@ export class Calls {
       // The member's own writes have no address, and are bounded by the proposer.
       const address = addressOf(options);
       const leave = address === undefined ? () => {} : acquire(this.#writes, address);
-      const stop = onAbort(options.signal, reject);
+      const stop = onAbort(options.signal, () => reject(new KvError('CANCELED')));
       let over = false;
       const done: WriteDone = (outcome, error) => {
         stop();
@@ -458,7 +458,7 @@ export class Calls {
   ): Promise<Extract<MemberAnswer, { type: T }>> {
     this.admit(options);
     return new Promise((resolve, reject) => {
-      const stop = onAbort(options.signal, reject);
+      const stop = onAbort(options.signal, () => reject(new KvError('CANCELED')));
       const timeoutMs = deadlineMs - this.member.clock.nowMs();
       this.member.memberCalls.callLeader(call, timeoutMs, (answer, error) => {
         stop();
@@ -487,13 +487,4 @@ function reportLateApply(outcome: ApplyOutcome | undefined, { onLateApply }: Cal
 function* ending<T>(steps: Steps<void>, result: T): Steps<T> {
   yield* steps;
   return result;
-}
-
-/** Calls `reject` when the signal aborts. Returns a function that removes the listener. */
-function onAbort(signal: AbortSignal | undefined, reject: (error: KvError) => void): () => void {
-  if (!signal) return () => {};
-  const abort = () => reject(new KvError('CANCELED'));
-  if (signal.aborted) abort();
-  else signal.addEventListener('abort', abort, { once: true });
-  return () => signal.removeEventListener('abort', abort);
 }

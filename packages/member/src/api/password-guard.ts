@@ -1,5 +1,5 @@
 import { clientAddress, LIMITS, Limiter } from '@muster/admission';
-import type { Clock } from '@muster/base';
+import { type Clock, setRecent } from '@muster/base';
 import type { PasswordHasher } from './auth-ports.ts';
 import { type Attempt, type BackoffRules, LoginBackoff, tooMany } from './login-backoff.ts';
 
@@ -129,7 +129,7 @@ export class PasswordGuard {
         this.#refused.delete(question);
         return right;
       } catch (error) {
-        remember(this.#refused, question, attempt);
+        setRecent(this.#refused, question, attempt, RECORDS_MAX);
         throw error;
       } finally {
         this.#asked.delete(question);
@@ -170,7 +170,10 @@ export class PasswordGuard {
     // Inserting the line again makes it the most recently used.
     lines.delete(key);
     lines.set(key, line);
-    forgetOldest(lines, (other) => other.isEmpty && other !== line);
+    for (const [oldest, other] of lines) {
+      if (lines.size <= RECORDS_MAX) break;
+      if (other.isEmpty && other !== line) lines.delete(oldest);
+    }
     let right: boolean | undefined;
     try {
       await line.enter(attempt, failuresOfSource);
@@ -193,8 +196,8 @@ export class PasswordGuard {
 
   #wasRight(both: string, digest: string): void {
     const now = this.#clock.nowMs();
-    remember(this.#known, both, now);
-    remember(this.#right, digest, now);
+    setRecent(this.#known, both, now, RECORDS_MAX);
+    setRecent(this.#right, digest, now, RECORDS_MAX);
   }
 
   async #verify(password: string, hashed: string | undefined): Promise<boolean> {
@@ -224,23 +227,10 @@ function isSuspect(key: string, lines: Lines, misses: Misses, { free }: BackoffR
 
 /** A set stays small, because a suspect does not ask the cache. */
 function addMiss(misses: Misses, key: string, digest: string): void {
-  remember(misses, key, (misses.get(key) ?? new Set<string>()).add(digest));
+  setRecent(misses, key, (misses.get(key) ?? new Set<string>()).add(digest), RECORDS_MAX);
 }
 
 function dropMiss(misses: Misses, key: string, digest: string): void {
   const digests = misses.get(key);
   if (digests?.delete(digest) && digests.size === 0) misses.delete(key);
-}
-
-function remember<T>(records: Map<string, T>, key: string, value: T): void {
-  records.delete(key);
-  records.set(key, value);
-  forgetOldest(records, () => true);
-}
-
-function forgetOldest<T>(records: Map<string, T>, mayGo: (record: T) => boolean): void {
-  for (const [oldest, record] of records) {
-    if (records.size <= RECORDS_MAX) break;
-    if (mayGo(record)) records.delete(oldest);
-  }
 }

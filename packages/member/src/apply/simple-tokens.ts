@@ -1,4 +1,4 @@
-import type { Clock } from '@muster/base';
+import { type Clock, setRecent } from '@muster/base';
 import type { ApplyResult, Command } from '@muster/kv';
 
 /** The default of etcd's `--auth-token-ttl`. */
@@ -32,11 +32,7 @@ export class SimpleTokens {
   install(token: string, username: string): void {
     this.#expire();
     const now = this.#clock.nowMs();
-    this.#tokens.set(token, { username, usedMs: now, movedMs: now });
-    for (const oldest of this.#tokens.keys()) {
-      if (this.#tokens.size <= TOKENS_MAX) break;
-      this.#tokens.delete(oldest);
-    }
+    setRecent(this.#tokens, token, { username, usedMs: now, movedMs: now }, TOKENS_MAX);
   }
 
   /** Returns the user of a valid token, and restarts the token's TTL. */

@@ -1,4 +1,4 @@
-import { assert, mark } from '@muster/base';
+import { assert, mark, setRecent } from '@muster/base';
 import { ERRORS } from '@muster/contract';
 import type { Ready, SnapshotMeta } from '@muster/raft';
 import type { Persister } from '../replication/persister.ts';
@@ -73,12 +73,7 @@ export class SnapshotInstaller {
   onReceived(index: number, name: string): void {
     this.#member.counters.snapshotsReceived++;
     if (this.#installing) mark('member: snapshot-comes-in-while-one-is-installed');
-    this.#received.delete(index);
-    this.#received.set(index, name);
-    for (const oldest of this.#received.keys()) {
-      if (this.#received.size <= RECEIVED_MAX) break;
-      this.#received.delete(oldest);
-    }
+    setRecent(this.#received, index, name, RECEIVED_MAX);
   }
 
   /** Installs the snapshot that a Ready names, and acknowledges the Ready once the result is durable. */

@@ -1,4 +1,4 @@
-import type { Timer } from '@muster/base';
+import { sleep, type Timer } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { HashKvResult } from '@muster/kv';
 import type { NodeId } from '@muster/raft';
@@ -132,7 +132,7 @@ export class CorruptionMonitor {
       } catch (error) {
         const { code, message } = KvError.from(error);
         if (code === 'FUTURE_REVISION' && round < patience.retries && !this.#stopped) {
-          await new Promise<void>((resolve) => this.#member.clock.schedule(BEHIND_RETRY_MS, resolve));
+          await sleep(this.#member.clock, BEHIND_RETRY_MS);
           continue;
         }
         this.#options.log('warn', 'a member was left out of the comparison of data', {

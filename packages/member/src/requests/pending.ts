@@ -1,5 +1,5 @@
 import type { ClientId } from '@muster/admission';
-import { InFlightMap, mark } from '@muster/base';
+import { InFlightMap, mark, setRecent } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { ApplyOutcome } from '@muster/kv';
 import type { ConfChangeStep } from '@muster/raft';
@@ -81,9 +81,7 @@ export class PendingWrites {
   }
 
   #expectLate(sequence: number, write: Pick<PendingWrite, 'done' | 'proposedInTerm'>): void {
-    this.#overdue.set(sequence, write);
-    const [oldest] = this.#overdue.keys();
-    if (this.#overdue.size > this.#countMax && oldest !== undefined) this.#overdue.delete(oldest);
+    setRecent(this.#overdue, sequence, write, this.#countMax);
   }
 
   /** Passes the outcome of an applied command to the request that waits for it. */

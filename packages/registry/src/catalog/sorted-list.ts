@@ -1,12 +1,8 @@
+import { binarySearch } from '@muster/base';
+
 /** Returns the first index whose item is not `isBefore`. Those that are must all come first. */
 export function lowerBound<T>(items: readonly T[], isBefore: (item: T) => boolean): number {
-  let [low, high] = [0, items.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (isBefore(items[middle] as T)) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return binarySearch(items.length, (i) => isBefore(items[i] as T));
 }
 
 /** Keeps items in the order of their names. It is an array, so that a snapshot is one quick copy. */

@@ -1,5 +1,5 @@
 /** Implements registration, heartbeats, overrides and deregistration with leases and transactions. */
-import { equalBytes } from '@muster/base';
+import { equalBytes, sleep } from '@muster/base';
 import {
   applying,
   decodeStored,
@@ -446,7 +446,7 @@ export class RegistryWriter {
       // An expired lease still accepts keys, and takes them along when the leader revokes it. A revoke from here would
       // not help, because the leader's could then follow the new grant.
       if (pauseMs > REVOKE_PAUSE_MS_MAX || call.caller?.aborted) throw notRevokedYet(wanted);
-      await new Promise<void>((resolve) => clock.schedule(pauseMs, resolve));
+      await sleep(clock, pauseMs);
       return this.#grant(name, wanted, ttlSeconds, call, 2 * pauseMs);
     }
   }

@@ -1,4 +1,4 @@
-import type { Chance } from '@muster/base';
+import { binarySearch, type Chance } from '@muster/base';
 import type { Target } from './target.ts';
 
 /** Picks instances at random, in proportion to their weights. */
@@ -31,13 +31,6 @@ export class WeightedSet {
   }
 
   #at(point: number): number {
-    let low = 0;
-    let high = this.#ends.length - 1;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (point < (this.#ends[middle] as number)) high = middle;
-      else low = middle + 1;
-    }
-    return low;
+    return binarySearch(this.#ends.length - 1, (i) => (this.#ends[i] as number) <= point);
   }
 }

@@ -1,7 +1,6 @@
-import type { Clock } from '@muster/base';
+import { type Clock, sleep } from '@muster/base';
 import { MusterError } from '../core/errors.ts';
 import { LOCK_WAITERS_MAX } from '../core/limits.ts';
-import { sleep } from '../core/sleep.ts';
 
 /**
  * Queues the calls of one client that want the same lock. Only the first joins the registry's queue, so many waiters

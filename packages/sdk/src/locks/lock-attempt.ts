@@ -1,8 +1,7 @@
-import { type Clock, type Deferred, deferred, type Timer } from '@muster/base';
+import { type Clock, type Deferred, deferred, type Timer, waitAtMost } from '@muster/base';
 import { errorOf, MusterError } from '../core/errors.ts';
 import type { Logger } from '../core/events.ts';
 import { CALL_TIMEOUT_MS, LOCK_CALL_MS, LOCK_RELEASE_MS, LOCK_WATCH_AFTER_MS } from '../core/limits.ts';
-import { sleep } from '../core/sleep.ts';
 import type { KeepAliveManager } from '../leases/keep-alive.ts';
 import type { LossReason } from '../leases/lease-session.ts';
 import { revokeLease } from '../leases/leases.ts';
@@ -216,17 +215,14 @@ export class LockAttempt implements Lock {
     const { restClient, clock } = this.#parts;
     this.#cancelTimer();
     this.#over.abort(0);
-    const isDone = new AbortController();
     let failure: string | undefined = `no member answered within ${LOCK_RELEASE_MS / 1000} s`;
     const timeout = this.#session.lease.ttlMs;
     // The process may exit when the wait below ends, so other members must be asked well before that.
-    void revokeLease(restClient, this.#contender.leaseId, { timeout }, LOCK_RELEASE_MS / 3)
-      .then(
-        () => (failure = undefined),
-        (error) => (failure = errorOf(error).message),
-      )
-      .then(() => isDone.abort(0));
-    await sleep(clock, LOCK_RELEASE_MS, isDone.signal);
+    const revoked = revokeLease(restClient, this.#contender.leaseId, { timeout }, LOCK_RELEASE_MS / 3).then(
+      () => (failure = undefined),
+      (error) => (failure = errorOf(error).message),
+    );
+    await waitAtMost(clock, LOCK_RELEASE_MS, revoked);
     this.#ended.resolve();
     if (failure) this.warnUnreleased(failure);
   }

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { deferred, ManualClock, Prng } from '@muster/base';
+import { deferred, ManualClock, Prng, sleep } from '@muster/base';
 import { type Answer, FakeTransport, settle } from '../../test/fake-transport.ts';
-import { sleep } from '../core/sleep.ts';
 import { Endpoints } from '../transport/endpoints.ts';
 import { RestClient } from '../transport/rest-client.ts';
 import { LockManager, type LockManagerOptions } from './lock-manager.ts';

@@ -1,6 +1,13 @@
-import { backoffDelayMs, type Chance, type Clock, type Timer } from '@muster/base';
+import {
+  backoffDelayMs,
+  type Chance,
+  type Clock,
+  onAbort,
+  sleep,
+  type Timer,
+  waitAtMost,
+} from '@muster/base';
 import type { Client } from '../client.ts';
-import { onAbort } from '../core/abort.ts';
 import { type Duration, durationMs } from '../core/duration.ts';
 import { abortedError, closedError, MusterError } from '../core/errors.ts';
 import { type Logger, type Off, SILENT_LOGGER } from '../core/events.ts';
@@ -13,7 +20,6 @@ import {
   WAIT_REPEAT_MS,
   WAIT_WARN_MS,
 } from '../core/limits.ts';
-import { sleep } from '../core/sleep.ts';
 import { KeepAliveManager } from '../leases/keep-alive.ts';
 import { requestLease } from '../leases/leases.ts';
 import type { RestClient } from '../transport/rest-client.ts';
@@ -165,9 +171,7 @@ export class LockManager {
       attempt.stop(why);
       if (!this.#running.has(attempt)) void attempt.release();
     }
-    const isDone = new AbortController();
-    void Promise.all([...this.#attempts].map(({ ended }) => ended)).then(() => isDone.abort(0));
-    await sleep(clock, LOCK_RELEASE_MS, isDone.signal);
+    await waitAtMost(clock, LOCK_RELEASE_MS, Promise.all([...this.#attempts].map(({ ended }) => ended)));
     const releases: Promise<void>[] = [];
     for (const attempt of this.#attempts) {
       if (this.#running.has(attempt)) {

@@ -1,10 +1,8 @@
-import { backoffDelayMs } from '@muster/base';
-import { onAbort } from '../core/abort.ts';
+import { backoffDelayMs, onAbort, sleep } from '@muster/base';
 import type { Duration } from '../core/duration.ts';
 import { errorOf, MusterError } from '../core/errors.ts';
 import { QUEUE_BACKOFF } from '../core/limits.ts';
 import { checkOptions } from '../core/options.ts';
-import { sleep } from '../core/sleep.ts';
 import type { RawValue } from '../kv/codec.ts';
 import type { Entry } from '../kv/entry.ts';
 import type { Lock, LockAttempt } from './lock-attempt.ts';

@@ -1,3 +1,4 @@
+import { sleep } from '@muster/base';
 import {
   configKey,
   configVersionsPrefix,
@@ -10,7 +11,6 @@ import { closedError, errorOf, MusterError } from '../core/errors.ts';
 import { Listeners, type Logger, type Off } from '../core/events.ts';
 import { CONFIG_RETRY_MS } from '../core/limits.ts';
 import { checkEvent } from '../core/options.ts';
-import { sleep } from '../core/sleep.ts';
 import { type RawValue, rawCodec, type StandardIssue, type StandardSchema } from '../kv/codec.ts';
 import type { Watch } from '../watch/kv-watch.ts';
 import { nodeClock } from './process/node-clock.ts';

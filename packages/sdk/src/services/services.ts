@@ -1,4 +1,4 @@
-import type { Timer } from '@muster/base';
+import { type Timer, waitAtMost } from '@muster/base';
 import { type InstancePut, idToHex } from '@muster/contract';
 import { abortable } from '../core/abort.ts';
 import { type Duration, durationMs } from '../core/duration.ts';
@@ -6,7 +6,6 @@ import { MusterError } from '../core/errors.ts';
 import type { Off } from '../core/events.ts';
 import { DEREGISTER_TIMEOUT_MS, LEAVE_WAIT_MS, REGISTRATION_TTL_MS, WAIT_WARN_MS } from '../core/limits.ts';
 import { checkEvent, checkOptions, checkWatchable, definedOf } from '../core/options.ts';
-import { sleep } from '../core/sleep.ts';
 import { ttlSeconds } from '../leases/leases.ts';
 import type { Connection } from '../transport/connection.ts';
 import { CONSOLE, type SlowCallWarnings } from '../transport/slow-call-warnings.ts';
@@ -294,11 +293,8 @@ class ReconciledRegistration extends Reconciler implements InternalRegistration 
   async #mark(): Promise<void> {
     const { state } = this;
     if (state !== 'registered' && state !== 'lost') return;
-    const marked = new AbortController();
-    this.change({ status: 'draining' })
-      .catch(() => {})
-      .finally(() => marked.abort());
+    const marked = this.change({ status: 'draining' }).catch(() => {});
     // A lost registration must not come back as `up`, but its confirmation is not worth waiting for.
-    if (state === 'registered') await sleep(this.#options.clock, LEAVE_WAIT_MS, marked.signal);
+    if (state === 'registered') await waitAtMost(this.#options.clock, LEAVE_WAIT_MS, marked);
   }
 }

@@ -1,4 +1,4 @@
-import { backoffDelayMs, type Chance, type Clock, utf8Text } from '@muster/base';
+import { backoffDelayMs, type Chance, type Clock, sleep, utf8Text } from '@muster/base';
 import { type Duration, durationMs } from '../core/duration.ts';
 import {
   abortedError,
@@ -15,7 +15,6 @@ import {
   SERVER_TIMEOUT_MAX_MS,
   SINGLE_ENDPOINT_ATTEMPTS_MAX,
 } from '../core/limits.ts';
-import { sleep } from '../core/sleep.ts';
 import type { Endpoints } from './endpoints.ts';
 import type { Login } from './login.ts';
 import { decideRetry, mayHaveApplied, type RetryPolicy, retryAfterMs } from './retry.ts';

@@ -2,7 +2,7 @@
  * The fallback for proxies that block WebSockets. It carries the same frames over server-sent events, with one request
  * per subscription, behind the same `Socket` interface.
  */
-import { type Clock, utf8Text } from '@muster/base';
+import { type Clock, sleep, utf8Text } from '@muster/base';
 import { type ClientFrame, type ServerFrame, type SubFrame, WATCH_VERSION } from '@muster/contract';
 import { errorOf, objectOf } from '../core/errors.ts';
 import {
@@ -12,7 +12,6 @@ import {
   STREAM_SILENT_MS,
   UPGRADE_TIMEOUT_MS,
 } from '../core/limits.ts';
-import { sleep } from '../core/sleep.ts';
 import { type HttpStream, type Socket, type SocketHandlers, type Transport, UPGRADE } from './transport.ts';
 
 type Headers = Readonly<Record<string, string>>;

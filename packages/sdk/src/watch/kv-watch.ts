@@ -1,6 +1,5 @@
-import { type Clock, type Deferred, deferred } from '@muster/base';
+import { type Clock, type Deferred, deferred, onAbort } from '@muster/base';
 import type { KvEvent, KvItem, KvSelection } from '@muster/contract';
-import { onAbort } from '../core/abort.ts';
 import { abortedError, closedError, MusterError } from '../core/errors.ts';
 import type { Off } from '../core/events.ts';
 import { checkOptions } from '../core/options.ts';

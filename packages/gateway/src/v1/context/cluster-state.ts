@@ -1,5 +1,5 @@
 import { schedulerOf } from '@muster/admission';
-import { deferred, type Timer } from '@muster/base';
+import { type Timer, waitAtMost } from '@muster/base';
 import { type ClusterState, idToHex, isAuthError, KvError, type MemberResource } from '@muster/contract';
 import type { CallOptions, MemberInfo } from '@muster/kv';
 import { revisionOf, type V1Context, type V1Deps } from './context.ts';
@@ -233,18 +233,11 @@ export class ClusterWatch {
         const text = JSON.stringify(state);
         const some = listeners.slice(at, at + NOTIFY_BATCH).filter((one) => this.#listeners.has(one));
         // If the permission cannot be checked now, the next poll tries again.
-        await this.#briefly(Promise.allSettled(some.map((one) => this.#notify(one, state, text))));
+        const checks = Promise.allSettled(some.map((one) => this.#notify(one, state, text)));
+        await waitAtMost(this.#context.clock, CHECKS_WAIT_MS, checks);
       }
     }
     this.#isNotifying = false;
-  }
-
-  async #briefly(checks: Promise<unknown>): Promise<void> {
-    const { clock } = this.#context;
-    const late = deferred<void>();
-    const timer = clock.schedule(CHECKS_WAIT_MS, late.resolve);
-    await Promise.race([checks, late.promise]);
-    clock.cancel(timer);
   }
 
   async #notify(listener: ClusterListener, state: ClusterState, text: string): Promise<void> {

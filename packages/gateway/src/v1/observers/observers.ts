@@ -1,7 +1,7 @@
 /** Tracks which clients of this gateway call which service, and the revision that each has seen. */
 
 import { LIMITS, Limiter, schedulerOf } from '@muster/admission';
-import type { Clock, Steps } from '@muster/base';
+import { type Clock, type Steps, waitAtMost } from '@muster/base';
 import { CALLER_RETURN_MS, type Observer, type ObserverList } from '@muster/contract';
 
 /**
@@ -136,7 +136,9 @@ export class Observers {
     }
     const rest = this.#conclude(questions, known);
     if (verdicts.length === 0) return yield* rest;
-    return this.#inTime(verdicts).then(() => schedulerOf(this.#clock).run(rest, { connection: this }));
+    return waitAtMost(this.#clock, VERDICT_MS, Promise.all(verdicts)).then(() =>
+      schedulerOf(this.#clock).run(rest, { connection: this }),
+    );
   }
 
   *#callersOf({ ns, service }: ObserverQuestion, verdicts: Promise<void>[]): Steps<Callers> {
@@ -178,16 +180,6 @@ export class Observers {
   async #checkPermission(entry: Entry, permission: Permission): Promise<void> {
     entry.isDenied = await permission.isDenied();
     entry.verdict = undefined;
-  }
-
-  #inTime(verdicts: readonly Promise<void>[]): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = this.#clock.schedule(VERDICT_MS, resolve);
-      void Promise.all(verdicts).then(() => {
-        this.#clock.cancel(timer);
-        resolve();
-      });
-    });
   }
 
   *#conclude(

@@ -1,7 +1,7 @@
 /** `/v1/services/{name}/observers` lists a service's callers and whether they have seen its latest change. */
 
 import { type ClientId, LIMITS, Limiter, schedulerOf } from '@muster/admission';
-import { deferred } from '@muster/base';
+import { deferred, waitAtMost } from '@muster/base';
 import { KvError, type ObserverList } from '@muster/contract';
 import type { ResponseHeader } from '@muster/kv';
 import { serviceSpan } from '@muster/registry';
@@ -109,11 +109,7 @@ export class ObserversRoute {
       for (let pauseMs = POLL_BACKOFF_MS.first; ; pauseMs = Math.min(2 * pauseMs, POLL_BACKOFF_MS.most)) {
         const { waiting, reconnecting, memberSilent } = await this.#collect(question, clientId);
         if (waiting === 0 && !reconnecting && (!memberSilent || --chances === 0)) return;
-        const again = deferred<false>();
-        const pause = clock.schedule(pauseMs, () => again.resolve(false));
-        const isOver = await Promise.race([over.promise, again.promise]);
-        clock.cancel(pause);
-        if (isOver) return;
+        if (await waitAtMost(clock, pauseMs, over.promise)) return;
       }
     } finally {
       clock.cancel(timer);

@@ -2,12 +2,12 @@ import { randomUUID } from 'node:crypto';
 import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { sleep } from '@muster/base';
 import { DEFAULT_NAMESPACE } from '@muster/contract';
 import type { Candidate } from '../../balancer/retained-view.ts';
 import { MusterError } from '../../core/errors.ts';
 import type { Logger } from '../../core/events.ts';
 import { CACHE_WRITE_MS, TRACKED_SERVICES_MAX } from '../../core/limits.ts';
-import { sleep } from '../../core/sleep.ts';
 import type { Instance, InstanceFilter } from '../../services/service-view.ts';
 import { nodeClock } from '../process/node-clock.ts';
 

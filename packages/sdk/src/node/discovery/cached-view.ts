@@ -1,9 +1,8 @@
-import { onAbort } from '../../core/abort.ts';
+import { onAbort, sleep } from '@muster/base';
 import { errorOf } from '../../core/errors.ts';
 import { Listeners, type Logger, type Off } from '../../core/events.ts';
 import { CACHE_FALLBACK_MS, CONFIG_RETRY_MS } from '../../core/limits.ts';
 import { checkEvent } from '../../core/options.ts';
-import { sleep } from '../../core/sleep.ts';
 import type { Diff, DiscoverOptions, Instance, InternalView, Stale } from '../../services/service-view.ts';
 import type { Endpoints } from '../../transport/endpoints.ts';
 import { instanceIdentity } from '../../watch/item-shapes.ts';

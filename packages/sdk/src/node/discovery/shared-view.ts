@@ -1,7 +1,7 @@
+import { sleep } from '@muster/base';
 import type { InstanceList } from '@muster/contract';
 import type { Change, InstanceSource } from '../../balancer/retained-view.ts';
 import { NAME_CHECK_MS } from '../../core/limits.ts';
-import { sleep } from '../../core/sleep.ts';
 import type { Instance, ServiceView } from '../../services/service-view.ts';
 import { getJson, type RestClient } from '../../transport/rest-client.ts';
 import { nodeClock } from '../process/node-clock.ts';

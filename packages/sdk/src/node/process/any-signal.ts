@@ -1,4 +1,4 @@
-import { onAbort } from '../../core/abort.ts';
+import { onAbort } from '@muster/base';
 
 /**
  * Runs `run` with a signal that fires when either of the two does. Unlike `AbortSignal.any`, it leaves nothing behind on

@@ -1,3 +1,4 @@
+import { sleep } from '@muster/base';
 import type { ObserverList } from '@muster/contract';
 import { abortable } from '../../core/abort.ts';
 import { type Duration, durationMs } from '../../core/duration.ts';
@@ -10,7 +11,6 @@ import {
   STOP_LINGER_MS,
 } from '../../core/limits.ts';
 import { checkOptions } from '../../core/options.ts';
-import { sleep } from '../../core/sleep.ts';
 import type { InternalRegistration } from '../../services/services.ts';
 import { getJson, type RestClient } from '../../transport/rest-client.ts';
 import { withAnySignal } from '../process/any-signal.ts';

@@ -1,12 +1,13 @@
 /** Finds the address at which other hosts reach this one. */
+
 import { createSocket } from 'node:dgram';
 import { ADDRCONFIG, type LookupAddress } from 'node:dns';
 import { once } from 'node:events';
 import { isIPv4 } from 'node:net';
 import os from 'node:os';
+import { sleep, waitAtMost } from '@muster/base';
 import { isLoopback } from '@muster/contract';
 import { ROUTE_LOOKUP_MS, ROUTE_RETRY_MS, WAIT_REPEAT_MS, WAIT_WARN_MS } from '../../core/limits.ts';
-import { sleep } from '../../core/sleep.ts';
 import type { Endpoints } from '../../transport/endpoints.ts';
 import { nodeClock } from '../process/node-clock.ts';
 import { sharedLookup } from '../transport/dns-lookup.ts';
@@ -48,10 +49,8 @@ export async function localAddress({
   for (;;) {
     for (const endpoint of new Set([endpoints.pick(), ...endpoints.urls])) {
       if (isSettled() || signal?.aborted) break;
-      const answered = new AbortController();
-      void ask(endpoint).then(() => answered.abort(0));
-      await sleep(nodeClock, ROUTE_LOOKUP_MS, answered.signal);
-      if (!answered.signal.aborted) endpoints.failed(endpoint);
+      const answered = ask(endpoint).then(() => true);
+      if (!(await waitAtMost(nodeClock, ROUTE_LOOKUP_MS, answered))) endpoints.failed(endpoint);
     }
     if (found === undefined) await sleep(nodeClock, ROUTE_RETRY_MS, signal);
     throwIfOver();

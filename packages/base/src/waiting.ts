@@ -1,0 +1,32 @@
+import type { Clock } from './clock.ts';
+
+/** Calls `listener` when the signal fires, or at once if it has fired already. Returns a function that stops listening. */
+export function onAbort(signal: AbortSignal | undefined, listener: () => void): () => void {
+  if (signal?.aborted) listener();
+  else signal?.addEventListener('abort', listener, { once: true });
+  return () => signal?.removeEventListener('abort', listener);
+}
+
+/** Resolves after `ms`, or at once when the signal fires. */
+export function sleep(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {
+  if (ms <= 0 || signal?.aborted) return Promise.resolve();
+  return new Promise((resolve) => {
+    const done = () => {
+      clock.cancel(timer);
+      off();
+      resolve();
+    };
+    const timer = clock.schedule(ms, done);
+    const off = onAbort(signal, done);
+  });
+}
+
+/** Settles like `promise`, but resolves with `undefined` if that takes longer than `ms`. */
+export function waitAtMost<T>(clock: Clock, ms: number, promise: Promise<T>): Promise<T | undefined> {
+  return new Promise((resolve, reject) => {
+    const timer = clock.schedule(ms, () => resolve(undefined));
+    const cancel = () => clock.cancel(timer);
+    promise.then(cancel, cancel);
+    promise.then(resolve, reject);
+  });
+}
