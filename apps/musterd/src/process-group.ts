@@ -1,4 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process';
+import { orElse } from '@muster/base';
 import { isDefunct } from '@muster/cli/process-tree';
 import { Failure } from './failure.ts';
 
@@ -62,11 +63,7 @@ export class Program {
   /** Returns whether any process received the signal. */
   #signalGroup(signal: NodeJS.Signals | 0): boolean {
     const { pid } = this.#process;
-    try {
-      return pid !== undefined && process.kill(-pid, signal);
-    } catch {
-      return false;
-    }
+    return pid !== undefined && orElse(() => process.kill(-pid, signal), false);
   }
 }
 

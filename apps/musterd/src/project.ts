@@ -2,7 +2,7 @@
 
 import { lstatSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { withDefaultHost } from '@muster/base';
+import { orElse, withDefaultHost } from '@muster/base';
 import {
   type Holder,
   holderFile,
@@ -90,11 +90,7 @@ export class Project {
 }
 
 export function readJson<T>(path: string): T | undefined {
-  try {
-    return JSON.parse(readFileSync(path, 'utf8')) as T;
-  } catch {
-    return undefined;
-  }
+  return orElse(() => JSON.parse(readFileSync(path, 'utf8')) as T, undefined);
 }
 
 /** Replaces the file in one step, because other programs read it at any time. Two `musterd` may write it at once. */

@@ -10,7 +10,6 @@ import {
   ManualClock,
   Prng,
   prefixEnd,
-  startsWithBytes,
   utf8,
   utf8Text,
   utf8TextOrUndefined,
@@ -50,7 +49,10 @@ test('prefixEnd is the least key above every key with the prefix', () => {
       const end = prefixEnd(prefix);
       const open = end.length === 1 && end[0] === 0;
       const inside = compareBytes(key, prefix) >= 0 && (open || compareBytes(key, end) < 0);
-      assert.equal(inside, startsWithBytes(key, prefix) || (open && compareBytes(key, prefix) >= 0));
+      assert.equal(
+        inside,
+        prefix.every((byte, i) => key[i] === byte) || (open && compareBytes(key, prefix) >= 0),
+      );
     }),
   );
   assert.deepEqual(prefixEnd(new Uint8Array([0x61, 0xff])), new Uint8Array([0x62]));

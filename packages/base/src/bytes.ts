@@ -71,12 +71,6 @@ export function concatBytes(...parts: readonly Uint8Array[]): Uint8Array {
   return out;
 }
 
-export function startsWithBytes(bytes: Uint8Array, prefix: Uint8Array): boolean {
-  if (bytes.length < prefix.length) return false;
-  for (let i = 0; i < prefix.length; i++) if (bytes[i] !== prefix[i]) return false;
-  return true;
-}
-
 /**
  * The end of the half-open range that holds every key beginning with `prefix`: the last byte below 0xff is
  * incremented and the rest cut. An empty or all-0xff prefix gives `\0`, etcd's "to the end of the keyspace".

@@ -1,5 +1,5 @@
 export { AssertionFailed, assert, assertNever } from './assert.ts';
-export { type BackoffOptions, backoffDelayMs } from './backoff.ts';
+export { backoffDelayMs } from './backoff.ts';
 export { ByteReader, ByteWriter } from './byte-codec.ts';
 export {
   binaryString,
@@ -11,7 +11,6 @@ export {
   hex,
   idText,
   prefixEnd,
-  startsWithBytes,
   utf8,
   utf8Text,
   utf8TextOrUndefined,
@@ -31,9 +30,10 @@ export { type Deferred, deferred } from './deferred.ts';
 export { nearest } from './did-you-mean.ts';
 export { goDurationMs } from './go-duration.ts';
 export { type Log, LogThrottle } from './log.ts';
+export { orElse } from './or-else.ts';
 export { credentialsFrom, PASSWORD_BYTES_MAX, passwordOf, reloading } from './password.ts';
 export { notedPayloadBytes, notePayloadBytes } from './payload-sizes.ts';
-export { abridged, printable, printableLines } from './printable.ts';
+export { abridged, goString, printable, printableLines } from './printable.ts';
 export { type Chance, Prng } from './prng.ts';
 export { SAME_SIGNAL_MS } from './signals.ts';
 export { Sorter, sortInSteps } from './sorter.ts';

@@ -3,7 +3,7 @@ const CONTROLS = /[^\P{Cc}\t]|[\u2028\u2029\u202a-\u202e\u2066-\u2069]/gu;
 
 /** Makes untrusted text safe for one line of a terminal or log by escaping control characters as `\uXXXX`. */
 export function printable(text: string): string {
-  return text.replace(CONTROLS, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`);
+  return text.replace(CONTROLS, escaped);
 }
 
 /** Like `printable`, but keeps newlines. */
@@ -17,3 +17,12 @@ export function abridged(text: string, charsMax = 1024): string {
   const kept = Math.floor((charsMax - 1) / 2);
   return `${text.slice(0, kept)}…${text.slice(-kept)}`.toWellFormed();
 }
+
+const GO_ESCAPES = /[<>&\u2028\u2029]/g;
+
+/** Encodes as Go's encoding/json does, which also escapes `<`, `>`, `&`, U+2028 and U+2029. */
+export function goString(text: string | readonly string[]): string {
+  return JSON.stringify(text).replace(GO_ESCAPES, escaped);
+}
+
+const escaped = (char: string): string => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`;

@@ -18,14 +18,12 @@ export {
   type ErrorCode,
   type ErrorRow,
   GrpcCode,
-  type GrpcCodeNumber,
   grpcCodeOfRecipe,
   httpStatusOfGrpc,
   KvError,
-  type KvErrorOptions,
 } from './errors.ts';
 export { etcdEndpoint, namingTarget } from './etcd-naming.ts';
-export { parseAnyNames, parseExactJson } from './exact-json.ts';
+export { parseAnyNames } from './exact-json.ts';
 export {
   isInstanceHost,
   isInstanceUrl,
@@ -44,14 +42,7 @@ export {
   withMembers,
 } from './instance-document.ts';
 export { countParts, hasInexactNumber, JSON_PARTS_MAX, LONG_JSON_NAME, passedBound } from './json-bounds.ts';
-export {
-  fromBase64,
-  idFromHex,
-  idToHex,
-  leaseIdFromHex,
-  toBase64,
-  toBase64Url,
-} from './json-codec.ts';
+export { fromBase64, idFromHex, idToHex, leaseIdFromHex, toBase64, toBase64Url } from './json-codec.ts';
 export { parseServerFrame } from './parse-server-frame.ts';
 export { parseUrl } from './parse-url.ts';
 export type * from './resources.ts';
@@ -68,7 +59,6 @@ export { isServing } from './serving.ts';
 
 export {
   CALLER_RETURN_MS,
-  type ChangeKind,
   CLOSE_BAD_FRAME,
   CLOSE_SILENT,
   type ClientFrame,
@@ -89,7 +79,5 @@ export {
   type SubFrame,
   WATCH_PROTOCOL,
   WATCH_VERSION,
-  type WatchEvent,
-  type WatchItem,
   type WatchSelection,
 } from './ws-frames.ts';

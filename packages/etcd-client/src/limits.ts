@@ -72,7 +72,6 @@ export const CLIENT_LIMITS = {
   catchUpPauseMs: 1_000,
   /** A keepalive stream is closed after this long without a request. */
   keepAliveIdleMs: 60_000,
-  keepAliveReopenMs: 100,
   /** The most keepalives that can await a response on one stream. */
   keepAlivesInFlight: 50_000,
   /** The most credentials that can have streams open at the same time. */

@@ -1,4 +1,4 @@
-import type { Clock, Prng } from '@muster/base';
+import type { Clock, Log, Prng } from '@muster/base';
 import type { CallLimiter } from './channel.ts';
 import type { ClientCounts } from './limits.ts';
 
@@ -21,10 +21,7 @@ export type ClientCredentials =
   | { readonly token: string };
 
 /** Where the client writes what it does: pino's shape, fields first. */
-export type ClientLog = {
-  debug(fields: object, message: string): void;
-  warn(fields: object, message: string): void;
-};
+export type ClientLog = Log<'debug' | 'warn'>;
 
 export type ConnectOptions = {
   /** At least one address, as `http://host:port`, `https://host:port` or `host:port`. */

@@ -19,14 +19,12 @@ export {
   tooManyRequests,
   transportClosing,
 } from './messages/status.ts';
-export { type Codec, encode, encodeFramed, framed } from './protobuf/codec.ts';
+export { type Codec, encode, encodeFramed } from './protobuf/codec.ts';
 export { NO_HEADER } from './protobuf/header.ts';
 export type { RangePart } from './protobuf/kv-responses.ts';
-export { ProtoError } from './protobuf/reader.ts';
 export type { WatchMessage, WatchStreamRequest } from './protobuf/watch.ts';
-export { FRAME_BYTES } from './protobuf/writer.ts';
 export { createRoutes, type Route, type StreamRoute, type UnaryRoute } from './routes.ts';
-export { JSON_LINES, PROTOBUF_FRAMES } from './rpc/encoding.ts';
+export { JSON_LINES } from './rpc/encoding.ts';
 export { type GrpcMethod, METHOD_ROWS, METHODS, type Method } from './rpc/methods.ts';
 export type { GrpcObserver } from './rpc/observer.ts';
 export { type Sample, SCAN_LIMITS, type ScanLimits, type Slice, scan, startingOver } from './scan.ts';

@@ -19,6 +19,7 @@ export {
   revokedLease,
 } from './commands/command-codec.ts';
 export type { Command } from './commands/commands.ts';
+export { keyAfter } from './intervals/key-range.ts';
 export type {
   Lease,
   LeaseCheckpoint,
@@ -52,7 +53,6 @@ export {
   validateRange,
   validateTxnSteps,
 } from './txn/request-validation.ts';
-
 export {
   WatchHub,
   type WatchStats,

@@ -1,7 +1,7 @@
 export type { AuthPorts, PasswordHasher, SignedTokens, TokenClaims } from './api/auth-ports.ts';
 export { type LocalApi, localApi } from './api/local-api.ts';
 export { DEFAULT_LIMITS, type MemberLimits } from './host/limits.ts';
-export type { MemberOptions, MembershipPolicy, Observation } from './host/options.ts';
+export type { MemberOptions, Observation } from './host/options.ts';
 export {
   type MemberLog,
   type PeerEvent,
@@ -20,6 +20,5 @@ export {
 } from './host/ports.ts';
 export { Member } from './main-loop/member.ts';
 export { CorruptionMonitor, type CorruptionOptions } from './maintenance/corruption.ts';
-export { REMOVED_TEXT } from './membership/membership.ts';
 export { decodeRaftMeta, encodeRaftMeta, RAFT_META_KEY } from './replication/raft-meta.ts';
 export { awaitsFirstSnapshot } from './replication/recovery.ts';

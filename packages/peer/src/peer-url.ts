@@ -7,10 +7,8 @@ export type PeerAddress = {
 
 /** Parses `http://host:port` or `https://host:port`. Returns an error message if the URL is invalid. */
 export function peerAddressOf(url: string): PeerAddress | string {
-  let parsed: URL;
-  try {
-    parsed = new URL(url);
-  } catch {
+  const parsed = URL.parse(url);
+  if (parsed === null) {
     return `peer URL ${JSON.stringify(url)} cannot be parsed; expected http://host:port or https://host:port`;
   }
   if (parsed.protocol !== 'http:' && parsed.protocol !== 'https:') {

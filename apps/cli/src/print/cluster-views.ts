@@ -1,14 +1,10 @@
+import { idText } from '@muster/base';
 import type { Alarm, HashKvResult, MemberInfo, StatusResult, WithHeader } from '@muster/kv';
 import { type GoValue, goQuote, humanBytes, omitEmpty } from './go-text.ts';
 import { headerFields, headerJson, responseMessage } from './header.ts';
 import { rowText, type TableView, type View } from './printer.ts';
 
 export type Members = WithHeader<{ readonly members: readonly MemberInfo[] }>;
-
-/** Member and cluster ids as etcdctl prints them: hexadecimal without leading zeros. */
-export function idText(id: bigint): string {
-  return BigInt.asUintN(64, id).toString(16);
-}
 
 export function memberListView(result: Members): View {
   const table = memberTable(result.members);

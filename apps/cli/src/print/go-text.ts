@@ -1,4 +1,7 @@
 /** Values written as Go writes them. */
+
+import { goString } from '@muster/base';
+import { toBase64 } from '@muster/contract';
 import { BYTES_FROM, textOf } from '../process/raw-text.ts';
 
 /** What `goJson` takes: `undefined` fields are left out, bytes become base64, `bigint`s bare numbers. */
@@ -15,13 +18,13 @@ export type GoValue =
 /** As Go's encoding/json: 64-bit integers bare and exact, `<`, `>`, `&` and the line separators escaped. */
 export function goJson(value: GoValue): string {
   if (value === null) return 'null';
-  if (typeof value === 'string') return jsonString(value);
+  if (typeof value === 'string') return goString(value);
   if (typeof value !== 'object') return String(value);
-  if (value instanceof Uint8Array) return `"${base64(value)}"`;
+  if (value instanceof Uint8Array) return `"${toBase64(value)}"`;
   if (Array.isArray(value)) return `[${value.map(goJson).join(',')}]`;
   const members: string[] = [];
   for (const [name, member] of Object.entries(value)) {
-    if (member !== undefined) members.push(`${jsonString(name)}:${goJson(member)}`);
+    if (member !== undefined) members.push(`${goString(name)}:${goJson(member)}`);
   }
   return `{${members.join(',')}}`;
 }
@@ -39,17 +42,6 @@ function isEmpty(value: GoValue | undefined): boolean {
   if (value === undefined || value === null || value === '' || value === false) return true;
   if (value === 0 || value === 0n) return true;
   return (Array.isArray(value) || value instanceof Uint8Array) && value.length === 0;
-}
-
-function jsonString(text: string): string {
-  return JSON.stringify(text).replace(
-    /[<>&\u2028\u2029]/g,
-    (letter) => `\\u${letter.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  );
-}
-
-function base64(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('base64');
 }
 
 const SHORT_ESCAPES: Readonly<Record<number, string>> = {

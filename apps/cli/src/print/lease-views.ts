@@ -1,17 +1,13 @@
+import { idToHex } from '@muster/contract';
 import type { LeaseGrantResult, LeaseTimeToLiveResult, WithHeader } from '@muster/kv';
 import { goQuote } from './go-text.ts';
 import { headerFields, headerMembers, responseMessage } from './header.ts';
 import type { View } from './printer.ts';
 
-/** 16 hexadecimal digits. */
-export function leaseText(id: bigint): string {
-  return BigInt.asUintN(64, id).toString(16).padStart(16, '0');
-}
-
 export function grantView(result: WithHeader<LeaseGrantResult>): View {
   const { header, id, ttlSeconds } = result;
   return {
-    simple: () => [`lease ${leaseText(id)} granted with TTL(${ttlSeconds}s)\n`],
+    simple: () => [`lease ${idToHex(id)} granted with TTL(${ttlSeconds}s)\n`],
     fields: () => [`${headerFields(header)}"ID" : ${id}\n"TTL" : ${ttlSeconds}\n`],
     json: () => ({ ...headerMembers(header), ID: id, TTL: ttlSeconds, Error: '' }),
     message: () => responseMessage('LeaseGrantResponse', header, { ID: id, TTL: ttlSeconds }),
@@ -23,7 +19,7 @@ export function keepAliveView(
 ): View {
   const { header, id, ttlSeconds } = result;
   return {
-    simple: () => [`lease ${leaseText(id)} keepalived with TTL(${ttlSeconds})\n`],
+    simple: () => [`lease ${idToHex(id)} keepalived with TTL(${ttlSeconds})\n`],
     fields: () => [`${headerFields(header)}"ID" : ${id}\n"TTL" : ${ttlSeconds}\n`],
     json: () => ({ ...headerMembers(header), ID: id, TTL: ttlSeconds }),
     message: () => responseMessage('LeaseKeepAliveResponse', header, { ID: id, TTL: ttlSeconds }),
@@ -34,8 +30,8 @@ export function timeToLiveView(result: WithHeader<LeaseTimeToLiveResult>, withKe
   const { header, id, ttlSeconds, grantedTtlSeconds, keys } = result;
   return {
     simple() {
-      if (grantedTtlSeconds === 0 && ttlSeconds === -1) return [`lease ${leaseText(id)} already expired\n`];
-      const text = `lease ${leaseText(id)} granted with TTL(${grantedTtlSeconds}s), remaining(${ttlSeconds}s)`;
+      if (grantedTtlSeconds === 0 && ttlSeconds === -1) return [`lease ${idToHex(id)} already expired\n`];
+      const text = `lease ${idToHex(id)} granted with TTL(${grantedTtlSeconds}s), remaining(${ttlSeconds}s)`;
       if (!withKeys) return [`${text}\n`];
       const list = keys.flatMap((key, i) => (i === 0 ? [key] : [' ', key]));
       return [`${text}, attached keys([`, ...list, '])\n'];
@@ -65,7 +61,7 @@ export function timeToLiveView(result: WithHeader<LeaseTimeToLiveResult>, withKe
 export function leasesView(result: WithHeader<{ readonly leases: readonly bigint[] }>): View {
   const { header, leases } = result;
   return {
-    simple: () => [`found ${leases.length} leases\n`, ...leases.map((id) => `${leaseText(id)}\n`)],
+    simple: () => [`found ${leases.length} leases\n`, ...leases.map((id) => `${idToHex(id)}\n`)],
     fields: () => [headerFields(header), ...leases.map((id) => `"ID" : ${id}\n`)],
     json: () => ({ ...headerMembers(header), leases: leases.map((id) => ({ id })) }),
     message: () => responseMessage('LeaseLeasesResponse', header, { leases: leases.map((ID) => ({ ID })) }),

@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
+import { orElse } from '@muster/base';
 
 type Entry = {
   readonly pid: number;
@@ -80,12 +81,4 @@ const procFile = (pid: number, name: string) =>
 /** Returns how many processes received the signal. */
 export function signalAll(pids: readonly number[], signal: NodeJS.Signals): number {
   return pids.filter((pid) => orElse(() => process.kill(pid, signal), false)).length;
-}
-
-function orElse<T>(attempt: () => T, otherwise: T): T {
-  try {
-    return attempt();
-  } catch {
-    return otherwise;
-  }
 }

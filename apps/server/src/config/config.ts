@@ -1,5 +1,5 @@
 import { fileURLToPath } from 'node:url';
-import { goDurationMs } from '@muster/base';
+import { goDurationMs, orElse } from '@muster/base';
 import { BadValue, parseUnsigned } from '@muster/daemon/flag-values';
 import { clientPolicyOf } from '@muster/daemon/flags';
 import { DEFAULT_LIMITS, type GatewayLimits, gatewayLimits } from '@muster/gateway';
@@ -324,11 +324,7 @@ function autoCompactionOf(mode: string, retention: string): AutoCompaction {
 }
 
 function wholeNumber(text: string): number | undefined {
-  try {
-    return parseUnsigned(text);
-  } catch {
-    return undefined;
-  }
+  return orElse(() => parseUnsigned(text), undefined);
 }
 
 /** Defaults to the dashboard that was built with this installation. */

@@ -1,4 +1,4 @@
-import type { Clock, Log } from '@muster/base';
+import { type Clock, type Log, orElse } from '@muster/base';
 import type { Config } from '../config/config.ts';
 import { repeat } from './repeat.ts';
 
@@ -40,9 +40,5 @@ export function warnBeforeQuota(
 
 /** A disk that fails is reported by the writes to it. A warning must not end the member. */
 function bytesInUse(store: Store): number {
-  try {
-    return store.size().inUse;
-  } catch {
-    return 0;
-  }
+  return orElse(() => store.size().inUse, 0);
 }

@@ -2,8 +2,10 @@
  * The replicated state as the buckets of etcd's backend file, which its own tools and servers read
  * (docs/internals/etcd-behaviour.md#54-snapshot-stream): records one by one, in the order of the file.
  */
+
 import { create, toBinary } from '@bufbuild/protobuf';
-import { compareBytes, EMPTY_BYTES, prefixEnd, utf8 } from '@muster/base';
+import { compareBytes, EMPTY_BYTES, goString, prefixEnd, utf8 } from '@muster/base';
+import { idToHex } from '@muster/contract';
 import type { EngineReader, Entry, MemberInfo } from '@muster/kv';
 import {
   ALARM_TYPES,
@@ -134,29 +136,16 @@ function* members(reader: EngineReader, removed: boolean): Generator<Entry> {
     const id = idOfKey(key);
     const member = decodeMember(id, record);
     if (member.removed !== removed) continue;
-    yield [utf8(idName(id)), removed ? REMOVED : utf8(memberJson(member))];
+    yield [utf8(idToHex(id)), removed ? REMOVED : utf8(memberJson(member))];
   }
 }
 
-/** Pads to a fixed width, so that the names sort like the ids. */
-function idName(id: bigint): string {
-  return id.toString(16).padStart(16, '0');
-}
-
 function memberJson({ id, peerUrls, name, clientUrls, isLearner }: MemberInfo): string {
-  const parts = [`"id":${id}`, `"peerURLs":${goJson(peerUrls)}`];
+  const parts = [`"id":${id}`, `"peerURLs":${goString(peerUrls)}`];
   if (isLearner) parts.push('"isLearner":true');
-  if (name !== '') parts.push(`"name":${goJson(name)}`);
-  if (clientUrls.length > 0) parts.push(`"clientURLs":${goJson(clientUrls)}`);
+  if (name !== '') parts.push(`"name":${goString(name)}`);
+  if (clientUrls.length > 0) parts.push(`"clientURLs":${goString(clientUrls)}`);
   return `{${parts.join(',')}}`;
-}
-
-/** Escapes HTML's special characters, as Go's JSON encoder does. */
-function goJson(value: unknown): string {
-  return JSON.stringify(value).replace(
-    /[<>&\u2028\u2029]/g,
-    (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  );
 }
 
 function meta(reader: EngineReader, stamp: BackendMeta): Entry[] {

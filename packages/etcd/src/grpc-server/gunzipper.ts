@@ -1,7 +1,7 @@
 import { promisify } from 'node:util';
 import { gunzip, gunzipSync } from 'node:zlib';
 import { type ClientId, LIMITS, Limiter } from '@muster/admission';
-import type { Clock } from '@muster/base';
+import { type Clock, orElse } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
 import { GrpcStatus } from '../messages/status.ts';
 
@@ -31,11 +31,7 @@ export class Gunzipper {
   atOnce(compressed: Uint8Array): Uint8Array | undefined {
     if (compressed.length === 0 || compressed.length > SHORT_BYTES) return undefined;
     const maxOutputLength = Math.min(this.#messageBytes, SHORT_EXPANSION * compressed.length);
-    try {
-      return new Uint8Array(gunzipSync(compressed, { maxOutputLength }));
-    } catch {
-      return undefined;
-    }
+    return orElse(() => new Uint8Array(gunzipSync(compressed, { maxOutputLength })), undefined);
   }
 
   /**

@@ -1,15 +1,6 @@
-import { abridged } from '@muster/base';
+import { abridged, goString } from '@muster/base';
 import { httpStatusOfGrpc } from '@muster/contract';
 import type { GrpcStatus } from '../messages/status.ts';
-
-/** Quotes a string as Go does, which also escapes `<`, `>`, `&`, U+2028 and U+2029. */
-export function goString(text: string): string {
-  const json = JSON.stringify(text);
-  return NEEDS_ESCAPE.test(json) ? json.replace(EVERY_ESCAPE, escapeCharacter) : json;
-}
-const NEEDS_ESCAPE = /[<>&\u2028\u2029]/;
-const EVERY_ESCAPE = /[<>&\u2028\u2029]/g;
-const escapeCharacter = (c: string): string => `\\u${c.charCodeAt(0).toString(16).padStart(4, '0')}`;
 
 /** A message may quote the client's input. */
 const quoted = (message: string): string => goString(abridged(message));

@@ -2,7 +2,7 @@
  * Writes the frequent responses as etcd's JSON. Fields have their proto names and order, 64-bit integers are strings,
  * bytes are base64, and zero values are left out. A message that is set but empty becomes `{}`.
  */
-import type { Steps } from '@muster/base';
+import { goString, type Steps } from '@muster/base';
 import type {
   DeleteRangeResult,
   Event,
@@ -18,7 +18,6 @@ import type {
 import { partEncoder } from '../messages/event-batches.ts';
 import { sameHeader, splitBatch, type WatchMessage } from '../protobuf/watch.ts';
 import { encodeBase64 } from './base64.ts';
-import { goString } from './errors.ts';
 
 /** Returns `{"header":{...}` without the closing brace, so that more members can follow. */
 export function openWithHeader(header: ResponseHeader): string {

@@ -14,7 +14,7 @@ import {
 } from '../messages/enums.ts';
 import { METHODS } from '../rpc/methods.ts';
 import { type Codec, encode, encodeFramed } from './codec.ts';
-import { compactRequest, deleteRangeRequest, putRequest, rangeRequest } from './kv-requests.ts';
+import { deleteRangeRequest, putRequest, rangeRequest } from './kv-requests.ts';
 import { deleteRangeResponse, putResponse, rangePart, rangeResponse } from './kv-responses.ts';
 import { ProtoError } from './reader.ts';
 import { txnRequest, txnResponse } from './txn.ts';
@@ -195,7 +195,7 @@ const TABLE: readonly [string, DescMessage, Codec<never>, fc.Arbitrary<unknown>]
   [
     'CompactionRequest',
     rpc.CompactionRequestSchema,
-    compactRequest,
+    METHODS.compact.request,
     record({ revision: integer, physical: yes }),
   ],
   ['TxnRequest', rpc.TxnRequestSchema, txnRequest, txn],

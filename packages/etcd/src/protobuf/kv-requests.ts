@@ -1,7 +1,7 @@
 /** Requests of the key-value service. Unset fields stay absent. */
 import { EMPTY_BYTES } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { CompactRequest, DeleteRangeRequest, PutRequest, RangeRequest } from '@muster/kv';
+import type { DeleteRangeRequest, PutRequest, RangeRequest } from '@muster/kv';
 import { SORT_ORDERS, SORT_TARGETS } from '../messages/enums.ts';
 import { handRequestCodec } from './codec.ts';
 import type { ProtoReader } from './reader.ts';
@@ -127,23 +127,6 @@ export function readDeleteRange(reader: ProtoReader, end: number): DeleteRangeRe
   return request;
 }
 
-function writeCompaction(writer: ProtoWriter, request: CompactRequest): void {
-  writer.flag(2, request.physical);
-  writer.integer(1, request.revision);
-}
-
-function readCompaction(reader: ProtoReader, end: number): CompactRequest {
-  const request: Mutable<CompactRequest> = { revision: 0 };
-  while (reader.more(end)) {
-    const tag = reader.tag();
-    if (tag === 0x08) request.revision = reader.integer();
-    else if (tag === 0x10) request.physical = reader.flag();
-    else reader.unknown(tag, 2);
-  }
-  return request;
-}
-
-export const compactRequest = handRequestCodec(writeCompaction, readCompaction);
 export const rangeRequest = handRequestCodec(writeRange, readRange);
 export const putRequest = handRequestCodec(writePut, readPut);
 export const deleteRangeRequest = handRequestCodec(writeDeleteRange, readDeleteRange);

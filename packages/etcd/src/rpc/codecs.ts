@@ -32,7 +32,7 @@ import {
   longRange,
   longTxn,
 } from '../protobuf/incremental-writers.ts';
-import { compactRequest, deleteRangeRequest, putRequest, rangeRequest } from '../protobuf/kv-requests.ts';
+import { deleteRangeRequest, putRequest, rangeRequest } from '../protobuf/kv-requests.ts';
 import { deleteRangeResponse, putResponse, rangePart, rangeResponse } from '../protobuf/kv-responses.ts';
 import { txnRequest, txnResponse } from '../protobuf/txn.ts';
 import { watchRequest, watchResponse } from '../protobuf/watch.ts';
@@ -74,7 +74,6 @@ export const HAND_WRITTEN = {
       toJsonParts: longTxnJson,
     },
   },
-  compact: { request: compactRequest },
   watch: {
     request: { ...watchRequest, fromJson: watchFromJson },
     response: { ...watchResponse, toJson: watchJson },

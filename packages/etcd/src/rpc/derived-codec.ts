@@ -1,11 +1,10 @@
 /** Derives both encodings of a message, in both directions, from its description in the proto files. */
 import { create, type DescMessage, fromBinary, toBinary } from '@bufbuild/protobuf';
-import { EMPTY_BYTES, type Steps } from '@muster/base';
+import { EMPTY_BYTES, goString, type Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { ResponseHeader } from '@muster/kv';
 import type { ResponseHeader as HeaderMessage } from '../gen/rpc_pb.js';
 import { encodeBase64 } from '../json/base64.ts';
-import { goString } from '../json/errors.ts';
 import { longListJson, type TextParts } from '../json/incremental-responses.ts';
 import { decodeMessage, type JsonValue } from '../json/requests.ts';
 import { openWithHeader } from '../json/responses.ts';

@@ -142,7 +142,7 @@ export const METHODS = {
     onlyReads: txnOnlyReads,
     decodedBytes: txnRequestBytes,
   }),
-  compact: method(KV.method.compact, ['kv/compaction'], HAND_WRITTEN.compact),
+  compact: method(KV.method.compact, ['kv/compaction']),
 
   watch: method(Watch.method.watch, ['watch'], HAND_WRITTEN.watch),
 

@@ -1,7 +1,7 @@
 /** Warns when this server's certificates or revocation lists have expired, will expire soon, or are not valid yet. */
 
 import { X509Certificate } from 'node:crypto';
-import type { Log } from '@muster/base';
+import { type Log, orElse } from '@muster/base';
 import type { ListDates } from './revocations.ts';
 
 const DAY_MS = 86_400_000;
@@ -104,11 +104,7 @@ function certificatesOf({ file, kind, bytes }: CertificateFile): Found[] {
 
 /** Skips an unreadable certificate in a bundle, as OpenSSL does. */
 function parsed(pem: string): X509Certificate | undefined {
-  try {
-    return new X509Certificate(pem);
-  } catch {
-    return undefined;
-  }
+  return orElse(() => new X509Certificate(pem), undefined);
 }
 
 const PEM = /-----BEGIN CERTIFICATE-----[\s\S]*?-----END CERTIFICATE-----/g;

@@ -1,5 +1,5 @@
 import { addressOf } from '@muster/admission';
-import { EMPTY_BYTES, mark } from '@muster/base';
+import { EMPTY_BYTES, mark, onAbort } from '@muster/base';
 import { ERRORS, KvError } from '@muster/contract';
 import {
   type CallOptions,
@@ -20,8 +20,7 @@ export function watchService(calls: Calls) {
   return {
     watch(request, sink, options = {}) {
       const handle = open(calls, request, sink, options);
-      if (options.signal?.aborted) handle.cancel();
-      else options.signal?.addEventListener('abort', () => handle.cancel(), { once: true });
+      onAbort(options.signal, () => handle.cancel());
       return handle;
     },
   } satisfies Partial<EtcdApi>;

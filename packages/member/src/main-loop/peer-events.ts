@@ -1,4 +1,4 @@
-import { mark } from '@muster/base';
+import { mark, orElse } from '@muster/base';
 import { type ConfChangeStep, decodeConfChange, type Message, type NodeId } from '@muster/raft';
 import type { PeerEvent, PeerMessage } from '../host/ports.ts';
 import type { Member } from './member.ts';
@@ -56,9 +56,5 @@ function onRaftMessage(member: Member, message: Message): void {
 
 /** A change that cannot be decoded has no steps. Raft refuses it. */
 function stepsOf(change: Uint8Array): readonly ConfChangeStep[] {
-  try {
-    return decodeConfChange(change).steps;
-  } catch {
-    return [];
-  }
+  return orElse(() => decodeConfChange(change).steps, []);
 }

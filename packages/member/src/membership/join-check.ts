@@ -1,4 +1,4 @@
-import { mark } from '@muster/base';
+import { mark, orElse } from '@muster/base';
 import type { NodeId } from '@muster/raft';
 import { decodeAnswer, encodeCall, type MemberAnswer } from '../requests/member-call-codec.ts';
 import type { MemberState } from '../state/member-state.ts';
@@ -144,11 +144,7 @@ export class JoinCheck {
 
 /** Returns `undefined` for a malformed response, so that the peer is asked again. */
 function decoded(body: Uint8Array): MemberAnswer | undefined {
-  try {
-    return decodeAnswer(body);
-  } catch {
-    return undefined;
-  }
+  return orElse(() => decodeAnswer(body), undefined);
 }
 
 function refusalText({ id, applied }: MemberState, from: NodeId): string {

@@ -1,7 +1,8 @@
+import { idText } from '@muster/base';
 import type { Alarm } from '@muster/kv';
 import { hexOf } from '../../flags/numbers.ts';
 import type { Run } from '../../parser/command.ts';
-import { alarmView, idText } from '../../print/cluster-views.ts';
+import { alarmView } from '../../print/cluster-views.ts';
 import { doneView } from '../../print/header.ts';
 import { badArgs, Exit, Failure, onlyArg } from '../../process/failure.ts';
 import type { CLUSTER_FLAGS } from './definitions.ts';

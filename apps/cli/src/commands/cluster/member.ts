@@ -1,12 +1,7 @@
+import { idText } from '@muster/base';
 import { memberIdOf } from '../../flags/numbers.ts';
 import type { Call, Run } from '../../parser/command.ts';
-import {
-  idText,
-  type Members,
-  memberAddView,
-  memberListView,
-  membersView,
-} from '../../print/cluster-views.ts';
+import { type Members, memberAddView, memberListView, membersView } from '../../print/cluster-views.ts';
 import { badArgs, Failure, onlyArg } from '../../process/failure.ts';
 import type { MEMBER_ADD_FLAGS, MEMBER_LIST_FLAGS, MEMBER_UPDATE_FLAGS } from './definitions.ts';
 

@@ -1,9 +1,9 @@
+import { idText } from '@muster/base';
 import type { Event, KeyValue } from '@muster/kv';
 import type { EtcdClient } from '../../client/connect.ts';
 import { prefixRange } from '../../client/key-range.ts';
 import { watchMessages } from '../../client/watch-iterator.ts';
 import type { Call, Run } from '../../parser/command.ts';
-import { idText } from '../../print/cluster-views.ts';
 import { canceledWatchText } from '../../print/kv-views.ts';
 import { badArgs, Exit, explainedForCopy, Failure, onlyArg } from '../../process/failure.ts';
 import { bar, type Progress, progressLine } from '../../process/progress.ts';

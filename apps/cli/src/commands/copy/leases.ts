@@ -1,7 +1,6 @@
-import { IntegerMap } from '@muster/base';
+import { IntegerMap, idText } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { EtcdClient } from '../../client/connect.ts';
-import { idText } from '../../print/cluster-views.ts';
 import { errorText } from '../../process/failure.ts';
 import { inParallel } from '../../process/parallel.ts';
 import { pause } from '../../process/pause.ts';

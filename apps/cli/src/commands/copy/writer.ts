@@ -1,6 +1,5 @@
-import { binaryString, IntegerMap, TextMap } from '@muster/base';
+import { binaryString, IntegerMap, idText, TextMap } from '@muster/base';
 import type { KeyValue } from '@muster/kv';
-import { idText } from '../../print/cluster-views.ts';
 import { type Change, creations, isSame, keyText } from './change.ts';
 import type { ImportedLeases } from './leases.ts';
 import type { Marker } from './marker.ts';

@@ -1,9 +1,9 @@
-import { ERRORS } from '@muster/contract';
+import { ERRORS, idToHex } from '@muster/contract';
 import { mayPass, renewals } from '../../client/session.ts';
 import { decimalOf, leaseIdOf } from '../../flags/numbers.ts';
 import type { Run } from '../../parser/command.ts';
 import { doneView } from '../../print/header.ts';
-import { grantView, keepAliveView, leasesView, leaseText, timeToLiveView } from '../../print/lease-views.ts';
+import { grantView, keepAliveView, leasesView, timeToLiveView } from '../../print/lease-views.ts';
 import { badArgs, Exit, errorText, Failure, isRefusedLogin, onlyArg } from '../../process/failure.ts';
 import type { KEEP_ALIVE_FLAGS, TIME_TO_LIVE_FLAGS } from './definitions.ts';
 
@@ -22,7 +22,7 @@ export const leaseRevoke: Run = async (call) => {
   const id = leaseIdOf(text, BAD_ID);
   const { api, options } = await call.connect();
   const result = await api.leaseRevoke({ id }, options(call.signal)).catch(explained('revoke'));
-  await call.printer.print(doneView(`lease ${leaseText(id)} revoked\n`, 'LeaseRevokeResponse', result));
+  await call.printer.print(doneView(`lease ${idToHex(id)} revoked\n`, 'LeaseRevokeResponse', result));
 };
 
 function explained(what: string): (error: unknown) => never {
@@ -58,5 +58,5 @@ export const leaseKeepAlive: Run<typeof KEEP_ALIVE_FLAGS> = async (call) => {
   }
   if (call.flags.once) throw new Failure(ERRORS.LEASE_NOT_FOUND.text, Exit.BAD_CONNECTION);
   if (call.signal.aborted) return;
-  if (call.printer.format === 'simple') call.io.out(`lease ${leaseText(id)} expired or revoked.\n`);
+  if (call.printer.format === 'simple') call.io.out(`lease ${idToHex(id)} expired or revoked.\n`);
 };

@@ -1,11 +1,10 @@
 import { pickByWeight } from '@muster/base';
-import { isServing, servicesPrefix, shownInstance } from '@muster/contract';
+import { idToHex, isServing, servicesPrefix, shownInstance } from '@muster/contract';
 import { chained } from '@muster/etcd';
 import { prefixRange } from '../../client/key-range.ts';
 import { watchMessages } from '../../client/watch-iterator.ts';
 import type { Call, Run } from '../../parser/command.ts';
 import type { GoValue } from '../../print/go-text.ts';
-import { leaseText } from '../../print/lease-views.ts';
 import { listView, rowText } from '../../print/printer.ts';
 import { badArgs, Failure } from '../../process/failure.ts';
 import type { SERVICE_FLAGS } from './definitions.ts';
@@ -71,7 +70,7 @@ export const servicePick: Run<typeof SERVICE_FLAGS> = async (call) => {
 
 function cellsOf(one: InstanceDocument): string[] {
   const status = one.override?.status === undefined ? one.status : `${one.status} (override)`;
-  const lease = one.kv.lease === 0n ? 'none' : leaseText(one.kv.lease);
+  const lease = one.kv.lease === 0n ? 'none' : idToHex(one.kv.lease);
   return [one.id, one.address, status, one.health, one.zone, one.version, lease];
 }
 

@@ -2,10 +2,10 @@
 import { compareBytes, concatBytes, crc32c, equalBytes, utf8 } from '@muster/base';
 import { fromBase64, KvError, toBase64Url } from '@muster/contract';
 import { scan } from '@muster/etcd';
-import type { CallOptions, ResponseHeader } from '@muster/kv';
+import { type CallOptions, keyAfter, type ResponseHeader } from '@muster/kv';
 import { badRequest } from '../../http/problem-details.ts';
 import { revisionOf, type V1Context } from '../context/context.ts';
-import { type KeySpan, keyAfter } from './keys.ts';
+import type { KeySpan } from './keys.ts';
 
 /** The next page starts `skip` keys after `position`. */
 export type PagePosition = { readonly position: Uint8Array; readonly skip: number };

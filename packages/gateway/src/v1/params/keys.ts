@@ -1,5 +1,5 @@
 /** Turns the parameters of a request into keys and key ranges. */
-import { concatBytes, EMPTY_BYTES, prefixEnd, utf8 } from '@muster/base';
+import { EMPTY_BYTES, prefixEnd, utf8 } from '@muster/base';
 import { fromBase64, KvError, type KvSelection, leaseIdFromHex } from '@muster/contract';
 import { badRequest } from '../../http/problem-details.ts';
 
@@ -104,9 +104,4 @@ function oneOf(names: string): KvError {
   return badRequest(`query: exactly one of ${names} expected`, [
     { in: 'query', pointer: '', expected: `exactly one of ${names}` },
   ]);
-}
-
-/** Returns the smallest key greater than `key`. */
-export function keyAfter(key: Uint8Array): Uint8Array {
-  return concatBytes(key, ZERO);
 }

@@ -1,8 +1,10 @@
 /** Finds the registry that `musterd` runs for the current project. */
+
 import { existsSync, lstatSync, readFileSync } from 'node:fs';
 import { isIPv4 } from 'node:net';
 import { homedir, networkInterfaces } from 'node:os';
 import { dirname, join } from 'node:path';
+import { orElse } from '@muster/base';
 
 /** The file that `musterd` writes for a project. Without a `pid`, it has stopped and will try to reuse these URLs. */
 export type Note = { readonly pid?: number; readonly urls: readonly string[] };
@@ -88,11 +90,7 @@ function isRunning(note: Note | undefined): note is Running {
 
 function readOwn<T>(file: string): T | undefined {
   if (!isOwn(file)) return undefined;
-  try {
-    return (JSON.parse(readFileSync(file, 'utf8')) as T | null) ?? undefined;
-  } catch {
-    return undefined;
-  }
+  return orElse(() => (JSON.parse(readFileSync(file, 'utf8')) as T | null) ?? undefined, undefined);
 }
 
 /** In a container, root works in mounted folders that belong to a user of the host. */
@@ -102,11 +100,7 @@ const isRoot = () => process.getuid?.() === 0;
 function isOwn(path: string): boolean {
   const user = process.getuid?.();
   if (user === undefined) return dirname(path) !== path;
-  try {
-    return lstatSync(path).uid === user;
-  } catch {
-    return false;
-  }
+  return orElse(() => lstatSync(path).uid === user, false);
 }
 
 /** The project of this user that occupies a port. */
@@ -171,20 +165,11 @@ export function registryOf(env: NodeJS.ProcessEnv): Registry {
 }
 
 function foldersHere(): readonly string[] {
-  try {
-    return foldersFrom(process.cwd());
-  } catch {
-    // The working directory has been deleted.
-    return [];
-  }
+  // The working directory may have been deleted.
+  return orElse(() => foldersFrom(process.cwd()), []);
 }
 
 function isAlive(pid: number): boolean {
-  try {
-    process.kill(pid, 0);
-    return true;
-  } catch {
-    // The process has exited, or its pid now belongs to another user.
-    return false;
-  }
+  // This throws if the process has exited, or if its pid now belongs to another user.
+  return orElse(() => process.kill(pid, 0), false);
 }
