@@ -11,7 +11,12 @@ import { temporaryDirectory } from '../support/at-exit.ts';
 import { type Json, mutateBytes, mutateJson } from './mutate.ts';
 import { checkWords } from './target.ts';
 
-const NAMES = [...Object.keys(FLAGS), ...Object.keys(FLAGS), ...Object.keys(IGNORED), ...Object.keys(REFUSED)];
+const NAMES = [
+  ...Object.keys(FLAGS),
+  ...Object.keys(FLAGS),
+  ...Object.keys(IGNORED),
+  ...Object.keys(REFUSED),
+];
 const VALUES = [
   ...[
     '',

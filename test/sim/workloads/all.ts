@@ -3,10 +3,10 @@ import { Leases } from './leases.ts';
 import { elections, locks } from './locks.ts';
 import { LongCommands } from './long-commands.ts';
 import { LongReads } from './long-reads.ts';
+import { bulkWrites, bursts, compactions, leaderMoves } from './maintenance.ts';
 import { Caretaker, Changes } from './membership.ts';
 import { Register } from './register.ts';
 import { Tallies } from './tallies.ts';
-import { bulkWrites, bursts, compactions, leaderMoves } from './maintenance.ts';
 import { Watchers } from './watchers.ts';
 
 /** All workloads. Each name seeds the choice whether a run has it, so adding one does not change other choices. */
