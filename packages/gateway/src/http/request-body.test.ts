@@ -49,6 +49,8 @@ test('a body that waits to be decoded still counts against the memory budget', a
   await upload('c', 200_000);
   clock.runDeferred();
   clock.advance(100);
+  await Promise.resolve();
+  clock.runDeferred();
   assert.deepEqual(seen, ['a 200000', 'b crowded', 'c 200000']);
 });
 
