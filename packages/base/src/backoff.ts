@@ -1,6 +1,6 @@
 import type { Chance } from './prng.ts';
 
-export type BackoffOptions = { readonly firstMs: number; readonly maxMs: number };
+type BackoffOptions = { readonly firstMs: number; readonly maxMs: number };
 
 /** Full-jitter exponential backoff: a delay in [firstMs / 2, min(maxMs, firstMs * 2^attempt)]. Pure. */
 export function backoffDelayMs(options: BackoffOptions, attempt: number, prng: Chance): number {

@@ -71,6 +71,13 @@ export function concatBytes(...parts: readonly Uint8Array[]): Uint8Array {
   return out;
 }
 
+/** The least key above `key`. */
+export function keyAfter(key: Uint8Array): Uint8Array {
+  const after = new Uint8Array(key.length + 1);
+  after.set(key);
+  return after;
+}
+
 /**
  * The end of the half-open range that holds every key beginning with `prefix`: the last byte below 0xff is
  * incremented and the rest cut. An empty or all-0xff prefix gives `\0`, etcd's "to the end of the keyspace".

@@ -10,6 +10,7 @@ export {
   fromBinaryString,
   hex,
   idText,
+  keyAfter,
   prefixEnd,
   utf8,
   utf8Text,

@@ -22,7 +22,7 @@ export const GrpcCode = {
   UNAUTHENTICATED: 16,
 } as const;
 
-export type GrpcCodeNumber = (typeof GrpcCode)[keyof typeof GrpcCode];
+type GrpcCodeNumber = (typeof GrpcCode)[keyof typeof GrpcCode];
 
 /** One row: exact text, gRPC code, `/v1` status, and whether the same request may succeed if sent again. */
 export type ErrorRow = {
@@ -220,7 +220,7 @@ export const ERRORS = {
 /** The stable name of an error, as sent in problem documents. */
 export type ErrorCode = keyof typeof ERRORS;
 
-export type KvErrorOptions = {
+type KvErrorOptions = {
   /** Says what was wrong and what was expected. `/v1` shows it as `detail`; it is never added to etcd's text. */
   readonly detail?: string;
   /** Extra fields of the problem document, such as `compactRevision` or `current`. */

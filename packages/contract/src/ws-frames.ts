@@ -38,7 +38,7 @@ export const CloseCode = {
   LIMITS: 4429,
 } as const;
 
-export type ChangeKind = 'put' | 'delete';
+type ChangeKind = 'put' | 'delete';
 
 /** Keys: one of `key` (`keyBase64`), `prefix` (`prefixBase64`), or `start` and `end` (half-open). */
 export type KvSelection = {
@@ -120,8 +120,8 @@ export type ServiceEvent =
       readonly filtered?: boolean;
       readonly prev?: Instance;
     };
-export type WatchItem = KvItem | ServiceItem;
-export type WatchEvent = KvEvent | ServiceEvent;
+type WatchItem = KvItem | ServiceItem;
+type WatchEvent = KvEvent | ServiceEvent;
 
 export type GapReason = 'compacted' | 'overflow' | 'epoch';
 export type GoawayReason = 'shutdown' | 'rebalance';

@@ -19,7 +19,6 @@ export {
   revokedLease,
 } from './commands/command-codec.ts';
 export type { Command } from './commands/commands.ts';
-export { keyAfter } from './intervals/key-range.ts';
 export type {
   Lease,
   LeaseCheckpoint,

@@ -16,7 +16,7 @@ import { Outbound, type PeerStats } from './outbound.ts';
 import type { PeerAddress } from './peer-url.ts';
 import { SnapshotSender } from './snapshot-sender.ts';
 
-export type TcpPeerTransportOptions = {
+type TcpPeerTransportOptions = {
   readonly clusterId: bigint;
   /** This member's id. */
   readonly id: NodeId;

@@ -15,7 +15,7 @@ import { leaderGone, step, tick } from './step.ts';
 import { startTransfer, type TransferResult } from './transfer.ts';
 
 /** An accepted proposal may still be lost. A refused one has had no effect. */
-export type ProposeResult =
+type ProposeResult =
   | { readonly accepted: true }
   | { readonly accepted: false; readonly reason: 'noLeader' | 'transferring' | 'overloaded' | 'notMember' };
 

@@ -23,7 +23,7 @@ const LOOK_EVERY = 32;
 /** Files with this suffix are left over from interrupted backups and are removed at the next start. */
 const SUFFIX = '.backup.part';
 
-export type BackupOptions = {
+type BackupOptions = {
   readonly engine: LmdbEngine;
   /** Holds the file while it is sent. This is the snapshot directory, on the same disk as the data. */
   readonly directory: string;

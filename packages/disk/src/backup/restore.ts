@@ -20,7 +20,7 @@ const BATCH_BYTES = 16 * 1024 * 1024;
 /** A restored member starts as in etcd: at term 1, with an index equal to the number of members. */
 const TERM = 1;
 
-export type RestoreOptions = {
+type RestoreOptions = {
   /** A backup from Muster or from etcd 3.4 or later. With `skipHashCheck`, etcd's own database file works too. */
   readonly snapshot: string;
   readonly name: string;
@@ -42,7 +42,7 @@ export type RestoreOptions = {
   readonly fs?: Fs;
 };
 
-export type RestoredMember = {
+type RestoredMember = {
   readonly memberId: bigint;
   readonly clusterId: bigint;
   readonly members: readonly MemberInfo[];

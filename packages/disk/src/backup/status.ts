@@ -9,7 +9,7 @@ const HASH_BYTES = 32;
 const SIZE_UNIT = 512;
 const READ_BYTES = 1024 * 1024;
 
-export type BackupStatus = {
+type BackupStatus = {
   /** CRC-32C over the names of buckets and their keys and values, in order. */
   readonly hash: number;
   /** The revision of the newest change in the file; 0 when there is none. */

@@ -11,7 +11,7 @@ const MEMBER_FILE = 'member.json';
 export const RESTORING_FILE = 'RESTORING';
 
 /** The member that owns this data directory. It is written once, at first boot. */
-export type MemberIdentity = {
+type MemberIdentity = {
   readonly clusterId: bigint;
   readonly memberId: bigint;
   readonly name: string;

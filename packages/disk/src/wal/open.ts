@@ -22,7 +22,7 @@ import { type OpenSegment, WalWriter } from './writer.ts';
 const SEGMENT_BYTES_DEFAULT: number = 16 * 1024 * 1024;
 const SEGMENT_BYTES_MIN = 4096;
 
-export type OpenWalOptions = {
+type OpenWalOptions = {
   readonly fs?: Fs;
   /** Size of a segment file; a single larger batch gets a larger one. */
   readonly segmentBytes?: number;

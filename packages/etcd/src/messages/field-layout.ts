@@ -25,7 +25,7 @@ export const RENAMED = {
 export const IDS = ['id', 'clusterId', 'memberId', 'targetId', 'leader', 'lease', 'watchId'] as const;
 
 /** Properties that are absent when their field is empty. All others get their zero value. */
-const OPTIONAL = new Set(['rangeEnd', 'hashedPassword', 'storageVersion', 'downgrade', 'error']);
+const OPTIONAL = new Set(['rangeEnd', 'hashedPassword', 'storageVersion', 'downgrade', 'error', 'physical']);
 
 /** Enums that reject unknown numbers, each with its name in the error text. Other enums pass the number on. */
 const STRICT_ENUMS: Readonly<Record<string, string>> = {

@@ -33,13 +33,6 @@ export function rangeContains(range: KeyRange, key: Uint8Array): boolean {
   }
 }
 
-/** The least key above `key`. */
-export function keyAfter(key: Uint8Array): Uint8Array {
-  const after = new Uint8Array(key.length + 1);
-  after.set(key);
-  return after;
-}
-
 /** The bounds of a range as binary strings, as an `IntervalSet` takes them. */
 export function boundsOf(range: Exclude<KeyRange, { kind: 'empty' }>): [start: string, end: string] {
   const start = binaryString(range.kind === 'single' ? range.key : range.from);

@@ -1,6 +1,14 @@
-import { assert, EMPTY_BYTES, IntegerMap, mark, prefixEnd, runSteps, type Steps } from '@muster/base';
+import {
+  assert,
+  EMPTY_BYTES,
+  IntegerMap,
+  keyAfter,
+  mark,
+  prefixEnd,
+  runSteps,
+  type Steps,
+} from '@muster/base';
 import { KvError } from '@muster/contract';
-import { keyAfter } from '../intervals/key-range.ts';
 import type { Bounds, Engine } from '../storage/engine.ts';
 import { PAIR_BYTES } from '../storage/read-memory.ts';
 import {

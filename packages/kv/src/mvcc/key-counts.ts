@@ -1,6 +1,6 @@
 /** Counts the keys of large ranges without visiting every key each time. */
-import { binarySearch, compareBytes, equalBytes, mark, type Steps } from '@muster/base';
-import { type KeyInterval, keyAfter, rangeContains } from '../intervals/key-range.ts';
+import { binarySearch, compareBytes, equalBytes, keyAfter, mark, type Steps } from '@muster/base';
+import { type KeyInterval, rangeContains } from '../intervals/key-range.ts';
 import type { EngineReader, Entry } from '../storage/engine.ts';
 import { decodeChange, isDeletion } from '../storage/key-records.ts';
 import { revisionKey, revisionMain } from '../storage/revision.ts';

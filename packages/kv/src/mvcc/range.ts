@@ -1,6 +1,14 @@
-import { compareBytes, EMPTY_BYTES, notePayloadBytes, runSteps, Sorter, type Steps } from '@muster/base';
+import {
+  compareBytes,
+  EMPTY_BYTES,
+  keyAfter,
+  notePayloadBytes,
+  runSteps,
+  Sorter,
+  type Steps,
+} from '@muster/base';
 import type { KeyValue, RangeRequest, RangeResult, SortTarget } from '../api/types.ts';
-import { type KeyInterval, keyAfter, keyRange } from '../intervals/key-range.ts';
+import { type KeyInterval, keyRange } from '../intervals/key-range.ts';
 import type { Entry } from '../storage/engine.ts';
 import { decodeHead, isDeletion, type KeyHead, mainOfRecord } from '../storage/key-records.ts';
 import { PAIR_BYTES, ReadMemory } from '../storage/read-memory.ts';

@@ -61,7 +61,7 @@ export type MemberOptions = {
 };
 
 /** The settings and ports that membership changes need. */
-export type MembershipPolicy = {
+type MembershipPolicy = {
   /** Refuse changes that could cost the cluster its quorum. */
   readonly strictReconfigCheck: boolean;
   readonly learnersMax: number;

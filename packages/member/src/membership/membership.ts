@@ -186,7 +186,7 @@ export class Membership {
 }
 
 /** This is etcd's text. */
-export const REMOVED_TEXT = 'the member has been permanently removed from the cluster';
+const REMOVED_TEXT = 'the member has been permanently removed from the cluster';
 
 const SPLIT_PEER_TEXT =
   'a member says that this one was removed, but there is a majority with it: was that member started with ' +

@@ -96,7 +96,7 @@ export type ProposalRefusal =
 export type MessageType = Message['type'];
 
 /** Added to each entry's size, so that byte limits also bound the number of empty entries. */
-export const ENTRY_OVERHEAD_BYTES = 32;
+const ENTRY_OVERHEAD_BYTES = 32;
 
 /** An entry's weight in every byte limit of this package. */
 export function entryBytes(entry: { readonly data: Uint8Array }): number {

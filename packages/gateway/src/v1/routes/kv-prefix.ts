@@ -1,17 +1,18 @@
 /** Selections of keys: `/v1/kv?prefix=`. */
 
 import { schedulerOf } from '@muster/admission';
-import { binaryString, compareBytes, fromBinaryString, prefixEnd, type Steps, utf8 } from '@muster/base';
+import {
+  binaryString,
+  compareBytes,
+  fromBinaryString,
+  keyAfter,
+  prefixEnd,
+  type Steps,
+  utf8,
+} from '@muster/base';
 import { type EntryResource, type KeyPage, KvError } from '@muster/contract';
 import { bytesOf, type Sample, scan, startingOver } from '@muster/etcd';
-import {
-  type CallOptions,
-  type KeyValue,
-  keyAfter,
-  type ResponseHeader,
-  type SortOrder,
-  type SortTarget,
-} from '@muster/kv';
+import type { CallOptions, KeyValue, ResponseHeader, SortOrder, SortTarget } from '@muster/kv';
 import { badRequest } from '../../http/problem-details.ts';
 import { emptyReply, type Reply } from '../../http/reply.ts';
 import { revisionOf, type V1Context } from '../context/context.ts';
