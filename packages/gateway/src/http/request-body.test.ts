@@ -50,7 +50,7 @@ test('a body that waits to be decoded still counts against the memory budget', a
   clock.runDeferred();
   clock.advance(100);
   await Promise.resolve();
-  clock.runDeferred();
+  clock.advance(100);
   assert.deepEqual(seen, ['a 200000', 'b crowded', 'c 200000']);
 });
 
