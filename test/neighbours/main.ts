@@ -18,9 +18,9 @@ import {
 } from '../bench/servers.ts';
 import { goProgram } from '../support/go.ts';
 import { FULL, ROOT, users } from './data.ts';
+import { measuredMuster } from './iterations.ts';
 import { SCENARIOS, type Scenario } from './scenarios.ts';
 import { Stage } from './stage.ts';
-import { measuredMuster } from './turns.ts';
 import type { Victim, Waits } from './victim.worker.ts';
 
 const MEMORY_EVERY_MS = 50;

@@ -3,8 +3,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { type Cluster, leaderOf } from '../bench/servers.ts';
 import { Neighbour } from './client.ts';
 import { type Data, type Size, users } from './data.ts';
+import { takeLongestTurn } from './iterations.ts';
 import type { Scenario } from './scenarios.ts';
-import { takeLongestTurn } from './turns.ts';
 
 /** A scenario that has not been served after this many ms fails. */
 const PATIENCE_MS = 180_000;

@@ -5,9 +5,9 @@ import { once } from 'node:events';
 import { after, before, describe, test } from 'node:test';
 import { type Cluster, startCluster } from '../bench/servers.ts';
 import { SHORT } from '../neighbours/data.ts';
+import { MEASURED, measuredMuster, takeLongestTurn } from '../neighbours/iterations.ts';
 import { SCENARIOS } from '../neighbours/scenarios.ts';
 import { Stage } from '../neighbours/stage.ts';
-import { MEASURED, measuredMuster, takeLongestTurn } from '../neighbours/turns.ts';
 import { portsInARow } from '../support/ports.ts';
 
 const TURN_MS_MAX = 50;

@@ -4,14 +4,14 @@ import { type CallOptions, changesPermissions, type Origin } from '@muster/kv';
 import type { Member } from '../main-loop/member.ts';
 import { entriesAfter } from '../replication/recovery.ts';
 import type { AuthPorts, SignedTokens, TokenClaims } from './auth-ports.ts';
-import { TokenGuard } from './token-guard.ts';
+import { SignedTokenVerifier } from './signed-token-verifier.ts';
 
 const SIMPLE_TOKEN = /^[A-Za-z]{16}\.(\d{1,15})$/;
 
 /** Identifies the client of a request by its token or certificate. */
 export class Authenticator {
   /** Absent if tokens are simple ones. */
-  readonly signed: TokenGuard | undefined;
+  readonly signed: SignedTokenVerifier | undefined;
   readonly #member: Member;
   readonly #barrier: (options: CallOptions) => Promise<void>;
   readonly #isAboutToEnable: AuthPorts['isAboutToEnable'];
@@ -26,7 +26,7 @@ export class Authenticator {
     isAboutToEnable?: AuthPorts['isAboutToEnable'],
   ) {
     this.#member = member;
-    this.signed = signed && new TokenGuard(member, signed);
+    this.signed = signed && new SignedTokenVerifier(member, signed);
     this.#barrier = barrier;
     this.#isAboutToEnable = isAboutToEnable;
     this.#authChangeIndex = lastAuthChange(member);
@@ -117,7 +117,7 @@ export class Authenticator {
    * As in etcd, a signed token is valid only for the auth revision at which it was issued. A wiped or restored store
    * reaches the same revisions with other users and passwords, so the epoch must match too, if the token names one.
    */
-  #ofSigned(signed: TokenGuard, token: string, options: CallOptions): Origin | Promise<Origin> {
+  #ofSigned(signed: SignedTokenVerifier, token: string, options: CallOptions): Origin | Promise<Origin> {
     const finish = (claims: TokenClaims | undefined): Origin | Promise<Origin> => {
       if (claims === undefined) return invalidToken();
       const isOfThisStore = () =>

@@ -2,7 +2,7 @@ import { mark, PASSWORD_BYTES_MAX, utf8 } from '@muster/base';
 import { epochOf, KvError } from '@muster/contract';
 import type { AuthStore, CallOptions } from '@muster/kv';
 import type { Calls } from './calls.ts';
-import { PasswordGuard } from './password-guard.ts';
+import { PasswordVerifier } from './password-verifier.ts';
 
 const TOKEN_LETTERS = 16;
 /** Logins of one user within this time get the same token. */
@@ -16,7 +16,7 @@ type Credentials = { readonly name: string; readonly password: string };
 /** Hashes and checks passwords, and issues tokens. Passwords never leave this member: the log carries only hashes. */
 export class Logins {
   readonly #calls: Calls;
-  readonly #guard: PasswordGuard;
+  readonly #guard: PasswordVerifier;
   /** The newest token of each user who has logged in just now. */
   readonly #lately = new Map<
     string,
@@ -25,7 +25,7 @@ export class Logins {
 
   constructor(calls: Calls) {
     this.#calls = calls;
-    this.#guard = new PasswordGuard(calls.member.clock, calls.ports.passwords);
+    this.#guard = new PasswordVerifier(calls.member.clock, calls.ports.passwords);
   }
 
   /** Checks a password and resolves with a token. */

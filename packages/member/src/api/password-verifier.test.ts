@@ -4,7 +4,7 @@ import { LIMITS } from '@muster/admission';
 import { ManualClock } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { QUEUE_MAX } from './login-backoff.ts';
-import { PasswordGuard } from './password-guard.ts';
+import { PasswordVerifier } from './password-verifier.ts';
 
 /** Returns a hasher that counts its calls and finishes them when the test says so. */
 const WAITING_MAX = LIMITS.passwordChecks.capacity;
@@ -64,7 +64,7 @@ async function settle(clock: ManualClock, promise: Promise<unknown>): Promise<nu
 test('right is right, wrong is wrong, and a name that nobody has costs the same look', async () => {
   const clock = new ManualClock();
   const { hasher, count } = counting();
-  const guard = new PasswordGuard(clock, hasher);
+  const guard = new PasswordVerifier(clock, hasher);
   assert.equal(await guard.check('ann', 'x', '#x'), true);
   assert.equal(await guard.check('ann', 'y', '#x'), false);
   const before = count.verified;
@@ -76,7 +76,7 @@ test('right is right, wrong is wrong, and a name that nobody has costs the same 
 
 test('guesses become slower, whoever is guessed at, until one is right; others do not wait', async () => {
   const clock = new ManualClock();
-  const guard = new PasswordGuard(clock, counting().hasher);
+  const guard = new PasswordVerifier(clock, counting().hasher);
   for (const [name, hashed] of [
     ['ann', '#x'],
     ['nobody', undefined],
@@ -96,7 +96,7 @@ test('guesses become slower, whoever is guessed at, until one is right; others d
 test('few hashes run at once, few checks wait for a name and not many in all; what waits is done', async () => {
   const clock = new ManualClock();
   const { hasher, count, hold, release } = counting();
-  const guard = new PasswordGuard(clock, hasher);
+  const guard = new PasswordVerifier(clock, hasher);
   await guard.check('first', 'x', '#x');
   hold();
   const outcomes: Promise<string>[] = [];
@@ -127,7 +127,7 @@ test('few hashes run at once, few checks wait for a name and not many in all; wh
 test('a hasher that fails gives its place back, and is asked again', async () => {
   const clock = new ManualClock();
   let broken = true;
-  const guard = new PasswordGuard(clock, {
+  const guard = new PasswordVerifier(clock, {
     atOnce: 2,
     digest: (text) => text,
     hash: async () => {
@@ -146,7 +146,7 @@ test('a hasher that fails gives its place back, and is asked again', async () =>
 
 test('guesses from elsewhere, from one place or from many, do not keep the owner out', async () => {
   const clock = new ManualClock();
-  const guard = new PasswordGuard(clock, counting().hasher);
+  const guard = new PasswordVerifier(clock, counting().hasher);
   const attack = (source: string) => guard.check('ann', 'wrong', '#x', source).catch(() => false);
   for (let i = 0; i < 20; i++) void attack('10.0.0.1');
   await settle(clock, attack('10.0.0.1'));
@@ -162,7 +162,7 @@ test('guesses from elsewhere, from one place or from many, do not keep the owner
 
 test('many places together are slowed, too', async () => {
   const clock = new ManualClock();
-  const guard = new PasswordGuard(clock, counting().hasher);
+  const guard = new PasswordVerifier(clock, counting().hasher);
   for (let i = 0; i < 60; i++) await settle(clock, guard.check('ann', 'wrong', '#x', `10.0.0.${i}`));
   const waited = await settle(clock, guard.check('ann', 'wrong', '#x', '10.0.1.1'));
   assert.ok(waited >= 150 && waited <= 250, `${waited}`);
@@ -172,7 +172,7 @@ test('many places together are slowed, too', async () => {
 test('one source takes a part of the places alone, and a network of IPv6 is one source', async () => {
   const clock = new ManualClock();
   const { hasher, hold, release } = counting();
-  const guard = new PasswordGuard(clock, hasher);
+  const guard = new PasswordVerifier(clock, hasher);
   await guard.check('first', 'x', '#x');
   hold();
   const codes: string[] = [];
@@ -194,7 +194,7 @@ test('one source takes a part of the places alone, and a network of IPv6 is one 
 test('fifty services with one password behind one address all get in, by one hash, and later by none', async () => {
   const clock = new ManualClock();
   const { hasher, count } = counting();
-  const guard = new PasswordGuard(clock, hasher);
+  const guard = new PasswordVerifier(clock, hasher);
   const logins = () =>
     Promise.all(Array.from({ length: 50 }, () => guard.check('svc', 'x', '#x', '10.0.0.1')));
   for (let round = 0; round < 2; round++) {
@@ -209,7 +209,7 @@ test('fifty services with one password behind one address all get in, by one has
 
 test('a guesser keeps nobody out behind his own address', async () => {
   const clock = new ManualClock();
-  const guard = new PasswordGuard(clock, counting().hasher);
+  const guard = new PasswordVerifier(clock, counting().hasher);
   const guesses = Array.from({ length: 300 }, (_, i) =>
     guard.check('root', `guess ${i}`, '#x', '10.0.0.1').catch(() => false),
   );
@@ -221,7 +221,7 @@ test('a guesser keeps nobody out behind his own address', async () => {
 
 test('what is remembered of a right password does not answer guesses any faster', async () => {
   const clock = new ManualClock();
-  const guard = new PasswordGuard(clock, counting().hasher);
+  const guard = new PasswordVerifier(clock, counting().hasher);
   assert.equal(await guard.check('ann', 'x', '#x', '10.0.0.2'), true);
   for (let i = 0; i < 12; i++) await settle(clock, guard.check('ann', `guess ${i}`, '#x', '10.0.0.1'));
   assert.ok((await settle(clock, guard.check('ann', 'x', '#x', '10.0.0.1'))) >= 900);
@@ -230,7 +230,7 @@ test('what is remembered of a right password does not answer guesses any faster'
 
 test('a right password gets its turn among guesses at the same name behind the same address', async () => {
   const clock = new ManualClock();
-  const guard = new PasswordGuard(clock, counting().hasher);
+  const guard = new PasswordVerifier(clock, counting().hasher);
   const pause = (ms: number) => new Promise<void>((resolve) => void clock.schedule(ms, resolve));
   let guesses = 0;
   let looked = 0;
@@ -269,7 +269,7 @@ test('a right password gets its turn among guesses at the same name behind the s
 
 test('one who logs in beside twenty that guess at his name is not refused', async () => {
   const clock = new ManualClock();
-  const guard = new PasswordGuard(clock, counting().hasher);
+  const guard = new PasswordVerifier(clock, counting().hasher);
   let guesses = 0;
   let isOver = false;
   const guesser = async (): Promise<void> => {
@@ -289,7 +289,7 @@ test('one who logs in beside twenty that guess at his name is not refused', asyn
 test('names of megabytes are not kept', async () => {
   const kept: string[] = [];
   const { hasher } = counting();
-  const guard = new PasswordGuard(new ManualClock(), {
+  const guard = new PasswordVerifier(new ManualClock(), {
     ...hasher,
     digest: (text) => {
       kept.push(text);
@@ -306,11 +306,11 @@ test('names of megabytes are not kept', async () => {
 async function crowded(others: number, caller?: { aborted: boolean }) {
   const clock = new ManualClock();
   const { hasher, count, hold, release } = counting();
-  const guard = new PasswordGuard(clock, hasher);
+  const guard = new PasswordVerifier(clock, hasher);
   await guard.check('ann', 'x', '#x', 'home');
   count.verified = 0;
   hold();
-  const ask = (...asked: Parameters<PasswordGuard['check']>) =>
+  const ask = (...asked: Parameters<PasswordVerifier['check']>) =>
     guard.check(...asked).catch((error: KvError) => error.code);
   const flood = Array.from({ length: others }, (_, i) => ask(`name ${i}`, 'y', undefined, 'a', caller));
   await new Promise((resolve) => setImmediate(resolve));
@@ -378,7 +378,7 @@ test('abandoned logins with the right password do not keep new addresses from th
 /** Returns how long a client that retries needs to log in while `sources` send each wrong password twenty times. */
 async function loginBesideRepeaters(sources: readonly string[], everyMs: number): Promise<number> {
   const clock = new ManualClock();
-  const guard = new PasswordGuard(clock, counting().hasher);
+  const guard = new PasswordVerifier(clock, counting().hasher);
   const pause = (ms: number) => new Promise<void>((resolve) => void clock.schedule(ms, resolve));
   const attack = (): void => {
     for (const source of sources)

@@ -41,7 +41,7 @@ type Question = {
  * correct password is cached for a while as a keyed digest. Clients that are being slowed bypass the cache, because it
  * would let them guess thousands of times a second.
  */
-export class PasswordGuard {
+export class PasswordVerifier {
   readonly #clock: Clock;
   readonly #hasher: PasswordHasher;
   /** There is one line for each pair of source and name. */

@@ -20,7 +20,7 @@ type Waiters = Set<(claims: Claims) => void>;
  * Makes and checks the signatures of tokens. Anybody can send forged tokens much faster than they are checked, so each
  * signature needs a permit, and calls with the same token share one. A token that is known to be valid needs none.
  */
-export class TokenGuard {
+export class SignedTokenVerifier {
   readonly #host: Host;
   readonly #tokens: SignedTokens;
   readonly #limiter: Limiter;

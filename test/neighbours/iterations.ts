@@ -4,7 +4,7 @@ import { text } from 'node:stream/consumers';
 import { musterProgram, type Program } from '../bench/servers.ts';
 
 /** With this flag, a process of Node answers `takeLongestTurn`. */
-export const MEASURED = `--import=${new URL('./turns.preload.ts', import.meta.url).href}`;
+export const MEASURED = `--import=${new URL('./iterations.preload.ts', import.meta.url).href}`;
 
 /** Returns Muster as a program whose members answer `takeLongestTurn`. */
 export function measuredMuster(): Program {
