@@ -1,5 +1,4 @@
 export { chargedRoute, FREE_BYTES } from './charged-route.ts';
-export { errorBody, streamErrorBody } from './json/errors.ts';
 export type { TextParts } from './json/incremental-responses.ts';
 export { type JsonValue, parseFirst, parseFirstInSteps, parseMessage } from './json/requests.ts';
 export type { JsonLine } from './json/responses.ts';

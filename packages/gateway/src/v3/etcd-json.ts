@@ -5,7 +5,6 @@ import { GrpcCode, httpStatusOfGrpc, type KvError } from '@muster/contract';
 import {
   callWhenDecoded,
   createRoutes,
-  errorBody,
   type GrpcObserver,
   invalidArgument,
   JSON_LINES,
@@ -28,6 +27,7 @@ import { firstValue } from '../http/node-bindings.ts';
 import type { BodyOptions } from '../http/request-body.ts';
 import type { GatewayLimits } from '../limits/gateway-limits.ts';
 import { BlockedCalls } from './blocked-calls.ts';
+import { errorBody } from './error-bodies.ts';
 import { snapshotChunks } from './snapshot-chunks.ts';
 import { JsonStreams } from './streams.ts';
 

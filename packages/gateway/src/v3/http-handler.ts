@@ -5,14 +5,12 @@ import type { MemoryBudget } from '@muster/admission';
 import type { Clock } from '@muster/base';
 import { GrpcCode, httpStatusOfGrpc } from '@muster/contract';
 import {
-  errorBody,
   GrpcStatus,
   type JsonLine,
   type JsonValue,
   messageTooLarge,
   type StreamRoute,
   statusOf,
-  streamErrorBody,
   tooManyRequests,
   type UnaryRoute,
 } from '@muster/etcd';
@@ -27,6 +25,7 @@ import { type RequestChecks, RULES } from '../http/request-checks.ts';
 import { pathOf } from '../http/request-target.ts';
 import { apart, httpChunks } from '../outbox/framing.ts';
 import { Outbox, Outboxes } from '../outbox/outbox.ts';
+import { errorBody, streamErrorBody } from './error-bodies.ts';
 import { callOptions, type EtcdJson, type Reply } from './etcd-json.ts';
 import { decodePath, NO_SUCH_CALL } from './paths.ts';
 import type { JsonStream, LineOutput } from './streams.ts';

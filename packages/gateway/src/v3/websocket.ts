@@ -8,12 +8,10 @@ import type { ClientId, Scheduler } from '@muster/admission';
 import { Collector } from '@muster/base';
 import {
   chargedRoute,
-  errorBody,
   type GrpcStatus,
   type JsonLine,
   JsonScanner,
   messageTooLarge,
-  streamErrorBody,
   type TextParts,
   tooManyRequests,
   type UnaryRoute,
@@ -24,6 +22,7 @@ import { etcdSocketToken } from '../http/credentials.ts';
 import { HttpCaller } from '../http/http-caller.ts';
 import { clientIdOf } from '../http/request-body.ts';
 import { Outbox, type Outboxes } from '../outbox/outbox.ts';
+import { errorBody, streamErrorBody } from './error-bodies.ts';
 import { type EtcdJson, withSource } from './etcd-json.ts';
 import { NO_SUCH_CALL } from './paths.ts';
 import type { JsonStream, LineOutput } from './streams.ts';

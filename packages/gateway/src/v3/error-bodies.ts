@@ -1,6 +1,7 @@
+import { STATUS_CODES } from 'node:http';
 import { abridged, goString } from '@muster/base';
 import { httpStatusOfGrpc } from '@muster/contract';
-import type { GrpcStatus } from '../messages/status.ts';
+import type { GrpcStatus } from '@muster/etcd';
 
 /** A message may quote the client's input. */
 const quoted = (message: string): string => goString(abridged(message));
@@ -15,20 +16,6 @@ export function errorBody(error: GrpcStatus): string {
 export function streamErrorBody(error: GrpcStatus): string {
   const { code, message } = error;
   const http = httpStatusOfGrpc(code);
-  const status = HTTP_STATUS_TEXT[http] ?? '';
+  const status = STATUS_CODES[http] ?? '';
   return `{"error":{"grpc_code":${code},"http_code":${http},"message":${quoted(message)},"http_status":"${status}","code":${code}}}`;
 }
-
-const HTTP_STATUS_TEXT: Readonly<Record<number, string>> = {
-  400: 'Bad Request',
-  401: 'Unauthorized',
-  403: 'Forbidden',
-  404: 'Not Found',
-  408: 'Request Timeout',
-  409: 'Conflict',
-  429: 'Too Many Requests',
-  500: 'Internal Server Error',
-  501: 'Not Implemented',
-  503: 'Service Unavailable',
-  504: 'Gateway Timeout',
-};

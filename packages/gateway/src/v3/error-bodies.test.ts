@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { invalidArgument } from '../messages/status.ts';
-import { errorBody, streamErrorBody } from './errors.ts';
+import { invalidArgument } from '@muster/etcd';
+import { errorBody, streamErrorBody } from './error-bodies.ts';
 
 test('an error that quotes a huge input keeps only its beginning and its end', () => {
   const error = invalidArgument(
