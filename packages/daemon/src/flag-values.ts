@@ -75,11 +75,11 @@ export function parsePositiveDuration(text: string): number {
 /** Like `parseDuration`, for a flag that sets one of Node's timers. */
 export const parseDelay = (text: string): number => Math.min(parseDuration(text), TIMER_MS_MAX);
 
-/** Accepts one of `choices`. The error lists them. */
-export function parseOneOf<const T extends string>(choices: readonly T[]): Parser<T> {
+/** Accepts one of `choices`. The error lists them, unless `message` replaces it. */
+export function parseOneOf<const T extends string>(choices: readonly T[], message?: string): Parser<T> {
   return (text) => {
     const choice = choices.find((one) => one === text);
-    if (choice === undefined) throw new BadValue(`expected one of ${choices.join(', ')}`);
+    if (choice === undefined) throw new BadValue(message ?? `expected one of ${choices.join(', ')}`);
     return choice;
   };
 }

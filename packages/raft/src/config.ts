@@ -46,12 +46,9 @@ export type RaftConfig = {
   readonly maxUncommittedBytes?: number;
   readonly maxCommittedBytesPerReady?: number;
   readonly maxPendingReads?: number;
-  /** Both features are always on. The fields exist only to document that. */
-  readonly preVote?: true;
-  readonly checkQuorum?: true;
 };
 
-export type ResolvedConfig = Required<Omit<RaftConfig, 'hardState' | 'preVote' | 'checkQuorum'>> & {
+export type ResolvedConfig = Required<Omit<RaftConfig, 'hardState'>> & {
   readonly hardState: HardState;
 };
 

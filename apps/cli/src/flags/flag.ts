@@ -1,5 +1,6 @@
 import { BadValue, parseBoolean, parseNames } from '@muster/daemon/flag-values';
 import { type Duration, parseDuration } from './duration.ts';
+import { decimalOf } from './numbers.ts';
 
 /** A flag's definition. `fallback` is its default value. */
 export type Flag<T = unknown> = {
@@ -35,24 +36,7 @@ export function string(help: string, fallback = '', extra: Extra = {}): Flag<str
 
 /** A decimal number that is a safe integer. */
 export function int(help: string, fallback = 0): Flag<number> {
-  return { kind: 'int', fallback, help, parse: parseIntFlag };
-}
-
-function parseIntFlag(text: string): number {
-  const parsed = parseSafeInt(text);
-  if (typeof parsed === 'number') return parsed;
-  throw new BadValue(parsed.reason);
-}
-
-/** As Go's ParseInt(text, 10, 64), narrowed to what a revision or a count can be. */
-export function parseSafeInt(text: string): number | { readonly reason: string } {
-  const quoted = JSON.stringify(text);
-  if (!/^[+-]?[0-9]+$/.test(text)) return { reason: `strconv.ParseInt: parsing ${quoted}: invalid syntax` };
-  const value = Number(text);
-  if (!Number.isSafeInteger(value)) {
-    return { reason: `strconv.ParseInt: parsing ${quoted}: value out of range` };
-  }
-  return value;
+  return { kind: 'int', fallback, help, parse: (text) => decimalOf(text, (reason) => new BadValue(reason)) };
 }
 
 export function duration(help: string, fallback: string): Flag<Duration> {

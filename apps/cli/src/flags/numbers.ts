@@ -1,40 +1,40 @@
-import { Exit, Failure } from '../process/failure.ts';
-import { parseSafeInt } from './flag.ts';
+import { badArgs } from '../process/failure.ts';
 
 const INT64_MAX = 2n ** 63n - 1n;
 const UINT64_MAX = 2n ** 64n - 1n;
 
+/** Makes the error to throw out of Go's reason. */
+type Refuse = (reason: string) => Error;
+
 /** A lease id in hexadecimal, signed 64 bits; `what` names the argument in the error. */
 export function leaseIdOf(text: string, what: string): bigint {
-  const parsed = hexOf(text, 'ParseInt', INT64_MAX);
-  if (typeof parsed === 'bigint') return parsed;
-  throw new Failure(`${what} (${parsed.reason}), expecting ID in Hex`, Exit.BAD_ARGS);
+  return hexOf(text, 'ParseInt', (reason) => badArgs(`${what} (${reason}), expecting ID in Hex`), INT64_MAX);
 }
 
 /** A member id in hexadecimal, unsigned 64 bits. */
 export function memberIdOf(text: string): bigint {
-  const parsed = hexOf(text, 'ParseUint', UINT64_MAX);
-  if (typeof parsed === 'bigint') return parsed;
-  throw new Failure(`bad member ID arg (${parsed.reason}), expecting ID in Hex`, Exit.BAD_ARGS);
+  return hexOf(text, 'ParseUint', (reason) => badArgs(`bad member ID arg (${reason}), expecting ID in Hex`));
 }
 
 /** As Go's ParseInt or ParseUint in base 16. */
 export function hexOf(
   text: string,
   parser: 'ParseInt' | 'ParseUint',
-  max: bigint = UINT64_MAX,
-): bigint | { readonly reason: string } {
+  refuse: Refuse,
+  max = UINT64_MAX,
+): bigint {
   const shown = `strconv.${parser}: parsing ${JSON.stringify(text)}`;
   const sign = parser === 'ParseInt' ? '[+-]?' : '';
-  if (!new RegExp(`^${sign}[0-9a-fA-F]+$`).test(text)) return { reason: `${shown}: invalid syntax` };
+  if (!new RegExp(`^${sign}[0-9a-fA-F]+$`).test(text)) throw refuse(`${shown}: invalid syntax`);
   const magnitude = BigInt(`0x${text.replace(/^[+-]/, '')}`);
-  if (magnitude > max) return { reason: `${shown}: value out of range` };
+  if (magnitude > max) throw refuse(`${shown}: value out of range`);
   return text.startsWith('-') ? -magnitude : magnitude;
 }
 
-/** A decimal argument; `refuse` makes the failure out of Go's reason. */
-export function decimalOf(text: string, refuse: (reason: string) => Failure): number {
-  const parsed = parseSafeInt(text);
-  if (typeof parsed === 'number') return parsed;
-  throw refuse(parsed.reason);
+/** As Go's ParseInt(text, 10, 64), narrowed to what a revision or a count can be. */
+export function decimalOf(text: string, refuse: Refuse): number {
+  const shown = `strconv.ParseInt: parsing ${JSON.stringify(text)}`;
+  if (!/^[+-]?[0-9]+$/.test(text)) throw refuse(`${shown}: invalid syntax`);
+  if (!Number.isSafeInteger(Number(text))) throw refuse(`${shown}: value out of range`);
+  return Number(text);
 }

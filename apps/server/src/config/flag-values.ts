@@ -1,6 +1,6 @@
 /** Parses the values of flags that only a member has. Error messages follow etcd and Go's flag package. */
 import { BlockList, isIP } from 'node:net';
-import { BadValue, type Parser, parseBoolean, parseNames } from '@muster/daemon/flag-values';
+import { BadValue, type Parser, parseBoolean, parseNames, parseOneOf } from '@muster/daemon/flag-values';
 
 /** Parses comma-separated listen or advertise URLs and sorts them, as etcd does. */
 export function parseUrls(text: string): string[] {
@@ -39,11 +39,7 @@ function checkedUrl(url: string): string {
 
 /** Like `parseOneOf`, but fails with etcd's message. */
 export function parseChoice<const T extends string>(choices: readonly T[]): Parser<T> {
-  return (text) => {
-    const choice = choices.find((one) => one === text);
-    if (choice === undefined) throw new BadValue('invalid value');
-    return choice;
-  };
+  return parseOneOf(choices, 'invalid value');
 }
 
 /** Translates etcd's name of a TLS version to Node's. Empty text means no preference. */

@@ -1,5 +1,5 @@
 import { assert } from '@muster/base';
-import { type Entry, entryBytes } from '../protocol/messages.ts';
+import { type Entry, entryBytes, limitSize } from '../protocol/messages.ts';
 import type { LogReader } from './log-reader.ts';
 
 /** Freed slots in front of the array are given back once there are this many, and more than live ones. */
@@ -48,15 +48,7 @@ export class MemoryLog implements LogReader {
       () => `entries [${low}, ${high}) asked of a log (${this.#compactedIndex}, ${this.lastIndex}]`,
     );
     const from = this.#head + low - this.#compactedIndex - 1;
-    const end = from + high - low;
-    let to = from + 1;
-    let bytes = entryBytes(this.#slots[from] as Entry);
-    while (to < end) {
-      bytes += entryBytes(this.#slots[to] as Entry);
-      if (bytes > maxBytes) break;
-      to++;
-    }
-    return this.#slots.slice(from, to) as Entry[];
+    return limitSize(this.#slots as Entry[], from, from + high - low, maxBytes);
   }
 
   /** Adds contiguous entries. What the log has from the first one's index on is replaced. */

@@ -1,5 +1,5 @@
 import { assert, mark } from '@muster/base';
-import { type Entry, entryBytes, type SnapshotMeta } from '../protocol/messages.ts';
+import { type Entry, limitSize, type SnapshotMeta } from '../protocol/messages.ts';
 
 const TRIM_AT = 1024;
 
@@ -56,14 +56,7 @@ export class Unstable {
       from >= this.#head && from < end,
       () => `unstable entries [${low}, ${high}) of ${this.#describe()}`,
     );
-    let bytes = entryBytes(this.#entries[from] as Entry);
-    let to = from + 1;
-    while (to < end) {
-      bytes += entryBytes(this.#entries[to] as Entry);
-      if (bytes > maxBytes) break;
-      to++;
-    }
-    return this.#entries.slice(from, to);
+    return limitSize(this.#entries, from, end, maxBytes);
   }
 
   /** Adds one entry at `lastIndex + 1`. */

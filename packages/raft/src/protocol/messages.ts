@@ -102,3 +102,15 @@ const ENTRY_OVERHEAD_BYTES = 32;
 export function entryBytes(entry: { readonly data: Uint8Array }): number {
   return entry.data.length + ENTRY_OVERHEAD_BYTES;
 }
+
+/** Returns the entries in [from, end) that fit into `maxBytes`, but at least one. */
+export function limitSize(entries: readonly Entry[], from: number, end: number, maxBytes: number): Entry[] {
+  let bytes = entryBytes(entries[from] as Entry);
+  let to = from + 1;
+  while (to < end) {
+    bytes += entryBytes(entries[to] as Entry);
+    if (bytes > maxBytes) break;
+    to++;
+  }
+  return entries.slice(from, to);
+}

@@ -45,8 +45,7 @@ export const defrag: Run<typeof CLUSTER_FLAGS> = async (call) => {
 /** Asks the leader, which must be among the endpoints. */
 export const moveLeader: Run = async (call) => {
   const text = onlyArg(call.args, 'move-leader command needs 1 argument');
-  const targetId = hexOf(text, 'ParseUint');
-  if (typeof targetId !== 'bigint') throw badArgs(targetId.reason);
+  const targetId = hexOf(text, 'ParseUint', badArgs);
   for (const endpoint of call.globals.endpoints) {
     const { api, options } = await call.connect([endpoint]);
     const { leader, header } = await api.status(options(call.signal));

@@ -1,6 +1,6 @@
 import type { Compare, CompareResult, RequestOp } from '@muster/kv';
-import { type FlagValues, parseSafeInt } from '../../flags/flag.ts';
-import { hexOf } from '../../flags/numbers.ts';
+import type { FlagValues } from '../../flags/flag.ts';
+import { decimalOf, hexOf } from '../../flags/numbers.ts';
 import type { Group } from '../../parser/command.ts';
 import { parseLine } from '../../parser/parse.ts';
 import { Exit, Failure } from '../../process/failure.ts';
@@ -57,14 +57,8 @@ function operandOf(
   if (target === 'value') return { kind: 'value', bytes: operand };
   const text = Buffer.from(operand).toString();
   const invalid = () => new Failure(`invalid txn compare request: ${line}`, Exit.INVALID_INPUT);
-  if (target === 'lease') {
-    const id = hexOf(text, 'ParseInt');
-    if (typeof id !== 'bigint') throw invalid();
-    return { kind: 'lease', id };
-  }
-  const number = parseSafeInt(text);
-  if (typeof number !== 'number') throw invalid();
-  return { kind: target, number };
+  if (target === 'lease') return { kind: 'lease', id: hexOf(text, 'ParseInt', invalid) };
+  return { kind: target, number: decimalOf(text, invalid) };
 }
 
 const OPERATIONS: Group = { name: 'txn', summary: '', children: KV_COMMANDS };
