@@ -1,6 +1,6 @@
 export type { GrpcMethod } from '@muster/etcd';
 export { createGateway, type Gateway, type GatewayOptions, type StaticFile } from './gateway.ts';
-export type { RequestHead } from './http/exchange.ts';
+export type { FastPathResponder, RequestHead, Responder } from './http/exchange.ts';
 export { listensOnLoopback, normalOrigin, OriginPolicy } from './http/origin-policy.ts';
 export { defaultClientBytes } from './limits/default-memory-budget.ts';
 export { DEFAULT_LIMITS, type GatewayLimits, gatewayLimits } from './limits/gateway-limits.ts';
