@@ -1,4 +1,4 @@
-/** Measures the turns of a member's main thread. `turns.preload.ts` is the part that runs in the member. */
+/** Measures the event-loop iterations of a member. `iterations.preload.ts` is the part that runs in the member. */
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { musterProgram, type Program } from '../bench/servers.ts';
