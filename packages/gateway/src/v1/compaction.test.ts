@@ -42,7 +42,7 @@ function overtake(api: Store, times: number, before = () => {}): RangeRequest[] 
 }
 
 /** Counts the reads of the keys that were asked for. The catalog also checks permissions, and loads the namespace. */
-const schedulerOf = (reads: readonly RangeRequest[]): number =>
+const pagesOf = (reads: readonly RangeRequest[]): number =>
   reads.filter(
     ({ countOnly, rangeEnd, sortOrder }) =>
       !countOnly && (sortOrder || `${rangeEnd}` === `${reads[0]?.rangeEnd}`),
@@ -79,7 +79,7 @@ for (const path of [...LISTINGS, '/v1/services/s/pick']) {
     await fill(api, numbered(SERVICE, 100));
     const reads = overtake(api, Number.POSITIVE_INFINITY);
     assert.equal((await ask(path)).status, 200);
-    assert.equal(schedulerOf(reads), 3);
+    assert.equal(pagesOf(reads), 3);
   });
 
   test(`${path} fails as retryable, with the remedy, if every attempt is overtaken`, async () => {
@@ -87,7 +87,7 @@ for (const path of [...LISTINGS, '/v1/services/s/pick']) {
     await fill(api, numbered(SERVICE, 5));
     const reads = overtake(api, Number.POSITIVE_INFINITY);
     const { status, code, retryable, detail } = await json<Problem>(ask(path));
-    assert.deepEqual([status, code, retryable, schedulerOf(reads)], [503, 'READ_OVERTAKEN', true, 6]);
+    assert.deepEqual([status, code, retryable, pagesOf(reads)], [503, 'READ_OVERTAKEN', true, 6]);
     assert.match(detail ?? '', /--auto-compaction-retention/);
   });
 }
