@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { deferred, ManualClock, utf8 } from '@muster/base';
 import { type KeyPage, type Problem, servicesPrefix } from '@muster/contract';
 import type { EtcdApi, RangeRequest } from '@muster/kv';
+import { RealClock } from '../../../../test/support/real-clock.ts';
 import { json, putJson, serveV1, type TestV1, testV1, Watcher } from '../../test/v1-harness.ts';
 
 const SERVICE = servicesPrefix('default', 's');
@@ -41,6 +42,9 @@ function overtake(api: Store, times: number, before = () => {}): RangeRequest[] 
   return reads;
 }
 
+/** On this clock no time slice ends, so a service's view and its namespace's view load in a fixed order. */
+const stoppedClock = () => Object.assign(new RealClock(), { nowMs: () => 0 });
+
 /** Counts the reads of the keys that were asked for. The catalog also checks permissions, and loads the namespace. */
 const pagesOf = (reads: readonly RangeRequest[]): number =>
   reads.filter(
@@ -75,7 +79,7 @@ for (const path of LISTINGS) {
 
 for (const path of [...LISTINGS, '/v1/services/s/pick']) {
   test(`${path} needs one call at its second attempt, so constant compaction cannot fail it`, async () => {
-    const { api, ask } = testV1();
+    const { api, ask } = testV1({ clock: stoppedClock() });
     await fill(api, numbered(SERVICE, 100));
     const reads = overtake(api, Number.POSITIVE_INFINITY);
     assert.equal((await ask(path)).status, 200);
@@ -83,7 +87,7 @@ for (const path of [...LISTINGS, '/v1/services/s/pick']) {
   });
 
   test(`${path} fails as retryable, with the remedy, if every attempt is overtaken`, async () => {
-    const { api, ask } = testV1({ limits: { ...SMALL_SLICES, snapshotAttempts: 3 } });
+    const { api, ask } = testV1({ clock: stoppedClock(), limits: { ...SMALL_SLICES, snapshotAttempts: 3 } });
     await fill(api, numbered(SERVICE, 5));
     const reads = overtake(api, Number.POSITIVE_INFINITY);
     const { status, code, retryable, detail } = await json<Problem>(ask(path));
