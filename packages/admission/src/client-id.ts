@@ -52,3 +52,28 @@ export function addressOf(call: {
 }): string | undefined {
   return call.caller?.address ?? (call.source === undefined ? undefined : clientAddress(call.source));
 }
+
+/** This is a class because V8 makes an object literal with a getter slow and several times as large. */
+class AbortableClient {
+  readonly address: string | undefined;
+  readonly connection: unknown;
+  readonly #isAborted: () => boolean | undefined;
+
+  constructor(client: ClientId | undefined, isAborted: () => boolean | undefined) {
+    this.address = client?.address;
+    this.connection = client?.connection;
+    this.#isAborted = isAborted;
+  }
+
+  get aborted(): boolean {
+    return this.#isAborted() === true;
+  }
+}
+
+/** Returns the same client for work that has an end of its own, such as a stream. */
+export function abortedWhen(
+  client: ClientId | undefined,
+  isAborted: () => boolean | undefined,
+): ClientId & { readonly aborted: boolean } {
+  return new AbortableClient(client, isAborted);
+}

@@ -11,82 +11,53 @@ const GAP_MIN = 16;
 /** On average, one call of `sweep` looks at no more items than this. */
 const SWEPT_MAX = 500;
 
-/** A round-robin of flows, which are addresses or connections. Each has one value. */
-class RoundRobin<V> {
-  readonly #flows = new Map<unknown, V>();
-  /** Milliseconds by which a flow is ahead of others. */
-  readonly #ahead = new Map<unknown, number>();
+type Client = ClientId | undefined;
 
-  get(flow: unknown): V | undefined {
-    return this.#flows.get(flow);
-  }
-
-  /** Adds a flow at the back. */
-  add(flow: unknown, value: V): void {
-    this.#flows.set(flow, value);
-  }
-
-  delete(flow: unknown): void {
-    this.#flows.delete(flow);
-  }
-
-  /** Removes the flows whose value `isDone` picks. */
-  prune(isDone: (value: V) => boolean): void {
-    for (const [flow, value] of this.#flows) if (isDone(value)) this.#flows.delete(flow);
-  }
-
-  /** Removes and returns the next flow. One that has used more than its share is skipped while others wait. */
-  shift(): readonly [flow: unknown, value: V] | undefined {
-    for (const [flow, value] of this.#flows) {
-      this.#flows.delete(flow);
-      const ahead = this.#ahead.get(flow) ?? 0;
-      if (ahead <= MS_PER_ROUND || this.#flows.size === 0) {
-        if (ahead > 0) this.#ahead.set(flow, Math.max(0, ahead - MS_PER_ROUND));
-        return [flow, value];
-      }
-      this.#ahead.set(flow, ahead - MS_PER_ROUND);
-      this.#flows.set(flow, value);
-    }
-    return undefined;
-  }
-
-  charge(flow: unknown, ms: number): void {
-    // Charges matter only while somebody is waiting.
-    if (this.#flows.size === 0 || this.#ahead.size >= REMEMBERED_MAX) this.#ahead.clear();
-    else this.#ahead.set(flow, (this.#ahead.get(flow) ?? 0) + Math.min(ms, CHARGE_MAX_MS));
-  }
+/** Queues nest: a round-robin of addresses holds round-robins of connections, which hold FIFOs. */
+interface Queue<T> {
+  readonly size: number;
+  push(client: Client, item: T): void;
+  shift(): T | undefined;
+  /** Returns whether the item was waiting. */
+  remove(client: Client, item: T): boolean;
+  /** Moves the items that `picks` chooses to `taken`, and returns that. */
+  extract(picks: (item: T) => boolean, taken?: T[]): T[];
 }
 
-/** One flow's items. An array's own `shift` would move all of them, once there are many thousands. */
-class Fifo<T> {
-  readonly #items: (T | undefined)[];
+/** An array's own `shift` would move all items, once there are many thousands. */
+class Fifo<T> implements Queue<T> {
+  #items: (T | undefined)[] = [];
   #first = 0;
 
-  constructor(item: T) {
-    this.#items = [item];
-  }
-
-  get length(): number {
+  get size(): number {
     return this.#items.length - this.#first;
   }
 
-  push(item: T): void {
-    this.#items.push(item);
+  push(_: Client, item: T): void {
+    // Most connections have one item, and pushing to an empty array would make room for many.
+    if (this.#items.length === 0) this.#items = [item];
+    else this.#items.push(item);
   }
 
   /** The FIFO must not be empty. */
   shift(): T {
     const item = this.#items[this.#first] as T;
     this.#items[this.#first++] = undefined;
-    if (this.#first > Math.max(this.length, GAP_MIN)) {
+    if (this.#first > Math.max(this.size, GAP_MIN)) {
       this.#items.splice(0, this.#first);
       this.#first = 0;
     }
     return item;
   }
 
-  /** Moves the items that `picks` chooses to `taken`, and returns how many are left. */
-  extract(picks: (item: T) => boolean, taken: T[]): number {
+  remove(_: Client, item: T): boolean {
+    const at = this.#items.indexOf(item, this.#first);
+    if (at === this.#first) this.shift();
+    else if (at >= 0) this.#items.splice(at, 1);
+    return at >= 0;
+  }
+
+  extract(picks: (item: T) => boolean, taken: T[] = []): T[] {
     let end = this.#first;
     for (let at = end; at < this.#items.length; at++) {
       const item = this.#items[at] as T;
@@ -94,124 +65,94 @@ class Fifo<T> {
       else this.#items[end++] = item;
     }
     this.#items.length = end;
-    return this.length;
-  }
-
-  /** Returns whether the item was in the FIFO. */
-  remove(item: T): boolean {
-    const at = this.#items.indexOf(item, this.#first);
-    if (at === this.#first) this.shift();
-    else if (at >= 0) this.#items.splice(at, 1);
-    return at >= 0;
+    return taken;
   }
 }
 
-/** A queue that serves its flows round-robin. Each flow's items keep their order. */
-class RoundRobinQueue<T> {
-  readonly #flows = new RoundRobin<Fifo<T>>();
-  #size = 0;
+/** Serves its flows, which are addresses or connections, one after another. Each flow has a queue of its own. */
+class RoundRobin<T> implements Queue<T> {
+  size = 0;
+  readonly #flowOf: (client: Client) => unknown;
+  readonly #createQueue: () => Queue<T>;
+  readonly #flows = new Map<unknown, Queue<T>>();
+  /** Milliseconds by which a flow is ahead of others. */
+  #ahead: Map<unknown, number> | undefined;
 
-  get size(): number {
-    return this.#size;
+  constructor(flowOf: (client: Client) => unknown, createQueue: () => Queue<T>) {
+    this.#flowOf = flowOf;
+    this.#createQueue = createQueue;
   }
 
-  /** Items without a flow (`undefined`) count as one flow's. */
-  push(flow: unknown, item: T): void {
-    this.#size++;
-    const own = this.#flows.get(flow);
-    if (own === undefined) this.#flows.add(flow, new Fifo(item));
-    else own.push(item);
+  push(client: Client, item: T): void {
+    const flow = this.#flowOf(client);
+    let queue = this.#flows.get(flow);
+    if (queue === undefined) this.#flows.set(flow, (queue = this.#createQueue()));
+    queue.push(client, item);
+    this.size++;
   }
 
-  /** The next flow's oldest item. */
+  /** A flow that has used more than its share is skipped while others wait. */
   shift(): T | undefined {
-    const next = this.#flows.shift();
-    if (next === undefined) return undefined;
-    const [flow, items] = next;
-    const item = items.shift();
-    this.#size--;
-    if (items.length > 0) this.#flows.add(flow, items);
-    return item;
+    for (const [flow, queue] of this.#flows) {
+      this.#flows.delete(flow);
+      const ahead = this.#ahead?.get(flow) ?? 0;
+      if (ahead > 0) this.#ahead?.set(flow, Math.max(0, ahead - MS_PER_ROUND));
+      const isServed = ahead <= MS_PER_ROUND || this.#flows.size === 0;
+      const item = isServed ? queue.shift() : undefined;
+      if (queue.size > 0) this.#flows.set(flow, queue);
+      if (!isServed) continue;
+      this.size--;
+      return item;
+    }
+    return undefined;
   }
 
-  /** Moves the items that `picks` chooses to `taken`, and returns how many are left. */
-  extract(picks: (item: T) => boolean, taken: T[]): number {
-    const before = taken.length;
-    this.#flows.prune((fifo) => fifo.extract(picks, taken) === 0);
-    return (this.#size -= taken.length - before);
-  }
-
-  /** Returns whether the item was waiting. */
-  remove(flow: unknown, item: T): boolean {
-    const items = this.#flows.get(flow);
-    if (!items?.remove(item)) return false;
-    this.#size--;
-    if (items.length === 0) this.#flows.delete(flow);
+  remove(client: Client, item: T): boolean {
+    const flow = this.#flowOf(client);
+    const queue = this.#flows.get(flow);
+    if (!queue?.remove(client, item)) return false;
+    this.size--;
+    if (queue.size === 0) this.#flows.delete(flow);
     return true;
   }
+
+  extract(picks: (item: T) => boolean, taken: T[] = []): T[] {
+    const before = taken.length;
+    for (const [flow, queue] of this.#flows) {
+      queue.extract(picks, taken);
+      if (queue.size === 0) this.#flows.delete(flow);
+    }
+    this.size -= taken.length - before;
+    return taken;
+  }
+
+  /** Records how many milliseconds of CPU time the client's last item took. */
+  charge(client: Client, ms: number): void {
+    const flow = this.#flowOf(client);
+    this.#ahead ??= new Map();
+    // Charges matter only while somebody is waiting.
+    if (this.#flows.size === 0 || this.#ahead.size >= REMEMBERED_MAX) this.#ahead.clear();
+    else this.#ahead.set(flow, (this.#ahead.get(flow) ?? 0) + Math.min(ms, CHARGE_MAX_MS));
+  }
 }
+
+const byConnection = (client: Client): unknown => client?.connection;
+
+const byAddress = (client: Client): unknown =>
+  client?.lane === undefined ? (client?.address ?? client?.connection) : `${client.address} ${client.lane}`;
 
 /** Serves addresses round-robin, and connections within each. An address with slow tasks is served less often. */
-export class FairQueue<T> {
-  readonly #flows = new RoundRobin<RoundRobinQueue<T>>();
-  #size = 0;
+export class FairQueue<T> extends RoundRobin<T> {
   #maySweep = 0;
 
-  get size(): number {
-    return this.#size;
-  }
-
-  push(client: ClientId | undefined, item: T): void {
-    this.#size++;
-    const address = flowOf(client);
-    const known = this.#flows.get(address);
-    const queue = known ?? new RoundRobinQueue<T>();
-    if (known === undefined) this.#flows.add(address, queue);
-    queue.push(client?.connection, item);
-  }
-
-  shift(): T | undefined {
-    const next = this.#flows.shift();
-    if (next === undefined) return undefined;
-    const [address, queue] = next;
-    const item = queue.shift();
-    this.#size--;
-    if (queue.size > 0) this.#flows.add(address, queue);
-    return item;
-  }
-
-  /** Returns whether the item was waiting. */
-  remove(client: ClientId | undefined, item: T): boolean {
-    const address = flowOf(client);
-    const queue = this.#flows.get(address);
-    if (!queue?.remove(client?.connection, item)) return false;
-    this.#size--;
-    if (queue.size === 0) this.#flows.delete(address);
-    return true;
-  }
-
-  /** Removes and returns the items that `picks` chooses. */
-  extract(picks: (item: T) => boolean): T[] {
-    const taken: T[] = [];
-    this.#flows.prune((queue) => queue.extract(picks, taken) === 0);
-    this.#size -= taken.length;
-    return taken;
+  constructor() {
+    super(byAddress, () => new RoundRobin<T>(byConnection, () => new Fifo<T>()));
   }
 
   /** Like `extract`, but a long queue is searched by only some calls, so call it often. */
   sweep(picks: (item: T) => boolean): T[] {
-    if (this.#size === 0 || (this.#maySweep += SWEPT_MAX) < this.#size) return [];
+    if (this.size === 0 || (this.#maySweep += SWEPT_MAX) < this.size) return [];
     this.#maySweep = 0;
     return this.extract(picks);
   }
-
-  /** Records how many milliseconds of CPU time the client's last item took. */
-  charge(client: ClientId | undefined, ms: number): void {
-    this.#flows.charge(flowOf(client), ms);
-  }
-}
-
-function flowOf(client: ClientId | undefined): unknown {
-  if (client?.lane !== undefined) return `${client.address} ${client.lane}`;
-  return client?.address ?? client?.connection;
 }

@@ -1,5 +1,13 @@
 export { headerCharge, keyCharge } from './charges.ts';
-export { addressOf, type ClientId, clientAddress, identifyClient, inLane, type Lane } from './client-id.ts';
+export {
+  abortedWhen,
+  addressOf,
+  type ClientId,
+  clientAddress,
+  identifyClient,
+  inLane,
+  type Lane,
+} from './client-id.ts';
 export { FairQueue } from './fair-queue.ts';
 export { type Limit, Limiter, limiterStats, type WaitOptions } from './limiter.ts';
 export { LIMITS } from './limits.ts';

@@ -157,7 +157,7 @@ test('the work of an evicted client ends within two iterations, and does not kee
   const ended: string[] = [];
   const clients = Array.from({ length: 100 }, (_, connection) => ({ connection, aborted: false }));
   for (const client of clients) {
-    const steps = whileWanted(loop.work('a', 1000), client, () => new Error('gone'));
+    const steps = whileWanted(loop.work('a', 1000), client);
     (scheduler.run(steps, client) as Promise<string>).catch(() => ended.push(`run ${client.connection}`));
     void scheduler
       .yield(client)

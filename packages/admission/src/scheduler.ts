@@ -1,4 +1,5 @@
 import type { Clock, Steps } from '@muster/base';
+import { KvError } from '@muster/contract';
 import type { ClientId } from './client-id.ts';
 import { FairQueue } from './fair-queue.ts';
 import { Limiter } from './limiter.ts';
@@ -8,16 +9,23 @@ import { RunQueue } from './run-queue.ts';
 /** The client that a task works for. */
 type Client = { readonly aborted: boolean; hold?(bytes: number): void };
 
-/** Charges `client` for the bytes that the steps yield, and throws `gone()` instead of going on once it is aborted. */
-export function* whileWanted<T>(steps: Steps<T>, client: Client | undefined, gone: () => Error): Steps<T> {
-  let heldBytes = 0;
+/**
+ * Charges `client` for `heldBytes` and for the bytes that the steps yield. Once it is aborted, this throws `CANCELED` or
+ * `gone()` instead of going on.
+ */
+export function* whileWanted<T>(
+  steps: Steps<T>,
+  client: Client | undefined,
+  heldBytes = 0,
+  gone?: () => Error,
+): Steps<T> {
   try {
     for (;;) {
       const step = steps.next();
       if (step.done) return step.value;
-      if (step.value !== undefined) client?.hold?.((heldBytes += step.value));
+      if (step.value !== undefined || heldBytes > 0) client?.hold?.((heldBytes += step.value ?? 0));
       yield;
-      if (client?.aborted) throw gone();
+      if (client?.aborted) throw gone?.() ?? new KvError('CANCELED');
     }
   } finally {
     steps.return(undefined as never);

@@ -66,11 +66,6 @@ export async function openFrontend(runtime: Runtime, options: FrontendOptions) {
   const failReadiness = (): void => {
     http.request = failingReadiness(gateway.listener, role);
   };
-  return {
-    gateway,
-    v1,
-    http,
-    connectionLimiter: new ConnectionLimiter(connections, refusals),
-    failReadiness,
-  };
+  const connectionLimiter = new ConnectionLimiter(connections, refusals);
+  return { gateway, v1, http, connectionLimiter, failReadiness };
 }

@@ -395,12 +395,6 @@ function needsLeader<Q, A>(method: Method<Q, A>, request: Q): boolean {
   return [put, deleteRange, txn, leaseGrant, leaseRevoke, leaseKeepAlive].some((one) => one.path === path);
 }
 
-/** A long response is charged to its caller, as a member charges what it reads. */
-function* holding<T>(bytes: number, steps: Steps<T>): Steps<T> {
-  yield bytes;
-  return yield* steps;
-}
-
 /**
  * Decodes one call's responses. A Muster server sends its epoch as metadata, which is copied into each response header.
  */
@@ -432,7 +426,7 @@ class ResponseDecoder<A> {
       const steps: Steps<A> | undefined =
         bytes.length < LONG_RESPONSE_BYTES ? undefined : this.#codec.readInSteps?.(plain(bytes));
       if (steps === undefined) return this.decode(bytes);
-      const charged = whileWanted(holding(bytes.length, steps), caller, canceled);
+      const charged = whileWanted(steps, caller, bytes.length, canceled);
       return this.#withEpoch(await schedulerOf(clock).run(charged, caller));
     } catch (thrown) {
       if (thrown instanceof CallFailure) throw thrown;

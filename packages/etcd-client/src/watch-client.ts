@@ -1,4 +1,4 @@
-import { FairQueue, keyCharge, LIMITS, Limiter, MemoryBudget } from '@muster/admission';
+import { abortedWhen, FairQueue, keyCharge, LIMITS, Limiter, MemoryBudget } from '@muster/admission';
 import { backoffDelayMs, sleep, type Timer } from '@muster/base';
 import { ERRORS, GrpcCode } from '@muster/contract';
 import { METHODS, NO_HEADER, type WatchMessage } from '@muster/etcd';
@@ -151,16 +151,11 @@ class WatchGroup implements WatchOwner, WatchStreams {
     this.budget = budget;
     this.#watchLimiter = watchLimiter;
     const { token, requireLeader, caller } = options ?? {};
-    const { signal } = this.#abort;
-    if (token && caller) {
-      this.#opener = {
-        address: caller.address,
-        connection: this,
-        get aborted() {
-          return signal.aborted;
-        },
-      };
-    }
+    if (token && caller)
+      this.#opener = abortedWhen(
+        { address: caller.address, connection: this },
+        () => this.#abort.signal.aborted,
+      );
     this.#options = {
       ...(token === undefined ? {} : { token }),
       ...(requireLeader === undefined ? {} : { requireLeader }),

@@ -7,7 +7,7 @@ export { DEFAULT_LIMITS, type GatewayLimits, gatewayLimits } from './limits/gate
 export type { HistogramName } from './ops/metric-names.ts';
 export { Metrics, type MetricsIdentity, type MetricsSource } from './ops/metrics.ts';
 export type { VersionInfo } from './ops/routes.ts';
-export { openRatePolicy } from './rate/open-rate-policy.ts';
 export type { RatePolicy } from './rate/rate-policy.ts';
+export { openRatePolicy } from './rate/rate-policy.ts';
 export { isRedisUrl } from './rate/redis-url.ts';
 export { createV1, type V1, type V1Deps } from './v1/index.ts';

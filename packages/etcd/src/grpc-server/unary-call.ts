@@ -1,6 +1,6 @@
 import { schedulerOf, whileWanted } from '@muster/admission';
 import type { Steps } from '@muster/base';
-import { GrpcCode, KvError } from '@muster/contract';
+import { GrpcCode } from '@muster/contract';
 import { chargedRoute } from '../charged-route.ts';
 import { callWhenDecoded, LONG_REQUEST_BYTES } from '../messages/incremental-decoding.ts';
 import { GrpcStatus } from '../messages/status.ts';
@@ -105,10 +105,7 @@ export class UnaryCall extends ServerCall {
     try {
       const steps = codec.inSteps?.(response);
       if (steps === undefined) return this.#send([encodeFramed(codec, response)]);
-      const parts = schedulerOf(this.host.clock).run(
-        whileWanted(framed(steps), this, () => new KvError('CANCELED')),
-        this,
-      );
+      const parts = schedulerOf(this.host.clock).run(whileWanted(framed(steps), this), this);
       if (!(parts instanceof Promise)) return this.#send(parts);
       parts.then(
         (all) => this.#send(all),

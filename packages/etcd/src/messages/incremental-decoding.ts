@@ -1,5 +1,7 @@
 /** Decodes large requests in slices, because one request can consist of a hundred thousand operations. */
+
 import type { Scheduler } from '@muster/admission';
+import { whileWanted } from '@muster/admission';
 import type { Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Caller } from '@muster/kv';
@@ -43,24 +45,16 @@ export async function callWhenDecoded<T, R>(
   caller: Caller | undefined,
   call: (request: T) => Promise<R>,
 ): Promise<R> {
-  const requireCaller = (): void => {
-    if (caller?.aborted) throw new KvError('CANCELED');
-  };
-  function* charged(): Steps<T> {
-    for (let heldBytes = length; ; requireCaller()) {
-      const step = steps.next();
-      if (step.done) return step.value;
-      heldBytes += step.value ?? 0;
-      caller?.hold?.(heldBytes);
-      yield;
-    }
-  }
   let request: T | Promise<T>;
   try {
-    request = scheduler.run(charged(), caller, () => new KvError('TOO_MANY_REQUESTS'));
+    request = scheduler.run(
+      whileWanted(steps, caller, length),
+      caller,
+      () => new KvError('TOO_MANY_REQUESTS'),
+    );
     if (request instanceof Promise) {
       request = await request;
-      requireCaller();
+      if (caller?.aborted) throw new KvError('CANCELED');
     }
   } finally {
     caller?.hold?.(0);

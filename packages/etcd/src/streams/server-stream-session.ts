@@ -1,4 +1,4 @@
-import { addressOf, schedulerOf } from '@muster/admission';
+import { abortedWhen, addressOf, schedulerOf } from '@muster/admission';
 import { type Clock, type Deferred, deferred } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Caller, CallOptions } from '@muster/kv';
@@ -81,15 +81,15 @@ export class ServerStreamSession<In, Out> implements StreamSession<In> {
   #caller(): Caller {
     const { signal } = this.#abort;
     const stream = this.#stream;
-    const { caller, source } = stream.options;
-    return {
-      connection: caller?.connection ?? stream,
-      address: addressOf({ caller, source }),
-      get aborted() {
-        return signal.aborted;
-      },
-      hold: (bytes) => void (signal.aborted || stream.retain(bytes)),
+    const client = {
+      address: addressOf(stream.options),
+      connection: stream.options.caller?.connection ?? stream,
     };
+    const hold = (bytes: number) => void (signal.aborted || stream.retain(bytes));
+    return Object.assign(
+      abortedWhen(client, () => signal.aborted),
+      { hold },
+    );
   }
 
   /** Returns false at the end. It is a function of its own so that no response is kept while the stream waits. */

@@ -2,28 +2,6 @@ import type { ServerResponse } from 'node:http';
 import type { BudgetShare, ClientId } from '@muster/admission';
 import type { Caller } from '@muster/kv';
 
-/** This is a class because V8 makes an object literal with a getter slow and several times as large. */
-class StreamCaller implements Caller {
-  readonly connection: unknown;
-  readonly address: string | undefined;
-  readonly #isOver: () => boolean;
-
-  constructor({ connection, address }: ClientId, isOver: () => boolean) {
-    this.connection = connection;
-    this.address = address;
-    this.#isOver = isOver;
-  }
-
-  get aborted(): boolean {
-    return this.#isOver();
-  }
-}
-
-/** Returns the caller of a stream, which charges its client's budget itself. */
-export function streamCaller(clientId: ClientId, isOver: () => boolean): Caller {
-  return new StreamCaller(clientId, isOver);
-}
-
 /** A client that awaits an HTTP response. Its reads are charged to its budget and stop when it disconnects. */
 export class HttpCaller implements Caller {
   readonly connection: unknown;

@@ -4,7 +4,7 @@ import type { Clock, Log } from '@muster/base';
 import type { Redis } from 'ioredis';
 import { RateLimiterMemory, RateLimiterRedis, RateLimiterRes } from 'rate-limiter-flexible';
 
-type LedgerOptions = {
+export type LedgerOptions = {
   readonly clock: Clock;
   /** Requests per window. */
   readonly max: number;

@@ -5,6 +5,7 @@ import type { Refusals } from '@muster/admission';
 import { clientAddress, type Ledger, RateLimiter, type RateVerdict } from '@muster/admission';
 import type { Clock } from '@muster/base';
 import type { CallOptions } from '@muster/kv';
+import { type LedgerOptions, openLedger } from './ledger.ts';
 import { RATE_EXEMPT_CALLS } from './rate-exempt.ts';
 
 type RateCaller = {
@@ -34,6 +35,19 @@ type RatePolicyOptions = {
   /** Closes the ledger's connections. */
   readonly close?: () => void;
 };
+
+/** A short window lets a refused client continue within a second. */
+const WINDOW_MS = 1000;
+
+type OpenOptions = Omit<RatePolicyOptions, 'ledger' | 'max' | 'windowMs' | 'close'> &
+  Omit<LedgerOptions, 'max' | 'windowMs'> & { readonly perSecond: number };
+
+/** Returns no policy if `perSecond` is 0. The gateway that is given the result also closes it. */
+export async function openRatePolicy(options: OpenOptions): Promise<RatePolicy | undefined> {
+  if (options.perSecond === 0) return undefined;
+  const all = { ...options, max: options.perSecond, windowMs: WINDOW_MS };
+  return new RatePolicy({ ...all, ...(await openLedger(all)) });
+}
 
 /** Longer tokens, such as JWTs, are stored as a digest. */
 const TOKEN_CHARS_MAX = 64;

@@ -1,6 +1,5 @@
 /** `/v1`: Muster's own REST API and watch protocol, built on `EtcdApi` alone. */
 import type { IncomingMessage } from 'node:http';
-import { schedulerOf } from '@muster/admission';
 import type { GoawayReason } from '@muster/contract';
 import type { EtcdApi } from '@muster/kv';
 import type { Catalog } from '@muster/registry';
@@ -71,7 +70,7 @@ export function createV1(deps: V1Deps): V1 {
     acceptSocket: (ws, request) => watch.accept(ws, request),
     document,
     catalog: context.catalog,
-    answerMember: peerQueryHandler(observers, schedulerOf(context.clock)),
+    answerMember: peerQueryHandler(observers, context.scheduler),
     expectCallers: () => observers.expectCallers(),
     grpcApi: withObservedWatches(deps.api, observers),
     stats: () => ({ sockets: watch.sockets, streams: context.streams }),

@@ -1,5 +1,6 @@
 import { addressOf, LIMITS, Limiter } from '@muster/admission';
 import type { Clock } from '@muster/base';
+import { onAbort } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { tooManyRequests, transportClosing } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
@@ -23,9 +24,7 @@ export class BlockedCalls {
     const release = this.#limiter.tryAcquire(addressOf(options));
     if (release === undefined) throw tooManyRequests();
     const own = new AbortController();
-    const leave = (): void => own.abort();
-    options.signal?.addEventListener('abort', leave, { once: true });
-    if (options.signal?.aborted) leave();
+    const stopListening = onAbort(options.signal, () => own.abort());
     const timer =
       options.timeoutMs === undefined
         ? undefined
@@ -39,7 +38,7 @@ export class BlockedCalls {
       this.#running.delete(own);
       release();
       if (timer !== undefined) this.#clock.cancel(timer);
-      options.signal?.removeEventListener('abort', leave);
+      stopListening();
     }
   }
 

@@ -1,8 +1,8 @@
 import type { MemoryBudget, Scheduler } from '@muster/admission';
+import { abortedWhen } from '@muster/admission';
 import type { Steps } from '@muster/base';
 import type { TextParts } from '@muster/etcd';
 import { drainedOrClosed, type RequestHead, type Responder } from '../http/exchange.ts';
-import { streamCaller } from '../http/http-caller.ts';
 import { abortResponse } from '../http/open-requests.ts';
 import { clientIdOf } from '../http/request-body.ts';
 
@@ -18,7 +18,7 @@ export async function sendParts(
 ): Promise<void> {
   const clientId = clientIdOf(req);
   const share = shared.budget.share(clientId, () => abortResponse(req));
-  const caller = streamCaller(clientId, () => res.destroyed);
+  const caller = abortedWhen(clientId, () => res.destroyed);
   share.hold(heldBytes);
   while (!res.destroyed) {
     if (shared.scheduler.shouldYield) await shared.scheduler.yield(caller);

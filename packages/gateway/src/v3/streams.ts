@@ -2,7 +2,7 @@
  * Carries streaming calls over HTTP and WebSocket. Requests arrive as a sequence of JSON values; responses leave as
  * lines.
  */
-import { type BudgetShare, type ClientId, keyCharge, LIMITS, Limiter } from '@muster/admission';
+import { abortedWhen, type BudgetShare, type ClientId, keyCharge, LIMITS, Limiter } from '@muster/admission';
 import { Collector, type Timer } from '@muster/base';
 import { GrpcCode, KvError } from '@muster/contract';
 import {
@@ -21,7 +21,6 @@ import {
   transportClosing,
 } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
-import { streamCaller } from '../http/http-caller.ts';
 import type { EtcdJsonDeps } from './etcd-json.ts';
 
 /** Where a stream's responses go: an HTTP response or a WebSocket. An error that ends it becomes the last line. */
@@ -102,7 +101,7 @@ export class JsonStream implements CallStream<JsonLine> {
   constructor(deps: StreamDeps, { route, output, options, clientId }: StreamStart, onClose: () => void) {
     this.options = {
       ...options,
-      caller: streamCaller(clientId, () => this.#closed),
+      caller: abortedWhen(clientId, () => this.#closed),
     };
     this.#deps = deps;
     this.#method = route.method;

@@ -30,9 +30,7 @@ export class WorkQueue {
 
   /** `shift` drops only one deleted watcher in each round of its client, which may end watches much faster. */
   #sweep(): void {
-    const due: Watcher[] = [];
-    for (let watcher = this.shift(); watcher !== undefined; watcher = this.shift()) due.push(watcher);
-    for (const watcher of due) this.add(watcher);
+    for (const watcher of this.#order.extract(({ work }) => work !== 'due')) watcher.work = 'none';
   }
 
   shift(): Watcher | undefined {

@@ -1,4 +1,4 @@
-import { addressOf, LIMITS, Limiter } from '@muster/admission';
+import { abortedWhen, addressOf, LIMITS, Limiter } from '@muster/admission';
 import { type Clock, TextMap } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
@@ -64,13 +64,10 @@ export class SignedTokenVerifier {
 
   #queued<T>(options: CallOptions, job: () => Promise<T>, isAnswered = () => false): Promise<T> {
     const { caller, signal } = options;
-    const client = {
-      address: addressOf(options) ?? '',
-      connection: caller?.connection,
-      get aborted() {
-        return Boolean(caller?.aborted || signal?.aborted) || isAnswered();
-      },
-    };
+    const client = abortedWhen(
+      { address: addressOf(options) ?? '', connection: caller?.connection },
+      () => caller?.aborted || signal?.aborted || isAnswered(),
+    );
     const timeoutMs = this.#host.timeoutMs(options.timeoutMs);
     return this.#limiter.run(client, job, { timeoutMs, timeoutError });
   }

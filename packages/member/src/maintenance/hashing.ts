@@ -1,4 +1,4 @@
-import { whileWanted } from '@muster/admission';
+import { abortedWhen, whileWanted } from '@muster/admission';
 import type { Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { type CallOptions, type EngineView, type HashKvResult, hashKvOfView } from '@muster/kv';
@@ -13,18 +13,13 @@ export async function hashView<T>(
   stepsOf: (view: EngineView) => Steps<T>,
   { caller, signal }: CallOptions,
 ): Promise<T> {
-  const client = {
-    get aborted() {
-      return caller?.aborted === true || signal?.aborted === true;
-    },
-  };
-  const canceled = () => new KvError('CANCELED');
+  const client = abortedWhen(caller, () => caller?.aborted || signal?.aborted);
   const view = await new Promise<EngineView>((resolve, reject) =>
     member.engine.view((error, opened) => (opened ? resolve(opened) : reject(KvError.from(error)))),
   );
   try {
-    if (client.aborted) throw canceled();
-    return await member.scheduler.run(whileWanted(stepsOf(view), client, canceled), caller);
+    if (client.aborted) throw new KvError('CANCELED');
+    return await member.scheduler.run(whileWanted(stepsOf(view), client), caller);
   } catch (error) {
     throw KvError.from(error);
   } finally {

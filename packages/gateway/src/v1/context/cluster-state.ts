@@ -228,7 +228,7 @@ export class ClusterWatch {
       first = this.#state;
       const listeners = [...this.#listeners.keys()];
       for (let at = 0; at < listeners.length; at += NOTIFY_BATCH) {
-        if (at > 0) await schedulerOf(this.#context.clock).yield({ connection: this });
+        if (at > 0) await this.#context.scheduler.yield({ connection: this });
         const state = this.#state as ClusterState;
         const text = JSON.stringify(state);
         const some = listeners.slice(at, at + NOTIFY_BATCH).filter((one) => this.#listeners.has(one));

@@ -172,8 +172,7 @@ export class V1Context {
 
   /** Runs long work for a client in slices. It ends with CANCELED if the client leaves. */
   inSlices<T>({ caller }: CallOptions, steps: Steps<T>): T | Promise<T> {
-    const wanted = whileWanted(steps, caller, () => new KvError('CANCELED'));
-    return this.scheduler.run(wanted, caller);
+    return this.scheduler.run(whileWanted(steps, caller), caller);
   }
 
   /** The number of open streams and long polls. */

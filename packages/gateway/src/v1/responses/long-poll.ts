@@ -1,6 +1,5 @@
 /** Conditional GET, optionally as a long poll that waits for a change. */
 
-import { schedulerOf } from '@muster/admission';
 import { deferred, type Timer } from '@muster/base';
 import { KvError, NO_SPACE_REMEDY } from '@muster/contract';
 import type { CallOptions, ResponseHeader, WatchHandle, WatchResponse } from '@muster/kv';
@@ -117,7 +116,7 @@ async function waitForChange(
 
 /** One write may wake thousands of polls. */
 async function yieldAndRead(context: V1Context, request: Conditional): Promise<ReadResult> {
-  const scheduler = schedulerOf(context.clock);
+  const { scheduler } = context;
   if (scheduler.shouldYield) await scheduler.yield(request.call.caller);
   return request.read();
 }

@@ -1,10 +1,9 @@
 /** Serializes large responses in parts, as fast as the client reads them. */
-import { schedulerOf } from '@muster/admission';
+import { abortedWhen } from '@muster/admission';
 import { utf8 } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Listing } from '@muster/registry';
 import type { Context } from 'hono';
-import { streamCaller } from '../../http/http-caller.ts';
 import { abortResponseIn } from '../../http/open-requests.ts';
 import type { Chunk, Reply, ReplyHeaders } from '../../http/reply.ts';
 import { clientIdIn } from '../../http/request-body.ts';
@@ -162,8 +161,8 @@ function streamOf(
   const clientId = clientIdIn(hono);
   const share = context.budget.share(clientId, () => abortResponseIn(hono));
   let isCanceled = false;
-  const caller = streamCaller(clientId, () => isCanceled);
-  const scheduler = schedulerOf(context.clock);
+  const caller = abortedWhen(clientId, () => isCanceled);
+  const { scheduler } = context;
   const texts = parts[Symbol.iterator]();
   return new ReadableStream(
     {

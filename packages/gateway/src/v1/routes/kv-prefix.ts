@@ -1,6 +1,5 @@
 /** Selections of keys: `/v1/kv?prefix=`. */
 
-import { schedulerOf } from '@muster/admission';
 import {
   binaryString,
   compareBytes,
@@ -397,7 +396,7 @@ async function readGrouped(
       scanned += kv.key.length;
       if (scanned > SLICE_BYTES) {
         scanned = 0;
-        await schedulerOf(context.clock).yield(call.caller);
+        await context.scheduler.yield(call.caller);
         if (call.caller?.aborted) throw new KvError('CANCELED');
       }
       if (next && compareBytes(kv.key, next) < 0) continue;

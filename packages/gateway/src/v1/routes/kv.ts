@@ -1,4 +1,3 @@
-import { schedulerOf } from '@muster/admission';
 import { idToHex, ifModRevision, KvError, type PutResource, parseSeconds } from '@muster/contract';
 import type {
   CallOptions,
@@ -177,7 +176,7 @@ function keyResponse(
     headers: headers.set('content-type', type),
     body: [kv.value],
   });
-  const type = schedulerOf(context.clock).run(contentTypeOf(kv.value), call.caller);
+  const type = context.scheduler.run(contentTypeOf(kv.value), call.caller);
   return type instanceof Promise ? type.then(raw) : raw(type);
 }
 

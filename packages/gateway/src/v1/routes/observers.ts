@@ -1,6 +1,6 @@
 /** `/v1/services/{name}/observers` lists a service's callers and whether they have seen its latest change. */
 
-import { type ClientId, LIMITS, Limiter, schedulerOf } from '@muster/admission';
+import { type ClientId, LIMITS, Limiter } from '@muster/admission';
 import { deferred, waitAtMost } from '@muster/base';
 import { KvError, type ObserverList } from '@muster/contract';
 import type { ResponseHeader } from '@muster/kv';
@@ -142,7 +142,7 @@ export class ObserversRoute {
 
   async #collect(question: ObserverQuestion, clientId: ClientId): Promise<Found> {
     const others = await this.#others?.ask(question, clientId);
-    const scheduler = schedulerOf(this.#context.clock);
+    const { scheduler } = this.#context;
     await scheduler.yield(clientId);
     const reports = await scheduler.run(this.#table.reports([question]), clientId);
     const unknown = others ? [] : [NOBODY_TO_ASK];

@@ -1,4 +1,3 @@
-import { schedulerOf } from '@muster/admission';
 import { runSteps, type Steps, utf8 } from '@muster/base';
 import { countParts, KvError, type OpenApiOperations, parseDurationMs } from '@muster/contract';
 import { callWhenDecoded, FREE_BYTES, LONG_REQUEST_BYTES } from '@muster/etcd';
@@ -160,12 +159,7 @@ export class V1Request<Op extends OperationId> {
   /** Runs the steps that decode a body of `length` bytes, in slices if it is long. */
   decode<T>(steps: Steps<T>, length: number): T | Promise<T> {
     if (length < LONG_REQUEST_BYTES) return runSteps(steps);
-    return callWhenDecoded(
-      schedulerOf(this.#context.clock),
-      { steps, length },
-      this.#caller,
-      async (value) => value,
-    );
+    return callWhenDecoded(this.#context.scheduler, { steps, length }, this.#caller, async (value) => value);
   }
 
   signal(): AbortSignal | undefined {

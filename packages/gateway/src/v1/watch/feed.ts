@@ -1,10 +1,16 @@
 /** Feeds a selection's snapshot and events to a socket or stream. It buffers at most one shared batch. */
-import { type BudgetShare, type ClientId, headerCharge, keyCharge, type Limiter } from '@muster/admission';
+import {
+  abortedWhen,
+  type BudgetShare,
+  type ClientId,
+  headerCharge,
+  keyCharge,
+  type Limiter,
+} from '@muster/admission';
 import type { Steps } from '@muster/base';
 import { type GapReason, KvError } from '@muster/contract';
 import { chargeForEvents, type Sample, startingOver } from '@muster/etcd';
 import type { CallOptions, ResponseHeader, WatchBatch, WatchHandle, WatchResponse } from '@muster/kv';
-import { streamCaller } from '../../http/http-caller.ts';
 import { revisionOf, type V1Context } from '../context/context.ts';
 import { type Cursor, formatCursor } from '../params/cursors.ts';
 import { cancelReason } from '../responses/long-poll.ts';
@@ -411,7 +417,7 @@ export class Feed {
       hold(0);
     };
     const owner = Object.assign(
-      streamCaller(this.#sink.clientId, () => this.#closed),
+      abortedWhen(this.#sink.clientId, () => this.#closed),
       { hold },
     );
     this.#abort = new AbortController();

@@ -1,7 +1,7 @@
 /** One WebSocket of the watch protocol. */
 
 import type { IncomingMessage } from 'node:http';
-import { type BudgetShare, keyCharge, LIMITS, Limiter } from '@muster/admission';
+import { abortedWhen, type BudgetShare, keyCharge, LIMITS, Limiter } from '@muster/admission';
 import type { Timer } from '@muster/base';
 import {
   type ClientFrame,
@@ -19,7 +19,6 @@ import {
 import type { CallOptions } from '@muster/kv';
 import type { RawData, WebSocket } from 'ws';
 import { socketToken } from '../../http/credentials.ts';
-import { streamCaller } from '../../http/http-caller.ts';
 import { badRequest, problemOf } from '../../http/problem-details.ts';
 import { clientIdOf } from '../../http/request-body.ts';
 import { textFrame } from '../../outbox/framing.ts';
@@ -209,7 +208,7 @@ export class WsSession {
     this.#state = 'welcoming';
     const context = this.#context;
     try {
-      const caller = streamCaller(this.#hooks.clientId, () => this.#ended());
+      const caller = abortedWhen(this.#hooks.clientId, () => this.#ended());
       const { header } = await context.api.status({ ...context.leaderlessCall(this.#call()), caller });
       if (this.#ended()) return;
       this.#epoch = context.epochOf(header);
@@ -280,7 +279,7 @@ export class WsSession {
     const { clock, limits } = this.#context;
     this.#isRenewing = true;
     try {
-      const call = { caller: streamCaller(this.#hooks.clientId, () => this.#ended()), ...this.#call() };
+      const call = { caller: abortedWhen(this.#hooks.clientId, () => this.#ended()), ...this.#call() };
       const { results, revision } = await this.#deps.renewals.renew(ids, lingerMs, call);
       if (this.#ended()) return;
       const named = results.map(({ id, ttl, problem }) => ({

@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { Limiter } from '@muster/admission';
+import { abortedWhen, Limiter } from '@muster/admission';
 import { KvError } from '@muster/contract';
 import { Agent, buildConnector, request, WebSocket } from 'undici';
 import { RESPONSE_BYTES_MAX, SOCKET_OPEN_TIMEOUT_MS } from '../../core/limits.ts';
@@ -105,12 +105,7 @@ function queued(agent: Agent): Transport['request'] {
     const origin = url.split('/', 3).join('/');
     const queue = queues.get(origin) ?? new Limiter({ concurrency: CONNECTIONS_PER_ENDPOINT }, nodeClock);
     queues.set(origin, queue);
-    const caller = {
-      connection: agent,
-      get aborted() {
-        return signal.aborted;
-      },
-    };
+    const caller = abortedWhen({ connection: agent }, () => signal.aborted);
     if (signal.aborted) return Promise.reject(signal.reason);
     return queue
       .run(caller, () => send(agent, what), {})
