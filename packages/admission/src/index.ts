@@ -8,11 +8,11 @@ export {
   inLane,
   type Lane,
 } from './client-id.ts';
+export { isWithinQuota, LARGE_PART, RESERVED_PART, UNDIVIDED_RESERVE } from './client-quota.ts';
 export { FairQueue } from './fair-queue.ts';
 export { type Limit, Limiter, limiterStats, type WaitOptions } from './limiter.ts';
 export { LIMITS } from './limits.ts';
 export { type BudgetShare, MemoryBudget } from './memory-budget.ts';
-export { isWithinQuota, LARGE_PART, RESERVED_PART, UNDIVIDED_RESERVE } from './quota.ts';
 export { type Ledger, RateLimiter, type RateVerdict } from './rate-limiter.ts';
 export { type RefusalReason, Refusals } from './refusals.ts';
 export type { RunQueue } from './run-queue.ts';

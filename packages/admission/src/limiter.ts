@@ -1,7 +1,7 @@
 import { type Clock, TextMap } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { ClientId } from './client-id.ts';
-import { isWithinQuota } from './quota.ts';
+import { isWithinQuota } from './client-quota.ts';
 import { type Release, Semaphore, type Waiter } from './semaphore.ts';
 
 /** What a `Limiter` enforces. A number that is left out sets no limit. */

@@ -7,8 +7,8 @@ import { notifyChangeListener } from '../mvcc/change-listener.ts';
 import { type MvccStore, RevisionWriter } from '../mvcc/mvcc-store.ts';
 import type { DeferredRead } from '../txn/deferred-reads.ts';
 import { DeleteLimit } from '../txn/delete-limit.ts';
-import { checkKept, keptBy } from '../txn/ignore-value-quota.ts';
 import { checkCompact, checkPut } from '../txn/preconditions.ts';
+import { checkKept, keptBy } from '../txn/storage-quota.ts';
 import {
   executeDeleteRange,
   executePut,

@@ -21,9 +21,9 @@ import { eachHead } from '../mvcc/range.ts';
 import { decodeHead, isDeletion, type KeyHead } from '../storage/key-records.ts';
 import { type DeferredRead, deferRead } from './deferred-reads.ts';
 import type { DeleteLimit } from './delete-limit.ts';
-import { checkKept, keptBy } from './ignore-value-quota.ts';
 import { LiveKeyScan } from './live-key-scan.ts';
 import { checkTxnPut } from './preconditions.ts';
+import { checkKept, keptBy } from './storage-quota.ts';
 
 /** A transaction with more operations than this, at all depths together, counts as long. */
 const SHORT_OPS_MAX = 128;

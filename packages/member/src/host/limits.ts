@@ -39,7 +39,7 @@ export type MemberLimits = {
   readonly logBytesMax: number;
   /** This many leases may exist. Every member holds all of them in memory. */
   readonly leasesMax: number;
-  /** The revokes of expired leases of one kind that are in flight hold about this many leases and keys: see `Expiries`. */
+  /** The revokes of expired leases of one kind that are in flight hold about this many leases and keys: see `RevokeQueue`. */
   readonly leaseExpiryWeightMax: number;
   /** An unrenewed lease's remaining time enters the log this often. */
   readonly leaseCheckpointMs: number;

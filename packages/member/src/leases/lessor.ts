@@ -2,8 +2,8 @@ import { assert, IntegerMap, mark } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Command, Lease } from '@muster/kv';
 import type { Requesting } from '../requests/requests.ts';
-import { Expiries } from './expiries.ts';
 import { incarnationOf } from './incarnations.ts';
+import { RevokeQueue } from './revoke-queue.ts';
 import { TimerWheel } from './timer-wheel.ts';
 
 type Deadline = {
@@ -57,7 +57,7 @@ export class Lessor {
   readonly #slots = new TimerWheel<Deadline>();
   /** All slots before this one are empty. */
   #slot = 0;
-  #expiries: Expiries<Deadline>;
+  #expiries: RevokeQueue<Deadline>;
   /** The leases that a new leader has not looked at yet. */
   #inherited: Iterator<Lease> | undefined;
   /** The time of the checkpoint that was postponed last. */
@@ -331,8 +331,8 @@ export class Lessor {
     this.#slot = slotOf(this.#member.clock.nowMs());
   }
 
-  #noExpiries(): Expiries<Deadline> {
-    return new Expiries(this.#member, {
+  #noExpiries(): RevokeQueue<Deadline> {
+    return new RevokeQueue(this.#member, {
       isDue: (deadline) => !deadline.revoking && this.#deadlines.get(deadline.id) === deadline,
       revoke: (deadline, done) => this.#expire(deadline, done),
     });

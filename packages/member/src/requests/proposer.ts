@@ -255,7 +255,7 @@ export class Proposer {
     const { isServing, writeFailure, committed, applied, limits } = this.#member;
     if (!isServing) return new KvError('STOPPED');
     if (writeFailure) return diskRefusal(writeFailure);
-    // Clients must not be able to crowd out the expiry of leases, which `Expiries` bounds instead.
+    // Clients must not be able to crowd out the expiry of leases, which `RevokeQueue` bounds instead.
     if (isExpiry) return undefined;
     if (committed - applied > limits.applyLagMax) return new KvError('TOO_MANY_REQUESTS');
     if (bytes > limits.requestBytesMax) return new KvError('REQUEST_TOO_LARGE');

@@ -5,8 +5,8 @@ import { fc } from '../../../../test/support/fast-check.ts';
 import { CONSECUTIVE_FAILURES, EJECTION } from '../core/limits.ts';
 import type { Instance } from '../services/service-view.ts';
 import { Balancer } from './balancer.ts';
+import type { Target } from './outlier-detection.ts';
 import { RetryBudget } from './retry-budget.ts';
-import type { Target } from './target.ts';
 
 const instance = (id: string, more: Partial<Instance> = {}): Instance => ({
   service: 'orders',

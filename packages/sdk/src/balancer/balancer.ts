@@ -2,10 +2,10 @@ import type { Chance, Clock } from '@muster/base';
 import { ERROR_RATE, LATENCY_TOLERANCE } from '../core/limits.ts';
 import type { Instance } from '../services/service-view.ts';
 import { instanceIdentity } from '../watch/item-shapes.ts';
+import { type Outcome, Target } from './outlier-detection.ts';
 import { buildPrioritySet, exclusion, PRIORITIES, type Priority, type PrioritySet } from './priority-set.ts';
 import { pickByHash } from './rendezvous-hash.ts';
 import type { Candidate } from './retained-view.ts';
-import { type Outcome, Target } from './target.ts';
 import { WeightedSet } from './weighted-set.ts';
 
 type BalancerOptions = {

@@ -1,8 +1,8 @@
 /** Decides which instances may be called now, and in which order to fall back. */
 import { isServing, parseUrl } from '@muster/contract';
 import type { Instance } from '../services/service-view.ts';
+import type { Target } from './outlier-detection.ts';
 import type { Candidate } from './retained-view.ts';
-import type { Target } from './target.ts';
 import { WeightedSet } from './weighted-set.ts';
 
 /** The priority levels, best first. A level is used only if the earlier ones have no instance left for the request. */

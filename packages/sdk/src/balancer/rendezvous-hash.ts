@@ -1,5 +1,5 @@
 /** With rendezvous hashing, all clients that see the same instances map a key to the same one, without coordination. */
-import type { Target } from './target.ts';
+import type { Target } from './outlier-detection.ts';
 
 /**
  * Returns the instance with the best score for this key. Keys spread in proportion to weight, and when an instance

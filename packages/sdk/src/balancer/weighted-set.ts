@@ -1,5 +1,5 @@
 import { binarySearch, type Chance } from '@muster/base';
-import type { Target } from './target.ts';
+import type { Target } from './outlier-detection.ts';
 
 /** Picks instances at random, in proportion to their weights. */
 export class WeightedSet {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '@muster/base';
 import { Balancer } from '../../balancer/balancer.ts';
-import { Target } from '../../balancer/target.ts';
+import { Target } from '../../balancer/outlier-detection.ts';
 import type { Instance } from '../../services/service-view.ts';
 import { nodeClock } from '../process/node-clock.ts';
 import { Attempt } from './attempt.ts';

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import type { Clock } from '@muster/base';
 import type { Balancer } from '../../balancer/balancer.ts';
-import type { Outcome, Target } from '../../balancer/target.ts';
+import type { Outcome, Target } from '../../balancer/outlier-detection.ts';
 import { MusterError } from '../../core/errors.ts';
 import type { Instance } from '../../services/service-view.ts';
 import type { Decoding } from './decompression-errors.ts';

@@ -1,7 +1,7 @@
 import { isServing } from '@muster/contract';
 import type { Dispatcher } from 'undici';
 import type { Scheme } from '../../balancer/balancer.ts';
-import type { Target } from '../../balancer/target.ts';
+import type { Target } from '../../balancer/outlier-detection.ts';
 import { errorOf, MusterError } from '../../core/errors.ts';
 import { EJECTED_TRIED_MAX, RETRIES_MAX } from '../../core/limits.ts';
 import { Attempt } from './attempt.ts';

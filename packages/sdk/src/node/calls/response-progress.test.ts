@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Outcome } from '../../balancer/target.ts';
+import type { Outcome } from '../../balancer/outlier-detection.ts';
 import { type Ending, type ResponseHeaders, ResponseProgress } from './response-progress.ts';
 
 const SSE = { 'content-type': 'text/event-stream' };

@@ -1,4 +1,4 @@
-import type { Outcome } from '../../balancer/target.ts';
+import type { Outcome } from '../../balancer/outlier-detection.ts';
 import { STREAM_STABLE_MS } from '../../core/limits.ts';
 import { MISDIRECTED, SERVICE_HEADER } from './misdirected.ts';
 

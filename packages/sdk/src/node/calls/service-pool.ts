@@ -1,6 +1,7 @@
 import type { Chance, Clock } from '@muster/base';
 import type { Dispatcher } from 'undici';
 import { Balancer, type ChoiceOptions, type Explanation, type Scheme } from '../../balancer/balancer.ts';
+import type { Outcome, Target } from '../../balancer/outlier-detection.ts';
 import {
   type Candidate,
   type InstanceSource,
@@ -8,7 +9,6 @@ import {
   RetainedView,
 } from '../../balancer/retained-view.ts';
 import { RetryBudget } from '../../balancer/retry-budget.ts';
-import type { Outcome, Target } from '../../balancer/target.ts';
 import { closedError, MusterError } from '../../core/errors.ts';
 import { Listeners, type Logger, type Off } from '../../core/events.ts';
 import type { Instance } from '../../services/service-view.ts';

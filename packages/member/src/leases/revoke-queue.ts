@@ -29,7 +29,7 @@ const laneOf = <T>(room: number): Lane<T> => ({ waiting: new PrefixQueue(), room
  * are applied. Leases with keys are served round-robin by their first key: permissions confine a user to prefixes, and
  * every leader knows the keys, whereas only the leader of the time knows who granted a lease.
  */
-export class Expiries<T extends Expired> {
+export class RevokeQueue<T extends Expired> {
   readonly #member: MemberState;
   readonly #revoker: Revoker<T>;
   /** Nobody has looked yet whether these leases have keys. */
