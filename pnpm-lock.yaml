@@ -279,6 +279,9 @@ importers:
       '@bufbuild/protobuf':
         specifier: ^2.17.0
         version: 2.17.0
+      '@muster/admission':
+        specifier: workspace:*
+        version: link:../admission
       '@muster/base':
         specifier: workspace:*
         version: link:../base

@@ -23,7 +23,7 @@ export const CALL_BUGS = [
     "isTimeout ? 'failed' : 'aborted'",
     "'unclear'",
   ),
-  bug('stall-goes-unnoticed', 'unbounded', 'balancer/target.ts', ' || this.isStalled(nowMs)', ''),
+  bug('stall-goes-unnoticed', 'unbounded', 'balancer/outlier-detection.ts', ' || this.isStalled(nowMs)', ''),
   bug(
     'unsent-call-is-retried-once',
     'unsent',
@@ -38,5 +38,5 @@ export const CALL_BUGS = [
     'wait.call.connectToAnother();',
     '',
   ),
-  bug('error-rate-is-ignored', 'unbounded', 'balancer/target.ts', '* ERROR_WEIGHT', '* 0'),
+  bug('error-rate-is-ignored', 'unbounded', 'balancer/outlier-detection.ts', '* ERROR_WEIGHT', '* 0'),
 ];

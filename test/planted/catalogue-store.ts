@@ -94,7 +94,7 @@ export const STORE: readonly Planted[] = [
         file: TXN,
         find: '  const before = writer.put(key, value, lease, head, prevKv);\n',
         replace:
-          '  const known = store.wantPrevValues && head && !head.deleted && head.lease === lease;\n  if (known && compareBytes(store.valueOf(head).value, value) === 0) return { revision: writer.visibleRevision };\n  const before = writer.put(key, value, lease, head, prevKv);\n',
+          '  const known = store.wantPrevValues && head && !head.deleted && head.lease === lease;\n  if (known && binaryString(store.valueOf(head).value) === binaryString(value)) return { revision: writer.visibleRevision };\n  const before = writer.put(key, value, lease, head, prevKv);\n',
       },
     ],
     oracle: ['store-hash', 'linearizability', 'fatal'],

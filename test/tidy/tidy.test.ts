@@ -49,7 +49,7 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
   'packages/raft': { values: ['base'], types: [] },
   'packages/kv': { values: ['base', 'admission', 'contract'], types: [] },
   'packages/member': { values: ['base', 'admission', 'contract', 'raft', 'kv'], types: [] },
-  'packages/disk': { values: ['base', 'contract'], types: ['raft', 'kv', 'member'] },
+  'packages/disk': { values: ['base', 'admission', 'contract'], types: ['raft', 'kv', 'member'] },
   'packages/etcd': { values: ['base', 'admission', 'contract', 'http-server'], types: ['kv'] },
   'packages/http-server': { values: ['base', 'admission'], types: [] },
   'packages/daemon': { values: ['base', 'admission', 'http-server', 'gateway'], types: [] },

@@ -55,6 +55,7 @@ test('what cannot be read is refused, and says where it came from', () => {
   refused(/"soon" for --dial-timeout: expected a duration/, ['--dial-timeout=soon']);
   refused(/"-1s" for --dial-timeout: expected a duration/, ['--dial-timeout=-1s']);
   refused(/flag needs an argument: -user/, ['--user']);
+  refused(/flag needs an argument: -host-whitelist/, ['--host-whitelist', '--trusted-ca-file=ca.pem']);
   refused(/"0" for MUSTER_GATEWAY_MAX_SOCKETS: expected a whole number/, [], {
     MUSTER_GATEWAY_MAX_SOCKETS: '0',
   });

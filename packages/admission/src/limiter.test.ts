@@ -164,6 +164,7 @@ test('waiters that release their permit at once do not overflow the stack', () =
   let [releaseFirst, granted] = [() => {}, 0];
   limiter.acquire(undefined, (release) => (releaseFirst = release));
   for (let i = 0; i < 50_000; i++) limiter.acquire(undefined, (release) => ++granted && release());
+  assert.equal(limiter.used, 50_001);
   releaseFirst();
-  assert.equal(granted, 50_000);
+  assert.deepEqual([granted, limiter.used], [50_000, 0]);
 });

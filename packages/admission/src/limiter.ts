@@ -108,7 +108,13 @@ export class Limiter {
 
   /** Calls `grant` with a permit of `concurrency`, synchronously if one is free. The caller bounds how many wait. */
   acquire(client: ClientId | undefined, grant: (release: Release) => void): void {
-    this.#shared.acquire({ client, deadlineMs: Number.POSITIVE_INFINITY, grant, giveUp: undefined });
+    this.take(client?.address);
+    const counted = (release: Release) =>
+      grant(() => {
+        this.release(client?.address);
+        release();
+      });
+    this.#shared.acquire({ client, deadlineMs: Number.POSITIVE_INFINITY, grant: counted, giveUp: undefined });
   }
 
   /**

@@ -34,7 +34,8 @@ export const LIMITS = /* @__PURE__ */ named({
     capacity: 10_000,
     concurrency: 1,
   },
-  longTasks: { counts: 'requests that need more than one time slice', capacity: 500 },
+  // Each that advances holds its partial result in memory.
+  longTasks: { counts: 'requests that need several time slices', capacity: 500, concurrency: 16 },
 
   reads: { counts: 'reads that wait for a read index or a time slice', capacity: 20_000 },
   writes: { counts: 'writes that wait to be applied', capacity: 10_000 },
@@ -47,9 +48,12 @@ export const LIMITS = /* @__PURE__ */ named({
   membershipChanges: { counts: 'changes of the membership', concurrency: 1 },
   // Each keeps a view of the engine open.
   hashes: { counts: 'hashes of the store', concurrency: 2 },
+  // Each needs room for a copy of the data.
+  backups: { counts: 'backups that are made or downloaded', capacity: 2 },
   lockCleanups: { counts: 'deletions of the keys of abandoned locks and campaigns', concurrency: 256 },
 
   watches: { counts: 'watches', capacity: 200_000 },
+  catchUpReads: { counts: 'long reads of history for watches that lag', concurrency: 4 },
   // Only one page of a snapshot is then in memory for each send buffer.
   snapshotPages: {
     counts: 'pages of snapshots that are read for one `/v1` socket or stream',

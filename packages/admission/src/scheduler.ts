@@ -38,8 +38,6 @@ const SLICE_MS = 3;
 const FIRST_SLICES_MAX = 8;
 /** A task counts as long once it has used this many slices. */
 const MEDIUM_SLICES = 4;
-/** The most long tasks that advance at a time, since each holds its partial result in memory. */
-const LONG_MAX = 16;
 /** Long tasks get one in this many slices while shorter ones are waiting. */
 const LONG_EVERY = 4;
 
@@ -190,7 +188,7 @@ export class Scheduler {
       else if (work.slices > MEDIUM_SLICES) this.#long.push(work);
       else this.#longWaiting.push(work.client, work);
     }
-    if (this.#long.length < LONG_MAX) {
+    if (this.#long.length < LIMITS.longTasks.concurrency) {
       const next = this.#longWaiting.shift();
       if (next !== undefined) this.#long.push(next);
     }

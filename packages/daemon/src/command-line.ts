@@ -41,7 +41,12 @@ export function* scanArguments(
     const [, name, given] = /^--?([^-=][^=]*)(?:=(.*))?$/s.exec(argument) ?? [];
     if (name === undefined) throw misused(`bad flag syntax: ${argument}`);
     const text = given ?? (takesValue(name) ? argv[++i] : 'true');
-    if (text === undefined) throw misused(`flag needs an argument: -${name}`);
+    // Go would take the next flag for the value. An empty shell variable could then switch off a check without a word.
+    if (text === undefined || (given === undefined && text.startsWith('--')))
+      throw misused(
+        `flag needs an argument: -${name}`,
+        text && `If ${text.split('=')[0]} is its value, join them with =.`,
+      );
     yield name === 'h' ? ['help', 'true'] : [name, text];
   }
 }

@@ -6,7 +6,7 @@ import type { Caller, CallOptions, WatchHandle, WatchRequest, WatchSink } from '
 import { CallFailure } from './call-failure.ts';
 import { asFailure, type CallSender, recordFailure } from './call-sender.ts';
 import type { EndpointChannel, Sending } from './channel.ts';
-import { CrowdedRanges } from './crowded-ranges.ts';
+import { sparesCrowdedRange } from './crowded-ranges.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import type { ConnectOptions } from './options.ts';
 import { RemoteWatch, type WatchOwner } from './remote-watch.ts';
@@ -26,7 +26,7 @@ export class WatchClient {
   readonly #sender: CallSender;
   readonly #settings: WatchSettings;
   readonly #groups = new Map<string, WatchGroup>();
-  readonly #crowded: CrowdedRanges;
+  readonly #spares: (watch: RemoteWatch) => boolean;
   readonly #budget = new MemoryBudget(CLIENT_LIMITS.heldBytesTotal);
   /** A group counts against the address of its first watch. */
   readonly #groupLimiter: Limiter;
@@ -42,7 +42,7 @@ export class WatchClient {
       sender.clock,
     );
     this.#watchLimiter = new Limiter({ ...LIMITS.upstreamWatches, capacity: counts.watches }, sender.clock);
-    this.#crowded = new CrowdedRanges(sender.clock);
+    this.#spares = sparesCrowdedRange(sender.clock);
     this.#coalescer = settings.coalesceWatches ? new WatchCoalescer(this.#budget) : undefined;
     this.#settings = settings;
   }
@@ -56,7 +56,7 @@ export class WatchClient {
     if (!group) {
       const made: WatchGroup = new WatchGroup(
         this.#sender,
-        this.#crowded,
+        this.#spares,
         this.#coalescer,
         this.#budget,
         this.#watchLimiter,
@@ -111,7 +111,7 @@ export class WatchClient {
 class WatchGroup implements WatchOwner, WatchStreams {
   readonly budget: MemoryBudget;
   readonly #sender: CallSender;
-  readonly #crowded: CrowdedRanges;
+  readonly #spares: (watch: RemoteWatch) => boolean;
   readonly #coalescer: WatchCoalescer | undefined;
   readonly #options: CallOptions;
   /** The client whose permits open the streams. Without a token there is none, because the group is everybody's. */
@@ -137,7 +137,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
 
   constructor(
     sender: CallSender,
-    crowded: CrowdedRanges,
+    spares: (watch: RemoteWatch) => boolean,
     coalescer: WatchCoalescer | undefined,
     budget: MemoryBudget,
     watchLimiter: Limiter,
@@ -146,7 +146,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
     onEmpty: () => void,
   ) {
     this.#sender = sender;
-    this.#crowded = crowded;
+    this.#spares = spares;
     this.#coalescer = coalescer;
     this.budget = budget;
     this.#watchLimiter = watchLimiter;
@@ -434,7 +434,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
       return;
     }
     const isCrowdedOut = !answer.created && reason === ERRORS.TOO_MANY_REQUESTS.text;
-    if (isCrowdedOut && this.#crowded.spares(watch)) return this.attach(watch);
+    if (isCrowdedOut && this.#spares(watch)) return this.attach(watch);
     this.#forget(watch);
     watch.canceled(answer.header, answer.compactRevision ?? 0, reason);
     this.#sweep();

@@ -43,7 +43,7 @@ export type {
 } from './storage/engine.ts';
 export { MemoryEngine } from './storage/memory-engine.ts';
 export { needsDryRun } from './txn/dry-run.ts';
-export { commandCost, isReadOnlyTxn, isSerializableTxn } from './txn/preconditions.ts';
+export { isReadOnlyTxn, isSerializableTxn } from './txn/preconditions.ts';
 export {
   txnItemsMax,
   validateDeleteRange,
@@ -51,7 +51,7 @@ export {
   validateRange,
   validateTxnSteps,
 } from './txn/request-validation.ts';
-export { keepsValues } from './txn/storage-quota.ts';
+export { commandCost, keepsValues } from './txn/storage-quota.ts';
 export {
   WatchHub,
   type WatchStats,

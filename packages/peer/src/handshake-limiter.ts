@@ -1,4 +1,3 @@
-import type { Socket } from 'node:net';
 import { addRecent } from '@muster/base';
 import { ConnectionLimiter } from '@muster/http-server';
 import type { PeerEnv } from './env.ts';
@@ -7,24 +6,13 @@ import type { PeerEnv } from './env.ts';
  * Limits pending handshakes. Connections from the peers' addresses have slots of their own. Otherwise an unknown
  * client with more addresses than there are slots would displace each of them before its handshake is over.
  */
-export class HandshakeLimiter {
-  readonly #isFromPeer: PeerEnv['isFromPeer'];
-  readonly #ofPeers: ConnectionLimiter;
-  readonly #ofOthers: ConnectionLimiter;
-
-  constructor({ isFromPeer, limits }: PeerEnv) {
-    this.#isFromPeer = isFromPeer;
-    this.#ofPeers = new ConnectionLimiter(limits.pendingHandshakes);
-    this.#ofOthers = new ConnectionLimiter(limits.pendingHandshakes);
-  }
-
-  admit(socket: Socket): boolean {
-    return (this.#isFromPeer(socket) ? this.#ofPeers : this.#ofOthers).admit(socket);
-  }
-
-  of(socket: Socket): ReturnType<ConnectionLimiter['of']> {
-    return this.#ofPeers.of(socket) ?? this.#ofOthers.of(socket);
-  }
+export function handshakeLimiter({ isFromPeer, limits }: PeerEnv): Pick<ConnectionLimiter, 'admit' | 'of'> {
+  const ofPeers = new ConnectionLimiter(limits.pendingHandshakes);
+  const ofOthers = new ConnectionLimiter(limits.pendingHandshakes);
+  return {
+    admit: (socket) => (isFromPeer(socket) ? ofPeers : ofOthers).admit(socket),
+    of: (socket) => ofPeers.of(socket) ?? ofOthers.of(socket),
+  };
 }
 
 /** How many network addresses of one peer are remembered. */

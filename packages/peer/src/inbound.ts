@@ -19,7 +19,7 @@ import {
   refusalOf,
   versionSpokenWith,
 } from './handshake.ts';
-import { HandshakeLimiter } from './handshake-limiter.ts';
+import { handshakeLimiter } from './handshake-limiter.ts';
 import { SnapshotReceiver } from './snapshot-receiver.ts';
 
 /** What the acceptor asks of the transport. */
@@ -57,7 +57,7 @@ export class Inbound {
   readonly #host: InboundHost;
   readonly #pending = new Map<FramedSocket, { readonly timer: Timer; readonly settle: () => void }>();
   /** Limits the pending handshakes. */
-  readonly #handshakes: HandshakeLimiter;
+  readonly #handshakes: ReturnType<typeof handshakeLimiter>;
   readonly #bySender = new Map<NodeId, FramedSocket>();
   readonly #hellos = new WeakMap<FramedSocket, Hello>();
   readonly #receivers = new Map<NodeId, SnapshotReceiver>();
@@ -70,7 +70,7 @@ export class Inbound {
 
   constructor(host: InboundHost) {
     this.#host = host;
-    this.#handshakes = new HandshakeLimiter(host.env);
+    this.#handshakes = handshakeLimiter(host.env);
   }
 
   /** Bytes of messages received since the start. */

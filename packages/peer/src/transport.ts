@@ -9,7 +9,7 @@ import type { NodeId } from '@muster/raft';
 import { encodeClusterInfo } from './cluster-info.ts';
 import type { PeerCounters, PeerEnv } from './env.ts';
 import { PROTOCOL_VERSION } from './handshake.ts';
-import { HandshakeLimiter } from './handshake-limiter.ts';
+import { handshakeLimiter } from './handshake-limiter.ts';
 import { Inbound } from './inbound.ts';
 import { PEER_LIMITS, type PeerLimits } from './limits.ts';
 import { Outbound, type PeerStats } from './outbound.ts';
@@ -239,7 +239,7 @@ export class TcpPeerTransport implements PeerTransport {
       handshakeTimeout: limits.handshakeMs,
     });
     // This limits pending TLS handshakes. `Inbound` has its own limit for the peer handshake.
-    const handshakes = new HandshakeLimiter(this.#env);
+    const handshakes = handshakeLimiter(this.#env);
     const admit = (socket: Socket): boolean => {
       socket.on('error', () => {});
       if (!handshakes.admit(socket)) socket.destroy();

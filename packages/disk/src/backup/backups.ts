@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { LIMITS, Limiter } from '@muster/admission';
 import { KvError } from '@muster/contract';
 import type { EngineView, SnapshotChunk } from '@muster/kv';
 import { decodeRaftMeta, RAFT_META_KEY } from '@muster/member';
@@ -10,8 +11,6 @@ import { ensureRoom } from '../lmdb/schema.ts';
 import { type BackendMeta, etcdBuckets } from './export-buckets.ts';
 import { type PacedChunks, withMinSpeed } from './min-download-speed.ts';
 
-/** Backups that are made or downloaded at once: each needs room for a copy of the data. */
-const BACKUPS_MAX = 2;
 /** The chunk size that etcd uses. */
 const CHUNK_BYTES = 32 * 1024;
 /** What is read at once is hashed, encoded and sent in one event-loop iteration. */
@@ -40,7 +39,7 @@ type BackupOptions = {
 export class Backups {
   readonly #options: BackupOptions;
   readonly #fs: Fs;
-  #running = 0;
+  readonly #limiter = new Limiter(LIMITS.backups);
   #made = 0;
 
   constructor(options: BackupOptions) {
@@ -57,10 +56,9 @@ export class Backups {
   }
 
   async *#snapshot(signal: AbortSignal | undefined): AsyncGenerator<SnapshotChunk, void, undefined> {
-    if (this.#running >= BACKUPS_MAX) {
-      throw new KvError('TOO_MANY_REQUESTS', { detail: `${BACKUPS_MAX} snapshots are being taken already` });
-    }
-    this.#running++;
+    const release = this.#limiter.tryAcquire();
+    const detail = `${LIMITS.backups.capacity} snapshots are being taken already`;
+    if (release === undefined) throw new KvError('TOO_MANY_REQUESTS', { detail });
     const path = `${this.#options.directory}/${++this.#made}${SUFFIX}`;
     try {
       const create = () => called<FsFile>((done) => this.#fs.open(path, 'create', done));
@@ -72,7 +70,7 @@ export class Backups {
         await this.#discard(file, path);
       }
     } finally {
-      this.#running--;
+      release();
     }
   }
 

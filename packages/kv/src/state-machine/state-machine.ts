@@ -35,9 +35,9 @@ import {
 import { type DeferredRead, runDeferredReads } from '../txn/deferred-reads.ts';
 import { DELETE_BYTES_MAX } from '../txn/delete-limit.ts';
 import { dryRunTxn } from '../txn/dry-run.ts';
-import { alarmRefusal, commandCost, isReadOnlyTxn } from '../txn/preconditions.ts';
+import { alarmRefusal, isReadOnlyTxn } from '../txn/preconditions.ts';
 import { readTxnSteps } from '../txn/read-txn.ts';
-import { keptBytesOf } from '../txn/storage-quota.ts';
+import { commandCost, keptBytesOf } from '../txn/storage-quota.ts';
 
 import { Applier, type ApplyResult } from './applier.ts';
 import { ClusterTable } from './cluster-table.ts';

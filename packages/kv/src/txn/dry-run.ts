@@ -8,7 +8,7 @@ import { keyRange } from '../intervals/key-range.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
 import { eachHead } from '../mvcc/range.ts';
 import { decodeHead, type KeyHead } from '../storage/key-records.ts';
-import { addBytes, addKey, holdsFor, type ReadCost } from './write-txn.ts';
+import { addBytes, addKey, holdsFor, type ReadCost } from './compare.ts';
 
 /** This many reads of single keys need no dry run. With the default request limit they cannot read too much. */
 const UNCHECKED_READS_MAX = 128;

@@ -1,15 +1,11 @@
 /** The checks that a command must pass before it changes anything: first the alarms, then the store's state. */
+
 import { mark } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { AlarmType, PutRequest, RequestOp, TxnRequest } from '../api/types.ts';
 import type { Command } from '../commands/commands.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
-
-/**
- * Bytes that a put or a grant is taken to need beyond its key and value (docs/internals/etcd-behaviour.md#83-nospace).
- */
-const PUT_COST = 256;
-const LEASE_GRANT_COST = 64;
+import { commandCost } from './storage-quota.ts';
 
 type AlarmView = { readonly has: (alarm: AlarmType) => boolean };
 
@@ -24,41 +20,6 @@ export function alarmRefusal(command: Command, alarms: AlarmView): KvError | und
     return new KvError('NO_SPACE');
   }
   return undefined;
-}
-
-/**
- * Estimates the bytes that a command adds to the store, apart from the values that it keeps (kept-values.ts). It is 0
- * for commands that a full store still accepts.
- */
-export function commandCost(command: Command): number {
-  switch (command.type) {
-    case 'put':
-      return putCost(command.put);
-    case 'txn':
-      return txnCost(command.txn);
-    case 'leaseGrant':
-      return LEASE_GRANT_COST;
-    default:
-      return 0;
-  }
-}
-
-function putCost(put: PutRequest): number {
-  return PUT_COST + put.key.length + (put.value?.length ?? 0);
-}
-
-/** The cost of the more expensive branch. */
-function txnCost({ success, failure }: TxnRequest): number {
-  return Math.max(opsCost(success), opsCost(failure));
-}
-
-function opsCost(ops: readonly RequestOp[]): number {
-  let cost = 0;
-  for (const op of ops) {
-    if (op.type === 'put') cost += putCost(op.put);
-    else if (op.type === 'txn') cost += txnCost(op.txn);
-  }
-  return cost;
 }
 
 function stoppedByCorruption(command: Command): boolean {

@@ -7,7 +7,7 @@ import type { MvccStore } from '../mvcc/mvcc-store.ts';
 import { eachHead, rangeSteps } from '../mvcc/range.ts';
 import { decodeHead } from '../storage/key-records.ts';
 import { ReadMemory } from '../storage/read-memory.ts';
-import { holdsFor } from './write-txn.ts';
+import { holdsFor } from './compare.ts';
 
 /** A transaction with its path chosen. */
 type ChosenTxn = { readonly succeeded: boolean; readonly ops: readonly ChosenOp[] };
@@ -60,7 +60,7 @@ function* rangesOf({ ops }: ChosenTxn): Generator<RangeRequest> {
   }
 }
 
-/** Evaluates a compare as txn.ts does, but at revision `at`. */
+/** Evaluates a compare as write-txn.ts does, but at revision `at`. */
 function* holds(store: MvccStore, compare: Compare, at: number): Steps<boolean> {
   if (store.meter.spend()) yield;
   const range = keyRange(compare.key, compare.rangeEnd);

@@ -1,11 +1,52 @@
-/** A put with `ignoreValue` stores the key's value once more, so the request does not show what it adds to the store. */
+/** Estimates what a command adds to the store, which `StateMachine.quotaAllows` compares with the room below the quota. */
 import type { Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { PutRequest, RequestOp } from '../api/types.ts';
+import type { PutRequest, RequestOp, TxnRequest } from '../api/types.ts';
 import type { Command } from '../commands/commands.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
 
-/** Whether any put of the command has `ignoreValue`. */
+/**
+ * Bytes that a put or a grant is taken to need beyond its key and value (docs/internals/etcd-behaviour.md#83-nospace).
+ */
+const PUT_COST = 256;
+const LEASE_GRANT_COST = 64;
+
+/**
+ * Estimates the bytes that a command adds to the store, apart from the values that it keeps. It is 0
+ * for commands that a full store still accepts.
+ */
+export function commandCost(command: Command): number {
+  switch (command.type) {
+    case 'put':
+      return putCost(command.put);
+    case 'txn':
+      return txnCost(command.txn);
+    case 'leaseGrant':
+      return LEASE_GRANT_COST;
+    default:
+      return 0;
+  }
+}
+
+function putCost(put: PutRequest): number {
+  return PUT_COST + put.key.length + (put.value?.length ?? 0);
+}
+
+/** The cost of the more expensive branch. */
+function txnCost({ success, failure }: TxnRequest): number {
+  return Math.max(opsCost(success), opsCost(failure));
+}
+
+function opsCost(ops: readonly RequestOp[]): number {
+  let cost = 0;
+  for (const op of ops) {
+    if (op.type === 'put') cost += putCost(op.put);
+    else if (op.type === 'txn') cost += txnCost(op.txn);
+  }
+  return cost;
+}
+
+/** Whether any put has `ignoreValue`. It stores the key's value once more, which the request does not show. */
 export function keepsValues(command: Command | RequestOp): boolean {
   if (command.type === 'put') return command.put.ignoreValue === true;
   if (command.type !== 'txn') return false;

@@ -1,4 +1,4 @@
-import { assert, binaryString, compareBytes, EMPTY_BYTES, mark, type Steps } from '@muster/base';
+import { assert, binaryString, EMPTY_BYTES, mark, type Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type {
   Compare,
@@ -19,6 +19,7 @@ import { boundsOf, intervalBetween, keyRange } from '../intervals/key-range.ts';
 import { type MvccStore, type RevisionWriter, SHORT_VALUE_READS_MAX } from '../mvcc/mvcc-store.ts';
 import { eachHead } from '../mvcc/range.ts';
 import { decodeHead, isDeletion, type KeyHead } from '../storage/key-records.ts';
+import { addBytes, addKey, holdsFor, type ReadCost } from './compare.ts';
 import { type DeferredRead, deferRead } from './deferred-reads.ts';
 import type { DeleteLimit } from './delete-limit.ts';
 import { LiveKeyScan } from './live-key-scan.ts';
@@ -32,11 +33,6 @@ const SHORT_OPS_MAX = 128;
  * and outside any client's budget. More become deferred reads.
  */
 const PREV_BYTES_MAX = 64 * 1024;
-
-/** The most keys that one transaction's compares may visit, because all other writes wait meanwhile. */
-const COMPARED_MAX = 200_000;
-/** The most that its compares and puts may read, for the same reason. */
-const READ_MIB_MAX = 256;
 
 /** A transaction with its path chosen: all compares saw the state before it. */
 type PlannedTxn = { readonly succeeded: boolean; readonly ops: readonly PlannedOp[] };
@@ -59,26 +55,8 @@ export function* planTxn(store: MvccStore, request: TxnRequest, putTotalMax?: nu
   return planned;
 }
 
-/** The keys that all compares have visited so far, and the stored bytes that compares and puts have read. */
-export type ReadCost = { keys: number; bytes: number };
-
 /** What the planning of one transaction keeps across its nested ones. */
 type Planning = ReadCost & { keptBytes: number; readonly scan: LiveKeyScan };
-
-/** Counts one compared key. Throws `TOO_MANY_OPS` beyond the limit. */
-export function addKey(cost: ReadCost): void {
-  if (++cost.keys <= COMPARED_MAX) return;
-  const detail = `its compares look at more than ${COMPARED_MAX} keys: compare fewer, or shorter ranges`;
-  throw new KvError('TOO_MANY_OPS', { detail });
-}
-
-/** Counts bytes that were read. Throws `TOO_MANY_OPS` beyond the limit. */
-export function addBytes(cost: ReadCost, bytes: number): void {
-  cost.bytes += bytes;
-  if (cost.bytes <= READ_MIB_MAX * 1024 * 1024) return;
-  const detail = `its compares and puts read more than ${READ_MIB_MAX} MiB: compare revisions instead of values, or split it`;
-  throw new KvError('TOO_MANY_OPS', { detail });
-}
 
 /** `deleted` is what operations before this transaction delete. */
 function* planWithin(
@@ -165,58 +143,6 @@ function* holds(store: MvccStore, compare: Compare, cost: Planning): Steps<boole
     });
   }
   return found ? holdsForAll : holdsFor(store, compare, undefined, cost);
-}
-
-export function holdsFor(
-  store: MvccStore,
-  { target, result, operand }: Compare,
-  head: KeyHead | undefined,
-  cost?: ReadCost,
-): boolean {
-  switch (target) {
-    case 'value': {
-      if (head === undefined) return false;
-      const bytes = operand?.kind === 'value' ? operand.bytes : EMPTY_BYTES;
-      const { value } = store.valueOf(head);
-      if (cost) addBytes(cost, value.length);
-      return satisfies(result, compareBytes(value, bytes));
-    }
-    case 'lease': {
-      const lease = head?.lease ?? 0n;
-      const id = operand?.kind === 'lease' ? operand.id : 0n;
-      return satisfies(result, lease < id ? -1 : lease > id ? 1 : 0);
-    }
-    case 'version':
-    case 'create':
-    case 'mod': {
-      const number = operand?.kind === target ? operand.number : 0;
-      return satisfies(result, numberOf(target, head) - number);
-    }
-    default:
-      // etcd compares nothing for a target that it does not know: both sides are equal then.
-      return satisfies(result, 0);
-  }
-}
-
-function numberOf(target: 'version' | 'create' | 'mod', head: KeyHead | undefined): number {
-  if (head === undefined) return 0;
-  if (target === 'version') return head.version;
-  return target === 'create' ? head.createRevision : head.main;
-}
-
-function satisfies(result: Compare['result'], difference: number): boolean {
-  switch (result) {
-    case 'equal':
-      return difference === 0;
-    case 'notEqual':
-      return difference !== 0;
-    case 'greater':
-      return difference > 0;
-    case 'less':
-      return difference < 0;
-    default:
-      return true;
-  }
 }
 
 // --- execution ---

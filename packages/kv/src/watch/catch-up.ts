@@ -1,3 +1,4 @@
+import { LIMITS } from '@muster/admission';
 import { mark } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { ResponseHeader, WatchResponse } from '../api/etcd-api.ts';
@@ -54,8 +55,6 @@ type Group = WatchGroup<Watcher>;
 
 /** The most batches cached for watchers at the same position. */
 const REFILLS_KEPT = 8;
-/** The most long reads at a time, since each holds its events in memory. Other watchers wait for a slot. */
-const LONG_READS_MAX = 4;
 /** The most revisions that are remembered as long. */
 const LONG_REVISIONS_MAX = 1024;
 
@@ -184,7 +183,7 @@ export class RefillCache {
     }
     const isLeft = (read: LongRead) => read.reader.state !== 'lagging' || read.reader.next !== read.revision;
     let slot = known ? reads.indexOf(known) : reads.length;
-    if (slot >= LONG_READS_MAX) slot = reads.findIndex(isLeft);
+    if (slot >= LIMITS.catchUpReads.concurrency) slot = reads.findIndex(isLeft);
     if (slot < 0) return undefined;
     return (reads[slot] = { group, revision, isCompacted, events: [], reader, nextSub: 0 });
   }

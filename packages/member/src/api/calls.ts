@@ -40,12 +40,12 @@ const needsLeader = ({ requireLeader, internal }: CallOptions): boolean =>
 /** A read returns this if a snapshot replaced the state under it, so that it has to start over. */
 const REPLACED = Symbol('replaced');
 
-/** Throws if `origin` lacks the right for a call. */
+/** Throws if `origin` lacks the permission for a call. */
 export type Check = (auth: AuthStore, origin: Origin) => void;
 
 type Result<T extends ApplyResult['type']> = Extract<ApplyResult, { type: T }>;
 
-/** The steps that the services build their calls from: check a right, read, replicate a command, call the leader. */
+/** The steps that the services build their calls from: check a permission, read, replicate a command, call the leader. */
 export class Calls {
   readonly member: Member;
   readonly ports: AuthPorts;
@@ -303,7 +303,7 @@ export class Calls {
   }
 
   /**
-   * Replicates a command in the client's name. Its right is checked here, to keep forbidden commands out of the log,
+   * Replicates a command in the client's name. Its permission is checked here, to keep forbidden commands out of the log,
    * and again when it is applied.
    */
   async replicate<T extends ApplyResult['type']>(
@@ -358,7 +358,7 @@ export class Calls {
     return origin === 'anonymous' && error.code === 'USER_EMPTY' && hasCredential;
   }
 
-  /** Identifies the client and checks its right. It returns a promise only if it must wait, to keep writes in order. */
+  /** Identifies the client and checks its permission. It returns a promise only if it must wait, to keep writes in order. */
   #writer(command: Command, options: CallOptions): Origin | Promise<Origin> {
     const { machine } = this.member;
     const origin = this.#identify(options);

@@ -1,14 +1,12 @@
 /** The `version` filter of instances: an exact text, or a caret range as in npm. */
 import Range from 'semver/classes/range.js';
-import coerce from 'semver/functions/coerce.js';
 
-const LABELS = '[A-Za-z\\d-]+(\\.[A-Za-z\\d-]+)*';
 /** One comparator only, so that a client cannot choose a range that is costly to compile or to test. */
-const CARET_RANGE = new RegExp(`^\\^v?\\d{1,9}(\\.\\d{1,9}(\\.\\d{1,9}(-${LABELS})?(\\+${LABELS})?)?)?$`);
+const CARET_RANGE = /^\^v?\d{1,9}(\.\d{1,9}){0,3}(-[\w.-]+)?(\+[\w.-]+)?$/;
 /** The other ranges of npm and its like, such as `~2.1`, `>=2`, `2.x`, `1 || 2` and `1 - 2`. */
 const OTHER_RANGE = /^[\^~<>=!]|^v?(\d+\.)+x(\.x)*$|\*|\|\|| - /i;
 /** This part of a version is compared. It is bounded because a direct write to the store can set any text. */
-const VERSION = /^v?\d.{0,127}/;
+const VERSION = /^v?(\d{1,9}(?:\.\d{1,9}){0,3})(?:-([^+]{1,64}))?/;
 
 /** Describes the input of `isVersionFilter` in error messages. */
 export const VERSION_FILTER_EXPECTED = 'an exact version or a caret range such as ^2.1';
@@ -21,13 +19,24 @@ export function isVersionFilter(text: string): boolean {
 /** Compiles a filter into a test of versions. A range reads a short version such as `2.1` as `2.1.0`. */
 export function versionMatcher(filter: string): (version: string | undefined) => boolean {
   if (!CARET_RANGE.test(filter)) return (version) => version === filter;
-  const range = new Range(filter, { loose: true });
+  const least = normalize(filter.slice(1));
+  const range = new Range(`^${least.prerelease ? least.full : least.given}`, { loose: true });
   // The instances of a service mostly have the same version.
   let last = { version: '', matches: false };
   return (version = '') => {
     if (version === last.version) return last.matches;
-    const parsed = coerce(VERSION.exec(version)?.[0], { loose: true, includePrerelease: true });
-    last = { version, matches: parsed !== null && range.test(parsed) };
+    const { full, fourth } = normalize(version);
+    last = { version, matches: range.test(full) && (full !== least.full || fourth >= least.fourth) };
     return last.matches;
   };
+}
+
+/** Rewrites a version for semver, which knows no fourth number, and only letters, digits and hyphens in labels. */
+function normalize(version: string) {
+  const [, numbers = '', prerelease] = VERSION.exec(version) ?? [];
+  const parts = numbers.split('.');
+  const labels = prerelease?.split('.').map((label) => label.replace(/[^A-Za-z\d]|^$/g, '-'));
+  const full =
+    [...parts.slice(0, 3), '0', '0'].slice(0, 3).join('.') + (labels ? `-${labels.join('.')}` : '');
+  return { given: parts.slice(0, 3).join('.'), full, prerelease, fourth: Number(parts[3] ?? 0) };
 }

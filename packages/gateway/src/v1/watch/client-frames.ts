@@ -40,7 +40,10 @@ function violationOf({ keyword, instancePath, params, parentSchema = {} }: Error
   if (keyword === 'dependentRequired') return at(params.property, `${params.missingProperty} with it`);
   if (keyword !== 'additionalProperties') return { pointer: instancePath, expected: describe(parentSchema) };
   const members = Object.keys(parentSchema.properties ?? {});
-  return at(params.additionalProperty, `one of the members ${members.join(', ')}`);
+  return at(
+    params.additionalProperty,
+    members.length > 0 ? `one of the members ${members.join(', ')}` : 'no members',
+  );
 }
 
 /** Says what a schema accepts. A schema has a `title` where its other keywords would not say that well. */
