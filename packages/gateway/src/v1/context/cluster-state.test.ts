@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { schedulerOf } from '@muster/admission';
 import { ManualClock } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
@@ -19,7 +20,13 @@ test('a change of the cluster reaches a crowd of listeners a few at a time', asy
     memberList: async () => ({ members: [] }),
   };
   const calls = { leaderlessCall: () => ({}), internalCall: () => ({}) };
-  const context = { api, clock, limits: { clusterPollMs: 1000 }, ...calls } as unknown as V1Context;
+  const context = {
+    api,
+    clock,
+    scheduler: schedulerOf(clock),
+    limits: { clusterPollMs: 1000 },
+    ...calls,
+  } as unknown as V1Context;
   const cluster = new ClusterWatch(context, {});
   const told = Array.from({ length: 1000 }, () => 0);
   for (const at of told.keys()) {
@@ -52,7 +59,13 @@ test('a listener whose permission cannot be checked now holds up no other', asyn
     memberList: async () => ({ members: [] }),
   };
   const calls = { leaderlessCall: (call: CallOptions) => call, internalCall: () => ({}) };
-  const context = { api, clock, limits: { clusterPollMs: 1000 }, ...calls } as unknown as V1Context;
+  const context = {
+    api,
+    clock,
+    scheduler: schedulerOf(clock),
+    limits: { clusterPollMs: 1000 },
+    ...calls,
+  } as unknown as V1Context;
   const cluster = new ClusterWatch(context, {});
   const told: number[] = [];
   cluster.listen({
@@ -87,7 +100,13 @@ test('listeners learn that their token has ended, or that the cluster no longer 
     memberList: async () => ({ members: [{ id: 1n, name: 'one', peerUrls: [], clientUrls: [] }] }),
   };
   const calls = { leaderlessCall: (call: CallOptions) => call, internalCall: () => ({}) };
-  const context = { api, clock, limits: { clusterPollMs: 1000 }, ...calls } as unknown as V1Context;
+  const context = {
+    api,
+    clock,
+    scheduler: schedulerOf(clock),
+    limits: { clusterPollMs: 1000 },
+    ...calls,
+  } as unknown as V1Context;
   const cluster = new ClusterWatch(context, {});
   const last: Record<string, string> = {};
   for (const token of ['new', 'old']) {
@@ -129,7 +148,13 @@ test('polls do not keep alive the token of a caller or of a listener that has le
     memberList: async () => ({ members: [] }),
   };
   const calls = { leaderlessCall: (call: CallOptions) => call, internalCall: () => ({}) };
-  const context = { api, clock, limits: { clusterPollMs: 1000 }, ...calls } as unknown as V1Context;
+  const context = {
+    api,
+    clock,
+    scheduler: schedulerOf(clock),
+    limits: { clusterPollMs: 1000 },
+    ...calls,
+  } as unknown as V1Context;
   const cluster = new ClusterWatch(context, {});
   const listen = (token: string) =>
     cluster.listen({ call: () => ({ token }), onState() {}, onRefused: assert.ifError });

@@ -1,4 +1,3 @@
-import { schedulerOf } from '@muster/admission';
 import { type Timer, waitAtMost } from '@muster/base';
 import { type ClusterState, idToHex, isAuthError, KvError, type MemberResource } from '@muster/contract';
 import type { CallOptions, MemberInfo } from '@muster/kv';
@@ -127,10 +126,10 @@ export class ClusterWatch {
 
   /** Permissions cannot be checked now, so each listener gets only the members that it knows already. */
   async #notifyUnknown(): Promise<void> {
-    const { clock, limits } = this.#context;
+    const { clock, limits, scheduler } = this.#context;
     let count = 0;
     for (const listener of this.#listeners.keys()) {
-      if (++count % NOTIFY_BATCH === 0) await schedulerOf(clock).yield({ connection: this });
+      if (++count % NOTIFY_BATCH === 0) await scheduler.yield({ connection: this });
       if (clock.nowMs() - this.#polledAtMs < UNKNOWN_AFTER_POLLS * limits.clusterPollMs) return;
       const told = this.#listeners.get(listener);
       if (!told) continue;
