@@ -426,6 +426,7 @@ class ResponseDecoder<A> {
       const steps: Steps<A> | undefined =
         bytes.length < LONG_RESPONSE_BYTES ? undefined : this.#codec.readInSteps?.(plain(bytes));
       if (steps === undefined) return this.decode(bytes);
+      caller?.hold?.(bytes.length);
       const charged = whileWanted(steps, caller, bytes.length, canceled);
       return this.#withEpoch(await schedulerOf(clock).run(charged, caller));
     } catch (thrown) {
