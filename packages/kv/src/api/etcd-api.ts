@@ -18,7 +18,7 @@ import type {
 
 /**
  * The one interface between handlers and stores. A local member and a remote cluster implement it; the gateway and the
- * gRPC server serve it. Calls reject only with a `KvError` from `contract/errors.ts`.
+ * gRPC server serve it. Calls reject only with a `KvError` from `packages/contract/src/errors.ts`.
  */
 export interface EtcdApi extends CoreApi, AuthApi, AdminApi {
   /**
