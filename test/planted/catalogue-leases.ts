@@ -98,7 +98,8 @@ export const LEASES: readonly Planted[] = [
         replace: '      deadline.checkpointed = true;\n',
       },
     ],
-    oracle: ['lease'],
+    // If the lease is a dead contender's, those behind it may be the first to notice.
+    oracle: ['lease', 'lock'],
   },
   {
     id: 'revoke-leaves-a-key',
