@@ -13,7 +13,7 @@ export type ClientId = {
 };
 
 /** The kinds of a client's work that must not wait for its ordinary requests, or must not delay them. */
-export type Lane = 'accept' | 'handshake' | 'bulk' | 'reset' | 'close' | 'health' | 'known-user';
+type Lane = 'accept' | 'handshake' | 'bulk' | 'reset' | 'close' | 'health' | 'known-user';
 
 /** Returns an IPv4 address as it is, and the /64 network of an IPv6 address, since one host can use all of that. */
 export function clientAddress(ip = ''): string {

@@ -6,11 +6,10 @@ export {
   clientAddress,
   identifyClient,
   inLane,
-  type Lane,
 } from './client-id.ts';
 export { isWithinQuota, LARGE_PART, RESERVED_PART, UNDIVIDED_RESERVE } from './client-quota.ts';
 export { FairQueue } from './fair-queue.ts';
-export { type Limit, Limiter, limiterStats, type WaitOptions } from './limiter.ts';
+export { type Limit, Limiter, limiterStats } from './limiter.ts';
 export { LIMITS } from './limits.ts';
 export { type BudgetShare, MemoryBudget } from './memory-budget.ts';
 export { type Ledger, RateLimiter, type RateVerdict } from './rate-limiter.ts';

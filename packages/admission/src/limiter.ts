@@ -21,7 +21,7 @@ export type Limit = {
 };
 
 /** With these options a job stops waiting when its client is aborted or its time is up. */
-export type WaitOptions = {
+type WaitOptions = {
   readonly timeoutMs?: number | undefined;
   /** Makes the error for a job whose time is up. The default is `TIMEOUT`. */
   readonly timeoutError?: () => Error;
