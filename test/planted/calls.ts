@@ -15,7 +15,13 @@ export const CALL_BUGS = [
     'retention &&',
     'undefined &&',
   ),
-  bug('call-does-not-name-its-service', 'misdirected', 'node/calls/call.ts', '= serviceHeader;', "= '';"),
+  bug(
+    'call-does-not-name-its-service',
+    'misdirected',
+    'node/calls/dispatcher-call.ts',
+    '= serviceHeader;',
+    "= '';",
+  ),
   bug(
     'timeout-is-no-failure',
     'unbounded',

@@ -1,5 +1,4 @@
 import { isServing } from '@muster/contract';
-import type { Dispatcher } from 'undici';
 import type { Scheme } from '../../balancer/balancer.ts';
 import type { Target } from '../../balancer/outlier-detection.ts';
 import { errorOf, MusterError } from '../../core/errors.ts';
@@ -7,22 +6,8 @@ import { EJECTED_TRIED_MAX, RETRIES_MAX } from '../../core/limits.ts';
 import { Attempt } from './attempt.ts';
 import { underBasePath } from './base-path.ts';
 import type { Wait } from './connect-timer.ts';
-import { DECODING, type Decoded } from './decompression-errors.ts';
-import { fail, forwardingHandler } from './forwarding-handler.ts';
-import { ReplayableBody } from './replayable-body.ts';
-import { hasIdempotencyKey, headerList } from './request-headers.ts';
-import type { CallOptions, ServicePool } from './service-pool.ts';
-
-/** These methods are idempotent (RFC 9110, 9.2.2). */
-const IDEMPOTENT: ReadonlySet<string> = new Set([
-  'GET',
-  'HEAD',
-  'OPTIONS',
-  'TRACE',
-  'PUT',
-  'DELETE',
-  'QUERY',
-]);
+import type { Decoding } from './decompression-errors.ts';
+import type { Connections, ServicePool } from './service-pool.ts';
 
 const NONE = [] as const;
 /** Nearly all calls have one attempt, and `push` would make room for 17. */
@@ -32,15 +17,14 @@ const withLast = <T>(list: readonly T[], last: T): readonly T[] =>
 /**
  * One request to a service. It goes from instance to instance until one has received it, and further only if a retry is
  * safe. Several attempts may be connecting at a time, but only the first that connects sends the request.
+ *
+ * A subclass for each HTTP client moves the bytes: `DispatcherCall` for undici, and `AgentCall` for `node:http`.
  */
-export class Call {
-  readonly #service: ServicePool;
-  readonly #options: CallOptions;
-  readonly #handler: Dispatcher.DispatchHandler;
-  readonly #scheme: Scheme;
-  /** The last value names the service and the instance's host. undici copies the list, so attempts can share it. */
-  readonly #headers: string[];
-  readonly #body: ReplayableBody;
+export abstract class Call {
+  readonly scheme: Scheme;
+  readonly affinity: string | undefined;
+  readonly #path: string;
+  #service!: ServicePool;
   #tried: readonly Target[] = NONE;
   /** The attempts that may still send the request or are doing so. */
   #attempts: readonly Attempt[] = NONE;
@@ -48,62 +32,55 @@ export class Call {
   #ejectedTried = 0;
   #wait: Wait | undefined;
 
-  constructor(
-    service: ServicePool,
-    scheme: Scheme,
-    options: CallOptions,
-    handler: Dispatcher.DispatchHandler,
-  ) {
-    this.#service = service;
-    this.#options = options;
-    this.#handler = handler;
-    this.#scheme = scheme;
-    this.#headers = headerList(options.headers);
-    this.#body = new ReplayableBody(options.body);
+  constructor(scheme: Scheme, path: string, affinity: string | undefined) {
+    this.scheme = scheme;
+    this.#path = path;
+    this.affinity = affinity;
   }
 
-  send(target: Target, nowMs = this.#service.clock.nowMs()): void {
+  /** The source of the request's body has failed, for example because it is an upload that was abandoned. */
+  abstract get hasBodyFailed(): boolean;
+  /** The request can be sent from its start. */
+  abstract get isBodyWhole(): boolean;
+  protected abstract get isIdempotent(): boolean;
+  /** Tells whether the caller could decompress the response, if the client can find that out. */
+  protected abstract get decoding(): Decoding | undefined;
+  /** Sends the request to `path` of one instance, and reports what happens to `attempt`. */
+  protected abstract transmit(attempt: Attempt, connections: Connections, path: string): void;
+  /** Reports an error to a caller that has received nothing else yet. */
+  abstract fail(error: Error): void;
+
+  /** Makes the first attempt. */
+  start(service: ServicePool, target: Target, nowMs: number): void {
+    this.#service = service;
+    this.#send(target, nowMs);
+  }
+
+  #send(target: Target, nowMs = this.#service.clock.nowMs()): void {
     this.#tried = withLast(this.#tried, target);
     try {
-      this.#send(target, nowMs);
+      this.#attempt(target, nowMs);
     } catch (error) {
       // The instance's URL or TLS settings are unusable, but another instance may work.
-      if (this.#attempts.length === 0 && !this.#sendAgain(false)) fail(this.#handler, errorOf(error));
+      if (this.#attempts.length === 0 && !this.#sendAgain(false)) this.fail(errorOf(error));
     }
   }
 
-  #send(target: Target, nowMs: number): void {
-    const { origin, prefix, pool, serviceHeader } = this.#service.connectionsTo(target);
-    const path = underBasePath(prefix, this.#options.path);
+  #attempt(target: Target, nowMs: number): void {
+    const connections = this.#service.connectionsTo(target);
+    const path = underBasePath(connections.prefix, this.#path);
     // The request itself is wrong, so it is not retried.
     if (path instanceof MusterError) {
-      this.#attempts = [];
-      this.settled();
-      fail(this.#handler, path);
+      this.abandon();
+      this.fail(path);
       return;
     }
-    if (this.#scheme === 'https' && !origin.startsWith('https:')) {
-      throw notEncrypted(this.#options, target);
-    }
-    const headers = this.#headers;
-    headers[headers.length - 1] = serviceHeader;
-    // The copy keeps the shape of the original, because adding a property to a spread object is slow in V8.
-    const options = { ...this.#options, origin, path, headers };
-    if (options.servername) options.servername = undefined;
-    if (options.body) options.body = this.#body.forAttempt() ?? null;
-    const attempt = new Attempt(this.#service, target, this, nowMs, (this.#handler as Decoded)[DECODING]);
+    if (this.scheme === 'https' && !connections.origin.startsWith('https:')) throw notEncrypted(target);
+    const attempt = new Attempt(this.#service, target, this, nowMs, this.decoding);
     this.#attempts = withLast(this.#attempts, attempt);
     this.#wait?.end();
-    if (this.#body.isWhole) this.#wait = this.#service.connectTimer.start(this, attempt.sinceMs);
-    pool.dispatch(options as Dispatcher.DispatchOptions, forwardingHandler(this.#handler, attempt, prefix));
-  }
-
-  get hasBodyFailed(): boolean {
-    return this.#body.hasFailed;
-  }
-
-  get isBodyWhole(): boolean {
-    return this.#body.isWhole;
+    if (this.isBodyWhole) this.#wait = this.#service.connectTimer.start(this, attempt.sinceMs);
+    this.transmit(attempt, connections, path);
   }
 
   connected(attempt: Attempt): boolean {
@@ -127,16 +104,20 @@ export class Call {
 
   settled(): void {
     this.#wait?.end();
-    this.#body.release();
+  }
+
+  /** Keeps the attempts that are connecting from sending the request, and makes no further ones. */
+  protected abandon(): void {
+    this.#attempts = NONE;
+    this.settled();
   }
 
   #sendAgain(wasSent: boolean): boolean {
-    if (wasSent && !(this.#retries++ < RETRIES_MAX && this.#body.isWhole && this.#isIdempotent()))
-      return false;
+    if (wasSent && !(this.#retries++ < RETRIES_MAX && this.isBodyWhole && this.isIdempotent)) return false;
     const next = this.#next();
     // A request that was not sent has put no load on the service.
     if (!next || (wasSent && !this.#service.budget.spend())) return false;
-    this.send(next);
+    this.#send(next);
     return true;
   }
 
@@ -146,27 +127,21 @@ export class Call {
     const next = this.#next();
     if (!next || !isServing(next.instance)) return;
     // The budget spares a service that is slow to accept connections, which an ejected or stalled instance does not show.
-    if (slow.errorRate(this.#service.clock.nowMs()) === 1 || this.#service.budget.spend()) this.send(next);
+    if (slow.errorRate(this.#service.clock.nowMs()) === 1 || this.#service.budget.spend()) this.#send(next);
   }
 
   #next(): Target | undefined {
-    const { affinity } = this.#options;
-    const next = this.#service.choose({ scheme: this.#scheme, affinity, not: this.#tried });
+    const next = this.#service.choose({ scheme: this.scheme, affinity: this.affinity, not: this.#tried });
     const isEjected = next?.isEjected(this.#service.clock.nowMs());
     return isEjected && this.#ejectedTried++ >= EJECTED_TRIED_MAX ? undefined : next;
   }
-
-  #isIdempotent(): boolean {
-    const { idempotent, method } = this.#options;
-    return idempotent ?? (IDEMPOTENT.has(method) || hasIdempotencyKey(this.#headers));
-  }
 }
 
-/** The origin is known to begin with `http:` or `https:`, in any case. */
-export const schemeOf = ({ origin }: CallOptions): Scheme => (String(origin)[4] === ':' ? 'http' : 'https');
-
-function notEncrypted({ origin }: CallOptions, { instance }: Target): MusterError {
+function notEncrypted({ instance }: Target): MusterError {
   const { service, id, url } = instance;
   const remedy = 'use http:// in the request to allow unencrypted instances';
-  return new MusterError('BAD_REQUEST', `${origin}: ${service}/${id} is registered with ${url}; ${remedy}`);
+  return new MusterError(
+    'BAD_REQUEST',
+    `https://${service}.muster: ${service}/${id} is registered with ${url}; ${remedy}`,
+  );
 }

@@ -2,7 +2,8 @@ import { Limiter } from '@muster/admission';
 import { Dispatcher } from 'undici';
 import { closedError, MusterError } from '../../core/errors.ts';
 import { CALL_TIMEOUT_MS, NAMES_ALONE_MAX, TRACKED_SERVICES_MAX } from '../../core/limits.ts';
-import { fail } from './forwarding-handler.ts';
+import type { Call } from './call.ts';
+import { DispatcherCall } from './dispatcher-call.ts';
 import { globalDispatch } from './global-dispatcher.ts';
 import type { CallOptions, ServicePool } from './service-pool.ts';
 
@@ -52,14 +53,21 @@ export class NameDispatcher extends Dispatcher {
     if (origin !== this.#last.origin) this.#last = { origin, name: serviceIn(origin) };
     const { name } = this.#last;
     if (name === undefined) return this.#others(options, handler);
+    this.start(name, new DispatcherCall(options, handler));
+    return true;
+  }
+
+  /** Starts a call as soon as the instances of the service are known. */
+  start(name: string, call: Call): void {
     const service = this.#services.get(name) ?? this.#open(name);
     service.lastCall = ++this.#calls;
-    if (service.calls) return service.calls.dispatch(options, handler);
-    service.opened.then(
-      (calls) => calls.dispatch(options, handler),
-      (error) => fail(handler, error),
-    );
-    return true;
+    if (service.calls) service.calls.start(call);
+    else {
+      service.opened.then(
+        (calls) => calls.start(call),
+        (error) => call.fail(error),
+      );
+    }
   }
 
   /** Does nothing. Some libraries close any dispatcher that they are given, but this one lives as long as its client. */

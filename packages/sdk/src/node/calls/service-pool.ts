@@ -1,6 +1,6 @@
 import type { Chance, Clock } from '@muster/base';
 import type { Dispatcher } from 'undici';
-import { Balancer, type ChoiceOptions, type Explanation, type Scheme } from '../../balancer/balancer.ts';
+import { Balancer, type ChoiceOptions, type Explanation } from '../../balancer/balancer.ts';
 import type { Outcome, Target } from '../../balancer/outlier-detection.ts';
 import {
   type Candidate,
@@ -13,9 +13,9 @@ import { closedError, MusterError } from '../../core/errors.ts';
 import { Listeners, type Logger, type Off } from '../../core/events.ts';
 import type { Instance } from '../../services/service-view.ts';
 import { instanceIdentity } from '../../watch/item-shapes.ts';
-import { Call, schemeOf } from './call.ts';
+import type { Call } from './call.ts';
 import { ConnectTimer } from './connect-timer.ts';
-import { fail } from './forwarding-handler.ts';
+import { DispatcherCall } from './dispatcher-call.ts';
 import { qualifiedName } from './misdirected.ts';
 import { noInstanceError, type ServiceNames } from './no-instance-error.ts';
 
@@ -26,13 +26,15 @@ export type CallOptions = Dispatcher.DispatchOptions & {
   servername?: string | undefined;
 };
 
-type Connections = {
+export type Connections = {
   readonly url: string;
   readonly origin: string;
   /** The path of the instance's URL, without a trailing slash. */
   readonly prefix: string;
   readonly serviceHeader: string;
   readonly pool: Pool;
+  /** The connections of `node:http`. The first request that needs them sets this. */
+  agent: { close(): void } | undefined;
 };
 
 type Pool = Pick<Dispatcher, 'dispatch'> & { close(): unknown };
@@ -134,28 +136,27 @@ export class ServicePool {
   }
 
   dispatch(options: CallOptions, handler: Dispatcher.DispatchHandler): boolean {
-    if (this.#isEnded) {
-      queueMicrotask(() => fail(handler, closedError('the view')));
-      return true;
-    }
-    const scheme = schemeOf(options);
-    const nowMs = this.clock.nowMs();
-    const target = this.#balancer.choose(this.instances, { scheme, affinity: options.affinity }, nowMs);
-    this.budget.earn();
-    if (target) this.#begin(scheme, options, handler)?.send(target, nowMs);
-    else {
-      const named = this.instances.length > 0 ? Promise.resolve(undefined) : this.#options.names.list();
-      void named.then((names) => fail(handler, noInstanceError(this.#name, this.explain(), names)));
-    }
+    this.start(new DispatcherCall(options, handler));
     return true;
   }
 
-  #begin(scheme: Scheme, options: CallOptions, handler: Dispatcher.DispatchHandler): Call | undefined {
-    try {
-      return new Call(this, scheme, options, handler);
-    } catch (error) {
-      // The headers are malformed.
-      return void fail(handler, error as Error);
+  /** Chooses the first instance for a call, or fails the call with `NO_INSTANCE`. */
+  start(call: Call): void {
+    if (this.#isEnded) {
+      queueMicrotask(() => call.fail(closedError('the view')));
+      return;
+    }
+    const nowMs = this.clock.nowMs();
+    const target = this.#balancer.choose(
+      this.instances,
+      { scheme: call.scheme, affinity: call.affinity },
+      nowMs,
+    );
+    this.budget.earn();
+    if (target) call.start(this, target, nowMs);
+    else {
+      const named = this.instances.length > 0 ? Promise.resolve(undefined) : this.#options.names.list();
+      void named.then((names) => call.fail(noInstanceError(this.#name, this.explain(), names)));
     }
   }
 
@@ -196,6 +197,7 @@ export class ServicePool {
       prefix: pathname.replace(/\/+$/, ''),
       serviceHeader,
       pool: openPool(origin, instance),
+      agent: undefined,
     };
   }
 
@@ -210,13 +212,14 @@ export class ServicePool {
     this.#retained?.end();
     this.connectTimer.close();
     this.ended.emit();
-    for (const { pool } of this.#connections.values()) void pool.close();
-    this.#connections.clear();
+    for (const identity of this.#connections.keys()) this.#leave(identity);
   }
 
   /** Closes the instance's connections once they are idle. */
   #leave(identity: string): void {
-    void this.#connections.get(identity)?.pool.close();
+    const connections = this.#connections.get(identity);
+    void connections?.pool.close();
+    connections?.agent?.close();
     this.#connections.delete(identity);
   }
 }
