@@ -186,6 +186,8 @@ export const EJECTED_TRIED_MAX = 10;
 export const CONNECT_ATTEMPT_DELAY_MS = 250;
 /** An instance that accepts no connection within this time is unreachable. */
 export const INSTANCE_CONNECT_TIMEOUT_MS = 3_000;
+/** `muster.agent` closes a connection that has been idle for this long, as Node's global agents do. */
+export const AGENT_IDLE_MS = 5_000;
 /** A new view waits this long for the registry before it starts with the instances of the `cacheFile`. */
 export const CACHE_FALLBACK_MS = 500;
 /** The `cacheFile` is written at most this often. */

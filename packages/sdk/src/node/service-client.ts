@@ -11,6 +11,8 @@ import type { StandardSchema } from '../kv/codec.ts';
 import type { ServiceView as CommonView, DiscoverOptions, Instance } from '../services/service-view.ts';
 import type { Services as CommonServices } from '../services/services.ts';
 import type { RestClient } from '../transport/rest-client.ts';
+import { warnOfDnsLookups } from './agent/dns-warning.ts';
+import { createAgent, installRoute, routeByName } from './agent/name-agent.ts';
 import { DECODING, type Decoded, isCorrupt } from './calls/decompression-errors.ts';
 import { installDispatch } from './calls/global-dispatcher.ts';
 import type { TlsOfInstance } from './calls/instance-tls.ts';
@@ -78,7 +80,17 @@ export interface Client extends Omit<CommonClient, 'services'> {
   /** An undici `Dispatcher` that routes by service name. It works with undici 6 and later. */
   // biome-ignore lint/suspicious/noExplicitAny: each version of undici has a type of its own for it.
   readonly dispatcher: any;
-  /** Makes the global `fetch` route by service name, until the client is closed or the returned function is called. */
+  /**
+   * An `http.Agent` that routes by service name, for `node:http`, `node:https` and the libraries that build on them. A
+   * request goes on to another instance if it cannot connect, and fails with `NO_INSTANCE` if there is none. Other hosts
+   * are left to Node's global agents.
+   */
+  // biome-ignore lint/suspicious/noExplicitAny: these types must compile without Node's.
+  readonly agent: any;
+  /**
+   * Makes the global `fetch` and Node's global agents route by service name, until the client is closed or the returned
+   * function is called.
+   */
   install(): Off;
   /**
    * Follows the JSON at `config/<name>` and validates it with any Standard Schema (zod, valibot, arktype). Rejects with
@@ -114,7 +126,8 @@ export function withServiceCalls(client: InternalClient, options: Options): Clie
   };
   let made: NameDispatcher | undefined;
   const byName = () => (made ??= new NameDispatcher({ open, openShared, trouble }));
-  const installed = new Set<Off>();
+  const route = routeByName((name, call) => byName().start(name, call), tlsOf);
+  const installed = new Set<Off>([warnOfDnsLookups(logger)]);
   const { close } = client;
   const register = createRegister(client.services, restClient, { client, namespace, logger });
   const services: Services = {
@@ -135,8 +148,15 @@ export function withServiceCalls(client: InternalClient, options: Options): Clie
       (input) => input,
       (...request) => byName().dispatch(...request),
     ),
+    agent: createAgent(route),
     install: () => {
-      const off = installDispatch((...request) => byName().dispatch(...request), isByName);
+      const offs = [
+        installDispatch((...request) => byName().dispatch(...request), isByName),
+        installRoute(route),
+      ];
+      const off = () => {
+        for (const one of offs) one();
+      };
       installed.add(off);
       return off;
     },

@@ -1,0 +1,81 @@
+/** Routes requests of `node:http` and `node:https` by service name: `muster.agent`, and Node's global agents. */
+import http, { type ClientRequest } from 'node:http';
+import https from 'node:https';
+import type { Off } from '../../core/events.ts';
+import type { Call } from '../calls/call.ts';
+import type { TlsOfInstance } from '../calls/instance-tls.ts';
+import { serviceIn } from '../calls/name-dispatcher.ts';
+import { AgentCall, type AgentCallOptions } from './agent-call.ts';
+import type { Agent } from './instance-agent.ts';
+
+/** Starts a request if it names a service, and returns whether it did. */
+type Route = (request: ClientRequest, options: AgentCallOptions) => boolean;
+
+/** A request for a forward proxy has its whole URL as its path. */
+const ABSOLUTE_FORM = /^(https?:\/\/[^/?#]*)(.*)$/is;
+
+export function routeByName(start: (service: string, call: Call) => void, tlsOf: TlsOfInstance): Route {
+  return (request, options) => {
+    if (options.socketPath) return false;
+    let origin = `${request.protocol}//${request.host}`;
+    let { path } = request;
+    // axios and Node send a request to `HTTP_PROXY`, which would look the service's name up in DNS.
+    const proxied = path[0] === '/' ? null : ABSOLUTE_FORM.exec(path);
+    if (proxied && serviceIn(proxied[1]) !== undefined) {
+      origin = proxied[1] as string;
+      path = (proxied[2] as string).replace(/^\/?/, '/');
+    }
+    const service = serviceIn(origin)?.toLowerCase();
+    if (service === undefined) return false;
+    const scheme = origin[4] === ':' ? 'http' : 'https';
+    const own = scheme === 'https' ? { ...options, ...https.globalAgent.options } : options;
+    const call = new AgentCall(request, own as AgentCallOptions, { scheme, path }, tlsOf);
+    start(service, call);
+    call.waitIfUnconnected();
+    return true;
+  };
+}
+
+/** Returns an agent for both `http:` and `https:`. It leaves other hosts to the global agents, whose settings it inherits. */
+export function createAgent(route: Route): http.Agent {
+  const addRequest: Agent['addRequest'] = (request, options) => {
+    if (route(request, options)) return;
+    if (request.protocol !== 'https:') (http.globalAgent as Agent).addRequest(request, options);
+    else {
+      // Node has filled in this agent's `defaultPort`, which it reads without telling the protocol.
+      const port = options.port === 80 ? 443 : options.port;
+      (https.globalAgent as http.Agent as Agent).addRequest(request, { ...options, port });
+    }
+  };
+  return Object.create(http.globalAgent, {
+    // Node refuses a request whose protocol is not the agent's, if the agent has one.
+    protocol: { value: undefined, writable: true },
+    addRequest: { value: addRequest, writable: true },
+    // Some libraries destroy any agent that they are given, but this one lives as long as its client.
+    destroy: { value: () => {}, writable: true },
+  });
+}
+
+/** All copies of the SDK keep their routes under this key of a global agent. The last one is the active one. */
+const ROUTES = Symbol.for('muster.routes');
+
+/** Makes Node's global agents route by name, until the returned function is called. */
+export function installRoute(route: Route): Off {
+  const lists = [http.globalAgent, https.globalAgent].map((agent) => routesOf(agent as Agent));
+  // Each installation has an entry of its own, so that removing one twice does not remove another.
+  const entry: Route = (request, options) => route(request, options);
+  for (const routes of lists) routes.push(entry);
+  return () => {
+    for (const routes of lists) if (routes.includes(entry)) routes.splice(routes.indexOf(entry), 1);
+  };
+}
+
+function routesOf(agent: Agent & { [ROUTES]?: Route[] }): Route[] {
+  if (agent[ROUTES]) return agent[ROUTES];
+  const routes: Route[] = [];
+  const { addRequest } = agent;
+  agent.addRequest = (request, options) => {
+    if (!routes.at(-1)?.(request, options)) addRequest.call(agent, request, options);
+  };
+  return (agent[ROUTES] = routes);
+}
