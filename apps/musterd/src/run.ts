@@ -3,8 +3,9 @@ import { constants } from 'node:os';
 import { isatty } from 'node:tty';
 import { parseArgs } from 'node:util';
 import { deferred } from '@muster/base';
-import { isLoopback } from '@muster/contract';
+import { isLoopback, portOf } from '@muster/contract';
 import type { Registration } from '@muster/sdk';
+import { probeHttp } from '@muster/sdk/health-probes';
 import { Failure } from './failure.ts';
 import { addressTowards, answers, freePort, isFinishing } from './ports.ts';
 import { Program } from './process-group.ts';
@@ -249,9 +250,11 @@ async function until<T>(
 
 async function isHealthy(url: string, path: string | undefined): Promise<boolean> {
   if (path === undefined) return answers(url);
-  const response = await fetch(new URL(path, url), { signal: AbortSignal.timeout(HEALTH_TIMEOUT_MS) });
-  await response.body?.cancel();
-  return response.ok;
+  const asked = new URL(path, url);
+  const tls = asked.protocol === 'https:' ? {} : undefined;
+  const host = asked.hostname.replace(/^\[|\]$/g, '');
+  const target = { host, port: portOf(asked.href) as number, tls, timeoutMs: HEALTH_TIMEOUT_MS };
+  return (await probeHttp(target, asked.pathname + asked.search)).health === 'passing';
 }
 
 /** Resolves when callers have turned to others. The program stays registered until it has ended. */

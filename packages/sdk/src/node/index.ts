@@ -13,5 +13,6 @@ export type { Client } from './lock-client.ts';
 export type { Tls } from './process/environment.ts';
 export type { NodeServer } from './registration/app-server.ts';
 export type { DrainOptions, DrainReport } from './registration/graceful-shutdown.ts';
-export type { Check, RegisterOptions, Registration, ShutdownOptions } from './registration/register.ts';
+export type { Check } from './registration/health-check.ts';
+export type { RegisterOptions, Registration, ShutdownOptions } from './registration/register.ts';
 export type { Affinity, Fetch, Services, ServiceView } from './service-client.ts';

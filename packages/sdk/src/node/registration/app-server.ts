@@ -1,18 +1,16 @@
-/** Derives an instance's URL, health check and shutdown from a server of this process. */
+/** Derives an instance's URL and shutdown from a server of this process. */
 
-import http, { type IncomingMessage, type ServerResponse } from 'node:http';
-import https from 'node:https';
+import type { Server as HttpServer, IncomingMessage, ServerResponse } from 'node:http';
 import type { Server } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
 import { deferred } from '@muster/base';
 import { isWildcard } from '@muster/contract';
 import { abortable } from '../../core/abort.ts';
 import { MusterError } from '../../core/errors.ts';
-import { CHECK_TIMEOUT_MS, IDLE_CHECK_MS } from '../../core/limits.ts';
-import type { Health } from '../../services/reconciler.ts';
+import { IDLE_CHECK_MS } from '../../core/limits.ts';
 import { interfaceWith } from './local-address.ts';
 
-/** A `Server` of `node:net`, `node:http` or `node:https`. The type is structural because some programs lack Node's types. */
+/** A `Server` of `node:net`, `node:http`, `node:https` or `node:http2`. It is structural because some programs lack Node's types. */
 export type NodeServer = {
   readonly listening: boolean;
   address(): object | string | null;
@@ -37,7 +35,7 @@ type CloseHook = {
 const guards = new WeakMap<Server, { readonly close: Server['close']; readonly hooks: CloseHook[] }>();
 
 export class AppServer {
-  readonly #server: Server & Partial<Pick<http.Server, 'closeIdleConnections' | 'closeAllConnections'>>;
+  readonly #server: Server & Partial<Pick<HttpServer, 'closeIdleConnections' | 'closeAllConnections'>>;
   #hook: CloseHook | undefined;
 
   constructor(given: NodeServer) {
@@ -51,6 +49,10 @@ export class AppServer {
 
   get isListening(): boolean {
     return this.#server.listening;
+  }
+
+  get isHttp2(): boolean {
+    return 'updateSettings' in this.#server;
   }
 
   /** Returns the URL at which this process reaches its own server. */
@@ -152,19 +154,4 @@ async function untilListening(server: Server, signal: AbortSignal | undefined): 
   const { promise, resolve } = deferred<void>();
   server.on('listening', resolve);
   await abortable(promise, signal).finally(() => server.off('listening', resolve));
-}
-
-/** Returns a health check that requests `path` from the instance. */
-export function healthAt(path: string, base: () => string | Promise<string>): () => Promise<Health> {
-  return async () => {
-    const url = new URL(path, await base());
-    const { get } = url.protocol === 'https:' ? https : http;
-    const answered = deferred<IncomingMessage>();
-    // The process is calling itself, usually at an address that its certificate does not name.
-    const how = { agent: false, rejectUnauthorized: false, signal: AbortSignal.timeout(CHECK_TIMEOUT_MS) };
-    get(url, how, answered.resolve).on('error', answered.reject);
-    const { statusCode = 500 } = (await answered.promise).resume();
-    if (statusCode === 429) return 'warning';
-    return statusCode < 400 ? 'passing' : 'critical';
-  };
 }

@@ -1,6 +1,5 @@
 import { portOf } from '@muster/contract';
 import type { Duration } from '../../core/duration.ts';
-import { MusterError } from '../../core/errors.ts';
 import type { Logger } from '../../core/events.ts';
 import { DRAIN_MS, FINISH_MS, WAIT_WARN_MS } from '../../core/limits.ts';
 import { checkOptions } from '../../core/options.ts';
@@ -16,9 +15,10 @@ import {
 import type { RestClient } from '../../transport/rest-client.ts';
 import { qualifiedName, serveName } from '../calls/misdirected.ts';
 import { onShutdown, SIGNALS } from '../process/shutdown-hooks.ts';
-import { AppServer, healthAt, type NodeServer } from './app-server.ts';
+import { AppServer, type NodeServer } from './app-server.ts';
 import { EtcdNamingKey, type EtcdNamingKeyOptions } from './etcd-naming-key.ts';
 import { type DrainOptions, type DrainReport, GracefulShutdown, type Work } from './graceful-shutdown.ts';
+import { type Check, healthOptionsOf } from './health-check.ts';
 import { ServerUrl } from './server-url.ts';
 import { checkDescription, checkSegment, intervalMs, settingMs } from './validation.ts';
 
@@ -40,14 +40,6 @@ export type ShutdownOptions = {
   readonly finish?: Duration;
   /** Called after `server` has closed and before deregistering. Use it to finish other work. A second signal cuts it short. */
   readonly stop?: () => void | Promise<void>;
-};
-
-/** An HTTP health check of the instance. A status below 400 is `passing`, 429 is `warning`, and anything else is `critical`. */
-export type Check = {
-  /** A path, such as `/healthz`. */
-  readonly http: string;
-  /** The time between health checks. Default: a third of the ttl. */
-  readonly every?: Duration;
 };
 
 export type RegisterOptions = CommonOptions & {
@@ -94,10 +86,18 @@ export function createRegister(
         ? new ServerUrl(own, what, { ...parts, endpoints: restClient.endpoints })
         : undefined;
     let graceful: GracefulShutdown | undefined;
+    let current: InternalRegistration | undefined;
+    const warn = (text: string) => {
+      // A server that is being stopped is expected to fail its check.
+      if (current?.state !== 'draining' && current?.state !== 'gone')
+        logger.warn(`Muster: ${what.name} ${text}`);
+    };
+    const checked = check && healthOptionsOf(check, what, own, warn);
     const begin = async (served: (begun: InternalRegistration) => void) => {
       const url = what.url ?? (derived && (await derived.first()));
-      const all = { ...common, ...(url !== undefined && { url }), ...(check && checked(check, what, own)) };
+      const all = { ...common, ...(url !== undefined && { url }), ...checked };
       return services.register(all, (begun) => {
+        current = begun;
         served(begun);
         graceful = setUpShutdown(begun, { restClient, shutdown, times, own });
       });
@@ -165,22 +165,6 @@ function shutdownTimesOf(shutdown: RegisterOptions['shutdown']): ShutdownTimes {
     observersMs: settingMs(drain, 'drain'),
     lingerMs: linger === undefined ? undefined : settingMs(linger, 'linger'),
     finishMs: settingMs(finish, 'finish'),
-  };
-}
-
-function checked(check: Check, { name, url, health }: RegisterOptions, own: AppServer | undefined) {
-  if (typeof check !== 'object') {
-    const expected = "expected a value such as { http: '/healthz', every: '5s' }";
-    throw new MusterError('BAD_REQUEST', `check: ${expected}, got ${JSON.stringify(check)}`);
-  }
-  checkOptions('check', check, { http: 1, every: 1 });
-  if (health || (!own && url === undefined)) {
-    const expected = health ? 'health or check, not both' : 'server or url with check';
-    throw new MusterError('BAD_REQUEST', `register ${name}: expected ${expected}`);
-  }
-  return {
-    health: healthAt(check.http, () => own?.ownUrl() ?? (url as string)),
-    ...(check.every !== undefined && { healthEvery: intervalMs(check.every, 'every') }),
   };
 }
 

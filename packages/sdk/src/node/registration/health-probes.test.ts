@@ -1,0 +1,86 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import http from 'node:http';
+import http2, { type ServerHttp2Stream } from 'node:http2';
+import net, { type AddressInfo, type Socket } from 'node:net';
+import { type TestContext, test } from 'node:test';
+import { type ProbeTarget, probeGrpc, probeHttp, probeTcp, type Verdict } from './health-probes.ts';
+
+/** The test ends only when the server has closed, so a probe that leaves its connection open makes it hang. */
+async function serve(t: TestContext, server: net.Server): Promise<ProbeTarget> {
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => new Promise((resolve) => server.close(resolve)));
+  return { host: '127.0.0.1', port: (server.address() as AddressInfo).port, timeoutMs: 20_000 };
+}
+
+const brief = ({ health, reason }: Verdict) => `${health}: ${reason.replace(/^.*? at \S+ /, '')}`;
+const ignoreErrors = (socket: Socket) => void socket.on('error', () => {}).resume();
+
+test('the status decides, in HTTP/1.1 and HTTP/2, without following a redirect or waiting for the body', async (t) => {
+  const answer = (request: { url?: string | undefined }, response: http.ServerResponse) =>
+    void response.writeHead(Number(request.url?.slice(1)), { location: '/500' }).write('and so on');
+  for (const server of [http.createServer(answer), http2.createServer(answer as never)]) {
+    const target = await serve(t, server);
+    const healths = { 200: 'passing', 302: 'passing', 404: 'critical', 429: 'warning', 503: 'critical' };
+    for (const [status, health] of Object.entries(healths)) {
+      assert.deepEqual(await probeHttp(target, `/${status}`), {
+        health,
+        reason: `GET /${status} at 127.0.0.1:${target.port}: status ${status}`,
+        ...(!(server instanceof http.Server) && { isHttp2: true }),
+      });
+    }
+  }
+});
+
+test('a closed port, a silent server and another protocol each have their reason', async (t) => {
+  const closed = net.createServer();
+  const nowhere = await serve(t, closed);
+  const silent = await serve(t, net.createServer(ignoreErrors));
+  const other = await serve(
+    t,
+    net.createServer(ignoreErrors).on('connection', (socket) => socket.end('220 mail is ready\r\n')),
+  );
+  closed.close();
+  const probeRoot = (target: ProbeTarget) => probeHttp(target, '/');
+  for (const probe of [probeTcp, probeRoot, probeGrpc])
+    assert.equal(brief(await probe(nowhere)), 'critical: nothing listens there (ECONNREFUSED)');
+  for (const probe of [probeRoot, probeGrpc]) {
+    assert.equal(brief(await probe({ ...silent, timeoutMs: 20 })), 'critical: no answer within 20 ms');
+    assert.match(brief(await probe(other)), /^critical: .*does not speak HTTP\/2/);
+    assert.match(brief(await probe({ ...other, tls: {} })), /^critical: .*wrong version number/);
+  }
+  assert.equal(brief(await probeTcp(silent)), 'passing: connected');
+});
+
+test('an answer that is not a proper HealthCheckResponse is critical', async (t) => {
+  let answer: (stream: ServerHttp2Stream) => void;
+  const server = http2.createServer().on('stream', (stream: ServerHttp2Stream) => {
+    answer(stream.on('error', () => {}).resume());
+  });
+  const target = await serve(t, server);
+  const verdictOn = async (given: typeof answer) => {
+    answer = given;
+    return brief(await probeGrpc(target));
+  };
+  const grpc = { 'content-type': 'application/grpc' };
+  const message = (hex: string, status = '0') =>
+    verdictOn((stream) => {
+      stream.respond(grpc, { waitForTrailers: true });
+      stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': status, 'grpc-message': 'why' }));
+      stream.end(Buffer.from(hex.replaceAll(' ', ''), 'hex'));
+    });
+  assert.equal(await message('00 00000002 0801'), 'passing: SERVING');
+  assert.equal(await message('00 0000000d 12020802 0801 1802 2500000000'), 'passing: SERVING');
+  assert.equal(await message('00 00000000'), 'critical: UNKNOWN');
+  assert.equal(await message('00 00000002 0801', '13'), 'critical: gRPC status 13 why');
+  for (const hex of ['', '01 00000002 0801', '00 00000003 0801', '00 00000002 0881', '00 00000004 0801 1205'])
+    assert.equal(await message(hex), 'critical: the answer is not a HealthCheckResponse', hex);
+  const unfinished = (headers: http2.OutgoingHttpHeaders, bytes: number) =>
+    verdictOn((stream) => {
+      stream.respond(headers);
+      stream.write(Buffer.alloc(bytes));
+    });
+  assert.equal(await unfinished(grpc, 5000), 'critical: the answer is longer than 4096 bytes');
+  assert.equal(await unfinished({}, 1), 'critical: the answer is not gRPC, but HTTP with status 200');
+  assert.equal(await verdictOn((stream) => stream.close()), 'critical: the server hung up without an answer');
+});

@@ -1,0 +1,229 @@
+/**
+ * Probes a server's health over HTTP, TCP or gRPC. Each probe opens a connection of its own, ends it within the timeout,
+ * and never rejects. This module imports only Node, so that other programs than the SDK can run the same probes.
+ */
+import { once } from 'node:events';
+import http, { type IncomingMessage } from 'node:http';
+import http2, { type ClientHttp2Stream, type IncomingHttpHeaders } from 'node:http2';
+import https from 'node:https';
+import { connect, isIPv6 } from 'node:net';
+import type { ConnectionOptions } from 'node:tls';
+
+export type ProbeTarget = {
+  /** A name or an IP address, without brackets. */
+  readonly host: string;
+  readonly port: number;
+  /** The time for the whole probe, including the name's lookup. */
+  readonly timeoutMs: number;
+  /** Without this, the HTTP and gRPC probes use cleartext. */
+  readonly tls?: ConnectionOptions | undefined;
+  /** Further headers of the request, with lowercase names. */
+  readonly headers?: Readonly<Record<string, string>>;
+};
+
+export type Verdict = {
+  readonly health: 'passing' | 'warning' | 'critical';
+  /** What was asked and what came of it, such as `GET /healthz at 10.0.0.7:8080: status 503`. */
+  readonly reason: string;
+  /** The HTTP probe was answered in HTTP/2. Passing this to the next probe spares the server a request in HTTP/1.1. */
+  readonly isHttp2?: boolean;
+};
+
+/** A `HealthCheckResponse` takes 7 bytes. The rest leaves room for fields of later versions. */
+const GRPC_RESPONSE_BYTES_MAX = 4096;
+/** A reason quotes at most this many characters of an error, which may come from the server. */
+const QUOTE_MAX = 200;
+/** A gRPC message follows a flag for compression and its length in four bytes. */
+const GRPC_PREFIX_BYTES = 5;
+/** The values of `HealthCheckResponse.ServingStatus`, by number. */
+const SERVING_STATUSES = ['UNKNOWN', 'SERVING', 'NOT_SERVING', 'SERVICE_UNKNOWN'];
+const GRPC_FAILURES: Readonly<Record<string, string>> = {
+  5: 'the health service does not know this service (NOT_FOUND)',
+  12: 'the server lacks the service grpc.health.v1.Health (UNIMPLEMENTED)',
+  16: 'the server wants credentials (UNAUTHENTICATED)',
+};
+/** A server that speaks only HTTP/2 answers HTTP/1.1 with a frame, hangs up, or refuses it in the TLS handshake. */
+const NOT_HTTP1 = /^HPE_|^ECONNRESET$|^EPIPE$|no.application.protocol/i;
+
+/** The verdict is `passing` if the port accepts a connection. Nothing is sent. */
+export function probeTcp(target: ProbeTarget): Promise<Verdict> {
+  return probe('TCP', target, async (signal) => {
+    await once(connect({ host: target.host, port: target.port, signal }), 'connect');
+    return { health: 'passing', reason: 'connected' };
+  });
+}
+
+/**
+ * Requests `path` in HTTP/1.1, or in HTTP/2 if the server does not speak that or `isHttp2` is set. A status below 400 is
+ * `passing`, 429 is `warning`, and anything else is `critical`. Redirects are not followed, and the body is not read.
+ */
+export function probeHttp(target: ProbeTarget, path: string, isHttp2 = false): Promise<Verdict> {
+  return probe(`GET ${path}`, target, async (signal) => {
+    const overHttp2 = async () => {
+      const { headers } = await requestHttp2(target, { ':path': path }, undefined, signal);
+      return { ...verdictOfStatus(Number(headers[':status'])), isHttp2: true };
+    };
+    if (isHttp2) return overHttp2();
+    try {
+      return verdictOfStatus(await statusOverHttp1(target, path, signal));
+    } catch (error) {
+      const { code = '', message } = error as NodeJS.ErrnoException;
+      if (!NOT_HTTP1.test(code) && !NOT_HTTP1.test(message)) throw error;
+      return overHttp2().catch((second) => {
+        throw new Error(`${textOf(error)}; in HTTP/2: ${textOf(second)}`);
+      });
+    }
+  });
+}
+
+/**
+ * Calls `grpc.health.v1.Health/Check` (https://grpc.io/docs/guides/health-checking/). Only `SERVING` is `passing`.
+ * The empty `service` stands for the whole server.
+ */
+export function probeGrpc(target: ProbeTarget, service = ''): Promise<Verdict> {
+  return probe(`gRPC health check${service && ` of ${service}`}`, target, async (signal) => {
+    const request = {
+      ':method': 'POST',
+      ':path': '/grpc.health.v1.Health/Check',
+      'content-type': 'application/grpc',
+      te: 'trailers',
+    };
+    const { headers, stream, trailers } = await requestHttp2(target, request, checkRequest(service), signal);
+    if (!headers['content-type']?.startsWith('application/grpc') && !headers['grpc-status'])
+      throw new Error(`the answer is not gRPC, but HTTP with status ${headers[':status']}`);
+    let body = Buffer.alloc(0);
+    for await (const chunk of stream) {
+      body = Buffer.concat([body, chunk]);
+      if (body.length > GRPC_RESPONSE_BYTES_MAX)
+        throw new Error(`the answer is longer than ${GRPC_RESPONSE_BYTES_MAX} bytes`);
+    }
+    // A call that fails at once has its status in the headers.
+    const { 'grpc-status': code, 'grpc-message': message = '' } = { ...headers, ...trailers };
+    if (code === undefined) throw new Error('the answer ended without a gRPC status');
+    if (code !== '0') throw new Error(GRPC_FAILURES[String(code)] ?? `gRPC status ${code} ${message}`);
+    const status = servingStatusOf(body);
+    const reason = SERVING_STATUSES[status] ?? `serving status ${status}`;
+    return { health: reason === 'SERVING' ? 'passing' : 'critical', reason };
+  });
+}
+
+/** Runs `ask` under the timeout. Its signal fires in any case, and closes what it has opened. */
+async function probe(
+  what: string,
+  target: ProbeTarget,
+  ask: (signal: AbortSignal) => Promise<Verdict>,
+): Promise<Verdict> {
+  const ended = new AbortController();
+  let timer: NodeJS.Timeout | undefined;
+  const late = new Promise<never>((_, reject) => {
+    timer = setTimeout(() => reject(new Error(`no answer within ${target.timeoutMs} ms`)), target.timeoutMs);
+  });
+  const verdict = await Promise.race([ask(ended.signal), late]).catch(
+    (error): Verdict => ({ health: 'critical', reason: textOf(error) }),
+  );
+  clearTimeout(timer);
+  ended.abort();
+  return { ...verdict, reason: `${what} at ${authorityOf(target)}: ${verdict.reason}` };
+}
+
+const authorityOf = ({ host, port }: ProbeTarget) => `${isIPv6(host) ? `[${host}]` : host}:${port}`;
+
+function textOf(error: unknown): string {
+  const { code, message, errors, cause, reason } = error as Record<string, unknown>;
+  // A name with several addresses has an error for each, and a stream's error wraps that of its connection.
+  const inner = Array.isArray(errors) ? errors[0] : cause;
+  if (inner) return textOf(inner);
+  if (code === 'ECONNREFUSED') return 'nothing listens there (ECONNREFUSED)';
+  if (code === 'ERR_HTTP2_ERROR') return `the server does not speak HTTP/2 (${message})`;
+  // OpenSSL's `reason` is its message without the source location.
+  const text = String(reason ?? message)
+    .replace(/\p{Cc}+/gu, ' ')
+    .slice(0, QUOTE_MAX)
+    .trim();
+  return typeof code === 'string' && !text.includes(code) ? `${text} (${code})` : text;
+}
+
+function verdictOfStatus(status: number): Verdict {
+  const health = status < 400 ? 'passing' : status === 429 ? 'warning' : 'critical';
+  return { health, reason: `status ${status}` };
+}
+
+function statusOverHttp1(target: ProbeTarget, path: string, signal: AbortSignal): Promise<number> {
+  const { host, port, tls, headers = {} } = target;
+  // Without ALPN, Node's server for HTTP/2 would answer 403 in HTTP/1.0.
+  const secure = tls && { ...tls, ALPNProtocols: ['http/1.1'] };
+  const options = { ...secure, host, port, path, headers, signal, agent: false };
+  return new Promise((resolve, reject) => {
+    const answered = (response: IncomingMessage) => resolve(response.resume().statusCode ?? 500);
+    (tls ? https : http).get(options, answered).on('error', reject);
+  });
+}
+
+type Http2Response = {
+  readonly headers: IncomingHttpHeaders;
+  readonly stream: ClientHttp2Stream;
+  /** This is filled in when the stream ends. */
+  readonly trailers: IncomingHttpHeaders;
+};
+
+/** Resolves when the response's headers have arrived. */
+function requestHttp2(
+  target: ProbeTarget,
+  request: Readonly<Record<string, string>>,
+  body: Buffer | undefined,
+  signal: AbortSignal,
+): Promise<Http2Response> {
+  return new Promise((resolve, reject) => {
+    signal.throwIfAborted();
+    const origin = `${target.tls ? 'https' : 'http'}://${authorityOf(target)}`;
+    const session = http2.connect(origin, { ...target.tls, settings: { enablePush: false } });
+    session.on('error', reject);
+    signal.addEventListener('abort', () => session.destroy());
+    const stream = session.request({ ...target.headers, ...request }, { endStream: !body });
+    const trailers = {};
+    stream.on('error', reject);
+    stream.on('close', () => reject(new Error('the server hung up without an answer')));
+    stream.on('trailers', (received) => Object.assign(trailers, received));
+    stream.on('response', (headers) => resolve({ headers, stream, trailers }));
+    if (body) stream.end(body);
+  });
+}
+
+/** Encodes `HealthCheckRequest { string service = 1; }` as a gRPC message. */
+function checkRequest(service: string): Buffer {
+  const name = Buffer.from(service);
+  const head = [0x0a];
+  let rest = name.length;
+  for (; rest >= 0x80; rest >>>= 7) head.push((rest & 0x7f) | 0x80);
+  const message = Buffer.concat([Buffer.alloc(GRPC_PREFIX_BYTES), Buffer.from([...head, rest]), name]);
+  message.writeUInt32BE(message.length - GRPC_PREFIX_BYTES, 1);
+  return message;
+}
+
+/** Decodes `HealthCheckResponse { ServingStatus status = 1; }`, and skips fields that it does not know. */
+function servingStatusOf(body: Buffer): number {
+  const malformed = () => new Error('the answer is not a HealthCheckResponse');
+  let at = GRPC_PREFIX_BYTES;
+  if (body.length < at || body[0] !== 0 || body.readUInt32BE(1) !== body.length - at) throw malformed();
+  const varint = () => {
+    for (let value = 0, scale = 1; at < body.length && scale < 2 ** 70; scale *= 0x80) {
+      const byte = body[at++] as number;
+      value += (byte & 0x7f) * scale;
+      if (byte < 0x80) return value;
+    }
+    throw malformed();
+  };
+  let status = 0;
+  while (at < body.length) {
+    const tag = varint();
+    const wireType = tag % 8;
+    if (wireType === 1 || wireType === 5) at += wireType === 1 ? 8 : 4;
+    else if (wireType === 0 || wireType === 2) {
+      const value = varint();
+      if (wireType === 2) at += value;
+      else if (tag === 0x08) status = value;
+    } else throw malformed();
+  }
+  if (at > body.length) throw malformed();
+  return status;
+}
