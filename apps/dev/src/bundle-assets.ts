@@ -7,8 +7,11 @@ import type { Rolldown } from 'tsdown';
 const BESIDE = /new URL\(\s*'(\.[^']+)',\s*import\.meta\.url\s*\)/g;
 const CODE = /\.ts$/;
 
-/** Emits them next to the bundle. TypeScript files are bundled, and folders are copied whole. */
-export function bundleAssets(): Rolldown.Plugin {
+/**
+ * Emits them next to the bundle. TypeScript files are bundled, and folders are copied whole. Without `emit`, it
+ * only points the code to where another bundle has put them.
+ */
+export function bundleAssets({ emit }: { readonly emit: boolean }): Rolldown.Plugin {
   return {
     name: 'bundle-assets',
     transform(code, id) {
@@ -17,6 +20,8 @@ export function bundleAssets(): Rolldown.Plugin {
         const path = fileURLToPath(new URL(beside, pathToFileURL(id)));
         if (!existsSync(path)) throw new Error(`${id} looks for ${path}, which is not there`);
         const name = nameOf(beside);
+        const url = `new URL('./${name}${beside.endsWith('/') ? '/' : ''}', import.meta.url)`;
+        if (!emit) return url;
         if (CODE.test(path)) {
           this.emitFile({ type: 'chunk', id: path, fileName: name });
         } else if (beside.endsWith('/')) {
@@ -27,11 +32,10 @@ export function bundleAssets(): Rolldown.Plugin {
               source: readFileSync(join(path, file)),
             });
           }
-          return `new URL('./${name}/', import.meta.url)`;
         } else {
           this.emitFile({ type: 'asset', fileName: name, source: readFileSync(path) });
         }
-        return `new URL('./${name}', import.meta.url)`;
+        return url;
       });
     },
   };

@@ -11,13 +11,14 @@ type Bundle = {
   readonly entries: Readonly<Record<string, string>>;
   readonly outDir: string;
   readonly platform: 'node' | 'neutral';
-  /** Whether `.d.ts` files are written, too. */
-  readonly types: boolean;
+  /** The default is `esm`. A CommonJS bundle includes types, and uses the assets of an ES bundle in the same folder. */
+  readonly format?: 'esm' | 'cjs';
   /** What is not bundled, but found in `node_modules`. */
   readonly dependencies: readonly string[];
 };
 
-export async function bundle({ entries, outDir, platform, types, dependencies }: Bundle): Promise<void> {
+export async function bundle({ entries, outDir, platform, format, dependencies }: Bundle): Promise<void> {
+  const isCommonJs = format === 'cjs';
   // A subpath belongs to its package: a bundled copy of it would not share the package's state.
   const external = new RegExp(`^(?:${['node:', ...dependencies.map((name) => `${name}(?:/|$)`)].join('|')})`);
   await build({
@@ -25,15 +26,23 @@ export async function bundle({ entries, outDir, platform, types, dependencies }:
     entry: { ...entries },
     outDir,
     tsconfig: `${ROOT}tsconfig.json`,
-    format: 'esm',
+    format: format ?? 'esm',
+    clean: !isCommonJs,
     platform,
     target: 'es2022',
-    fixedExtension: false,
-    dts: types,
-    plugins: [bundleAssets()],
+    outExtensions: () => (isCommonJs ? { js: '.cjs', dts: '.d.cts' } : { js: '.js' }),
+    dts: isCommonJs,
+    plugins: [bundleAssets({ emit: !isCommonJs })],
     // Keep names readable and stable, since they appear in stack traces and editors.
     hash: false,
-    outputOptions: { minifyInternalExports: false },
+    outputOptions: (options, _, { cjsDts }) => ({
+      ...options,
+      minifyInternalExports: false,
+      // Jest's default mode has no `import()`.
+      dynamicImportInCjs: false,
+      // The ES bundle and the types have the same comments.
+      ...(isCommonJs && !cjsDts && { comments: { jsdoc: false } }),
+    }),
     banner: { dts: '/// <reference lib="esnext.disposable" />' },
     deps: { neverBundle: [external], alwaysBundle: [new RegExp(`^(?!${external.source})`)] },
     logLevel: 'warn',

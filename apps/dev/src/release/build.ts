@@ -3,7 +3,7 @@ import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } fr
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { bundle } from '../bundle.ts';
-import type { Published } from './published.ts';
+import type { Conditions, Published } from './published.ts';
 import { vendorPackage } from './vendored-packages.ts';
 
 const ROOT = fileURLToPath(new URL('../../../..', import.meta.url));
@@ -26,15 +26,22 @@ export async function buildPackage(what: Published, into: string): Promise<strin
   mkdirSync(directory, { recursive: true });
   const { dependencies, peers = [], vendored = {}, platform, from } = what;
   const dist = join(directory, 'dist');
-  await bundle({
+  const sources = {
     entries: Object.fromEntries(
       Object.entries(what.entries).map(([name, file]) => [name, join(ROOT, from, file)]),
     ),
     outDir: dist,
     platform,
-    types: JSON.stringify(what.exports).includes('.d.ts'),
     dependencies: [...dependencies, ...peers, ...Object.keys(vendored)],
-  });
+  };
+  await bundle(sources);
+  if (isLibrary(what)) {
+    await bundle({ ...sources, format: 'cjs' });
+    // Both formats share one set of types. Any compiler lets an ES module import CommonJS, but not the reverse.
+    for (const entry of Object.keys(what.entries)) {
+      writeFileSync(join(dist, `${entry}.d.ts`), `export * from './${entry}.cjs';\n`);
+    }
+  }
   const compiled: Record<string, string> = {};
   for (const [name, entry] of Object.entries(vendored)) {
     Object.assign(compiled, await vendorPackage(name, entry, join(ROOT, from), dist));
@@ -48,6 +55,21 @@ export async function buildPackage(what: Published, into: string): Promise<strin
     `${JSON.stringify(publishedManifest(what, compiled), null, 2)}\n`,
   );
   return directory;
+}
+
+const isLibrary = (what: Published) => '.' in what.exports;
+
+/** TypeScript ignores `exports` with `moduleResolution: node10`, which `module: commonjs` implies before version 6. */
+function fieldsWithoutExports({ exports }: Published): object {
+  const { '.': main, ...others } = exports as Record<string, Partial<Conditions>>;
+  const subpaths = Object.entries(others).flatMap(([path, { types }]) =>
+    types ? [[path.slice('./'.length), [types.require]]] : [],
+  );
+  return {
+    main: main?.require,
+    types: main?.types?.require,
+    ...(subpaths.length > 0 && { typesVersions: { '*': Object.fromEntries(subpaths) } }),
+  };
 }
 
 function publishedManifest(what: Published, compiled: Readonly<Record<string, string>>): object {
@@ -72,9 +94,9 @@ function publishedManifest(what: Published, compiled: Readonly<Record<string, st
     engines: { node: what.node },
     sideEffects: what.sideEffects ?? false,
     exports: what.exports,
+    ...(isLibrary(what) && fieldsWithoutExports(what)),
     ...(what.bin && { bin: what.bin }),
-    // Nobody imports the types of worker threads.
-    files: ['dist', '!dist/*.worker.d.ts', ...REPOSITORY_FILES],
+    files: ['dist', ...REPOSITORY_FILES],
     dependencies: versionsOf(what.dependencies, source.dependencies),
     ...(what.peers && { peerDependencies: versionsOf(what.peers, source.peerDependencies) }),
     ...(Object.keys(compiled).length > 0 && { optionalDependencies: compiled }),

@@ -21,8 +21,7 @@ export async function packPackage(what: Published, into: string): Promise<string
 /** Rejects if `publint` or `attw` finds a problem with the package's exports or types. */
 export async function checkPackage(tarball: string): Promise<void> {
   await tool('publint', 'src/cli.js', ['--strict', tarball]);
-  // The packages are ESM only. `require` can load them from Node 20.19 and 22.12 on, which `engines` demands.
-  await tool('@arethetypeswrong/cli', 'dist/index.js', [tarball, '--profile', 'esm-only', '--no-emoji']);
+  await tool('@arethetypeswrong/cli', 'dist/index.js', [tarball, '--no-emoji']);
 }
 
 async function tool(name: string, program: string, args: readonly string[]): Promise<void> {

@@ -18,7 +18,7 @@ export type Published = {
   readonly node: string;
   /** Maps output names to source files relative to `from`. */
   readonly entries: Readonly<Record<string, string>>;
-  /** As in `package.json`. Each entry is built as `./dist/<entry>.js` and `./dist/<entry>.d.ts`. */
+  /** As in `package.json`. Each entry is built as `./dist/<entry>.js`, and that of a library also as `.cjs`. */
   readonly exports: Readonly<Record<string, unknown>>;
   /** Files that bundlers must keep even if nothing is imported from them. */
   readonly sideEffects?: readonly string[];
@@ -32,7 +32,22 @@ export type Published = {
   readonly platform: 'node' | 'neutral';
 };
 
-const built = (entry: string) => ({ types: `./dist/${entry}.d.ts`, default: `./dist/${entry}.js` });
+const typesOf = (entry: string) => ({ require: `./dist/${entry}.d.cts`, default: `./dist/${entry}.d.ts` });
+
+/**
+ * Whatever can `require` an ES module gets that, so that a program has one copy of each class: Node by `module-sync`,
+ * bundlers by `module`, and Bun. CommonJS is for the rest, such as Jest.
+ */
+const codeOf = (entry: string) => ({
+  'module-sync': `./dist/${entry}.js`,
+  module: `./dist/${entry}.js`,
+  bun: `./dist/${entry}.js`,
+  require: `./dist/${entry}.cjs`,
+  default: `./dist/${entry}.js`,
+});
+
+const built = (entry: string) => ({ types: typesOf(entry), ...codeOf(entry) });
+export type Conditions = ReturnType<typeof built>;
 
 export const PUBLISHED: readonly Published[] = [
   {
@@ -50,12 +65,12 @@ export const PUBLISHED: readonly Published[] = [
     },
     exports: {
       // Browsers use the same types as Node.
-      '.': { types: './dist/node.d.ts', browser: './dist/browser.js', default: './dist/node.js' },
+      '.': { types: typesOf('node'), browser: codeOf('browser'), ...codeOf('node') },
       './browser': built('browser'),
       './modular': built('modular'),
       './package.json': './package.json',
     },
-    sideEffects: ['./dist/old-node.js'],
+    sideEffects: ['./dist/old-node.js', './dist/old-node.cjs'],
     dependencies: ['undici'],
     platform: 'neutral',
   },

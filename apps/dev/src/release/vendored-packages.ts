@@ -22,7 +22,6 @@ export async function vendorPackage(
     entries: { index: join(source, entry) },
     outDir,
     platform: 'node',
-    types: false,
     dependencies: [],
   });
   cpSync(join(source, 'LICENSE'), join(outDir, 'LICENSE'));

@@ -23,7 +23,6 @@ export async function bundlePrograms(): Promise<string> {
     entries: Object.fromEntries(Object.entries(ENTRIES).map(([name, file]) => [name, join(ROOT, file)])),
     outDir,
     platform: 'node',
-    types: false,
     // Native modules cannot be bundled.
     dependencies: ['@node-rs/bcrypt', 'lmdb'],
   });
