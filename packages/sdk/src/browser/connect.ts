@@ -17,13 +17,15 @@ export function connect(options: ConnectOptions = {}): Client {
     (run, delayMs) => setTimeout(run, delayMs),
     (handle) => clearTimeout(handle),
   );
+  // Bun, Deno and the like have no page.
+  const page = globalThis.location?.origin;
   return createClient(options, {
     clock: { ...browserClock, ...timers },
     prng: { float: Math.random },
     randomId,
     transport: createBrowserTransport(),
-    defaultEndpoints: () => location.origin,
-    explain: explainTo(location.origin),
+    defaultEndpoints: () => page ?? '',
+    explain: explainTo(page),
     streamLimit: STREAM_LIMIT,
     supervise: (connection) => followVisibility(connection, browserClock),
   }).client;

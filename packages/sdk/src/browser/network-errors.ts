@@ -4,9 +4,9 @@ import type { Explain } from '../transport/diagnosis.ts';
 export const STREAM_LIMIT = 'Without HTTP/2, six event streams block all calls and renewals.';
 
 /** Browsers do not reveal why a request failed, so the diagnosis names both likely causes. */
-export function explainTo(page: string): Explain {
+export function explainTo(page: string | undefined): Explain {
   return () => ({
-    cause: 'cannot be reached, or does not allow this origin',
-    remedy: `Open it in a tab; --cors=${page} allows this origin.`,
+    cause: `cannot be reached${page ? ', or does not allow this origin' : ''}`,
+    remedy: page ? `Open it in a tab; --cors=${page} allows this origin.` : 'Check `endpoints`.',
   });
 }

@@ -62,7 +62,7 @@ export function createWatchClient(options: WatchClientOptions = {}): WatchClient
   const clock = browserClock;
   const prng = { float: Math.random };
   const connection = new Connection({
-    endpoints: new Endpoints(listOf(options.endpoints ?? location.origin), clock, prng),
+    endpoints: new Endpoints(listOf(options.endpoints ?? globalThis.location?.origin ?? ''), clock, prng),
     transport: options.fallback?.(logger) ?? { openSocket },
     clock,
     prng,

@@ -1,6 +1,5 @@
 /** Adds calls by name to a client: `fetch`, the dispatcher, and load balancing on views. */
 import type { Chance } from '@muster/base';
-import { type Dispatcher, Pool } from 'undici';
 import type { Explanation } from '../balancer/balancer.ts';
 import type { Client as CommonClient, InternalClient } from '../client.ts';
 import { MusterError } from '../core/errors.ts';
@@ -26,6 +25,8 @@ import { type LiveConfig, liveConfig } from './live-config.ts';
 import { nodeClock } from './process/node-clock.ts';
 import { interruptible } from './process/shutdown-hooks.ts';
 import { createRegister, type RegisterOptions, type Registration } from './registration/register.ts';
+import { dispatchingFetch, installFetch } from './runtimes/fetch.ts';
+import { type Dispatcher, Pool } from './undici.ts';
 
 export type Affinity = {
   /**
@@ -153,6 +154,7 @@ export function withServiceCalls(client: InternalClient, options: Options): Clie
       const offs = [
         installDispatch((...request) => byName().dispatch(...request), isByName),
         installRoute(route),
+        installFetch(),
       ];
       const off = () => {
         for (const one of offs) one();
@@ -229,7 +231,7 @@ function fetchThrough(
       },
     };
     try {
-      responded = fetch(toUrl(input), withDispatcher(init, dispatcher));
+      responded = dispatchingFetch(toUrl(input), withDispatcher(init, dispatcher));
       return await responded;
     } catch (error) {
       // `fetch` hides the useful error behind "fetch failed".

@@ -1,6 +1,7 @@
 /** Hooks service names into the global dispatcher, which every `fetch` of the process uses. */
-import { Agent, type Dispatcher, getGlobalDispatcher, setGlobalDispatcher } from 'undici';
+
 import type { Off } from '../../core/events.ts';
+import { Agent, type Dispatcher, getGlobalDispatcher, setGlobalDispatcher } from '../undici.ts';
 
 type Dispatch = Dispatcher['dispatch'];
 

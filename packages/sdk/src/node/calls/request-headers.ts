@@ -1,4 +1,4 @@
-import { type Dispatcher, errors } from 'undici';
+import { type Dispatcher, errors } from '../undici.ts';
 import { SERVICE_HEADER } from './misdirected.ts';
 
 type Given = Dispatcher.DispatchOptions['headers'];

@@ -15,6 +15,7 @@ import {
 import type { RestClient } from '../../transport/rest-client.ts';
 import { qualifiedName, serveName } from '../calls/misdirected.ts';
 import { onShutdown, SIGNALS } from '../process/shutdown-hooks.ts';
+import { asNodeServer, type RuntimeServer } from '../runtimes/server.ts';
 import { AppServer, type NodeServer } from './app-server.ts';
 import { EtcdNamingKey, type EtcdNamingKeyOptions } from './etcd-naming-key.ts';
 import { type DrainOptions, type DrainReport, GracefulShutdown, type Work } from './graceful-shutdown.ts';
@@ -44,11 +45,11 @@ export type ShutdownOptions = {
 
 export type RegisterOptions = CommonOptions & {
   /**
-   * The instance's server, from `node:http`, Express, Fastify, Hono or Nest. The URL is derived from it once it
-   * listens. A shutdown signal or `server.close()` drains the instance before the server stops. The server responds
-   * with 421 to calls by name that are meant for another service.
+   * The instance's server, from `node:http`, Express, Fastify, Hono, Nest, `Bun.serve` or `Deno.serve`. The URL is
+   * derived from it once it listens. A shutdown signal or `server.close()` drains the instance before the server
+   * stops. A server of `node:http` responds with 421 to calls by name that are meant for another service.
    */
-  readonly server?: NodeServer;
+  readonly server?: NodeServer | RuntimeServer;
   /** An alternative to `health`. */
   readonly check?: Check;
   readonly shutdown?: false | ShutdownOptions;
@@ -80,7 +81,7 @@ export function createRegister(
     checkDescription(`register ${what.name}`, what);
     if (what.healthEvery !== undefined) intervalMs(what.healthEvery, 'healthEvery');
     const times = shutdownTimesOf(shutdown);
-    const own = server && new AppServer(server);
+    const own = server && new AppServer(asNodeServer(server));
     const derived =
       own && what.url === undefined
         ? new ServerUrl(own, what, { ...parts, endpoints: restClient.endpoints })
@@ -126,7 +127,7 @@ async function serving(
   namespace: string | undefined,
   register: (served: (begun: InternalRegistration) => void) => Promise<InternalRegistration>,
 ): Promise<InternalRegistration> {
-  const end = serveName(qualifiedName(namespace, name), server, port ?? portOf(url));
+  const end = serveName(qualifiedName(namespace, name), server && asNodeServer(server), port ?? portOf(url));
   let hasBegun = false;
   return register((begun) => {
     hasBegun = true;

@@ -2,7 +2,6 @@ import { setImmediate } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { abortedWhen, Limiter } from '@muster/admission';
 import { KvError } from '@muster/contract';
-import { Agent, buildConnector, request, WebSocket } from 'undici';
 import { RESPONSE_BYTES_MAX, SOCKET_OPEN_TIMEOUT_MS } from '../../core/limits.ts';
 import {
   type HttpRequest,
@@ -16,6 +15,7 @@ import {
 import { adaptWebSocket } from '../../transport/websocket.ts';
 import type { Tls } from '../process/environment.ts';
 import { nodeClock } from '../process/node-clock.ts';
+import { Agent, buildConnector, request, WebSocket } from '../undici.ts';
 import { sharedLookup } from './dns-lookup.ts';
 
 /** The error code for a port that another project's registry has taken. */

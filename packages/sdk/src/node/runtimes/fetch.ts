@@ -1,0 +1,131 @@
+/**
+ * The `fetch` of Bun and Deno is not undici's, and ignores dispatchers. Calls by name use undici's `fetch` there, and
+ * this file converts between its classes and those of the runtime.
+ */
+import { setImmediate } from 'node:timers/promises';
+import type { Off } from '../../core/events.ts';
+import { REPLAY_BYTES_MAX } from '../../core/limits.ts';
+import { serviceIn } from '../calls/name-dispatcher.ts';
+import { FormData as UndiciFormData, fetch as undiciFetch } from '../undici.ts';
+
+type Input = string | URL | Request;
+type Init = RequestInit & { readonly dispatcher?: unknown };
+
+const IGNORES_DISPATCHERS = 'bun' in process.versions || 'deno' in process.versions;
+/** undici decodes a body if it knows all of its codings. */
+const DECODED = /^((x-gzip|gzip|deflate|br|zstd)\s*(,\s*|$))+$/i;
+
+/** Works like the global `fetch`, and sends calls by name through `init.dispatcher` on every runtime. */
+export function dispatchingFetch(input: Input, init: Init): Promise<Response> {
+  return IGNORES_DISPATCHERS && isByName(input) ? fetchWithUndici(input, init) : fetch(input, init);
+}
+
+/** The global `fetch` that `installFetch` has set last. */
+let wrapper: typeof fetch | undefined;
+let installs = 0;
+
+/** Makes the global `fetch` send calls by name through undici's global dispatcher, as Node's does by itself. */
+export function installFetch(): Off {
+  if (!IGNORES_DISPATCHERS) return () => {};
+  // All clients share one wrapper. A proxy keeps the runtime's additions, such as Bun's `fetch.preconnect`.
+  if (globalThis.fetch !== wrapper) {
+    globalThis.fetch = wrapper = new Proxy(globalThis.fetch, {
+      apply: (native, self, args: [Input, Init?]) =>
+        installs > 0 && isByName(args[0]) ? fetchWithUndici(...args) : Reflect.apply(native, self, args),
+    });
+  }
+  installs++;
+  let isOn = true;
+  return () => {
+    if (isOn) installs--;
+    isOn = false;
+  };
+}
+
+function isByName(input: Input): boolean {
+  const url = input instanceof Request ? input.url : String(input);
+  return /\.muster/i.test(url) && URL.canParse(url) && serviceIn(new URL(url).origin) !== undefined;
+}
+
+async function fetchWithUndici(input: Input, init?: Init): Promise<Response> {
+  const request = input instanceof Request ? input : undefined;
+  // A proxy may pass a `Request` as `init`, and a spread would lose its fields.
+  const field = <Name extends keyof RequestInit & keyof Request>(name: Name) =>
+    init?.[name] === undefined ? request?.[name] : init[name];
+  const headers = new Headers(field('headers'));
+  const owner = init instanceof Request ? init : init?.body == null ? request : undefined;
+  const response = await undiciFetch(request?.url ?? String(input), {
+    method: field('method'),
+    headers: [...headers],
+    body: owner ? await bodyOf(owner) : converted(init?.body),
+    duplex: 'half',
+    cache: field('cache'),
+    integrity: field('integrity'),
+    redirect: field('redirect'),
+    signal: field('signal'),
+    dispatcher: init?.dispatcher,
+  } as Parameters<typeof undiciFetch>[1]);
+  return nativeResponse(response as unknown as Response);
+}
+
+/** undici knows every kind of body except the runtime's `FormData`, which it would send as `[object FormData]`. */
+function converted(body: RequestInit['body']): unknown {
+  if (!(body instanceof FormData)) return body;
+  const form = new UndiciFormData();
+  for (const [name, value] of body) form.append(name, value);
+  return form;
+}
+
+/**
+ * A `Request` shows its body only as a stream. A short one that is complete already is passed on as bytes, so that it has
+ * a `Content-Length` and can follow a redirect.
+ */
+async function bodyOf(request: Request): Promise<Uint8Array | AsyncIterable<Uint8Array> | null> {
+  if (request.bodyUsed) throw new TypeError('the body of the Request has been read already');
+  if (!request.body) return null;
+  const reader = request.body.getReader();
+  const chunks: Uint8Array[] = [];
+  const nextTurn = setImmediate();
+  let next = reader.read();
+  for (let bytes = 0; bytes <= REPLAY_BYTES_MAX; next = reader.read()) {
+    const read = await Promise.race([next, nextTurn]);
+    if (!read) break;
+    if (read.done) return Buffer.concat(chunks);
+    chunks.push(Buffer.from(read.value));
+    bytes += read.value.length || 1;
+  }
+  // The failure is reported when undici reads that far, which it may never do.
+  next.catch(() => {});
+  return (async function* () {
+    try {
+      yield* chunks;
+      for (let read = await next; !read.done; read = await reader.read()) yield read.value;
+    } finally {
+      reader.cancel().catch(() => {});
+    }
+  })();
+}
+
+/** `Bun.serve` and `Deno.serve` accept only their own `Response`, which a proxy returns as it got it. */
+function nativeResponse(from: Response): Response {
+  const { status, statusText, url, redirected, type, body } = from;
+  const headers = new Headers([...from.headers]);
+  // A proxy would otherwise announce an encoding and a length that the body no longer has.
+  if (body && DECODED.test(headers.get('content-encoding') ?? '')) {
+    headers.delete('content-encoding');
+    headers.delete('content-length');
+  }
+  // The stream is wrapped, because undici cancels its own once `from` is collected, unless it is locked.
+  const own = body?.pipeThrough(new TransformStream());
+  // The constructor refuses a status above 599, which `fetch` passes on.
+  const response = new Response(own, { status: Math.min(status, 599), statusText, headers });
+  return withFields(response, { status, url, redirected, type });
+}
+
+/** Sets the fields that the constructor of `Response` cannot, on a response and on its clones. */
+function withFields(response: Response, fields: Partial<Response>): Response {
+  const clone = () => withFields(Response.prototype.clone.call(response), fields);
+  for (const [name, value] of Object.entries({ ...fields, clone }))
+    Object.defineProperty(response, name, { value, configurable: true });
+  return response;
+}
