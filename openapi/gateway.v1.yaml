@@ -13,7 +13,11 @@ info:
       that history is compacted or the cursor comes from another store.
     - A wiped or restored store reuses revisions, so each store has an epoch. Cursors and ETags are tied to it. A
       plain revision number applies to whichever store answers, unless you send `X-Store-Epoch`.
-    - Errors are `application/problem+json`, with a stable name in `code`.
+    - Errors are `application/problem+json`, with a stable name in `code`. Only the refusal of a `Host` (421) or of a
+      page's origin (403) is plain text, and 431 has no body.
+    - Generated clients read and write values with `/v1/entry`, which is always JSON. `/v1/kv/{key}` carries raw bytes.
+    - `x-shorthand-parameters` lists further query parameters that the server accepts. They are for URLs that are
+      written by hand, because OpenAPI cannot describe them in a form that generated clients would use correctly.
     - A query parameter or body field that is unknown, or has no effect in combination with the others, is refused
       with 400. That includes additions such as `_=1` or `utm_source`; responses carry their own caching headers.
       Unknown headers are ignored.
@@ -39,7 +43,7 @@ paths:
       summary: Read a selection of keys, page by page, all pages at one revision
       description: |
         Select keys by `prefix`, or by `start` and an optional exclusive `end`. Without either, all keys are selected.
-        With `key` or `keyB64` the request works like `GET /v1/kv/{key}`, for keys that a URL path cannot carry.
+        With the shorthand `key` or `keyB64` the request works like `GET /v1/kv/{key}` instead, and returns no page.
 
         `nextCursor` (also in `Link: rel="next"`) continues at the same revision. Paging requires `sort=key`. With
         `delimiter`, keys that are equal up to the next delimiter are returned as one entry of `prefixes`, or of
@@ -47,9 +51,10 @@ paths:
 
         The `ETag` is weak and covers the (key, modRevision) pairs of the response. To long-poll until the selection
         changes, send `If-None-Match` with `Prefer: wait=30`, or `wait` with `since`.
-      parameters:
+      x-shorthand-parameters:
         - $ref: "#/components/parameters/key"
         - $ref: "#/components/parameters/keyB64"
+      parameters:
         - $ref: "#/components/parameters/prefix"
         - $ref: "#/components/parameters/prefixB64"
         - $ref: "#/components/parameters/start"
@@ -105,7 +110,7 @@ paths:
         - $ref: "#/components/parameters/timeout"
       responses:
         "200":
-          description: One page or, with `key`, the value as from `GET /v1/kv/{key}`
+          description: One page
           headers:
             ETag: { $ref: "#/components/headers/ETag" }
             Link: { description: 'The next page, `rel="next"`.', schema: { type: string } }
@@ -113,18 +118,18 @@ paths:
             X-Store-Epoch: { $ref: "#/components/headers/X-Store-Epoch" }
             X-Store-Cursor: { $ref: "#/components/headers/X-Store-Cursor" }
           content:
-            application/json:
-              schema:
-                { anyOf: [{ $ref: "#/components/schemas/KeyPage" }, { $ref: "#/components/schemas/Entry" }] }
-            text/plain: { schema: { type: string } }
-            application/octet-stream: { schema: { type: string, format: binary } }
+            application/json: { schema: { $ref: "#/components/schemas/KeyPage" } }
         "304": { $ref: "#/components/responses/NotModified" }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
         "404": { $ref: "#/components/responses/Problem" }
         "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "422": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
     put:
@@ -152,11 +157,15 @@ paths:
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Problem" }
         "410": { $ref: "#/components/responses/Problem" }
         "412": { $ref: "#/components/responses/Problem" }
         "413": { $ref: "#/components/responses/Problem" }
         "415": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
         "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
         "507": { $ref: "#/components/responses/Problem" }
@@ -195,6 +204,11 @@ paths:
         "404": { $ref: "#/components/responses/Problem" }
         "410": { $ref: "#/components/responses/Problem" }
         "412": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
 
@@ -210,11 +224,11 @@ paths:
     get:
       operationId: getKey
       tags: [kv]
-      summary: Read one key (HEAD works too)
+      summary: Read the raw value of one key (HEAD works too)
       description: |
-        Returns the raw bytes, unless `Accept` asks for `application/json`. The content type is inferred from the
-        value: `application/json` for a JSON object or array of at most 256 levels, `text/plain; charset=utf-8` for
-        other UTF-8, and otherwise `application/octet-stream`.
+        Returns the stored bytes. The content type is inferred from them: `application/json` for a JSON object or array
+        of at most 256 levels, `text/plain; charset=utf-8` for other UTF-8, and otherwise `application/octet-stream`.
+        For an `Entry`, use `GET /v1/entry`, or send `Accept: application/json`, which `encoding` requires.
         The `ETag` is strong; `X-Mod-Revision` has the plain revision.
       parameters:
         - $ref: "#/components/parameters/at"
@@ -222,7 +236,6 @@ paths:
         - $ref: "#/components/parameters/encoding"
         - $ref: "#/components/parameters/wait"
         - $ref: "#/components/parameters/since"
-        - $ref: "#/components/parameters/accept"
         - $ref: "#/components/parameters/ifNoneMatch"
         - $ref: "#/components/parameters/prefer"
         - $ref: "#/components/parameters/timeout"
@@ -239,25 +252,31 @@ paths:
             X-Key-Version: { $ref: "#/components/headers/X-Key-Version" }
             X-Lease-Id: { $ref: "#/components/headers/X-Lease-Id" }
           content:
-            application/json: { schema: { $ref: "#/components/schemas/Entry" } }
-            text/plain: { schema: { type: string } }
+            # Some generators decode every response as the first type, and only this one fits every value.
             application/octet-stream: { schema: { type: string, format: binary } }
+            text/plain: { schema: { type: string } }
+            application/json:
+              schema: { description: "The stored JSON itself, or an `Entry` if `Accept` has asked for one." }
         "304": { $ref: "#/components/responses/NotModified" }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
         "404": { $ref: "#/components/responses/Problem" }
         "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
         "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
     put:
       operationId: putKey
       tags: [kv]
-      summary: Set one key
+      summary: Set one key to the raw body
       description: |
         The body is stored byte for byte, whatever its content type, so `curl -d world` works. A body sent as
-        `application/json` must be valid JSON of at most 256 levels.
+        `application/json` must be valid JSON of at most 256 levels. Clients that encode every body as JSON store a
+        text with its quotes, so they should use `PUT /v1/entry`.
 
         `If-Match` with an `ETag` writes only if the key is unchanged. `If-Match: "42"` requires modRevision 42,
         without checking the store's epoch. `If-Match: *` requires that the key exists, and `If-None-Match: *` that it
@@ -280,11 +299,15 @@ paths:
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Problem" }
         "410": { $ref: "#/components/responses/Problem" }
         "412": { $ref: "#/components/responses/Problem" }
         "413": { $ref: "#/components/responses/Problem" }
         "415": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
         "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
         "507": { $ref: "#/components/responses/Problem" }
@@ -309,8 +332,98 @@ paths:
         "404": { $ref: "#/components/responses/Problem" }
         "410": { $ref: "#/components/responses/Problem" }
         "412": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
+
+  /v1/entry:
+    get:
+      operationId: getEntry
+      tags: [kv]
+      summary: Read one key with its value and revisions, as JSON
+      description: |
+        Name the key with `key` or `keyB64`. The response is an `Entry`, whatever the value and `Accept` are. Supports
+        long polling like `GET /v1/kv`.
+      parameters:
+        - $ref: "#/components/parameters/key"
+        - $ref: "#/components/parameters/keyB64"
+        - $ref: "#/components/parameters/at"
+        - $ref: "#/components/parameters/consistency"
+        - $ref: "#/components/parameters/encoding"
+        - $ref: "#/components/parameters/wait"
+        - $ref: "#/components/parameters/since"
+        - $ref: "#/components/parameters/ifNoneMatch"
+        - $ref: "#/components/parameters/prefer"
+        - $ref: "#/components/parameters/timeout"
+      responses:
+        "200":
+          description: The entry
+          headers:
+            ETag: { $ref: "#/components/headers/ETag" }
+            X-Store-Revision: { $ref: "#/components/headers/X-Store-Revision" }
+            X-Store-Epoch: { $ref: "#/components/headers/X-Store-Epoch" }
+            X-Store-Cursor: { $ref: "#/components/headers/X-Store-Cursor" }
+            X-Mod-Revision: { $ref: "#/components/headers/X-Mod-Revision" }
+            X-Create-Revision: { $ref: "#/components/headers/X-Create-Revision" }
+            X-Key-Version: { $ref: "#/components/headers/X-Key-Version" }
+            X-Lease-Id: { $ref: "#/components/headers/X-Lease-Id" }
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Entry" } }
+        "304": { $ref: "#/components/responses/NotModified" }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
+    put:
+      operationId: putEntry
+      tags: [kv]
+      summary: Set one key to a text, JSON or binary value that is given in JSON
+      description: Name the key with `key` or `keyB64`. Leases and preconditions work as for `PUT /v1/kv/{key}`.
+      parameters:
+        - $ref: "#/components/parameters/key"
+        - $ref: "#/components/parameters/keyB64"
+        - $ref: "#/components/parameters/lease"
+        - $ref: "#/components/parameters/ttl"
+        - $ref: "#/components/parameters/prev"
+        - $ref: "#/components/parameters/encoding"
+        - $ref: "#/components/parameters/ifMatch"
+        - $ref: "#/components/parameters/ifNoneMatch"
+        - $ref: "#/components/parameters/prefer"
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/storeEpoch"
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/EntryPut" } }
+      responses:
+        "200": { $ref: "#/components/responses/PutDone" }
+        "201": { $ref: "#/components/responses/PutDone" }
+        "204": { description: "Done, with `Prefer: return=minimal`." }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "412": { $ref: "#/components/responses/Problem" }
+        "413": { $ref: "#/components/responses/Problem" }
+        "415": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
+        "507": { $ref: "#/components/responses/Problem" }
 
   /v1/put:
     post:
@@ -342,11 +455,15 @@ paths:
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Problem" }
         "410": { $ref: "#/components/responses/Problem" }
         "412": { $ref: "#/components/responses/Problem" }
         "413": { $ref: "#/components/responses/Problem" }
         "415": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
         "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
         "507": { $ref: "#/components/responses/Problem" }
@@ -377,6 +494,10 @@ paths:
         "404": { $ref: "#/components/responses/Problem" }
         "410": { $ref: "#/components/responses/Problem" }
         "412": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
 
@@ -403,11 +524,15 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
         "404": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Problem" }
         "410": { $ref: "#/components/responses/Problem" }
         "413": { $ref: "#/components/responses/Problem" }
         "415": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
         "422": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
         "507": { $ref: "#/components/responses/Problem" }
@@ -434,11 +559,15 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
         "404": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Problem" }
         "410": { $ref: "#/components/responses/Problem" }
         "413": { $ref: "#/components/responses/Problem" }
         "415": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
         "422": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
         "507": { $ref: "#/components/responses/Problem" }
@@ -455,8 +584,14 @@ paths:
           description: The ids in ascending order
           content:
             application/json: { schema: { $ref: "#/components/schemas/LeaseList" } }
+        "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
     post:
@@ -481,8 +616,13 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
         "409": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "413": { $ref: "#/components/responses/Problem" }
         "415": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
         "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
         "507": { $ref: "#/components/responses/Problem" }
@@ -507,8 +647,13 @@ paths:
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "413": { $ref: "#/components/responses/Problem" }
         "415": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
         "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
   /v1/leases/{id}:
@@ -530,6 +675,10 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
         "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
     delete:
@@ -544,6 +693,10 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
         "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
   /v1/leases/{id}/keepalive:
@@ -565,6 +718,10 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
         "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
 
@@ -597,8 +754,11 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
         "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
         "422": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
   /v1/services/{name}/instances:
@@ -611,6 +771,8 @@ paths:
       description: |
         An unknown service yields an empty list, not an error. The `ETag` covers the instances that match the filters.
         Supports long polling like `GET /v1/kv`.
+      x-shorthand-parameters:
+        - $ref: "#/components/parameters/filterMetaByName"
       parameters:
         - $ref: "#/components/parameters/ns"
         - $ref: "#/components/parameters/filterStatus"
@@ -641,8 +803,11 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
         "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
         "422": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
   /v1/services/{name}/instances/{id}:
@@ -672,7 +837,11 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
         "404": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
         "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
     put:
@@ -718,10 +887,14 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
         "409": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
         "412": { $ref: "#/components/responses/Problem" }
         "413": { $ref: "#/components/responses/Problem" }
         "415": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
         "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
         "507": { $ref: "#/components/responses/Problem" }
@@ -758,10 +931,14 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
         "409": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
         "412": { $ref: "#/components/responses/Problem" }
         "413": { $ref: "#/components/responses/Problem" }
         "415": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
         "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
         "507": { $ref: "#/components/responses/Problem" }
@@ -798,9 +975,14 @@ paths:
         "403": { $ref: "#/components/responses/Problem" }
         "404": { $ref: "#/components/responses/Problem" }
         "409": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
         "412": { $ref: "#/components/responses/Problem" }
+        "413": { $ref: "#/components/responses/Problem" }
         "415": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
         "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
         "507": { $ref: "#/components/responses/Problem" }
@@ -828,8 +1010,12 @@ paths:
         "403": { $ref: "#/components/responses/Problem" }
         "404": { $ref: "#/components/responses/Problem" }
         "409": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
         "412": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
         "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
   /v1/services/{name}/instances/{id}/override:
@@ -851,7 +1037,11 @@ paths:
         "403": { $ref: "#/components/responses/Problem" }
         "404": { $ref: "#/components/responses/Problem" }
         "409": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
         "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
         "507": { $ref: "#/components/responses/Problem" }
@@ -883,8 +1073,12 @@ paths:
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
         "422": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
   /v1/overrides:
@@ -912,8 +1106,12 @@ paths:
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
         "422": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
   /v1/services/{name}/instances/{id}/heartbeat:
@@ -953,8 +1151,13 @@ paths:
         "403": { $ref: "#/components/responses/Problem" }
         "404": { $ref: "#/components/responses/Problem" }
         "409": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "413": { $ref: "#/components/responses/Problem" }
         "415": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
         "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
         "507": { $ref: "#/components/responses/Problem" }
@@ -993,6 +1196,11 @@ paths:
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
   /v1/services/{name}/pick:
@@ -1005,6 +1213,8 @@ paths:
       description: |
         Picks at random, by weight, among the instances that are `up`, are not `critical`, have a URL or an address
         with a port, and match the filters. If there is none, the response is 503 `NO_INSTANCE`.
+      x-shorthand-parameters:
+        - $ref: "#/components/parameters/filterMetaByName"
       parameters:
         - $ref: "#/components/parameters/ns"
         - $ref: "#/components/parameters/filterZone"
@@ -1022,8 +1232,12 @@ paths:
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
         "422": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
 
@@ -1042,7 +1256,8 @@ paths:
         - The default is newline-delimited JSON: the WebSocket's frames without their `id`.
 
         An HTTP stream has one selection and sends changes revision by revision. If the client stops reading, the
-        server pauses the stream and later continues from history.
+        server pauses the stream and later continues from history. The response does not end, so a generated client
+        that reads whole responses must long-poll `GET /v1/kv` or a list of instances instead.
       parameters:
         - $ref: "#/components/parameters/key"
         - $ref: "#/components/parameters/keyB64"
@@ -1111,7 +1326,11 @@ paths:
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
         "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
 
@@ -1127,8 +1346,14 @@ paths:
           description: The members, sorted by name
           content:
             application/json: { schema: { $ref: "#/components/schemas/ClusterState" } }
+        "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
   /v1/status:
@@ -1143,8 +1368,14 @@ paths:
           description: The status
           content:
             application/json: { schema: { $ref: "#/components/schemas/Status" } }
+        "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
   /openapi.json:
@@ -1156,7 +1387,17 @@ paths:
         "200":
           description: OpenAPI 3.1
           content:
-            application/json: { schema: { type: object } }
+            application/json: { schema: { $ref: "#/components/schemas/JsonObject" } }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
 
   /v1/auth/login:
     post:
@@ -1182,10 +1423,15 @@ paths:
             application/json: { schema: { $ref: "#/components/schemas/LoggedIn" } }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
         "409": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
         "413": { $ref: "#/components/responses/Problem" }
         "415": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
         "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
 
@@ -1301,6 +1547,14 @@ components:
         schema: { type: array, items: { type: string, minLength: 1, maxLength: 128 }, maxItems: 16 },
       }
     filterMeta:
+      name: meta
+      in: query
+      description: |
+        The instance must have all of this metadata. Each item is a name, `=` and a value, such as `team=red`. A comma
+        separates items, and `%2C` is a comma within one. The shorthand for `meta=team=red` is `meta.team=red`.
+      # Generators disagree on how to send an object in a query, but they all repeat the parameter for a list.
+      schema: { type: array, items: { type: string, pattern: "^[^=]+=", maxLength: 8192 }, maxItems: 64 }
+    filterMetaByName:
       name: meta.*
       in: query
       description: "`meta.team=red` requires the metadata `team` to be `red`. Several such filters can be combined."
@@ -1360,12 +1614,10 @@ components:
   requestBodies:
     Value:
       required: true
-      description: The value, byte for byte.
+      description: The value, byte for byte. Any other content type or JSON value is accepted too.
       content:
         application/octet-stream: { schema: { type: string, format: binary } }
-        text/plain: { schema: { type: string } }
-        application/json: { schema: {} }
-        "*/*": { schema: { type: string, format: binary } }
+        application/json: { schema: { $ref: "#/components/schemas/JsonObject" } }
 
   responses:
     Problem:
@@ -1378,6 +1630,10 @@ components:
         WWW-Authenticate: { description: "`Bearer`", schema: { type: string } }
       content:
         application/problem+json: { schema: { $ref: "#/components/schemas/Problem" } }
+    Misdirected:
+      description: The server does not answer to the name in `Host`. The body is plain text, and says how to allow it.
+    HeadTooLarge:
+      description: The URL and the headers together are too long. There is no body.
     NotModified:
       description: Nothing changed
       headers:
@@ -1424,6 +1680,7 @@ components:
       oneOf:
         - { type: integer, minimum: 1, maximum: 9000000000 }
         - { $ref: "#/components/schemas/SecondsText" }
+    JsonObject: { type: object, additionalProperties: true }
 
     Login:
       type: object
@@ -1452,6 +1709,16 @@ components:
         modRevision: { type: integer }
         version: { type: integer }
         lease: { $ref: "#/components/schemas/LeaseId" }
+    EntryPut:
+      type: object
+      description: Exactly one of the three.
+      additionalProperties: false
+      minProperties: 1
+      maxProperties: 1
+      properties:
+        value: { type: string, description: Stored as UTF-8 }
+        valueBase64: { type: string, pattern: "^[A-Za-z0-9+/_-]*={0,2}$", description: Stored decoded }
+        json: { description: Stored as its JSON text }
     KeyPage:
       type: object
       required: [revision, cursor, count, items]
@@ -1501,15 +1768,6 @@ components:
         dryRun: { type: boolean }
         prev: { type: array, items: { $ref: "#/components/schemas/Entry" } }
 
-    KeyRef:
-      type: object
-      description: Exactly one of the two.
-      properties:
-        key: { type: string, minLength: 1 }
-        keyBase64: { $ref: "#/components/schemas/Base64" }
-      oneOf:
-        - { required: [key] }
-        - { required: [keyBase64] }
     TxnCompare:
       type: object
       description: |
@@ -1520,7 +1778,12 @@ components:
         key: { type: string, minLength: 1 }
         keyBase64: { $ref: "#/components/schemas/Base64" }
         prefix: { type: string, minLength: 1 }
-        op: { type: string, enum: ["=", "!=", "<", ">"], default: "=" }
+        op:
+          type: string
+          enum: ["=", "!=", "<", ">"]
+          x-enum-varnames: [equal, notEqual, less, greater]
+          # With `default`, openapi-typescript would make the field required.
+          description: Defaults to `=`.
         modRevision: { type: integer, minimum: 0, maximum: 9007199254740991 }
         createRevision: { type: integer, minimum: 0, maximum: 9007199254740991 }
         version: { type: integer, minimum: 0, maximum: 9007199254740991 }
@@ -1567,7 +1830,8 @@ components:
         keysOnly: { type: boolean }
         countOnly: { type: boolean }
       dependentRequired: { end: [start] }
-      oneOf: [{ required: [key] }, { required: [keyBase64] }, { required: [prefix] }, { required: [start] }]
+      allOf:
+        - oneOf: [{ required: [key] }, { required: [keyBase64] }, { required: [prefix] }, { required: [start] }]
     TxnDelete:
       type: object
       additionalProperties: false
@@ -1579,7 +1843,8 @@ components:
         end: { type: string, minLength: 1 }
         prev: { type: boolean }
       dependentRequired: { end: [start] }
-      oneOf: [{ required: [key] }, { required: [keyBase64] }, { required: [prefix] }, { required: [start] }]
+      allOf:
+        - oneOf: [{ required: [key] }, { required: [keyBase64] }, { required: [prefix] }, { required: [start] }]
     TxnOp:
       type: object
       description: Exactly one of the four.

@@ -10,6 +10,13 @@ test('the committed files are what the document generates', async () => {
   }
 });
 
+/** 421 and 431 are sent before the request reaches the API, and are no problem documents. */
+const OTHER_ERRORS: Readonly<Record<string, string>> = {
+  401: 'Unauthenticated',
+  421: 'Misdirected',
+  431: 'HeadTooLarge',
+};
+
 test('every operation has an id, a summary, its tag, and problems only as problem+json', () => {
   const document = parse(readFileSync(new URL('./gateway.v1.yaml', import.meta.url), 'utf8'));
   const tags = new Set(document.tags.map((tag: { name: string }) => tag.name));
@@ -27,7 +34,7 @@ test('every operation has an id, a summary, its tag, and problems only as proble
       );
       for (const [status, response] of Object.entries(operation.responses)) {
         if (Number(status) < 400) continue;
-        const name = status === '401' ? 'Unauthenticated' : 'Problem';
+        const name = OTHER_ERRORS[status] ?? 'Problem';
         assert.equal(response.$ref, `#/components/responses/${name}`, `${where} ${status}`);
       }
     }

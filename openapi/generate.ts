@@ -3,6 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import openapiTS, { astToString, COMMENT_HEADER } from 'openapi-typescript';
 import { parse } from 'yaml';
 import { compileFrameSchemas, compileSchemas } from '../packages/gateway/src/v1/openapi/compile-schemas.ts';
+import { METHODS, SHORTHANDS } from '../packages/gateway/src/v1/openapi/document.ts';
 import { withLimitTables } from './limits-table.ts';
 
 const SOURCE = new URL('./gateway.v1.yaml', import.meta.url);
@@ -11,10 +12,22 @@ const LIMITS = new URL('../docs/reference/limits.md', import.meta.url);
 
 type Generated = { readonly target: URL; readonly text: string };
 
+/** The gateway's own types have all the parameters that it accepts. */
+function withShorthands(yaml: string): string {
+  const document = parse(yaml);
+  for (const path of Object.keys(document.paths)) {
+    for (const method of METHODS) {
+      const operation = document.paths[path][method];
+      operation?.parameters?.push(...(operation[SHORTHANDS] ?? []));
+    }
+  }
+  return JSON.stringify(document);
+}
+
 /** The generated files: types for both sides of the wire, the document as the gateway serves it, its validators, and the tables of limiters. */
 export async function generate(): Promise<Generated[]> {
   const yaml = readFileSync(SOURCE, 'utf8');
-  const types = await openapiTS(yaml, { silent: true, defaultNonNullable: false });
+  const types = await openapiTS(withShorthands(yaml), { silent: true, defaultNonNullable: false });
   const json = `${JSON.stringify(parse(yaml), null, 1)}\n`;
   return [
     { target: LIMITS, text: withLimitTables(readFileSync(LIMITS, 'utf8')) },

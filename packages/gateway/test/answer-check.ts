@@ -39,9 +39,9 @@ export class AnswerCheck {
     const content = (this.#document.resolve(declared) as Answer).content;
     const type = response.headers.get('content-type')?.split(';', 1)[0];
     if (!content || !type || method === 'HEAD') return;
+    const isShorthand = operation.id === 'listKeys' && /[?&]key(B64)?=/.test(path);
+    if (isShorthand && response.status === 200) return;
     assert.ok(content[type], `${operation.id} ${response.status} answers ${type}`);
-    const raw = operation.id === 'getKey' || /[?&]key(B64)?=/.test(path);
-    if (raw && response.status === 200) return;
     if (type.endsWith('json'))
       await this.#checkJson(`${operation.id} ${response.status}`, content[type].schema, response);
   }

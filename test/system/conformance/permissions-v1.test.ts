@@ -22,6 +22,8 @@ const ROWS: readonly Row[] = [
   ['DELETE /v1/kv?prefix=x', 403, 200],
   ['POST /v1/put?key=x', 403, 201, { x: 1 }],
   ['POST /v1/delete?key=x', 403, 200],
+  ['PUT /v1/entry?key=e', 403, 201, { value: '1' }],
+  ['GET /v1/entry?key=e', 403, 200],
   ['POST /v1/txn', 403, 200, { then: [{ put: { key: 'x', value: '1' } }] }],
   ['POST /v1/batch', 403, 200, { ops: [{ put: { key: 'x', value: '1' } }] }],
   ['GET /v1/leases', 403, 200],

@@ -14,7 +14,7 @@ export interface paths {
         /**
          * Read a selection of keys, page by page, all pages at one revision
          * @description Select keys by `prefix`, or by `start` and an optional exclusive `end`. Without either, all keys are selected.
-         *     With `key` or `keyB64` the request works like `GET /v1/kv/{key}`, for keys that a URL path cannot carry.
+         *     With the shorthand `key` or `keyB64` the request works like `GET /v1/kv/{key}` instead, and returns no page.
          *
          *     `nextCursor` (also in `Link: rel="next"`) continues at the same revision. Paging requires `sort=key`. With
          *     `delimiter`, keys that are equal up to the next delimiter are returned as one entry of `prefixes`, or of
@@ -56,17 +56,18 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Read one key (HEAD works too)
-         * @description Returns the raw bytes, unless `Accept` asks for `application/json`. The content type is inferred from the
-         *     value: `application/json` for a JSON object or array of at most 256 levels, `text/plain; charset=utf-8` for
-         *     other UTF-8, and otherwise `application/octet-stream`.
+         * Read the raw value of one key (HEAD works too)
+         * @description Returns the stored bytes. The content type is inferred from them: `application/json` for a JSON object or array
+         *     of at most 256 levels, `text/plain; charset=utf-8` for other UTF-8, and otherwise `application/octet-stream`.
+         *     For an `Entry`, use `GET /v1/entry`, or send `Accept: application/json`, which `encoding` requires.
          *     The `ETag` is strong; `X-Mod-Revision` has the plain revision.
          */
         get: operations["getKey"];
         /**
-         * Set one key
+         * Set one key to the raw body
          * @description The body is stored byte for byte, whatever its content type, so `curl -d world` works. A body sent as
-         *     `application/json` must be valid JSON of at most 256 levels.
+         *     `application/json` must be valid JSON of at most 256 levels. Clients that encode every body as JSON store a
+         *     text with its quotes, so they should use `PUT /v1/entry`.
          *
          *     `If-Match` with an `ETag` writes only if the key is unchanged. `If-Match: "42"` requires modRevision 42,
          *     without checking the store's epoch. `If-Match: *` requires that the key exists, and `If-None-Match: *` that it
@@ -76,6 +77,31 @@ export interface paths {
         post?: never;
         /** Delete one key */
         delete: operations["deleteKey"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/entry": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Read one key with its value and revisions, as JSON
+         * @description Name the key with `key` or `keyB64`. The response is an `Entry`, whatever the value and `Accept` are. Supports
+         *     long polling like `GET /v1/kv`.
+         */
+        get: operations["getEntry"];
+        /**
+         * Set one key to a text, JSON or binary value that is given in JSON
+         * @description Name the key with `key` or `keyB64`. Leases and preconditions work as for `PUT /v1/kv/{key}`.
+         */
+        put: operations["putEntry"];
+        post?: never;
+        delete?: never;
         options?: never;
         head?: never;
         patch?: never;
@@ -487,7 +513,8 @@ export interface paths {
          *     - The default is newline-delimited JSON: the WebSocket's frames without their `id`.
          *
          *     An HTTP stream has one selection and sends changes revision by revision. If the client stops reading, the
-         *     server pauses the stream and later continues from history.
+         *     server pauses the stream and later continues from history. The response does not end, so a generated client
+         *     that reads whole responses must long-poll `GET /v1/kv` or a list of instances instead.
          */
         get: operations["watch"];
         put?: never;
@@ -590,6 +617,9 @@ export interface components {
         SecondsText: string;
         /** @description A duration, or a number of whole seconds. */
         Seconds: number | components["schemas"]["SecondsText"];
+        JsonObject: {
+            [key: string]: unknown;
+        };
         Login: {
             name: string;
             password: string;
@@ -609,6 +639,15 @@ export interface components {
             modRevision: number;
             version: number;
             lease?: components["schemas"]["LeaseId"];
+        };
+        /** @description Exactly one of the three. */
+        EntryPut: {
+            /** @description Stored as UTF-8 */
+            value?: string;
+            /** @description Stored decoded */
+            valueBase64?: string;
+            /** @description Stored as its JSON text */
+            json?: unknown;
         };
         KeyPage: {
             revision: number;
@@ -645,11 +684,6 @@ export interface components {
             dryRun?: boolean;
             prev?: components["schemas"]["Entry"][];
         };
-        /** @description Exactly one of the two. */
-        KeyRef: {
-            key?: string;
-            keyBase64?: components["schemas"]["Base64"];
-        } & (unknown | unknown);
         /**
          * @description Compares one attribute of a key, or of every key with a prefix. For a missing key, revisions, version and
          *     lease are 0.
@@ -659,7 +693,7 @@ export interface components {
             keyBase64?: components["schemas"]["Base64"];
             prefix?: string;
             /**
-             * @default =
+             * @description Defaults to `=`.
              * @enum {string}
              */
             op?: "=" | "!=" | "<" | ">";
@@ -1051,6 +1085,20 @@ export interface components {
                 "application/problem+json": components["schemas"]["Problem"];
             };
         };
+        /** @description The server does not answer to the name in `Host`. The body is plain text, and says how to allow it. */
+        Misdirected: {
+            headers: {
+                [name: string]: unknown;
+            };
+            content?: never;
+        };
+        /** @description The URL and the headers together are too long. There is no body. */
+        HeadTooLarge: {
+            headers: {
+                [name: string]: unknown;
+            };
+            content?: never;
+        };
         /** @description Nothing changed */
         NotModified: {
             headers: {
@@ -1130,8 +1178,13 @@ export interface components {
         filterVersion: string;
         /** @description The instance must have all of these tags. A comma separates tags, and `%2C` is a comma within one. */
         filterTag: string[];
+        /**
+         * @description The instance must have all of this metadata. Each item is a name, `=` and a value, such as `team=red`. A comma
+         *     separates items, and `%2C` is a comma within one. The shorthand for `meta=team=red` is `meta.team=red`.
+         */
+        filterMeta: string[];
         /** @description `meta.team=red` requires the metadata `team` to be `red`. Several such filters can be combined. */
-        filterMeta: string;
+        filterMetaByName: string;
         leaseId: components["schemas"]["LeaseId"];
         serviceName: components["schemas"]["ServiceName"];
         instanceId: components["schemas"]["InstanceId"];
@@ -1154,13 +1207,11 @@ export interface components {
         timeout: components["schemas"]["Duration"];
     };
     requestBodies: {
-        /** @description The value, byte for byte. */
+        /** @description The value, byte for byte. Any other content type or JSON value is accepted too. */
         Value: {
             content: {
                 "application/octet-stream": string;
-                "text/plain": string;
-                "application/json": unknown;
-                "*/*": string;
+                "application/json": components["schemas"]["JsonObject"];
             };
         };
     };
@@ -1189,10 +1240,6 @@ export interface operations {
     listKeys: {
         parameters: {
             query?: {
-                /** @description One key. */
-                key?: components["parameters"]["key"];
-                /** @description One key, in base64 (either alphabet). */
-                keyB64?: components["parameters"]["keyB64"];
                 /** @description Keys that begin with this. */
                 prefix?: components["parameters"]["prefix"];
                 prefixB64?: components["parameters"]["prefixB64"];
@@ -1232,6 +1279,10 @@ export interface operations {
                 wait?: components["parameters"]["wait"];
                 /** @description Report changes after this cursor. */
                 since?: components["parameters"]["since"];
+                /** @description One key. */
+                key?: components["parameters"]["key"];
+                /** @description One key, in base64 (either alphabet). */
+                keyB64?: components["parameters"]["keyB64"];
             };
             header?: {
                 /** @description ETags, or `*`. */
@@ -1246,7 +1297,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description One page or, with `key`, the value as from `GET /v1/kv/{key}` */
+            /** @description One page */
             200: {
                 headers: {
                     ETag: components["headers"]["ETag"];
@@ -1258,9 +1309,7 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": components["schemas"]["KeyPage"] | components["schemas"]["Entry"];
-                    "text/plain": string;
-                    "application/octet-stream": string;
+                    "application/json": components["schemas"]["KeyPage"];
                 };
             };
             304: components["responses"]["NotModified"];
@@ -1269,7 +1318,11 @@ export interface operations {
             403: components["responses"]["Problem"];
             404: components["responses"]["Problem"];
             410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            422: components["responses"]["Problem"];
             429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
         };
@@ -1322,11 +1375,15 @@ export interface operations {
             400: components["responses"]["Problem"];
             401: components["responses"]["Unauthenticated"];
             403: components["responses"]["Problem"];
+            409: components["responses"]["Problem"];
             410: components["responses"]["Problem"];
             412: components["responses"]["Problem"];
             413: components["responses"]["Problem"];
             415: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
             429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
             507: components["responses"]["Problem"];
@@ -1391,6 +1448,11 @@ export interface operations {
             404: components["responses"]["Problem"];
             410: components["responses"]["Problem"];
             412: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            422: components["responses"]["Problem"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
         };
@@ -1413,7 +1475,6 @@ export interface operations {
                 since?: components["parameters"]["since"];
             };
             header?: {
-                Accept?: components["parameters"]["accept"];
                 /** @description ETags, or `*`. */
                 "If-None-Match"?: components["parameters"]["ifNoneMatch"];
                 /** @description `wait=30` (seconds), `return=minimal`. */
@@ -1446,9 +1507,9 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": components["schemas"]["Entry"];
-                    "text/plain": string;
                     "application/octet-stream": string;
+                    "text/plain": string;
+                    "application/json": unknown;
                 };
             };
             304: components["responses"]["NotModified"];
@@ -1457,7 +1518,10 @@ export interface operations {
             403: components["responses"]["Problem"];
             404: components["responses"]["Problem"];
             410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
             429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
         };
@@ -1512,11 +1576,15 @@ export interface operations {
             400: components["responses"]["Problem"];
             401: components["responses"]["Unauthenticated"];
             403: components["responses"]["Problem"];
+            409: components["responses"]["Problem"];
             410: components["responses"]["Problem"];
             412: components["responses"]["Problem"];
             413: components["responses"]["Problem"];
             415: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
             429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
             507: components["responses"]["Problem"];
@@ -1570,8 +1638,143 @@ export interface operations {
             404: components["responses"]["Problem"];
             410: components["responses"]["Problem"];
             412: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
+        };
+    };
+    getEntry: {
+        parameters: {
+            query?: {
+                /** @description One key. */
+                key?: components["parameters"]["key"];
+                /** @description One key, in base64 (either alphabet). */
+                keyB64?: components["parameters"]["keyB64"];
+                /** @description Read as of this revision. */
+                at?: components["parameters"]["at"];
+                /** @description `serializable` reads the member's local state, which may be stale. */
+                consistency?: components["parameters"]["consistency"];
+                /**
+                 * @description `auto` returns text if possible, otherwise base64. `base64` always returns base64. `json` returns valid JSON
+                 *     in the field `json`, and other values like `auto`.
+                 */
+                encoding?: components["parameters"]["encoding"];
+                /** @description Wait up to this long (at most 10m) for the selection to change, starting now or after the cursor in `since`. */
+                wait?: components["parameters"]["wait"];
+                /** @description Report changes after this cursor. */
+                since?: components["parameters"]["since"];
+            };
+            header?: {
+                /** @description ETags, or `*`. */
+                "If-None-Match"?: components["parameters"]["ifNoneMatch"];
+                /** @description `wait=30` (seconds), `return=minimal`. */
+                Prefer?: components["parameters"]["prefer"];
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The entry */
+            200: {
+                headers: {
+                    ETag: components["headers"]["ETag"];
+                    "X-Store-Revision": components["headers"]["X-Store-Revision"];
+                    "X-Store-Epoch": components["headers"]["X-Store-Epoch"];
+                    "X-Store-Cursor": components["headers"]["X-Store-Cursor"];
+                    "X-Mod-Revision": components["headers"]["X-Mod-Revision"];
+                    "X-Create-Revision": components["headers"]["X-Create-Revision"];
+                    "X-Key-Version": components["headers"]["X-Key-Version"];
+                    "X-Lease-Id": components["headers"]["X-Lease-Id"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Entry"];
+                };
+            };
+            304: components["responses"]["NotModified"];
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            404: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+        };
+    };
+    putEntry: {
+        parameters: {
+            query?: {
+                /** @description One key. */
+                key?: components["parameters"]["key"];
+                /** @description One key, in base64 (either alphabet). */
+                keyB64?: components["parameters"]["keyB64"];
+                /** @description Attach the key to this lease. The id 0 is refused. */
+                lease?: components["parameters"]["lease"];
+                /** @description Give the key its own lease with this TTL, in whole seconds: `15`, `15s`, `2m`. An unconditional write with the same TTL renews that lease, if the caller may read the key. Replacing or deleting the single key through this API revokes it, unless other keys are attached. In front of etcd the lease is left to expire. */
+                ttl?: components["parameters"]["ttl"];
+                /** @description Return the previous entries. */
+                prev?: components["parameters"]["prev"];
+                /**
+                 * @description `auto` returns text if possible, otherwise base64. `base64` always returns base64. `json` returns valid JSON
+                 *     in the field `json`, and other values like `auto`.
+                 */
+                encoding?: components["parameters"]["encoding"];
+            };
+            header?: {
+                /** @description ETags, or `*`. */
+                "If-Match"?: components["parameters"]["ifMatch"];
+                /** @description ETags, or `*`. */
+                "If-None-Match"?: components["parameters"]["ifNoneMatch"];
+                /** @description `wait=30` (seconds), `return=minimal`. */
+                Prefer?: components["parameters"]["prefer"];
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+                /** @description The epoch from an earlier response. A store with another epoch responds with 410. */
+                "X-Store-Epoch"?: components["parameters"]["storeEpoch"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["EntryPut"];
+            };
+        };
+        responses: {
+            200: components["responses"]["PutDone"];
+            201: components["responses"]["PutDone"];
+            /** @description Done, with `Prefer: return=minimal`. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            409: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            412: components["responses"]["Problem"];
+            413: components["responses"]["Problem"];
+            415: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+            507: components["responses"]["Problem"];
         };
     };
     putKeyByPost: {
@@ -1628,11 +1831,15 @@ export interface operations {
             400: components["responses"]["Problem"];
             401: components["responses"]["Unauthenticated"];
             403: components["responses"]["Problem"];
+            409: components["responses"]["Problem"];
             410: components["responses"]["Problem"];
             412: components["responses"]["Problem"];
             413: components["responses"]["Problem"];
             415: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
             429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
             507: components["responses"]["Problem"];
@@ -1690,6 +1897,10 @@ export interface operations {
             404: components["responses"]["Problem"];
             410: components["responses"]["Problem"];
             412: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
         };
@@ -1737,11 +1948,15 @@ export interface operations {
             401: components["responses"]["Unauthenticated"];
             403: components["responses"]["Problem"];
             404: components["responses"]["Problem"];
+            409: components["responses"]["Problem"];
             410: components["responses"]["Problem"];
             413: components["responses"]["Problem"];
             415: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
             422: components["responses"]["Problem"];
             429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
             507: components["responses"]["Problem"];
@@ -1790,11 +2005,15 @@ export interface operations {
             401: components["responses"]["Unauthenticated"];
             403: components["responses"]["Problem"];
             404: components["responses"]["Problem"];
+            409: components["responses"]["Problem"];
             410: components["responses"]["Problem"];
             413: components["responses"]["Problem"];
             415: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
             422: components["responses"]["Problem"];
             429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
             507: components["responses"]["Problem"];
@@ -1821,8 +2040,14 @@ export interface operations {
                     "application/json": components["schemas"]["LeaseList"];
                 };
             };
+            400: components["responses"]["Problem"];
             401: components["responses"]["Unauthenticated"];
             403: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
         };
@@ -1864,8 +2089,13 @@ export interface operations {
             401: components["responses"]["Unauthenticated"];
             403: components["responses"]["Problem"];
             409: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            413: components["responses"]["Problem"];
             415: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
             429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
             507: components["responses"]["Problem"];
@@ -1905,8 +2135,13 @@ export interface operations {
             400: components["responses"]["Problem"];
             401: components["responses"]["Unauthenticated"];
             403: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            413: components["responses"]["Problem"];
             415: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
             429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
         };
@@ -1941,6 +2176,10 @@ export interface operations {
             401: components["responses"]["Unauthenticated"];
             403: components["responses"]["Problem"];
             410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
         };
@@ -1970,6 +2209,10 @@ export interface operations {
             401: components["responses"]["Unauthenticated"];
             403: components["responses"]["Problem"];
             410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
         };
@@ -2007,6 +2250,10 @@ export interface operations {
             401: components["responses"]["Unauthenticated"];
             403: components["responses"]["Problem"];
             410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
         };
@@ -2055,8 +2302,11 @@ export interface operations {
             401: components["responses"]["Unauthenticated"];
             403: components["responses"]["Problem"];
             410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
             422: components["responses"]["Problem"];
             429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
         };
@@ -2073,8 +2323,11 @@ export interface operations {
                 version?: components["parameters"]["filterVersion"];
                 /** @description The instance must have all of these tags. A comma separates tags, and `%2C` is a comma within one. */
                 tag?: components["parameters"]["filterTag"];
-                /** @description `meta.team=red` requires the metadata `team` to be `red`. Several such filters can be combined. */
-                "meta.*"?: components["parameters"]["filterMeta"];
+                /**
+                 * @description The instance must have all of this metadata. Each item is a name, `=` and a value, such as `team=red`. A comma
+                 *     separates items, and `%2C` is a comma within one. The shorthand for `meta=team=red` is `meta.team=red`.
+                 */
+                meta?: components["parameters"]["filterMeta"];
                 limit?: components["parameters"]["limit"];
                 /** @description `serializable` reads the member's local state, which may be stale. */
                 consistency?: components["parameters"]["consistency"];
@@ -2082,6 +2335,8 @@ export interface operations {
                 wait?: components["parameters"]["wait"];
                 /** @description Report changes after this cursor. */
                 since?: components["parameters"]["since"];
+                /** @description `meta.team=red` requires the metadata `team` to be `red`. Several such filters can be combined. */
+                "meta.*"?: components["parameters"]["filterMetaByName"];
             };
             header?: {
                 /** @description ETags, or `*`. */
@@ -2117,8 +2372,11 @@ export interface operations {
             401: components["responses"]["Unauthenticated"];
             403: components["responses"]["Problem"];
             410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
             422: components["responses"]["Problem"];
             429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
         };
@@ -2163,7 +2421,11 @@ export interface operations {
             401: components["responses"]["Unauthenticated"];
             403: components["responses"]["Problem"];
             404: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
             429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
         };
@@ -2220,10 +2482,14 @@ export interface operations {
             401: components["responses"]["Unauthenticated"];
             403: components["responses"]["Problem"];
             409: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
             412: components["responses"]["Problem"];
             413: components["responses"]["Problem"];
             415: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
             429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
             507: components["responses"]["Problem"];
@@ -2287,10 +2553,14 @@ export interface operations {
             401: components["responses"]["Unauthenticated"];
             403: components["responses"]["Problem"];
             409: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
             412: components["responses"]["Problem"];
             413: components["responses"]["Problem"];
             415: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
             429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
             507: components["responses"]["Problem"];
@@ -2334,8 +2604,12 @@ export interface operations {
             403: components["responses"]["Problem"];
             404: components["responses"]["Problem"];
             409: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
             412: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
             429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
         };
@@ -2384,9 +2658,14 @@ export interface operations {
             403: components["responses"]["Problem"];
             404: components["responses"]["Problem"];
             409: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
             412: components["responses"]["Problem"];
+            413: components["responses"]["Problem"];
             415: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
             429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
             507: components["responses"]["Problem"];
@@ -2424,7 +2703,11 @@ export interface operations {
             403: components["responses"]["Problem"];
             404: components["responses"]["Problem"];
             409: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
             429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
             507: components["responses"]["Problem"];
@@ -2464,8 +2747,12 @@ export interface operations {
             400: components["responses"]["Problem"];
             401: components["responses"]["Unauthenticated"];
             403: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
             422: components["responses"]["Problem"];
             429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
         };
@@ -2503,8 +2790,12 @@ export interface operations {
             400: components["responses"]["Problem"];
             401: components["responses"]["Unauthenticated"];
             403: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
             422: components["responses"]["Problem"];
             429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
         };
@@ -2553,8 +2844,13 @@ export interface operations {
             403: components["responses"]["Problem"];
             404: components["responses"]["Problem"];
             409: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            413: components["responses"]["Problem"];
             415: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
             429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
             507: components["responses"]["Problem"];
@@ -2598,6 +2894,11 @@ export interface operations {
             400: components["responses"]["Problem"];
             401: components["responses"]["Unauthenticated"];
             403: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
         };
@@ -2612,10 +2913,15 @@ export interface operations {
                 version?: components["parameters"]["filterVersion"];
                 /** @description The instance must have all of these tags. A comma separates tags, and `%2C` is a comma within one. */
                 tag?: components["parameters"]["filterTag"];
-                /** @description `meta.team=red` requires the metadata `team` to be `red`. Several such filters can be combined. */
-                "meta.*"?: components["parameters"]["filterMeta"];
+                /**
+                 * @description The instance must have all of this metadata. Each item is a name, `=` and a value, such as `team=red`. A comma
+                 *     separates items, and `%2C` is a comma within one. The shorthand for `meta=team=red` is `meta.team=red`.
+                 */
+                meta?: components["parameters"]["filterMeta"];
                 /** @description `serializable` reads the member's local state, which may be stale. */
                 consistency?: components["parameters"]["consistency"];
+                /** @description `meta.team=red` requires the metadata `team` to be `red`. Several such filters can be combined. */
+                "meta.*"?: components["parameters"]["filterMetaByName"];
             };
             header?: {
                 /** @description The same as `ns`, which takes precedence. */
@@ -2642,8 +2948,12 @@ export interface operations {
             400: components["responses"]["Problem"];
             401: components["responses"]["Unauthenticated"];
             403: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
             422: components["responses"]["Problem"];
             429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
         };
@@ -2724,7 +3034,11 @@ export interface operations {
             400: components["responses"]["Problem"];
             401: components["responses"]["Unauthenticated"];
             403: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
             429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
         };
@@ -2750,8 +3064,14 @@ export interface operations {
                     "application/json": components["schemas"]["ClusterState"];
                 };
             };
+            400: components["responses"]["Problem"];
             401: components["responses"]["Unauthenticated"];
             403: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
         };
@@ -2777,8 +3097,14 @@ export interface operations {
                     "application/json": components["schemas"]["Status"];
                 };
             };
+            400: components["responses"]["Problem"];
             401: components["responses"]["Unauthenticated"];
             403: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
         };
@@ -2798,9 +3124,19 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": Record<string, never>;
+                    "application/json": components["schemas"]["JsonObject"];
                 };
             };
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
         };
     };
     login: {
@@ -2836,10 +3172,15 @@ export interface operations {
             };
             400: components["responses"]["Problem"];
             401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
             409: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
             413: components["responses"]["Problem"];
             415: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
             429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
         };

@@ -39,6 +39,8 @@ describe('a server where everybody has to say who they are', () => {
     ['DELETE', '/v1/kv?prefix=a'],
     ['POST', '/v1/put?key=a', { x: 1 }],
     ['POST', '/v1/delete?key=a'],
+    ['PUT', '/v1/entry?key=a', { value: '1' }],
+    ['GET', '/v1/entry?key=a'],
     ['POST', '/v1/txn', { then: [{ put: { key: 'a', value: '1' } }] }],
     ['POST', '/v1/batch', { ops: [{ put: { key: 'a', value: '1' } }] }],
     ['GET', '/v1/leases'],

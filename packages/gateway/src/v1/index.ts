@@ -15,7 +15,7 @@ import { loadDocument, type OpenApiDocument } from './openapi/document.ts';
 import { requireQueryKey } from './params/keys.ts';
 import { login } from './routes/auth.ts';
 import { getStatus, listMembers } from './routes/cluster.ts';
-import { deleteKey, getKey, putKey } from './routes/kv.ts';
+import { deleteKey, getEntry, getKey, putEntry, putKey } from './routes/kv.ts';
 import { deleteKeys, listKeys } from './routes/kv-prefix.ts';
 import { LEASE_HANDLERS } from './routes/leases.ts';
 import { ObserversRoute } from './routes/observers.ts';
@@ -91,6 +91,8 @@ const STATELESS_HANDLERS = {
   putKeyByQuery: (context, request) => putKey(context, request, requireQueryKey(request.query)),
   putKeyByPost: (context, request) => putKey(context, request, requireQueryKey(request.query)),
   deleteKeyByPost: (context, request) => deleteKey(context, request, requireQueryKey(request.query)),
+  getEntry,
+  putEntry,
   txn,
   batch,
   login,

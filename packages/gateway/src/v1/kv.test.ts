@@ -336,3 +336,27 @@ test('a write with a ttl that is stored as it reaches the quota does not delete 
 test('a revision that no store can have matches nothing', () => {
   assert.deepEqual(matchRevisions([{ tag: '9999999999999999', weak: false }], 'e1'), []);
 });
+
+test('/v1/entry is JSON both ways, whatever Accept says, and stores the bytes that /v1/kv returns', async () => {
+  const { ask } = testV1();
+  const headers = { 'content-type': 'application/json' };
+  const put = (body: string, more = {}) =>
+    ask('/v1/entry?key=a/b', { method: 'PUT', body, headers: { ...headers, ...more } });
+  for (const [body, stored, member] of [
+    ['{"json": {"id": 9007199254740993}}', utf8('{"id": 9007199254740993}'), 'json'],
+    ['{"value": "hello"}', utf8('hello'), 'value'],
+    ['{"valueBase64": "/wA="}', new Uint8Array([0xff, 0]), 'valueBase64'],
+  ] as const) {
+    assert.ok((await put(body)).ok);
+    assert.deepEqual(await (await ask('/v1/kv/a/b')).bytes(), stored);
+    const entry = await (await ask('/v1/entry?key=a/b&encoding=json')).json();
+    assert.deepEqual(entry[member], JSON.parse(body)[member]);
+  }
+  for (const wrong of ['{}', '{"value":"a","json":1}', '{"rate":10}', '"hello"', '{"valueBase64":"a"}'])
+    assert.equal((await put(wrong)).status, 400, wrong);
+  assert.equal((await put(JSON.stringify({ value: 'x'.repeat(2 ** 21) }))).status, 413);
+  assert.equal((await put('{"value":""}', { 'if-none-match': '*' })).status, 412);
+  const etag = (await ask('/v1/entry?key=a/b')).headers.get('etag');
+  assert.equal((await put('{"value":""}', { 'if-match': etag })).status, 200);
+  assert.equal((await ask('/v1/entry')).status, 400);
+});

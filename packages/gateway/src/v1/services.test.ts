@@ -603,6 +603,15 @@ test('filters, their ETag, and an unknown service', async () => {
   assert.equal(await ids('?version=2.0.9'), 'b');
   assert.equal(await ids('?tag=blue&tag=new'), 'a');
   assert.equal(await ids('?meta.team=red'), 'a');
+  assert.equal(await ids('?meta=team=red'), 'a');
+  assert.equal(await ids('?meta=team%3Dred&meta=absent%3D'), '');
+  for (const wrong of [
+    'meta=team',
+    'meta[team]=red',
+    'meta=team=red,team=blue',
+    'meta=team=red&meta.team=blue',
+  ])
+    assert.equal((await ask(`/v1/services/orders/instances?${wrong}`)).status, 400, wrong);
   assert.equal(await ids('?limit=2'), 'ab');
   assert.equal((await ask('/v1/services/orders/instances?meta.=red')).status, 400);
   assert.equal((await ask('/v1/services/orders/instances?color=red')).status, 400);

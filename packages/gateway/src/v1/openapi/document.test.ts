@@ -28,6 +28,21 @@ test('every schema of the document compiles', () => {
   }
 });
 
+test('every operation lists the statuses of the checks that all requests and all bodies pass', () => {
+  const { document } = testV1().v1;
+  const paths = document.root.paths as Record<string, Record<string, { responses: object }>>;
+  for (const { id, path, method, bodySchemas } of document.operations.values()) {
+    const ofBody = Object.keys(bodySchemas).length > 0 ? [413, 415] : [];
+    const listed = paths[path]?.[method]?.responses ?? {};
+    const common = [400, 401, 403, 410, 421, 429, 431, 500, 503, 504, ...ofBody];
+    assert.deepEqual(
+      common.filter((status) => !(status in listed)),
+      [],
+      id,
+    );
+  }
+});
+
 test('the document is served', async () => {
   const { ask } = testV1();
   const served = (await (await ask('/openapi.json')).json()) as { openapi: string; paths: object };

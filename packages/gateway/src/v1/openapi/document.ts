@@ -23,6 +23,8 @@ export type Operation = {
 type Raw = { readonly [name: string]: unknown };
 
 export const METHODS = ['get', 'put', 'post', 'delete', 'patch'] as const;
+/** The extension that lists the parameters of an operation that the server accepts and generators must not see. */
+export const SHORTHANDS = 'x-shorthand-parameters';
 /** Generated from `openapi/gateway.v1.yaml`, because parsing YAML would slow down startup. */
 const SOURCE = new URL('../gen/openapi.json', import.meta.url);
 
@@ -62,7 +64,9 @@ export class OpenApiDocument {
   }
 
   #readOperation(path: string, method: string, item: Raw, raw: Raw): Operation {
-    const listed = [...((item.parameters as Raw[]) ?? []), ...((raw.parameters as Raw[]) ?? [])];
+    const listed = [item.parameters, raw[SHORTHANDS], raw.parameters].flatMap(
+      (list) => (list as Raw[]) ?? [],
+    );
     const body = raw.requestBody === undefined ? undefined : this.resolve(raw.requestBody);
     const content = (body?.content ?? {}) as Record<string, { readonly schema: JsonSchema }>;
     return {

@@ -33,6 +33,15 @@ export function base64Bytes(text: string, name: string): Uint8Array {
   return bytes;
 }
 
+/** Returns `undefined` if the value is given as `json`. */
+export function valueBytes(from: {
+  readonly value?: string;
+  readonly valueBase64?: string;
+}): Uint8Array | undefined {
+  if (from.value !== undefined) return textBytes(from.value, 'value');
+  return from.valueBase64 === undefined ? undefined : base64Bytes(from.valueBase64, 'valueBase64');
+}
+
 /** Throws BAD_REQUEST for 0, which the store would take for no lease in a put, and for any id in a grant. */
 export function namedLease(hex: string, where: string): bigint {
   const id = leaseIdFromHex(hex) as bigint;
@@ -76,7 +85,7 @@ export const prefixOfQuery = (query: SpanQuery) => queryBytes(query, 'prefix') ?
 
 export function requireQueryKey(query: Pick<SpanQuery, 'key' | 'keyB64'>): Uint8Array {
   const key = keyOfQuery(query);
-  if (key === undefined) throw oneOf('key, keyB64 (or PUT /v1/kv/{key})');
+  if (key === undefined) throw oneOf('key, keyB64');
   return key;
 }
 

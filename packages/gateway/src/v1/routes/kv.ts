@@ -1,3 +1,4 @@
+import { utf8 } from '@muster/base';
 import { idToHex, ifModRevision, KvError, type PutResource, parseSeconds } from '@muster/contract';
 import type {
   CallOptions,
@@ -17,7 +18,7 @@ import { contentTypeOf, type Encoding, entryOf, keyName } from '../json/kv-entri
 import { mediaType } from '../openapi/validate.ts';
 import { requireAllowedParams, requireValues } from '../params/allowed-params.ts';
 import { jsonEtag, keyEtag, matchRevisions, namesStore, parsePrefer } from '../params/etags.ts';
-import { namedLease, requireKeySize } from '../params/keys.ts';
+import { namedLease, requireKeySize, requireQueryKey, valueBytes } from '../params/keys.ts';
 import { json, preconditionFailed, storeHeaders } from '../responses/json-response.ts';
 import { type ReadResult, respondConditionally } from '../responses/long-poll.ts';
 import { SHORT_BYTES, streamedJson } from '../responses/streamed-json.ts';
@@ -25,20 +26,28 @@ import { preconditionsOf } from '../routing/preconditions.ts';
 import { about, type V1Request } from '../routing/router.ts';
 import { longPollOf } from './wait-params.ts';
 
-type KeyRequest = V1Request<'getKey'> | V1Request<'listKeys'>;
-type PutKeyRequest = V1Request<'putKey'> | V1Request<'putKeyByQuery'> | V1Request<'putKeyByPost'>;
+type KeyRequest = V1Request<'getKey'> | V1Request<'listKeys'> | V1Request<'getEntry'>;
+type RawPutRequest = V1Request<'putKey'> | V1Request<'putKeyByQuery'> | V1Request<'putKeyByPost'>;
+type PutKeyRequest = RawPutRequest | V1Request<'putEntry'>;
 type DeleteKeyRequest = V1Request<'deleteKey'> | V1Request<'deleteKeys'> | V1Request<'deleteKeyByPost'>;
 
 /** The parameter that makes a write return values. */
 export const PREV = 'prev=true';
 const KEY_PARAMETERS = ['key', 'keyB64', 'at', 'consistency', 'encoding', 'wait', 'since'];
 
+export function getEntry(context: V1Context, request: V1Request<'getEntry'>): Promise<Reply> {
+  return readKey(context, request, requireQueryKey(request.query), true);
+}
+
 export function getKey(context: V1Context, request: KeyRequest, key: Uint8Array): Promise<Reply> {
+  return readKey(context, request, key, wantsJson(request.header('accept')));
+}
+
+function readKey(context: V1Context, request: KeyRequest, key: Uint8Array, asJson: boolean): Promise<Reply> {
   const { query } = request;
   requireKeySize(key, context.limits.keyBytes);
   requireAllowedParams(query, 'one key', KEY_PARAMETERS);
-  const asJson = wantsJson(request.header('accept'));
-  requireValues(query.encoding, asJson, 'the header Accept: application/json');
+  requireValues(query.encoding, asJson, 'GET /v1/entry or the header Accept: application/json');
   const read = async (): Promise<ReadResult> => {
     const revision = query.at ?? 0;
     const { header, kvs } = await context.readAt(
@@ -58,18 +67,45 @@ export function getKey(context: V1Context, request: KeyRequest, key: Uint8Array)
   return respondConditionally(context, { span: { key }, read, ...longPollOf(request) });
 }
 
-export async function putKey(context: V1Context, request: PutKeyRequest, key: Uint8Array): Promise<Reply> {
+/** Checks what can be refused before the body is read. */
+function checkPut(context: V1Context, request: PutKeyRequest, key: Uint8Array): void {
   requireKeySize(key, context.limits.keyBytes);
-  const { query } = request;
-  requireValues(query.encoding, query.prev === true, PREV);
+  requireValues(request.query.encoding, request.query.prev === true, PREV);
   // RFC 9110, section 14.5: the part must not be taken for the whole value.
   if (request.header('content-range') !== undefined)
     throw badRequest('header Content-Range: a value cannot be written in parts, so send all of it');
+}
+
+export async function putEntry(context: V1Context, request: V1Request<'putEntry'>): Promise<Reply> {
+  const key = requireQueryKey(request.query);
+  checkPut(context, request, key);
+  const value = await request.convertedJson(function* (body, texts) {
+    yield;
+    return valueBytes(body) ?? utf8(texts.at('/json'));
+  });
+  const limit = context.limits.valueBytes;
+  if (value.length > limit)
+    throw new KvError('PAYLOAD_TOO_LARGE', { detail: `the value is larger than ${limit} bytes` });
+  return writeKey(context, request, key, value);
+}
+
+export async function putKey(context: V1Context, request: RawPutRequest, key: Uint8Array): Promise<Reply> {
+  checkPut(context, request, key);
   const value = await request.bytes(context.limits.valueBytes);
   const isJson = mediaType(request.header('content-type')) === 'application/json';
   const checked = isJson && request.decode(jsonErrorSteps(value), value.length);
   const fault = checked instanceof Promise ? await checked : checked;
   if (fault) throw badRequest(`the body ${fault}; to store it as it is, send another content type`);
+  return writeKey(context, request, key, value);
+}
+
+async function writeKey(
+  context: V1Context,
+  request: PutKeyRequest,
+  key: Uint8Array,
+  value: Uint8Array,
+): Promise<Reply> {
+  const { query } = request;
   const conditions = preconditionsOf(request) && (await conditionsOf(context, request, key));
   const { compare = [], call = request.call } = conditions ?? {};
   const isSure = compare.length === 0;

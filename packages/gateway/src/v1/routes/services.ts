@@ -76,13 +76,23 @@ function instanceId(request: Namespaced & { path(name: string): string }): Insta
   return { ns: namespaceOf(request), service: request.path('name'), id: request.path('id') };
 }
 
-/** `meta.<name>` parameters become `metadata`. */
+/** The items of `meta` and the parameters `meta.<name>` become `metadata`. */
 function filterOf(query: Readonly<Record<string, unknown>>): InstanceFilter {
   if (typeof query.version === 'string' && !isVersionFilter(query.version))
     throw badRequest(`query /version: ${VERSION_FILTER_EXPECTED} expected`);
   const filter: { [name: string]: unknown; metadata?: Record<string, unknown> } = {};
+  const requireMetadata = (name: string, value: unknown): void => {
+    filter.metadata ??= {};
+    if (Object.hasOwn(filter.metadata, name))
+      throw badRequest(`query /meta: one value for ${name} expected, because all filters must match`);
+    setMember(filter.metadata, name, value);
+  };
+  for (const item of (query.meta ?? []) as readonly string[]) {
+    const equals = item.indexOf('=');
+    requireMetadata(item.slice(0, equals), item.slice(equals + 1));
+  }
   for (const [name, value] of Object.entries(query)) {
-    if (name.startsWith('meta.')) setMember((filter.metadata ??= {}), name.slice('meta.'.length), value);
+    if (name.startsWith('meta.')) requireMetadata(name.slice('meta.'.length), value);
     else if (FILTERS.includes(name)) filter[name] = value;
   }
   return filter as InstanceFilter;

@@ -16,7 +16,7 @@ import type { Reply } from '../../http/reply.ts';
 import { revisionOf, type V1Context } from '../context/context.ts';
 import type { JsonMembers } from '../json/json-text.ts';
 import { type Encoding, entryOf } from '../json/kv-entries.ts';
-import { base64Bytes, namedLease, spanOf, textBytes } from '../params/keys.ts';
+import { namedLease, spanOf, valueBytes } from '../params/keys.ts';
 import { storeHeaders } from '../responses/json-response.ts';
 import { lazy, lazyMap, streamedJson } from '../responses/streamed-json.ts';
 import type { V1Request } from '../routing/router.ts';
@@ -106,15 +106,6 @@ function compareOf(compare: TxnCompareResource): Compare {
     target: 'value',
     operand: { kind: 'value', bytes: valueBytes(compare) as Uint8Array },
   };
-}
-
-/** Returns `undefined` if the value is given as `json`. */
-function valueBytes(from: {
-  readonly value?: string;
-  readonly valueBase64?: string;
-}): Uint8Array | undefined {
-  if (from.value !== undefined) return textBytes(from.value, 'value');
-  return from.valueBase64 === undefined ? undefined : base64Bytes(from.valueBase64, 'valueBase64');
 }
 
 function opOf(op: TxnOpResource, position: BodyPosition): RequestOp {

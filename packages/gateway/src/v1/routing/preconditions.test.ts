@@ -15,7 +15,10 @@ function start() {
   const rig = testV1();
   let weight = 1;
   const write = (method: string, headers: Record<string, string> = {}, path = INSTANCE) =>
-    rig.ask(path, putJson({ weight: ++weight }, method, headers));
+    rig.ask(
+      path,
+      putJson(path.startsWith('/v1/entry') ? { value: '' } : { weight: ++weight }, method, headers),
+    );
   return { ...rig, write };
 }
 
@@ -29,7 +32,7 @@ test('every write evaluates the preconditions that it declares, and refuses the 
   for (const { id, method, path, parameters } of v1.document.operations.values()) {
     if (method === 'get') continue;
     const url = path
-      .replace(/(kv|put|delete)$/, '$1?key=k')
+      .replace(/(kv|entry|put|delete)$/, '$1?key=k')
       .replace('{key}', 'k')
       .replace('{name}', 'a')
       .replace('{id}', '1');
