@@ -1,7 +1,8 @@
-/** `npm run setup:interop` installs the Debian packages and builds the Go programs that the slower tiers use. */
+/** `npm run setup:interop` installs the Debian and Python packages and builds the Go programs that the slower tiers use. */
 import { spawnSync } from 'node:child_process';
 import { missingPackages } from '../../support/debian.ts';
 import { buildGoPrograms } from '../../support/go.ts';
+import { installPythonPrograms } from '../../support/python.ts';
 
 function aptGet(...args: readonly string[]): void {
   const command = [
@@ -32,7 +33,7 @@ function installPackages(): void {
     );
 }
 
-for (const step of [installPackages, buildGoPrograms]) {
+for (const step of [installPackages, installPythonPrograms, buildGoPrograms]) {
   try {
     step();
   } catch (error) {

@@ -1,0 +1,85 @@
+"""Calls every operation of the generated client but the stream, after the example, and with the generator's defaults."""
+
+import io
+import pkgutil
+from importlib import import_module
+
+from main import client, find, get, put, register
+from muster_gateway_client import api
+from muster_gateway_client import models as m
+from muster_gateway_client.types import File
+
+modules = {
+    found.name.rpartition(".")[2]: import_module(found.name)
+    for found in pkgutil.walk_packages(api.__path__, f"{api.__name__}.")
+    if not found.ispkg
+}
+# The example's functions call the last two.
+uncalled = set(modules) - {"watch", "put_instance", "list_instances"}
+
+
+def call(operation, *path, expect=range(200, 300), **parameters):
+    uncalled.discard(operation)
+    response = modules[operation].sync_detailed(*path, client=client, **parameters)
+    assert response.status_code in expect, (operation, response.content)
+    return response.parsed
+
+
+# A stored value that looks like an entry, and keys that a path would lose.
+for key in ["a/b", "..", "/a//b/", "a b+c&d=é,%2F"]:
+    for value in [{"value": "x", "version": 7}, [1], "text", 0, None]:
+        call("put_entry", key=key, body=m.EntryPut(json=value))
+        entry = call("get_entry", key=key, encoding=m.GetEntryEncoding.JSON)
+        assert (entry.key, entry.json) == (key, value), entry
+put("empty", m.EntryPut(value=""))
+assert get("empty").value == ""
+assert call("get_entry", key="absent", expect=[404]).code == "KEY_NOT_FOUND"
+
+for raw in [b'{"rate":10}', b"hello", b"\xff\x00"]:
+    call("put_key", "raw/a", body=File(io.BytesIO(raw)))
+    assert call("get_key", "raw/a").payload.read() == raw
+call("put_key_by_query", key="raw/b", body=m.JsonObject.from_dict({"rate": 10}))
+call("put_key_by_post", key="raw/c", body=File(io.BytesIO(b"c")))
+assert get("raw/b", m.GetEntryEncoding.JSON).json == {"rate": 10}
+assert [entry.key for entry in call("list_keys", prefix="raw/", keys_only=True).items] == ["raw/a", "raw/b", "raw/c"]
+assert call("list_keys", prefix="raw/", count_only=True).count == 3
+assert call("list_keys", prefix="raw", delimiter="/").prefixes == ["raw/"]
+is_other = m.TxnCompare(key="raw/c", op=m.TxnCompareOp.NOT_EQUAL, value="x")
+done = call("txn", body=m.TxnRequest(if_=[is_other], then=[m.TxnOp(get=m.TxnGet(key="raw/c"))]))
+assert done.results[0].get.items[0].value == "c"
+assert call("batch", body=m.BatchRequest([m.TxnOp(delete=m.TxnDelete(key="empty"))])).results[0].delete.deleted == 1
+assert call("delete_key", "raw/a").deleted == 1
+assert call("delete_key_by_post", key="raw/b").deleted == 1
+assert call("delete_keys", prefix="raw/").deleted == 1
+
+lease = call("grant_lease", body=m.LeaseGrant(ttl=60)).id
+assert lease in call("list_leases").leases
+assert call("get_lease", lease, keys=True).granted_ttl == 60
+assert call("keep_alive_lease", lease).ttl == 60
+assert call("keep_alive_leases", body=m.KeepAliveRequest([lease])).results[0].ttl == 60
+call("revoke_lease", lease)
+
+register("d", {"team": "red", "note": "x=1, y+z"}, url="http://10.0.0.4", version="3.0.0+7", tags=["eu", "a,b"])
+assert find(meta=["team=red", "note=x=1, y+z"]) == ["d"]
+assert find(meta=["team=green"]) == []
+assert find(tag=["a,b", "eu"]) == ["d"]
+assert find(version="3.0.0+7") == ["d"]
+assert call("pick_instance", "orders", meta=["team=blue"]).id == "c"
+call("put_instance_by_post", "orders", "10.0.0.5:80", body=m.InstancePut(address="10.0.0.5", port=80))
+assert call("get_instance", "orders", "10.0.0.5:80").port == 80
+call("heartbeat_instance", "orders", "a")
+call("heartbeat_instance", "orders", "b", body=m.Heartbeat(health=m.InstanceHealth.WARNING))
+assert find(health=[m.InstanceHealth.WARNING, m.InstanceHealth.CRITICAL]) == ["b"]
+call("patch_instance", "orders", "a", body=m.InstancePatch(status=m.InstanceStatus.DOWN))
+assert find(status=[m.InstanceStatus.DOWN]) == ["a"]
+assert [override.id for override in call("list_overrides").overrides] == ["a"]
+call("delete_override", "orders", "a")
+assert [one.id for one in call("find_instances", url_query=["http://10.0.0.2"]).instances] == ["b"]
+assert call("list_observers", "orders").observers == []
+call("delete_instance", "orders", "d")
+assert call("list_services").services[0].instances == 4
+
+assert call("list_members").leader == call("get_status").member_id
+assert call("get_document")["openapi"] == "3.1.0"
+assert call("login", body=m.Login("ann", "secret"), expect=[409]).code == "AUTH_NOT_ENABLED"
+assert not uncalled, uncalled

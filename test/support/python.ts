@@ -1,0 +1,33 @@
+/** The programs that tests take from PyPI, because Debian lacks them. They live in a virtual environment. */
+import { execFileSync } from 'node:child_process';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { missing } from './missing.ts';
+
+const ROOT = fileURLToPath(new URL('../..', import.meta.url));
+const HOME = join(ROOT, 'node_modules/.cache/muster-test/python');
+const REQUIREMENTS = [
+  'test/interop/python/requirements.txt',
+  'apps/examples/stacks/openapi-python-client/requirements.txt',
+].map((path) => join(ROOT, path));
+/** Says what was installed, and where: a virtual environment cannot be moved. */
+const STAMP = join(HOME, 'installed.txt');
+
+const wanted = (): string => [HOME, ...REQUIREMENTS.map((path) => readFileSync(path, 'utf8'))].join('\n');
+const isInstalled = (): boolean => existsSync(STAMP) && readFileSync(STAMP, 'utf8') === wanted();
+
+/** Returns the path of a program. If it is not installed, this warns and returns `undefined`, or throws in CI. */
+export function pythonProgram(name: 'openapi-python-client' | 'schemathesis'): string | undefined {
+  return isInstalled() ? join(HOME, 'bin', name) : missing(name);
+}
+
+/** Installs the pinned versions, unless they are there. Throws if that fails. */
+export function installPythonPrograms(): void {
+  if (isInstalled()) return;
+  console.log('Installing schemathesis and openapi-python-client with pip...');
+  execFileSync('/usr/bin/python3', ['-m', 'venv', '--clear', HOME], { stdio: 'inherit' });
+  const files = REQUIREMENTS.flatMap((path) => ['--requirement', path]);
+  execFileSync(join(HOME, 'bin/pip'), ['install', '--quiet', '--no-deps', ...files], { stdio: 'inherit' });
+  writeFileSync(STAMP, wanted());
+}
