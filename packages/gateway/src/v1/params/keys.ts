@@ -27,7 +27,7 @@ export function textBytes(text: string, name: string): Uint8Array {
 }
 
 /** The schema has checked the alphabet; this throws BAD_REQUEST for a wrong length. */
-export function base64Bytes(text: string, name: string): Uint8Array {
+function base64Bytes(text: string, name: string): Uint8Array {
   const bytes = fromBase64(text);
   if (bytes === undefined) throw badRequest(`${name} is not base64: its length is invalid`);
   return bytes;
