@@ -1,9 +1,10 @@
 import { serve } from '@hono/node-server';
 import { serveStatic } from '@hono/node-server/serve-static';
-import { connect } from '@muster/sdk';
+import { connect, MusterError } from '@muster/sdk';
 import { Hono } from 'hono';
 
 const muster = connect();
+muster.cluster(); // stays connected, so that status() knows the registry's address
 
 async function ask(service) {
   const response = await muster.fetch(`http://${service}.muster/`);
@@ -13,6 +14,11 @@ async function ask(service) {
 const app = new Hono();
 app.get('/today', async (c) => c.text(`${await ask('orders')}\n${await ask('payments')}\n`));
 app.get('/', serveStatic({ path: 'index.html' }));
+app.get('/sdk.js', (c) => {
+  const { endpoint } = muster.status();
+  return endpoint ? c.redirect(`${endpoint}/sdk.js`) : c.text('the registry is away\n', 503);
+});
+app.onError((error, c) => c.text(`${error.message}\n`, error instanceof MusterError ? 503 : 502));
 serve({ fetch: app.fetch, port: process.env.PORT ?? 3000 }, ({ port }) => {
   console.log(`the shop is at http://localhost:${port}`);
 });

@@ -38,6 +38,8 @@ export type Wanted = {
 export type MemberPlan = {
   readonly name: string;
   readonly url: string;
+  /** The port that was chosen for other members to connect to, unless flags name it. */
+  readonly peerPort: number | undefined;
   readonly flags: readonly string[];
   readonly log: string;
 };
@@ -131,7 +133,13 @@ export async function planOf(
     if (!has('log-outputs')) flags.push(`--log-outputs=${log}`);
     if (!has('listen-client-urls', 'advertise-client-urls'))
       flags.push(`--listen-client-urls=${url}`, `--advertise-client-urls=${url}`);
-    if (!has('listen-peer-urls', 'initial-advertise-peer-urls', 'initial-cluster', 'discovery-srv')) {
+    const namesPeers = has(
+      'listen-peer-urls',
+      'initial-advertise-peer-urls',
+      'initial-cluster',
+      'discovery-srv',
+    );
+    if (!namesPeers) {
       flags.push(`--listen-peer-urls=${peerUrl}`, `--initial-advertise-peer-urls=${peerUrl}`);
       flags.push(`--initial-cluster=${size === 1 ? `${name}=${peerUrl}` : initialCluster}`);
     }
@@ -139,6 +147,7 @@ export async function planOf(
       name,
       flags,
       log,
+      peerPort: namesPeers ? undefined : peer,
       url: has('advertise-client-urls') ? (values['advertise-client-urls'][0] ?? url) : url,
     };
   }

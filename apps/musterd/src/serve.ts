@@ -3,6 +3,7 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { nearest } from '@muster/base';
+import { portOf } from '@muster/contract';
 import { type CommandLine, readCommandLine, refusalText, StartRefused } from '@muster/server/command-line';
 import { codeCache } from '@muster/server/compile-cache';
 import { versionText } from '@muster/server/version';
@@ -66,6 +67,7 @@ async function serveProject(wanted: Wanted): Promise<void> {
     process.exitCode = await runUntilSignal(members, () => {
       // Write it again: a second `musterd` may have overwritten it meanwhile.
       project.write(running);
+      if (wanted.port !== undefined) say(portsText(plans));
       say(banner(members, wanted, line, { directory: ephemeral ? undefined : project.directory, lastPort }));
     });
   } finally {
@@ -101,6 +103,14 @@ async function runUntilSignal(members: readonly Member[], onServing: () => void)
   else for (const member of members) member.stop();
   const codes = await Promise.all(members.map((member) => member.over));
   return isStopping ? 0 : Math.max(...codes);
+}
+
+/** `--port` names one port, but each member takes two. */
+function portsText(plans: readonly MemberPlan[]): string {
+  const clients = plans.map(({ url }) => portOf(url));
+  const peers = plans.flatMap(({ peerPort }) => peerPort ?? []);
+  const forPeers = peers.length > 0 ? `, and ${peers.join(', ')} for peers` : '';
+  return `Ports:          ${clients.join(', ')} for clients${forPeers}`;
 }
 
 /** `directory` is where the data is kept, or `undefined` with --ephemeral. */

@@ -1,4 +1,5 @@
 import { type Chance, type Clock, type Deferred, deferred, withDefaultHost } from '@muster/base';
+import type { Duration } from './core/duration.ts';
 import { closedError } from './core/errors.ts';
 import { type ConnectionStatus, type Logger, type Off, SILENT_LOGGER } from './core/events.ts';
 import { SOCKET_SHARE_MAX } from './core/limits.ts';
@@ -41,11 +42,16 @@ export type ConnectOptions = {
   readonly logger?: Logger;
   /** The name of this client in observer lists and drain reports. In Node it defaults to the program, host and process id. */
   readonly clientName?: string;
+  /**
+   * The default `timeout` of calls to the registry, such as `kv.get` and `leases.grant`, including their retries. It does
+   * not limit requests to instances, nor `register`, `discover`, watches and locks. Default: 10 s.
+   */
+  readonly timeout?: Duration;
 };
 
 /** `own` lists the platform's extra options. Browsers accept and ignore `tls`, so that a page can share code with Node. */
 export function checkConnectOptions(options: ConnectOptions, own: Readonly<Record<string, 1>> = {}): void {
-  const names = { endpoints: 1, namespace: 1, auth: 1, tls: 1, logger: 1, clientName: 1, ...own };
+  const names = { endpoints: 1, namespace: 1, auth: 1, tls: 1, logger: 1, clientName: 1, timeout: 1, ...own };
   checkOptions<object>('connect', options, names);
   if (options.auth) checkOptions<object>('auth', options.auth, { name: 1, password: 1, token: 1 });
 }
@@ -172,7 +178,7 @@ function createChannels(options: ConnectOptions, platform: Platform) {
   const restOptions = { endpoints, transport, clock, prng, headers };
   const loginClient = new RestClient(restOptions);
   const login = options.auth && new Login(options.auth, loginClient);
-  const restClient = new RestClient({ ...restOptions, login });
+  const restClient = new RestClient({ ...restOptions, login, timeout: options.timeout });
   const clientName = options.clientName ?? 'muster-sdk';
   const sockets = new SseFallback({
     transport,

@@ -1,7 +1,7 @@
 /** The shop of the README as its readers have it: outside of the repository, installed by npm, and used from a browser. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
@@ -14,6 +14,7 @@ import { debianProgram } from '../../support/debian.ts';
 import { nodeOf } from '../../support/npm.ts';
 import { packed, plainEnv } from '../../support/packed.ts';
 import { freePorts } from '../../support/ports.ts';
+import { until } from '../../support/until.ts';
 
 const SHOP = fileURLToPath(new URL('../../../apps/examples/shop/', import.meta.url));
 const README = readFileSync(new URL('../../../README.md', import.meta.url), 'utf8');
@@ -21,7 +22,6 @@ const CHROMIUM = debianProgram('chromium');
 const FLAGS = ['--headless', '--no-sandbox', '--disable-gpu', '--disable-background-networking'];
 /** The oldest that the README lets in, for the frameworks of the shop. */
 const OLDEST = '22.12.0';
-const USUAL = 'http://127.0.0.1:2379';
 
 /** What the README shows of `/today`; the numbers of processes are others each time. */
 const [, SHOWN = ''] = /^\$ curl localhost:3000\/today\n([\s\S]*?)^```/m.exec(README) ?? [];
@@ -89,9 +89,6 @@ describe('the shop', { skip: CHROMIUM === undefined }, () => {
       MUSTER_ENDPOINTS: registry,
       PORT: String(apiPort),
     };
-    const index = readFileSync(join(cwd, 'index.html'), 'utf8');
-    assert.ok(index.includes(USUAL));
-    writeFileSync(join(cwd, 'index.html'), index.replace(USUAL, registry));
     browser = await chromium.launch({ executablePath: CHROMIUM ?? '', args: FLAGS });
   });
   after(async () => {
@@ -117,6 +114,14 @@ describe('the shop', { skip: CHROMIUM === undefined }, () => {
     const { orders: killed } = await today();
     process.kill(killed, 'SIGKILL');
     for (let i = 0; i < 20; i++) assert.notEqual((await today()).orders, killed);
+  });
+
+  it('answers 503 and names the service that is missing', async () => {
+    process.kill((await today()).payments, 'SIGTERM');
+    await until(async () => {
+      const answer = await fetch(`${api}/today`);
+      assert.match(`${answer.status} ${await answer.text()}`, /^503 no instance of payments is registered/);
+    });
   });
 
   it('ends with Ctrl-C, and leaves nothing running', async () => {

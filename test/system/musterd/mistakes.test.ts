@@ -72,6 +72,10 @@ describe('musterd', () => {
     const page = `The live page:  http://127.0.0.1:${port}/ui/`;
     await serving.ready(async () => assert.ok(serving.output.includes(page)), START_MS);
     assert.doesNotMatch(serving.output, /in use/);
+    assert.match(
+      serving.output,
+      new RegExp(`^Ports: +${port} for clients, and ${Number(port) + 1} for peers$`, 'm'),
+    );
     const second = start(['--ephemeral', `--port=${port}`], {}, temporaryDirectory('second'));
     assert.equal(await second.exited, 'exit code 1');
     assert.match(

@@ -14,6 +14,7 @@ import { type Client, withLocks } from './lock-client.ts';
 import { authOf, type Tls, tlsOf } from './process/environment.ts';
 import { nodeClock } from './process/node-clock.ts';
 import { registryOf } from './process/project.ts';
+import { intervalMs } from './registration/validation.ts';
 import { withServiceCalls } from './service-client.ts';
 import { explainFailure } from './transport/network-errors.ts';
 import { createUndiciTransport } from './transport/undici-transport.ts';
@@ -53,6 +54,7 @@ export function connect(options: ConnectOptions = {}): Client {
   const cache = cacheFile === undefined ? undefined : new CacheFile(cacheFile, namespace, logger);
   const calls = { zone, namespace, cache, tlsOf: tlsOfInstances(instanceTls) };
   if (options.tls) checkOptions('tls', options.tls, { ca: 1, cert: 1, key: 1 });
+  if (options.timeout !== undefined) intervalMs(options.timeout, 'timeout');
   const isNamed = options.endpoints !== undefined;
   const env = isNamed ? {} : process.env;
   const registry = isNamed ? undefined : registryOf(env);

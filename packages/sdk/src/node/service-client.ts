@@ -126,7 +126,8 @@ export function withServiceCalls(client: InternalClient, options: Options): Clie
     return 'cause' in status ? `: ${status.cause}` : '';
   };
   let made: NameDispatcher | undefined;
-  const byName = () => (made ??= new NameDispatcher({ open, openShared, trouble }));
+  const byName = () =>
+    (made ??= new NameDispatcher({ open, openShared, trouble, timeoutMs: restClient.timeoutMs({}) }));
   const route = routeByName((name, call) => byName().start(name, call), tlsOf);
   const installed = new Set<Off>([warnOfDnsLookups(logger)]);
   const { close } = client;

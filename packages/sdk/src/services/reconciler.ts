@@ -12,6 +12,7 @@ import {
 import { closedError, errorOf, type MusterError } from '../core/errors.ts';
 import { Listeners, type Logger, type Off } from '../core/events.ts';
 import {
+  CALL_TIMEOUT_MS,
   DEREGISTER_TIMEOUT_MS,
   FIRST_HEALTH_MS,
   LEAVE_WAIT_MS,
@@ -197,7 +198,7 @@ export class Reconciler {
           // A drain waits only briefly for this put.
           hedgeDelayMs: body.status === 'draining' ? LEAVE_WAIT_MS / 2 : undefined,
         },
-        { signal: this.#noMorePuts.signal },
+        { signal: this.#noMorePuts.signal, timeout: CALL_TIMEOUT_MS },
       );
       const { modRevision, ttl, warning } = jsonOf<RegistrationResult>(response);
       if (warning && warning !== this.#warning)

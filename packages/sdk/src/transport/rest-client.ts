@@ -22,7 +22,10 @@ import { type HttpRequest, type HttpResponse, type Transport, TransportError } f
 
 /** Options that every call to the registry accepts. */
 export type CallOptions = {
-  /** The time allowed for the whole call, including retries. After it the call rejects with `DEADLINE`. Default: 10 s. */
+  /**
+   * The time allowed for the whole call, including retries. After it the call rejects with `DEADLINE`. Default: the
+   * `timeout` of `connect`, or 10 s.
+   */
   readonly timeout?: Duration;
   readonly signal?: AbortSignal;
   /**
@@ -79,6 +82,8 @@ type RestClientOptions = {
   readonly headers: Readonly<Record<string, string>>;
   /** Without a login, requests carry no token. */
   readonly login?: Login | undefined;
+  /** The timeout of calls that name none. */
+  readonly timeout?: Duration | undefined;
 };
 
 type Attempt =
@@ -128,7 +133,7 @@ export class RestClient {
   async call(spec: CallSpec, options: CallOptions = {}): Promise<CallResult> {
     const { clock } = this.#options;
     const { signal } = options;
-    const timeoutMs = durationMs(options.timeout ?? CALL_TIMEOUT_MS, 'timeout');
+    const timeoutMs = this.timeoutMs(options);
     const repeat = spec.repeat === 'once' && options.idempotent === true ? 'safe' : spec.repeat;
     const controller = new AbortController();
     const end = () => controller.abort(CALL_ENDED);
@@ -147,10 +152,15 @@ export class RestClient {
     }
   }
 
+  /** Returns the time that a call with these options is allowed. */
+  timeoutMs(options: CallOptions): number {
+    return durationMs(options.timeout ?? this.#options.timeout ?? CALL_TIMEOUT_MS, 'timeout');
+  }
+
   /** Starts a deadline for an operation made of several calls. The returned function tells whether it has passed. */
-  deadline({ timeout = CALL_TIMEOUT_MS }: CallOptions): () => boolean {
+  deadline(options: CallOptions): () => boolean {
     const { clock } = this.#options;
-    const endMs = clock.nowMs() + durationMs(timeout, 'timeout');
+    const endMs = clock.nowMs() + this.timeoutMs(options);
     return () => clock.nowMs() >= endMs;
   }
 

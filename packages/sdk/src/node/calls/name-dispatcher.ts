@@ -1,6 +1,6 @@
 import { Limiter } from '@muster/admission';
 import { closedError, MusterError } from '../../core/errors.ts';
-import { CALL_TIMEOUT_MS, NAMES_ALONE_MAX, TRACKED_SERVICES_MAX } from '../../core/limits.ts';
+import { CACHE_FALLBACK_MS, NAMES_ALONE_MAX, TRACKED_SERVICES_MAX } from '../../core/limits.ts';
 import { Dispatcher } from '../undici.ts';
 import type { Call } from './call.ts';
 import { DispatcherCall } from './dispatcher-call.ts';
@@ -27,6 +27,8 @@ type NameDispatcherOptions = {
   readonly openShared: (service: string, signal: AbortSignal) => Promise<ServicePool>;
   /** Returns why the registry is unreachable, if that is known. */
   readonly trouble: () => string;
+  /** How long the first call to a service waits for its instances. */
+  readonly timeoutMs: number;
 };
 
 /** Routes requests for `http://<service>.muster/…` to an instance, and all other requests to the global dispatcher. */
@@ -108,12 +110,17 @@ export class NameDispatcher extends Dispatcher {
   }
 
   async #firstView(name: string): Promise<ServicePool> {
-    const signal = AbortSignal.timeout(CALL_TIMEOUT_MS);
+    // A view that starts from the `cacheFile` must get the time for that. Node's timers take 31 bits.
+    const timeoutMs = Math.min(
+      Math.max(Math.ceil(this.#options.timeoutMs), 2 * CACHE_FALLBACK_MS),
+      2 ** 31 - 1,
+    );
+    const signal = AbortSignal.timeout(timeoutMs);
     try {
       return await this.#instancesOf(name, signal);
     } catch (cause) {
       if (!signal.aborted) throw cause;
-      const text = `the registry did not list the instances of ${name} within ${CALL_TIMEOUT_MS} ms`;
+      const text = `the registry did not list the instances of ${name} within ${timeoutMs} ms`;
       throw new MusterError('DEADLINE', `${text}${this.#options.trouble()}`, { retryable: true, cause });
     }
   }

@@ -1,6 +1,6 @@
 import type { Timer } from '@muster/base';
 import { type InstancesAtUrls, socketAddress } from '@muster/contract';
-import { ADDRESS_REUSE_CHECK, PROBE_INTERVAL_MS, RENEW_AFTER } from '../../core/limits.ts';
+import { ADDRESS_REUSE_CHECK, CALL_TIMEOUT_MS, PROBE_INTERVAL_MS, RENEW_AFTER } from '../../core/limits.ts';
 import type { Instance } from '../../services/service-view.ts';
 import { getJson, type RestClient } from '../../transport/rest-client.ts';
 import type { ServicePool } from '../calls/service-pool.ts';
@@ -65,7 +65,8 @@ async function registeredAt(
 ): Promise<readonly Instance[]> {
   const query = suspects.map(({ url = '' }) => `url=${encodeURIComponent(`tcp://${socketAddress(url)}`)}`);
   try {
-    return (await getJson<InstancesAtUrls>(restClient, `/v1/instances?${query.join('&')}`)).instances;
+    const path = `/v1/instances?${query.join('&')}`;
+    return (await getJson<InstancesAtUrls>(restClient, path, { timeout: CALL_TIMEOUT_MS })).instances;
   } catch {
     return [];
   }
