@@ -14,6 +14,7 @@ type Manifest = {
   readonly license?: string;
   readonly dependencies?: Readonly<Record<string, string>>;
   readonly peerDependencies?: Readonly<Record<string, string>>;
+  readonly peerDependenciesMeta?: Readonly<Record<string, { readonly optional: boolean }>>;
 };
 
 export const manifestOf = (directory: string): Manifest =>
@@ -99,6 +100,7 @@ function publishedManifest(what: Published, compiled: Readonly<Record<string, st
     files: ['dist', ...REPOSITORY_FILES],
     dependencies: versionsOf(what.dependencies, source.dependencies),
     ...(what.peers && { peerDependencies: versionsOf(what.peers, source.peerDependencies) }),
+    ...(what.peers && source.peerDependenciesMeta && { peerDependenciesMeta: source.peerDependenciesMeta }),
     ...(Object.keys(compiled).length > 0 && { optionalDependencies: compiled }),
   };
 }

@@ -25,7 +25,7 @@ export type Published = {
   readonly bin?: Readonly<Record<string, string>>;
   /** Runtime dependencies, at the workspace's versions. Everything else is bundled. */
   readonly dependencies: readonly string[];
-  /** Peer dependencies, at the ranges that the workspace package gives. */
+  /** Peer dependencies, at the ranges that the workspace package gives, and optional if it says so. */
   readonly peers?: readonly string[];
   /** Maps vendored packages to their entry files: see `vendorPackage`. */
   readonly vendored?: Readonly<Record<string, string>>;
@@ -72,6 +72,7 @@ export const PUBLISHED: readonly Published[] = [
     },
     sideEffects: ['./dist/old-node.js', './dist/old-node.cjs'],
     dependencies: ['undici'],
+    peers: ['@opentelemetry/api'],
     platform: 'neutral',
   },
   {

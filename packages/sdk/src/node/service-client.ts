@@ -26,6 +26,7 @@ import { nodeClock } from './process/node-clock.ts';
 import { interruptible } from './process/shutdown-hooks.ts';
 import { createRegister, type RegisterOptions, type Registration } from './registration/register.ts';
 import { dispatchingFetch, installFetch } from './runtimes/fetch.ts';
+import { detached } from './tracing/context.ts';
 import { type Dispatcher, Pool } from './undici.ts';
 
 export type Affinity = {
@@ -114,8 +115,9 @@ type Options = {
 export function withServiceCalls(client: InternalClient, options: Options): Client {
   const { restClient, tlsOf, namespace, logger } = options;
   const names = new ServiceNames(restClient);
+  const { discover } = client.services;
   const followed = new ViewManager(
-    { ...options, discover: client.services.discover },
+    { ...options, discover: (...what) => detached(() => discover(...what)) },
     { ...options, clock: nodeClock, openPool: poolsWith(tlsOf), probe: tcpProbe(), names },
   );
   const open = async (name: string, signal: AbortSignal) =>
@@ -134,7 +136,7 @@ export function withServiceCalls(client: InternalClient, options: Options): Clie
   const register = createRegister(client.services, restClient, { client, namespace, logger });
   const services: Services = {
     register: (what) =>
-      what?.shutdown === false ? register(what) : interruptible('register', register(what)),
+      detached(() => (what?.shutdown === false ? register(what) : interruptible('register', register(what)))),
     names: () => names.ask(),
     discover: async (name, how) => {
       const { view, calls } = await interruptible(

@@ -69,7 +69,7 @@ export class AgentCall extends Call {
     const connected = () => {
       try {
         attempt.connected();
-        addressTo(this.#request, path, connections.serviceHeader);
+        addressTo(this.#request, path, connections.serviceHeader, this.span?.headers);
       } catch (error) {
         failed(error as Error);
         return false;
@@ -94,6 +94,7 @@ export class AgentCall extends Call {
   /** Without an error, the request reports the one with which it was destroyed. */
   fail(error: Error | undefined): void {
     if (!this.#isWaiting) return;
+    this.span?.end(error);
     this.#stopWaiting();
     this.abandon();
     Reflect.apply(this.#request.onSocket, this.#request, [undefined, error]);
@@ -110,6 +111,10 @@ export class AgentCall extends Call {
 
   get isBodyWhole(): boolean {
     return this.#isWaiting;
+  }
+
+  protected get method(): string {
+    return this.#request.method;
   }
 
   protected get isIdempotent(): boolean {

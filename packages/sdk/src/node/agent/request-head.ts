@@ -1,6 +1,7 @@
 /** Addresses a `ClientRequest` that names a service to the instance that will receive it. */
 import type { ClientRequest } from 'node:http';
 import { SERVICE_HEADER } from '../calls/misdirected.ts';
+import type { TraceHeaders } from '../tracing/context.ts';
 
 /** Node renders the head early for `Expect`, for headers given as a list, and at `flushHeaders()`. */
 type Rendered = { _header: string; outputData: { data: string }[] };
@@ -11,29 +12,47 @@ const FOR_A_PROXY = ['proxy-authorization', 'proxy-connection'];
 const DROPPED_LINE = new RegExp(`^(${[SERVICE_HEADER, ...FOR_A_PROXY].join('|')}):`, 'i');
 
 /**
- * Sets the path, the header for the service, and `Host`. A `Host` that is not the service's name stays, because a reverse
- * proxy passes on that of its own client.
+ * Sets the path, the headers for the service and the trace, and `Host`. A `Host` that is not the service's name stays,
+ * because a reverse proxy passes on that of its own client.
  */
-export function addressTo(request: ClientRequest, path: string, serviceHeader: string): void {
+export function addressTo(
+  request: ClientRequest,
+  path: string,
+  serviceHeader: string,
+  trace?: TraceHeaders,
+): void {
   const host = serviceHeader.slice(serviceHeader.indexOf('@') + 1);
-  if (request.headersSent) rerender(request, path, host, serviceHeader);
+  if (request.headersSent) rerender(request, path, host, serviceHeader, trace);
   else {
     if (SERVICE_HOST.test(String(request.getHeader('host')))) request.setHeader('Host', host);
     request.setHeader(SERVICE_HEADER, serviceHeader);
+    if (trace) for (const [name, value] of Object.entries(trace)) request.setHeader(name, value);
     for (const name of FOR_A_PROXY) if (request.hasHeader(name)) request.removeHeader(name);
   }
   if (request.path !== path) request.path = path;
 }
 
-function rerender(request: ClientRequest, path: string, host: string, serviceHeader: string): void {
+function rerender(
+  request: ClientRequest,
+  path: string,
+  host: string,
+  serviceHeader: string,
+  trace: TraceHeaders = {},
+): void {
   const rendered = request as unknown as Rendered;
   const before = rendered._header;
   const lines = before
     .split('\r\n')
     .slice(1)
-    .filter((line) => !DROPPED_LINE.test(line))
+    .filter(
+      (line) =>
+        !DROPPED_LINE.test(line) && !Object.hasOwn(trace, line.slice(0, line.indexOf(':')).toLowerCase()),
+    )
     .map((line) => (/^host:/i.test(line) && SERVICE_HOST.test(line) ? `Host: ${host}` : line));
-  const head = [`${request.method} ${path} HTTP/1.1`, `${SERVICE_HEADER}: ${serviceHeader}`, ...lines];
+  const added = Object.entries({ [SERVICE_HEADER]: serviceHeader, ...trace }).map((header) =>
+    header.join(': '),
+  );
+  const head = [`${request.method} ${path} HTTP/1.1`, ...added, ...lines];
   rendered._header = head.join('\r\n');
   const queued = rendered.outputData[0];
   if (queued) queued.data = rendered._header + queued.data.slice(before.length);

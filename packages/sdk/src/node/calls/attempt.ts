@@ -4,6 +4,7 @@ import type { Balancer } from '../../balancer/balancer.ts';
 import type { Outcome, Target } from '../../balancer/outlier-detection.ts';
 import { MusterError } from '../../core/errors.ts';
 import type { Instance } from '../../services/service-view.ts';
+import type { CallSpan } from '../tracing/call-span.ts';
 import type { Decoding } from './decompression-errors.ts';
 import { type Ending, type ResponseHeaders, ResponseProgress } from './response-progress.ts';
 
@@ -22,6 +23,8 @@ const INVALID_BODY_NAMES: ReadonlySet<unknown> = new Set(['TypeError', 'NotReada
 const LOCAL_RESOURCE_CODES: ReadonlySet<unknown> = new Set(['EMFILE', 'ENFILE', 'ENOBUFS']);
 /** The codes of undici's `bodyTimeout`, and of the timeouts of libraries such as axios. */
 const TIMEOUTS: ReadonlySet<unknown> = new Set(['UND_ERR_BODY_TIMEOUT', 'ETIMEDOUT']);
+/** `node:http` gives a request no error if its response is cut short. */
+const CUT = { code: 'ECONNRESET', message: 'the response was cut short' };
 
 /** Returns the code of an error. A name with several addresses counts as refused only if all of them refuse. */
 export function codeOf(error: unknown): unknown {
@@ -32,6 +35,7 @@ export function codeOf(error: unknown): unknown {
 
 /** The call that an attempt belongs to. */
 type ParentCall = {
+  readonly span?: CallSpan | undefined;
   /** The source of the request's body has failed, for example because it is an upload that was abandoned. */
   readonly hasBodyFailed: boolean;
   /** The body can be sent again from its start. */
@@ -96,6 +100,7 @@ export class Attempt {
       if (this.#call.isBodyWhole) throw misdirected(this.target.instance);
     }
     this.#response = response;
+    this.#call.span?.answered(status);
     this.target.responded();
     this.#record(
       this.#state === 'misdirected' ? 'absent' : status < 500 ? 'began' : 'failed',
@@ -112,6 +117,7 @@ export class Attempt {
 
   /** Records that the response is complete. */
   finished(): void {
+    this.#call.span?.end();
     this.target.inFlight--;
     this.#ended(this.#response?.complete, this.#response?.heardMs);
   }
@@ -119,6 +125,7 @@ export class Attempt {
   /** An upgraded connection counts as a request in flight until it closes. */
   upgraded(status: number, headers: ResponseHeaders, socket: Socket): void {
     this.answered(status, headers);
+    this.#call.span?.end();
     const read = socket.bytesRead - socket.readableLength;
     const written = socket.bytesWritten;
     let isEndedByInstance = false;
@@ -154,7 +161,10 @@ export class Attempt {
       : this.#state === 'connecting' && (code === undefined || name === 'URIError');
     const isOwn = isAborted || isMalformed || INVALID_REQUEST_CODES.has(code) || this.#call.hasBodyFailed;
     const isTimeout = name === 'TimeoutError' || TIMEOUTS.has(code);
+    const { span } = this.#call;
+    const reported = isAborted && !isTimeout ? undefined : (error ?? CUT);
     if (this.#response) {
+      span?.end(reported);
       const ending: Ending = isTimeout
         ? 'timeout'
         : isOwn || LOCAL_RESOURCE_CODES.has(code)
@@ -167,7 +177,10 @@ export class Attempt {
     else if (isAborted) this.#record(isTimeout ? 'failed' : 'aborted');
     else if (this.#state === 'misdirected' || (!wasSent && code === 'ECONNREFUSED')) this.#record('absent');
     else if (!isOwn && !LOCAL_RESOURCE_CODES.has(code)) this.#record(wasSent ? 'failed' : 'unreachable');
-    return this.#call.tryNext(this, isOwn ? 'never' : wasSent ? 'sent' : 'unsent');
+    if (!isOwn && this.#state !== 'overtaken') span?.attemptFailed(this.target.instance, reported);
+    const goesOn = this.#call.tryNext(this, isOwn ? 'never' : wasSent ? 'sent' : 'unsent');
+    if (!goesOn) span?.end(reported);
+    return goesOn;
   }
 
   #record(outcome: Outcome, latencyMs?: number, nowMs?: number): void {

@@ -3,6 +3,7 @@ import type { Scheme } from '../../balancer/balancer.ts';
 import type { Target } from '../../balancer/outlier-detection.ts';
 import { errorOf, MusterError } from '../../core/errors.ts';
 import { EJECTED_TRIED_MAX, RETRIES_MAX } from '../../core/limits.ts';
+import { CallSpan, tracer } from '../tracing/call-span.ts';
 import { Attempt } from './attempt.ts';
 import { underBasePath } from './base-path.ts';
 import type { Wait } from './connect-timer.ts';
@@ -23,6 +24,8 @@ const withLast = <T>(list: readonly T[], last: T): readonly T[] =>
 export abstract class Call {
   readonly scheme: Scheme;
   readonly affinity: string | undefined;
+  /** This is absent without OpenTelemetry. A subclass sends its headers, and ends it in `fail`. */
+  span: CallSpan | undefined;
   readonly #path: string;
   #service!: ServicePool;
   #tried: readonly Target[] = NONE;
@@ -42,6 +45,7 @@ export abstract class Call {
   abstract get hasBodyFailed(): boolean;
   /** The request can be sent from its start. */
   abstract get isBodyWhole(): boolean;
+  protected abstract get method(): string;
   protected abstract get isIdempotent(): boolean;
   /** Tells whether the caller could decompress the response, if the client can find that out. */
   protected abstract get decoding(): Decoding | undefined;
@@ -49,6 +53,19 @@ export abstract class Call {
   protected abstract transmit(attempt: Attempt, connections: Connections, path: string): void;
   /** Reports an error to a caller that has received nothing else yet. */
   abstract fail(error: Error): void;
+
+  /** Starts the span. Call this in the caller's context, before anything is awaited. */
+  trace(service: string): this {
+    const found = tracer();
+    if (found)
+      this.span = new CallSpan(found, {
+        service,
+        method: this.method,
+        scheme: this.scheme,
+        path: this.#path,
+      });
+    return this;
+  }
 
   /** Makes the first attempt. */
   start(service: ServicePool, target: Target, nowMs: number): void {
@@ -58,9 +75,11 @@ export abstract class Call {
 
   #send(target: Target, nowMs = this.#service.clock.nowMs()): void {
     this.#tried = withLast(this.#tried, target);
+    this.span?.tried(target.instance);
     try {
       this.#attempt(target, nowMs);
     } catch (error) {
+      this.span?.attemptFailed(target.instance, error);
       // The instance's URL or TLS settings are unusable, but another instance may work.
       if (this.#attempts.length === 0 && !this.#sendAgain(false)) this.fail(errorOf(error));
     }
@@ -86,6 +105,7 @@ export abstract class Call {
   connected(attempt: Attempt): boolean {
     if (!this.#attempts.includes(attempt)) return false;
     this.#wait?.end();
+    this.span?.goesTo(attempt.target.instance);
     if (this.#attempts.length === 1) return true;
     // The instances that were only slower remain candidates for a retry.
     const slower = this.#attempts.filter((other) => other !== attempt).map(({ target }) => target);

@@ -1,5 +1,6 @@
 import type { Dispatcher } from 'undici';
 import type { Target } from '../../balancer/outlier-detection.ts';
+import { suppressedAtStart } from '../tracing/context.ts';
 import type { Attempt } from './attempt.ts';
 import { Call } from './call.ts';
 import { DECODING, type Decoded, type Decoding } from './decompression-errors.ts';
@@ -36,7 +37,7 @@ export class DispatcherCall extends Call {
 
   override start(service: ServicePool, target: Target, nowMs: number): void {
     try {
-      this.#headers = headerList(this.#options.headers);
+      this.#headers = headerList(this.#options.headers, this.span?.headers);
       this.#body = new ReplayableBody(this.#options.body);
     } catch (error) {
       // The headers are malformed.
@@ -57,10 +58,13 @@ export class DispatcherCall extends Call {
     const options = { ...this.#options, origin, path, headers };
     if (options.servername) options.servername = undefined;
     if (options.body) options.body = this.#body.forAttempt() ?? null;
-    pool.dispatch(options as Dispatcher.DispatchOptions, forwardingHandler(this.#handler, attempt, prefix));
+    const handler = forwardingHandler(this.#handler, attempt, prefix);
+    if (this.span) dispatchUntraced(pool, options as Dispatcher.DispatchOptions, handler);
+    else pool.dispatch(options as Dispatcher.DispatchOptions, handler);
   }
 
   fail(error: Error): void {
+    this.span?.end(error);
     fail(this.#handler, error);
   }
 
@@ -77,6 +81,10 @@ export class DispatcherCall extends Call {
     return this.#body.isWhole;
   }
 
+  protected get method(): string {
+    return this.#options.method;
+  }
+
   protected get isIdempotent(): boolean {
     const { idempotent, method } = this.#options;
     return idempotent ?? (IDEMPOTENT.has(method) || hasIdempotencyKey(this.#headers));
@@ -85,4 +93,9 @@ export class DispatcherCall extends Call {
   protected get decoding(): Decoding | undefined {
     return (this.#handler as Decoded)[DECODING];
   }
+}
+
+/** OpenTelemetry's instrumentation of undici would add a second `traceparent`, which makes both invalid. */
+function dispatchUntraced(pool: Connections['pool'], ...request: Parameters<Dispatcher['dispatch']>): void {
+  suppressedAtStart(() => pool.dispatch(...request));
 }

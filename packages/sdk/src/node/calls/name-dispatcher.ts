@@ -61,6 +61,7 @@ export class NameDispatcher extends Dispatcher {
 
   /** Starts a call as soon as the instances of the service are known. */
   start(name: string, call: Call): void {
+    call.trace(name);
     const service = this.#services.get(name) ?? this.#open(name);
     service.lastCall = ++this.#calls;
     if (service.calls) service.calls.start(call);

@@ -1,3 +1,4 @@
+import type { TraceHeaders } from '../tracing/context.ts';
 import { type Dispatcher, errors } from '../undici.ts';
 import { SERVICE_HEADER } from './misdirected.ts';
 
@@ -6,14 +7,16 @@ type Given = Dispatcher.DispatchOptions['headers'];
 /**
  * Copies a request's headers into a list of alternating names and values, which every attempt can read. `Host` is left
  * out, because undici would expect that name in the instance's certificate. The list ends with the header for the service,
- * whose value is still empty. It replaces any that a proxy has copied from its own request.
+ * whose value is still empty. It replaces any that a proxy has copied from its own request, and so do the headers of `trace`.
  */
-export function headerList(headers: Given): string[] {
-  if (!headers) return [SERVICE_HEADER, ''];
-  const list: unknown[] = [];
+export function headerList(given: Given, trace?: TraceHeaders): string[] {
+  if (!given && !trace) return [SERVICE_HEADER, ''];
+  const headers: NonNullable<Given> = given ?? [];
+  const list: unknown[] = trace ? Object.entries(trace).flat() : [];
   const add = (name: unknown, value: unknown) => {
     const lower = String(name).toLowerCase();
-    if (lower !== 'host' && lower !== SERVICE_HEADER) list.push(name, value);
+    if (lower !== 'host' && lower !== SERVICE_HEADER && !(trace && Object.hasOwn(trace, lower)))
+      list.push(name, value);
   };
   if (Array.isArray(headers) && !Array.isArray(headers[0])) {
     if (headers.length % 2 !== 0) throw malformed();

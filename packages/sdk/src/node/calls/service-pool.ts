@@ -136,7 +136,7 @@ export class ServicePool {
   }
 
   dispatch(options: CallOptions, handler: Dispatcher.DispatchHandler): boolean {
-    this.start(new DispatcherCall(options, handler));
+    this.start(new DispatcherCall(options, handler).trace(this.#name));
     return true;
   }
 

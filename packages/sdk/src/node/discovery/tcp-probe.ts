@@ -4,6 +4,7 @@ import { parseUrl, portOf } from '@muster/contract';
 import type { Probe, ProbeResult } from '../../balancer/retained-view.ts';
 import { INSTANCE_CONNECT_TIMEOUT_MS, PROBE_CONCURRENCY } from '../../core/limits.ts';
 import { codeOf } from '../calls/attempt.ts';
+import { suppressedAtStart } from '../tracing/context.ts';
 
 /** Returns a probe that opens TCP connections, a bounded number at a time. */
 export function tcpProbe(): Probe {
@@ -23,7 +24,9 @@ async function connectTo(url: string, signal: AbortSignal): Promise<ProbeResult>
   const host = parseUrl(url)?.hostname.replace(/^\[|\]$/g, '');
   const port = portOf(url);
   if (!host || !port) return 'refused';
-  const socket = connect({ host, port, signal, timeout: INSTANCE_CONNECT_TIMEOUT_MS });
+  const socket = suppressedAtStart(() =>
+    connect({ host, port, signal, timeout: INSTANCE_CONNECT_TIMEOUT_MS }),
+  );
   return new Promise<ProbeResult>((resolve) => {
     socket.on('connect', () => resolve('accepted'));
     // After a stall of this process, the timer runs before a connection that is ready is noticed.

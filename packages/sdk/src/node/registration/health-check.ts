@@ -6,6 +6,7 @@ import { MusterError } from '../../core/errors.ts';
 import { CHECK_TIMEOUT_MS } from '../../core/limits.ts';
 import { checkOptions } from '../../core/options.ts';
 import type { RegisterOptions } from '../../services/services.ts';
+import { suppressed, unsampledHeaders } from '../tracing/context.ts';
 import type { AppServer } from './app-server.ts';
 import { type ProbeTarget, probeGrpc, probeHttp, probeTcp, type Verdict } from './health-probes.ts';
 import { intervalMs } from './validation.ts';
@@ -52,7 +53,8 @@ export function healthOptionsOf(
   const url = own ? undefined : givenUrl(what);
   let last: Verdict | undefined;
   const health = async () => {
-    const verdict = await probe(url ?? new URL(await (own as AppServer).ownUrl()), last);
+    const base = url ?? new URL(await (own as AppServer).ownUrl());
+    const verdict = await suppressed(() => probe(base, last));
     if (verdict.health !== 'passing' && verdict.reason !== last?.reason)
       warn(`fails its health check and is ${verdict.health}: ${verdict.reason}`);
     last = verdict;
@@ -102,7 +104,10 @@ function targetOf(url: URL): ProbeTarget {
     timeoutMs: CHECK_TIMEOUT_MS,
     // The process is calling itself, usually at an address that its certificate does not name.
     tls: TLS_SCHEMES.test(url.protocol) ? { rejectUnauthorized: false } : undefined,
-    headers: { ...(auth && { authorization: `Basic ${Buffer.from(auth).toString('base64')}` }) },
+    headers: {
+      ...unsampledHeaders(),
+      ...(auth && { authorization: `Basic ${Buffer.from(auth).toString('base64')}` }),
+    },
   };
 }
 

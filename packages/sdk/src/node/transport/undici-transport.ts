@@ -15,6 +15,7 @@ import {
 import { adaptWebSocket } from '../../transport/websocket.ts';
 import type { Tls } from '../process/environment.ts';
 import { nodeClock } from '../process/node-clock.ts';
+import { detached, onlyInActiveTrace, suppressedAtStart } from '../tracing/context.ts';
 import { Agent, buildConnector, request, WebSocket } from '../undici.ts';
 import { sharedLookup } from './dns-lookup.ts';
 
@@ -107,8 +108,10 @@ function queued(agent: Agent): Transport['request'] {
     queues.set(origin, queue);
     const caller = abortedWhen({ connection: agent }, () => signal.aborted);
     if (signal.aborted) return Promise.reject(signal.reason);
+    // Renewals and the client's other chores run outside any trace, and must not start one each.
+    const inTrace = onlyInActiveTrace();
     return queue
-      .run(caller, () => send(agent, what), {})
+      .run(caller, () => inTrace(() => send(agent, what)), {})
       .catch((error) => Promise.reject(error instanceof KvError ? signal.reason : error));
   };
 }
@@ -125,7 +128,7 @@ function headerOf(headers: Headers, name: string): string | undefined {
 }
 
 async function stream(agent: Agent, what: HttpRequest): Promise<HttpStream> {
-  const { statusCode: status, headers, body } = await requested(agent, what);
+  const { statusCode: status, headers, body } = await suppressedAtStart(() => requested(agent, what));
   const pieces = body[Symbol.asyncIterator]();
   return {
     status,
@@ -153,14 +156,18 @@ function openSocket(
   headers: Readonly<Record<string, string>>,
   handlers: SocketHandlers,
 ): Socket {
-  const socket = new WebSocket(url, { protocols: [...protocols], dispatcher: agent, headers });
+  const dispatch: Agent['dispatch'] = (...request) => suppressedAtStart(() => agent.dispatch(...request));
+  const dispatcher = { dispatch } as Agent;
+  const socket = new WebSocket(url, { protocols: [...protocols], dispatcher, headers });
   let failure = '';
   socket.addEventListener('error', (event) => {
     failure = describe(event.error ?? event.message);
   });
   return adaptWebSocket(socket as unknown as globalThis.WebSocket, {
-    ...handlers,
-    onClose: (code, reason) => handlers.onClose(code, reason || failure),
+    // The socket may have taken over a connection that was opened in a request's trace.
+    onOpen: () => detached(() => handlers.onOpen()),
+    onMessage: (text) => detached(() => handlers.onMessage(text)),
+    onClose: (code, reason) => detached(() => handlers.onClose(code, reason || failure)),
   });
 }
 

@@ -1,0 +1,97 @@
+/** The span of a call by name. It follows https://opentelemetry.io/docs/specs/semconv/http/http-spans/. */
+import { parseUrl, portOf } from '@muster/contract';
+import type { Attributes, Span, SpanKind, SpanStatusCode, Tracer } from '@opentelemetry/api';
+import type { Instance } from '../../services/service-view.ts';
+import { activeContext, openTelemetry, SPAN_KEY, type TraceHeaders, traceHeadersOf } from './context.ts';
+
+const CLIENT: SpanKind.CLIENT = 2;
+const ERROR: SpanStatusCode.ERROR = 2;
+/** Other methods are recorded as `_OTHER`, which keeps the number of span names bounded. */
+const KNOWN_METHOD = /^(CONNECT|DELETE|GET|HEAD|OPTIONS|PATCH|POST|PUT|QUERY|TRACE)$/;
+
+type Request = {
+  readonly service: string;
+  readonly method: string;
+  readonly scheme: 'http' | 'https';
+  readonly path: string;
+};
+
+/** Returns `undefined` unless the application has registered a tracer provider. */
+export const tracer = (): Tracer | undefined => openTelemetry()?.trace?.getTracer('@muster/sdk');
+
+/** One span covers a call, from the wait for the instances through all attempts to the end of the response. */
+export class CallSpan {
+  /** These make the span the parent of the instance's spans. */
+  readonly headers: TraceHeaders;
+  /** This is absent if the trace is not sampled, and after the end. */
+  #span: Span | undefined;
+  #attempts = 0;
+
+  constructor(tracer: Tracer, { service, method, scheme, path }: Request) {
+    const isKnown = KNOWN_METHOD.test(method);
+    const attributes = {
+      'http.request.method': isKnown ? method : '_OTHER',
+      ...(!isKnown && { 'http.request.method_original': method }),
+      // The query is left out, because it may hold secrets.
+      'url.full': `${scheme}://${service}.muster${String(path).split('?', 1)[0]}`,
+      'server.address': `${service}.muster`,
+      'server.port': scheme === 'https' ? 443 : 80,
+      'service.peer.name': service,
+    };
+    const parent = activeContext();
+    const span = tracer.startSpan(
+      `${isKnown ? method : 'HTTP'} ${service}`,
+      { kind: CLIENT, attributes },
+      parent,
+    );
+    this.headers = traceHeadersOf(parent.setValue(SPAN_KEY, span));
+    this.#span = span.isRecording() ? span : undefined;
+  }
+
+  /** Records the start of an attempt. */
+  tried(instance: Instance): void {
+    if (this.#attempts > 0) this.#span?.setAttribute('http.request.resend_count', this.#attempts);
+    this.#attempts++;
+    this.goesTo(instance);
+  }
+
+  /** Names the instance. Of several attempts that are connecting, the last need not be the one that sends the request. */
+  goesTo(instance: Instance): void {
+    this.#span?.setAttributes(attributesOf(instance));
+  }
+
+  /** Records an attempt that has failed without a response. */
+  attemptFailed(instance: Instance, error: unknown): void {
+    this.#span?.addEvent('muster.attempt.failed', { ...attributesOf(instance), 'error.type': typeOf(error) });
+  }
+
+  answered(status: number): void {
+    this.#span?.setAttribute('http.response.status_code', status);
+    if (status >= 400) this.#span?.setAttribute('error.type', String(status)).setStatus({ code: ERROR });
+  }
+
+  /** Ends the span, without an error if the caller has cancelled the call. Only the first call counts. */
+  end(error?: unknown): void {
+    const span = this.#span;
+    this.#span = undefined;
+    if (error) {
+      const { message = '' } = error as Partial<Error>;
+      span?.setAttribute('error.type', typeOf(error)).setStatus({ code: ERROR, message });
+    }
+    span?.end();
+  }
+}
+
+function attributesOf({ id, url = '' }: Instance): Attributes {
+  return {
+    'muster.instance.id': id,
+    'network.peer.address': parseUrl(url)?.hostname.replace(/^\[|\]$/g, ''),
+    'network.peer.port': portOf(url),
+  };
+}
+
+/** Returns a code such as `NO_INSTANCE` or `ECONNREFUSED`, or else a name such as `TimeoutError`. */
+function typeOf(error: unknown): string {
+  const { code, name } = (error ?? {}) as { code?: unknown; name?: unknown };
+  return typeof code === 'string' ? code : typeof name === 'string' ? name : '_OTHER';
+}
