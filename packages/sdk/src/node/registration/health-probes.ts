@@ -44,6 +44,7 @@ const GRPC_FAILURES: Readonly<Record<string, string>> = {
 };
 /** A server that speaks only HTTP/2 answers HTTP/1.1 with a frame, hangs up, or refuses it in the TLS handshake. */
 const NOT_HTTP1 = /^HPE_|^ECONNRESET$|^EPIPE$|no.application.protocol/i;
+const NO_ALPN_MATCH = /NO_APPLICATION_PROTOCOL$/;
 
 /** The verdict is `passing` if the port accepts a connection. Nothing is sent. */
 export function probeTcp(target: ProbeTarget): Promise<Verdict> {
@@ -135,6 +136,7 @@ function textOf(error: unknown): string {
   if (inner) return textOf(inner);
   if (code === 'ECONNREFUSED') return 'nothing listens there (ECONNREFUSED)';
   if (code === 'ERR_HTTP2_ERROR') return `the server does not speak HTTP/2 (${message})`;
+  if (NO_ALPN_MATCH.test(String(code))) return `the server does not speak this version of HTTP (${code})`;
   // OpenSSL's `reason` is its message without the source location.
   const text = String(reason ?? message)
     .replace(/\p{Cc}+/gu, ' ')
