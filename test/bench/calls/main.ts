@@ -1,11 +1,12 @@
 /**
  * `node --expose-gc test/bench/calls/main.ts [--write | --speed-only]`
  *
- * Measures what a call by name costs compared with undici's `Pool`, and what it costs to have many services in view. With `--write`
+ * Measures what a call by name costs compared with undici's `Pool` and Node's `http.Agent`, and what it costs to have many services in view. With `--write`
  * the result goes into `docs/benchmarks.md`.
  */
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
+import http from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
 import { connect } from '@muster/sdk';
 import { type Dispatcher, Pool } from 'undici';
@@ -47,7 +48,16 @@ const get = async (dispatcher: Dispatcher, origin: string) => {
 };
 const nextPool = () => pools[turn++ % pools.length] as Pool;
 const read = async (response: Promise<Response>) => void (await (await response).arrayBuffer());
-const ways: Record<'request' | 'fetch', readonly [Send, Send]> = {
+const keepAlive = new http.Agent({ keepAlive: true });
+const getWith = (agent: http.Agent, url: string) =>
+  new Promise<void>((resolve, reject) => {
+    http.get(url, { agent }, (response) => response.resume().on('end', resolve)).on('error', reject);
+  });
+const ways: Record<'request' | 'fetch' | 'http.get', readonly [Send, Send]> = {
+  'http.get': [
+    () => getWith(keepAlive, urls[turn++ % urls.length] as string),
+    () => getWith(muster.agent, 'http://bench.muster'),
+  ],
   request: [() => get(nextPool(), 'http://127.0.0.1'), () => get(muster.dispatcher, 'http://bench.muster')],
   fetch: [
     () => read(fetch('http://127.0.0.1/', { dispatcher: nextPool() } as RequestInit)),
@@ -59,6 +69,8 @@ for (const [api, load] of [
   ['request', CONCURRENT],
   ['request', SEQUENTIAL],
   ['fetch', SEQUENTIAL],
+  ['http.get', CONCURRENT],
+  ['http.get', SEQUENTIAL],
 ] as const) {
   rows.push(`| \`${api}\` | ${load.inFlight} | ${(await compare(...ways[api], load)).join(' | ')} |`);
 }
@@ -97,16 +109,17 @@ async function section(): Promise<string> {
   const { megabytes, cpuPercent } = await inView();
   return `${HEADINGS.calls}
 
-This compares calls by name with undici's \`Pool\` to the same two instances. Written by
+This compares calls by name with direct calls to the same two instances, through undici's \`Pool\` or, for \`http.get\`, a
+keep-alive \`http.Agent\`. Written by
 \`node --expose-gc test/bench/calls/main.ts --write\` on ${new Date().toISOString().slice(0, 10)}, with Node ${process.versions.node} on
 ${machine()}.
 
-| API | in flight | \`Pool\`, requests/s | by name, requests/s | ratio | added to the median latency, µs |
+| API | in flight | direct, requests/s | by name, requests/s | ratio | added to the median latency, µs |
 | --- | --- | --- | --- | --- | --- |
 ${rows.join('\n')}
 
 The two alternate in short rounds: ${CONCURRENT.pairs} pairs of ${CONCURRENT.requests} concurrent requests, and ${SEQUENTIAL.pairs} pairs of ${SEQUENTIAL.requests} sequential ones. The last two
-columns are medians over the pairs, with 95 % confidence intervals. The targets are a ratio of at least 0.95 and less than 50 µs per
+columns are medians over the pairs, with 95 % confidence intervals. The targets are a ratio of at least 0.95 (0.9 for the agent) and less than 50 µs per
 request. With ${CONCURRENT.inFlight} in flight, the latency also includes the wait behind the other requests.
 
 ${SERVICES.toLocaleString('en')} services with ${(SERVICES * INSTANCES_EACH).toLocaleString('en')} instances in view take ${megabytes.toFixed(0)} MB of heap, and ${cpuPercent.toFixed(2)} % of one core while nothing changes.
@@ -118,5 +131,6 @@ else if (process.argv.includes('--write')) writePart('calls', await section());
 else console.log(await section());
 for (const child of children) child.kill();
 await Promise.all(pools.map((pool) => pool.close()));
+keepAlive.destroy();
 await muster.close();
 await cluster.close();
