@@ -22,6 +22,8 @@ import type { CacheFile } from './discovery/cache-file.ts';
 import { tcpProbe } from './discovery/tcp-probe.ts';
 import { ViewManager } from './discovery/view-manager.ts';
 import { type LiveConfig, liveConfig } from './live-config.ts';
+import { forNextFetch, isNextFetch, prerenderAdvice } from './next/next-fetch.ts';
+import { releaseOlderClients } from './process/hot-reload.ts';
 import { nodeClock } from './process/node-clock.ts';
 import { interruptible } from './process/shutdown-hooks.ts';
 import { createRegister, type RegisterOptions, type Registration } from './registration/register.ts';
@@ -125,13 +127,17 @@ export function withServiceCalls(client: InternalClient, options: Options): Clie
   const openShared = (name: string, signal: AbortSignal) => followed.openShared(name, signal);
   const trouble = () => {
     const status = client.status();
-    return 'cause' in status ? `: ${status.cause}` : '';
+    return ('cause' in status ? `: ${status.cause}` : '') + prerenderAdvice();
   };
   let made: NameDispatcher | undefined;
   const byName = () =>
     (made ??= new NameDispatcher({ open, openShared, trouble, timeoutMs: restClient.timeoutMs({}) }));
   const route = routeByName((name, call) => byName().start(name, call), tlsOf);
-  const installed = new Set<Off>([warnOfDnsLookups(logger)]);
+  const reloadable = {
+    release: () => made?.forgetAll(),
+    isConnected: () => client.status().state !== 'idle',
+  };
+  const installed = new Set<Off>([warnOfDnsLookups(logger), releaseOlderClients(reloadable, logger)]);
   const { close } = client;
   const register = createRegister(client.services, restClient, { client, namespace, logger });
   const services: Services = {
@@ -143,7 +149,7 @@ export function withServiceCalls(client: InternalClient, options: Options): Clie
         'discover',
         followed.open(name, { calls: name !== '*', ...how }),
       );
-      return callable(view, name, calls, byName);
+      return callable(view, name, calls, byName, { namespace, name, ...how });
     },
   };
   const called = Object.assign(client as Omit<InternalClient, 'services'>, {
@@ -151,6 +157,7 @@ export function withServiceCalls(client: InternalClient, options: Options): Clie
     fetch: fetchThrough(
       (input) => input,
       (...request) => byName().dispatch(...request),
+      { namespace },
     ),
     agent: createAgent(route),
     install: () => {
@@ -188,7 +195,13 @@ function poolsWith(tlsOf: TlsOfInstance) {
 
 const isByName = (origin: unknown) => serviceIn(origin) !== undefined;
 
-function callable(view: CommonView, name: string, calls: ServicePool, byName: () => Dispatcher): ServiceView {
+function callable(
+  view: CommonView,
+  name: string,
+  calls: ServicePool,
+  byName: () => Dispatcher,
+  scope: object,
+): ServiceView {
   // Host names are lowercase and allow fewer characters than service names.
   const host = /^[a-z0-9._-]+$/.test(name) ? name : 'service';
   const dispatch: Dispatcher['dispatch'] = (request, handler) =>
@@ -209,15 +222,17 @@ function callable(view: CommonView, name: string, calls: ServicePool, byName: ()
       const own = listener as (value: unknown) => void;
       return event === 'suspects' ? calls.suspects.add(own) : on(event as 'change', own);
     },
-    fetch: fetchThrough(toUrl, dispatch),
+    fetch: fetchThrough(toUrl, dispatch, scope),
     pick: (affinity: Affinity = {}) => calls.pick(affinity),
     explain: () => calls.explain(),
   });
 }
 
+/** `scope` tells this function from others that send the same URL to other instances. */
 function fetchThrough(
   toUrl: (input: Parameters<Fetch>[0]) => Parameters<Fetch>[0],
   dispatch: Dispatcher['dispatch'],
+  scope: object,
 ): Fetch {
   return async (input, init) => {
     const affinity = init?.affinity;
@@ -234,7 +249,11 @@ function fetchThrough(
       },
     };
     try {
-      responded = dispatchingFetch(toUrl(input), withDispatcher(init, dispatcher));
+      const url = toUrl(input);
+      const options = withDispatcher(init, dispatcher);
+      responded = isNextFetch()
+        ? dispatchingFetch(...forNextFetch(url, options, { ...scope, affinity }))
+        : dispatchingFetch(url, options);
       return await responded;
     } catch (error) {
       // `fetch` hides the useful error behind "fetch failed".

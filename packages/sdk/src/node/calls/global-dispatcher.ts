@@ -15,23 +15,24 @@ export function globalDispatch(): Dispatch {
   return (options, handler) => (handler.onRequestStart ? current : old).dispatch(options, handler);
 }
 
-/** The last entry is the active one. */
-const installed: Dispatch[] = [];
-let installer: Dispatcher | undefined;
+/** The last entry of `installed` is the active one. Copies of the SDK share this, since a bundler may make one for each edit. */
+const shared = globalThis as { [key: symbol]: { installed: Dispatch[]; installer?: Dispatcher } };
 
 /** Routes every request whose origin satisfies `isOurs` to `dispatch`, until the returned function is called. */
 export function installDispatch(dispatch: Dispatch, isOurs: (origin: unknown) => boolean): Off {
+  const state = (shared[Symbol.for('muster.installed')] ??= { installed: [] });
+  const { installed } = state;
   installed.push(dispatch);
   // All clients share one wrapper. It is installed again if the application has replaced the global dispatcher.
-  if (!installer || getGlobalDispatcher() !== installer) {
+  if (getGlobalDispatcher() !== state.installer) {
     const others = globalDispatch();
     const either: Dispatch = (options, handler) =>
       ((isOurs(options.origin) && installed.at(-1)) || others)(options, handler);
     // The proxy replaces only `dispatch`, as undici's `compose` does.
-    installer = new Proxy(getGlobalDispatcher(), {
+    state.installer = new Proxy(getGlobalDispatcher(), {
       get: (target, key) => (key === 'dispatch' ? either : Reflect.get(target, key, target)),
     });
-    setGlobalDispatcher(installer);
+    setGlobalDispatcher(state.installer);
   }
   return () => {
     const at = installed.indexOf(dispatch);

@@ -91,6 +91,11 @@ export class NameDispatcher extends Dispatcher {
 
   end(): void {
     this.#isEnded = true;
+    this.forgetAll();
+  }
+
+  /** Stops following all services. The next request to one follows it again. */
+  forgetAll(): void {
     for (const name of [...this.#services.keys()]) this.#forget(name);
   }
 

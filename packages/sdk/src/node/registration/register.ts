@@ -14,6 +14,7 @@ import {
 } from '../../services/services.ts';
 import type { RestClient } from '../../transport/rest-client.ts';
 import { qualifiedName, serveName } from '../calls/misdirected.ts';
+import { withNextServer } from '../next/next-server.ts';
 import { onShutdown, SIGNALS } from '../process/shutdown-hooks.ts';
 import { asNodeServer, type RuntimeServer } from '../runtimes/server.ts';
 import { AppServer, type NodeServer } from './app-server.ts';
@@ -48,6 +49,7 @@ export type RegisterOptions = CommonOptions & {
    * The instance's server, from `node:http`, Express, Fastify, Hono, Nest, `Bun.serve` or `Deno.serve`. The URL is
    * derived from it once it listens. A shutdown signal or `server.close()` drains the instance before the server
    * stops. A server of `node:http` responds with 421 to calls by name that are meant for another service.
+   * Under Next.js, its server is the default if `port` or `url` names its port.
    */
   readonly server?: NodeServer | RuntimeServer;
   /** An alternative to `health`. */
@@ -72,7 +74,8 @@ export function createRegister(
   parts: EtcdNamingKeyOptions,
 ) {
   const { logger } = parts;
-  return async (what: RegisterOptions): Promise<Registration> => {
+  return async (given: RegisterOptions): Promise<Registration> => {
+    const what = withNextServer(given, logger);
     const { server, check, shutdown, ...common } = what;
     checkName(what.name);
     checkSegment('name', what.name);

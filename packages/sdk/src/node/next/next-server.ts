@@ -1,0 +1,41 @@
+/**
+ * Next.js does not hand out its server. At SIGTERM it closes that server and then exits, so an instance is drained only
+ * if the server is registered as its `server`, whose `close` waits for the drain.
+ */
+import { Server } from 'node:net';
+import { portOf } from '@muster/contract';
+import type { Logger } from '../../core/events.ts';
+
+type Options = {
+  readonly name: string;
+  readonly server?: object;
+  readonly port?: number;
+  readonly url?: string;
+  readonly shutdown?: unknown;
+};
+
+/** Adds the server of Next.js to a registration of its port. Warns if Next.js would exit before the drain. */
+export function withNextServer<T extends Options>(what: T, logger: Logger): T {
+  // Child processes inherit the variables of Next.js, but not its title.
+  if (!process.title.startsWith('next-server')) return what;
+  const { PORT, __NEXT_PRIVATE_ORIGIN: origin = '', NEXT_MANUAL_SIG_HANDLE } = process.env;
+  const isOwnPort = (what.port ?? portOf(what.url ?? '')) === Number(PORT);
+  const server = !what.server && isOwnPort ? serverAt(portOf(origin)) : undefined;
+  if (server) return { ...what, server };
+  if (what.shutdown !== false && !NEXT_MANUAL_SIG_HANDLE) {
+    const orPort = isOwnPort ? '' : ', or register the port of Next.js: { port: Number(process.env.PORT) }';
+    logger.warn(
+      `Muster: at SIGTERM, Next.js will exit before ${what.name} has drained. ` +
+        `Start it with NEXT_MANUAL_SIG_HANDLE=true in its environment${orPort}`,
+    );
+  }
+  return what;
+}
+
+/** Node has no documented way to list the servers of a process. If this one goes away, the warning above takes over. */
+function serverAt(port: number | undefined): Server | undefined {
+  const handles = (process as { _getActiveHandles?(): unknown[] })._getActiveHandles?.() ?? [];
+  return handles
+    .filter((handle) => handle instanceof Server)
+    .find((server) => port !== undefined && (server.address() as { port?: number } | null)?.port === port);
+}
