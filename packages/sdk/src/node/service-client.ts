@@ -125,10 +125,7 @@ export function withServiceCalls(client: InternalClient, options: Options): Clie
   const open = async (name: string, signal: AbortSignal) =>
     (await followed.open(name, { signal, calls: true })).calls;
   const openShared = (name: string, signal: AbortSignal) => followed.openShared(name, signal);
-  const trouble = () => {
-    const status = client.status();
-    return ('cause' in status ? `: ${status.cause}` : '') + prerenderAdvice();
-  };
+  const trouble = () => troubleOf(client);
   let made: NameDispatcher | undefined;
   const byName = () =>
     (made ??= new NameDispatcher({ open, openShared, trouble, timeoutMs: restClient.timeoutMs({}) }));
@@ -184,6 +181,12 @@ export function withServiceCalls(client: InternalClient, options: Options): Clie
   });
   // The dispatcher is created on first use, because it captures the global dispatcher at that moment.
   return Object.defineProperty(called, 'dispatcher', { get: byName, enumerable: true }) as Client;
+}
+
+/** Returns the end of a message that says why the registry is unreachable, if that is known. */
+function troubleOf(client: InternalClient): string {
+  const status = client.status();
+  return ('cause' in status ? `: ${status.cause}` : '') + prerenderAdvice();
 }
 
 function poolsWith(tlsOf: TlsOfInstance) {
