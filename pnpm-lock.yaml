@@ -141,6 +141,9 @@ importers:
 
   apps/musterd:
     dependencies:
+      '@hono/node-server':
+        specifier: ^2.2.0
+        version: 2.2.0(hono@4.13.28)
       '@muster/base':
         specifier: workspace:*
         version: link:../../packages/base

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import { describe, type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
+import { deferred } from '@muster/base';
 import type { Diff, ServiceView } from '@muster/sdk';
 import { type Muster, startMuster } from '../../../apps/musterd/src/test-kit/index.ts';
 
@@ -193,5 +194,48 @@ describe('a registry for tests', () => {
     const kit = new URL('../../../apps/musterd/src/test-kit/index.ts', import.meta.url).href;
     const program = `import { startMuster } from '${kit}'; await (await startMuster()).client.kv.put('a', '1');`;
     await promisify(execFile)(process.execPath, ['--input-type=module', '-e', program], { timeout: 30_000 });
+  });
+});
+
+describe('a stand-in', () => {
+  const call = async (muster: Muster, init?: RequestInit) =>
+    (await muster.client.fetch('http://orders.muster/a?b', init)).text();
+
+  test('gets the whole request, at once even from a client that has just missed the service', async (t) => {
+    const muster = await started(t);
+    await assert.rejects(call(muster), { code: 'NO_INSTANCE' });
+    await muster.standIn('orders', async (request) => {
+      const copy = new Request(request);
+      return new Response(`${copy.method} ${new URL(copy.url).search} ${await copy.text()}`);
+    });
+    assert.equal(await call(muster, { method: 'POST', body: 'hello' }), 'POST ?b hello');
+    await muster.standIn('orders', () => new Response('replaced'));
+    assert.equal(await call(muster), 'replaced');
+  });
+
+  test('reports a handler that throws or returns no response', async (t) => {
+    const muster = await started(t);
+    const logged = t.mock.method(console, 'error', () => {});
+    await muster.standIn('orders', () => assert.fail('unexpected'));
+    assert.match(await call(muster), /orders\/stand-in failed at GET \/a: .*unexpected/);
+    await muster.standIn('orders', () => ({ id: 7 }) as never);
+    assert.match(await call(muster), /expected the handler to return a Response/);
+    assert.equal(logged.mock.callCount(), 2);
+  });
+
+  test('stops when it expires and when the kit closes, even with a request in flight', async (t) => {
+    const muster = await started(t);
+    const reached = deferred<void>();
+    await muster.standIn('orders/o1', () => new Response());
+    await muster.standIn('orders/o2', () => new Promise(() => reached.resolve()));
+    const { instances } = await muster.client.services.discover('orders');
+    const [o1 = '', o2 = ''] = instances.map(({ url }) => url);
+    await muster.expire('orders/o1');
+    await assert.rejects(fetch(o1), refused);
+    const cut = assert.rejects(fetch(o2));
+    await reached.promise;
+    await muster.close();
+    await cut;
+    await assert.rejects(fetch(o2), refused);
   });
 });

@@ -56,6 +56,7 @@ const o1: TestInstance = { url: 'http://127.0.0.1:8081/', ttl: '15s' };
 export async function withOrders(): Promise<Muster> {
   const muster = await startMuster();
   await muster.register('orders/o1', o1);
+  await muster.standIn('billing', (request) => Response.json({ method: request.method }));
   return muster;
 }
 export async function names(): Promise<readonly string[]> {
@@ -114,7 +115,7 @@ describe('the kit for tests as a package', () => {
 
   test(`serves it on Node ${process.versions.node}, as well as the suites of its README`, async () => {
     const files = EXAMPLES.map((code, i) => file(`example-${i}.test.js`, code));
-    assert.equal(files.length, 2);
+    assert.equal(files.length, 3);
     await runs(process.execPath, '--test', file('suite.test.js', NODE_SUITE), ...files);
   });
 
@@ -127,12 +128,12 @@ describe('the kit for tests as a package', () => {
     );
   });
 
-  test('has types, checked to the last line', async () => {
+  test('has types for ES modules and CommonJS, checked to the last line', async () => {
     const program = file('typed.ts', TYPED);
     const options =
-      '--strict --noEmit --target es2022 --module nodenext --lib es2022,esnext.disposable --types node';
+      '--strict --noEmit --target es2022 --module node16 --lib es2022,esnext.disposable --types node';
     // TypeScript's own libraries are not ours to check.
-    const args = ['--skipDefaultLibCheck', ...options.split(' '), program];
+    const args = ['--skipDefaultLibCheck', ...options.split(' '), program, file('typed.cts', TYPED)];
     await runs(process.execPath, join(ROOT, 'node_modules/typescript/bin/tsc'), ...args);
   });
 

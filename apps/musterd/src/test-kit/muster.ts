@@ -1,4 +1,5 @@
 import { type Client, connect, type Duration, type InstanceDescription } from '@muster/sdk';
+import { type Handler, StandIn } from './stand-in.ts';
 import { call, enterThread, leaveThread, type Method } from './thread.ts';
 
 /** Describes an instance. It needs at least `url`, or `address` and `port`. */
@@ -16,6 +17,7 @@ export class Muster implements AsyncDisposable {
   /** Environment variables for child programs, through which the SDK's `connect()` finds this registry. */
   readonly env: { readonly MUSTER_ENDPOINTS: string };
   readonly #member: number;
+  readonly #standIns = new Map<string, StandIn>();
   #client: Client | undefined;
   #last: Promise<unknown> = Promise.resolve();
   #closed: Promise<void> | undefined;
@@ -48,9 +50,33 @@ export class Muster implements AsyncDisposable {
     return this.#call('register', instance, description);
   }
 
-  /** Simulates a crash by ending the instance's lease. A running program cannot register it again until `heal`. */
-  expire(instance: string): Promise<void> {
-    return this.#call('expire', instance);
+  /**
+   * Stands in for a service, such as `orders`: starts an HTTP server on loopback that answers with `handler`, and registers
+   * it as `orders/stand-in`. Name an instance, such as `orders/o1`, to have several. A second call with the same name
+   * replaces the handler. It resolves when the service's callers know the instance. `close` stops the server.
+   */
+  async standIn(name: string, handler: Handler): Promise<void> {
+    if (typeof handler !== 'function') {
+      throw new TypeError(`standIn: expected a handler for ${name}, such as () => Response.json({ id: 7 })`);
+    }
+    if (this.#closed) throw new Error('standIn: this registry is closed');
+    const instance = name.includes('/') ? name : `${name}/stand-in`;
+    const standIn = this.#standIns.get(instance) ?? new StandIn(instance, handler);
+    standIn.handler = handler;
+    this.#standIns.set(instance, standIn);
+    await this.register(instance, { url: await standIn.url });
+    await this.#call('waitForObservers', instance);
+  }
+
+  /**
+   * Simulates a crash by ending the instance's lease. A running program cannot register it again until `heal`. The server
+   * of a stand-in stops.
+   */
+  async expire(instance: string): Promise<void> {
+    await this.#call('expire', instance);
+    const standIn = this.#standIns.get(instance);
+    this.#standIns.delete(instance);
+    await standIn?.close();
   }
 
   /** Advances the time for all leases, so that those due within it expire. Running programs register again. */
@@ -93,6 +119,7 @@ export class Muster implements AsyncDisposable {
       await this.heal();
       await this.#client.close();
     }
+    await Promise.all([...this.#standIns.values()].map((standIn) => standIn.close()));
     await this.#call('close');
   }
 

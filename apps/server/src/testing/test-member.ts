@@ -1,3 +1,4 @@
+import { get } from 'node:http';
 import { goDurationMs, utf8, utf8Text } from '@muster/base';
 import {
   DEFAULT_NAMESPACE,
@@ -55,6 +56,21 @@ export class TestMember {
     const { id: lease } = await api.leaseGrant({ id: 0n, ttlSeconds }, INTERNAL);
     const value = utf8(JSON.stringify({ status: 'up', ...description, ttl: ttlSeconds }));
     await api.put({ key: utf8(key), value, lease }, INTERNAL);
+  }
+
+  /** Waits up to a second until the callers of the instance's service have seen its latest change. */
+  async waitForObservers(instance: string): Promise<void> {
+    // Nobody can be told while clients are cut off.
+    if (this.#resume !== undefined) return;
+    const [, service = '', ns = DEFAULT_NAMESPACE] = instance.split('/').reverse();
+    const query = new URLSearchParams({ ns, wait: '1s' });
+    const url = `${this.url}/v1/services/${encodeURIComponent(service)}/observers?${query}`;
+    await new Promise((resolve, reject) => {
+      get(url, { agent: false }, (response) => response.resume().once('close', resolve)).once(
+        'error',
+        reject,
+      );
+    });
   }
 
   async expire(instance: string): Promise<void> {
