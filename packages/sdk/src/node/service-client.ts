@@ -15,6 +15,8 @@ import { createAgent, installRoute, routeByName } from './agent/name-agent.ts';
 import { DECODING, type Decoded, isCorrupt } from './calls/decompression-errors.ts';
 import { installDispatch } from './calls/global-dispatcher.ts';
 import type { TlsOfInstance } from './calls/instance-tls.ts';
+import { keepErrorsFor, originalOf } from './calls/main-context.ts';
+import { areSocketsMocked, dispatchPastMocks } from './calls/mock-relay.ts';
 import { NameDispatcher, serviceIn } from './calls/name-dispatcher.ts';
 import { ServiceNames } from './calls/no-instance-error.ts';
 import type { CallOptions, ServicePool } from './calls/service-pool.ts';
@@ -207,8 +209,12 @@ function callable(
 ): ServiceView {
   // Host names are lowercase and allow fewer characters than service names.
   const host = /^[a-z0-9._-]+$/.test(name) ? name : 'service';
-  const dispatch: Dispatcher['dispatch'] = (request, handler) =>
-    (serviceIn(request.origin) === host ? calls : byName()).dispatch(request, handler);
+  const dispatch: Dispatcher['dispatch'] = (request, handler) => {
+    if (serviceIn(request.origin) !== host) return byName().dispatch(request, handler);
+    keepErrorsFor(handler);
+    if (!areSocketsMocked()) return calls.dispatch(request, handler);
+    return dispatchPastMocks(request, handler, (...real) => calls.dispatch(...real));
+  };
   const toUrl = (input: string | URL | Request) => {
     const own = `http://${host}.muster`;
     // A path is appended rather than resolved, because `//host/x` would resolve to another host.
@@ -260,7 +266,7 @@ function fetchThrough(
       return await responded;
     } catch (error) {
       // `fetch` hides the useful error behind "fetch failed".
-      const cause = (error as Error | null | undefined)?.cause;
+      const cause = originalOf((error as Error | null | undefined)?.cause);
       throw cause instanceof MusterError ? cause : error;
     }
   };

@@ -5,6 +5,7 @@
 export {
   Agent,
   buildConnector,
+  Client,
   Dispatcher,
   errors,
   FormData,

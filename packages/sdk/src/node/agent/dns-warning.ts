@@ -6,6 +6,7 @@ import type { Logger } from '../../core/events.ts';
 const CHANNEL = 'net.client.socket';
 const REMEDY =
   'Call muster.install(), or give the library muster.agent, muster.dispatcher or muster.fetch. ' +
+  'msw 2 and nock 14 bypass install() for node:http, but not muster.agent. ' +
   'For other protocols, take the address from view.pick().';
 /** Names may come from untrusted input, as in a proxy. */
 const WARNINGS_MAX = 20;

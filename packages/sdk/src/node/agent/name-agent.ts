@@ -1,21 +1,48 @@
 /** Routes requests of `node:http` and `node:https` by service name: `muster.agent`, and Node's global agents. */
 import http, { type ClientRequest } from 'node:http';
 import https from 'node:https';
+import type { Socket } from 'node:net';
+import type { Scheme } from '../../balancer/balancer.ts';
 import type { Off } from '../../core/events.ts';
 import type { Call } from '../calls/call.ts';
 import type { TlsOfInstance } from '../calls/instance-tls.ts';
+import { areSocketsMocked } from '../calls/mock-relay.ts';
 import { serviceIn } from '../calls/name-dispatcher.ts';
 import { AgentCall, type AgentCallOptions } from './agent-call.ts';
 import type { Agent } from './instance-agent.ts';
+import { areAgentsMocked, requestPastMocks, socketPastMocks } from './mocked-request.ts';
 
 /** Starts a request if it names a service, and returns whether it did. */
 type Route = (request: ClientRequest, options: AgentCallOptions) => boolean;
 
+/** Returns a socket for one request if `options` name a service. */
+type Connect = (scheme: Scheme, options: AgentCallOptions) => Socket | undefined;
+
 /** A request for a forward proxy has its whole URL as its path. */
 const ABSOLUTE_FORM = /^(https?:\/\/[^/?#]*)(.*)$/is;
 
-export function routeByName(start: (service: string, call: Call) => void, tlsOf: TlsOfInstance): Route {
-  return (request, options) => {
+export function routeByName(
+  start: (service: string, call: Call) => void,
+  tlsOf: TlsOfInstance,
+): Route & { readonly connect: Connect } {
+  const send = (
+    service: string,
+    scheme: Scheme,
+    options: AgentCallOptions,
+    request: ClientRequest,
+    path: string,
+  ) => {
+    const own = scheme === 'https' ? { ...options, ...https.globalAgent.options } : options;
+    const call = new AgentCall(request, own as AgentCallOptions, { scheme, path }, tlsOf);
+    start(service, call);
+    call.waitIfUnconnected();
+  };
+  const connect: Connect = (scheme, options) => {
+    const service = serviceIn(`${scheme}://${options.host}`)?.toLowerCase();
+    if (service === undefined) return undefined;
+    return socketPastMocks((...real) => send(service, scheme, options, ...real));
+  };
+  const route: Route = (request, options) => {
     if (options.socketPath) return false;
     let origin = `${request.protocol}//${request.host}`;
     let { path } = request;
@@ -28,16 +55,16 @@ export function routeByName(start: (service: string, call: Call) => void, tlsOf:
     const service = serviceIn(origin)?.toLowerCase();
     if (service === undefined) return false;
     const scheme = origin[4] === ':' ? 'http' : 'https';
-    const own = scheme === 'https' ? { ...options, ...https.globalAgent.options } : options;
-    const call = new AgentCall(request, own as AgentCallOptions, { scheme, path }, tlsOf);
-    start(service, call);
-    call.waitIfUnconnected();
+    if (areSocketsMocked()) {
+      requestPastMocks(request, options, origin + path, (...real) => send(service, scheme, options, ...real));
+    } else send(service, scheme, options, request, path);
     return true;
   };
+  return Object.assign(route, { connect });
 }
 
 /** Returns an agent for both `http:` and `https:`. It leaves other hosts to the global agents, whose settings it inherits. */
-export function createAgent(route: Route): http.Agent {
+export function createAgent(route: ReturnType<typeof routeByName>): http.Agent {
   const addRequest: Agent['addRequest'] = (request, options) => {
     if (route(request, options)) return;
     if (request.protocol !== 'https:') (http.globalAgent as Agent).addRequest(request, options);
@@ -47,7 +74,16 @@ export function createAgent(route: Route): http.Agent {
       (https.globalAgent as http.Agent as Agent).addRequest(request, { ...options, port });
     }
   };
+  // msw 2 and nock 14 call this in place of `addRequest`. Only Node's `_defaultAgent` tells the protocol then.
+  const createConnection = (options: AgentCallOptions, done: never) => {
+    const isTls = (options._defaultAgent as { protocol?: string } | undefined)?.protocol === 'https:';
+    const socket = route.connect(isTls ? 'https' : 'http', options);
+    return socket ?? (isTls ? https : http).globalAgent.createConnection(options, done);
+  };
   return Object.create(http.globalAgent, {
+    // Those two would take this port for https too, and so miss a mock.
+    defaultPort: { get: () => (areAgentsMocked() ? undefined : 80), set: () => {} },
+    createConnection: { value: createConnection, writable: true },
     // Node refuses a request whose protocol is not the agent's, if the agent has one.
     protocol: { value: undefined, writable: true },
     addRequest: { value: addRequest, writable: true },

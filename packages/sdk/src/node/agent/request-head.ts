@@ -32,6 +32,15 @@ export function addressTo(
   if (request.path !== path) request.path = path;
 }
 
+/** Changes only the target in the request's first line. */
+export function retarget(request: ClientRequest, target: string): void {
+  if (request.headersSent) {
+    const head = (request as unknown as Rendered)._header;
+    setHead(request, `${request.method} ${target} HTTP/1.1${head.slice(head.indexOf('\r\n'))}`);
+  }
+  request.path = target;
+}
+
 function rerender(
   request: ClientRequest,
   path: string,
@@ -39,9 +48,7 @@ function rerender(
   serviceHeader: string,
   trace: TraceHeaders = {},
 ): void {
-  const rendered = request as unknown as Rendered;
-  const before = rendered._header;
-  const lines = before
+  const lines = (request as unknown as Rendered)._header
     .split('\r\n')
     .slice(1)
     .filter(
@@ -53,7 +60,13 @@ function rerender(
     header.join(': '),
   );
   const head = [`${request.method} ${path} HTTP/1.1`, ...added, ...lines];
-  rendered._header = head.join('\r\n');
+  setHead(request, head.join('\r\n'));
+}
+
+function setHead(request: ClientRequest, head: string): void {
+  const rendered = request as unknown as Rendered;
+  const before = rendered._header;
+  rendered._header = head;
   const queued = rendered.outputData[0];
   if (queued) queued.data = rendered._header + queued.data.slice(before.length);
 }

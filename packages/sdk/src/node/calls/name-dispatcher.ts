@@ -5,6 +5,8 @@ import { Dispatcher } from '../undici.ts';
 import type { Call } from './call.ts';
 import { DispatcherCall } from './dispatcher-call.ts';
 import { globalDispatch } from './global-dispatcher.ts';
+import { keepErrorsFor } from './main-context.ts';
+import { areSocketsMocked, dispatchPastMocks } from './mock-relay.ts';
 import type { CallOptions, ServicePool } from './service-pool.ts';
 
 /** Extracts `orders` from `http://orders.muster`. A port is ignored, because each instance has its own. */
@@ -55,6 +57,13 @@ export class NameDispatcher extends Dispatcher {
     if (origin !== this.#last.origin) this.#last = { origin, name: serviceIn(origin) };
     const { name } = this.#last;
     if (name === undefined) return this.#others(options, handler);
+    keepErrorsFor(handler);
+    if (areSocketsMocked())
+      return dispatchPastMocks(options, handler, (...real) => this.#call(name, ...real));
+    return this.#call(name, options, handler);
+  }
+
+  #call(name: string, options: CallOptions, handler: Dispatcher.DispatchHandler): boolean {
     this.start(name, new DispatcherCall(options, handler));
     return true;
   }

@@ -6,6 +6,7 @@ import { createServer as createHttpsServer } from 'node:https';
 import type { AddressInfo, Server } from 'node:net';
 import { test } from 'node:test';
 import { createServer as createTlsServer, type TLSSocket } from 'node:tls';
+import { runInNewContext } from 'node:vm';
 import { Prng } from '@muster/base';
 import { CertificateAuthority } from '../../../../../test/support/certificates.ts';
 import { diagnose } from '../../transport/diagnosis.ts';
@@ -14,7 +15,7 @@ import { RestClient } from '../../transport/rest-client.ts';
 import { type Tls, tlsOf } from '../process/environment.ts';
 import { nodeClock } from '../process/node-clock.ts';
 import { explainFailure } from './network-errors.ts';
-import { createUndiciTransport } from './undici-transport.ts';
+import { codeOf, createUndiciTransport } from './undici-transport.ts';
 
 test('a member whose certificate is not trusted has seen nothing, and with its authority it is', async (t) => {
   const authority = new CertificateAuthority();
@@ -115,4 +116,9 @@ test('new connections use the certificate files as they are now, unless those ar
   copyFileSync(second.cert, first.cert);
   server.setSecureContext(contextOf(second));
   assert.equal(await shown(), 'next');
+});
+
+test('finds the code in an error of another context, as those of Node are under Jest', () => {
+  const error = runInNewContext(`new AggregateError([Object.assign(new Error(), { code: 'ECONNREFUSED' })])`);
+  assert.equal(codeOf(error), 'ECONNREFUSED');
 });

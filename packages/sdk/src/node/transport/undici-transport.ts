@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import { isDeepStrictEqual } from 'node:util';
+import { isDeepStrictEqual, types } from 'node:util';
 import { abortedWhen, Limiter } from '@muster/admission';
 import { KvError } from '@muster/contract';
 import { RESPONSE_BYTES_MAX, SOCKET_OPEN_TIMEOUT_MS } from '../../core/limits.ts';
@@ -171,25 +171,29 @@ function openSocket(
   });
 }
 
+/** `instanceof` misses Node's own errors in a `vm` context, such as Jest's. */
+const isError = (value: unknown): value is Error => value instanceof Error || types.isNativeError(value);
+const errorsIn = (error: unknown): unknown[] =>
+  isError(error) && error.name === 'AggregateError' ? (error as AggregateError).errors : [];
+
 function notSent(error: unknown): boolean {
   const code = (error as { code?: unknown } | undefined)?.code;
   if (typeof code === 'string') return NOT_SENT.has(code) || NOT_TRUSTED.test(code);
-  const inner = error instanceof AggregateError ? error.errors : [];
+  const inner = errorsIn(error);
   return inner.length > 0 && inner.every(notSent);
 }
 
 function describe(error: unknown): string {
-  if (error instanceof AggregateError && error.message === '') return error.errors.map(describe).join('; ');
-  if (error instanceof Error)
-    return error.cause ? `${error.message} (${describe(error.cause)})` : error.message;
+  if (isError(error) && error.message === '') return errorsIn(error).map(describe).join('; ');
+  if (isError(error)) return error.cause ? `${error.message} (${describe(error.cause)})` : error.message;
   return String(error ?? '');
 }
 
 /** Returns the system's error code, such as `ECONNREFUSED`. */
 export function codeOf(error: unknown): string | undefined {
-  if (!(error instanceof Error)) return undefined;
+  if (!isError(error)) return undefined;
   const { code } = error as { code?: unknown };
   if (typeof code === 'string') return code;
   // An `AggregateError` means that every address of the host failed.
-  return codeOf(error instanceof AggregateError ? error.errors[0] : error.cause);
+  return codeOf(errorsIn(error)[0] ?? error.cause);
 }
