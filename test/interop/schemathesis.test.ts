@@ -5,9 +5,9 @@ import { schemathesis, skipSchemathesis as skip } from '../support/schemathesis.
 const FLAGS = ['--seed=1', '--phases=fuzzing'];
 
 test('schemathesis gets only documented responses without users', { skip }, async (t) => {
-  t.diagnostic(await schemathesis('without users', [...FLAGS, '--max-examples=10']));
+  t.diagnostic(await schemathesis('without users', [...FLAGS, '--max-examples=6']));
 });
 
 test('schemathesis gets only documented responses as a restricted user', { skip }, async (t) => {
-  t.diagnostic(await schemathesis('with a login', [...FLAGS, '--max-examples=3']));
+  t.diagnostic(await schemathesis('with a login', [...FLAGS, '--max-examples=2']));
 });

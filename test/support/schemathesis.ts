@@ -67,7 +67,7 @@ async function restrictedUser(url: string): Promise<string> {
     await post(url, '/v3/auth/role/grant', { name: 'ann', perm });
   }
   await post(url, '/v3/auth/enable', {});
-  const login = await post(url, '/v1/auth/login', { name: 'ann', password: 'secret' });
+  const login = await post(url, '/v3/auth/authenticate', { name: 'ann', password: 'secret' });
   return (login as { token: string }).token;
 }
 
