@@ -44,6 +44,14 @@ export type MemberPlan = {
   readonly log: string;
 };
 
+/** With one of these, the user says where members reach each other. */
+const PEER_FLAGS = [
+  'listen-peer-urls',
+  'initial-advertise-peer-urls',
+  'initial-cluster',
+  'discovery-srv',
+] as const;
+
 /** The flags that are not for the members. */
 export const OWN_FLAGS = ['members', 'port', 'ephemeral'];
 const MEMBERS_MAX = 9;
@@ -133,12 +141,7 @@ export async function planOf(
     if (!has('log-outputs')) flags.push(`--log-outputs=${log}`);
     if (!has('listen-client-urls', 'advertise-client-urls'))
       flags.push(`--listen-client-urls=${url}`, `--advertise-client-urls=${url}`);
-    const namesPeers = has(
-      'listen-peer-urls',
-      'initial-advertise-peer-urls',
-      'initial-cluster',
-      'discovery-srv',
-    );
+    const namesPeers = has(...PEER_FLAGS);
     if (!namesPeers) {
       flags.push(`--listen-peer-urls=${peerUrl}`, `--initial-advertise-peer-urls=${peerUrl}`);
       flags.push(`--initial-cluster=${size === 1 ? `${name}=${peerUrl}` : initialCluster}`);
