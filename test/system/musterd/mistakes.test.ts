@@ -148,6 +148,14 @@ describe('musterd', () => {
     assert.equal(output, `port ${port} is in use by another program: end that one, or choose another port\n`);
   });
 
+  it('finds a program healthy that speaks only HTTP/2', async () => {
+    const source = SERVER.replace('node:http', 'node:http2');
+    const program = start(['run', 'honey', '--health', '/up', '--', process.execPath, '-e', source, '$PORT']);
+    const listed = async () => (await fetch(`${registry}/v1/services/honey/instances`)).text();
+    await program.ready(async () => assert.match(await listed(), /"health": ?"passing"/), START_MS);
+    await program.stop();
+  });
+
   it('puts the port where the command says $PORT', async () => {
     const program = start([
       'run',
