@@ -90,8 +90,7 @@ test('openapi-fetch with openapi-typescript puts, gets, registers and filters', 
 
 test('openapi-python-client generates every operation, and each works', { skip: !GENERATOR }, async (t) => {
   const url = await startRegistry(t);
-  const cwd = temporaryDirectory('python');
-  cpSync(here('../../../apps/examples/stacks/openapi-python-client'), cwd, { recursive: true });
+  const cwd = await installExample('openapi-python-client', []);
   cpSync(here('../python/generated_client.py'), join(cwd, 'more.py'));
   const PATH = [dirname(GENERATOR as string), process.env.PATH].join(delimiter);
   const env = { ...process.env, PATH, MUSTER_URL: url };

@@ -1,6 +1,6 @@
 /** What the tests of the guide's stacks share: an example installed from the packed tarballs, and a rolling restart. */
 import assert from 'node:assert/strict';
-import { cpSync } from 'node:fs';
+import { cpSync, existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Client } from '@muster/sdk';
@@ -23,6 +23,8 @@ export async function installExample(
 ): Promise<string> {
   const cwd = join(temporaryDirectory(name), name);
   cpSync(join(EXAMPLES, name), cwd, { recursive: true });
+  // `setup:interop` installs what an example in Python needs.
+  if (existsSync(join(cwd, 'requirements.txt'))) return cwd;
   const tarballs: string[] = [];
   for (const one of packages) tarballs.push(await packed(one));
   await install(cwd, tarballs);
