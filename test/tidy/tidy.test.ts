@@ -145,7 +145,7 @@ test('relative imports stay inside their workspace, and the SDK has undici in sr
       if (from.startsWith('.') && !normalize(join(dirname(path), from)).startsWith(`${own}/`)) {
         if (!isTest(path)) wrong.push(`${path} reaches out to ${from}`);
       }
-      const nodeOnly = from === 'undici' || from.startsWith('node:');
+      const nodeOnly = from.startsWith('undici') || from.startsWith('node:');
       if (nodeOnly && own === 'packages/sdk' && !path.startsWith('packages/sdk/src/node/') && !isTest(path)) {
         wrong.push(`${path} imports ${from}`);
       }

@@ -2,6 +2,7 @@ import { limitBufferPool } from '@muster/daemon/buffer-pool';
 import { limitHeapGrowth } from '@muster/daemon/heap-growth';
 import { failStart, Lifecycle } from '@muster/daemon/lifecycle';
 import { createLogger } from '@muster/daemon/logger';
+import { requireNode } from '@muster/daemon/runtime';
 import manifest from '../package.json' with { type: 'json' };
 import { startGateway } from './compose.ts';
 import { helpText, readCommandLine } from './flags.ts';
@@ -15,6 +16,7 @@ async function start(args: readonly string[]): Promise<void> {
   const line = readCommandLine(args, process.env);
   if (line.action === 'help') return void process.stdout.write(helpText());
   if (line.action === 'version') return void process.stdout.write(`Muster Version: ${manifest.version}\n`);
+  requireNode();
   const { values } = line;
   const log = createLogger({ level: values['log-level'], format: 'json', outputs: ['stderr'] });
   const lifecycle = new Lifecycle(log, 'gateway');

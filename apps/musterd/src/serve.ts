@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { nearest } from '@muster/base';
 import { portOf } from '@muster/contract';
+import { requireNode } from '@muster/daemon/runtime';
 import { type CommandLine, readCommandLine, refusalText, StartRefused } from '@muster/server/command-line';
 import { codeCache } from '@muster/server/compile-cache';
 import { versionText } from '@muster/server/version';
@@ -47,6 +48,7 @@ async function serveProject(wanted: Wanted): Promise<void> {
   const line = readCommandLine(flags, process.env);
   if (line.values.help) return say(helpText());
   if (line.values.version) return say(versionText().trimEnd());
+  requireNode();
   const project = new Project();
   const first = await project.running();
   if (first !== undefined) {

@@ -5,6 +5,7 @@ import { limitBufferPool } from '@muster/daemon/buffer-pool';
 import { limitHeapGrowth } from '@muster/daemon/heap-growth';
 import { failStart, Lifecycle } from '@muster/daemon/lifecycle';
 import { createLogger, type Logger } from '@muster/daemon/logger';
+import { requireNode } from '@muster/daemon/runtime';
 import { StartRefused } from '@muster/http-server/start-refused';
 import { refuseEtcdData } from './bootstrap/etcd-data.ts';
 import { LostMember } from './bootstrap/lost-member.ts';
@@ -44,6 +45,7 @@ export function runMember(argv: readonly string[], options: RunOptions): Promise
 
 async function start(argv: readonly string[], options: RunOptions): Promise<void> {
   const { program, adjustConfig, isAboutToEnable, onStarted, onServing, onDataRejected } = options;
+  requireNode();
   options.prepare?.();
   const line = readCommandLine(argv, process.env);
   if (line.values.help || line.values.version) {

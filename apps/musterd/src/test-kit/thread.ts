@@ -44,6 +44,12 @@ export async function call(member: number, method: Method, ...args: readonly unk
 
 /** Starts the thread if needed, and keeps it until the matching `leaveThread`. */
 export function enterThread(): void {
+  // A member would start, and then fail gRPC and WebSockets. Deno fails only TLS, which a test member does not use.
+  if ('bun' in process.versions) {
+    throw new Error(
+      "Muster's server needs Node, and this is Bun. Run the tests on Node, or start `npx --no-install musterd --ephemeral` beside them and use connect().",
+    );
+  }
   members++;
   clearTimeout(idle);
   if (thread !== undefined) return;

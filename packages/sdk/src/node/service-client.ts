@@ -29,7 +29,7 @@ import { releaseOlderClients } from './process/hot-reload.ts';
 import { nodeClock } from './process/node-clock.ts';
 import { interruptible } from './process/shutdown-hooks.ts';
 import { createRegister, type RegisterOptions, type Registration } from './registration/register.ts';
-import { dispatchingFetch, installFetch } from './runtimes/fetch.ts';
+import { dispatchingFetch, wrapGlobals } from './runtimes/globals.ts';
 import { detached } from './tracing/context.ts';
 import { type Dispatcher, Pool } from './undici.ts';
 
@@ -137,6 +137,7 @@ export function withServiceCalls(client: InternalClient, options: Options): Clie
     isConnected: () => client.status().state !== 'idle',
   };
   const installed = new Set<Off>([warnOfDnsLookups(logger), releaseOlderClients(reloadable, logger)]);
+  wrapGlobals();
   const { close } = client;
   const register = createRegister(client.services, restClient, { client, namespace, logger });
   const services: Services = {
@@ -160,10 +161,11 @@ export function withServiceCalls(client: InternalClient, options: Options): Clie
     ),
     agent: createAgent(route),
     install: () => {
+      // The application may have replaced them meanwhile.
+      wrapGlobals();
       const offs = [
         installDispatch((...request) => byName().dispatch(...request), isByName),
         installRoute(route),
-        installFetch(),
       ];
       const off = () => {
         for (const one of offs) one();

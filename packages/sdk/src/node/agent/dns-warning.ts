@@ -33,7 +33,11 @@ export function warnOfDnsLookups(logger: Logger): () => void {
 }
 
 function onLookup(error: Error | null, _address: unknown, _family: unknown, host: string): void {
-  if (!/\.muster\.?$/i.test(host)) return;
+  if (/\.muster\.?$/i.test(host)) reportLookup(host, error);
+}
+
+/** Warns once for each host, if a client is open, and adds the remedy to the lookup's error. */
+export function reportLookup(host: string, error?: Error | null): void {
   const what = `${host} was looked up in DNS, because the connection did not go through Muster's client.`;
   if (error) error.message += `: ${what} ${REMEDY}`;
   if (warned.has(host) || warned.size >= WARNINGS_MAX) return;

@@ -20,6 +20,8 @@ export function globalDispatch(): Dispatch {
 /** The last entry of `installed` is the active one. Copies of the SDK share this, since a bundler may make one for each edit. */
 const shared = globalThis as { [key: symbol]: { installed: Dispatch[]; installer?: Dispatcher } };
 
+export const isDispatchInstalled = (): boolean => installed.length > 0;
+
 /** Routes every request whose origin satisfies `isOurs` to `dispatch`, until the returned function is called. */
 export function installDispatch(dispatch: Dispatch, isOurs: (origin: unknown) => boolean): Off {
   const state = (shared[Symbol.for('muster.installed')] ??= { installed: [] });

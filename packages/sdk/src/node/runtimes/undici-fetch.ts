@@ -1,53 +1,15 @@
-/**
- * The `fetch` of Bun and Deno is not undici's, and ignores dispatchers. Calls by name use undici's `fetch` there, and
- * this file converts between its classes and those of the runtime.
- */
+/** Converts between the classes of undici's `fetch` and those of Bun and Deno. */
 import { setImmediate } from 'node:timers/promises';
-import type { Off } from '../../core/events.ts';
 import { REPLAY_BYTES_MAX } from '../../core/limits.ts';
-import { serviceIn } from '../calls/name-dispatcher.ts';
 import { FormData as UndiciFormData, fetch as undiciFetch } from '../undici.ts';
 
-type Input = string | URL | Request;
-type Init = RequestInit & { readonly dispatcher?: unknown };
+export type FetchArguments = [input: string | URL | Request, init?: RequestInit & { dispatcher?: unknown }];
 
-const IGNORES_DISPATCHERS = 'bun' in process.versions || 'deno' in process.versions;
 /** undici decodes a body if it knows all of its codings. */
 const DECODED = /^((x-gzip|gzip|deflate|br|zstd)\s*(,\s*|$))+$/i;
 
-/** Works like the global `fetch`, and sends calls by name through `init.dispatcher` on every runtime. */
-export function dispatchingFetch(input: Input, init: Init): Promise<Response> {
-  return IGNORES_DISPATCHERS && isByName(input) ? fetchWithUndici(input, init) : fetch(input, init);
-}
-
-/** The global `fetch` that `installFetch` has set last. */
-let wrapper: typeof fetch | undefined;
-let installs = 0;
-
-/** Makes the global `fetch` send calls by name through undici's global dispatcher, as Node's does by itself. */
-export function installFetch(): Off {
-  if (!IGNORES_DISPATCHERS) return () => {};
-  // All clients share one wrapper. A proxy keeps the runtime's additions, such as Bun's `fetch.preconnect`.
-  if (globalThis.fetch !== wrapper) {
-    globalThis.fetch = wrapper = new Proxy(globalThis.fetch, {
-      apply: (native, self, args: [Input, Init?]) =>
-        installs > 0 && isByName(args[0]) ? fetchWithUndici(...args) : Reflect.apply(native, self, args),
-    });
-  }
-  installs++;
-  let isOn = true;
-  return () => {
-    if (isOn) installs--;
-    isOn = false;
-  };
-}
-
-function isByName(input: Input): boolean {
-  const url = input instanceof Request ? input.url : String(input);
-  return /\.muster/i.test(url) && URL.canParse(url) && serviceIn(new URL(url).origin) !== undefined;
-}
-
-async function fetchWithUndici(input: Input, init?: Init): Promise<Response> {
+/** Fetches with undici. It takes and returns the runtime's classes. */
+export async function fetchWithUndici(...[input, init]: FetchArguments): Promise<Response> {
   const request = input instanceof Request ? input : undefined;
   // A proxy may pass a `Request` as `init`, and a spread would lose its fields.
   const field = <Name extends keyof RequestInit & keyof Request>(name: Name) =>
