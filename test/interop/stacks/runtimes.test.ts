@@ -15,12 +15,11 @@ import { envOf, installExample, rollingRestart } from './stack.ts';
 
 const QUIET = { DO_NOT_TRACK: '1', DENO_NO_UPDATE_CHECK: '1', NO_COLOR: '1' };
 const RUNTIMES = [
-  { name: 'Bun', folder: 'bun', program: 'bun/bin/bun.exe', withAllRights: [] },
-  // The command in `node_modules/.bin` may be a script that passes no signals on.
-  { name: 'Deno', folder: 'deno', program: 'deno/deno', withAllRights: ['run', '--allow-all'] },
+  { name: 'Bun', folder: 'bun', withAllRights: [] },
+  { name: 'Deno', folder: 'deno', withAllRights: ['run', '--allow-all'] },
 ];
 
-for (const { name, folder, program, withAllRights } of RUNTIMES) {
+for (const { name, folder, withAllRights } of RUNTIMES) {
   describe(name, () => {
     let cwd: string;
     let cluster: MusterCluster;
@@ -42,7 +41,7 @@ for (const { name, folder, program, withAllRights } of RUNTIMES) {
       env: { ...envOf(cluster.endpoints), ...QUIET, DENO_DIR: join(cwd, '.deno') },
     });
     const run = (...args: string[]) =>
-      promisify(execFile)(join(cwd, 'node_modules', program), [...withAllRights, ...args], {
+      promisify(execFile)(join(cwd, 'node_modules/.bin', folder), [...withAllRights, ...args], {
         ...options(),
         timeout: 60_000,
         killSignal: 'SIGKILL',
@@ -50,7 +49,11 @@ for (const { name, folder, program, withAllRights } of RUNTIMES) {
     /** Starts one of the example's scripts, with the permissions that it asks for. */
     const start = (script: string) => {
       const { scripts } = JSON.parse(readFileSync(join(cwd, 'package.json'), 'utf8'));
-      return new Child(join(cwd, 'node_modules', program), scripts[script].split(' ').slice(1), options());
+      return new Child(
+        join(cwd, 'node_modules/.bin', folder),
+        scripts[script].split(' ').slice(1),
+        options(),
+      );
     };
 
     test('registers, discovers, watches and calls by name, and then exits by itself', async () => {

@@ -62,10 +62,10 @@ const got = (url: string, options: http.RequestOptions = {}) =>
 
 const CHECKS: Record<string, () => Promise<void>> = {
   async 'a watch gets a change'() {
-    await using watch = muster.watch('greeting');
-    const events = watch[Symbol.asyncIterator]();
-    await muster.kv.put('greeting', 'hello');
-    while (!JSON.stringify((await events.next()).value).includes('hello'));
+    for await (const change of muster.watch({ key: 'greeting' })) {
+      if (change.type === 'synced') await muster.kv.put('greeting', 'hello');
+      if (change.type === 'put') return assert.equal(change.entry.value, 'hello');
+    }
   },
   async 'calls are spread, and affinity keeps them together'() {
     await using view = await muster.services.discover('echo');

@@ -3,11 +3,17 @@
 import { createSocket } from 'node:dgram';
 import { ADDRCONFIG, type LookupAddress } from 'node:dns';
 import { once } from 'node:events';
-import { isIPv4 } from 'node:net';
+import { connect, isIPv4 } from 'node:net';
 import os from 'node:os';
 import { sleep, waitAtMost } from '@muster/base';
-import { isLoopback } from '@muster/contract';
-import { ROUTE_LOOKUP_MS, ROUTE_RETRY_MS, WAIT_REPEAT_MS, WAIT_WARN_MS } from '../../core/limits.ts';
+import { isLoopback, isWildcard } from '@muster/contract';
+import {
+  ROUTE_LOOKUP_MS,
+  ROUTE_RETRY_MS,
+  SOCKET_OPEN_TIMEOUT_MS,
+  WAIT_REPEAT_MS,
+  WAIT_WARN_MS,
+} from '../../core/limits.ts';
 import type { Endpoints } from '../../transport/endpoints.ts';
 import { nodeClock } from '../process/node-clock.ts';
 import { sharedLookup } from '../transport/dns-lookup.ts';
@@ -64,7 +70,7 @@ export async function localAddress({
 }
 
 async function addressTowards(endpoint: string, isIpv4: boolean): Promise<string> {
-  const { hostname, port } = new URL(endpoint);
+  const { hostname, port, protocol } = new URL(endpoint);
   // These are the options of `net.connect`, whose lookup is thereby shared.
   const remotes = await new Promise<LookupAddress[]>((resolve, reject) =>
     sharedLookup(hostname.replace(/^\[(.*)\]$/, '$1'), { hints: ADDRCONFIG, all: true }, (error, all) =>
@@ -74,7 +80,7 @@ async function addressTowards(endpoint: string, isIpv4: boolean): Promise<string
   let failure: unknown = new Error('the server listens on IPv4 only, and the route has no such address');
   for (const remote of isIpv4 ? remotes.toSorted((a, b) => a.family - b.family) : remotes) {
     try {
-      const local = await sourceOfRoute(remote, Number(port) || 1);
+      const local = await sourceOfRoute(remote, Number(port) || (protocol === 'https:' ? 443 : 80));
       const usable = isIpv4 && !isIPv4(local) ? interfaceWith(local)?.find(isIPv4) : local;
       if (usable) return usable;
     } catch (error) {
@@ -90,9 +96,21 @@ async function sourceOfRoute({ address, family }: LookupAddress, port: number): 
   try {
     socket.connect(port, address);
     await once(socket, 'connect');
-    return socket.address().address;
+    const local = socket.address().address;
+    // Deno 2.9 only remembers the peer of a UDP socket, and so selects no route.
+    return isWildcard(local) ? await sourceOfConnection(address, port) : local;
   } finally {
     socket.close();
+  }
+}
+
+async function sourceOfConnection(host: string, port: number): Promise<string> {
+  const socket = connect({ host, port });
+  try {
+    await once(socket, 'connect', { signal: AbortSignal.timeout(SOCKET_OPEN_TIMEOUT_MS) });
+    return socket.localAddress as string;
+  } finally {
+    socket.destroy();
   }
 }
 

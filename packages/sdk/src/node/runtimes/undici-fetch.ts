@@ -7,6 +7,8 @@ export type FetchArguments = [input: string | URL | Request, init?: RequestInit 
 
 /** undici decodes a body if it knows all of its codings. */
 const DECODED = /^((x-gzip|gzip|deflate|br|zstd)\s*(,\s*|$))+$/i;
+/** undici cancels an unread body when its own response is collected, which must not happen before the runtime's is. */
+const origins = new WeakMap<Response, Response>();
 
 /** Fetches with undici. It takes and returns the runtime's classes. */
 export async function fetchWithUndici(...[input, init]: FetchArguments): Promise<Response> {
@@ -77,10 +79,9 @@ function nativeResponse(from: Response): Response {
     headers.delete('content-encoding');
     headers.delete('content-length');
   }
-  // The stream is wrapped, because undici cancels its own once `from` is collected, unless it is locked.
-  const own = body?.pipeThrough(new TransformStream());
   // The constructor refuses a status above 599, which `fetch` passes on.
-  const response = new Response(own, { status: Math.min(status, 599), statusText, headers });
+  const response = new Response(body, { status: Math.min(status, 599), statusText, headers });
+  origins.set(response, from);
   return withFields(response, { status, url, redirected, type });
 }
 
