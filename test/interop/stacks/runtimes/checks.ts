@@ -41,6 +41,8 @@ const echo =
     if (url === '/duplex') return void request.pipe(response);
     const body = String(await buffer(request));
     if (url === '/moved') response.writeHead(307, { location: '/' }).end();
+    else if (url === '/cut') response.write('begun', () => response.destroy());
+    else if (url === '/cut-at-once') request.socket.end('HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\nbegun');
     else if (url === '/empty') response.writeHead(204, { 'set-cookie': ['a=1', 'b=2'] }).end();
     else if (url === '/gzip')
       response.writeHead(200, { 'content-encoding': 'gzip' }).end(gzipSync('unpacked'));
@@ -213,6 +215,17 @@ const CHECKS: Record<string, () => Promise<void>> = {
     assert.equal((await page.kv.get('greeting'))?.value, 'hello');
     assert.ok((await page.services.discover('echo')).instances.length >= 2);
     await Promise.all([page.close(), createWatchClient({ endpoints }).close()]);
+  },
+  // This comes last, because it gets the instances ejected.
+  async 'a body that is cut fails'() {
+    for (const path of ['/cut', '/cut-at-once'])
+      await assert.rejects(
+        muster.fetch(ECHO + path).then((response) => response.text()),
+        TypeError,
+      );
+    const response = await muster.fetch(`${ECHO}/held`);
+    for (const server of servers) server.closeAllConnections();
+    await assert.rejects(response.text(), TypeError);
   },
 };
 

@@ -19,12 +19,13 @@ export function globalDispatch(): Dispatch {
 
 /** The last entry of `installed` is the active one. Copies of the SDK share this, since a bundler may make one for each edit. */
 const shared = globalThis as { [key: symbol]: { installed: Dispatch[]; installer?: Dispatcher } };
+const INSTALLED = Symbol.for('muster.installed');
 
-export const isDispatchInstalled = (): boolean => installed.length > 0;
+export const isDispatchInstalled = (): boolean => Boolean(shared[INSTALLED]?.installed.length);
 
 /** Routes every request whose origin satisfies `isOurs` to `dispatch`, until the returned function is called. */
 export function installDispatch(dispatch: Dispatch, isOurs: (origin: unknown) => boolean): Off {
-  const state = (shared[Symbol.for('muster.installed')] ??= { installed: [] });
+  const state = (shared[INSTALLED] ??= { installed: [] });
   const { installed } = state;
   installed.push(dispatch);
   // All clients share one wrapper. It is installed again if the application has replaced the global dispatcher.

@@ -1,7 +1,13 @@
 /** Converts between the classes of undici's `fetch` and those of Bun and Deno. */
+import { isReadable } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import { REPLAY_BYTES_MAX } from '../../core/limits.ts';
-import { FormData as UndiciFormData, fetch as undiciFetch } from '../undici.ts';
+import {
+  type Dispatcher,
+  getGlobalDispatcher,
+  FormData as UndiciFormData,
+  fetch as undiciFetch,
+} from '../undici.ts';
 
 export type FetchArguments = [input: string | URL | Request, init?: RequestInit & { dispatcher?: unknown }];
 
@@ -18,6 +24,7 @@ export async function fetchWithUndici(...[input, init]: FetchArguments): Promise
     init?.[name] === undefined ? request?.[name] : init[name];
   const headers = new Headers(field('headers'));
   const owner = init instanceof Request ? init : init?.body == null ? request : undefined;
+  const observed = new Observed((init?.dispatcher as Dispatcher | undefined) ?? getGlobalDispatcher());
   const response = await undiciFetch(request?.url ?? String(input), {
     method: field('method'),
     headers: [...headers],
@@ -27,9 +34,47 @@ export async function fetchWithUndici(...[input, init]: FetchArguments): Promise
     integrity: field('integrity'),
     redirect: field('redirect'),
     signal: field('signal'),
-    dispatcher: init?.dispatcher,
-  } as Parameters<typeof undiciFetch>[1]);
-  return nativeResponse(response as unknown as Response);
+    dispatcher: observed,
+  } as unknown as Parameters<typeof undiciFetch>[1]);
+  field('signal')?.throwIfAborted();
+  return nativeResponse(
+    response as unknown as Response,
+    failable(response.body as ReadableStream | null, observed.failure),
+  );
+}
+
+/** Passes requests on to a dispatcher, and remembers how the last one failed. */
+class Observed {
+  failure: Error | undefined;
+  readonly #to: Pick<Dispatcher, 'dispatch'>;
+  #last: object | undefined;
+
+  constructor(to: Pick<Dispatcher, 'dispatch'>) {
+    this.#to = to;
+  }
+
+  dispatch(options: Dispatcher.DispatchOptions, handler: Dispatcher.DispatchHandler): boolean {
+    const { onError } = handler;
+    this.#last = handler;
+    this.failure = undefined;
+    handler.onError = (error) => {
+      if (handler === this.#last) this.failure = error;
+      onError?.call(handler, error);
+    };
+    return this.#to.dispatch(options, handler);
+  }
+}
+
+/**
+ * undici fails a body only if `isReadable` holds for it, which on Deno 2.9 it does for no web stream. The reader of a body
+ * that was cut or aborted would wait for ever. `failure` is one that undici has dropped already.
+ */
+function failable(body: ReadableStream | null, failure: Error | undefined): ReadableStream | null {
+  if (!body || isReadable(body as never) !== null) return body;
+  if (!failure) return Object.assign(body, { [Symbol.for('nodejs.stream.readable')]: true });
+  return new ReadableStream({
+    start: (stream) => stream.error(new TypeError('terminated', { cause: failure })),
+  });
 }
 
 /** undici knows every kind of body except the runtime's `FormData`, which it would send as `[object FormData]`. */
@@ -71,8 +116,8 @@ async function bodyOf(request: Request): Promise<Uint8Array | AsyncIterable<Uint
 }
 
 /** `Bun.serve` and `Deno.serve` accept only their own `Response`, which a proxy returns as it got it. */
-function nativeResponse(from: Response): Response {
-  const { status, statusText, url, redirected, type, body } = from;
+function nativeResponse(from: Response, body: ReadableStream | null): Response {
+  const { status, statusText, url, redirected, type } = from;
   const headers = new Headers([...from.headers]);
   // A proxy would otherwise announce an encoding and a length that the body no longer has.
   if (body && DECODED.test(headers.get('content-encoding') ?? '')) {
