@@ -4,8 +4,13 @@ import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { nearest } from '@muster/base';
 import { portOf } from '@muster/contract';
-import { requireNode } from '@muster/daemon/runtime';
-import { type CommandLine, readCommandLine, refusalText, StartRefused } from '@muster/server/command-line';
+import {
+  type CommandLine,
+  readCommandLine,
+  refusalText,
+  requireNode,
+  StartRefused,
+} from '@muster/server/command-line';
 import { codeCache } from '@muster/server/compile-cache';
 import { versionText } from '@muster/server/version';
 import { type MemberPlan, OWN_FLAGS, planOf, USUAL_PORT, type Wanted, wantedOf } from './cluster-plan.ts';

@@ -14,12 +14,18 @@ import { install } from '../../support/npm.ts';
 import { envOf, installExample, rollingRestart } from './stack.ts';
 
 const QUIET = { DO_NOT_TRACK: '1', DENO_NO_UPDATE_CHECK: '1', NO_COLOR: '1' };
+const PACKAGES = [NAMES.sdk, NAMES.musterd, NAMES.test];
 const RUNTIMES = [
-  { name: 'Bun', folder: 'bun', withAllRights: [] },
-  { name: 'Deno', folder: 'deno', withAllRights: ['run', '--allow-all'] },
+  { name: 'Bun', command: 'bun', installed: () => installExample('bun', PACKAGES), withAllRights: [] },
+  {
+    name: 'Deno',
+    command: 'deno',
+    installed: () => installExample('deno', PACKAGES),
+    withAllRights: ['run', '--allow-all'],
+  },
 ];
 
-for (const { name, folder, withAllRights } of RUNTIMES) {
+for (const { name, command, installed, withAllRights } of RUNTIMES) {
   describe(name, () => {
     let cwd: string;
     let cluster: MusterCluster;
@@ -28,7 +34,7 @@ for (const { name, folder, withAllRights } of RUNTIMES) {
     before(async () => {
       cluster = await startMuster(1);
       muster = connect({ endpoints: cluster.endpoints });
-      cwd = await installExample(folder, [NAMES.sdk, NAMES.musterd, NAMES.test]);
+      cwd = await installed();
       await install(cwd, ['axios@1.23.0']);
     });
     after(async () => {
@@ -41,7 +47,7 @@ for (const { name, folder, withAllRights } of RUNTIMES) {
       env: { ...envOf(cluster.endpoints), ...QUIET, DENO_DIR: join(cwd, '.deno') },
     });
     const run = (...args: string[]) =>
-      promisify(execFile)(join(cwd, 'node_modules/.bin', folder), [...withAllRights, ...args], {
+      promisify(execFile)(join(cwd, 'node_modules/.bin', command), [...withAllRights, ...args], {
         ...options(),
         timeout: 60_000,
         killSignal: 'SIGKILL',
@@ -50,7 +56,7 @@ for (const { name, folder, withAllRights } of RUNTIMES) {
     const start = (script: string) => {
       const { scripts } = JSON.parse(readFileSync(join(cwd, 'package.json'), 'utf8'));
       return new Child(
-        join(cwd, 'node_modules/.bin', folder),
+        join(cwd, 'node_modules/.bin', command),
         scripts[script].split(' ').slice(1),
         options(),
       );

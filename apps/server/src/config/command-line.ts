@@ -9,6 +9,7 @@ import { envOf, FLAGS, type FlagName, type FlagValues, FORMER_NAMES, type Member
 import { helpText, PROGRAM } from './help.ts';
 import { IGNORED, IGNORED_BOOLEANS, REFUSED } from './unsupported-flags.ts';
 
+export { requireNode } from '@muster/daemon/runtime';
 export { StartRefused };
 
 export type CommandLine = {

@@ -31,7 +31,7 @@ import { interruptible } from './process/shutdown-hooks.ts';
 import { createRegister, type RegisterOptions, type Registration } from './registration/register.ts';
 import { dispatchingFetch, wrapGlobals } from './runtimes/globals.ts';
 import { detached } from './tracing/context.ts';
-import { type Dispatcher, Pool } from './undici.ts';
+import { type Dispatcher, Pool } from './transport/undici.ts';
 
 export type Affinity = {
   /**

@@ -3,7 +3,7 @@ import https, { type RequestOptions } from 'node:https';
 import { isIP, type Socket } from 'node:net';
 import { AGENT_IDLE_MS, INSTANCE_CONNECT_TIMEOUT_MS } from '../../core/limits.ts';
 import type { InstanceTls } from '../calls/instance-tls.ts';
-import { errors } from '../undici.ts';
+import { errors } from '../transport/undici.ts';
 
 /** `node:http` calls `addRequest` on every agent, although its types omit it. */
 export type Agent = http.Agent & { addRequest(request: ClientRequest, options: RequestOptions): void };

@@ -1,7 +1,7 @@
 /** Hooks service names into the global dispatcher, which every `fetch` of the process uses. */
 
 import type { Off } from '../../core/events.ts';
-import { Agent, type Dispatcher, getGlobalDispatcher, setGlobalDispatcher } from '../undici.ts';
+import { Agent, type Dispatcher, getGlobalDispatcher, setGlobalDispatcher } from '../transport/undici.ts';
 import { mainContext } from './main-context.ts';
 
 type Dispatch = Dispatcher['dispatch'];

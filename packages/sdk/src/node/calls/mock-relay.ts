@@ -7,7 +7,7 @@ import { AsyncResource } from 'node:async_hooks';
 import { createServer, type IncomingMessage } from 'node:http';
 import { type AddressInfo, Socket } from 'node:net';
 import { type Duplex, pipeline, type Readable } from 'node:stream';
-import { Client, Dispatcher } from '../undici.ts';
+import { Client, Dispatcher } from '../transport/undici.ts';
 import { headerList } from './request-headers.ts';
 import type { CallOptions } from './service-pool.ts';
 

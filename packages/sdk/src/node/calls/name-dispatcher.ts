@@ -1,7 +1,7 @@
 import { Limiter } from '@muster/admission';
 import { closedError, MusterError } from '../../core/errors.ts';
 import { CACHE_FALLBACK_MS, NAMES_ALONE_MAX, TRACKED_SERVICES_MAX } from '../../core/limits.ts';
-import { Dispatcher } from '../undici.ts';
+import { Dispatcher } from '../transport/undici.ts';
 import type { Call } from './call.ts';
 import { DispatcherCall } from './dispatcher-call.ts';
 import { globalDispatch } from './global-dispatcher.ts';

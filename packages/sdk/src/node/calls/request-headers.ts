@@ -1,5 +1,5 @@
 import type { TraceHeaders } from '../tracing/context.ts';
-import { type Dispatcher, errors } from '../undici.ts';
+import { type Dispatcher, errors } from '../transport/undici.ts';
 import { SERVICE_HEADER } from './misdirected.ts';
 
 type Given = Dispatcher.DispatchOptions['headers'];

@@ -16,11 +16,11 @@ import type { RestClient } from '../../transport/rest-client.ts';
 import { qualifiedName, serveName } from '../calls/misdirected.ts';
 import { withNextServer } from '../next/next-server.ts';
 import { onShutdown, SIGNALS } from '../process/shutdown-hooks.ts';
-import { asNodeServer, type RuntimeServer } from '../runtimes/server.ts';
 import { AppServer, type NodeServer } from './app-server.ts';
 import { EtcdNamingKey, type EtcdNamingKeyOptions } from './etcd-naming-key.ts';
 import { type DrainOptions, type DrainReport, GracefulShutdown, type Work } from './graceful-shutdown.ts';
 import { type Check, healthOptionsOf } from './health-check.ts';
+import { asNodeServer, type RuntimeServer } from './runtime-server.ts';
 import { ServerUrl } from './server-url.ts';
 import { checkDescription, checkSegment, intervalMs, settingMs } from './validation.ts';
 

@@ -1,8 +1,9 @@
 /** The `fetch` and `WebSocket` of Bun and Deno are not undici's, and ignore dispatchers. This file makes up for that. */
+import { parseUrl } from '@muster/contract';
 import { reportLookup } from '../agent/dns-warning.ts';
 import { isDispatchInstalled } from '../calls/global-dispatcher.ts';
 import { serviceIn } from '../calls/name-dispatcher.ts';
-import { WebSocket as UndiciWebSocket } from '../undici.ts';
+import { WebSocket as UndiciWebSocket } from '../transport/undici.ts';
 import { type FetchArguments, fetchWithUndici } from './undici-fetch.ts';
 
 const IGNORES_DISPATCHERS = 'bun' in process.versions || 'deno' in process.versions;
@@ -48,7 +49,8 @@ function isDispatched(input: unknown, options: unknown): boolean {
 /** Returns the host of a URL or a `Request` if it names a service. */
 function namedHost(input: unknown): string | undefined {
   const url = input instanceof Request ? input.url : String(input);
-  if (!/\.muster/i.test(url) || !URL.canParse(url)) return undefined;
-  const { origin, hostname } = new URL(url);
-  return serviceIn(origin.replace(/^ws/, 'http')) === undefined ? undefined : hostname;
+  const parsed = /\.muster/i.test(url) ? parseUrl(url) : undefined;
+  return parsed && serviceIn(parsed.origin.replace(/^ws/, 'http')) !== undefined
+    ? parsed.hostname
+    : undefined;
 }

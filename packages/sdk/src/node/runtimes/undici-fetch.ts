@@ -7,7 +7,7 @@ import {
   getGlobalDispatcher,
   FormData as UndiciFormData,
   fetch as undiciFetch,
-} from '../undici.ts';
+} from '../transport/undici.ts';
 
 export type FetchArguments = [input: string | URL | Request, init?: RequestInit & { dispatcher?: unknown }];
 

@@ -16,8 +16,8 @@ import { adaptWebSocket } from '../../transport/websocket.ts';
 import type { Tls } from '../process/environment.ts';
 import { nodeClock } from '../process/node-clock.ts';
 import { detached, onlyInActiveTrace, suppressedAtStart } from '../tracing/context.ts';
-import { Agent, buildConnector, request, WebSocket } from '../undici.ts';
 import { sharedLookup } from './dns-lookup.ts';
+import { Agent, buildConnector, request, WebSocket } from './undici.ts';
 
 /** The error code for a port that another project's registry has taken. */
 export const OTHER_PROJECT = 'OTHER_PROJECT';

@@ -2,7 +2,9 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import manifest from '../../package.json' with { type: 'json' };
+import manifest from '../../../package.json' with { type: 'json' };
+
+const FOLDER = join(import.meta.dirname, '..');
 
 test('the SDK accepts no undici in which a response can end the calling process', () => {
   const lowest = manifest.dependencies.undici.replace('^', '');
@@ -10,10 +12,10 @@ test('the SDK accepts no undici in which a response can end the calling process'
 });
 
 test('no value is imported from the bare name, which Bun 1.5 replaces with a module of its own', () => {
-  const wrong = readdirSync(import.meta.dirname, { recursive: true, encoding: 'utf8' })
+  const wrong = readdirSync(FOLDER, { recursive: true, encoding: 'utf8' })
     .filter((file) => /(?<!\.test)\.ts$/.test(file))
     .filter((file) =>
-      /^import (?!type )[^;]* from 'undici';/m.test(readFileSync(join(import.meta.dirname, file), 'utf8')),
+      /^import (?!type )[^;]* from 'undici';/m.test(readFileSync(join(FOLDER, file), 'utf8')),
     );
   assert.deepEqual(wrong, [], 'import it from undici.ts');
 });

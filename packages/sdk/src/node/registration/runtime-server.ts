@@ -1,6 +1,6 @@
 /** Presents a server of `Bun.serve` or `Deno.serve` as one of `node:net`, so that it is registered and drained alike. */
 import { EventEmitter } from 'node:events';
-import type { BoundAddress, NodeServer } from '../registration/app-server.ts';
+import type { BoundAddress, NodeServer } from './app-server.ts';
 
 type BunServer = {
   readonly port: number | undefined;
