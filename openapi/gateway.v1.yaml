@@ -1831,7 +1831,8 @@ components:
         countOnly: { type: boolean }
       dependentRequired: { end: [start] }
       allOf:
-        - oneOf: [{ required: [key] }, { required: [keyBase64] }, { required: [prefix] }, { required: [start] }]
+        - oneOf:
+            [{ required: [key] }, { required: [keyBase64] }, { required: [prefix] }, { required: [start] }]
     TxnDelete:
       type: object
       additionalProperties: false
@@ -1844,7 +1845,8 @@ components:
         prev: { type: boolean }
       dependentRequired: { end: [start] }
       allOf:
-        - oneOf: [{ required: [key] }, { required: [keyBase64] }, { required: [prefix] }, { required: [start] }]
+        - oneOf:
+            [{ required: [key] }, { required: [keyBase64] }, { required: [prefix] }, { required: [start] }]
     TxnOp:
       type: object
       description: Exactly one of the four.

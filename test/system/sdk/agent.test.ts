@@ -212,6 +212,15 @@ describe('muster.agent', () => {
     await until(async () => (await promisify(a.server.getConnections).call(a.server)) === 0);
   });
 
+  test("closes an idle connection before the instance's keep-alive timeout", async () => {
+    const { server } = await instance('idle', 'a');
+    // The server announces 2 s, but would keep the connection for much longer.
+    Object.assign(server, { keepAliveTimeout: 2000, keepAliveTimeoutBuffer: 600_000 });
+    const accepted = once(server, 'connection');
+    await call('http://idle.muster/');
+    await once((await accepted)[0], 'end');
+  });
+
   test('fails with NO_INSTANCE, or with the last failure to connect', async () => {
     await assert.rejects(call('http://nobody.muster/'), { name: 'MusterError', code: 'NO_INSTANCE' });
     await deadInstance('dead', 'x');

@@ -34,7 +34,9 @@ export class InstanceAgent {
     this.#address = { host, port: port || (this.#isTls ? 443 : 80), servername: isIP(host) ? '' : host };
     const options = { ...tls, keepAlive: true, timeout: AGENT_IDLE_MS } as https.AgentOptions;
     const agent = new (this.#isTls ? https : http).Agent(options) as Agent;
-    const { reuseSocket, createConnection } = agent;
+    const { reuseSocket, createConnection, getName } = agent;
+    // Node builds and hashes the name of a socket's pool three times for each request.
+    agent.getName = (options = {}) => (this.#isPlain(options) ? origin : getName.call(agent, options));
     agent.reuseSocket = (socket, request) => {
       reuseSocket.call(agent, socket, request);
       this.#waiter?.connected();
@@ -55,7 +57,10 @@ export class InstanceAgent {
   /** Gives the request a connection, unless the waiter refuses it. `options` are the request's own. */
   connect(request: ClientRequest, options: RequestOptions, waiter: Waiter): void {
     this.#waiter = waiter;
-    this.#agent.addRequest(request, this.#socketOptions(options));
+    this.#agent.addRequest(
+      request,
+      this.#isPlain(options) ? this.#address : { ...options, ...this.#address },
+    );
     this.#waiter = undefined;
   }
 
@@ -65,10 +70,9 @@ export class InstanceAgent {
     for (const socket of Object.values(this.#agent.freeSockets).flat()) socket?.destroy();
   }
 
-  #socketOptions(given: RequestOptions): RequestOptions {
-    // Most requests have nothing to say about their socket, and copying their options is slow.
-    if (!this.#isTls && !given.localAddress && !given.family && !given.lookup) return this.#address;
-    return { ...given, ...this.#address };
+  /** Most requests have nothing to say about their socket. */
+  #isPlain({ localAddress, family, lookup }: RequestOptions): boolean {
+    return !this.#isTls && !localAddress && !family && !lookup;
   }
 
   #whenConnected(socket: Socket, waiter: Waiter, handOver: () => void): void {

@@ -19,7 +19,7 @@ type Route = (request: ClientRequest, options: AgentCallOptions) => boolean;
 type Connect = (scheme: Scheme, options: AgentCallOptions) => Socket | undefined;
 
 /** A request for a forward proxy has its whole URL as its path. */
-const ABSOLUTE_FORM = /^(https?:\/\/[^/?#]*)(.*)$/is;
+const ABSOLUTE_FORM = /^(https?:)\/\/([^/?#]*)(.*)$/is;
 
 export function routeByName(
   start: (service: string, call: Call) => void,
@@ -42,21 +42,25 @@ export function routeByName(
     if (service === undefined) return undefined;
     return socketPastMocks((...real) => send(service, scheme, options, ...real));
   };
+  /** Consecutive requests often share a host, which is then parsed only once. */
+  let last: { readonly host: string; readonly service: string | undefined } | undefined;
   const route: Route = (request, options) => {
     if (options.socketPath) return false;
-    let origin = `${request.protocol}//${request.host}`;
-    let { path } = request;
+    let { protocol, host, path } = request;
     // axios and Node send a request to `HTTP_PROXY`, which would look the service's name up in DNS.
     const proxied = path[0] === '/' ? null : ABSOLUTE_FORM.exec(path);
-    if (proxied && serviceIn(proxied[1]) !== undefined) {
-      origin = proxied[1] as string;
-      path = (proxied[2] as string).replace(/^\/?/, '/');
+    if (proxied && serviceIn(`${proxied[1]}//${proxied[2]}`) !== undefined) {
+      [, protocol = '', host = '', path = ''] = proxied;
+      path = path.replace(/^\/?/, '/');
     }
-    const service = serviceIn(origin)?.toLowerCase();
+    if (host !== last?.host) last = { host, service: serviceIn(`http://${host}`)?.toLowerCase() };
+    const { service } = last;
     if (service === undefined) return false;
-    const scheme = origin[4] === ':' ? 'http' : 'https';
+    const scheme = protocol.length === 'http:'.length ? 'http' : 'https';
     if (areSocketsMocked()) {
-      requestPastMocks(request, options, origin + path, (...real) => send(service, scheme, options, ...real));
+      requestPastMocks(request, options, `${protocol}//${host}${path}`, (...real) =>
+        send(service, scheme, options, ...real),
+      );
     } else send(service, scheme, options, request, path);
     return true;
   };
@@ -84,6 +88,8 @@ export function createAgent(route: ReturnType<typeof routeByName>): http.Agent {
     // Those two would take this port for https too, and so miss a mock.
     defaultPort: { get: () => (areAgentsMocked() ? undefined : 80), set: () => {} },
     createConnection: { value: createConnection, writable: true },
+    // As with any agent of one's own, a request has no timeout unless it asks for one.
+    options: { value: { keepAlive: true }, writable: true },
     // Node refuses a request whose protocol is not the agent's, if the agent has one.
     protocol: { value: undefined, writable: true },
     addRequest: { value: addRequest, writable: true },
