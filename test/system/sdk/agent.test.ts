@@ -160,6 +160,16 @@ describe('muster.agent', () => {
     assert.deepEqual([headers['x-user'], bytes], ['ann', 4]);
   });
 
+  // http-proxy-middleware 3.0.11 writes a parsed body in this way (`fixRequestBody`), while the consumed one is piped.
+  test('sends what a listener for the socket writes after what was written at once, and before what is piped', async () => {
+    await instance('ordered', 'a', (req, res) => req.pipe(res));
+    const request = begin('http://ordered.muster/', { method: 'POST' });
+    request.write('1');
+    request.on('socket', () => request.write('2'));
+    Readable.from(['3']).pipe(request);
+    assert.equal(await text(await responseTo(request)), '123');
+  });
+
   let timeout = new AbortController();
   const faults: Record<string, RequestListener> = {
     'answers 500': (_, res) => res.writeHead(500).end(),

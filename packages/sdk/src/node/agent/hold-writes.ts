@@ -1,5 +1,7 @@
 import type { ClientRequest } from 'node:http';
 
+type Held = [method: ClientRequest['write' | 'end'], values: unknown[]];
+
 /**
  * Holds back `write` and `end` until the request has a socket and its listeners have seen it. With Node's own agents that
  * event comes before any piped data, so listeners such as http-proxy's `proxyReq` rely on being able to set headers.
@@ -7,7 +9,9 @@ import type { ClientRequest } from 'node:http';
  */
 export function holdWrites(request: ClientRequest): void {
   const { write, end } = request;
-  const held: [method: typeof write | typeof end, values: unknown[]][] = [];
+  const early: Held[] = [];
+  const late: Held[] = [];
+  let held = early;
   request.write = (...values: unknown[]) => {
     held.push([write, values]);
     return false;
@@ -16,6 +20,11 @@ export function holdWrites(request: ClientRequest): void {
     held.push([end, values]);
     return request;
   };
+  // Node's agents emit `socket` in the next tick, so what its listeners write goes before all that is written from then on.
+  process.nextTick(() => {
+    held = late;
+    request.prependOnceListener('socket', () => (held = early)).once('socket', () => (held = late));
+  });
   let isReleased = false;
   const release = () => {
     if (isReleased) return;
@@ -23,7 +32,7 @@ export function holdWrites(request: ClientRequest): void {
     Object.assign(request, { write, end });
     let last: unknown;
     try {
-      for (const [method, values] of held.splice(0)) last = Reflect.apply(method, request, values);
+      for (const [method, values] of [...early, ...late]) last = Reflect.apply(method, request, values);
     } catch (error) {
       request.destroy(error as Error);
     }
