@@ -4,6 +4,7 @@ import { parseUrl, portOf } from '@muster/contract';
 import type { Probe, ProbeResult } from '../../balancer/retained-view.ts';
 import { INSTANCE_CONNECT_TIMEOUT_MS, PROBE_CONCURRENCY } from '../../core/limits.ts';
 import { codeOf } from '../calls/attempt.ts';
+import { hangUp } from '../registration/health-probes.ts';
 import { suppressedAtStart } from '../tracing/context.ts';
 
 /** Returns a probe that opens TCP connections, a bounded number at a time. */
@@ -32,5 +33,5 @@ async function connectTo(url: string, signal: AbortSignal): Promise<ProbeResult>
     // After a stall of this process, the timer runs before a connection that is ready is noticed.
     socket.on('timeout', () => setImmediate(resolve, 'silent'));
     socket.on('error', (error) => resolve(codeOf(error) === 'ECONNREFUSED' ? 'refused' : 'silent'));
-  }).finally(() => socket.destroy());
+  }).finally(() => hangUp(socket, INSTANCE_CONNECT_TIMEOUT_MS));
 }

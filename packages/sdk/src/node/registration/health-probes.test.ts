@@ -3,6 +3,8 @@ import { once } from 'node:events';
 import http from 'node:http';
 import http2, { type ServerHttp2Stream } from 'node:http2';
 import net, { type AddressInfo, type Socket } from 'node:net';
+import { Readable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
 import { type TestContext, test } from 'node:test';
 import { type ProbeTarget, probeGrpc, probeHttp, probeTcp, type Verdict } from './health-probes.ts';
 
@@ -83,4 +85,15 @@ test('an answer that is not a proper HealthCheckResponse is critical', async (t)
   assert.equal(await unfinished(grpc, 5000), 'critical: the answer is longer than 4096 bytes');
   assert.equal(await unfinished({}, 1), 'critical: the answer is not gRPC, but HTTP with status 200');
   assert.equal(await verdictOn((stream) => stream.close()), 'critical: the server hung up without an answer');
+});
+
+test('the TCP probe does not reset a server that speaks first', async (t) => {
+  const server = net.createServer({ allowHalfOpen: true }).listen(0, '127.0.0.1');
+  t.after(() => server.close());
+  await once(server, 'listening');
+  const accepted = once(server, 'connection');
+  await probeTcp({ host: '127.0.0.1', port: (server.address() as AddressInfo).port, timeoutMs: 60_000 });
+  const [socket] = await accepted;
+  // A closed socket answers the first write with a reset, which fails a later one.
+  await pipeline(Readable.from(Array.from({ length: 100 }, () => Buffer.alloc(100_000))), socket.resume());
 });

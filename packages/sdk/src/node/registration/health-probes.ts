@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import http, { type IncomingMessage } from 'node:http';
 import http2, { type ClientHttp2Stream, type IncomingHttpHeaders } from 'node:http2';
 import https from 'node:https';
-import { connect, isIPv6 } from 'node:net';
+import { connect, isIPv6, type Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 
 export type ProbeTarget = {
@@ -49,9 +49,19 @@ const NO_ALPN_MATCH = /NO_APPLICATION_PROTOCOL$/;
 /** The verdict is `passing` if the port accepts a connection. Nothing is sent. */
 export function probeTcp(target: ProbeTarget): Promise<Verdict> {
   return probe('TCP', target, async (signal) => {
-    await once(connect({ host: target.host, port: target.port, signal }), 'connect');
+    const socket = connect({ host: target.host, port: target.port });
+    signal.addEventListener('abort', () => hangUp(socket, target.timeoutMs));
+    await once(socket, 'connect');
     return { health: 'passing', reason: 'connected' };
   });
+}
+
+/** Closes a probe's connection in order, within `timeoutMs`. Destroying it would reset a server that sends a greeting. */
+export function hangUp(socket: Socket, timeoutMs: number): void {
+  if (socket.connecting || socket.destroyed) return void socket.destroy();
+  const timer = setTimeout(() => socket.destroy(), timeoutMs).unref();
+  socket.on('error', () => {}).on('close', () => clearTimeout(timer));
+  socket.unref().resume().end();
 }
 
 /**
