@@ -21,8 +21,8 @@ const SERVICES = 1_000;
 const INSTANCES_EACH = 10;
 /** For how long the processor is watched while nothing changes. */
 const QUIET_MS = 20_000;
-/** Connections that have been called close by themselves. */
-const KEPT_ALIVE_MS = 6_000;
+/** Within this time, kept connections close by themselves and V8 shrinks the heap. */
+const SETTLE_MS = 30_000;
 
 if (!globalThis.gc) throw new Error('memory cannot be measured without node --expose-gc');
 
@@ -98,7 +98,7 @@ async function inView(): Promise<{ readonly megabytes: number; readonly cpuPerce
   const before = await heap();
   for (let i = 0; i < SERVICES; i++) await get(muster.dispatcher, `http://service-${i}.muster`);
   const megabytes = ((await heap()) - before) / 1e6;
-  await delay(KEPT_ALIVE_MS);
+  await delay(SETTLE_MS);
   const cpu = process.cpuUsage();
   await delay(QUIET_MS);
   const { user, system } = process.cpuUsage(cpu);
