@@ -2,6 +2,7 @@
 import { connect, type Socket } from 'node:net';
 import type { Prng } from '@muster/base';
 import { Flag, FrameType, Http2Code, uint32s } from '../../packages/http-server/src/http2/protocol.ts';
+import { reset } from '../support/cut-proxy.ts';
 import { HTTP2_PREFACE, http2Fields, http2Frame } from '../support/http2-frames.ts';
 import { mutateBytes, randomBytes } from './mutate.ts';
 import { answered, type Open, Tally, Violation } from './target.ts';
@@ -43,7 +44,7 @@ export const openHttp2: Open = ({ clientUrl }) => {
         const [word] = await Promise.all([outcome, sendInPieces(prng, socket, conversation(prng))]);
         tally.add(word);
       } finally {
-        if (prng.chance(0.5)) socket.resetAndDestroy();
+        if (prng.chance(0.5)) reset(socket);
         else socket.end();
       }
     },

@@ -2,6 +2,12 @@ import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import type { Prng } from '@muster/base';
 
+/** Ends a connection abruptly. One that is closing anyway is just destroyed. */
+export function reset(socket: Socket): void {
+  if (socket.writable && socket.readable) socket.resetAndDestroy();
+  else socket.destroy();
+}
+
 /**
  * A TCP proxy on the loopback interface that cuts connections: each one after a random number of bytes towards the
  * client while `cutting` is on, anywhere inside a frame.
@@ -35,7 +41,7 @@ export class CutProxy {
   }
 
   cutAll(): void {
-    for (const socket of this.#sockets) socket.resetAndDestroy();
+    for (const socket of this.#sockets) reset(socket);
   }
 
   async close(): Promise<void> {
@@ -48,7 +54,7 @@ export class CutProxy {
     const upstream = connect(Number(port), hostname);
     let left = this.#prng.int(1, this.#bytesMax);
     const end = () => {
-      client.resetAndDestroy();
+      reset(client);
       upstream.destroy();
       this.#sockets.delete(client);
     };

@@ -2,6 +2,7 @@
 import { connect, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { connect as connectTls } from 'node:tls';
+import { reset } from '../../support/cut-proxy.ts';
 
 export type Client = {
   readonly tcp: Socket;
@@ -13,7 +14,7 @@ export type Client = {
 export const LEAVING = {
   closes: ({ tcp }: Client) => void tcp.destroy(),
   'half-closes': ({ stream }: Client) => void stream.end().resume(),
-  resets: ({ tcp }: Client) => void (tcp.destroyed || tcp.resetAndDestroy()),
+  resets: ({ tcp }: Client) => reset(tcp),
 } as const;
 
 /** Resolves once `bytes` are on their way, or the server has closed the connection. */
