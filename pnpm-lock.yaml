@@ -242,6 +242,27 @@ importers:
         specifier: ^2.9.1
         version: 2.9.1
 
+  packages/adapters:
+    dependencies:
+      '@muster/admission':
+        specifier: workspace:*
+        version: link:../admission
+      '@muster/base':
+        specifier: workspace:*
+        version: link:../base
+      '@muster/contract':
+        specifier: workspace:*
+        version: link:../contract
+      '@muster/etcd':
+        specifier: workspace:*
+        version: link:../etcd
+      '@muster/http-server':
+        specifier: workspace:*
+        version: link:../http-server
+      '@muster/registry':
+        specifier: workspace:*
+        version: link:../registry
+
   packages/admission:
     dependencies:
       '@muster/base':
@@ -261,6 +282,9 @@ importers:
 
   packages/daemon:
     dependencies:
+      '@muster/adapters':
+        specifier: workspace:*
+        version: link:../adapters
       '@muster/admission':
         specifier: workspace:*
         version: link:../admission
@@ -273,6 +297,9 @@ importers:
       '@muster/http-server':
         specifier: workspace:*
         version: link:../http-server
+      '@muster/registry':
+        specifier: workspace:*
+        version: link:../registry
       pino:
         specifier: ^10.4.0
         version: 10.4.0

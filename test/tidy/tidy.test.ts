@@ -52,10 +52,17 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
   'packages/disk': { values: ['base', 'admission', 'contract'], types: ['raft', 'kv', 'member'] },
   'packages/etcd': { values: ['base', 'admission', 'contract', 'http-server'], types: ['kv'] },
   'packages/http-server': { values: ['base', 'admission'], types: [] },
-  'packages/daemon': { values: ['base', 'admission', 'http-server', 'gateway'], types: [] },
+  'packages/daemon': {
+    values: ['base', 'admission', 'http-server', 'gateway', 'adapters'],
+    types: ['registry'],
+  },
   'packages/etcd-client': { values: ['base', 'admission', 'contract', 'etcd', 'http-server'], types: ['kv'] },
   'packages/peer': { values: ['base', 'admission', 'http-server'], types: ['raft', 'kv', 'member'] },
   'packages/registry': { values: ['base', 'admission', 'contract', 'etcd'], types: ['kv'] },
+  'packages/adapters': {
+    values: ['base', 'admission', 'contract', 'etcd', 'http-server', 'registry'],
+    types: [],
+  },
   'packages/gateway': { values: ['base', 'admission', 'contract', 'etcd', 'registry'], types: ['kv'] },
   'packages/sdk': { values: ['base', 'admission', 'contract'], types: [] },
   'packages/grpc-resolver': { values: [], types: ['sdk'] },

@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import { ADAPTER_URL_FLAGS } from '@muster/daemon/adapters';
 import { misused } from '@muster/daemon/command-line';
 import { clientPolicyOf } from '@muster/daemon/flags';
 import { createRuntime, openFrontend } from '@muster/daemon/frontend';
@@ -33,7 +34,7 @@ export async function startGateway(values: FlagValues, log: Logger): Promise<Run
   const { remote } = upstream;
   const api = withClusterLimits(remote.api, clock);
   const recipes = createConcurrency(api, clock);
-  const { gateway, v1, http, connectionLimiter, failReadiness } = await openFrontend(runtime, {
+  const { gateway, v1, http, connectionLimiter, failReadiness, serveAdapters } = await openFrontend(runtime, {
     role: 'gateway',
     api,
     // Observing through ranges and watches lets the gateway charge and pace it like those.
@@ -43,9 +44,13 @@ export async function startGateway(values: FlagValues, log: Logger): Promise<Run
     probe: (clientUrl) => upstream.probe(clientUrl),
     memberUrls: () => remote.endpoints.map((url) => (/^\w+:/.test(url) ? url : `http://${url}`)),
   });
-  upstream.onConnection = () => v1.catalog.reconnected();
+  upstream.onConnection = () => {
+    v1.catalog.reconnected();
+    v1.services.reconnected();
+  };
   const tls = identityOf(values, log);
   const port = await ClientPort.open({ urls, http, http1Only: true, tls, limits, connectionLimiter, budget });
+  const adapters = await serveAdapters(values, tls);
   metrics.addGauge('muster_gateway_connections', 'Open connections of callers.', () => port.connections);
   metrics.addGauge('muster_gateway_sockets', 'Open WebSockets under /v1.', () => v1.stats().sockets);
   metrics.addGauge('muster_gateway_streams', 'Open streams and held requests.', () => v1.stats().streams);
@@ -61,7 +66,8 @@ export async function startGateway(values: FlagValues, log: Logger): Promise<Run
       // A gateway cannot know whether there are others. If not, its clients have no service until it has restarted.
       const { sockets, streams } = v1.stats();
       const drained = gateway.drain(Math.min(limits.goawayJitterMs, DRAIN_MIN_MS + sockets + streams));
-      await Promise.all([port.close(values['shutdown-timeout'], values['shutdown-delay']), drained]);
+      const graceMs = values['shutdown-timeout'];
+      await Promise.all([port.close(graceMs, values['shutdown-delay']), adapters.close(graceMs), drained]);
       gateway.close();
       upstream.close();
     },
@@ -83,7 +89,8 @@ function limitsOf(values: FlagValues): GatewayLimits {
 }
 
 function identityOf(values: FlagValues, log: Logger): TlsIdentity | undefined {
-  if (!values['listen-urls'].some((url) => url.startsWith('https:'))) return undefined;
+  const urls = [...values['listen-urls'], ...ADAPTER_URL_FLAGS.flatMap((name) => values[name])];
+  if (!urls.some((url) => url.startsWith('https:'))) return undefined;
   const { 'cert-file': cert, 'key-file': key, 'trusted-ca-file': ca, 'client-crl-file': crl } = values;
   if (cert === '' || key === '') throw misused('https URLs require --cert-file and --key-file');
   const requireCertificate = values['client-cert-auth'] || ca !== '';

@@ -1,4 +1,5 @@
 /** One table of flags drives parsing, environment variables and `--help`. */
+import { ADAPTER_FLAGS } from '@muster/daemon/adapters';
 import {
   type Flag,
   flag,
@@ -12,6 +13,7 @@ import {
   BadValue,
   parseBoolean,
   parseDuration,
+  parseListenUrls,
   parseNames,
   parseOneOf,
   parsePositive,
@@ -23,12 +25,7 @@ import { CLIENT_FLAGS } from '@muster/daemon/flags';
 const duration = (text: string): number => (parseDuration(text) === 0 ? 0 : parsePositiveDuration(text));
 
 function listenUrls(value: string): readonly string[] {
-  const urls = parseNames(value);
-  for (const url of urls) {
-    if (!/^https?:\/\/(\[[0-9a-fA-F:.]+\]|[^/:?#[\]]+):\d{1,5}$/.test(url)) {
-      throw new BadValue(`${url}: expected http://host:port or https://host:port`);
-    }
-  }
+  const urls = parseListenUrls(value);
   if (urls.length === 0) throw new BadValue('expected at least one URL');
   return urls;
 }
@@ -57,6 +54,7 @@ const FLAGS = {
   'client-cert-auth': flag(parseBoolean, 'false', 'Callers without a certificate are refused.'),
   'client-crl-file': flag(parseText, '', "Callers' certificates that are revoked, as PEM or DER."),
   ...CLIENT_FLAGS,
+  ...ADAPTER_FLAGS,
   'max-request-bytes': flag(parsePositive, '1572864', "The members' own limit of a request."),
   'shutdown-delay': flag(
     duration,

@@ -25,6 +25,7 @@ export {
 export { etcdEndpoint, namingTarget } from './etcd-naming.ts';
 export { parseAnyNames } from './exact-json.ts';
 export {
+  hostAndPort,
   isInstanceHost,
   isInstanceUrl,
   isLoopback,

@@ -70,6 +70,22 @@ export function socketAddress(url: string): string | undefined {
   return `${/^(127\.0\.0\.1|\[::1\])$/.test(host) ? 'localhost' : host}:${port}`;
 }
 
+/**
+ * Returns where an instance listens: its `address` and `port` if it has both, and otherwise what its URL says. The host is
+ * in lowercase and has no brackets. Returns `undefined` if there is no host.
+ */
+export function hostAndPort(instance: {
+  readonly url?: string | undefined;
+  readonly address?: string | undefined;
+  readonly port?: number | undefined;
+}): { readonly host: string; readonly port: number | undefined } | undefined {
+  const { address, port } = instance;
+  const url = address !== undefined && port !== undefined ? undefined : instance.url;
+  const host = canonicalHost(url ?? address ?? '').replace(/^\[|\]$/g, '');
+  const named = url === undefined ? undefined : Number(PLAIN_URL.exec(url)?.[2]) || portOf(url);
+  return host === '' ? undefined : { host, port: named || port };
+}
+
 /** Whether a URL or a host has the wildcard address, which a server can listen on but which names no machine. */
 export function isWildcard(location: string): boolean {
   return /^(0\.0\.0\.0|\[::(ffff:0:0)?\])$/.test(canonicalHost(location));

@@ -91,3 +91,14 @@ export function parseNames(text: string): string[] {
     .map((name) => name.trim())
     .filter((name) => name !== '');
 }
+
+/** Parses comma-separated URLs to listen on. */
+export function parseListenUrls(text: string): readonly string[] {
+  const urls = parseNames(text);
+  for (const url of urls) {
+    if (!/^https?:\/\/(\[[0-9a-fA-F:.]+\]|[^/:?#[\]]+):\d{1,5}$/.test(url)) {
+      throw new BadValue(`${url}: expected http://host:port or https://host:port`);
+    }
+  }
+  return urls;
+}

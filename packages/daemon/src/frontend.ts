@@ -9,8 +9,14 @@ import {
   openRatePolicy,
   type V1Deps,
 } from '@muster/gateway';
-import { ConnectionLimiter, connectionsThatFit, descriptorLimit } from '@muster/http-server';
+import {
+  ConnectionLimiter,
+  connectionsThatFit,
+  descriptorLimit,
+  type TlsIdentity,
+} from '@muster/http-server';
 import { nodeClock } from '@muster/http-server/clock';
+import { type AdapterValues, openAdapters } from './adapters.ts';
 import type { ClientPolicy } from './flags.ts';
 import type { Logger } from './logger.ts';
 import { failingReadiness } from './readiness-gate.ts';
@@ -67,5 +73,8 @@ export async function openFrontend(runtime: Runtime, options: FrontendOptions) {
     http.request = failingReadiness(gateway.listener, role);
   };
   const connectionLimiter = new ConnectionLimiter(connections, refusals);
-  return { gateway, v1, http, connectionLimiter, failReadiness };
+  const host = { ...runtime, role, limits, connectionLimiter, gateway, v1, services: v1.services };
+  const serveAdapters = (values: AdapterValues, tls: TlsIdentity | undefined) =>
+    openAdapters(values, { ...host, tls });
+  return { gateway, v1, http, connectionLimiter, failReadiness, serveAdapters };
 }

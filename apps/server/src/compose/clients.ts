@@ -66,9 +66,11 @@ export async function serveClients(
   });
   const port = await ClientPorts.open({ config, http, grpc, tls, connectionLimiter, budget });
   undo.push(() => port.close(0));
+  const adapters = await frontend.serveAdapters(config.adapters, tls);
+  undo.push(() => adapters.close(0));
   const failReadiness = (): void => {
     isReady = false;
     frontend.failReadiness();
   };
-  return { gateway, v1, port, failReadiness };
+  return { gateway, v1, port, adapters, failReadiness };
 }

@@ -67,7 +67,7 @@ export class Server {
   async stop(): Promise<void> {
     this.#stopping = true;
     const { config, logger } = this.#options;
-    const { gateway, member, port, transport, storage, corruption, stopCompaction } = this.#parts;
+    const { gateway, member, port, adapters, transport, storage, corruption, stopCompaction } = this.#parts;
     this.#parts.failReadiness();
     if (config.shutdownDelayMs > 0) await delay(config.shutdownDelayMs);
     corruption.stop();
@@ -78,7 +78,11 @@ export class Server {
     const drained = gateway.drain(isAlone || member.removed ? 0 : undefined);
     await new Promise<void>((resolve) => member.transferLeadership(resolve));
     await port.acceptBacklog();
-    await Promise.all([drained, port.close(config.shutdownMs, config.shutdownDelayMs)]);
+    await Promise.all([
+      drained,
+      port.close(config.shutdownMs, config.shutdownDelayMs),
+      adapters.close(config.shutdownMs),
+    ]);
     gateway.close();
     await new Promise<void>((resolve) => member.stop(resolve));
     await new Promise<void>((resolve) => transport.close(resolve));

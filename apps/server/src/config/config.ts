@@ -1,5 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import { goDurationMs, orElse } from '@muster/base';
+import type { AdapterValues } from '@muster/daemon/adapters';
 import { BadValue, parseUnsigned } from '@muster/daemon/flag-values';
 import { clientPolicyOf } from '@muster/daemon/flags';
 import { DEFAULT_LIMITS, type GatewayLimits, gatewayLimits } from '@muster/gateway';
@@ -90,6 +91,7 @@ export function configOf(line: CommandLine, warnings: string[] = []) {
     /** Whether etcd's JSON is served. */
     etcdJson: values['enable-grpc-gateway'],
     gateway: gatewayOf(line),
+    adapters: values as AdapterValues,
     dashboardDir: values['dashboard-dir'] === '' ? undefined : values['dashboard-dir'],
     ...loggingOf(line),
     shutdownMs: values['shutdown-timeout'],

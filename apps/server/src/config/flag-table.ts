@@ -1,4 +1,6 @@
 /** One table of flags drives parsing, environment variables and `--help`. */
+
+import { ADAPTER_FLAGS, ADAPTER_URL_FLAGS } from '@muster/daemon/adapters';
 import { type Flag, flag, type ValuesOf, variableOf } from '@muster/daemon/command-line';
 import {
   type Parser,
@@ -309,6 +311,10 @@ const GATEWAY = {
   ),
 };
 
+const ADAPTERS = Object.fromEntries(
+  Object.entries(ADAPTER_FLAGS).map(([name, shared]) => [name, asOwn<unknown>(shared)]),
+) as typeof ADAPTER_FLAGS;
+
 const LOGGING = {
   'log-level': flag(parseOneOf(LEVELS), 'info', `One of ${LEVELS.join(', ')}.`),
   'log-outputs': flag(parseNames, 'default', 'Where the log goes: stderr (the default), stdout, or files.'),
@@ -356,6 +362,7 @@ export const FLAG_GROUPS = {
   Checks: CHECKS,
   Metrics: METRICS,
   Gateway: GATEWAY,
+  Adapters: ADAPTERS,
   Logging: LOGGING,
   Other: OTHER,
 };
@@ -368,6 +375,7 @@ export const FLAGS = {
   ...CHECKS,
   ...METRICS,
   ...GATEWAY,
+  ...ADAPTERS,
   ...LOGGING,
   ...OTHER,
 };
@@ -380,6 +388,7 @@ export const CLIENT_URL_FLAGS = [
   'listen-client-urls',
   'listen-client-http-urls',
   'listen-metrics-urls',
+  ...ADAPTER_URL_FLAGS,
 ] as const;
 
 /** Former names of flags, most of them from when they were experimental. */

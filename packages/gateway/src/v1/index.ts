@@ -2,7 +2,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { GoawayReason } from '@muster/contract';
 import type { EtcdApi } from '@muster/kv';
-import type { Catalog } from '@muster/registry';
+import type { Catalog, ServiceCache } from '@muster/registry';
 import type { Hono } from 'hono';
 import type { WebSocket } from 'ws';
 import { headerMap } from '../http/reply.ts';
@@ -34,6 +34,8 @@ export type V1 = {
   acceptSocket(ws: WebSocket, request: IncomingMessage): void;
   readonly document: OpenApiDocument;
   readonly catalog: Catalog;
+  /** The adapters read from this. Close it when they have stopped. */
+  readonly services: ServiceCache;
   /** Answers a question that another member's gateway sent with `V1Deps.askOthers`. */
   answerMember(question: Uint8Array): Promise<Uint8Array | undefined>;
   /** Call this when callers may have lost a member without this gateway seeing it. Drains then wait for their return. */
@@ -70,6 +72,7 @@ export function createV1(deps: V1Deps): V1 {
     acceptSocket: (ws, request) => watch.accept(ws, request),
     document,
     catalog: context.catalog,
+    services: context.services,
     answerMember: peerQueryHandler(observers, context.scheduler),
     expectCallers: () => observers.expectCallers(),
     grpcApi: withObservedWatches(deps.api, observers),

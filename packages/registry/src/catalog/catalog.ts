@@ -54,12 +54,12 @@ export class Catalog {
   /**
    * Resolves with exactly what the store held at `header.revision`, which includes every write that was acknowledged before
    * the call. Rejects as a range over the same keys would with `call`, with UNPROCESSABLE if they exceed `catalogBytes`,
-   * and with DEADLINE if they are not loaded in time. The loading goes on then.
+   * and with DEADLINE if they are not loaded in time. The loading goes on then. The service has not changed since `changedAt`.
    */
   async read(
     query: CatalogQuery,
     call: CallOptions,
-  ): Promise<{ readonly header: ResponseHeader; readonly snapshot: Snapshot }> {
+  ): Promise<{ readonly header: ResponseHeader; readonly snapshot: Snapshot; readonly changedAt: number }> {
     const { ns, service, serializable = false } = query;
     const { clock } = this.#context;
     const deadlineMs = clock.nowMs() + (call.timeoutMs ?? TIMEOUT_MS);
@@ -76,8 +76,8 @@ export class Catalog {
       if (reading) {
         // The permission may have been revoked before a change that came after the check.
         if (reading.changedAt > least) await this.#check(query, call);
-        const { snapshot, revision } = reading;
-        return { header: revision === least ? header : { ...header, revision }, snapshot };
+        const { snapshot, revision, changedAt } = reading;
+        return { header: revision === least ? header : { ...header, revision }, snapshot, changedAt };
       }
       if (call.caller?.aborted) throw new KvError('CANCELED');
       if (view.failure && concerns(view, service, call)) throw view.failure;

@@ -11,7 +11,7 @@ import {
 import type { Clock, Log, Prng, Steps } from '@muster/base';
 import { epochOf, KvError, permitted } from '@muster/contract';
 import type { Caller, CallOptions, EtcdApi, KeyValue, ResponseHeader } from '@muster/kv';
-import { Catalog, RegistryWriter } from '@muster/registry';
+import { Catalog, RegistryWriter, ServiceCache } from '@muster/registry';
 import type { GatewayLimits } from '../../limits/gateway-limits.ts';
 import type { RatePolicy } from '../../rate/rate-policy.ts';
 import type { AskOthers } from '../observers/peer-observers.ts';
@@ -52,6 +52,7 @@ export class V1Context {
   readonly budget: MemoryBudget;
   readonly log: Log<'debug' | 'info' | 'warn'>;
   readonly catalog: Catalog;
+  readonly services: ServiceCache;
   readonly registry: RegistryWriter;
   readonly scheduler: Scheduler;
   readonly renewalBatches: Limiter;
@@ -65,6 +66,7 @@ export class V1Context {
     this.api = deps.api;
     this.clock = deps.clock;
     this.catalog = new Catalog(deps, deps.limits);
+    this.services = new ServiceCache(deps, this.catalog);
     this.registry = new RegistryWriter(this, this.catalog);
     this.scheduler = schedulerOf(deps.clock);
     this.prng = deps.prng;

@@ -1,0 +1,83 @@
+/** The listeners through which programs without the SDK find services. Each is loaded only if its flag is given. */
+import type { AdapterContext, Listener } from '@muster/adapters/context';
+import type { Gateway, V1 } from '@muster/gateway';
+import type { Credentials } from '@muster/registry';
+import { flag, misused, type ValuesOf } from './command-line.ts';
+import { BadValue, parseListenUrls, parseNames } from './flag-values.ts';
+
+/** Parses `name` or `name:password`. */
+function parseUser(text: string): Credentials | undefined {
+  if (text === '') return undefined;
+  const [, user, password] = /^([^:]+)(?::(.+))?$/s.exec(text) ?? [];
+  if (user === undefined) throw new BadValue('expected name or name:password');
+  return password === undefined ? { user } : { user, password };
+}
+
+function parseAddresses(text: string): readonly string[] {
+  const addresses = parseNames(text);
+  const wrong = addresses.find((one) => !/^(\[[\da-f:.]+\]|[\d.]+|localhost):\d{1,5}$/i.test(one));
+  if (wrong !== undefined) throw new BadValue(`${wrong}: expected an address such as 127.0.0.1:8600`);
+  return addresses;
+}
+
+const userFlag = (readers: string) =>
+  flag(parseUser, '', `The user as whom ${readers} read: name:password, or on a member just the name.`);
+
+export const ADAPTER_FLAGS = {
+  'listen-dns': flag(parseAddresses, '', 'Addresses for DNS over UDP and TCP, such as 127.0.0.1:8600.'),
+  'dns-user': userFlag('DNS queries'),
+  'listen-consul-urls': flag(
+    parseListenUrls,
+    '',
+    "URLs for Consul's read API, such as http://127.0.0.1:8500.",
+  ),
+  'consul-user': userFlag("Consul's clients without a token"),
+  'listen-xds-urls': flag(parseListenUrls, '', 'URLs for xDS, such as http://127.0.0.1:8502.'),
+  'xds-user': userFlag('xDS clients'),
+};
+
+/** The flags whose URLs share the TLS settings of the client port. */
+export const ADAPTER_URL_FLAGS = ['listen-consul-urls', 'listen-xds-urls'] as const;
+
+export type AdapterValues = ValuesOf<typeof ADAPTER_FLAGS>;
+
+type Host = AdapterContext & {
+  readonly role: 'member' | 'gateway';
+  readonly gateway: Gateway;
+  readonly v1: V1;
+};
+
+/** Binds every address that `values` name, or none. Throws `StartRefused`. */
+export async function openAdapters(values: AdapterValues, host: Host): Promise<Pick<Listener, 'close'>> {
+  for (const name of ['dns-user', 'consul-user', 'xds-user'] as const) {
+    const user = values[name];
+    if (host.role === 'gateway' && user !== undefined && !('password' in user))
+      throw misused(`--${name} needs a password in a stand-alone gateway: write name:password`);
+  }
+  const listeners: Listener[] = [];
+  const close = async (graceMs: number) => {
+    await Promise.all(listeners.map((one) => one.close(graceMs)));
+    host.services.close();
+  };
+  try {
+    for (const [name, open] of Object.entries(ADAPTERS)) {
+      const listener = await open(values, host);
+      if (listener === undefined) continue;
+      listeners.push(listener);
+      host.log.info({ addresses: listener.addresses }, `serving ${name}`);
+    }
+  } catch (error) {
+    await close(0);
+    throw error;
+  }
+  return { close };
+}
+
+/** Each resolves with `undefined` if it was not asked for. */
+const ADAPTERS: Record<string, (values: AdapterValues, host: Host) => Promise<Listener | undefined>> = {
+  DNS: async () => undefined,
+
+  "Consul's API": async () => undefined,
+
+  xDS: async () => undefined,
+};

@@ -1,0 +1,237 @@
+/** One service as one user may see it, which a watch keeps current and an outage does not take away. */
+import { type Timer, waitAtMost } from '@muster/base';
+import { epochOf, KvError } from '@muster/contract';
+import type { CallOptions, WatchHandle } from '@muster/kv';
+import type { Catalog } from '../catalog/catalog.ts';
+import type { Snapshot } from '../catalog/snapshot.ts';
+import type { RegistryContext } from '../store/context.ts';
+import { serviceSpan } from '../store/instances.ts';
+import type { Login } from './login.ts';
+
+/** What is known of a service. The same object is returned for as long as all of this holds. */
+export type KnownService = {
+  /** It stays the same object while the instances do, so answers can be kept by it in a `WeakMap`. */
+  readonly snapshot: Snapshot;
+  /** A revision at which the service was already as in `snapshot`. It rises with each change, deletions included. */
+  readonly changedAt: number;
+  /** False if a quorum could not confirm this, so that it is only the last known state. */
+  readonly isCurrent: boolean;
+};
+
+/** Gets what `ServiceCache.read` would now resolve or reject with. It must not throw. */
+export type ServiceListener = (state: KnownService | KvError) => void;
+
+type Reading = Awaited<ReturnType<Catalog['read']>> & {
+  readonly isCurrent: boolean;
+  readonly call: CallOptions;
+};
+
+/** A reader waits this long for a quorum, and as long again for the state of one member. */
+const QUORUM_MS = 400;
+const TIMEOUT_MS = 5000;
+/** A state is checked again when it is read after this time, because etcd keeps a watch whose permission has gone. */
+const REVALIDATE_MS = 5000;
+const RETRY_MS = 1000;
+/** Subscribers learn of changes at most this often. */
+const NOTIFY_MS = 50;
+/** After a wipe or a restore, the instances of a service have this long to register again before it counts as empty. */
+const REPLACED_STORE_MS = 30_000;
+
+export class CachedService {
+  readonly listeners = new Set<ServiceListener>();
+  usedAtMs = 0;
+  readonly #context: RegistryContext;
+  readonly #catalog: Catalog;
+  readonly #login: Login;
+  readonly #name: { readonly ns: string; readonly service: string };
+  #known: KnownService | undefined;
+  #failure: KvError | undefined;
+  #epoch = '';
+  #revision = 0;
+  #checkedAtMs = Number.NEGATIVE_INFINITY;
+  #replacedAtMs: number | undefined;
+  /** The latest revision that the watch has reported. */
+  #reported = 0;
+  #watch: WatchHandle | undefined;
+  #refreshing: Promise<void> | undefined;
+  #timer: Timer | undefined;
+  #isClosed = false;
+
+  constructor(context: RegistryContext, catalog: Catalog, login: Login, ns: string, service: string) {
+    this.#context = context;
+    this.#catalog = catalog;
+    this.#login = login;
+    this.#name = { ns, service };
+  }
+
+  get isEmpty(): boolean {
+    return !this.#known?.snapshot.services.entries.length;
+  }
+
+  /** Every change up to this revision is in the state that `read` returns, and the listeners have been told of it. */
+  get revision(): number {
+    const passed = this.#isBehind ? 0 : (this.#watch?.nextRevision ?? 0) - 1;
+    return Math.max(this.#revision, passed);
+  }
+
+  /** See `ServiceCache.read`. */
+  read(maxAgeMs: number | undefined, source: string | undefined): KnownService | Promise<KnownService> {
+    const known = this.#known;
+    const ageMs = this.#context.clock.nowMs() - this.#checkedAtMs;
+    if (known === undefined) {
+      if (this.#failure && ageMs < RETRY_MS) return Promise.reject(this.#failure);
+      return this.#refresh(source).then(() => this.#result());
+    }
+    const mayWait = known.isCurrent && maxAgeMs === undefined;
+    if (this.#isBehind && mayWait) return this.#inTime(this.#catchUp(source));
+    const dueMs = known.isCurrent && !this.#isBehind ? REVALIDATE_MS : (maxAgeMs ?? RETRY_MS);
+    if (ageMs >= dueMs) void this.#refresh(source);
+    return known;
+  }
+
+  /** Asks the store now, after any read that began earlier. */
+  readConsistent(source: string | undefined): Promise<KnownService> {
+    const earlier = this.#refreshing;
+    const refreshed = earlier ? earlier.then(() => this.#refresh(source)) : this.#refresh(source);
+    return refreshed.then(() => this.#result());
+  }
+
+  /** What the listeners were last told. */
+  get state(): KnownService | KvError | undefined {
+    return this.#known ?? this.#failure;
+  }
+
+  /** Keeps the state current for the listeners. Call it when one was added. */
+  follow(): void {
+    if (this.listeners.size === 0 || this.#timer || this.#refreshing || this.#isClosed) return;
+    const isCurrent = this.#known?.isCurrent === true;
+    if (isCurrent && !this.#isBehind) return;
+    const { clock, prng } = this.#context;
+    const pauseMs = isCurrent ? NOTIFY_MS : RETRY_MS * (1 + prng.float() / 2);
+    this.#timer = clock.schedule(Math.max(0, this.#checkedAtMs + pauseMs - clock.nowMs()), () => {
+      this.#timer = undefined;
+      if (this.listeners.size > 0) void this.#refresh(undefined);
+    });
+  }
+
+  /** Gives up the watch, so that the store is asked again. */
+  unwatch(): void {
+    this.#watch?.cancel();
+    this.#watch = undefined;
+    this.follow();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    if (this.#timer) this.#context.clock.cancel(this.#timer);
+    this.unwatch();
+  }
+
+  get #isBehind(): boolean {
+    return this.#watch === undefined || this.#reported > this.#revision;
+  }
+
+  /** A refresh that is under way may have begun before the change. */
+  async #catchUp(source: string | undefined): Promise<void> {
+    const reported = this.#reported;
+    await this.#refresh(source);
+    if (this.#known?.isCurrent && this.#revision < reported) await this.#refresh(source);
+  }
+
+  async #inTime(refreshed: Promise<void>): Promise<KnownService> {
+    await waitAtMost(this.#context.clock, 2 * QUORUM_MS, refreshed);
+    return this.#result();
+  }
+
+  #result(): KnownService {
+    if (this.#known === undefined) throw this.#failure;
+    return this.#known;
+  }
+
+  #refresh(source: string | undefined): Promise<void> {
+    if (this.#refreshing) return this.#refreshing;
+    const [known, failure] = [this.#known, this.#failure];
+    return (this.#refreshing = this.#login
+      .call((call) => this.#ask(call), source)
+      .then((reading) => this.#take(reading))
+      .catch((error) => this.#fail(KvError.from(error)))
+      .then(() => {
+        this.#refreshing = undefined;
+        this.#checkedAtMs = this.#context.clock.nowMs();
+        const isNews = this.#known?.snapshot !== known?.snapshot || this.#failure?.code !== failure?.code;
+        const state = this.state as KnownService | KvError;
+        if (isNews) for (const listener of this.listeners) listener(state);
+        this.follow();
+      }));
+  }
+
+  async #ask(call: CallOptions): Promise<Reading> {
+    const isAwaited = this.#known?.isCurrent !== false;
+    try {
+      const timeoutMs = isAwaited ? QUORUM_MS : TIMEOUT_MS;
+      const read = await this.#catalog.read(this.#name, { ...call, timeoutMs, requireLeader: 'lasting' });
+      return { ...read, call, isCurrent: true };
+    } catch (error) {
+      const mayBeNewer = isAwaited || this.#reported > this.#revision;
+      if (isRefusal(KvError.from(error)) || !mayBeNewer) throw error;
+      const query = { ...this.#name, serializable: true };
+      const read = await this.#catalog.read(query, { ...call, timeoutMs: TIMEOUT_MS });
+      const isOlder = (read.header.revision ?? 0) < this.#revision;
+      // The member may be new, or may have missed the registrations.
+      const isDoubtful = this.isEmpty && read.snapshot.services.entries.length === 0;
+      if (isOlder || isDoubtful) throw error;
+      return { ...read, call, isCurrent: false };
+    }
+  }
+
+  #take({ header, snapshot, changedAt, isCurrent, call }: Reading): void {
+    const [known, epoch, revision] = [this.#known, epochOf(header), header.revision ?? 0];
+    const isReplaced = known !== undefined && (epoch !== this.#epoch || revision < this.#revision);
+    if (isReplaced) {
+      this.unwatch();
+      this.#reported = 0;
+      this.#replacedAtMs = this.#context.clock.nowMs();
+    }
+    [this.#epoch, this.#revision, this.#failure] = [epoch, revision, undefined];
+    this.#startWatch(call);
+    const isEmpty = snapshot.services.entries.length === 0;
+    const sinceReplacedMs = this.#context.clock.nowMs() - (this.#replacedAtMs ?? Number.NEGATIVE_INFINITY);
+    if (isEmpty && !this.isEmpty && sinceReplacedMs < REPLACED_STORE_MS) return this.#confirm(false);
+    const isSame = known?.snapshot.services.digest === snapshot.services.digest;
+    if (isSame && this.#replacedAtMs === undefined) return this.#confirm(isCurrent);
+    this.#replacedAtMs = undefined;
+    this.#known = { snapshot, changedAt, isCurrent };
+  }
+
+  #confirm(isCurrent: boolean): void {
+    if (this.#known && this.#known.isCurrent !== isCurrent) this.#known = { ...this.#known, isCurrent };
+  }
+
+  #fail(error: KvError): void {
+    if (isRefusal(error)) {
+      this.#known = undefined;
+      this.#revision = this.#reported = 0;
+      this.unwatch();
+    }
+    if (this.#known) this.#confirm(false);
+    else this.#failure = error;
+  }
+
+  #startWatch(call: CallOptions): void {
+    if (this.#watch || this.#isClosed) return;
+    const request = { ...serviceSpan(this.#name.ns, this.#name.service), startRevision: this.#revision + 1 };
+    this.#watch = this.#context.api.watch(
+      request,
+      (response) => {
+        if (response.type === 'canceled' || epochOf(response.header) !== this.#epoch) this.unwatch();
+        else if (response.type === 'events') this.#reported = response.batch.lastRevision;
+        this.follow();
+        return true;
+      },
+      { ...call, requireLeader: 'lasting' },
+    );
+  }
+}
+
+/** Whether the store has refused the credentials, as opposed to being unable to answer. */
+export const isRefusal = ({ row }: KvError): boolean => row.http === 401 || row.http === 403;

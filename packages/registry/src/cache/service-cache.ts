@@ -1,0 +1,137 @@
+import { setRecent } from '@muster/base';
+import { KvError } from '@muster/contract';
+import type { Catalog } from '../catalog/catalog.ts';
+import type { RegistryContext } from '../store/context.ts';
+import { CachedService, type KnownService, type ServiceListener } from './cached-service.ts';
+import { type Credentials, idOf, Login } from './login.ts';
+
+export type ServiceQuery = {
+  /** Neither this nor `service` may contain a slash. */
+  readonly ns: string;
+  /** `*` stands for all services. */
+  readonly service: string;
+  /** Without any, a member reads as nobody, and a stand-alone gateway as its own user. */
+  readonly credentials?: Credentials | undefined;
+  /** The client's address, against which a wrong password counts. */
+  readonly source?: string | undefined;
+};
+
+export type Subscription = {
+  /** The state that the listener was last given, or that was known at the start. It is absent until there is one. */
+  readonly state: KnownService | KvError | undefined;
+  /** The listener has been told of every change up to this revision. It rises without a call when nothing changes. */
+  readonly revision: number;
+  close(): void;
+};
+
+/** Each pair of a service and its credentials counts, and has a watch. */
+const SERVICES_MAX = 20_000;
+const LOGINS_MAX = 1024;
+/** A service that nobody has read for this long is dropped when another one is added. */
+const IDLE_MS = 600_000;
+
+/**
+ * Serves consumers that must get an answer in an outage too, such as resolvers and proxies. Unlike the catalog, on which it
+ * builds, it asks the store only after a change, and falls back on the last known state.
+ */
+export class ServiceCache {
+  readonly #context: RegistryContext;
+  readonly #catalog: Catalog;
+  readonly #servicesMax: number;
+  readonly #services = new Map<string, CachedService>();
+  readonly #logins = new Map<string, Login>();
+  #sweptAtMs = 0;
+
+  constructor(context: RegistryContext, catalog: Catalog, servicesMax = SERVICES_MAX) {
+    this.#context = context;
+    this.#catalog = catalog;
+    this.#servicesMax = servicesMax;
+  }
+
+  /**
+   * Returns the service at once if no change has been reported, or if the registry is away. Otherwise it waits for the new
+   * state, for less than a second if an older one is known. With `maxAgeMs` it never waits for a newer state, and asks
+   * for one at most that often.
+   *
+   * It rejects with a `KvError` if the credentials are refused (see `isRefusal`), or if it cannot tell whether the service
+   * has instances. It never throws.
+   */
+  read(query: ServiceQuery, maxAgeMs?: number): KnownService | Promise<KnownService> {
+    return this.#serviceOf(query)?.read(maxAgeMs, query.source) ?? Promise.reject(full());
+  }
+
+  /** Like `read`, but asks the store first. The result includes all acknowledged writes if it `isCurrent`. */
+  readConsistent(query: ServiceQuery): Promise<KnownService> {
+    return this.#serviceOf(query)?.readConsistent(query.source) ?? Promise.reject(full());
+  }
+
+  /**
+   * Calls `listener` whenever the query has another snapshot or another error, but never from inside this call.
+   * Throws TOO_MANY_REQUESTS if too many different services have subscribers.
+   */
+  subscribe(query: ServiceQuery, listener: ServiceListener): Subscription {
+    const service = this.#serviceOf(query);
+    if (service === undefined) throw full();
+    const own: ServiceListener = (state) => listener(state);
+    service.listeners.add(own);
+    service.follow();
+    return {
+      get state() {
+        return service.state;
+      },
+      get revision() {
+        return service.revision;
+      },
+      close: () => {
+        service.listeners.delete(own);
+        service.usedAtMs = this.#context.clock.nowMs();
+      },
+    };
+  }
+
+  /** Call this for each new connection to a remote cluster, after `Catalog.reconnected`. */
+  reconnected(): void {
+    for (const service of this.#services.values()) service.unwatch();
+  }
+
+  /** Forgets everything, and ends all watches and timers. */
+  close(): void {
+    for (const service of this.#services.values()) service.close();
+    this.#services.clear();
+  }
+
+  #serviceOf({ ns, service: name, credentials }: ServiceQuery): CachedService | undefined {
+    const id = idOf(credentials);
+    const key = `${ns}/${name}/${id}`;
+    const nowMs = this.#context.clock.nowMs();
+    let service = this.#services.get(key);
+    if (service === undefined) {
+      if (!this.#makeRoom(nowMs)) return undefined;
+      const login = this.#logins.get(id) ?? new Login(this.#context, credentials);
+      setRecent(this.#logins, id, login, LOGINS_MAX);
+      this.#services.set(key, (service = new CachedService(this.#context, this.#catalog, login, ns, name)));
+    }
+    service.usedAtMs = nowMs;
+    return service;
+  }
+
+  /** Empty services go first, so that questions for made-up names do not displace what an outage will need. */
+  #makeRoom(nowMs: number): boolean {
+    const isFull = this.#services.size >= this.#servicesMax;
+    if (!isFull && nowMs - this.#sweptAtMs < IDLE_MS) return true;
+    this.#sweptAtMs = nowMs;
+    const unused = [...this.#services]
+      .filter(([, service]) => service.listeners.size === 0)
+      .sort(([, a], [, b]) => Number(b.isEmpty) - Number(a.isEmpty) || a.usedAtMs - b.usedAtMs);
+    const least = isFull ? this.#servicesMax / 10 : 0;
+    for (const [i, [key, service]] of unused.entries()) {
+      if (i >= least && nowMs - service.usedAtMs < IDLE_MS) continue;
+      service.close();
+      this.#services.delete(key);
+    }
+    return this.#services.size < this.#servicesMax;
+  }
+}
+
+const full = (): KvError =>
+  new KvError('TOO_MANY_REQUESTS', { detail: 'this server follows too many services: use another server' });
