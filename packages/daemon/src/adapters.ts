@@ -77,7 +77,19 @@ export async function openAdapters(values: AdapterValues, host: Host): Promise<P
 const ADAPTERS: Record<string, (values: AdapterValues, host: Host) => Promise<Listener | undefined>> = {
   DNS: async () => undefined,
 
-  "Consul's API": async () => undefined,
+  "Consul's API": async ({ 'listen-consul-urls': urls, 'consul-user': user }, host) => {
+    if (urls.length === 0) return undefined;
+    const { openConsul } = await import('@muster/adapters/consul');
+    const { checks, guard } = host.gateway;
+    return openConsul({
+      ...host,
+      urls,
+      user,
+      longPolls: host.v1.longPolls,
+      check: checks.forReadsOn(urls),
+      guard,
+    });
+  },
 
   xDS: async () => undefined,
 };

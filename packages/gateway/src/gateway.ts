@@ -77,6 +77,8 @@ export type Gateway = {
   readonly checks: RequestChecks;
   /** Handles Node's `request` event. It serves etcd's JSON API itself and passes the rest to `app`. */
   readonly listener: (req: IncomingMessage, res: ServerResponse) => void;
+  /** Puts the limits of `listener` on pipelined requests, bodies and unread responses around that of another port. */
+  readonly guard: (other: Gateway['listener']) => Gateway['listener'];
   /** Serves a request whose body is at hand, if it is an ordinary call under `/v1` or `/v3`. Otherwise it returns false. */
   readonly fastPath: (req: RequestHead, body: Buffer, res: FastPathResponder) => boolean;
   /** Handles Node's `upgrade` event. */
@@ -128,6 +130,12 @@ export function createGateway(given: GatewayOptions): Gateway {
     app,
     checks,
     listener: makeListener({ ...options, ...tracking }, app, v3),
+    guard: (other) =>
+      inOrder(options, (req, res) => {
+        tracking.requests.add(req, res);
+        bodyDeadline.add(req);
+        other(req, res);
+      }),
     fastPath: withErrorBoundary(log, fastPath, true),
     upgrade: withErrorBoundary(
       log,
@@ -236,7 +244,7 @@ function makeListener(
   app: Hono,
   v3: EtcdHttpHandler | undefined,
 ): Gateway['listener'] {
-  const { clock, limits, budget, log, bodyDeadline, requests } = options;
+  const { clock, log, bodyDeadline, requests } = options;
   const rest = honoListener(app);
   const queue = schedulerOf(clock).queues.request;
   const route: Gateway['listener'] = (req, res) => {
@@ -269,6 +277,13 @@ function makeListener(
     // A closed request counts against no limit, and clients can abandon them faster than they are started.
     if (withdraw !== undefined) req.once('close', withdraw);
   };
+  return inOrder(options, route);
+}
+
+function inOrder(
+  { clock, limits, budget, log }: GatewayOptions & { readonly budget: MemoryBudget },
+  route: Gateway['listener'],
+): Gateway['listener'] {
   return serializePipelined(withErrorBoundary(log, route, undefined), {
     budget,
     clock,

@@ -1,9 +1,9 @@
 export { isRefusal, type KnownService } from './cache/cached-service.ts';
-export type { Credentials } from './cache/login.ts';
+export { type Credentials, idOf } from './cache/login.ts';
 export { ServiceCache, type ServiceQuery, type Subscription } from './cache/service-cache.ts';
 export { CATALOG_LIMITS, Catalog, type CatalogLimits } from './catalog/catalog.ts';
 export type { Listing } from './catalog/listing.ts';
-export type { Snapshot } from './catalog/snapshot.ts';
+export type { ServiceState, Snapshot } from './catalog/snapshot.ts';
 export type { RegistryContext } from './store/context.ts';
 export {
   changedInstance,

@@ -56,6 +56,11 @@ export class OriginPolicy {
     this.#everyHost = rules.hosts.includes('*') || (rules.hosts.length === 0 && !rules.loopbackOnly);
   }
 
+  /** Returns the policy for another port of this server, which may be on loopback when this one is not, or the reverse. */
+  forPort(urls: readonly string[]): OriginPolicy {
+    return new OriginPolicy({ ...this.#rules, loopbackOnly: listensOnLoopback(urls) }, this.#refusals);
+  }
+
   /** Returns `undefined` if the request is allowed. */
   check(headers: IncomingHttpHeaders, socket: Socket | undefined): OriginRefusal | undefined {
     return this.#checkHost(headers, socket) ?? this.#checkOrigin(headers, socket);

@@ -110,6 +110,14 @@ export class RequestChecks {
     };
   }
 
+  /** Returns the check for a further port that only reads the store. It shares the rate limit with this one. */
+  forReadsOn(urls: readonly string[]) {
+    const checks = new RequestChecks(this.originPolicy.forPort(urls), this.#rate);
+    return (request: CheckedRequest, token: string | undefined, waits: boolean): Refusal | undefined =>
+      checks.check({ foreignReads: true, rateByToken: () => token }, request, '', waits ? 'wait' : '')
+        .refusal;
+  }
+
   /**
    * Returns the reason to refuse a gRPC call, which a proxy may have made of a page's POST. Browsers give every POST an
    * origin. Calls without one pass, because gRPC clients send all sorts of hosts.

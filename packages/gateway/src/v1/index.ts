@@ -36,6 +36,8 @@ export type V1 = {
   readonly catalog: Catalog;
   /** The adapters read from this. Close it when they have stopped. */
   readonly services: ServiceCache;
+  /** Counts the adapters' long polls with those of `/v1`, and has `drain` answer them. */
+  readonly longPolls: Pick<V1Context, 'takeStream' | 'onRelease'>;
   /** Answers a question that another member's gateway sent with `V1Deps.askOthers`. */
   answerMember(question: Uint8Array): Promise<Uint8Array | undefined>;
   /** Call this when callers may have lost a member without this gateway seeing it. Drains then wait for their return. */
@@ -73,6 +75,7 @@ export function createV1(deps: V1Deps): V1 {
     document,
     catalog: context.catalog,
     services: context.services,
+    longPolls: context,
     answerMember: peerQueryHandler(observers, context.scheduler),
     expectCallers: () => observers.expectCallers(),
     grpcApi: withObservedWatches(deps.api, observers),

@@ -37,7 +37,8 @@ const REFERENCE_BYTES = 16;
 
 /** One service, or all of a namespace. The methods that return `Steps` yield the bytes that they add to their memory. */
 export class Snapshot {
-  readonly #services: readonly ServiceState[];
+  /** In the order of the names. A service's state stays the same object while it is unchanged. It may have no instances. */
+  readonly states: readonly ServiceState[];
   readonly #addresses: AddressIndex | undefined;
   #summaries: Listing<ServiceSummary> | undefined;
   readonly #answers = new Map<string, Listing<Instance> | Choices>();
@@ -45,13 +46,13 @@ export class Snapshot {
 
   constructor(services: readonly ServiceState[], addresses?: AddressIndex) {
     this.#addresses = addresses;
-    this.#services = services;
+    this.states = services;
   }
 
   /** Counts the instances of each service that has any, in the order of the names. */
   get services(): Listing<ServiceSummary> {
     return (this.#summaries ??= new Listing(
-      this.#services.filter(({ instances }) => instances.length > 0).map(({ summary }) => summary),
+      this.states.filter(({ instances }) => instances.length > 0).map(({ summary }) => summary),
     ));
   }
 
@@ -92,7 +93,7 @@ export class Snapshot {
   /** Lists the operators' overrides, also those of instances that are not registered. */
   *overrides(): Steps<Listing<OverrideList['overrides'][number]>> {
     const found = [];
-    for (const { summary, instances, overrides } of this.#services) {
+    for (const { summary, instances, overrides } of this.states) {
       for (const entry of overrides) {
         const { value, modRevision } = entry;
         const instance = instances[lowerBound(instances, (one) => one.value.id < value.id)]?.value;
@@ -112,7 +113,7 @@ export class Snapshot {
   ): Steps<Entry<Instance>[]> {
     const found: Entry<Instance>[] = [];
     let [lookedBytes, reported] = [0, 0];
-    for (const { instances } of this.#services) {
+    for (const { instances } of this.states) {
       for (const entry of instances) {
         if (passes(entry.value) && found.push(entry) === limit) return found;
         if ((lookedBytes += entry.bytes) < STEP_BYTES) continue;
@@ -127,7 +128,7 @@ export class Snapshot {
   #keep<T extends Listing<Instance> | Choices>(query: string, answer: T, entryBytes: number): T {
     if (this.#answers.has(query)) return this.#answers.get(query) as T;
     const bytes = ANSWER_BYTES + query.length + entryBytes;
-    const room = ANSWERS_FACTOR * this.#services.reduce((sum, service) => sum + service.bytes, 0);
+    const room = ANSWERS_FACTOR * this.states.reduce((sum, service) => sum + service.bytes, 0);
     if (bytes > room) return answer;
     if (this.#answerBytes + bytes > room) {
       this.#answers.clear();

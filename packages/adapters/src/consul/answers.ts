@@ -1,0 +1,122 @@
+/** Answers questions from the cache of services, with the indexes that blocking queries need. */
+import type { ClientId } from '@muster/admission';
+import { setRecent } from '@muster/base';
+import { KvError } from '@muster/contract';
+import { isRefusal, type KnownService, type ServiceCache } from '@muster/registry';
+import { spellingsOf } from '../shared/any-case.ts';
+import type { AdapterContext } from '../shared/context.ts';
+import { Bodies, type Body } from './bodies.ts';
+import type { Question } from './question.ts';
+
+export type Answer = {
+  readonly body: Body;
+  /** A revision at which the body was as it is now. It is above 0, and rises when the body changes. */
+  readonly index: number;
+  readonly isCurrent: boolean;
+  /** The services that were read. */
+  readonly names: readonly string[];
+  /** Whether any of them has instances, shown or not. */
+  readonly exists: boolean;
+};
+
+type Read = KnownService | KvError;
+
+const REMEMBERED_MAX = 1024;
+const SPELLINGS_MAX = 16;
+
+export class Answers {
+  readonly #services: ServiceCache;
+  readonly #bodies: Bodies;
+  /** A spelling is still read when its last instance has gone, because that deletion must raise the index. */
+  readonly #spellings = new Map<string, readonly string[]>();
+  /** The latest body of each view of a whole namespace. */
+  readonly #latest = new Map<string, { readonly checksum: number; readonly index: number }>();
+
+  constructor({ services, clock, budget }: AdapterContext) {
+    this.#services = services;
+    this.#bodies = new Bodies(clock, budget);
+  }
+
+  /** Answers at once if nothing has changed. Throws or rejects with a `KvError`. */
+  to(question: Question, client?: ClientId): Answer | Promise<Answer> {
+    const answer = this.#read(question, client);
+    if (question.service === '*') return answer;
+    return then(answer, (first) => {
+      if (first.exists && !question.isConsistent) return first;
+      // The list of spellings may be old, which must not make a service look empty.
+      const all = this.#readOne(question, '*');
+      return all instanceof Promise
+        ? all.then((read) => (isKnown(read) ? this.#read(question, client) : first))
+        : first;
+    });
+  }
+
+  #read(question: Question, client: ClientId | undefined): Answer | Promise<Answer> {
+    return then(this.#namesOf(question), (names) => {
+      const reads = names.map((name) => this.#readOne(question, name));
+      const all = reads.some((read) => read instanceof Promise) ? Promise.all(reads) : (reads as Read[]);
+      return then(all, (settled) => this.#merge(question, names, settled, client));
+    });
+  }
+
+  #namesOf(question: Question): readonly string[] | Promise<readonly string[]> {
+    const { ns, service } = question;
+    if (service === '*') return [service];
+    return then(spellingsOf(this.#services, question), (current) => {
+      const key = `${ns}/${current[0]}`;
+      const earlier = this.#spellings.get(key) ?? [];
+      if (current.length === 1 && earlier.length === 0 && current[0] === service) return current;
+      const names = [...new Set([...current, service, ...earlier.slice(0, SPELLINGS_MAX)])].sort();
+      setRecent(this.#spellings, key, names, REMEMBERED_MAX);
+      return names;
+    });
+  }
+
+  #readOne({ ns, credentials, source, isConsistent }: Question, service: string): Read | Promise<Read> {
+    const query = { ns, service, credentials, source };
+    const read = isConsistent ? this.#services.readConsistent(query) : this.#services.read(query);
+    return read instanceof Promise ? read.catch(KvError.from) : read;
+  }
+
+  #merge(question: Question, asked: readonly string[], reads: readonly Read[], client: ClientId | undefined) {
+    const known = reads.filter(isKnown);
+    const snapshots = known
+      .map(({ snapshot }) => snapshot)
+      .filter(({ services }) => services.entries.length > 0);
+    const exists = snapshots.length > 0;
+    // A user may be permitted only one spelling.
+    for (const [i, read] of reads.entries())
+      if (!isKnown(read) && (!isRefusal(read) || (!exists && asked[i] === question.service))) throw read;
+    const isCurrent = known.every((one) => one.isCurrent);
+    if (question.isConsistent && !isCurrent) throw unconfirmed();
+    const changedAt = Math.max(1, ...known.map((one) => one.changedAt));
+    const names = asked.filter((_, i) => isKnown(reads[i] as Read));
+    return then(this.#bodies.of(question.view, snapshots, client), (body): Answer => {
+      const index = question.service === '*' ? this.#indexOf(question, body, changedAt) : changedAt;
+      return { body, index, isCurrent, names, exists };
+    });
+  }
+
+  /** Most changes in a namespace leave its list of services as it is, so the index stays while the body does. */
+  #indexOf({ ns, view, index: held }: Question, { checksum }: Body, changedAt: number): number {
+    const key = `${ns}/${view.key}`;
+    const latest = this.#latest.get(key);
+    const kept = latest?.checksum === checksum ? Math.min(latest.index, changedAt) : changedAt;
+    // An index in between comes from another server, which may have seen a body that this one has missed.
+    const index = held > kept ? changedAt : kept;
+    setRecent(this.#latest, key, { checksum, index }, REMEMBERED_MAX);
+    return index;
+  }
+}
+
+export const unconfirmed = (): KvError =>
+  new KvError('NO_LEADER', {
+    detail: 'no quorum confirms the answer: without consistent, you get the last known state',
+  });
+
+const isKnown = (read: Read): read is KnownService => !(read instanceof KvError);
+
+/** Continues at once unless `value` is a promise. */
+function then<T, U>(value: T | Promise<T>, next: (value: T) => U | Promise<U>): U | Promise<U> {
+  return value instanceof Promise ? value.then(next) : next(value);
+}

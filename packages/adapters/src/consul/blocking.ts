@@ -1,0 +1,159 @@
+/** Holds blocking queries until their answer changes. Those with the same question share one watch and its reads. */
+import { type ClientId, type Release, schedulerOf } from '@muster/admission';
+import { deferred } from '@muster/base';
+import { KvError } from '@muster/contract';
+import { idOf, type Subscription } from '@muster/registry';
+import { spellingsOf } from '../shared/any-case.ts';
+import type { AdapterContext } from '../shared/context.ts';
+import { type Answer, type Answers, unconfirmed } from './answers.ts';
+import type { Question } from './question.ts';
+
+/** The gateway's count of long polls, and its signal to answer them. */
+export type LongPolls = {
+  takeStream(call: { readonly source?: string }): Release;
+  onRelease(release: () => void): () => void;
+};
+
+/** The response, which emits `close` if its client leaves. */
+type Waiting = {
+  readonly destroyed: boolean;
+  on(event: 'close', listener: () => void): unknown;
+  off(event: 'close', listener: () => void): unknown;
+};
+
+type Context = AdapterContext & { readonly longPolls: LongPolls };
+type Waiter = { readonly checksum: number; readonly wake: (outcome?: Answer | KvError) => void };
+
+/** As in Consul, a wait is longer by up to this part, so that clients do not stay in step. */
+const JITTER = 1 / 16;
+
+export class BlockingQueries {
+  readonly #context: Context;
+  readonly #answers: Answers;
+  readonly #watches = new Map<string, Watch>();
+
+  constructor(context: Context, answers: Answers) {
+    this.#context = context;
+    this.#answers = answers;
+  }
+
+  /** Resolves with the next answer, or with the current one when the time is up, the client leaves or the server stops. */
+  async answer(question: Question, client: ClientId, res: Waiting): Promise<Answer> {
+    const release = this.#context.longPolls.takeStream({ source: question.source ?? '' });
+    try {
+      const first = await this.#answers.to(question, client);
+      const isNews = question.index < first.index || (await this.#isFromOtherStore(question, first));
+      if (isNews || res.destroyed) return first;
+      const outcome = await this.#wait(question, first, res);
+      if (outcome === undefined) return res.destroyed ? first : await this.#answers.to(question, client);
+      if (outcome instanceof KvError) throw outcome;
+      if (question.isConsistent && !outcome.isCurrent) throw unconfirmed();
+      return outcome;
+    } finally {
+      release();
+    }
+  }
+
+  /** An index that the store has not reached is from Consul, or from before a wipe. Its client would miss every change. */
+  async #isFromOtherStore(question: Question, { index, names, isCurrent }: Answer): Promise<boolean> {
+    if (question.index <= index || !isCurrent) return false;
+    const { services } = this.#context;
+    const query = { ...question, service: names[0] as string };
+    const subscription = services.subscribe(query, () => {});
+    try {
+      const isAhead = () => question.index > subscription.revision;
+      return isAhead() && (await services.readConsistent(query)).isCurrent && isAhead();
+    } finally {
+      subscription.close();
+    }
+  }
+
+  async #wait(question: Question, { body }: Answer, res: Waiting): Promise<Answer | KvError | undefined> {
+    const { clock, prng, longPolls } = this.#context;
+    const { ns, service, view, credentials } = question;
+    const key = JSON.stringify([ns, service, view.key, idOf(credentials)]);
+    const watch = this.#watches.get(key) ?? new Watch(this.#context, this.#answers, question);
+    this.#watches.set(key, watch);
+    const woken = deferred<Answer | KvError | undefined>();
+    const waiter = { checksum: body.checksum, wake: woken.resolve };
+    const end = (): void => woken.resolve(undefined);
+    const timer = clock.schedule(question.waitMs * (1 + JITTER * prng.float()), end);
+    const unregister = longPolls.onRelease(end);
+    res.on('close', end);
+    watch.add(waiter);
+    const outcome = await woken.promise;
+    clock.cancel(timer);
+    unregister();
+    res.off('close', end);
+    if (watch.remove(waiter)) this.#watches.delete(key);
+    // Thousands wake together.
+    await schedulerOf(clock).yield();
+    return outcome;
+  }
+}
+
+class Watch {
+  readonly #context: Context;
+  readonly #answers: Answers;
+  readonly #question: Question;
+  readonly #waiters = new Set<Waiter>();
+  readonly #subscriptions = new Map<string, Subscription>();
+  #isDue = false;
+  #isReading = false;
+
+  constructor(context: Context, answers: Answers, question: Question) {
+    this.#context = context;
+    this.#answers = answers;
+    this.#question = { ...question, index: 0, isConsistent: false };
+  }
+
+  add(waiter: Waiter): void {
+    this.#waiters.add(waiter);
+    void this.#check();
+  }
+
+  /** Returns true if that was the last one, which closes the watch. */
+  remove(waiter: Waiter): boolean {
+    this.#waiters.delete(waiter);
+    if (this.#waiters.size > 0) return false;
+    for (const subscription of this.#subscriptions.values()) subscription.close();
+    return true;
+  }
+
+  async #check(): Promise<void> {
+    this.#isDue = true;
+    if (this.#isReading) return;
+    this.#isReading = true;
+    while (this.#isDue && this.#waiters.size > 0) {
+      await schedulerOf(this.#context.clock).yield();
+      this.#isDue = false;
+      // Those who come during the read may have a newer answer.
+      const waiters = [...this.#waiters];
+      try {
+        const answer = await this.#answers.to(this.#question);
+        if (this.#waiters.size > 0) this.#follow(answer);
+        for (const { checksum, wake } of waiters) if (checksum !== answer.body.checksum) wake(answer);
+      } catch (error) {
+        for (const { wake } of waiters) wake(KvError.from(error));
+      }
+    }
+    this.#isReading = false;
+  }
+
+  #follow({ names, exists }: Answer): void {
+    const { services } = this.#context;
+    const subscribe = (service: string, listener: () => void): void => {
+      if (this.#subscriptions.has(service)) return;
+      this.#subscriptions.set(service, services.subscribe({ ...this.#question, service }, listener));
+      this.#isDue = true;
+    };
+    for (const name of names) subscribe(name, () => void this.#check());
+    // A service without instances may appear in any spelling.
+    if (exists || spellingsOf(services, this.#question) instanceof Promise) return;
+    subscribe('*', () => {
+      const spellings = spellingsOf(services, this.#question);
+      if (Array.isArray(spellings) && spellings.some((name) => !this.#subscriptions.has(name)))
+        void this.#check();
+    });
+  }
+}

@@ -1,0 +1,223 @@
+/** Serves the read side of Consul's HTTP API. */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { type BudgetShare, identifyClient, schedulerOf } from '@muster/admission';
+import { LogThrottle } from '@muster/base';
+import { KvError, servicesPrefix } from '@muster/contract';
+import { ClientPort, type HttpHandler } from '@muster/http-server';
+import { type Credentials, isRefusal } from '@muster/registry';
+import type { AdapterContext, Listener } from '../shared/context.ts';
+import { type Answer, Answers } from './answers.ts';
+import { BlockingQueries, type LongPolls } from './blocking.ts';
+import { type Body, ONE_WRITE_BYTES, textBody } from './bodies.ts';
+import { adviceOn, credentialsOf, type Question, questionOf } from './question.ts';
+import { DATACENTER } from './views.ts';
+
+type Request = Pick<IncomingMessage, 'method' | 'url' | 'headers' | 'socket'>;
+type Response = ServerResponse | Parameters<NonNullable<HttpHandler['fastPath']>>[2];
+type RequestListener = (req: IncomingMessage, res: ServerResponse) => void;
+type Refusal = { readonly status: number; readonly text: string; readonly retryAfter?: string };
+
+type ConsulOptions = AdapterContext & {
+  readonly urls: readonly string[];
+  /** Requests without a token read as this user. */
+  readonly user: Credentials | undefined;
+  readonly longPolls: LongPolls;
+  /** Checks host, origin and rate. */
+  check(req: Request, token: string | undefined, isBlocking: boolean): Refusal | undefined;
+  /** Puts the gateway's limits on pipelined requests, bodies and unread responses around a listener. */
+  guard(listener: RequestListener): RequestListener;
+};
+
+const NOT_EMBEDDED = ['Cross-Origin-Resource-Policy', 'same-origin', 'X-Frame-Options', 'DENY'];
+const JSON_HEADERS = ['Content-Type', 'application/json', ...NOT_EMBEDDED];
+const TEXT_HEADERS = [
+  'Content-Type',
+  'text/plain; charset=utf-8',
+  'X-Content-Type-Options',
+  'nosniff',
+  ...NOT_EMBEDDED,
+];
+
+/** Every server answers for itself, also without a quorum, because Spring Cloud declares itself down without a leader. */
+const ABOUT_SERVER = new Map<string, (address: string) => unknown>([
+  ['/v1/agent/self', () => ({ Config: { Datacenter: DATACENTER, NodeName: 'muster' } })],
+  ['/v1/catalog/datacenters', () => [DATACENTER]],
+  ['/v1/status/leader', (address) => address],
+  ['/v1/status/peers', (address) => [address]],
+]);
+
+/** Binds every URL, or none. Throws `StartRefused` if an address is not available. */
+export function openConsul(options: ConsulOptions): Promise<Listener> {
+  const handler = new Handler(options);
+  const http: HttpHandler = {
+    request: options.guard((req, res) => handler.serve(req, res)),
+    fastPath: (req, _body, res) => {
+      handler.serve(req, res);
+      return true;
+    },
+    upgrade: (_req, socket) => socket.destroy(),
+    shouldUpgrade: () => false,
+  };
+  return ClientPort.open({ ...options, http, http1Only: true });
+}
+
+class Handler {
+  readonly #options: ConsulOptions;
+  readonly #answers: Answers;
+  readonly #blocking: BlockingQueries;
+  readonly #warnings = new LogThrottle(1, 60_000);
+  /** Those who are being sent a long body. It is in memory once, so only the first of them is charged for it. */
+  readonly #readers = new Map<Body, Set<BudgetShare>>();
+
+  constructor(options: ConsulOptions) {
+    this.#options = options;
+    this.#answers = new Answers(options);
+    this.#blocking = new BlockingQueries(options, this.#answers);
+  }
+
+  serve(req: Request, res: Response): void {
+    let question: Question | undefined;
+    try {
+      question = this.#admit(req, res);
+      if (question === undefined) return;
+      const client = identifyClient(req.socket);
+      const answer =
+        question.index > 0
+          ? this.#blocking.answer(question, client, res)
+          : this.#answers.to(question, client);
+      const sent =
+        answer instanceof Promise
+          ? answer.then((one) => this.#send(req, res, one))
+          : this.#send(req, res, answer);
+      sent?.catch((error) => this.#fail(res, error, question));
+    } catch (error) {
+      this.#fail(res, error, question);
+    }
+  }
+
+  /** Responds itself unless the request is a question to the catalog. */
+  #admit(req: Request, res: Response): Question | undefined {
+    const { method, url = '', headers, socket } = req;
+    const [, path = '', search] = /^([^?]*)\??(.*)$/s.exec(url) ?? [];
+    const query = new URLSearchParams(search);
+    const own = credentialsOf(headers, query);
+    const refusal = this.#options.check(
+      req,
+      own && 'token' in own ? own.token : undefined,
+      query.has('index'),
+    );
+    if (refusal !== undefined)
+      return void refuse(
+        res,
+        refusal.status,
+        refusal.text,
+        refusal.retryAfter ? ['Retry-After', refusal.retryAfter] : [],
+      );
+    if (method !== 'GET' && method !== 'HEAD')
+      return void refuse(res, 405, adviceOn(path), ['Allow', 'GET, HEAD']);
+    const about = ABOUT_SERVER.get(path);
+    if (about === undefined)
+      return questionOf(path, query, headers, {
+        credentials: own ?? this.#options.user,
+        source: socket.remoteAddress,
+      });
+    const { localAddress = '', localPort } = socket;
+    const address = `${localAddress.includes(':') ? `[${localAddress}]` : localAddress}:${localPort}`;
+    return void sendShort(res, 200, [...JSON_HEADERS], textBody(JSON.stringify(about(address))));
+  }
+
+  #send(req: Request, res: Response, { body, index, isCurrent }: Answer): Promise<void> | undefined {
+    const headers = JSON_HEADERS.concat(
+      ['X-Consul-Index', String(index)],
+      ['X-Consul-KnownLeader', String(isCurrent)],
+      ['X-Consul-LastContact', '0'],
+    );
+    if (body.chunks.length === 1) return void sendShort(res, 200, headers, body);
+    if (!this.#options.budget.isCrowdedBy(body.bytes)) return this.#stream(req, res, headers, body);
+    const detail = `this list of ${body.bytes} bytes takes over half of --max-client-bytes: ask for less, or raise that flag`;
+    throw new KvError('TOO_MANY_REQUESTS', { detail });
+  }
+
+  /** Sends a long body as fast as the client reads it. */
+  async #stream({ socket }: Request, res: Response, headers: string[], body: Body): Promise<void> {
+    const { budget, clock } = this.#options;
+    const client = identifyClient(socket);
+    const share = budget.share(client, () => socket.destroy());
+    const readers = this.#readers.get(body) ?? new Set();
+    const charge = () => readers.values().next().value?.hold(body.bytes);
+    this.#readers.set(body, readers.add(share));
+    try {
+      charge();
+      res.writeHead(200, [...headers, 'Content-Length', String(body.bytes)]);
+      for (const chunk of joined(body.chunks)) {
+        if (res.destroyed || socket.destroyed) return;
+        if (!res.write(chunk)) await drainedOrClosed(res);
+        await schedulerOf(clock).yield(client);
+      }
+      res.end();
+    } finally {
+      share.close();
+      readers.delete(share);
+      if (readers.size > 0) charge();
+      else this.#readers.delete(body);
+    }
+  }
+
+  #fail(res: Response, thrown: unknown, question: Question | undefined): void {
+    const { log, clock, user } = this.#options;
+    const error = KvError.from(thrown);
+    if (error.isFault) log.error({ err: thrown }, "a request to Consul's API failed with an internal error");
+    if (res.headersSent) return void res.destroy();
+    const reason = error.detail ?? error.message;
+    if (question === undefined || (!isRefusal(error) && !isRefusedLogin(error, question))) {
+      const { http } = error.row;
+      if (question === undefined || http === 429) return refuse(res, http, reason, http === 429 ? RETRY : []);
+      return refuse(res, 503, `Muster cannot tell at the moment: ${reason}`, RETRY);
+    }
+    const { ns, service, credentials } = question;
+    const needed = `a user who may read the prefix ${servicesPrefix(ns, service === '*' ? '' : service)}`;
+    const others = credentials === user && this.#warnings.admit(clock.nowMs());
+    if (others)
+      log.warn(
+        { reason, ...others },
+        `refused a client of Consul's API without a token: set --consul-user to ${needed}`,
+      );
+    const remedy = `send name:password of ${needed} as the token, or start the server with --consul-user`;
+    refuse(res, 403, `Permission denied (${reason}): ${remedy}`, []);
+  }
+}
+
+const RETRY = ['Retry-After', '1'];
+
+/** A login can also fail for its form, as with an empty name. */
+const isRefusedLogin = ({ row }: KvError, { credentials }: Question): boolean =>
+  credentials !== undefined && row.http === 400;
+
+function refuse(res: Response, status: number, text: string, headers: readonly string[]): void {
+  sendShort(res, status, [...TEXT_HEADERS, ...headers], textBody(`${text.trim()}\n`));
+}
+
+function sendShort(res: Response, status: number, headers: string[], { chunks, bytes }: Body): void {
+  if ('send' in res) res.send(status, headers, chunks);
+  else res.writeHead(status, [...headers, 'Content-Length', String(bytes)]).end(chunks[0]);
+}
+
+/** Each service has its own chunks, and writing thousands of short ones would take a system call for each. */
+function* joined(chunks: readonly Uint8Array[]): Generator<Uint8Array> {
+  for (let [from, to, bytes] = [0, 1, 0]; to <= chunks.length; to++) {
+    bytes += (chunks[to - 1] as Uint8Array).length;
+    if (bytes < ONE_WRITE_BYTES / 4 && to < chunks.length) continue;
+    yield Buffer.concat(chunks.slice(from, to));
+    [from, bytes] = [to, 0];
+  }
+}
+
+function drainedOrClosed(res: Response): Promise<void> {
+  return new Promise((resolve) => {
+    const settle = (): void => {
+      res.off('drain', settle).off('close', settle);
+      resolve();
+    };
+    res.on('drain', settle).on('close', settle);
+  });
+}

@@ -1,0 +1,186 @@
+/** Turns a request into a question to the catalog, or refuses it. */
+import type { IncomingHttpHeaders } from 'node:http';
+import { abridged, goDurationMs } from '@muster/base';
+import { DEFAULT_NAMESPACE, KvError } from '@muster/contract';
+import type { Credentials, ServiceQuery } from '@muster/registry';
+import {
+  AGENT_CHECKS,
+  AGENT_SERVICES,
+  catalogEntries,
+  checks,
+  DATACENTER,
+  healthEntries,
+  NODES,
+  nodeServices,
+  SERVICE_TAGS,
+  type View,
+} from './views.ts';
+
+export type Question = ServiceQuery & {
+  readonly view: View;
+  /** The answer must be confirmed by a quorum. */
+  readonly isConsistent: boolean;
+  /** The index of the answer that the client has. Unless it is 0, the query blocks. */
+  readonly index: number;
+  readonly waitMs: number;
+};
+
+const WAIT_MS = 300_000;
+const WAIT_MAX_MS = 600_000;
+const TAGS_MAX = 16;
+/** The cache keeps the credentials with each service. A JWT with an RSA signature has about 800 characters. */
+const TOKEN_CHARS_MAX = 4096;
+const SERVICE_NAME = /^[A-Za-z0-9][\w.-]{0,127}$/;
+const NAMESPACE = /^[A-Za-z0-9][\w.-]{0,63}$/;
+/** Consul's own tokens have this form, and Muster's never do. */
+const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
+
+/** These would narrow or replace the result. */
+const UNSUPPORTED: Readonly<Record<string, string>> = {
+  filter:
+    'filter expressions are not supported: use tag and passing, or the filters of GET /v1/services/NAME on the client port',
+  'node-meta': 'nodes have no metadata in Muster: give the instances a tag, and use tag',
+  segment: 'Muster has no network segments: use a namespace, with ns',
+  peer: 'Muster has no cluster peering: ask a server of the other cluster',
+  'sameness-group': 'Muster has no sameness groups: ask a server of each cluster',
+};
+
+/** A 404 would mean "empty" to Consul's clients, and they retry a 5xx, so whatever cannot be served is a bad request. */
+const bad = (detail: string): KvError => new KvError('BAD_REQUEST', { detail });
+const quoted = (text: string): string => JSON.stringify(abridged(text, 160));
+
+/** Returns what the request's token stands for. An empty token is none, and so is one that Consul has issued. */
+export function credentialsOf(headers: IncomingHttpHeaders, query: URLSearchParams): Credentials | undefined {
+  const header = headers['x-consul-token'] || /^bearer +(\S.*)/i.exec(headers.authorization ?? '')?.[1];
+  const token = query.get('token') || (header && Buffer.from(String(header), 'latin1').toString());
+  if (!token || UUID.test(token)) return undefined;
+  const colon = token.indexOf(':');
+  return colon < 0 ? { token } : { user: token.slice(0, colon), password: token.slice(colon + 1) };
+}
+
+/** Throws BAD_REQUEST for anything that is not served exactly as it was asked. */
+export function questionOf(
+  path: string,
+  query: URLSearchParams,
+  headers: IncomingHttpHeaders,
+  reader: Pick<ServiceQuery, 'credentials' | 'source'>,
+): Question {
+  const { service, view } = routeOf(path, query);
+  for (const [name, value] of query)
+    if (value !== '' && Object.hasOwn(UNSUPPORTED, name)) throw bad(UNSUPPORTED[name] as string);
+  const partition = query.get('partition') || headers['x-consul-partition'] || 'default';
+  if (partition !== 'default') throw bad('Muster has no admin partitions: use a namespace, with ns');
+  const isConsistent = query.has('consistent');
+  if (isConsistent && (query.has('stale') || query.has('cached')))
+    throw bad('consistent excludes stale and cached: give only one of them');
+  const [index, wait] = [query.get('index') || '0', query.get('wait') || '0'];
+  if (!/^\d{1,20}$/.test(index))
+    throw bad(`index ${quoted(index)}: expected the X-Consul-Index of an earlier answer`);
+  const waitMs = wait === '0' ? 0 : goDurationMs(wait);
+  if (waitMs === undefined) throw bad(`wait ${quoted(wait)}: expected a duration with a unit, such as 30s`);
+  const { credentials, source } = reader;
+  if (credentials !== undefined) checkToken(credentials);
+  return {
+    ns: namespaceOf(query, headers),
+    service,
+    credentials,
+    source,
+    view,
+    isConsistent,
+    index: Number(index),
+    waitMs: waitMs > 0 ? Math.min(waitMs, WAIT_MAX_MS) : WAIT_MS,
+  };
+}
+
+function checkToken(credentials: Credentials): void {
+  const isGarbled = 'token' in credentials && /[^ -~]/.test(credentials.token);
+  if (isGarbled || Object.values(credentials).join().length > TOKEN_CHARS_MAX)
+    throw bad(`expected a token of Muster, or name:password, of at most ${TOKEN_CHARS_MAX} characters`);
+}
+
+/** Clients that know no namespaces can ask for the datacenter `NAMESPACE.dc1`. */
+function namespaceOf(query: URLSearchParams, headers: IncomingHttpHeaders): string {
+  const dc = query.get('dc') || query.get('datacenter') || DATACENTER;
+  if (dc !== DATACENTER && !dc.endsWith(`.${DATACENTER}`))
+    throw bad(
+      `there is no datacenter ${quoted(dc)}: leave it out, or ask for ${DATACENTER} or NAMESPACE.${DATACENTER}`,
+    );
+  const named = query.get('ns') || headers['x-consul-namespace'] || undefined;
+  const ns = dc === DATACENTER ? String(named ?? DEFAULT_NAMESPACE) : dc.slice(0, dc.lastIndexOf('.'));
+  if (ns !== (named ?? ns)) throw bad('dc and ns name different namespaces: give only one of them');
+  if (NAMESPACE.test(ns)) return ns;
+  throw bad(`namespace ${quoted(ns)}: expected a letter or a digit, and up to 63 more of those and '._-'`);
+}
+
+const OF_SERVICE = new Map([
+  ['health/service', healthEntries],
+  ['health/checks', checks],
+  ['catalog/service', catalogEntries],
+]);
+
+const OF_NAMESPACE = new Map([
+  ['catalog/services', SERVICE_TAGS],
+  ['catalog/nodes', NODES],
+  ['agent/services', AGENT_SERVICES],
+  ['agent/checks', AGENT_CHECKS],
+]);
+
+function routeOf(path: string, query: URLSearchParams): Pick<Question, 'service' | 'view'> {
+  const [, endpoint = '', escaped = ''] = /^\/v1\/([^/]*\/?[^/]*)\/?(.*)$/.exec(path) ?? [];
+  const name = decoded(escaped);
+  const tags = query.getAll('tag').flatMap((tag) => tag.toLowerCase() || []);
+  if (tags.length > TAGS_MAX) throw bad(`expected at most ${TAGS_MAX} tags`);
+  const status = isPassing(query) ? 'passing' : undefined;
+  const viewOf = OF_SERVICE.get(endpoint);
+  if (viewOf !== undefined) {
+    if (SERVICE_NAME.test(name)) return { service: name, view: viewOf({ tags, status }) };
+    throw bad(`service ${quoted(name)}: expected a letter or a digit, and up to 127 more of those and '._-'`);
+  }
+  const view = namespaceViewOf(endpoint, name);
+  if (view === undefined) throw bad(adviceOn(path));
+  if (tags.length > 0 || status)
+    throw bad('tag and passing apply to one service: use /v1/health/service/NAME');
+  return { service: '*', view };
+}
+
+function namespaceViewOf(endpoint: string, name: string): View | undefined {
+  if (name === '') return OF_NAMESPACE.get(endpoint);
+  if (endpoint === 'health/node') return checks({ node: name.toLowerCase() });
+  if (endpoint === 'catalog/node') return nodeServices(name.toLowerCase());
+  if (endpoint !== 'health/state') return undefined;
+  if (/^(any|passing|warning|critical)$/.test(name))
+    return checks({ status: name === 'any' ? undefined : name });
+  throw bad(`state ${quoted(name)}: expected any, passing, warning or critical`);
+}
+
+function isPassing(query: URLSearchParams): boolean {
+  const value = query.get('passing') ?? 'false';
+  if (/^(|1|t|true)$/i.test(value)) return true;
+  if (/^(0|f|false)$/i.test(value)) return false;
+  throw bad(`passing ${quoted(value)}: expected true or false`);
+}
+
+function decoded(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    throw bad(`${quoted(text)} has an invalid escape: write % as %25`);
+  }
+}
+
+/** Says what to use instead of an endpoint that is not served. */
+export function adviceOn(path: string): string {
+  if (/^\/v1\/(kv|txn)\b/.test(path))
+    return "Muster does not serve Consul's KV store: use /v1/kv on the client port, or any client of etcd";
+  if (/^\/v1\/session\b/.test(path))
+    return "Muster does not serve Consul's sessions: use the leases and locks of its SDK, or of any client of etcd";
+  if (/^\/v1\/(agent\/(service|check)\/|catalog\/(de)?register)/.test(path))
+    return (
+      "Muster serves only the read side of Consul's API: turn this client's registration off, and register with " +
+      '`musterd run`, the SDK, or POST /v1/services/NAME/instances on the client port'
+    );
+  return (
+    `Muster does not serve ${quoted(path)} on this port, which has only Consul's reads of services: use ` +
+    "GET /v1/health/service/NAME or /v1/catalog/services, or Muster's own API on the client port"
+  );
+}

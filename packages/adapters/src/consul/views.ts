@@ -1,0 +1,199 @@
+/** The JSON of Consul's endpoints. Muster has no nodes, so each host of an instance stands for one. */
+import { hash } from 'node:crypto';
+import { sortInSteps } from '@muster/base';
+import { hostAndPort, type Instance } from '@muster/contract';
+import type { ServiceState } from '@muster/registry';
+
+export const DATACENTER = 'dc1';
+
+/** Describes the body of an endpoint. */
+export type View = {
+  /** Views with the same key give the same body. */
+  readonly key: string;
+  /** What stands before and after the items, and the whole body if there are none. */
+  readonly frame: readonly [open: string, close: string, empty: string];
+  /** Whether the text of a service depends on what earlier services have added to `seen`. */
+  readonly usesSeen?: true;
+  /** Yields the items of one service, each after a comma. An empty text marks work that has given no item. */
+  texts(service: ServiceState, seen: Set<string>): Iterable<string>;
+};
+
+/** An instance as Consul's clients see it. */
+type Shown = {
+  readonly instance: Instance;
+  readonly host: string;
+  readonly port: number;
+  readonly weight: number;
+  readonly status: 'passing' | 'warning' | 'critical';
+};
+
+/** Narrows the instances. All conditions must hold. Tags and the node are in lowercase. */
+export type Selection = {
+  readonly tags?: readonly string[];
+  readonly status?: string | undefined;
+  readonly node?: string;
+};
+
+const LIST = ['[', ']', '[]'] as const;
+const MAP = ['{', '}', '{}'] as const;
+/** Consul's weights are integers, so those of a service are multiplied by this if one has a fraction. */
+const WEIGHT_SCALE = 1000;
+
+/** Instances that must not be called are left out, because many clients call those that are merely marked critical. */
+function* mapShown(
+  { instances }: ServiceState,
+  { tags = [], status: wanted, node }: Selection,
+  textOf: (shown: Shown) => string,
+): Generator<string> {
+  const scale = instances.every(({ value }) => Number.isInteger(value.weight)) ? 1 : WEIGHT_SCALE;
+  for (const { value: instance } of instances) {
+    const status = instance.health === 'unknown' ? 'passing' : instance.health;
+    const isListed =
+      instance.status === 'up' &&
+      instance.weight > 0 &&
+      status === (wanted ?? status) &&
+      tags.every((tag) => instance.tags.some((own) => own.toLowerCase() === tag));
+    const { host, port } = (isListed && hostAndPort(instance)) || {};
+    const weight = Math.max(1, Math.round(instance.weight * scale));
+    yield host && port && host === (node ?? host) ? textOf({ instance, host, port, weight, status }) : '';
+  }
+}
+
+/** Traefik 3.7.1 tells instances apart by the node's id and their own, written together, so the id has a fixed length. */
+function nodeOf(host: string) {
+  const ID = hash('sha256', host).replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*/, '$1-$2-$3-$4-$5');
+  return { ID, Node: host, Address: host, Datacenter: DATACENTER, TaggedAddresses: {}, Meta: {} };
+}
+
+function serviceOf({ instance, host, port, weight }: Shown) {
+  const { url, version, zone } = instance;
+  return {
+    ID: instance.id,
+    Service: instance.service,
+    Tags: instance.tags,
+    Address: host,
+    // Spring Cloud chooses https by `secure`.
+    Meta: {
+      url,
+      version,
+      zone,
+      secure: String(/^(https|wss|grpcs):/i.test(url ?? '')),
+      ...instance.metadata,
+    },
+    Port: port,
+    Weights: { Passing: weight, Warning: weight },
+    CreateIndex: instance.createRevision,
+    ModifyIndex: instance.modRevision,
+  };
+}
+
+/** A watching Traefik 3.7.1 reacts only to names and checks, so `ModifyIndex` rises with every change of the instance. */
+function checkOf({ instance, host, status }: Shown) {
+  return {
+    Node: host,
+    CheckID: `service:${instance.id}`,
+    Name: `Service '${instance.service}' check`,
+    Status: status,
+    ServiceID: instance.id,
+    ServiceName: instance.service,
+    ServiceTags: instance.tags,
+    CreateIndex: instance.createRevision,
+    ModifyIndex: instance.modRevision,
+  };
+}
+
+function catalogEntryOf(shown: Shown) {
+  const { Meta: NodeMeta, ...node } = nodeOf(shown.host);
+  const { ID, Service, Tags, Address, Meta, Port, Weights, ...indexes } = serviceOf(shown);
+  return {
+    ...node,
+    NodeMeta,
+    ServiceID: ID,
+    ServiceName: Service,
+    ServiceTags: Tags,
+    ServiceAddress: Address,
+    ServiceMeta: Meta,
+    ServicePort: Port,
+    ServiceWeights: Weights,
+    ...indexes,
+  };
+}
+
+const listOf =
+  (name: string, itemOf: (shown: Shown) => object) =>
+  (selection: Selection): View => ({
+    key: name + JSON.stringify(selection),
+    frame: LIST,
+    texts: (service) => mapShown(service, selection, (shown) => `,${JSON.stringify(itemOf(shown))}`),
+  });
+
+export const healthEntries = listOf('health', (shown) => ({
+  Node: nodeOf(shown.host),
+  Service: serviceOf(shown),
+  Checks: [checkOf(shown)],
+}));
+export const catalogEntries = listOf('catalog', catalogEntryOf);
+export const checks = listOf('checks', checkOf);
+
+/** An id is unique only in its service. In a map of all services, its later uses begin with the service's name. */
+function mapById(
+  key: string,
+  prefix: string,
+  itemOf: (shown: Shown) => object,
+  selection: Selection = {},
+): View {
+  return {
+    key,
+    frame: MAP,
+    usesSeen: true,
+    texts: (service, seen) =>
+      mapShown(service, selection, (shown) => {
+        const { id, service: name } = shown.instance;
+        const unique = seen.has(id) ? `${name}/${id}` : id;
+        seen.add(id);
+        return `,"${prefix}${unique}":${JSON.stringify(itemOf(shown))}`;
+      }),
+  };
+}
+
+export const AGENT_SERVICES = mapById('agent services', '', serviceOf);
+export const AGENT_CHECKS = mapById('agent checks', 'service:', checkOf);
+
+export const nodeServices = (node: string): View => ({
+  ...mapById(`node ${node}`, '', serviceOf, { node }),
+  frame: [`{"Node":${JSON.stringify(nodeOf(node))},"Services":{`, '}}', 'null'],
+});
+
+export const NODES: View = {
+  key: 'nodes',
+  frame: LIST,
+  usesSeen: true,
+  texts: (service, seen) =>
+    mapShown(service, {}, ({ host }) => {
+      if (seen.has(host)) return '';
+      seen.add(host);
+      return `,${JSON.stringify(nodeOf(host))}`;
+    }),
+};
+
+/** Maps each name to the union of its instances' tags. They are sorted, so that instances can come and go unnoticed. */
+export const SERVICE_TAGS: View = {
+  key: 'services',
+  frame: MAP,
+  *texts(service) {
+    const tags = new Set<string>();
+    let name: string | undefined;
+    yield* mapShown(service, {}, ({ instance }) => {
+      name = instance.service;
+      for (const tag of instance.tags) tags.add(tag);
+      return '';
+    });
+    if (name === undefined) return;
+    const sorting = sortInSteps([...tags], (a, b) => (a < b ? -1 : 1));
+    let sorted = sorting.next();
+    for (; !sorted.done; sorted = sorting.next()) yield '';
+    yield `,"${name}":[`;
+    for (const [i, tag] of sorted.value.entries()) yield (i === 0 ? '' : ',') + JSON.stringify(tag);
+    yield ']';
+  },
+};
