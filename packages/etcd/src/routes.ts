@@ -18,9 +18,9 @@ export type UnaryRoute = {
   call(request: unknown, options: CallOptions): Promise<unknown>;
 };
 
-export type StreamRoute<In, Out> = {
+export type StreamRoute<In, Out, Row = Method> = {
   readonly type: 'stream';
-  readonly method: Method;
+  readonly method: Row;
   open(stream: CallStream<Out>): StreamSession<In>;
 };
 

@@ -5,8 +5,9 @@ import { EPOCH_METADATA, GrpcCode } from '@muster/contract';
 import type { GrpcHandler, Http2Connection, RequestHeaders, ServerStream } from '@muster/http-server';
 import type { CallOptions, ConcurrencyApi, EtcdApi } from '@muster/kv';
 import { GrpcStatus, statusOf, tooManyRequests } from '../messages/status.ts';
-import { createRoutes, type Route } from '../routes.ts';
+import { createRoutes, type StreamRoute, type UnaryRoute } from '../routes.ts';
 import { PROTOBUF_FRAMES } from '../rpc/encoding.ts';
+import type { StreamMethod } from '../rpc/methods.ts';
 import type { GrpcObserver } from '../rpc/observer.ts';
 import { GrpcConnection } from './connection.ts';
 import { GRPC_LIMITS, type GrpcLimits } from './grpc-limits.ts';
@@ -18,9 +19,15 @@ import type { CallHost } from './server-call.ts';
 import { StreamCall } from './stream-call.ts';
 import { UnaryCall } from './unary-call.ts';
 
+/** One method of a gRPC server. A stream's session gets messages without gRPC's prefix, and sends them with it. */
+export type GrpcRoute = UnaryRoute | StreamRoute<Uint8Array, Buffer, StreamMethod>;
+
+/** A server has etcd's services on a store, or else the given routes. gRPC's health service is added to both. */
+type Services =
+  | { readonly api: EtcdApi; readonly concurrency: ConcurrencyApi }
+  | { readonly routes: readonly GrpcRoute[] };
+
 export type GrpcServerOptions = {
-  readonly api: EtcdApi;
-  readonly concurrency: ConcurrencyApi;
   readonly clock: Clock;
   /** Supplies the status for gRPC's health service. Default: serving. */
   readonly health?: HealthSource;
@@ -43,19 +50,19 @@ export type GrpcServerOptions = {
 /** Further watches on one stream are refused. */
 const WATCHES_MAX = 100_000;
 
-/** Serves etcd's gRPC services. It opens no port, but takes its calls from a `ClientPort`. */
+/** Serves gRPC. It opens no port, but takes its calls from a `ClientPort`. */
 export class GrpcServer implements GrpcHandler {
   readonly concurrentStreams: number;
   readonly #host: CallHost;
-  readonly #routes: ReadonlyMap<string, Route<Uint8Array, Buffer>>;
+  readonly #routes: ReadonlyMap<string, GrpcRoute>;
   readonly #services: ReadonlySet<string>;
   readonly #connections = new WeakMap<Http2Connection, GrpcConnection>();
   readonly #refuse: GrpcServerOptions['refuse'];
   readonly #admit: GrpcServerOptions['admit'];
   #closing = false;
 
-  constructor(options: GrpcServerOptions) {
-    const { api, concurrency, clock, health, limits, budget, observer, log } = options;
+  constructor(options: GrpcServerOptions & Services) {
+    const { clock, health, limits, budget, observer, log } = options;
     this.#refuse = options.refuse;
     this.#admit = options.admit;
     const all: GrpcLimits = { ...GRPC_LIMITS, ...limits };
@@ -71,14 +78,15 @@ export class GrpcServer implements GrpcHandler {
       expiries: schedulerOf(clock).queues.request,
       onFault: (error, call) => log?.warn({ call, error: reasonOf(error) }, 'a gRPC call failed'),
     };
-    const backend = {
-      api,
-      concurrency,
-      clock,
-      watchesPerStream: WATCHES_MAX,
-      fragmentBytes: all.messageBytes,
-    };
-    const routes = [...createRoutes(backend, PROTOBUF_FRAMES), ...healthRoutes(health ?? (() => 'serving'))];
+    const watchLimits = { watchesPerStream: WATCHES_MAX, fragmentBytes: all.messageBytes };
+    const own =
+      'routes' in options
+        ? options.routes
+        : createRoutes(
+            { api: options.api, concurrency: options.concurrency, clock, ...watchLimits },
+            PROTOBUF_FRAMES,
+          );
+    const routes = [...own, ...healthRoutes(health ?? (() => 'serving'))];
     this.#routes = new Map(routes.map((route) => [route.method.path, route]));
     this.#services = new Set(routes.map((route) => route.method.service));
     this.concurrentStreams = all.concurrentStreams;
@@ -133,7 +141,7 @@ export class GrpcServer implements GrpcHandler {
     }
   }
 
-  #admitted(route: Route<Uint8Array, Buffer>, caller: CallOptions): Route<Uint8Array, Buffer> {
+  #admitted(route: GrpcRoute, caller: CallOptions): GrpcRoute {
     const verdict = this.#admit?.(caller, route.method.path) ?? true;
     if (verdict === true) return route;
     if (verdict === false || route.type !== 'unary') throw tooManyRequests();
@@ -152,7 +160,7 @@ export class GrpcServer implements GrpcHandler {
     return connection;
   }
 
-  #routeOf(path: string): Route<Uint8Array, Buffer> {
+  #routeOf(path: string): GrpcRoute {
     const route = this.#routes.get(path);
     if (route !== undefined) return route;
     const slash = path.lastIndexOf('/');

@@ -5,7 +5,7 @@ import { Http2Code, type ServerStream, type StreamListener } from '@muster/http-
 import type { Caller, CallOptions } from '@muster/kv';
 import { evicted, GrpcStatus, statusOf } from '../messages/status.ts';
 import { FRAME_BYTES } from '../protobuf/writer.ts';
-import type { Method } from '../rpc/methods.ts';
+import type { StreamMethod } from '../rpc/methods.ts';
 import type { GrpcObserver } from '../rpc/observer.ts';
 import type { GrpcConnection } from './connection.ts';
 import type { GrpcLimits } from './grpc-limits.ts';
@@ -56,7 +56,7 @@ export abstract class ServerCall implements Caller, StreamListener {
   readonly options: CallOptions;
   /** False once the store has been given a request that must not be sent twice. */
   protected isRepeatable = true;
-  readonly #method: Method;
+  readonly #method: StreamMethod;
   readonly #startedMs: number;
   readonly #wantsEpoch: boolean;
   readonly #abort: AbortController | undefined;
@@ -64,7 +64,7 @@ export abstract class ServerCall implements Caller, StreamListener {
   #deadline: Timer | undefined;
   #over = false;
 
-  constructor(host: CallHost, method: Method, start: CallStart) {
+  constructor(host: CallHost, method: StreamMethod, start: CallStart) {
     const { stream, connection, options, clientVersion } = start;
     this.host = host;
     this.#wantsEpoch = start.wantsEpoch;

@@ -2,6 +2,7 @@ import { type BudgetShare, keyCharge } from '@muster/admission';
 import { GrpcCode, KvError } from '@muster/contract';
 import type { GrpcStatus } from '../messages/status.ts';
 import type { StreamRoute } from '../routes.ts';
+import type { StreamMethod } from '../rpc/methods.ts';
 import type { CallStream, StreamSession } from '../streams/session.ts';
 import { decodeFailure, type MessageReader } from './message-reader.ts';
 import { begin, finish, refuse } from './reply.ts';
@@ -18,7 +19,7 @@ export class StreamCall extends ServerCall implements CallStream<Buffer> {
   /** The charge for the request of a server stream. */
   #requestBytes: number | undefined;
 
-  constructor(host: CallHost, route: StreamRoute<Uint8Array, Buffer>, start: CallStart) {
+  constructor(host: CallHost, route: StreamRoute<Uint8Array, Buffer, StreamMethod>, start: CallStart) {
     super(host, route.method, start);
     this.#reader = this.openReader(start.gzip, () => this.resumeInput());
     this.#session = route.open(this);

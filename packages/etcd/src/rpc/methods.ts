@@ -54,6 +54,9 @@ export type Method<Request = unknown, Response = unknown> = GrpcMethod & {
   decodedBytes?(request: Request): number;
 };
 
+/** What the gRPC server needs to know of a streaming method, whose session encodes the messages itself. */
+export type StreamMethod = GrpcMethod & Pick<Method, 'path' | 'duration'>;
+
 /** What a row may override. By default both codecs are derived from the proto files, and only reads are repeatable. */
 type Traits<Request, Response> = Partial<
   Pick<Method<Request>, 'duration' | 'repeatable' | 'onlyReads' | 'decodedBytes'>
