@@ -244,6 +244,9 @@ importers:
 
   packages/adapters:
     dependencies:
+      '@bufbuild/protobuf':
+        specifier: ^2.17.0
+        version: 2.17.0
       '@muster/admission':
         specifier: workspace:*
         version: link:../admission
@@ -262,6 +265,13 @@ importers:
       '@muster/registry':
         specifier: workspace:*
         version: link:../registry
+    devDependencies:
+      '@bufbuild/buf':
+        specifier: ^1.75.0
+        version: 1.75.0
+      '@bufbuild/protoc-gen-es':
+        specifier: ^2.17.0
+        version: 2.17.0(@bufbuild/protobuf@2.17.0)
 
   packages/admission:
     dependencies:

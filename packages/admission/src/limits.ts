@@ -63,6 +63,11 @@ export const LIMITS = /* @__PURE__ */ named({
     counts: "requests that wait for a service's observers, by service and by user",
     capacity: 1000,
   },
+  // Made-up names must leave room in the cache that all adapters share.
+  xdsTargets: {
+    counts: 'distinct targets and tokens that xDS clients follow, by the address that asked first',
+    capacity: 10_000,
+  },
   lostObservers: { counts: 'disconnected callers that are remembered for 8 s, by service', capacity: 20_000 },
 
   // The leader does not know the clients' addresses, so they are queued where they arrive.
@@ -154,7 +159,7 @@ export const PRIORITY_CLASSES = {
   parse: { sliceMs: 0, pauses: true },
   /** Delivers new events. The watchers that it does not reach catch up from history. */
   publish: { sliceMs: 25, chargesCpu: true },
-  /** Encodes events and snapshots under `/v1`. */
+  /** Encodes events and snapshots under `/v1`, and xDS resources. */
   feed: { sliceMs: 3 },
   /** Reads the watch streams of a remote cluster. */
   upstream: { sliceMs: 10 },

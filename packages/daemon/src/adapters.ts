@@ -1,6 +1,7 @@
 /** The listeners through which programs without the SDK find services. Each is loaded only if its flag is given. */
 import type { AdapterContext, Listener } from '@muster/adapters/context';
-import type { Gateway, V1 } from '@muster/gateway';
+import type { XdsOptions } from '@muster/adapters/xds';
+import type { Gateway, Metrics, V1 } from '@muster/gateway';
 import type { Credentials } from '@muster/registry';
 import { flag, misused, type ValuesOf } from './command-line.ts';
 import { BadValue, parseListenUrls, parseNames } from './flag-values.ts';
@@ -41,10 +42,15 @@ export const ADAPTER_URL_FLAGS = ['listen-consul-urls', 'listen-xds-urls'] as co
 
 export type AdapterValues = ValuesOf<typeof ADAPTER_FLAGS>;
 
+/** What a member's flags say about gRPC. A stand-alone gateway has the defaults. */
+export type GrpcSettings = XdsOptions['grpc'];
+
 type Host = AdapterContext & {
   readonly role: 'member' | 'gateway';
   readonly gateway: Gateway;
   readonly v1: V1;
+  readonly metrics: Metrics;
+  readonly grpc: GrpcSettings | undefined;
 };
 
 /** Binds every address that `values` name, or none. Throws `StartRefused`. */
@@ -91,5 +97,20 @@ const ADAPTERS: Record<string, (values: AdapterValues, host: Host) => Promise<Li
     });
   },
 
-  xDS: async () => undefined,
+  async xDS({ 'listen-xds-urls': urls, 'xds-user': user }, host) {
+    if (urls.length === 0) return undefined;
+    const { gateway, v1, metrics } = host;
+    const grpc: GrpcSettings = {
+      observer: metrics,
+      refuse: (headers, socket) => gateway.checks.refuseCall(headers, socket),
+      admit: (caller, path) => gateway.checks.admitCall(caller, path, () => false),
+      ...host.grpc,
+    };
+    const { serveXds } = await import('@muster/adapters/xds');
+    const xds = await serveXds({ urls, user, grpc, addObserver: v1.addObserver }, host);
+    metrics.addGauge('muster_xds_streams', 'Open xDS streams.', () => xds.stats.streams);
+    const help = 'xDS responses that clients have rejected.';
+    metrics.addCounter('muster_xds_nacks_total', help, [], () => [[{}, xds.stats.nacks]]);
+    return xds;
+  },
 };

@@ -16,7 +16,7 @@ import {
   type TlsIdentity,
 } from '@muster/http-server';
 import { nodeClock } from '@muster/http-server/clock';
-import { type AdapterValues, openAdapters } from './adapters.ts';
+import { type AdapterValues, type GrpcSettings, openAdapters } from './adapters.ts';
 import type { ClientPolicy } from './flags.ts';
 import type { Logger } from './logger.ts';
 import { failingReadiness } from './readiness-gate.ts';
@@ -74,7 +74,7 @@ export async function openFrontend(runtime: Runtime, options: FrontendOptions) {
   };
   const connectionLimiter = new ConnectionLimiter(connections, refusals);
   const host = { ...runtime, role, limits, connectionLimiter, gateway, v1, services: v1.services };
-  const serveAdapters = (values: AdapterValues, tls: TlsIdentity | undefined) =>
-    openAdapters(values, { ...host, tls });
+  const serveAdapters = (values: AdapterValues, tls: TlsIdentity | undefined, grpc?: GrpcSettings) =>
+    openAdapters(values, { ...host, tls, grpc });
   return { gateway, v1, http, connectionLimiter, failReadiness, serveAdapters };
 }

@@ -1,4 +1,5 @@
 import { KvError } from '@muster/contract';
+import type { GrpcSettings } from '@muster/daemon/adapters';
 import { openFrontend } from '@muster/daemon/frontend';
 import { ENVELOPE_BYTES, GrpcServer } from '@muster/etcd/grpc-server';
 import type { TlsIdentity } from '@muster/http-server';
@@ -39,12 +40,7 @@ export async function serveClients(
   const { gateway, v1, http, connectionLimiter } = frontend;
   undo.push(async () => gateway.close());
   let isReady = true;
-  const grpc = new GrpcServer({
-    api: v1.grpcApi,
-    concurrency,
-    clock,
-    budget,
-    log,
+  const settings: GrpcSettings = {
     observer: metrics,
     health: () => {
       // etcd's learners refuse this call too.
@@ -53,7 +49,6 @@ export async function serveClients(
     },
     refuse: (headers, socket) => gateway.checks.refuseCall(headers, socket),
     admit: (caller, path) => gateway.checks.admitCall(caller, path, config.grpc.isTrustedGateway),
-    epoch: () => member.machine.epoch,
     limits: {
       messageBytes: config.maxRequestBytes + ENVELOPE_BYTES,
       txnItems: txnItemsMax(config.maxTxnOps),
@@ -63,10 +58,12 @@ export async function serveClients(
       keepAlivePingMs: config.grpc.keepAliveIntervalMs,
       keepAliveTimeoutMs: config.grpc.keepAliveTimeoutMs,
     },
-  });
+  };
+  const epoch = () => member.machine.epoch;
+  const grpc = new GrpcServer({ ...settings, api: v1.grpcApi, concurrency, clock, budget, log, epoch });
   const port = await ClientPorts.open({ config, http, grpc, tls, connectionLimiter, budget });
   undo.push(() => port.close(0));
-  const adapters = await frontend.serveAdapters(config.adapters, tls);
+  const adapters = await frontend.serveAdapters(config.adapters, tls, settings);
   undo.push(() => adapters.close(0));
   const failReadiness = (): void => {
     isReady = false;

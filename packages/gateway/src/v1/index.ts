@@ -42,6 +42,8 @@ export type V1 = {
   answerMember(question: Uint8Array): Promise<Uint8Array | undefined>;
   /** Call this when callers may have lost a member without this gateway seeing it. Drains then wait for their return. */
   expectCallers(): void;
+  /** Enters a caller that another protocol serves, so that drains wait for it. */
+  readonly addObserver: Observers['add'];
   /** The API for the gRPC server. Drains report its watches of services as callers that they cannot know. */
   readonly grpcApi: EtcdApi;
   /** `streams` includes long polls. */
@@ -78,6 +80,7 @@ export function createV1(deps: V1Deps): V1 {
     longPolls: context,
     answerMember: peerQueryHandler(observers, context.scheduler),
     expectCallers: () => observers.expectCallers(),
+    addObserver: (...entry) => observers.add(...entry),
     grpcApi: withObservedWatches(deps.api, observers),
     stats: () => ({ sockets: watch.sockets, streams: context.streams }),
     drain: (reason = 'shutdown', withinMs) => {

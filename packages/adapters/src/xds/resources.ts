@@ -1,0 +1,122 @@
+/** Encodes the three resources that make a target callable. All three have the target's name. */
+import { createHash } from 'node:crypto';
+import { create, type DescMessage, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
+import type { Steps } from '@muster/base';
+import type { Instance } from '@muster/contract';
+import { encodeFramed, type GrpcStatus } from '@muster/etcd';
+import type { Snapshot } from '@muster/registry';
+import { endpointsOf } from '../shared/endpoints.ts';
+import {
+  ClusterLoadAssignmentSchema,
+  ClusterSchema,
+  DiscoveryResponseSchema,
+  HttpConnectionManagerSchema,
+  ListenerSchema,
+  LocalityLbEndpointsSchema,
+} from './gen/xds_pb.js';
+
+const typeUrl = (name: string): string => `type.googleapis.com/envoy.${name}`;
+export const LISTENER = typeUrl('config.listener.v3.Listener');
+export const CLUSTER = typeUrl('config.cluster.v3.Cluster');
+export const ASSIGNMENT = typeUrl('config.endpoint.v3.ClusterLoadAssignment');
+const MANAGER = typeUrl('extensions.filters.network.http_connection_manager.v3.HttpConnectionManager');
+const ROUTER = typeUrl('extensions.filters.http.router.v3.Router');
+const EDS = 3;
+const V3 = 2;
+
+/** The weights of an assignment's localities add up to about this, since gRPC takes only whole numbers of 32 bits. */
+const WEIGHT_SUM = 1_000_000;
+const STEP_INSTANCES = 64;
+
+const encoded = <Schema extends DescMessage>(schema: Schema, fields: MessageInitShape<Schema>): Uint8Array =>
+  toBinary(schema, create(schema, fields));
+
+/** Returns a listener that routes every call to the cluster of the same name. */
+export function listenerOf(name: string): Uint8Array {
+  const routes = [{ match: { prefix: '' }, route: { cluster: name } }];
+  const value = encoded(HttpConnectionManagerSchema, {
+    routeConfig: { name, virtualHosts: [{ name, domains: ['*'], routes }] },
+    httpFilters: [{ name: 'router', typedConfig: { typeUrl: ROUTER } }],
+  });
+  return encoded(ListenerSchema, { name, apiListener: { apiListener: { typeUrl: MANAGER, value } } });
+}
+
+/** Returns a cluster that takes its endpoints from the same stream. */
+export function clusterOf(name: string): Uint8Array {
+  const edsConfig = { ads: {}, resourceApiVersion: V3 };
+  return encoded(ClusterSchema, { name, type: EDS, edsClusterConfig: { edsConfig } });
+}
+
+/** `bytes` is a locality with only this endpoint. Protobuf merges messages that follow each other. */
+type Encoded = { readonly key: string; readonly weight: number; readonly bytes: Uint8Array };
+type Verdict = Encoded | 'not serving' | 'no address';
+
+/** A change of one instance leaves the objects of the others as they are, so each is encoded once. */
+const verdicts = new WeakMap<Instance, Verdict>();
+
+function verdictOn(instance: Instance): Verdict {
+  const [found] = endpointsOf([instance]);
+  if (found === undefined) return 'not serving';
+  const { host: address, port: portValue = 0, family, weight } = found;
+  if (family === 0 || portValue < 1 || portValue > 65_535) return 'no address';
+  const lbEndpoints = [{ endpoint: { address: { socketAddress: { address, portValue } } } }];
+  const bytes = encoded(LocalityLbEndpointsSchema, { lbEndpoints });
+  return { key: `${portValue} ${address}`, weight, bytes };
+}
+
+type Assignment = {
+  readonly bytes: Uint8Array;
+  readonly isEmpty: boolean;
+  /** The ids of serving instances that have no IP address or no port. */
+  readonly leftOut: readonly string[];
+};
+
+/**
+ * Returns the serving instances as a `ClusterLoadAssignment`. gRPC's round robin ignores the weights of endpoints but
+ * honours those of localities, so the instances of each weight form a locality.
+ */
+export function* assignmentOf(name: string, snapshot: Snapshot | undefined): Steps<Assignment> {
+  const merged = new Map<string, Encoded>();
+  const leftOut: string[] = [];
+  let steps = 0;
+  for (const { value } of snapshot ? (yield* snapshot.instances({})).entries : []) {
+    let verdict = verdicts.get(value);
+    if (verdict === undefined) verdicts.set(value, (verdict = verdictOn(value)));
+    if (verdict === 'no address') leftOut.push(value.id);
+    else if (verdict !== 'not serving' && verdict.weight > (merged.get(verdict.key)?.weight ?? 0))
+      merged.set(verdict.key, verdict);
+    if (++steps % STEP_INSTANCES === 0) yield;
+  }
+  const total = merged.values().reduce((sum, { weight }) => sum + weight, 0);
+  const endpoints: Uint8Array[] = [];
+  for (const [weight, group] of Map.groupBy(merged.values(), (one) => one.weight)) {
+    yield;
+    const value = Math.max(1, Math.round((WEIGHT_SUM * weight * group.length) / total));
+    const head = { locality: { subZone: `weight ${weight}` }, loadBalancingWeight: { value } };
+    endpoints.push(
+      Buffer.concat([encoded(LocalityLbEndpointsSchema, head), ...group.map((one) => one.bytes)]),
+    );
+  }
+  const bytes = encoded(ClusterLoadAssignmentSchema, { clusterName: name, endpoints });
+  return { bytes, isEmpty: merged.size === 0, leftOut };
+}
+
+/** A `DiscoveryResponse` with gRPC's prefix. Its nonce and version are a digest, so any stream can be sent the same frame. */
+export type Response = { readonly nonce: string; readonly frame: Buffer };
+
+export function responseOf(typeUrl: string, values: readonly Uint8Array[]): Response {
+  return framed({ typeUrl, resources: values.map((value) => ({ typeUrl, value })) });
+}
+
+/** Says why an assignment is missing, as in gRPC's proposal A88. Clients that do not know it see an empty response. */
+export function errorResponseOf(name: string, { code, message }: GrpcStatus): Response {
+  const resourceErrors = [{ resourceName: { name }, errorDetail: { code, message } }];
+  return framed({ typeUrl: ASSIGNMENT, resourceErrors });
+}
+
+function framed(fields: MessageInitShape<typeof DiscoveryResponseSchema>): Response {
+  const body = encoded(DiscoveryResponseSchema, fields);
+  const nonce = createHash('sha256').update(body).digest('hex').slice(0, 16);
+  const message = Buffer.concat([body, encoded(DiscoveryResponseSchema, { versionInfo: nonce, nonce })]);
+  return { nonce, frame: encodeFramed({ write: (writer) => writer.raw(message), read() {} }, undefined) };
+}

@@ -1,0 +1,343 @@
+/**
+ * The rules come from @grpc/grpc-js-xds 1.14.1, grpcio 1.86.1 and grpc-go 1.86.0, which were run against a trial server.
+ * test/interop/adapters/xds.test.ts runs such clients against this one.
+ */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Limiter } from '@muster/admission';
+import { Prng, utf8 } from '@muster/base';
+import { GrpcCode, servicesPrefix } from '@muster/contract';
+import { type GrpcStatus, statusOf } from '@muster/etcd';
+import { Catalog, type Credentials, instanceKey, ServiceCache } from '@muster/registry';
+import { login, permissionOf, withUsers } from '../../../member/test/auth-harness.ts';
+import { SimCluster } from '../../../member/test/sim-cluster.ts';
+import { localitiesIn, RESPONSE, type Request, requestBytes, summaryOf } from '../../test/xds-messages.ts';
+import { ASSIGNMENT, CLUSTER, LISTENER } from './resources.ts';
+import { AdsSession, NAMES_MAX, type SessionHost } from './session.ts';
+import { serviceOf } from './target.ts';
+
+const ORDERS = [servicesPrefix('default', 'orders'), `${servicesPrefix('default')}orders0`] as const;
+
+/** A stream whose client does only what the test says. */
+class Client {
+  readonly frames: Buffer[] = [];
+  readonly session: AdsSession;
+  hasRoom = true;
+  retained = 0;
+  status: GrpcStatus | undefined;
+  readonly #cluster: SimCluster;
+  #names: string[] = [];
+  #taken = 0;
+
+  constructor(host: SessionHost, cluster: SimCluster, token?: string) {
+    this.#cluster = cluster;
+    this.session = new AdsSession(host, {
+      options: { source: '10.9.9.9', ...(token && { token }) },
+      send: (frame) => this.frames.push(frame) > 0 && this.hasRoom,
+      end: (status) => this.#end(status),
+      resumeInput() {},
+      retain: (bytes) => (this.retained = bytes) >= 0,
+    });
+  }
+
+  get last() {
+    return RESPONSE.read((this.frames.at(-1) as Buffer).subarray(5));
+  }
+
+  /** Returns the summaries of the responses since the last call. */
+  async news(ms = 200): Promise<string[]> {
+    await this.#cluster.run(ms);
+    const frames = this.frames.slice(this.#taken);
+    this.#taken = this.frames.length;
+    return frames.map((frame) => summaryOf(RESPONSE.read(frame.subarray(5))));
+  }
+
+  send(request: Request): void {
+    try {
+      this.session.message(requestBytes(request));
+    } catch (error) {
+      this.#end(statusOf(error));
+    }
+  }
+
+  ask(names: string[], types = [ASSIGNMENT]): Promise<string[]> {
+    this.#names = names;
+    for (const typeUrl of types) this.send({ typeUrl, resourceNames: names, node: { id: 'shop' } });
+    return this.news();
+  }
+
+  answer(more: Request = {}): Promise<string[]> {
+    const request = { typeUrl: ASSIGNMENT, resourceNames: this.#names, responseNonce: this.last.nonce };
+    this.send({ ...request, ...more } as Request);
+    return this.news();
+  }
+
+  #end(status: GrpcStatus | undefined): void {
+    this.status = status;
+    this.session.close();
+  }
+}
+
+async function setup({ user, capacity = 10_000 }: { user?: Credentials; capacity?: number } = {}) {
+  const cluster = new SimCluster(3, 1);
+  const member = await cluster.elect();
+  const { clock } = cluster;
+  const context = { api: member.api, clock, prng: new Prng(1), log: { debug() {}, warn() {} } };
+  const logged: string[] = [];
+  const observers: { readonly name: string; readonly seen: () => number; isLost?: boolean }[] = [];
+  const host: SessionHost = {
+    services: new ServiceCache(context, new Catalog(context)),
+    clock,
+    limiter: new Limiter({ clientCapacity: capacity }),
+    warn: (fields, text) => logged.push(`${text} ${JSON.stringify(fields)}`),
+    user,
+    addObserver({ ns, name }, { client, address }, seen) {
+      const observer: (typeof observers)[number] = { name: `${ns}/${name} ${client} ${address}`, seen };
+      observers.push(observer);
+      return (isLost) => (observer.isLost = isLost);
+    },
+    targets: new Map(),
+    stats: { streams: 0, nacks: 0 },
+  };
+  /** Resolves with the revision. A number stands for a port of 10.0.0.1. */
+  const put = async (service: string, id: string, document: number | object) => {
+    const fields = typeof document === 'number' ? { url: `http://10.0.0.1:${document}` } : document;
+    const request = { key: instanceKey({ ns: 'default', service, id }), value: utf8(JSON.stringify(fields)) };
+    return (await cluster.wait(member.api.put(request, { internal: true }))).header.revision as number;
+  };
+  const others = cluster.members.filter((one) => one !== member);
+  const loseQuorum = () => {
+    for (const other of others) cluster.crash(other);
+    return cluster.run(10_000);
+  };
+  const regainQuorum = () => {
+    for (const other of others) cluster.start(other);
+    return cluster.run(10_000);
+  };
+  const open = (token?: string) => new Client(host, cluster, token);
+  return { cluster, member, host, logged, observers, put, open, loseQuorum, regainQuorum };
+}
+
+test('a target is a service, with or without a namespace, the suffix of DNS and a port', () => {
+  const expected = {
+    orders: 'default orders',
+    'Orders.v1': 'default Orders.v1',
+    'orders:50051': 'default orders',
+    'orders.v1.muster': 'default orders.v1',
+    'orders.muster.:80': 'default orders',
+    'staging/orders': 'staging orders',
+    'staging/orders.muster': 'staging orders.muster',
+    'orders.staging._ns.muster': 'staging orders',
+    muster: 'default muster',
+  };
+  for (const [target, service] of Object.entries(expected))
+    assert.equal(Object.values(serviceOf(target) ?? {}).join(' '), service, target);
+  const wrong = [
+    '',
+    '*',
+    '*.muster',
+    'staging/*',
+    'a/b/c',
+    '/a',
+    'a b',
+    'a:http',
+    'a'.repeat(129),
+    'a.b._tag.muster',
+  ];
+  for (const target of wrong) assert.equal(serviceOf(target), undefined, target);
+});
+
+test('every response of listeners or clusters has all names, and an unknown service has no endpoints', async () => {
+  const { put, open } = await setup();
+  await put('orders', 'a', 1);
+  const client = open();
+  const all = [LISTENER, CLUSTER, ASSIGNMENT];
+  assert.deepEqual(await client.ask(['orders'], all), [
+    'Listener orders',
+    'Cluster orders',
+    'orders=10.0.0.1:1',
+  ]);
+  assert.deepEqual(await client.ask(['orders', 'new'], all), [
+    'Listener orders new',
+    'Cluster orders new',
+    'new=',
+  ]);
+  await client.answer();
+  await put('new', 'a', 2);
+  assert.deepEqual(await client.news(), ['new=10.0.0.1:2']);
+});
+
+test('an empty list of names means none, and frees all that the stream held', async () => {
+  const { host, put, open, observers } = await setup();
+  const client = open();
+  await client.ask(['orders'], [LISTENER, ASSIGNMENT]);
+  assert.ok(client.retained > 0);
+  await client.ask([], [LISTENER, ASSIGNMENT]);
+  await put('orders', 'a', 1);
+  assert.deepEqual(await client.news(), []);
+  assert.deepEqual(
+    [host.targets.size, host.limiter.used, client.retained, observers[0]?.isLost],
+    [0, 0, 0, false],
+  );
+  // The cache has not followed the service meanwhile, and must not pass its old state off as news.
+  assert.deepEqual(await open().ask(['orders']), ['orders=10.0.0.1:1']);
+});
+
+test('odd instances are merged or left out, and those without an IP address are logged', async () => {
+  const { put, open, logged } = await setup();
+  const documents = [
+    { url: 'http://10.0.0.1:1', status: 'draining' },
+    { url: 'http://10.0.0.1:1' },
+    { address: '10.0.0.1', port: 1 },
+    { url: 'grpc://[2001:db8::1]:2' },
+    { url: 'http://localhost:3' },
+    { url: 'http://orders.example:4' },
+    { url: 'grpc://10.0.0.5' },
+    { url: 'http://10.0.0.1:7', weight: 0 },
+    { url: 'http://10.0.0.1:8', health: 'critical' },
+    { url: 'http://10.0.0.1:9', status: 'draining' },
+    { url: 7 },
+  ];
+  for (const [i, document] of documents.entries()) await put('orders', `i${i}`, document);
+  const client = open();
+  assert.deepEqual(await client.ask(['orders']), ['orders=10.0.0.1:1,2001:db8::1:2,127.0.0.1:3']);
+  await put('orders', 'more', 10);
+  await client.answer();
+  assert.equal(logged.length, 1);
+  assert.match(logged[0] as string, /leaves out instances.*"instances":\["i5","i6"/);
+});
+
+test('weights become localities with distinct names and whole weights of at least 1', async () => {
+  const { put, open } = await setup();
+  for (const [port, weight] of [0.5, 0.5, 3, 1e-9].entries())
+    await put('orders', `i${port}`, { url: `http://10.0.0.1:${port + 1}`, weight });
+  const client = open();
+  await client.ask(['orders']);
+  assert.deepEqual(localitiesIn(client.last.resources[0]?.value as Uint8Array), [
+    { name: 'weight 0.5', weight: 250_000, endpoints: ['10.0.0.1:1', '10.0.0.1:2'] },
+    { name: 'weight 3', weight: 750_000, endpoints: ['10.0.0.1:3'] },
+    { name: 'weight 1e-9', weight: 1, endpoints: ['10.0.0.1:4'] },
+  ]);
+});
+
+test('all streams are sent the same frame, and a slow one only the newest', async () => {
+  const { put, open } = await setup();
+  const [quick, silent, full] = [open(), open(), open()];
+  full.hasRoom = false;
+  for (const client of [quick, silent, full]) await client.ask(['orders']);
+  await full.answer();
+  for (const port of [1, 2, 3]) {
+    await quick.answer();
+    await put('orders', 'a', port);
+    assert.deepEqual(await quick.news(), [`orders=10.0.0.1:${port}`]);
+  }
+  assert.deepEqual([await silent.news(), await full.news()], [[], []]);
+  full.session.room();
+  assert.deepEqual(
+    [await silent.answer(), await full.news()],
+    [['orders=10.0.0.1:3'], ['orders=10.0.0.1:3']],
+  );
+  for (const client of [silent, full]) assert.equal(client.frames.at(-1), quick.frames.at(-1));
+});
+
+test('a client has seen what it has acknowledged, and all changes that need no response', async () => {
+  const { put, open, observers, host, logged } = await setup();
+  const first = await put('orders', 'a', 1);
+  const client = open();
+  await client.ask(['orders', 'orders.muster']);
+  const seen = () => observers.map((one) => one.seen());
+  assert.deepEqual([observers[0]?.name, seen()], ['default/orders shop 10.9.9.9', [0, 0]]);
+  // grpcio answers only the last of the responses that it has read meanwhile.
+  await client.answer();
+  assert.deepEqual(seen(), [first, first]);
+  await put('orders', 'a', { url: 'http://10.0.0.1:1', metadata: { a: 'b' } });
+  const unrelated = await put('billing', 'a', 1);
+  assert.deepEqual([await client.news(), seen()], [[], [unrelated, unrelated]]);
+  await put('orders', 'b', 2);
+  await client.news();
+  await client.answer({ responseNonce: 'old' });
+  assert.deepEqual(seen(), [unrelated, unrelated]);
+  assert.deepEqual(await client.answer({ errorDetail: { message: 'too odd' } }), []);
+  await client.answer();
+  assert.deepEqual([seen(), host.stats], [[unrelated, unrelated], { streams: 1, nacks: 1 }]);
+  assert.match(logged.join(), /rejected an update.*"client":"shop".*too odd/);
+  const last = await put('orders', 'c', 3);
+  await client.news();
+  await client.answer();
+  assert.deepEqual(seen(), [last, last]);
+  client.session.close();
+  assert.deepEqual(
+    [observers.map((one) => one.isLost), host.stats.streams, host.targets.size],
+    [[true, true], 0, 0],
+  );
+});
+
+test('an invalid or forbidden name spoils no other, and holds up no drain', async () => {
+  const { cluster, member, put, open, observers, logged } = await setup({ user: { user: 'ann' } });
+  await withUsers(cluster, [['read', ...ORDERS]]);
+  for (const service of ['orders', 'secret']) await put(service, 'a', 1);
+  const client = open();
+  assert.deepEqual(await client.ask(['secret'], [LISTENER, ASSIGNMENT]), ['Listener secret', 'secret!7']);
+  assert.deepEqual([await client.news(10_000), client.status], [[], undefined]);
+  assert.deepEqual(await client.ask(['secret', '*', 'orders']), ['*=', 'orders=10.0.0.1:1']);
+  assert.deepEqual(observers.length, 1);
+  assert.match(
+    logged.join(),
+    /cannot read secret: .*set --xds-user to.*names no service: write xds:\/\/\/orders/,
+  );
+  await client.answer();
+  const root = await login(cluster, member, 'root');
+  const permission = permissionOf('read', ...ORDERS);
+  await cluster.wait(member.api.roleRevokePermission({ role: 'r', ...permission }, root));
+  assert.deepEqual([await client.news(), observers[0]?.isLost], [['orders!7'], true]);
+  await client.answer();
+  await cluster.wait(member.api.roleGrantPermission({ name: 'r', permission }, root));
+  assert.deepEqual(await client.news(3000), ['orders=10.0.0.1:1']);
+});
+
+test('a token replaces the configured user, and a stream without valid credentials is ended', async () => {
+  const { cluster, member, put, open, logged } = await setup();
+  await withUsers(cluster, [['read', ...ORDERS]]);
+  await put('orders', 'a', 1);
+  const { token = '' } = await login(cluster, member, 'ann');
+  const [ann, nobody, forger] = [open(token), open(), open('forged')];
+  assert.deepEqual(await ann.ask(['orders']), ['orders=10.0.0.1:1']);
+  for (const client of [nobody, forger]) await client.ask(['orders'], [LISTENER, ASSIGNMENT]);
+  await ann.answer();
+  const root = await login(cluster, member, 'root');
+  await cluster.wait(member.api.userChangePassword({ name: 'ann', password: 'new' }, root));
+  await put('orders', 'b', 2);
+  assert.deepEqual([await ann.news(3000), nobody.frames, forger.frames], [['orders!16'], [], []]);
+  for (const { status } of [ann, nobody, forger]) assert.equal(status?.code, GrpcCode.UNAUTHENTICATED);
+  assert.match(`${nobody.status?.message} ${forger.status?.message}`, /set --xds-user.*send a valid token/);
+  assert.ok(!logged.join().includes(token));
+});
+
+test('without a quorum the last endpoints are served, and a stream that can be told nothing is ended', async () => {
+  const { put, open, loseQuorum, regainQuorum } = await setup();
+  await put('orders', 'a', 1);
+  await open().ask(['orders', 'empty']);
+  await loseQuorum();
+  const [mixed, unknown, empty] = [open(), open(), open()];
+  await unknown.ask(['unknown'], [LISTENER, ASSIGNMENT]);
+  await empty.ask(['empty'], [LISTENER, ASSIGNMENT]);
+  const news = [...(await mixed.ask(['unknown', 'empty', 'orders'])), ...(await mixed.news(10_000))];
+  assert.deepEqual([news.sort(), mixed.status], [['orders=10.0.0.1:1', 'unknown!14'], undefined]);
+  for (const { frames, status } of [unknown, empty])
+    assert.deepEqual([frames, status?.code], [[], GrpcCode.UNAVAILABLE]);
+  await mixed.answer();
+  await regainQuorum();
+  assert.deepEqual((await mixed.news(3000)).sort(), ['empty=', 'unknown=']);
+});
+
+test('the names of a stream and the targets of an address are bounded', async () => {
+  const { open, host } = await setup({ capacity: 2 });
+  const [greedy, first, second] = [open(), open(), open()];
+  await greedy.ask(Array.from({ length: NAMES_MAX + 1 }, (_, i) => `s${i}`));
+  assert.deepEqual([greedy.status?.code, host.targets.size], [GrpcCode.RESOURCE_EXHAUSTED, 0]);
+  await first.ask(['a', 'b']);
+  assert.deepEqual(await second.ask(['a', 'c']), ['a=', 'c!14']);
+  await second.answer();
+  first.session.close();
+  assert.deepEqual(await second.news(3000), ['c=']);
+});

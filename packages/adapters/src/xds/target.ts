@@ -1,0 +1,198 @@
+/** What follows `xds:///`, and the assignment that all streams which ask for it share. */
+import { type ClientId, type Limiter, schedulerOf } from '@muster/admission';
+import { abridged, type Clock } from '@muster/base';
+import { DEFAULT_NAMESPACE, GrpcCode, KvError } from '@muster/contract';
+import { GrpcStatus } from '@muster/etcd';
+import {
+  type Credentials,
+  isRefusal,
+  type ServiceCache,
+  type Snapshot,
+  type Subscription,
+} from '@muster/registry';
+import {
+  ASSIGNMENT,
+  assignmentOf,
+  clusterOf,
+  errorResponseOf,
+  listenerOf,
+  type Response,
+  responseOf,
+} from './resources.ts';
+
+export type Service = { readonly ns: string; readonly name: string };
+
+const TARGET = /^(?:([a-z\d][\w.-]{0,63})\/)?([a-z\d][\w.-]{0,127})$/i;
+
+/** Parses `[namespace/]service[:port]` or a service's name in DNS. Returns `undefined` if it is neither. */
+export function serviceOf(target: string): Service | undefined {
+  const plain = target.replace(/:\d{1,5}$/, '');
+  const [, label, space] = /^([^/]+?)(?:\.([^./]+)\._ns)?\.muster\.?$/.exec(plain) ?? [];
+  // DNS has names for the instances with a tag, which would pass for services here.
+  if (label?.endsWith('._tag')) return undefined;
+  const [, ns = DEFAULT_NAMESPACE, name] = TARGET.exec(space ? `${space}/${label}` : (label ?? plain)) ?? [];
+  return name === undefined ? undefined : { ns, name };
+}
+
+export type TargetHost = {
+  readonly services: ServiceCache;
+  readonly clock: Clock;
+  /** Counts the targets that have a subscription in the cache. */
+  readonly limiter: Limiter;
+  /** Logs a line, but only a few with the same text in a period. */
+  readonly warn: (fields: Readonly<Record<string, unknown>>, text: string) => void;
+};
+
+/** One response about a target's assignment. It lacks the frame, so that a slow client does not keep that in memory. */
+export type Version = {
+  readonly nonce: string;
+  /** A revision at which the service had these endpoints. It is absent if the response is an error. */
+  revision: number | undefined;
+};
+
+const NO_QUORUM = new KvError('NO_LEADER');
+
+/** One target as one user may see it. */
+export class Target {
+  /** Each is called when there is a new version. */
+  readonly listeners = new Set<() => void>();
+  /** Absent if the name is invalid. */
+  readonly service: Service | undefined;
+  readonly listener: Uint8Array;
+  readonly cluster: Uint8Array;
+  readonly #host: TargetHost;
+  readonly #name: string;
+  readonly #credentials: Credentials | undefined;
+  #subscription: Subscription | undefined;
+  #release: (() => void) | undefined;
+  #latest: { readonly version: Version; readonly frame: Buffer } | undefined;
+  /** What `#latest` was made from. */
+  #source: Snapshot | KvError | undefined;
+  #isEmpty = false;
+  #isBusy = false;
+  #leftOut = 0;
+
+  constructor(host: TargetHost, name: string, credentials: Credentials | undefined) {
+    this.#host = host;
+    this.#name = name;
+    this.#credentials = credentials;
+    this.service = serviceOf(name);
+    this.listener = listenerOf(name);
+    this.cluster = clusterOf(name);
+  }
+
+  /** The response to send. It is absent while there is none yet, or while an empty one may be out of date. */
+  get latest() {
+    return this.#isInDoubt ? undefined : this.#latest;
+  }
+
+  /** Why the target has no assignment, unless it is still being read. */
+  get failure(): GrpcStatus | undefined {
+    if (this.#source instanceof KvError) return this.#statusOf(this.#source);
+    return this.#isInDoubt ? this.#statusOf(NO_QUORUM) : undefined;
+  }
+
+  /** Returns the revision up to which a client that has accepted this version knows every change of the endpoints. */
+  seenWith(version: Version | undefined): number {
+    const { state, revision = 0 } = this.#subscription ?? {};
+    if (version?.revision === undefined) return 0;
+    const isNewest = version === this.#latest?.version && sourceOf(state) === this.#source;
+    if (isNewest) version.revision = revision;
+    // A restored store starts again at a lower revision.
+    return version.revision <= revision ? version.revision : 0;
+  }
+
+  /** Starts to follow the service, unless that has succeeded before. `source` is the client's IP address. */
+  follow(client: ClientId, source: string | undefined): void {
+    if (this.#subscription || this.#isBusy) return;
+    if (this.service === undefined) return this.#refuseName();
+    const { services, limiter } = this.#host;
+    const query = { ns: this.service.ns, service: this.service.name, credentials: this.#credentials, source };
+    try {
+      this.#release ??= limiter.tryAcquire(client.address);
+      const detail = 'this server follows too many xDS targets: use another server';
+      if (this.#release === undefined) throw new KvError('TOO_MANY_REQUESTS', { detail });
+      this.#subscription = services.subscribe(query, () => void this.#update());
+    } catch (error) {
+      return this.#fail(KvError.from(error));
+    }
+    // The cache does not keep up with a service that has no subscriber, so what it has now may be old.
+    this.#isBusy = true;
+    const start = () => {
+      this.#isBusy = false;
+      return this.#update();
+    };
+    void services.readConsistent(query).then(start, start);
+  }
+
+  close(): void {
+    this.#subscription?.close();
+    this.#subscription = undefined;
+    this.#release?.();
+  }
+
+  /** A client may know instances from a member that is ahead of this one. */
+  get #isInDoubt(): boolean {
+    const state = this.#subscription?.state;
+    return this.#isEmpty && state !== undefined && !(state instanceof KvError) && !state.isCurrent;
+  }
+
+  /** Encodes the newest state. Those that come and go meanwhile are skipped. */
+  async #update(): Promise<void> {
+    if (this.#isBusy) return;
+    this.#isBusy = true;
+    for (;;) {
+      const { state, revision = 0 } = this.#subscription ?? {};
+      const source = sourceOf(state);
+      if (source === undefined || source === this.#source) break;
+      if (source instanceof KvError) this.#fail(source);
+      else await this.#assign(source, revision);
+    }
+    this.#isBusy = false;
+  }
+
+  async #assign(snapshot: Snapshot | undefined, revision: number): Promise<void> {
+    const steps = assignmentOf(this.#name, snapshot);
+    const { bytes, isEmpty, leftOut } = await schedulerOf(this.#host.clock).run(steps, { connection: this });
+    if (leftOut.length > this.#leftOut) {
+      const fields = { target: this.#name, count: leftOut.length, instances: leftOut.slice(0, 5) };
+      this.#host.warn(fields, 'xDS leaves out instances: register them with an IP address and a port');
+    }
+    [this.#source, this.#isEmpty, this.#leftOut] = [snapshot, isEmpty, leftOut.length];
+    this.#publish(responseOf(ASSIGNMENT, [bytes]), revision);
+  }
+
+  /** No client can have endpoints under an invalid name, so an empty assignment is true, and fails its calls at once. */
+  #refuseName(): void {
+    const text = 'an xDS target names no service: write xds:///orders or xds:///NAMESPACE/orders';
+    this.#host.warn({ target: abridged(this.#name, 256) }, text);
+    this.#isBusy = true;
+    void this.#assign(undefined, 0);
+  }
+
+  #fail(error: KvError): void {
+    const status = this.#statusOf(error);
+    [this.#source, this.#isEmpty] = [error, false];
+    const text = isRefusal(error) ? 'an xDS client may not read a service' : 'xDS cannot read a service';
+    this.#host.warn({ error: status.message }, text);
+    this.#publish(errorResponseOf(this.#name, status), undefined);
+  }
+
+  #publish({ nonce, frame }: Response, revision: number | undefined): void {
+    const known = this.#latest?.version;
+    if (known?.nonce === nonce) known.revision = revision;
+    else this.#latest = { version: { nonce, revision }, frame };
+    for (const listener of this.listeners) listener();
+  }
+
+  #statusOf(error: KvError): GrpcStatus {
+    const text = `Muster cannot read ${this.#name}: ${error.detail ?? error.message}`;
+    if (!isRefusal(error)) return new GrpcStatus(GrpcCode.UNAVAILABLE, text);
+    const isToken = this.#credentials !== undefined && 'token' in this.#credentials;
+    const remedy = `${isToken ? 'send a valid token of' : 'set --xds-user to'} a user who may read the service`;
+    const code = error.row.http === 401 ? GrpcCode.UNAUTHENTICATED : GrpcCode.PERMISSION_DENIED;
+    return new GrpcStatus(code, `${text}: ${remedy}`);
+  }
+}
+
+const sourceOf = (state: Subscription['state']) => (state instanceof KvError ? state : state?.snapshot);

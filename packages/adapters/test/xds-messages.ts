@@ -1,0 +1,54 @@
+/** What a client of xDS writes and reads, for tests that must misbehave as no real client does. */
+import { create, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
+import type { Codec } from '@muster/etcd';
+import {
+  ClusterLoadAssignmentSchema,
+  ClusterSchema,
+  DiscoveryRequestSchema,
+  type DiscoveryResponse,
+  DiscoveryResponseSchema,
+  LocalityLbEndpointsSchema,
+} from '../src/xds/gen/xds_pb.js';
+
+export const ADS = '/envoy.service.discovery.v3.AggregatedDiscoveryService';
+
+export type Request = MessageInitShape<typeof DiscoveryRequestSchema>;
+
+export const requestBytes = (fields: Request): Uint8Array =>
+  toBinary(DiscoveryRequestSchema, create(DiscoveryRequestSchema, fields));
+
+export const REQUEST: Codec<Request> = {
+  write: (writer, fields) => writer.raw(requestBytes(fields)),
+  read: (bytes) => fromBinary(DiscoveryRequestSchema, bytes),
+};
+
+export const RESPONSE: Codec<DiscoveryResponse> = {
+  write: (writer, response) => writer.raw(toBinary(DiscoveryResponseSchema, response)),
+  read: (bytes) => fromBinary(DiscoveryResponseSchema, bytes),
+};
+
+/** Returns the localities of an assignment, each with its endpoints as `host:port`. */
+export function localitiesIn(assignment: Uint8Array) {
+  return fromBinary(ClusterLoadAssignmentSchema, assignment).endpoints.map((bytes) => {
+    const { locality, lbEndpoints, loadBalancingWeight } = fromBinary(LocalityLbEndpointsSchema, bytes);
+    const sockets = lbEndpoints.map(({ endpoint }) => endpoint?.address?.socketAddress);
+    const endpoints = sockets.map((socket) => `${socket?.address}:${socket?.portValue}`);
+    return { name: locality?.subZone, weight: loadBalancingWeight?.value, endpoints };
+  });
+}
+
+/** Returns `Listener a b`, `Cluster a b`, `a=10.0.0.1:80,10.0.0.2:80`, or `a!7` for an error with its code. */
+export function summaryOf({ typeUrl, resources, resourceErrors }: DiscoveryResponse): string {
+  const type = typeUrl.split('.').at(-1);
+  // The name is the first field of all three.
+  const nameOf = (value: Uint8Array) =>
+    fromBinary(ClusterSchema, value.subarray(0, 2 + (value[1] ?? 0))).name;
+  if (type !== 'ClusterLoadAssignment')
+    return [type, ...resources.map(({ value }) => nameOf(value))].join(' ');
+  return [
+    ...resources.map(
+      ({ value }) => `${nameOf(value)}=${localitiesIn(value).flatMap((one) => one.endpoints)}`,
+    ),
+    ...resourceErrors.map(({ resourceName, errorDetail }) => `${resourceName?.name}!${errorDetail?.code}`),
+  ].join(' ');
+}
