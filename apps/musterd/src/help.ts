@@ -15,6 +15,7 @@ export function helpText(): string {
   musterd gateway [FLAGS]            Serve the registry in front of any etcd v3 cluster.
   musterd init compose|systemd|kubernetes|helm
                                      Write the files that production needs.
+  musterd init xds [URL]             Write the bootstrap file with which gRPC clients dial xds:///orders.
   musterd help COMMAND               Explain one of these.
 
 Commands use the registry in MUSTER_ENDPOINTS, or else this project's, or else http://127.0.0.1:2379. To log in,

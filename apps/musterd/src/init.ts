@@ -6,6 +6,7 @@ import { nearest } from '@muster/base';
 import { MUSTER_VERSION } from '@muster/server/version';
 import { Failure } from './failure.ts';
 import { isFromNpm } from './install-source.ts';
+import { initXds, XDS_HELP } from './xds-bootstrap.ts';
 
 /** Templates for an installation from npm. */
 const OWN = new URL('../deploy/', import.meta.url);
@@ -77,13 +78,18 @@ helm install my ./muster --set image.registry=YOUR.REGISTRY   (muster/README.md 
 };
 
 export async function init(args: readonly string[]): Promise<void> {
+  const isHelp = args.some((arg) => /^(-h|--?help)$/.test(arg));
+  if (args[0] === 'xds' && !isHelp) return initXds(args.slice(1));
   const target =
     args.length === 1 && Object.hasOwn(TARGETS, args[0] ?? '') ? TARGETS[args[0] ?? ''] : undefined;
   if (target === undefined) {
     const names = Object.keys(TARGETS);
-    const isHelp = args.some((arg) => /^(-h|--?help)$/.test(arg));
     if (isHelp)
-      throw new Failure(`musterd init ${names.join('|')}\nWrites the files that production needs.`, 0);
+      throw new Failure(
+        `musterd init ${names.join('|')}\nWrites the files that production needs.\n\n${XDS_HELP}`,
+        0,
+      );
+    names.push('xds');
     const near = nearest(args[0] ?? '', names) ?? 'compose';
     throw new Failure(`expected one of ${names.join(', ')}: musterd init ${near}`, 2);
   }

@@ -103,5 +103,8 @@ it('overwrites nothing, and says what it can write', () => {
   assert.deepEqual(readdirSync(cwd).sort(), ['Dockerfile', 'compose.yaml']);
   const nomad = again('nomad');
   assert.equal(nomad.status, 2);
-  assert.match(nomad.stderr, /^expected one of compose, systemd, kubernetes, helm: musterd init compose$/m);
+  assert.match(
+    nomad.stderr,
+    /^expected one of compose, systemd, kubernetes, helm, xds: musterd init compose$/m,
+  );
 });
