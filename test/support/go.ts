@@ -17,6 +17,8 @@ const PROGRAMS = {
   'etcdctl-3.7.5': 'test/foreign/etcd-newest.sh 3.7.5 "$1" etcdctl',
   'etcd-client-3.5.0': 'test/foreign/go-clients/build.sh 3.5.0 "$1"',
   'etcd-resolver-3.7.5': 'test/foreign/go-clients/build.sh 3.7.5 "$1" naming.go',
+  // etcd 3.7.5 uses this release too, so Go has compiled a part of it already.
+  'grpc-xds-1.83.2': 'test/foreign/xds-client/build.sh 1.83.2 "$1"',
   h2spec:
     'GOBIN="$1.bin" go install github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible && mv "$1.bin/h2spec" "$1" && rmdir "$1.bin"',
   'helm-chart': 'test/foreign/helm-chart/build.sh 3.19.0 "$1"',

@@ -18,14 +18,14 @@ const wanted = (): string => [HOME, ...REQUIREMENTS.map((path) => readFileSync(p
 const isInstalled = (): boolean => existsSync(STAMP) && readFileSync(STAMP, 'utf8') === wanted();
 
 /** Returns the path of a program. If it is not installed, this warns and returns `undefined`, or throws in CI. */
-export function pythonProgram(name: 'openapi-python-client' | 'schemathesis'): string | undefined {
+export function pythonProgram(name: 'openapi-python-client' | 'python' | 'schemathesis'): string | undefined {
   return isInstalled() ? join(HOME, 'bin', name) : missing(name);
 }
 
 /** Installs the pinned versions, unless they are there. Throws if that fails. */
 export function installPythonPrograms(): void {
   if (isInstalled()) return;
-  console.log('Installing schemathesis and openapi-python-client with pip...');
+  console.log('Installing schemathesis, grpcio and openapi-python-client with pip...');
   execFileSync('/usr/bin/python3', ['-m', 'venv', '--clear', HOME], { stdio: 'inherit' });
   const files = REQUIREMENTS.flatMap((path) => ['--requirement', path]);
   execFileSync(join(HOME, 'bin/pip'), ['install', '--quiet', '--no-deps', ...files], { stdio: 'inherit' });
