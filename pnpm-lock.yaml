@@ -408,6 +408,9 @@ importers:
       '@hono/node-server':
         specifier: ^2.2.0
         version: 2.2.0(hono@4.13.28)
+      '@muster/adapters':
+        specifier: workspace:*
+        version: link:../adapters
       '@muster/admission':
         specifier: workspace:*
         version: link:../admission

@@ -1241,6 +1241,49 @@ paths:
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
 
+  /v1/sd/prometheus:
+    get:
+      operationId: listPrometheusTargets
+      tags: [services]
+      summary: List instances as targets for Prometheus' `http_sd_configs`
+      description: |
+        Each instance that has a host and a port is a target, whatever its status and health, unless a filter excludes it.
+        Without a quorum the response is the last known state, or 503 if none is known. Prometheus cannot log in, so this
+        operation also accepts a user's name and password.
+      security: [{}, { token: [] }, { password: [] }]
+      x-shorthand-parameters:
+        - $ref: "#/components/parameters/filterMetaByName"
+      parameters:
+        - name: service
+          in: query
+          description: Only these services. The default is all of the namespace, which needs permission to read all.
+          schema:
+            { type: array, items: { $ref: "#/components/schemas/ServiceName" }, minItems: 1, maxItems: 64 }
+        - $ref: "#/components/parameters/ns"
+        - $ref: "#/components/parameters/filterStatus"
+        - $ref: "#/components/parameters/filterHealth"
+        - $ref: "#/components/parameters/filterZone"
+        - $ref: "#/components/parameters/filterVersion"
+        - $ref: "#/components/parameters/filterTag"
+        - $ref: "#/components/parameters/filterMeta"
+        - $ref: "#/components/parameters/namespace"
+      responses:
+        "200":
+          description: One group for each instance
+          content:
+            application/json:
+              schema: { type: array, items: { $ref: "#/components/schemas/PrometheusTargetGroup" } }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
   /v1/watch:
     get:
       operationId: watch
@@ -1439,6 +1482,7 @@ components:
   securitySchemes:
     token:
       { type: http, scheme: bearer, description: "From `/v1/auth/login`; needed where authentication is on." }
+    password: { type: http, scheme: basic, description: Only for `/v1/sd/prometheus`. }
 
   parameters:
     key: { name: key, in: query, description: One key., schema: { type: string, minLength: 1 } }
@@ -2146,6 +2190,15 @@ components:
           additionalProperties: { type: integer }
         health:
           { type: object, description: Instance counts by health, additionalProperties: { type: integer } }
+    PrometheusTargetGroup:
+      type: object
+      required: [targets, labels]
+      properties:
+        targets: { type: array, items: { type: string }, description: "The instance's `host:port`" }
+        labels:
+          type: object
+          description: All names begin with `__meta_muster_`.
+          additionalProperties: { type: string }
     ServiceList:
       type: object
       required: [revision, cursor, services]

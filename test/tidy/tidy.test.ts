@@ -63,7 +63,10 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
     values: ['base', 'admission', 'contract', 'etcd', 'http-server', 'registry'],
     types: [],
   },
-  'packages/gateway': { values: ['base', 'admission', 'contract', 'etcd', 'registry'], types: ['kv'] },
+  'packages/gateway': {
+    values: ['base', 'admission', 'contract', 'etcd', 'registry', 'adapters'],
+    types: ['kv'],
+  },
   'packages/sdk': { values: ['base', 'admission', 'contract'], types: [] },
   'packages/grpc-resolver': { values: [], types: ['sdk'] },
   'apps/server': {

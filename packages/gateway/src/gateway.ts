@@ -67,7 +67,7 @@ export type GatewayOptions = {
   readonly staticFiles?: (path: string) => StaticFile | undefined;
   readonly log: Log<'debug' | 'error'>;
   /** Muster's own API, as `createV1` returns it. */
-  readonly v1: Pick<V1, 'app' | 'acceptSocket' | 'drain'>;
+  readonly v1: Pick<V1, 'app' | 'acceptSocket' | 'drain' | 'services'>;
 };
 
 export type Gateway = {
@@ -197,7 +197,7 @@ function otherRoutes(
     return undefined;
   });
   app.all('/openapi.json', (c) => v1.app.fetch(c.req.raw, c.env));
-  app.route('/', opsRoutes(options));
+  app.route('/', opsRoutes({ ...options, services: v1.services, originPolicy: checks.originPolicy }));
   if (staticFiles !== undefined) {
     app.get('*', (c, next) => {
       const file = staticFiles(c.req.path);

@@ -2,11 +2,12 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect } from 'node:net';
+import { networkInterfaces } from 'node:os';
 import { describe, it } from 'node:test';
 import type { GrpcHandler, HttpHandler } from '@muster/http-server';
 import { ConnectionLimiter, encodeFields } from '@muster/http-server';
 import { readCommandLine } from '../config/command-line.ts';
-import { configOf } from '../config/config.ts';
+import { type Config, configOf } from '../config/config.ts';
 import { ClientPorts } from './client-ports.ts';
 
 const http: HttpHandler = {
@@ -29,11 +30,12 @@ const grpc: GrpcHandler = {
 async function withPorts(
   flags: readonly string[],
   run: (urls: readonly string[]) => Promise<void>,
+  changes: Partial<Config> = {},
 ): Promise<void> {
   const advertise = '--advertise-client-urls=http://127.0.0.1:1';
   const config = configOf(readCommandLine([...flags, advertise], {}));
   const ports = await ClientPorts.open({
-    config,
+    config: { ...config, ...changes },
     http,
     grpc,
     tls: undefined,
@@ -113,6 +115,23 @@ describe('the client ports', () => {
       assert.equal(await postStatus(client, '/v3/kv/put'), 202);
       assert.equal(await postStatus(metrics, '/v3/kv/put'), 404);
     });
+  });
+
+  it('name no services on the metrics URLs to those whom the client port would not serve', async () => {
+    const asked = async (url: string) => (await fetch(`${url}/metrics?ns=a`)).text();
+    const flags = ['--listen-client-urls=http://127.0.0.1:0', '--listen-metrics-urls=http://0.0.0.0:0'];
+    const outside = Object.values(networkInterfaces())
+      .flat()
+      .find((one) => one?.family === 'IPv4' && !one.internal);
+    await withPorts(flags, async ([, metrics = '']) => {
+      assert.equal(await asked(metrics.replace('0.0.0.0', '127.0.0.1')), 'answer to /metrics?ns=a');
+      if (outside)
+        assert.equal(await asked(metrics.replace('0.0.0.0', outside.address)), 'answer to /metrics?ns=');
+    });
+    const clientTls = { policy: { requireCertificate: true } } as Config['clientTls'];
+    const hidden = async ([, metrics = '']: readonly string[]) =>
+      assert.equal(await asked(metrics.replace('0.0.0.0', '127.0.0.1')), 'answer to /metrics?ns=');
+    await withPorts(flags, hidden, { clientTls });
   });
 
   it('may be shared among processes', async () => {

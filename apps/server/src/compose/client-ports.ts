@@ -1,8 +1,10 @@
 /** Listens on a member's client URLs, HTTP-only URLs and metrics URLs. */
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { TLSSocket } from 'node:tls';
 import type { MemoryBudget } from '@muster/admission';
 import { LIMITS } from '@muster/admission';
+import { isLoopback } from '@muster/contract';
 import {
   ClientPort,
   ConnectionLimiter,
@@ -53,7 +55,7 @@ export class ClientPorts {
       { urls: listenClientHttpUrls, http, grpc: undefined },
       {
         urls: listenMetricsUrls,
-        http: metricsOnly(http),
+        http: metricsOnly(http, config),
         grpc: undefined,
         connectionLimiter: new ConnectionLimiter(LIMITS.metricsConnections.capacity),
         priority: 'monitoring' as const,
@@ -93,10 +95,15 @@ export class ClientPorts {
 }
 
 /** It copies nothing else from `http`, because these URLs often lack the TLS that protects the store. */
-function metricsOnly(http: HttpHandler): HttpHandler {
+function metricsOnly(http: HttpHandler, { clientTls, pages }: Config): HttpHandler {
+  const isStranger = ({ socket }: IncomingMessage) =>
+    (clientTls?.policy.requireCertificate === true && !(socket as TLSSocket).encrypted) ||
+    (pages.loopbackOnly && socket.localAddress !== undefined && !isLoopback(socket.localAddress));
   return {
     shouldUpgrade: http.shouldUpgrade,
     request(req: IncomingMessage, res: ServerResponse) {
+      // Whoever could not use the client port gets the counts of no namespace, because they name the services.
+      if (/^\/metrics(\?|$)/.test(req.url ?? '') && isStranger(req)) req.url = '/metrics?ns=';
       if (METRICS_PATH.test(req.url ?? '')) return http.request(req, res);
       res.writeHead(404, ['Content-Type', 'text/plain; charset=utf-8', 'X-Content-Type-Options', 'nosniff']);
       res.end('404 page not found\n');

@@ -495,6 +495,28 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/sd/prometheus": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List instances as targets for Prometheus' `http_sd_configs`
+         * @description Each instance that has a host and a port is a target, whatever its status and health, unless a filter excludes it.
+         *     Without a quorum the response is the last known state, or 503 if none is known. Prometheus cannot log in, so this
+         *     operation also accepts a user's name and password.
+         */
+        get: operations["listPrometheusTargets"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/watch": {
         parameters: {
             query?: never;
@@ -981,6 +1003,14 @@ export interface components {
             /** @description Instance counts by health */
             health: {
                 [key: string]: number;
+            };
+        };
+        PrometheusTargetGroup: {
+            /** @description The instance's `host:port` */
+            targets: string[];
+            /** @description All names begin with `__meta_muster_`. */
+            labels: {
+                [key: string]: string;
             };
         };
         ServiceList: {
@@ -2943,6 +2973,59 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["Instance"];
+                };
+            };
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            422: components["responses"]["Problem"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+        };
+    };
+    listPrometheusTargets: {
+        parameters: {
+            query?: {
+                /** @description Only these services. The default is all of the namespace, which needs permission to read all. */
+                service?: components["schemas"]["ServiceName"][];
+                /** @description Namespace of services. */
+                ns?: components["parameters"]["ns"];
+                status?: components["parameters"]["filterStatus"];
+                health?: components["parameters"]["filterHealth"];
+                zone?: components["parameters"]["filterZone"];
+                /** @description An exact version, or a caret range as in npm: `^2.1` matches 2.1.0 and later below 3, and `^0.2` matches 0.2.0 and later below 0.3. A prerelease such as `2.1.0-rc.2` matches only a range such as `^2.1.0-rc.1`. Other ranges, such as `~2.1`, `>=2` or `2.x`, are refused. */
+                version?: components["parameters"]["filterVersion"];
+                /** @description The instance must have all of these tags. A comma separates tags, and `%2C` is a comma within one. */
+                tag?: components["parameters"]["filterTag"];
+                /**
+                 * @description The instance must have all of this metadata. Each item is a name, `=` and a value, such as `team=red`. A comma
+                 *     separates items, and `%2C` is a comma within one. The shorthand for `meta=team=red` is `meta.team=red`.
+                 */
+                meta?: components["parameters"]["filterMeta"];
+                /** @description `meta.team=red` requires the metadata `team` to be `red`. Several such filters can be combined. */
+                "meta.*"?: components["parameters"]["filterMetaByName"];
+            };
+            header?: {
+                /** @description The same as `ns`, which takes precedence. */
+                "X-Namespace"?: components["parameters"]["namespace"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description One group for each instance */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusTargetGroup"][];
                 };
             };
             400: components["responses"]["Problem"];

@@ -3,6 +3,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { KvError } from '@muster/contract';
+import type { Credentials } from '@muster/registry';
 import { firstValue } from './node-bindings.ts';
 
 const SCHEME = /^bearer\s+(\S.*)$/is;
@@ -16,6 +17,22 @@ export const BEARER_PROTOCOL = 'Bearer';
 export function bearerToken(authorization: string | undefined): string | undefined {
   if (authorization === undefined) return undefined;
   return NO_SCHEME.test(authorization) ? authorization : SCHEME.exec(authorization)?.[1];
+}
+
+/**
+ * Also accepts HTTP Basic (RFC 7617), for Prometheus, which cannot log in. No response may ask for it, because a browser
+ * would then prompt for a password and send it unasked from then on. Throws AUTH_FAILED if it is malformed.
+ */
+export function staticCredentials(authorization: string | undefined): Credentials | undefined {
+  const basic = /^basic\s+(.*)$/is.exec(authorization ?? '')?.[1];
+  if (basic === undefined) {
+    const token = bearerToken(authorization);
+    return token === undefined ? undefined : { token };
+  }
+  const text = Buffer.from(basic, 'base64').toString();
+  const colon = text.indexOf(':');
+  if (colon > 0) return { user: text.slice(0, colon), password: text.slice(colon + 1) };
+  throw new KvError('AUTH_FAILED', { detail: 'Authorization: `Basic` and name:password in base64 expected' });
 }
 
 /** If the store misses a user although the request has `Authorization`, that header was ignored. */

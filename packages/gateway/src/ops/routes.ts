@@ -2,7 +2,11 @@
 import { type Clock, utf8 } from '@muster/base';
 import { permitted } from '@muster/contract';
 import type { EtcdApi } from '@muster/kv';
+import { isNamespace, type ServiceCache } from '@muster/registry';
 import { type Context, Hono } from 'hono';
+import { staticCredentials } from '../http/credentials.ts';
+import { headOf, nodeEnv } from '../http/node-bindings.ts';
+import type { OriginPolicy } from '../http/origin-policy.ts';
 import {
   ALARMS,
   type Check,
@@ -13,6 +17,7 @@ import {
   runChecks,
 } from './health.ts';
 import type { Metrics } from './metrics.ts';
+import { ServiceCounts } from './service-counts.ts';
 import { SharedProbes } from './shared-probes.ts';
 
 export type VersionInfo = {
@@ -24,6 +29,9 @@ export type VersionInfo = {
 
 type OpsDeps = {
   readonly api: EtcdApi;
+  readonly services: ServiceCache;
+  readonly originPolicy: OriginPolicy;
+  readonly authEnabled?: () => boolean;
   readonly isEnablingAuth?: () => boolean;
   readonly clock: Clock;
   readonly metrics: Metrics;
@@ -74,16 +82,52 @@ export function opsRoutes(deps: OpsDeps): Hono {
       ),
     ),
   );
+  app.all('/metrics', metricsHandler(deps, probes));
+  for (const path of ['/health', '/livez', '/readyz', '/version']) app.all(path, onlyGet);
+  return app;
+}
+
+function metricsHandler(deps: OpsDeps, probes: SharedProbes): (c: Context) => Promise<Response> {
+  const { metrics, originPolicy } = deps;
+  const counts = new ServiceCounts(deps.api, deps.clock, deps.services);
   const encoded = new WeakMap<Promise<string>, Promise<Uint8Array>>();
-  app.all('/metrics', async (c) => {
+  return async (c) => {
+    const { headers, socket } = headOf(c.req.raw, nodeEnv(c));
+    const named = c.req.queries('ns')?.flatMap((list) => list.split(',').filter((ns) => ns !== ''));
+    if (named?.every(isNamespace) === false)
+      return plain(400, 'ns: names of namespaces expected, such as ns=default,staging\n');
+    const counted = counts.text({
+      namespaces: originPolicy.mayBeForeign(headers, socket) ? [] : named && [...new Set(named)],
+      // Without users, made-up credentials would all be accepted, and each would get its own watches.
+      credentials: deps.authEnabled?.() === false ? undefined : scraperOf(headers.authorization),
+      source: socket?.remoteAddress,
+    });
     const text = metrics.scrape();
     const bytes = encoded.get(text) ?? text.then(utf8);
     encoded.set(text, bytes);
-    const body = (await probes.queued(c, bytes)) as Uint8Array<ArrayBuffer>;
-    return c.body(body, 200, { 'Content-Type': metrics.registry.contentType, ...UNCACHED });
-  });
-  for (const path of ['/health', '/livez', '/readyz', '/version']) app.all(path, onlyGet);
-  return app;
+    // Concurrent scrapes share the long parts, so they are not copied into one.
+    const parts = (await probes.queued(c, Promise.all([bytes, counted]))).flat();
+    const body = new ReadableStream({
+      start(controller) {
+        for (const part of parts) controller.enqueue(part);
+        controller.close();
+      },
+    });
+    return c.body(body, 200, {
+      'Content-Type': metrics.registry.contentType,
+      'Content-Length': String(parts.reduce((sum, { length }) => sum + length, 0)),
+      ...UNCACHED,
+    });
+  };
+}
+
+/** Credentials never fail a scrape, since the server's own metrics need none. Malformed ones are refused like a wrong token. */
+function scraperOf(authorization: string | undefined) {
+  try {
+    return staticCredentials(authorization);
+  } catch {
+    return { token: 'malformed' };
+  }
 }
 
 function checkRoutes(

@@ -19,6 +19,7 @@ import { deleteKey, getEntry, getKey, putEntry, putKey } from './routes/kv.ts';
 import { deleteKeys, listKeys } from './routes/kv-prefix.ts';
 import { LEASE_HANDLERS } from './routes/leases.ts';
 import { ObserversRoute } from './routes/observers.ts';
+import { listPrometheusTargets } from './routes/prometheus.ts';
 import { SERVICE_HANDLERS } from './routes/services.ts';
 import { batch, txn } from './routes/txn.ts';
 import { type Handlers, V1Router } from './routing/router.ts';
@@ -106,6 +107,7 @@ const STATELESS_HANDLERS = {
   batch,
   login,
   getStatus,
+  listPrometheusTargets,
   ...LEASE_HANDLERS,
   ...SERVICE_HANDLERS,
 } satisfies Partial<Handlers>;

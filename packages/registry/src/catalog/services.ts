@@ -139,6 +139,7 @@ class Service {
   readonly #overrides = new SortedList<Entry<KeptOverride>>(({ value }) => value.id);
   /** Counts the instances by status and by health, whose words all differ. */
   readonly #counts: Record<string, number> = {};
+  #healthy = 0;
   #instanceBytes = 0;
   #checksum = 0;
   #state: ServiceState | undefined;
@@ -164,7 +165,13 @@ class Service {
     const modRevision = instances.reduce((newest, entry) => Math.max(newest, entry.modRevision), 0);
     const summary = { value, bytes: ADDED_BYTES, checksum: this.#checksum, modRevision };
     const overrides = this.#overrides.items.slice();
-    return (this.#state = { summary, instances, overrides, bytes: this.#instanceBytes });
+    return (this.#state = {
+      summary,
+      instances,
+      overrides,
+      healthy: this.#healthy,
+      bytes: this.#instanceBytes,
+    });
   }
 
   touch(revision: number, addedKeys: number): void {
@@ -189,6 +196,7 @@ class Service {
     const { status, health, malformed } = entry.value;
     for (const word of [malformed ? 'malformed' : status, health])
       this.#counts[word] = (this.#counts[word] ?? 0) + sign;
+    if (status === 'up' && health !== 'critical') this.#healthy += sign;
     this.#checksum = (this.#checksum + sign * entry.checksum) | 0;
     this.#instanceBytes += sign * entry.bytes;
     this.bytes += sign * (memoryOf(entry) + INDEX_BYTES);

@@ -19,6 +19,8 @@ export type ServiceState = {
   readonly summary: Entry<ServiceSummary>;
   readonly instances: readonly Entry<Instance>[];
   readonly overrides: readonly Entry<KeptOverride>[];
+  /** How many of the instances are up and not critical. */
+  readonly healthy: number;
   /** The sum of the instances' `bytes`. */
   readonly bytes: number;
 };

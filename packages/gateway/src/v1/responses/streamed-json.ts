@@ -130,18 +130,24 @@ export function listingJson(
   listing: Listing<unknown>,
   headers: ReplyHeaders,
 ): Reply {
-  if (context.budget.isCrowdedBy(listing.bytes)) {
-    const detail = `this list of about ${listing.bytes} bytes takes over half of --max-client-bytes: use a filter or a limit, or raise that flag`;
+  return chunkedJson(context, hono, chunksOf(body, listing), listing.bytes, headers);
+}
+
+/** Like `listingJson`, for JSON of about `bytes` that comes in chunks. Each is taken in a turn of its own if they are long. */
+export function chunkedJson(
+  context: V1Context,
+  hono: Context,
+  chunks: Iterable<Chunk>,
+  bytes: number,
+  headers: ReplyHeaders,
+): Reply {
+  if (context.budget.isCrowdedBy(bytes)) {
+    const detail = `this list of about ${bytes} bytes takes over half of --max-client-bytes: use a filter or a limit, or raise that flag`;
     throw new KvError('TOO_MANY_REQUESTS', { detail });
   }
   headers.set('content-type', 'application/json');
-  const chunks = chunksOf(body, listing);
-  const isShort = listing.bytes <= ONE_WRITE_BYTES;
-  return {
-    status: 200,
-    headers,
-    body: isShort ? [...chunks] : streamOf(context, hono, chunks, listing.bytes),
-  };
+  const body = bytes <= ONE_WRITE_BYTES ? [...chunks] : streamOf(context, hono, chunks, bytes);
+  return { status: 200, headers, body };
 }
 
 function* chunksOf(body: object, listing: Listing<unknown>): Generator<Chunk, void> {

@@ -77,7 +77,7 @@ function instanceId(request: Namespaced & { path(name: string): string }): Insta
 }
 
 /** The items of `meta` and the parameters `meta.<name>` become `metadata`. */
-function filterOf(query: Readonly<Record<string, unknown>>): InstanceFilter {
+export function filterOf(query: Readonly<Record<string, unknown>>): InstanceFilter {
   if (typeof query.version === 'string' && !isVersionFilter(query.version))
     throw badRequest(`query /version: ${VERSION_FILTER_EXPECTED} expected`);
   const filter: { [name: string]: unknown; metadata?: Record<string, unknown> } = {};

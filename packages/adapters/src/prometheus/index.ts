@@ -1,0 +1,2 @@
+export { countsText, type NamespaceState } from './counts.ts';
+export { targetGroups } from './targets.ts';

@@ -1,0 +1,55 @@
+/** Instances as target groups of Prometheus' HTTP service discovery (`http_sd_configs`). */
+import { hostAndPort, type Instance } from '@muster/contract';
+import type { Listing } from '@muster/registry';
+
+/** A chunk covers about this much of the catalog, which takes about a millisecond to encode. */
+const CHUNK_BYTES = 64 * 1024;
+/** Prometheus drops labels with this prefix after relabelling, so none can replace `job` or `__metrics_path__`. */
+const PREFIX = '__meta_muster_';
+
+/** An instance is encoded once, for all filters and clients. The text is empty if it is no target. */
+const encoded = new WeakMap<Instance, string>();
+
+/**
+ * Yields the chunks of a JSON array, with one group for each instance that has a host and a port. It is about as long as
+ * the listings, which must be of the namespace `ns`.
+ */
+export function* targetGroups(ns: string, listings: readonly Listing<Instance>[]): Generator<string, void> {
+  let [chunk, before, covered] = ['[', '', 0];
+  for (const { entries } of listings) {
+    for (const { value, bytes } of entries) {
+      let text = encoded.get(value);
+      if (text === undefined) encoded.set(value, (text = JSON.stringify(groupOf(ns, value)) ?? ''));
+      if (text !== '') [chunk, before] = [chunk + before + text, ','];
+      if ((covered += bytes) < CHUNK_BYTES) continue;
+      yield chunk;
+      [chunk, covered] = ['', 0];
+    }
+  }
+  yield `${chunk}]`;
+}
+
+function groupOf(ns: string, instance: Instance) {
+  const { host, port } = hostAndPort(instance) ?? {};
+  if (host === undefined || port === undefined) return undefined;
+  const { tags, url, metadata } = instance;
+  const labels: Record<string, string | undefined> = {
+    [`${PREFIX}namespace`]: ns,
+    [`${PREFIX}service`]: instance.service,
+    [`${PREFIX}id`]: instance.id,
+    [`${PREFIX}status`]: instance.status,
+    [`${PREFIX}health`]: instance.health,
+    [`${PREFIX}scheme`]: url?.slice(0, url.indexOf(':')).toLowerCase(),
+    [`${PREFIX}host`]: host,
+    [`${PREFIX}port`]: String(port),
+    [`${PREFIX}zone`]: instance.zone,
+    [`${PREFIX}version`]: instance.version,
+    // The commas at both ends let a pattern match a whole tag, as with Prometheus' own discoveries.
+    [`${PREFIX}tags`]: tags.length === 0 ? undefined : `,${tags.join()},`,
+  };
+  for (const [name, value] of Object.entries(metadata)) {
+    const safe = name.replace(/\W/g, '_');
+    if (safe === name || !Object.hasOwn(metadata, safe)) labels[`${PREFIX}metadata_${safe}`] ??= value;
+  }
+  return { targets: [`${host.includes(':') ? `[${host}]` : host}:${port}`], labels };
+}
