@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { request as ask } from 'undici';
-import { Watcher } from '../../../packages/gateway/test/v1-harness.ts';
+import { honoPath } from '../../../packages/gateway/src/v1/routing/router.ts';
+import { testV1, Watcher } from '../../../packages/gateway/test/v1-harness.ts';
 import { base64, post } from '../../support/etcd-json.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 
@@ -19,6 +20,7 @@ const ROWS: readonly Row[] = [
   ['GET /v1/kv?prefix=k&countOnly=true', 403, 200],
   ['PUT /v1/kv/x', 403, 201, { x: 1 }],
   ['DELETE /v1/kv/x', 403, 200],
+  ['PUT /v1/kv?key=x', 403, 201, { x: 1 }],
   ['DELETE /v1/kv?prefix=x', 403, 200],
   ['POST /v1/put?key=x', 403, 201, { x: 1 }],
   ['POST /v1/delete?key=x', 403, 200],
@@ -32,13 +34,22 @@ const ROWS: readonly Row[] = [
   ['GET /v1/leases/7?keys=true', 403, 200],
   ['POST /v1/leases/7/keepalive', 403, 200],
   ['POST /v1/leases/8/keepalive', 200, 200],
+  // Each lease has its own result.
+  ['POST /v1/leases/keepalive', 200, 200, { ids: ['8'] }],
   ['PUT /v1/services/s/instances/i', 403, 201, instance],
+  [`POST ${INSTANCE}`, 403, 200, instance],
   [`GET ${INSTANCE}`, 403, 200],
   [`POST ${INSTANCE}/heartbeat`, 403, 200],
   [`PATCH ${INSTANCE}`, 403, 200, { weight: 2 }],
   ['GET /v1/services', 403, 200],
   ['GET /v1/services/s/instances', 403, 200],
   ['GET /v1/services/s/pick', 403, 200],
+  ['GET /v1/services/s/observers', 403, 200],
+  ['GET /v1/instances?url=http://10.0.0.1', 403, 200],
+  ['GET /v1/overrides', 403, 200],
+  ['GET /v1/sd/prometheus', 403, 200],
+  ['GET /v1/sd/prometheus?service=s', 403, 200],
+  [`DELETE ${INSTANCE}/override`, 403, 204],
   [`DELETE ${INSTANCE}`, 403, 204],
   // The stream has begun when the permission is checked: it ends with the problem.
   ['GET /v1/watch?prefix=k', 200, 200],
@@ -47,6 +58,14 @@ const ROWS: readonly Row[] = [
   ['GET /v1/status', 200, 200],
   ['DELETE /v1/leases/7', 403, 204],
 ];
+
+/** These need no login. */
+const OPEN = [
+  ...['/health', '/livez', '/readyz', '/version', '/metrics', '/openapi.json'].map(
+    (path) => [`GET ${path}`] as const,
+  ),
+  ['POST /v1/auth/login', { name: 'powerless', password: 'password' }],
+] as const;
 
 /** What `writer` may write and not read. */
 const WRITTEN = [
@@ -116,6 +135,31 @@ describe('permissions under /v1', () => {
       return { status: answer.statusCode, body: said === '' ? {} : JSON.parse(said) };
     };
   }
+
+  test('the table has a row for every operation of the OpenAPI document', () => {
+    const { app, document } = testV1().v1;
+    const missing = new Set(
+      [...document.operations.values()].map(
+        ({ method, path }) => `${method.toUpperCase()} ${honoPath(path)}`,
+      ),
+    );
+    for (const [request] of [...ROWS, ...OPEN]) {
+      const [method, path] = request.split(/[ ?]/) as [string, string];
+      const route = app.router.match(method, path)[0][0]?.[0][1];
+      missing.delete(`${route?.method} ${route?.path}`);
+    }
+    assert.deepEqual([...missing], []);
+  });
+
+  test('a foreign web page is refused everywhere, even with the token of root', async () => {
+    for (const [request] of [...ROWS, ...OPEN]) {
+      const [method, path] = request.split(' ') as ['GET', string];
+      const headers = { authorization: `Bearer ${tokens[3]}`, origin: 'https://foreign.example' };
+      const answer = await ask(`${url}${path}`, { method, headers });
+      assert.equal(answer.statusCode, 403, request);
+      assert.match(await answer.body.text(), /--cors/, request);
+    }
+  });
 
   test('nobody may do more without a login than with one', async () => {
     const wrong: object[] = [];
@@ -239,8 +283,8 @@ describe('permissions under /v1', () => {
   });
 
   test('what load balancers and monitoring ask needs no login', async () => {
-    for (const path of ['/health', '/livez', '/readyz', '/version', '/metrics', '/openapi.json']) {
-      for (const token of tokens) assert.equal(await statusOf(`GET ${path}`, token), 200, path);
+    for (const [request, body] of OPEN) {
+      for (const token of tokens) assert.equal(await statusOf(request, token, body), 200, request);
     }
   });
 });
