@@ -13,7 +13,7 @@ export function helpText(): string {
   musterd ctl VERB ...               etcdctl's verbs and more: get, put, watch, service list. musterd ctl --help
   musterd server [FLAGS]             Run a single member, for production.
   musterd gateway [FLAGS]            Serve the registry in front of any etcd v3 cluster.
-  musterd init compose|systemd|kubernetes|helm
+  musterd init compose|systemd|kubernetes|helm|alerts
                                      Write the files that production needs.
   musterd init xds [URL]             Write the bootstrap file with which gRPC clients dial xds:///orders.
   musterd help COMMAND               Explain one of these.

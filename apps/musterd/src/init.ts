@@ -75,6 +75,11 @@ Muster's repository), and: kubectl apply -f kubernetes.yaml`,
     next: ({ beside }) => `${beside}Then: build the image, push it where your cluster finds it, and:
 helm install my ./muster --set image.registry=YOUR.REGISTRY   (muster/README.md has all values)`,
   },
+  alerts: {
+    files: () => ({ 'muster-alerts.yaml': new URL('alerts.yaml', OWN) }),
+    next: () =>
+      "Then: list it under rule_files in Prometheus' configuration, and scrape /metrics of every member.",
+  },
 };
 
 export async function init(args: readonly string[]): Promise<void> {

@@ -105,6 +105,6 @@ it('overwrites nothing, and says what it can write', () => {
   assert.equal(nomad.status, 2);
   assert.match(
     nomad.stderr,
-    /^expected one of compose, systemd, kubernetes, helm, xds: musterd init compose$/m,
+    /^expected one of compose, systemd, kubernetes, helm, alerts, xds: musterd init compose$/m,
   );
 });

@@ -125,7 +125,10 @@ describe('musterd', () => {
       assert.deepEqual(await musterd(word), { how: 'exit code 2', output });
     }
     const { output } = await musterd('init', 'kubernets');
-    assert.equal(output, 'expected one of compose, systemd, kubernetes, helm: musterd init kubernetes\n');
+    assert.equal(
+      output,
+      'expected one of compose, systemd, kubernetes, helm, alerts, xds: musterd init kubernetes\n',
+    );
   });
 
   it('refuses what cannot be the name of a service before the program starts', async () => {

@@ -1,0 +1,85 @@
+# Alert rules for Prometheus. They assume that one job scrapes all members and gateways of one cluster, and nothing else.
+groups:
+  - name: muster-services
+    rules:
+      # Every server counts all instances. One that is cut off has only old counts, which must not hide an outage.
+      - record: job_ns_service:muster_service_healthy_instances:max
+        expr: |
+          max by (job, ns, service) (
+            muster_service_healthy_instances and on (job, instance, ns) muster_catalog_current == 1
+          )
+
+      # A service without instances has no series, so this remembers the services of the last day.
+      - record: job_ns_service:muster_service_vanished:zero
+        expr: |
+          0 * max_over_time(job_ns_service:muster_service_healthy_instances:max[1d])
+          unless job_ns_service:muster_service_healthy_instances:max
+
+      # A missing series means something only while a server can count all services. Silence this for a retired service.
+      - alert: MusterServiceHasNoHealthyInstance
+        expr: |
+          job_ns_service:muster_service_healthy_instances:max == 0
+          or job_ns_service:muster_service_vanished:zero and on (job) muster_catalog_complete == 1
+          or job_ns_service:muster_service_vanished:zero
+            and on (job, ns) (muster_catalog_current == 1 and muster_catalog_omitted_services == 0)
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "No instance of {{ $labels.service }} in the namespace {{ $labels.ns }} is up and not critical."
+
+      - alert: MusterServiceIsHalfCritical
+        expr: |
+          max by (job, ns, service) (
+            muster_service_instances{health="critical"} / ignoring (health) sum without (health) (muster_service_instances)
+            and on (job, instance, ns) muster_catalog_current == 1
+          ) >= 0.5
+          and job_ns_service:muster_service_healthy_instances:max > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Half or more of the instances of {{ $labels.service }} in the namespace {{ $labels.ns }} are critical."
+
+      - alert: MusterServicesAreNotCounted
+        expr: |
+          max by (job) (muster_catalog_complete) == 0 unless on (job) muster_catalog_current == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "No server reports current instance counts, so the alerts for services cannot fire. Check the quorum, and whether the scrape's user may read the services."
+
+      - alert: MusterServicesAreOmitted
+        expr: min by (job, ns) (muster_catalog_omitted_services) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The namespace {{ $labels.ns }} has too many services for one scrape, so {{ $value }} have no counts and no alerts."
+
+  - name: muster-cluster
+    rules:
+      # A server that is down has no series either, so only its past shows that the target is Muster.
+      - alert: MusterServerIsDown
+        expr: up == 0 and on (job) max_over_time(muster_catalog_complete[1d])
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Prometheus cannot scrape {{ $labels.instance }}."
+
+      - alert: MusterHasNoLeader
+        expr: |
+          max by (job) (up and on (job) max_over_time(etcd_server_has_leader[1d]) and on (job) max_over_time(muster_catalog_complete[1d]))
+          unless on (job) etcd_server_has_leader == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "No member that Prometheus reaches has a leader. Without one, nothing can register or change."
+
+      - alert: MusterStoreIsNearlyFull
+        expr: |
+          max by (job) (
+            etcd_mvcc_db_total_size_in_use_in_bytes / (etcd_server_quota_backend_bytes > 0)
+            and on (job, instance) muster_catalog_complete
+          ) > 0.8
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The store uses {{ $value | humanizePercentage }} of its quota, at which it refuses writes. Compact it, or raise --quota-backend-bytes."
