@@ -2003,7 +2003,7 @@ components:
       type: string
       enum: [passing, warning, critical, unknown]
       description: The observed health.
-    Tags: { type: array, maxItems: 64, items: { type: string, minLength: 1, maxLength: 128 } }
+    Tags: { type: array, maxItems: 64, items: { type: string, minLength: 1, maxLength: 2048 } }
     Weight: { type: number, minimum: 0, maximum: 1000000 }
     Metadata:
       type: object
