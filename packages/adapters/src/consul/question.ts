@@ -177,7 +177,7 @@ export function adviceOn(path: string): string {
   if (/^\/v1\/(agent\/(service|check)\/|catalog\/(de)?register)/.test(path))
     return (
       "Muster serves only the read side of Consul's API: turn this client's registration off, and register with " +
-      '`musterd run`, the SDK, or POST /v1/services/NAME/instances on the client port'
+      '`musterd run`, the SDK, or PUT /v1/services/NAME/instances/ID on the client port'
     );
   return (
     `Muster does not serve ${quoted(path)} on this port, which has only Consul's reads of services: use ` +

@@ -52,7 +52,9 @@ function* mapShown(
       instance.status === 'up' &&
       instance.weight > 0 &&
       status === (wanted ?? status) &&
-      tags.every((tag) => instance.tags.some((own) => own.toLowerCase() === tag));
+      tags.every((tag) =>
+        instance.tags.some((own) => own.length === tag.length && own.toLowerCase() === tag),
+      );
     const { host, port } = (isListed && hostAndPort(instance)) || {};
     const weight = Math.max(1, Math.round(instance.weight * scale));
     yield host && port && host === (node ?? host) ? textOf({ instance, host, port, weight, status }) : '';
