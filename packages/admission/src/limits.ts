@@ -29,6 +29,7 @@ export const LIMITS = /* @__PURE__ */ named({
     capacity: 10_000,
   },
   grpcCalls: { counts: 'open gRPC calls', capacity: 200_000 },
+  dnsQueries: { counts: 'DNS queries that wait for a service to be read or encoded', capacity: 2000 },
   decompressions: {
     counts: 'compressed gRPC messages that are over 4 KiB or expand more than eightfold',
     capacity: 10_000,

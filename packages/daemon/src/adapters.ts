@@ -1,7 +1,8 @@
 /** The listeners through which programs without the SDK find services. Each is loaded only if its flag is given. */
+import { isIPv4, isIPv6 } from 'node:net';
 import type { AdapterContext, Listener } from '@muster/adapters/context';
 import type { XdsOptions } from '@muster/adapters/xds';
-import type { Gateway, Metrics, V1 } from '@muster/gateway';
+import type { Gateway, Metrics, openRatePolicy, V1 } from '@muster/gateway';
 import type { Credentials } from '@muster/registry';
 import { flag, misused, type ValuesOf } from './command-line.ts';
 import { BadValue, parseListenUrls, parseNames } from './flag-values.ts';
@@ -14,9 +15,14 @@ function parseUser(text: string): Credentials | undefined {
   return password === undefined ? { user } : { user, password };
 }
 
+function isSocketAddress(text: string): boolean {
+  const [, v6, host = '', port] = /^(?:\[(.+)\]|([^:]+)):(\d+)$/.exec(text) ?? [];
+  return Number(port) <= 65_535 && (v6 === undefined ? host === 'localhost' || isIPv4(host) : isIPv6(v6));
+}
+
 function parseAddresses(text: string): readonly string[] {
   const addresses = parseNames(text);
-  const wrong = addresses.find((one) => !/^(\[[\da-f:.]+\]|[\d.]+|localhost):\d{1,5}$/i.test(one));
+  const wrong = addresses.find((one) => !isSocketAddress(one));
   if (wrong !== undefined) throw new BadValue(`${wrong}: expected an address such as 127.0.0.1:8600`);
   return addresses;
 }
@@ -51,6 +57,7 @@ type Host = AdapterContext & {
   readonly v1: V1;
   readonly metrics: Metrics;
   readonly grpc: GrpcSettings | undefined;
+  readonly rate: Awaited<ReturnType<typeof openRatePolicy>>;
 };
 
 /** Binds every address that `values` name, or none. Throws `StartRefused`. */
@@ -81,7 +88,26 @@ export async function openAdapters(values: AdapterValues, host: Host): Promise<P
 
 /** Each resolves with `undefined` if it was not asked for. */
 const ADAPTERS: Record<string, (values: AdapterValues, host: Host) => Promise<Listener | undefined>> = {
-  DNS: async () => undefined,
+  DNS: async ({ 'listen-dns': addresses, 'dns-user': user }, host) => {
+    if (addresses.length === 0) return undefined;
+    const { openDns } = await import('@muster/adapters/dns');
+    const admit = (address: string, transport: 'udp' | 'tcp') =>
+      host.rate?.admitQuery(address, transport) ?? true;
+    const dns = await openDns({ ...host, addresses, user, admit });
+    host.metrics.addCounter(
+      'muster_dns_responses_total',
+      'Responses to DNS queries.',
+      ['transport', 'rcode'],
+      () =>
+        Object.entries(dns.totals).flatMap(([transport, totals]) =>
+          Object.entries(totals).map(([rcode, total]): [Record<string, string>, number] => [
+            { transport, rcode },
+            total,
+          ]),
+        ),
+    );
+    return dns;
+  },
 
   "Consul's API": async ({ 'listen-consul-urls': urls, 'consul-user': user }, host) => {
     if (urls.length === 0) return undefined;

@@ -73,7 +73,7 @@ export async function openFrontend(runtime: Runtime, options: FrontendOptions) {
     http.request = failingReadiness(gateway.listener, role);
   };
   const connectionLimiter = new ConnectionLimiter(connections, refusals);
-  const host = { ...runtime, role, limits, connectionLimiter, gateway, v1, services: v1.services };
+  const host = { ...runtime, role, limits, connectionLimiter, gateway, v1, rate, services: v1.services };
   const serveAdapters = (values: AdapterValues, tls: TlsIdentity | undefined, grpc?: GrpcSettings) =>
     openAdapters(values, { ...host, tls, grpc });
   return { gateway, v1, http, connectionLimiter, failReadiness, serveAdapters };

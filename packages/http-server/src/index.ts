@@ -1,5 +1,5 @@
 export { ClientPort, type GrpcHandler, type HttpHandler } from './client-port.ts';
-export { bindRefusal, tcpAddress } from './connections/bind.ts';
+export { bind, bindRefusal, tcpAddress } from './connections/bind.ts';
 export { ConnectionLimiter } from './connections/connection-limiter.ts';
 export type { Http2Connection, ServerStream } from './http2/connection.ts';
 export { encodeFields } from './http2/hpack.ts';

@@ -2,9 +2,8 @@
 import type { KnownService, ServiceCache, ServiceQuery, Snapshot } from '@muster/registry';
 
 /** A service whose name is new and not in lowercase is found after this time at most. */
-const NAMES_MAX_AGE_MS = 1000;
+export const NAMES_MAX_AGE_MS = 1000;
 
-/** For a snapshot of a namespace, the names that are not in lowercase, by their lowercase form. */
 const spellings = new WeakMap<Snapshot, Map<string, string[]>>();
 
 /**
@@ -13,12 +12,13 @@ const spellings = new WeakMap<Snapshot, Map<string, string[]>>();
  */
 export function spellingsOf(services: ServiceCache, query: ServiceQuery): string[] | Promise<string[]> {
   const lower = query.service.toLowerCase();
-  const among = ({ snapshot }: KnownService) => [lower, ...(othersIn(snapshot).get(lower) ?? [])];
+  const among = ({ snapshot }: KnownService) => [lower, ...(otherSpellings(snapshot).get(lower) ?? [])];
   const all = services.read({ ...query, service: '*' }, NAMES_MAX_AGE_MS);
   return all instanceof Promise ? all.then(among, () => [...new Set([lower, query.service])]) : among(all);
 }
 
-function othersIn(snapshot: Snapshot): Map<string, string[]> {
+/** Returns the names in a snapshot of a namespace that are not in lowercase, by their lowercase form. */
+export function otherSpellings(snapshot: Snapshot): Map<string, string[]> {
   let others = spellings.get(snapshot);
   if (others === undefined) {
     const names = snapshot.services.entries.map(({ value }) => value.name);

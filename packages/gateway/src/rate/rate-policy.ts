@@ -103,6 +103,17 @@ export class RatePolicy {
     return isExempt === undefined ? refuse() : (request) => isExempt(request) || refuse();
   }
 
+  /** Charges a DNS query. The source of a datagram can be forged, so it must not use up the budget of that address's calls. */
+  admitQuery(address: string, transport: 'udp' | 'tcp'): boolean {
+    const verdict = this.#of(
+      'address',
+      `${transport === 'udp' ? 'udp:' : ''}${clientAddress(address)}`,
+      false,
+    );
+    if (!verdict.ok) this.#report({ address, token: undefined, user: undefined }, verdict);
+    return verdict.ok;
+  }
+
   #charge({ address, token, user }: KnownCaller, path: string): TightestVerdict {
     const exempt = RENEWALS.test(path) || LOGINS.test(path);
     let verdict = this.#of('address', clientAddress(address), exempt);

@@ -30,12 +30,14 @@ const REASONS: Readonly<Record<string, string>> = {
 };
 
 /** Turns a known bind error into a `StartRefused` with etcd's message. Other errors are returned unchanged. */
-export function bindRefusal(error: unknown, address: BindAddress): unknown {
+export function bindRefusal(error: unknown, address: BindAddress, network: 'tcp' | 'udp' = 'tcp'): unknown {
   const reason = REASONS[(error as NodeJS.ErrnoException).code ?? ''];
   if (reason === undefined) return error;
   if ('path' in address) return new StartRefused(`listen unix ${address.path}: bind: ${reason}`);
   const { host, port } = address;
-  return new StartRefused(`listen tcp ${host.includes(':') ? `[${host}]` : host}:${port}: bind: ${reason}`);
+  return new StartRefused(
+    `listen ${network} ${host.includes(':') ? `[${host}]` : host}:${port}: bind: ${reason}`,
+  );
 }
 
 /** The length of the accept queue, which the kernel may cap. When it is full, clients retry after a second. */

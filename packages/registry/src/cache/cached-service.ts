@@ -76,14 +76,18 @@ export class CachedService {
 
   /** See `ServiceCache.read`. */
   read(maxAgeMs: number | undefined, source: string | undefined): KnownService | Promise<KnownService> {
-    const known = this.#known;
+    if (this.#known) return this.peek(maxAgeMs, source) ?? this.#inTime(this.#catchUp(source));
     const ageMs = this.#context.clock.nowMs() - this.#checkedAtMs;
-    if (known === undefined) {
-      if (this.#failure && ageMs < RETRY_MS) return Promise.reject(this.#failure);
-      return this.#refresh(source).then(() => this.#result());
-    }
-    const mayWait = known.isCurrent && maxAgeMs === undefined;
-    if (this.#isBehind && mayWait) return this.#inTime(this.#catchUp(source));
+    if (this.#failure && ageMs < RETRY_MS) return Promise.reject(this.#failure);
+    return this.#refresh(source).then(() => this.#result());
+  }
+
+  /** See `ServiceCache.peek`. */
+  peek(maxAgeMs: number | undefined, source: string | undefined): KnownService | undefined {
+    const known = this.#known;
+    if (known === undefined || (this.#isBehind && known.isCurrent && maxAgeMs === undefined))
+      return undefined;
+    const ageMs = this.#context.clock.nowMs() - this.#checkedAtMs;
     const dueMs = known.isCurrent && !this.#isBehind ? REVALIDATE_MS : (maxAgeMs ?? RETRY_MS);
     if (ageMs >= dueMs) void this.#refresh(source);
     return known;

@@ -60,6 +60,16 @@ export class ServiceCache {
     return this.#serviceOf(query)?.read(maxAgeMs, query.source) ?? Promise.reject(full());
   }
 
+  /** Returns what `read` would return at once, and otherwise `undefined`. It never begins to follow a service. */
+  peek(
+    { ns, service: name, credentials, source }: ServiceQuery,
+    maxAgeMs?: number,
+  ): KnownService | undefined {
+    const service = this.#services.get(`${ns}/${name}/${idOf(credentials)}`);
+    if (service !== undefined) service.usedAtMs = this.#context.clock.nowMs();
+    return service?.peek(maxAgeMs, source);
+  }
+
   /** Like `read`, but asks the store first. The result includes all acknowledged writes if it `isCurrent`. */
   readConsistent(query: ServiceQuery): Promise<KnownService> {
     return this.#serviceOf(query)?.readConsistent(query.source) ?? Promise.reject(full());

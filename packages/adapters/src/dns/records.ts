@@ -1,0 +1,167 @@
+/** The encoded records of a service, and the choice of those that fit into a response. */
+import { isIPv4 } from 'node:net';
+import type { Steps } from '@muster/base';
+import type { Instance } from '@muster/contract';
+import type { Snapshot } from '@muster/registry';
+import { type Endpoint, endpointsOf } from '../shared/endpoints.ts';
+import { encodeRecord, MESSAGE_BYTES_MAX, type Response, type Section } from './message.ts';
+import { isTag, targetOf } from './names.ts';
+
+/** Resolvers must not keep an instance that has begun to drain. */
+export const TTL = 0;
+/** HAProxy divides weights by this. */
+const WEIGHT_UNIT = 256;
+const WEIGHT_UNITS_MAX = 255;
+const HOST_NAME = /^(?=.{1,253}$)(?:[\w-]{1,63}\.)*[\w-]{1,63}$/;
+/** One step handles this many instances or records. */
+const STEP = 100;
+
+/** Records of one type, back to back. */
+export class RecordSet {
+  readonly bytes: Uint8Array;
+  /** Where each record begins, and where the last one ends. */
+  readonly #offsets: Uint32Array;
+  #turn = 0;
+
+  constructor(records: readonly Uint8Array[]) {
+    const offsets = (this.#offsets = new Uint32Array(records.length + 1));
+    for (const [i, { length }] of records.entries()) offsets[i + 1] = (offsets[i] as number) + length;
+    // A slice of Node's pool of buffers would keep all of the pool alive.
+    this.bytes = new Uint8Array(offsets[records.length] as number);
+    for (const [i, record] of records.entries()) this.bytes.set(record, offsets[i]);
+  }
+
+  get count(): number {
+    return this.#offsets.length - 1;
+  }
+
+  /** Returns the first records, as many as fit into `room` bytes. */
+  first(room: number): Section {
+    if (this.bytes.length <= room) return { count: this.count, parts: [this.bytes] };
+    let count = 0;
+    while ((this.#offsets[count + 1] as number) <= room) count++;
+    return { count, parts: this.#range(0, count) };
+  }
+
+  /**
+   * Returns as many records of equal size as fit into `room` bytes, beginning with another one each time. If not all fit,
+   * one client always gets the same ones, so that a proxy's servers stay, and different clients get different ones.
+   */
+  rotated(room: number, client: string): Section {
+    const count = Math.min(this.count, Math.floor(room / (this.#offsets[1] as number)));
+    const start = count < this.count ? hashOf(client) : 0;
+    const turn = this.#turn++ % count;
+    return { count, parts: this.#range(start, turn, this.#range(start + turn, count - turn)) };
+  }
+
+  /** Returns the next record in turn, if it fits. */
+  next(room: number): Section | undefined {
+    const parts = this.#range(this.#turn++, 1);
+    return (parts[0] as Uint8Array).length <= room ? { count: 1, parts } : undefined;
+  }
+
+  /** Adds `count` records to `parts`. The first record follows the last. */
+  #range(start: number, count: number, parts: Uint8Array[] = []): Uint8Array[] {
+    const from = start % this.count;
+    const to = Math.min(from + count, this.count);
+    if (to > from) parts.push(this.bytes.subarray(this.#offsets[from], this.#offsets[to]));
+    return to - from < count ? this.#range(0, count - (to - from), parts) : parts;
+  }
+}
+
+/** FNV-1a. */
+function hashOf(text: string): number {
+  let hash = 0x811c9dc5;
+  for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x1000193);
+  return hash >>> 0;
+}
+
+export type ServiceRecords = {
+  /** False if no instance gets calls. */
+  readonly exists: boolean;
+  readonly a: RecordSet;
+  readonly aaaa: RecordSet;
+  /** It is empty unless all instances have host names. */
+  readonly cname: RecordSet;
+  /** It ends with the first record that no message has room for. */
+  readonly srv: RecordSet;
+  /** The addresses of the targets in `srv`. */
+  readonly targets: RecordSet;
+};
+
+export const addressRecord = (name: string, data: string): Buffer =>
+  encodeRecord({ name, type: isIPv4(data) ? 'A' : 'AAAA', ttl: TTL, data });
+
+/** Encodes the serving instances that have all of the tags, which are labels in lowercase. */
+export function* recordsOf(snapshot: Snapshot, tags: readonly string[]): Steps<ServiceRecords> {
+  const endpoints = yield* endpointsWith(snapshot, tags);
+  const byFamily: Record<Endpoint['family'], Buffer[]> = { 0: [], 4: [], 6: [] };
+  const [srv, targets]: [Buffer[], Buffer[]] = [[], []];
+  const hosts = new Set<string>();
+  const weightOf = scaleOf(endpoints);
+  let srvBytes = 0;
+  for (const [i, { host, family, port, weight }] of endpoints.entries()) {
+    if (i % STEP === STEP - 1) yield;
+    const name = host.replace(/\.$/, '');
+    if (family === 0 && !HOST_NAME.test(name)) continue;
+    if (!hosts.has(name)) {
+      const alias = { name: '@', type: 'CNAME', ttl: TTL, data: name } as const;
+      byFamily[family].push(family === 0 ? encodeRecord(alias) : addressRecord('@', name));
+      hosts.add(name);
+    }
+    if (port === undefined || srvBytes > MESSAGE_BYTES_MAX) continue;
+    const data = {
+      priority: 1,
+      weight: weightOf(weight),
+      port,
+      target: family === 0 ? name : targetOf(name, port),
+    };
+    const record = encodeRecord({ name: '@', type: 'SRV', ttl: TTL, data });
+    srvBytes += record.length;
+    srv.push(record);
+    if (family !== 0) targets.push(addressRecord(data.target, name));
+  }
+  return {
+    exists: endpoints.length > 0,
+    a: setOf(byFamily[4]),
+    aaaa: setOf(byFamily[6]),
+    cname: setOf(hosts.size === byFamily[0].length ? byFamily[0] : []),
+    srv: setOf(srv),
+    targets: setOf(targets),
+  };
+}
+
+const NONE = new RecordSet([]);
+const setOf = (records: readonly Buffer[]): RecordSet =>
+  records.length === 0 ? NONE : new RecordSet(records);
+
+function* endpointsWith(snapshot: Snapshot, tags: readonly string[]): Steps<Endpoint[]> {
+  const { entries } = yield* snapshot.instances({});
+  const hasTags = (one: Instance) => tags.every((label) => one.tags.some((tag) => isTag(label, tag)));
+  const merged = new Map<string, Endpoint>();
+  for (let at = 0; at < entries.length; at += STEP) {
+    if (at > 0) yield;
+    const instances = entries.slice(at, at + STEP).map(({ value }) => value);
+    for (const endpoint of endpointsOf(instances.filter(hasTags))) {
+      const key = `${endpoint.port} ${endpoint.host}`;
+      if (endpoint.weight > (merged.get(key)?.weight ?? 0)) merged.set(key, endpoint);
+    }
+  }
+  return [...merged.values()];
+}
+
+/** Small whole weights keep their exact ratios. Others are scaled so that the largest becomes the largest possible. */
+function scaleOf(endpoints: readonly Endpoint[]): (weight: number) => number {
+  const most = endpoints.reduce((max, { weight }) => Math.max(max, weight), 0);
+  const isExact = most <= WEIGHT_UNITS_MAX && endpoints.every(({ weight }) => Number.isInteger(weight));
+  return (weight) =>
+    WEIGHT_UNIT * (isExact ? weight : Math.max(1, Math.round((weight / most) * WEIGHT_UNITS_MAX)));
+}
+
+/** Leaves out the targets' addresses first. Only if that is not enough does it leave out instances, and say so. */
+export function srvResponse({ srv, targets }: ServiceRecords, room: number): Response {
+  const answers = srv.first(room);
+  if (srv.bytes.length + targets.bytes.length <= room)
+    return { rcode: 'NOERROR', answers, additionals: targets.first(room) };
+  return { rcode: 'NOERROR', answers, isTruncated: answers.count < srv.count };
+}

@@ -1,0 +1,179 @@
+/** Answers queries as the authority for the zone `muster`, whatever transport they came by. */
+import { isIPv4 } from 'node:net';
+import { type ClientId, clientAddress, LIMITS, Limiter, schedulerOf } from '@muster/admission';
+import { LogThrottle } from '@muster/base';
+import { KvError } from '@muster/contract';
+import { type Credentials, isRefusal } from '@muster/registry';
+import type { AdapterContext } from '../shared/context.ts';
+import { type Found, Lookup } from './lookup.ts';
+import {
+  encodeRecord,
+  MESSAGE_BYTES_MAX,
+  type Query,
+  type Rcode,
+  type Response,
+  readQuery,
+  roomIn,
+  type Section,
+  TYPE,
+  writeResponse,
+} from './message.ts';
+import { type Name, parseName, type ServiceName, ZONE } from './names.ts';
+import { addressRecord, srvResponse, TTL } from './records.ts';
+
+export type Transport = 'udp' | 'tcp';
+
+export type ZoneOptions = Pick<AdapterContext, 'services' | 'clock' | 'log'> & {
+  /** The value of `--dns-user`. */
+  readonly user: Credentials | undefined;
+  /** Charges a query to the rate limit of its source address, and returns whether it may be answered. */
+  readonly admit: (address: string, transport: Transport) => boolean;
+};
+
+/** Who has asked, and where the response goes. */
+export type Asker = {
+  readonly address: string;
+  readonly transport: Transport;
+  /** The size of the largest datagram that may be sent there. */
+  readonly udpBytesMax?: number;
+  /** It must not throw. */
+  send(response: Buffer): void;
+};
+
+const NAMES_MAX = 10_000;
+const LOG_PERIOD_MS = 10_000;
+/** A service is read again this often for queries that may not wait. */
+const STALE_MS = 100;
+
+const one = (record: Buffer): Section => ({ count: 1, parts: [record] });
+
+/** The zone names itself as its server, like the local zones of RFC 6303, because each resolver is given the address. */
+const NS = one(encodeRecord({ name: '@', type: 'NS', ttl: TTL, data: ZONE }));
+const TIMERS = { serial: 1, refresh: 3600, retry: 600, expire: 86_400, minimum: TTL };
+const SOA = one(
+  encodeRecord({
+    name: ZONE,
+    type: 'SOA',
+    ttl: TTL,
+    data: { mname: ZONE, rname: 'nobody.invalid', ...TIMERS },
+  }),
+);
+const NODATA: Response = { rcode: 'NOERROR', authorities: SOA };
+const NXDOMAIN: Response = { rcode: 'NXDOMAIN', authorities: SOA };
+
+export class Zone {
+  /** The responses so far. */
+  readonly totals: Record<Transport, Partial<Record<Rcode, number>>> = { udp: {}, tcp: {} };
+  readonly #options: ZoneOptions;
+  readonly #lookup: Lookup;
+  readonly #waiting: Limiter;
+  readonly #names = new Map<string, Name>();
+  readonly #throttles = {
+    REFUSED: new LogThrottle(1, LOG_PERIOD_MS),
+    SERVFAIL: new LogThrottle(1, LOG_PERIOD_MS),
+  };
+
+  constructor(options: ZoneOptions) {
+    this.#options = options;
+    this.#lookup = new Lookup(options, options.user);
+    this.#waiting = new Limiter(LIMITS.dnsQueries, options.clock);
+  }
+
+  /** Sends at most one response. Returns a promise, which never rejects, only if that has to wait. */
+  answer(packet: Buffer, asker: Asker): Promise<void> | undefined {
+    const query = readQuery(packet);
+    if (query === undefined) return undefined;
+    if (!this.#options.admit(asker.address, asker.transport)) {
+      // The source of a datagram may be forged, so a response could be part of an attack on it.
+      return asker.transport === 'udp' ? undefined : this.#send(query, asker, { rcode: 'REFUSED' });
+    }
+    if (query.error !== undefined) return this.#send(query, asker, { rcode: query.error });
+    const name = this.#parse(query.name);
+    if (name.kind !== 'service') return this.#send(query, asker, fixedResponse(name, query.type));
+    const found = this.#lookup.peek(name);
+    if (found !== undefined) return this.#send(query, asker, serviceResponse(name, found, query, asker));
+    const client = { address: clientAddress(asker.address), connection: asker.transport };
+    const release = this.#waiting.tryAcquire(client.address);
+    if (release !== undefined) return this.#answerLater(name, query, asker, client).finally(release);
+    const stale = this.#lookup.peek(name, STALE_MS) ?? new KvError('TOO_MANY_REQUESTS');
+    return this.#conclude(name, stale, query, asker);
+  }
+
+  async #answerLater(name: ServiceName, query: Query, asker: Asker, client: ClientId): Promise<void> {
+    const found = await this.#lookup.find(name, client).catch((error) => KvError.from(error));
+    const scheduler = schedulerOf(this.#options.clock);
+    if (scheduler.shouldYield) await scheduler.yield(client);
+    this.#conclude(name, found, query, asker);
+  }
+
+  #conclude(name: ServiceName, found: Found | KvError, query: Query, asker: Asker): undefined {
+    if (!(found instanceof KvError))
+      return this.#send(query, asker, serviceResponse(name, found, query, asker));
+    const rcode = isRefusal(found) ? 'REFUSED' : 'SERVFAIL';
+    const { clock, log, user } = this.#options;
+    const admitted = this.#throttles[rcode].admit(clock.nowMs());
+    const remedy = user
+      ? 'check --dns-user and its permissions'
+      : 'name a user who may read services in --dns-user';
+    const text = rcode === 'REFUSED' ? `a DNS query was refused: ${remedy}` : 'a DNS query got SERVFAIL';
+    const fields = {
+      ns: name.namespaces[0],
+      service: name.services[0],
+      from: asker.address,
+      error: found.message,
+    };
+    if (admitted) log.warn({ ...fields, ...admitted }, text);
+    return this.#send(query, asker, { rcode });
+  }
+
+  #send(query: Query, asker: Asker, response: Response): undefined {
+    const totals = this.totals[asker.transport];
+    totals[response.rcode] = (totals[response.rcode] ?? 0) + 1;
+    asker.send(writeResponse(query, response));
+  }
+
+  #parse(wire: string): Name {
+    let name = this.#names.get(wire);
+    if (name === undefined) {
+      if (this.#names.size >= NAMES_MAX) this.#names.clear();
+      this.#names.set(wire, (name = parseName(wire)));
+    }
+    return name;
+  }
+}
+
+function fixedResponse(name: Exclude<Name, ServiceName>, type: number): Response {
+  if (name.kind === 'foreign') return { rcode: 'REFUSED' };
+  if (name.kind === 'absent') return NXDOMAIN;
+  if (name.kind === 'apex' && type === TYPE.NS) return { rcode: 'NOERROR', answers: NS };
+  if (name.kind === 'apex' && (type === TYPE.SOA || type === TYPE.ANY))
+    return { rcode: 'NOERROR', answers: SOA };
+  if (name.kind === 'target' && (type === TYPE.ANY || type === (isIPv4(name.address) ? TYPE.A : TYPE.AAAA)))
+    return { rcode: 'NOERROR', answers: one(addressRecord('@', name.address)) };
+  return NODATA;
+}
+
+function serviceResponse(name: ServiceName, found: Found, query: Query, asker: Asker): Response {
+  if (typeof found === 'string' || !found.exists) {
+    const isParent = name.isParent || (found === 'parent' && !name.isSrv);
+    return isParent ? NODATA : NXDOMAIN;
+  }
+  const { udpBytesMax } = asker;
+  const room = roomIn(
+    query,
+    udpBytesMax === undefined ? MESSAGE_BYTES_MAX : Math.min(udpBytesMax, query.udpBytes),
+  );
+  // ANY gets the records of one type (RFC 8482).
+  const likeliest = name.isSrv ? TYPE.SRV : found.a.count > 0 ? TYPE.A : TYPE.AAAA;
+  const type = query.type === TYPE.ANY ? likeliest : query.type;
+  if (type === TYPE.SRV) return found.srv.count > 0 ? srvResponse(found, room) : NODATA;
+  if (type !== TYPE.A && type !== TYPE.AAAA && type !== TYPE.CNAME) return NODATA;
+  if (found.cname.count > 0) {
+    const answers = found.cname.next(room);
+    return answers ? { rcode: 'NOERROR', answers } : { rcode: 'NOERROR', isTruncated: true };
+  }
+  const addresses = type === TYPE.A ? found.a : found.aaaa;
+  if (type === TYPE.CNAME || addresses.count === 0) return NODATA;
+  // A part of the addresses goes out without TC, which would make HAProxy drop all of its servers.
+  return { rcode: 'NOERROR', answers: addresses.rotated(room, asker.address) };
+}
