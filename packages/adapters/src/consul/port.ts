@@ -58,7 +58,8 @@ export function openConsul(options: ConsulOptions): Promise<Listener> {
     upgrade: (_req, socket) => socket.destroy(),
     shouldUpgrade: () => false,
   };
-  return ClientPort.open({ ...options, http, http1Only: true });
+  const { urls, tls, connectionLimiter, budget, limits } = options;
+  return ClientPort.open({ urls, http, http1Only: true, tls, connectionLimiter, budget, limits });
 }
 
 class Handler {
