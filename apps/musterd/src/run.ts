@@ -21,11 +21,12 @@ import {
 import { onStop } from './stop-signals.ts';
 
 const USAGE =
-  'musterd run NAME [--port PORT] [--health /PATH] [--linger SECONDS] [--user NAME] -- COMMAND ...';
+  'musterd run NAME [--port PORT] [--health /PATH] [--tag TAG] [--linger SECONDS] [--user NAME] -- COMMAND ...';
 const HELP = `Runs COMMAND as an instance of service NAME. It must listen on the port in the variable PORT; '$PORT' in quotes
 becomes that port in the arguments, too.
   --port PORT             The port of a program that chooses it itself.
   --health /PATH          Use this path as a health check. Without it, an open port is enough.
+  --tag TAG               Give the instance this tag, such as a rule for Traefik. Repeat the flag for more.
   --linger SECONDS        Keep serving this long after callers were told of the shutdown. Callers that use Muster's SDK are
                           waited for in any case, for 5 s at most.`;
 const LOOK_EVERY_MS = 100;
@@ -48,6 +49,7 @@ type Wanted = {
   readonly name: string;
   readonly port: number | undefined;
   readonly healthPath: string | undefined;
+  readonly tags: readonly string[];
   readonly lingerMs: number;
   readonly command: readonly string[];
   readonly registry: Parameters<typeof openRegistry>[0];
@@ -99,6 +101,7 @@ function wantedOf(args: readonly string[]): Wanted {
   const options = {
     port: { type: 'string' },
     health: { type: 'string' },
+    tag: { type: 'string', multiple: true },
     linger: { type: 'string' },
     ...REGISTRY_FLAGS,
   } as const;
@@ -121,6 +124,7 @@ function wantedOf(args: readonly string[]): Wanted {
     command,
     port: number('port', 65_535),
     healthPath: values.health,
+    tags: values.tag ?? [],
     lingerMs: (number('linger', 3600) ?? 0) * 1000,
     registry: values,
   };
@@ -170,7 +174,7 @@ type Registering = { current: Registration | undefined; settled: Promise<void> }
 /** Registers the program as soon as it listens. If that fails, the program keeps running. */
 function register(
   registry: Registry,
-  { name, healthPath }: Wanted,
+  { name, healthPath, tags }: Wanted,
   port: number,
   signal: AbortSignal,
 ): Registering {
@@ -208,6 +212,7 @@ function register(
     registering.current = await registry.muster.services.register({
       name,
       url,
+      tags,
       health,
       shutdown: false,
       signal,
