@@ -47,6 +47,9 @@ importers:
       '@muster/etcd-client':
         specifier: workspace:*
         version: link:../../packages/etcd-client
+      '@muster/gateway':
+        specifier: workspace:*
+        version: link:../../packages/gateway
       '@muster/http-server':
         specifier: workspace:*
         version: link:../../packages/http-server
@@ -59,6 +62,9 @@ importers:
       '@muster/sdk':
         specifier: workspace:*
         version: link:../../packages/sdk
+      yaml:
+        specifier: ^2.9.1
+        version: 2.9.1
 
   apps/dashboard:
     dependencies:
@@ -307,6 +313,9 @@ importers:
       '@muster/base':
         specifier: workspace:*
         version: link:../base
+      '@muster/contract':
+        specifier: workspace:*
+        version: link:../contract
       '@muster/gateway':
         specifier: workspace:*
         version: link:../gateway
@@ -316,6 +325,9 @@ importers:
       '@muster/registry':
         specifier: workspace:*
         version: link:../registry
+      '@muster/sdk':
+        specifier: workspace:*
+        version: link:../sdk
       pino:
         specifier: ^10.4.0
         version: 10.4.0

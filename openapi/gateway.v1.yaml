@@ -858,6 +858,9 @@ paths:
         `address` or `port`, or if the present owner chose its lease id. The new owner gets another lease and does not
         inherit `health`. Overrides set with PATCH are kept, even if the instance was unregistered in between.
 
+        With `permanent` there is no lease, and the instance stays until it is deregistered. It takes a leased registration
+        over, whereas a leased registration with the id of a permanent instance gets 409.
+
         `If-None-Match: *` registers only if the id is free, and `If-Match` writes only if the instance is unchanged.
         A request whose precondition fails does not renew the lease.
       parameters:
@@ -1123,6 +1126,7 @@ paths:
       tags: [services]
       summary: Renew a registration
       description: |
+        A permanent instance takes no heartbeats, and the response is 409.
         The body is optional. A changed `health` is stored. A changed `load` alone is stored at most once a minute, and only
         if it differs by more than a tenth, because every write stays in the history. If the instance has expired, the response is 404
         `INSTANCE_EXPIRED`; register again with PUT. An instance with `etcdNaming` gets the same response while it may be
@@ -2009,6 +2013,49 @@ components:
       type: object
       maxProperties: 64
       additionalProperties: { type: string, maxLength: 4096 }
+    HealthCheck:
+      type: object
+      additionalProperties: false
+      description: |
+        A check that the registry runs against the instance's host, with exactly one of `http`, `tcp` and `grpc`. It needs a
+        server with `--health-check-networks`, and the permission to read and write
+        `/muster/_health/checks/<namespace>/<service>/<id>`. Responses show it with its defaults.
+      properties:
+        http:
+          type: string
+          maxLength: 1024
+          description: A path to GET. A status below 400 passes, and 429 is a `warning`. Redirects are not followed.
+        tcp: { type: boolean, description: With `true` the check passes if the port accepts a connection. }
+        grpc:
+          oneOf:
+            - { type: boolean }
+            - { type: string, maxLength: 256 }
+          description: Calls `grpc.health.v1.Health/Check` for this service, or with `true` for the whole server.
+        port: { type: integer, minimum: 1, maximum: 65535, description: Defaults to the instance's port. }
+        tls:
+          type: boolean
+          description: Defaults to whether the `url` has https, grpcs or wss. The certificate is not verified.
+        interval: { type: string, maxLength: 20, description: "From `1s` to `1h`. The default is `10s`." }
+        timeout:
+          type: string
+          maxLength: 20
+          description: From `100ms` to `1m`, and at most the interval. The default is `2s`, or the interval if that is less.
+        failures:
+          { type: integer, minimum: 1, maximum: 100, description: Results in a row that worsen the verdict. The default is 3. }
+        passes:
+          { type: integer, minimum: 1, maximum: 100, description: Results in a row that improve the verdict. The default is 2. }
+    Verdict:
+      type: object
+      description: |
+        What the instance's `check` has found. Only the registry writes it. A registration keeps it unless `url`,
+        `address` or `port` changes. The instance's `health` is this one, or the owner's if that is worse.
+      required: [health, reason, hasPassed]
+      properties:
+        health: { $ref: "#/components/schemas/InstanceHealth" }
+        reason: { type: string, description: "What the probe found, or why it cannot be made. It quotes no response." }
+        hasPassed:
+          type: boolean
+          description: Until the check has passed once, an instance that is `up` is shown as `starting`.
     InstancePut:
       type: object
       additionalProperties: false
@@ -2030,6 +2077,8 @@ components:
         load: { type: number, minimum: 0 }
         ttl: { $ref: "#/components/schemas/Seconds" }
         leaseId: { $ref: "#/components/schemas/LeaseId" }
+        permanent: { type: boolean, description: Registers without a lease. It excludes `ttl` and `leaseId`. }
+        check: { $ref: "#/components/schemas/HealthCheck" }
         etcdNaming:
           oneOf:
             - { type: boolean }
@@ -2039,7 +2088,7 @@ components:
             `etcd:///<target>`. A string is used as the target. With `true` the target is the service's name, prefixed
             with `<namespace>~` unless that is `default`. The caller must be able to read and write `<target>/<id>`.
             A drain or the health `critical` deletes that key, and only this request creates it: send it again afterwards.
-            The response is 409 if the key holds something other than an endpoint.
+            The response is 409 if the key holds something other than an endpoint. It excludes `permanent` and `check`.
     InstanceOverride:
       type: object
       additionalProperties: false
@@ -2084,6 +2133,9 @@ components:
           { type: string, format: date-time, description: When a heartbeat brought this `load`. }
         ttl: { type: integer, description: Seconds }
         leaseId: { $ref: "#/components/schemas/LeaseId" }
+        permanent: { type: boolean, description: It has no lease and stays until it is deregistered. }
+        check: { $ref: "#/components/schemas/HealthCheck" }
+        verdict: { $ref: "#/components/schemas/Verdict" }
         etcdNaming:
           type: string
           description: "Go's etcd resolver finds it as `etcd:///<this>` while it is `up` and not `critical`."
@@ -2208,7 +2260,8 @@ components:
         services: { type: array, items: { $ref: "#/components/schemas/ServiceSummary" } }
     RegistrationResult:
       type: object
-      required: [service, id, leaseId, revision, modRevision, ttl, heartbeatEvery]
+      description: Only a permanent instance has no `leaseId`, `ttl` and `heartbeatEvery`.
+      required: [service, id, revision, modRevision]
       properties:
         service: { type: string }
         id: { type: string }
@@ -2217,7 +2270,7 @@ components:
         modRevision: { type: integer }
         ttl: { type: integer, description: Seconds }
         heartbeatEvery: { type: number, description: Seconds between heartbeats, a third of `ttl` }
-        warning: { type: string, description: Says why some callers cannot reach the registered address }
+        warning: { type: string, description: Says why some callers cannot reach the registered address or why its check cannot run }
 
     Member:
       type: object

@@ -71,6 +71,9 @@ export const LIMITS = /* @__PURE__ */ named({
   },
   lostObservers: { counts: 'disconnected callers that are remembered for 8 s, by service', capacity: 20_000 },
 
+  // Each check has at most one probe that runs or waits.
+  healthProbes: { counts: 'probes of health checks, by service', concurrency: 512, clientConcurrency: 384 },
+
   // The leader does not know the clients' addresses, so they are queued where they arrive.
   forwardedCalls: {
     counts: "renewals and requests for a lease's time that a member sends to the leader",

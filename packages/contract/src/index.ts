@@ -24,6 +24,7 @@ export {
 } from './errors.ts';
 export { etcdEndpoint, namingTarget } from './etcd-naming.ts';
 export { parseAnyNames } from './exact-json.ts';
+export { NO_VERDICT, parseCheck, type StoredCheck } from './health-check.ts';
 export {
   hostAndPort,
   isInstanceHost,

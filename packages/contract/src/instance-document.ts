@@ -2,6 +2,7 @@
 import { HASHED_CHARS_MAX, objectOf, utf8, utf8TextOrUndefined } from '@muster/base';
 import { KvError } from './errors.ts';
 import { parseAnyNames, parseExactJson } from './exact-json.ts';
+import { NO_VERDICT, parseCheck, parseVerdict, type StoredCheck } from './health-check.ts';
 import { isHarmless, isInstanceHost, isInstanceUrl } from './instance-address.ts';
 import { passedBound } from './json-bounds.ts';
 import { idToHex } from './json-codec.ts';
@@ -12,6 +13,7 @@ import {
   type InstanceHealth,
   type InstanceOverride,
   type InstanceStatus,
+  type Verdict,
 } from './resources.ts';
 
 const WEIGHT_MAX = 1_000_000;
@@ -42,6 +44,11 @@ export type StoredInstance = {
   /** The target by which Go's etcd resolver finds it. */
   etcdNaming?: string;
   override?: InstanceOverride;
+  /** It was registered without a lease. */
+  permanent?: true;
+  check?: StoredCheck;
+  /** Only the prober changes this, whereas `health` is what the owner reports. */
+  verdict?: Verdict;
 };
 
 /** The parts of a stored key-value pair that are needed here. */
@@ -52,11 +59,22 @@ type StoredValue = {
   readonly modRevision: number;
 };
 
-/** Returns the part of an override that applies. An operator's `up` does not, while the owner is shutting down. */
-export function applying(own: Partial<StoredInstance>, override: InstanceOverride = {}): InstanceOverride {
-  return own.status === 'draining' && override.status === 'up'
-    ? { ...override, status: 'draining' }
-    : override;
+/**
+ * Returns what applies in place of the owner's fields: the override, and what follows from a check. An operator's `up`
+ * does not apply while the owner is shutting down.
+ */
+export function applying(
+  own: Partial<StoredInstance>,
+  override: InstanceOverride = {},
+): InstanceOverride & { health?: InstanceHealth } {
+  const set: InstanceOverride =
+    own.status === 'draining' && override.status === 'up' ? { ...override, status: 'draining' } : override;
+  if (own.check === undefined) return set;
+  const { health, hasPassed } = own.verdict ?? NO_VERDICT;
+  const isOwnWorse = own.health === 'critical' || (own.health === 'warning' && health !== 'critical');
+  // The SDK calls critical instances if no other is left, but none that is starting.
+  const isStarting = !hasPassed && (set.status ?? own.status) === 'up';
+  return { ...set, ...(!isOwnWorse && { health }), ...(isStarting && { status: 'starting' }) };
 }
 
 /** Returns the instance as clients see it: the operator's overrides win over the registered fields. */
@@ -78,7 +96,9 @@ export function shownInstance(
   shown.metadata ??= {};
   if (override && Object.keys(override).length === 0) delete shown.override;
   if (!stored) shown.malformed = true;
+  if (own.check) shown.verdict ??= NO_VERDICT;
   if (kv.lease !== 0n) shown.leaseId = idToHex(kv.lease);
+  if (kv.lease !== 0n && own.permanent) delete shown.permanent;
   shown.createRevision = kv.createRevision;
   shown.modRevision = kv.modRevision;
   return shown as Instance;
@@ -148,9 +168,13 @@ function cleaned(from: Record<string, unknown>): StoredInstance {
   const isFutile = isUncallable && isObject(override) && override.status === 'up';
   const own = mutable(from);
   const health = INSTANCE_HEALTHS.find((h) => h === from.health);
+  const check = isObject(from.check) ? parseCheck(from.check) : undefined;
   // Each of these can keep calls away, which a writer of `DOWN` or `"0"` has probably meant.
   const isMisstated =
-    isLost(from.status, own.status) || isLost(from.weight, own.weight) || isLost(from.health, health);
+    isLost(from.status, own.status) ||
+    isLost(from.weight, own.weight) ||
+    isLost(from.health, health) ||
+    typeof check === 'string';
   // Every heartbeat comes here, and assignments are several times as fast as conditional spreads.
   const stored: Partial<StoredInstance> = {};
   if (isLabel(version)) stored.version = version;
@@ -164,6 +188,10 @@ function cleaned(from: Record<string, unknown>): StoredInstance {
   if (isWithin(load, 0, Number.MAX_VALUE)) stored.load = load;
   if (isTime(loadReportedAt)) stored.loadReportedAt = loadReportedAt;
   if (isObject(from.metadata)) stored.metadata = textMembers(from.metadata);
+  if (from.permanent === true) stored.permanent = true;
+  if (typeof check === 'object') stored.check = check;
+  const verdict = stored.check && isObject(from.verdict) && parseVerdict(from.verdict);
+  if (verdict) stored.verdict = verdict;
   Object.assign(stored, own);
   stored.status = isUncallable || isMisstated ? 'down' : (own.status ?? 'up');
   stored.health = health ?? 'unknown';

@@ -3,9 +3,9 @@ import { isIPv4, isIPv6 } from 'node:net';
 import type { AdapterContext, Listener } from '@muster/adapters/context';
 import type { XdsOptions } from '@muster/adapters/xds';
 import type { Gateway, Metrics, openRatePolicy, V1 } from '@muster/gateway';
-import type { Credentials } from '@muster/registry';
+import type { Credentials, RegistryContext } from '@muster/registry';
 import { flag, misused, type ValuesOf } from './command-line.ts';
-import { BadValue, parseListenUrls, parseNames } from './flag-values.ts';
+import { BadValue, parseListenUrls, parseNames, parseNetworks } from './flag-values.ts';
 
 /** Parses `name` or `name:password`. */
 function parseUser(text: string): Credentials | undefined {
@@ -27,6 +27,11 @@ function parseAddresses(text: string): readonly string[] {
   return addresses;
 }
 
+function parseNetworkNames(text: string): readonly string[] {
+  parseNetworks(text);
+  return parseNames(text);
+}
+
 const userFlag = (readers: string) =>
   flag(parseUser, '', `The user as whom ${readers} read: name:password, or on a member just the name.`);
 
@@ -41,6 +46,16 @@ export const ADAPTER_FLAGS = {
   'consul-user': userFlag("Consul's clients without a token"),
   'listen-xds-urls': flag(parseListenUrls, '', 'URLs for xDS, such as http://127.0.0.1:8502.'),
   'xds-user': userFlag('xDS clients'),
+  'health-check-networks': flag(
+    parseNetworkNames,
+    '',
+    'Networks that health checks may probe, such as 10.0.0.0/8. Without any, this server runs no checks.',
+  ),
+  'health-check-user': flag(
+    parseUser,
+    '',
+    'The user as whom health checks read and write, as name:password. A member needs none.',
+  ),
 };
 
 /** The flags whose URLs share the TLS settings of the client port. */
@@ -53,6 +68,7 @@ export type GrpcSettings = XdsOptions['grpc'];
 
 type Host = AdapterContext & {
   readonly role: 'member' | 'gateway';
+  readonly api: RegistryContext['api'];
   readonly gateway: Gateway;
   readonly v1: V1;
   readonly metrics: Metrics;
@@ -62,7 +78,7 @@ type Host = AdapterContext & {
 
 /** Binds every address that `values` name, or none. Throws `StartRefused`. */
 export async function openAdapters(values: AdapterValues, host: Host): Promise<Pick<Listener, 'close'>> {
-  for (const name of ['dns-user', 'consul-user', 'xds-user'] as const) {
+  for (const name of ['dns-user', 'consul-user', 'xds-user', 'health-check-user'] as const) {
     const user = values[name];
     if (host.role === 'gateway' && user !== undefined && !('password' in user))
       throw misused(`--${name} needs a password in a stand-alone gateway: write name:password`);
@@ -88,6 +104,9 @@ export async function openAdapters(values: AdapterValues, host: Host): Promise<P
 
 /** Each resolves with `undefined` if it was not asked for. */
 const ADAPTERS: Record<string, (values: AdapterValues, host: Host) => Promise<Listener | undefined>> = {
+  'health checks': async ({ 'health-check-networks': networks, 'health-check-user': user }, host) =>
+    networks.length === 0 ? undefined : (await import('./prober.ts')).openProber(networks, user, host),
+
   DNS: async ({ 'listen-dns': addresses, 'dns-user': user }, host) => {
     if (addresses.length === 0) return undefined;
     const { openDns } = await import('@muster/adapters/dns');

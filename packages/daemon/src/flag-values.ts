@@ -1,4 +1,5 @@
 /** Parses the values of flags. Error messages follow etcd and Go's flag package. */
+import { BlockList, isIP } from 'node:net';
 import { goDurationMs } from '@muster/base';
 
 /** A flag's value is invalid. The message is the part after `invalid value "x" for flag -y: `. */
@@ -102,3 +103,22 @@ export function parseListenUrls(text: string): readonly string[] {
   }
   return urls;
 }
+
+/** Parses comma-separated IP addresses and networks, and returns a test of whether an address is among them. */
+export function parseNetworks(text: string): (address: string) => boolean {
+  const networks = parseNames(text);
+  if (networks.length === 0) return noAddress;
+  const list = new BlockList();
+  for (const network of networks) {
+    const [, address = '', prefix] = /^([^/%]+)(?:\/(\d+))?$/.exec(network) ?? [];
+    const bits = isIP(address) === 4 ? 32 : 128;
+    if (isIP(address) === 0 || Number(prefix ?? bits) > bits)
+      throw new BadValue(`${network}: expected an IP address, or a network such as 10.0.1.0/24`);
+    list.addSubnet(address, Number(prefix ?? bits), familyOf(address));
+  }
+  return (address) => list.check(address, familyOf(address));
+}
+
+const noAddress = (): boolean => false;
+
+const familyOf = (address: string) => (address.includes(':') ? 'ipv6' : 'ipv4');

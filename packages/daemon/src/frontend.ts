@@ -75,6 +75,6 @@ export async function openFrontend(runtime: Runtime, options: FrontendOptions) {
   const connectionLimiter = new ConnectionLimiter(connections, refusals);
   const host = { ...runtime, role, limits, connectionLimiter, gateway, v1, rate, services: v1.services };
   const serveAdapters = (values: AdapterValues, tls: TlsIdentity | undefined, grpc?: GrpcSettings) =>
-    openAdapters(values, { ...host, tls, grpc });
+    openAdapters(values, { ...host, api: options.api, tls, grpc });
   return { gateway, v1, http, connectionLimiter, failReadiness, serveAdapters };
 }

@@ -18,10 +18,11 @@ export {
   serviceSpan,
 } from './store/instances.ts';
 export { isVersionFilter, VERSION_FILTER_EXPECTED } from './store/version-filter.ts';
+export { noProberWarning } from './writer/checks.ts';
+export { noSuchInstance } from './writer/errors.ts';
 export { readLeaseLocally, revokePrevious, underImplicitLease } from './writer/implicit-leases.ts';
 export { loopbackWarning } from './writer/loopback-warning.ts';
 export {
-  noSuchInstance,
   type Precondition,
   type Registered,
   type Registration,

@@ -144,6 +144,7 @@ function drawRow(row: Row) {
   const set = Object.keys(instance.override ?? {}).join(', ');
   const title = [
     set && `${set} set by an operator`,
+    instance.verdict && `check: ${instance.verdict.reason}`,
     instance.version && `version ${instance.version}`,
     ...instance.tags,
   ]
@@ -166,7 +167,9 @@ function drawRow(row: Row) {
       </td>
       <td class="address">{addressOf(instance)}</td>
       <td class="minor">{instance.zone ?? ''}</td>
-      <td class="minor">{instance.ttl === undefined ? '' : `${instance.ttl} s`}</td>
+      <td class="minor">
+        {instance.permanent ? 'permanent' : instance.ttl === undefined ? '' : `${instance.ttl} s`}
+      </td>
       <td class="minor">{gone || sinceMs === undefined ? '' : <Age sinceMs={sinceMs} />}</td>
     </tr>
   );

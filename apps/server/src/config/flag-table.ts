@@ -9,6 +9,7 @@ import {
   parseDuration,
   parseInteger,
   parseNames,
+  parseNetworks,
   parseOneOf,
   parsePositive,
   parsePositiveDuration,
@@ -19,7 +20,6 @@ import { CLIENT_FLAGS } from '@muster/daemon/flags';
 import {
   parseChoice,
   parseFeatureGates,
-  parseNetworks,
   parseTlsVersion,
   parseUrls,
   parseUrlsOrNone,

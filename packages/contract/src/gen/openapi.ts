@@ -323,6 +323,9 @@ export interface paths {
          *     `address` or `port`, or if the present owner chose its lease id. The new owner gets another lease and does not
          *     inherit `health`. Overrides set with PATCH are kept, even if the instance was unregistered in between.
          *
+         *     With `permanent` there is no lease, and the instance stays until it is deregistered. It takes a leased registration
+         *     over, whereas a leased registration with the id of a permanent instance gets 409.
+         *
          *     `If-None-Match: *` registers only if the id is free, and `If-Match` writes only if the instance is unchanged.
          *     A request whose precondition fails does not renew the lease.
          */
@@ -427,7 +430,8 @@ export interface paths {
         put?: never;
         /**
          * Renew a registration
-         * @description The body is optional. A changed `health` is stored. A changed `load` alone is stored at most once a minute, and only
+         * @description A permanent instance takes no heartbeats, and the response is 409.
+         *     The body is optional. A changed `health` is stored. A changed `load` alone is stored at most once a minute, and only
          *     if it differs by more than a tenth, because every write stays in the history. If the instance has expired, the response is 404
          *     `INSTANCE_EXPIRED`; register again with PUT. An instance with `etcdNaming` gets the same response while it may be
          *     called but lacks its key for Go's resolver, as it does after it was `critical` or drained. The lease is renewed and
@@ -843,6 +847,42 @@ export interface components {
         Metadata: {
             [key: string]: string;
         };
+        /**
+         * @description A check that the registry runs against the instance's host, with exactly one of `http`, `tcp` and `grpc`. It needs a
+         *     server with `--health-check-networks`, and the permission to read and write
+         *     `/muster/_health/checks/<namespace>/<service>/<id>`. Responses show it with its defaults.
+         */
+        HealthCheck: {
+            /** @description A path to GET. A status below 400 passes, and 429 is a `warning`. Redirects are not followed. */
+            http?: string;
+            /** @description With `true` the check passes if the port accepts a connection. */
+            tcp?: boolean;
+            /** @description Calls `grpc.health.v1.Health/Check` for this service, or with `true` for the whole server. */
+            grpc?: boolean | string;
+            /** @description Defaults to the instance's port. */
+            port?: number;
+            /** @description Defaults to whether the `url` has https, grpcs or wss. The certificate is not verified. */
+            tls?: boolean;
+            /** @description From `1s` to `1h`. The default is `10s`. */
+            interval?: string;
+            /** @description From `100ms` to `1m`, and at most the interval. The default is `2s`, or the interval if that is less. */
+            timeout?: string;
+            /** @description Results in a row that worsen the verdict. The default is 3. */
+            failures?: number;
+            /** @description Results in a row that improve the verdict. The default is 2. */
+            passes?: number;
+        };
+        /**
+         * @description What the instance's `check` has found. Only the registry writes it. A registration keeps it unless `url`,
+         *     `address` or `port` changes. The instance's `health` is this one, or the owner's if that is worse.
+         */
+        Verdict: {
+            health: components["schemas"]["InstanceHealth"];
+            /** @description What the probe found, or why it cannot be made. It quotes no response. */
+            reason: string;
+            /** @description Until the check has passed once, an instance that is `up` is shown as `starting`. */
+            hasPassed: boolean;
+        };
         InstancePut: {
             /** @description A URL with a scheme, such as `http://10.0.0.7:8080` or `grpc://10.0.0.7:9000`. */
             url?: string;
@@ -858,12 +898,15 @@ export interface components {
             load?: number;
             ttl?: components["schemas"]["Seconds"];
             leaseId?: components["schemas"]["LeaseId"];
+            /** @description Registers without a lease. It excludes `ttl` and `leaseId`. */
+            permanent?: boolean;
+            check?: components["schemas"]["HealthCheck"];
             /**
              * @description Also publishes the instance for Go's etcd resolver (`go.etcd.io/etcd/client/v3/naming`) as
              *     `etcd:///<target>`. A string is used as the target. With `true` the target is the service's name, prefixed
              *     with `<namespace>~` unless that is `default`. The caller must be able to read and write `<target>/<id>`.
              *     A drain or the health `critical` deletes that key, and only this request creates it: send it again afterwards.
-             *     The response is 409 if the key holds something other than an endpoint.
+             *     The response is 409 if the key holds something other than an endpoint. It excludes `permanent` and `check`.
              */
             etcdNaming?: boolean | string;
         };
@@ -908,6 +951,10 @@ export interface components {
             /** @description Seconds */
             ttl?: number;
             leaseId?: components["schemas"]["LeaseId"];
+            /** @description It has no lease and stays until it is deregistered. */
+            permanent?: boolean;
+            check?: components["schemas"]["HealthCheck"];
+            verdict?: components["schemas"]["Verdict"];
             /** @description Go's etcd resolver finds it as `etcd:///<this>` while it is `up` and not `critical`. */
             etcdNaming?: string;
             override?: components["schemas"]["InstanceOverride"];
@@ -1018,17 +1065,18 @@ export interface components {
             cursor: components["schemas"]["Cursor"];
             services: components["schemas"]["ServiceSummary"][];
         };
+        /** @description Only a permanent instance has no `leaseId`, `ttl` and `heartbeatEvery`. */
         RegistrationResult: {
             service: string;
             id: string;
-            leaseId: components["schemas"]["LeaseId"];
+            leaseId?: components["schemas"]["LeaseId"];
             revision: number;
             modRevision: number;
             /** @description Seconds */
-            ttl: number;
+            ttl?: number;
             /** @description Seconds between heartbeats */
-            heartbeatEvery: number;
-            /** @description Says why some callers cannot reach the registered address */
+            heartbeatEvery?: number;
+            /** @description Says why some callers cannot reach the registered address or why its check cannot run */
             warning?: string;
         };
         Member: {

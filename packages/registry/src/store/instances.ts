@@ -1,7 +1,9 @@
 /** The keys and stored documents of instances, and filters over them. */
 
-import { type Clock, prefixEnd, utf8, utf8TextOrUndefined } from '@muster/base';
+import { isDeepStrictEqual } from 'node:util';
+import { type Clock, equalBytes, prefixEnd, utf8, utf8TextOrUndefined } from '@muster/base';
 import {
+  decodeStored,
   type Heartbeat,
   type Instance,
   type InstanceOverride,
@@ -35,9 +37,12 @@ export function serviceSpan(ns: string, service: string): { key: Uint8Array; ran
   return { key, rangeEnd: prefixEnd(key) };
 }
 
-const NOT_COPIED = new Set(['leaseId', 'ttl', 'status', 'health', 'etcdNaming']);
+const NOT_COPIED = new Set(['leaseId', 'ttl', 'status', 'health', 'etcdNaming', 'permanent']);
 
-/** Builds the document to store. It keeps the override and the registration time of `before`. */
+/**
+ * Builds the document to store. It keeps the override and the registration time of `before`, and its verdict if that is
+ * about the same address.
+ */
 export function storedFromPut(
   name: InstanceId,
   put: InstancePut,
@@ -51,10 +56,27 @@ export function storedFromPut(
   if (target !== undefined) stored.etcdNaming = target;
   stored.status = put.status ?? 'up';
   stored.health = put.health ?? 'unknown';
-  stored.ttl = ttlSeconds;
+  if (put.permanent) stored.permanent = true;
+  else stored.ttl = ttlSeconds;
   stored.registeredAt = before?.registeredAt ?? new Date(nowMs).toISOString();
   if (before?.override) stored.override = before.override;
+  if (put.check && before?.verdict && isAt(put, before)) stored.verdict = before.verdict;
   return stored as StoredInstance;
+}
+
+/** Whether a registration names the address that is stored. */
+export function isAt(put: InstancePut, before: StoredInstance | undefined): boolean {
+  return put.url === before?.url && put.address === before?.address && put.port === before?.port;
+}
+
+/** Whether storing `value` would change nothing. A verdict and a user's file may have put the members in another order. */
+export function isSameDocument(
+  kv: KeyValue,
+  value: Uint8Array,
+  { check, permanent }: StoredInstance,
+): boolean {
+  if (equalBytes(kv.value, value)) return true;
+  return Boolean(check ?? permanent) && isDeepStrictEqual(decodeStored(kv.value), decodeStored(value));
 }
 
 /** Every write stays in the history and wakes every subscriber, whereas a load differs at every heartbeat. */

@@ -1,5 +1,5 @@
 /** Implements registration, heartbeats, overrides and deregistration with leases and transactions. */
-import { equalBytes, sleep } from '@muster/base';
+import { sleep } from '@muster/base';
 import {
   applying,
   decodeStored,
@@ -27,10 +27,22 @@ import {
   heartbeatChanges,
   type InstanceId,
   instanceKey,
+  isAt,
+  isSameDocument,
   isSameOverride,
   overrideKey,
   storedFromPut,
 } from '../store/instances.ts';
+import { indexed, mayHaveCheck, unindex } from './checks.ts';
+import {
+  conflict,
+  expired,
+  malformed,
+  noSuchInstance,
+  notRevokedYet,
+  takenOver,
+  takesNoLease,
+} from './errors.ts';
 import { mayHaveMirror, mirrored, requireMirror, withoutMirror } from './etcd-naming.ts';
 import {
   implicitLeaseId,
@@ -47,7 +59,10 @@ import {
   storeOverrideOp,
 } from './overrides.ts';
 
-/** What an instance says about itself. `ttlSeconds` and `lease` count instead of the `ttl` and `leaseId` in `put`. */
+/**
+ * What an instance says about itself. `ttlSeconds` and `lease` count instead of the `ttl` and `leaseId` in `put`,
+ * unless that is `permanent`. A `check` must have its defaults filled in.
+ */
 export type Registration = {
   readonly put: InstancePut;
   readonly ttlSeconds: number;
@@ -62,6 +77,7 @@ export type Precondition = (current: Current) => void;
 export type Registered = {
   readonly header: ResponseHeader;
   readonly created: boolean;
+  /** This and the TTL are 0 for a permanent instance. */
   readonly lease: bigint;
   readonly ttlSeconds: number;
   /** The revision at which the instance's key last changed. */
@@ -70,6 +86,8 @@ export type Registered = {
 
 type Held = { readonly lease: bigint; readonly ttlSeconds: number };
 type Current = { readonly header: ResponseHeader; readonly kv: KeyValue | undefined };
+
+const NO_LEASE: Held = { lease: 0n, ttlSeconds: 0 };
 
 /** The first and the longest pause while a registration waits for the revoke of its expired lease. */
 const REVOKE_PAUSE_MS = 25;
@@ -92,41 +110,53 @@ export class RegistryWriter {
     this.#catalog = catalog;
   }
 
-  /** Creates, renews or takes over a registration. It is idempotent. */
+  /** Creates, renews or takes over a registration. It is idempotent. A leased one cannot replace a permanent one. */
   async register(
     name: InstanceId,
     { put, ttlSeconds, lease: wanted }: Registration,
     precondition: Precondition | undefined,
     call: CallOptions,
-  ): Promise<Registered & Pick<KeyValue, 'createRevision'>> {
+  ): Promise<Registered & Pick<KeyValue, 'createRevision'> & { readonly written: boolean }> {
     let granted: Held | undefined;
     let used: Held | undefined;
     try {
       for (let attempt = 0; attempt < CAS_ATTEMPTS; attempt++) {
         const { current, lasting, listed } = await this.#readForOwner(name, wanted, precondition, call);
         const before = withOverride(listed, lasting);
-        const own = isOwner(put, wanted, current.kv, before) ? current.kv : undefined;
+        // Otherwise the declared instance would be gone when that lease ends.
+        if (listed?.permanent && current.kv?.lease === 0n && !put.permanent) throw takesNoLease(name);
+        const own = !put.permanent && isOwner(put, wanted, current.kv, before) ? current.kv : undefined;
         const stored = storedFromPut(name, put, ttlSeconds, before, this.#context.clock.wallMs());
         if (own && before) stored.health = put.health ?? before.health;
-        const kept = own && (await this.#keptLease(own, before, wanted, ttlSeconds, call));
+        const kept = put.permanent
+          ? NO_LEASE
+          : own && (await this.#keptLease(own, before, wanted, ttlSeconds, call));
         const refused = (error: unknown) => this.#removeIfMisleading(error, name, own, stored, call);
         const grant = () => this.#grant(name, wanted, ttlSeconds, call);
         const held = kept ?? (granted ??= await grant().catch(refused));
         // A lease that the caller named may exist already with a shorter TTL.
-        stored.ttl = Math.min(ttlSeconds, held.ttlSeconds);
+        if (!put.permanent) stored.ttl = Math.min(ttlSeconds, held.ttlSeconds);
         const value = encodeStored(stored);
-        const former = { kv: current.kv, stored: before };
-        const mirror = await mirrored(this.#context, name, true, former, { lease: held.lease, stored }, call);
-        if (kept && own && equalBytes(own.value, value) && mirror.with.length === 0)
+        const { kv } = current;
+        const after = { lease: held.lease, stored };
+        const mirror = await mirrored(this.#context, name, true, { kv, stored: before }, after, call);
+        const index = await indexed(this.#context, name, after, call);
+        const more = {
+          also: [...mirror.also, ...index.also, ...lasting.unchanged],
+          with: [...index.with, ...mirror.with],
+        };
+        if (kept && kv?.lease === kept.lease && more.with.length === 0 && isSameDocument(kv, value, stored)) {
+          const { modRevision, createRevision } = kv;
           return {
             header: current.header,
             created: false,
+            written: false,
             ...kept,
-            modRevision: own.modRevision,
-            createRevision: own.createRevision,
+            modRevision,
+            createRevision,
           };
+        }
         const write = { value, lease: held.lease };
-        const more = { also: [...mirror.also, ...lasting.unchanged], with: mirror.with };
         const header = await this.#putIf(name, current.kv, write, call, more).catch(refused);
         if (header === 'conflict') continue;
         if (header === 'lease gone') {
@@ -134,13 +164,12 @@ export class RegistryWriter {
           continue;
         }
         used = held;
-        // The lease changes with the owner and with the TTL.
-        if (current.kv && current.kv.lease !== held.lease) {
-          await revokePrevious(this.#context, instanceKey(name), current.kv, call);
-        }
         const modRevision = header.revision ?? 0;
-        const createRevision = current.kv?.createRevision ?? modRevision;
-        return { header, created: !current.kv, ...held, modRevision, createRevision };
+        if (listed?.check && !stored.check) await unindex(this.#context, name, modRevision, call);
+        // The lease changes with the owner and with the TTL.
+        if (kv && kv.lease !== held.lease) await revokePrevious(this.#context, instanceKey(name), kv, call);
+        const createRevision = kv?.createRevision ?? modRevision;
+        return { header, created: !kv, written: true, ...held, modRevision, createRevision };
       }
       throw conflict();
     } finally {
@@ -166,6 +195,8 @@ export class RegistryWriter {
         this.#read(name, call),
       );
       const { kv } = current;
+      if (kv?.lease === 0n) await this.#context.yieldToParse?.(kv, call);
+      if (kv?.lease === 0n && decodeStored(kv.value)?.permanent) throw takesNoLease(name);
       if (!kv || kv.lease === 0n) throw expired(name);
       if (own !== undefined && own !== kv.lease) throw takenOver(name, kv.lease);
       const kept = await this.#context.api.leaseKeepAlive({ id: kv.lease }, call);
@@ -366,6 +397,7 @@ export class RegistryWriter {
     if (modRevision !== undefined && kv.modRevision !== modRevision) return 'conflict';
     if (lease !== undefined && kv.lease !== lease) throw takenOver(name, kv.lease);
     if (!result.succeeded) return 'conflict';
+    if (mayHaveCheck(kv)) await unindex(this.#context, name, 0, call);
     if (kv.lease !== 0n) await revokeUnused(this.#context, kv.lease, call);
     return result.header;
   }
@@ -489,8 +521,7 @@ function isOwner(
   before: StoredInstance | undefined,
 ): boolean {
   if (!kv || wanted !== undefined) return kv !== undefined && wanted === kv.lease;
-  const isThere = put.url === before?.url && put.address === before?.address && put.port === before?.port;
-  return isThere && isImplicitLease(kv.lease, kv.key);
+  return isAt(put, before) && isImplicitLease(kv.lease, kv.key);
 }
 
 /** The override's own key wins over the copy in the document, which the owner may have rewritten. */
@@ -503,33 +534,4 @@ function withOverride(
 
 function wantsCalls(stored: StoredInstance): boolean {
   return isServing({ ...stored, ...applying(stored, stored.override) });
-}
-
-/** Returns the NOT_FOUND error for an instance. */
-export function noSuchInstance(name: InstanceId): KvError {
-  return new KvError('NOT_FOUND', { detail: `service ${name.service} has no instance ${name.id}` });
-}
-
-function expired(name: InstanceId): KvError {
-  return new KvError('INSTANCE_EXPIRED', {
-    detail: `${name.service}/${name.id} is not registered: PUT it again`,
-  });
-}
-
-function notRevokedYet(lease: bigint): KvError {
-  const detail = `leaseId: lease ${idToHex(lease)} has expired, and the cluster has not revoked it yet: try again, or choose another id`;
-  return new KvError('UNAVAILABLE', { detail });
-}
-
-function takenOver(name: InstanceId, lease: bigint): KvError {
-  return new KvError('CONFLICT', { detail: `${name.id} is registered under lease ${idToHex(lease)}` });
-}
-
-function malformed({ service, id }: InstanceId): KvError {
-  const detail = `the value of ${service}/${id} is not an instance document: register the instance again, or deregister it`;
-  return new KvError('CONFLICT', { detail });
-}
-
-function conflict(): KvError {
-  return new KvError('CONFLICT', { detail: 'the instance changes faster than it can be written: try again' });
 }

@@ -200,7 +200,7 @@ export class Reconciler {
         },
         { signal: this.#noMorePuts.signal, timeout: CALL_TIMEOUT_MS },
       );
-      const { modRevision, ttl, warning } = jsonOf<RegistrationResult>(response);
+      const { modRevision, ttl, warning } = jsonOf<RegistrationResult & { ttl: number }>(response);
       if (warning && warning !== this.#warning)
         (this.#options.warnings ?? CONSOLE).warn(`Muster: ${this.name}: ${warning}`);
       this.#warning = warning;

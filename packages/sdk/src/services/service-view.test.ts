@@ -43,6 +43,14 @@ test('a view shows the snapshot, then every change, and says what changed', asyn
   );
 });
 
+test('a permanent instance that is deleted has not expired', () => {
+  const { diffs, begin, event } = setup();
+  begin([]);
+  event((rev) => ({ type: 'put', instance: { ...instance('db', rev, 'up'), permanent: true } }));
+  event(gone('db'));
+  assert.equal(diffs.at(-1)?.removed[0]?.reason, 'deregistered');
+});
+
 test('a refused login ends a view that waits for its first answer, and no other', async () => {
   const refusal = new MusterError('AUTH_FAILED', 'wrong password', { status: 401 });
   let isRight = true;

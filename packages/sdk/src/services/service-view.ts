@@ -38,8 +38,8 @@ export type DiscoverOptions = InstanceFilter & {
 };
 
 /**
- * Why an instance left the view. The registry reports only the deletion, so an instance that was draining or down
- * counts as deregistered, and any other as expired.
+ * Why an instance left the view. The registry reports only the deletion, so an instance that was draining, down or
+ * permanent counts as deregistered, and any other as expired.
  */
 export type RemovalReason = 'deregistered' | 'expired' | 'filtered';
 
@@ -119,6 +119,8 @@ export function checkName(name: unknown): void {
 
 export class LiveServiceView implements InternalView {
   epoch = '';
+  /** The store of the last complete state. */
+  #syncedEpoch = '';
   readonly #clock: Clock;
   readonly #live = new Map<string, Instance>();
   readonly #suspects = new Map<string, Suspect>();
@@ -220,7 +222,7 @@ export class LiveServiceView implements InternalView {
           diff.changed.push({ before, after: change.item });
         }
       } else {
-        const gone = this.#remove(change.identity, change.filtered === true);
+        const gone = this.#remove(change.identity, change.filtered === true, batch.at.epoch);
         if (gone) diff.removed.push(gone);
       }
     }
@@ -229,6 +231,7 @@ export class LiveServiceView implements InternalView {
     this.epoch = batch.at.epoch;
     this.#subscription.consumed(batch);
     if (batch.synced) {
+      this.#syncedEpoch = this.epoch;
       this.#setStale(undefined);
       this.#ready.resolve();
     }
@@ -270,13 +273,19 @@ export class LiveServiceView implements InternalView {
     return counters;
   }
 
-  #remove(identity: string, filtered: boolean): { instance: Instance; reason: RemovalReason } | undefined {
+  #remove(
+    identity: string,
+    filtered: boolean,
+    epoch: string,
+  ): { instance: Instance; reason: RemovalReason } | undefined {
     // A suspect that is back outside the filter goes too.
     const instance = (filtered || this.#live.has(identity)) && this.#take(identity);
     if (!instance) return undefined;
     if (filtered) return { instance, reason: 'filtered' };
     const meant = instance.status === 'draining' || instance.status === 'down';
-    if (meant) return { instance, reason: 'deregistered' };
+    // A permanent instance cannot expire, but a store that was wiped has lost it.
+    if (meant || (instance.permanent && epoch === this.#syncedEpoch))
+      return { instance, reason: 'deregistered' };
     const expiry = { instance, goneAtMs: this.#clock.nowMs() };
     this.#expired.set(identity, expiry);
     this.#count(instance, 0, 1).pending.add(expiry);

@@ -154,6 +154,13 @@ function checkOf(schema: JsonSchema): Check {
   return (value) => (validate(value) ? NO_ERRORS : (validate.errors ?? NO_ERRORS));
 }
 
+/** Throws BAD_REQUEST unless the value fits `schema`, which must be that of a request's body in the document. */
+export function validateBody(schema: JsonSchema, value: unknown): void {
+  const wrong: Violation[] = [];
+  collect(wrong, 'body', '', checkOf(schema), value);
+  refuse(wrong);
+}
+
 function parseJson(text: string, bytes: Uint8Array): unknown {
   try {
     // Only instances have names that the client chooses and that are not kept as text.

@@ -4,17 +4,11 @@ import {
   DEFAULT_NAMESPACE,
   type Heartbeat,
   type InstanceList,
-  type InstancePut,
   type InstancesAtUrls,
   idToHex,
-  isInstanceHost,
-  isInstanceUrl,
-  isWildcard,
   KvError,
   leaseIdFromHex,
   type OverrideList,
-  parseSeconds,
-  parseUrl,
   type RegistrationResult,
   type ServiceList,
   socketAddress,
@@ -28,10 +22,10 @@ import {
   isVersionFilter,
   type Listing,
   loopbackWarning,
+  noProberWarning,
   noSuchInstance,
   type Precondition,
   type Registered,
-  type Registration,
   type Snapshot,
   serviceSpan,
   VERSION_FILTER_EXPECTED,
@@ -41,12 +35,12 @@ import { emptyReply, type Reply } from '../../http/reply.ts';
 import { revisionOf, type V1Context } from '../context/context.ts';
 import { formatCursor } from '../params/cursors.ts';
 import { keyEtag, matchesNone, parseEtags } from '../params/etags.ts';
-import { namedLease } from '../params/keys.ts';
 import { json, preconditionFailed, storeHeaders } from '../responses/json-response.ts';
 import { type ReadResult, respondConditionally } from '../responses/long-poll.ts';
 import { listingJson, SHORT_BYTES, streamedJson } from '../responses/streamed-json.ts';
 import { preconditionsHold, preconditionsOf } from '../routing/preconditions.ts';
 import type { V1Request } from '../routing/router.ts';
+import { registrationOf } from './instance-put.ts';
 import { longPollOf } from './wait-params.ts';
 
 export const SERVICE_HANDLERS = {
@@ -176,53 +170,22 @@ function preconditionOf(context: V1Context, request: Namespaced): Precondition |
   };
 }
 
-/** Checks what the schema cannot. Throws BAD_REQUEST. */
-function registrationOf(context: V1Context, put: InstancePut): Registration {
-  const ttlSeconds = ttlOf(context, put.ttl);
-  const lease = put.leaseId === undefined ? undefined : namedLease(put.leaseId, 'body /leaseId');
-  if (put.url !== undefined && !isInstanceUrl(put.url))
-    throw badRequest('body /url: a URL such as http://10.0.0.7:8080 expected');
-  if (put.address !== undefined && !isInstanceHost(put.address)) {
-    const detail = 'body /address: the name or the IP address of a host expected, such as 10.0.0.7';
-    throw badRequest(detail);
-  }
-  for (const field of ['url', 'address'] as const) {
-    const target = put[field];
-    if (target === undefined || !isWildcard(target)) continue;
-    const expected = 'the address at which callers reach the instance expected, such as 10.0.0.7';
-    throw badRequest(
-      `body /${field}: ${target} is a wildcard address, which is only for listening: ${expected}`,
-    );
-  }
-  if (put.url?.includes(':0') && parseUrl(put.url)?.port === '0')
-    throw badRequest('body /url: the port that the server has been given expected, instead of 0');
-  return { put, ttlSeconds, lease };
-}
-
-function ttlOf({ limits }: V1Context, ttl: string | number | undefined): number {
-  const { instanceTtlSeconds, instanceTtlMinSeconds: least, instanceTtlMaxSeconds: most } = limits;
-  const seconds = ttl === undefined ? instanceTtlSeconds : (parseSeconds(ttl) as number);
-  if (seconds < least || seconds > most) {
-    throw badRequest(`body /ttl: ${seconds} s given, ${least} to ${most} s expected`, [
-      { in: 'body', pointer: '/ttl', expected: `${least} to ${most} seconds` },
-    ]);
-  }
-  return seconds;
-}
-
 async function putInstance(
   context: V1Context,
   request: V1Request<'putInstance'> | V1Request<'putInstanceByPost'>,
 ): Promise<Reply> {
   const name = instanceId(request);
-  const registration = registrationOf(context, await request.json());
+  const registration = registrationOf(context.limits, await request.json());
   const registered = await context.registry.register(
     name,
     registration,
     preconditionOf(context, request),
     request.call,
   );
-  const warning = await loopbackWarning(context.api, registration.put, request.call);
+  const { put } = registration;
+  const warning =
+    (put.check && (await noProberWarning(context.api, request.call))) ??
+    (await loopbackWarning(context.api, put, request.call));
   return registrationResponse(context, name, registered, warning);
 }
 
@@ -246,11 +209,10 @@ function registrationResponse(
   const body: RegistrationResult = {
     service: name.service,
     id: name.id,
-    leaseId: idToHex(lease),
+    ...(lease !== 0n && { leaseId: idToHex(lease) }),
     revision: revisionOf(header),
     modRevision,
-    ttl: ttlSeconds,
-    heartbeatEvery: Math.round((ttlSeconds / 3) * 1000) / 1000,
+    ...(lease !== 0n && { ttl: ttlSeconds, heartbeatEvery: Math.round((ttlSeconds / 3) * 1000) / 1000 }),
     ...(warning !== undefined && { warning }),
   };
   const headers = storeHeaders(context, header);

@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import http, { type IncomingMessage } from 'node:http';
 import http2, { type ClientHttp2Stream, type IncomingHttpHeaders } from 'node:http2';
 import https from 'node:https';
-import { connect, isIPv6, type Socket } from 'node:net';
+import { connect, isIPv6, type LookupFunction, type Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 
 export type ProbeTarget = {
@@ -17,6 +17,8 @@ export type ProbeTarget = {
   readonly timeoutMs: number;
   /** Without this, the HTTP and gRPC probes use cleartext. */
   readonly tls?: ConnectionOptions | undefined;
+  /** Resolves `host` in place of `dns.lookup`. */
+  readonly lookup?: LookupFunction;
   /** Further headers of the request, with lowercase names. */
   readonly headers?: Readonly<Record<string, string>>;
 };
@@ -49,7 +51,7 @@ const NO_ALPN_MATCH = /NO_APPLICATION_PROTOCOL$/;
 /** The verdict is `passing` if the port accepts a connection. Nothing is sent. */
 export function probeTcp(target: ProbeTarget): Promise<Verdict> {
   return probe('TCP', target, async (signal) => {
-    const socket = connect({ host: target.host, port: target.port });
+    const socket = connect({ host: target.host, port: target.port, lookup: target.lookup });
     signal.addEventListener('abort', () => hangUp(socket, target.timeoutMs));
     await once(socket, 'connect');
     return { health: 'passing', reason: 'connected' };
@@ -161,10 +163,10 @@ function verdictOfStatus(status: number): Verdict {
 }
 
 function statusOverHttp1(target: ProbeTarget, path: string, signal: AbortSignal): Promise<number> {
-  const { host, port, tls, headers = {} } = target;
+  const { host, port, tls, lookup, headers = {} } = target;
   // Without ALPN, Node's server for HTTP/2 would answer 403 in HTTP/1.0.
   const secure = tls && { ...tls, ALPNProtocols: ['http/1.1'] };
-  const options = { ...secure, host, port, path, headers, signal, agent: false };
+  const options = { ...secure, host, port, path, headers, lookup, signal, agent: false };
   return new Promise((resolve, reject) => {
     const answered = (response: IncomingMessage) => resolve(response.resume().statusCode ?? 500);
     (tls ? https : http).get(options, answered).on('error', reject);
@@ -188,7 +190,11 @@ function requestHttp2(
   return new Promise((resolve, reject) => {
     signal.throwIfAborted();
     const origin = `${target.tls ? 'https' : 'http'}://${authorityOf(target)}`;
-    const session = http2.connect(origin, { ...target.tls, settings: { enablePush: false } });
+    const session = http2.connect(origin, {
+      ...target.tls,
+      lookup: target.lookup,
+      settings: { enablePush: false },
+    });
     session.on('error', reject);
     signal.addEventListener('abort', () => session.destroy());
     const stream = session.request({ ...target.headers, ...request }, { endStream: !body });

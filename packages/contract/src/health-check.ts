@@ -1,0 +1,64 @@
+/** The checks that the registry runs, as an instance's document holds them. */
+import { parseDurationMs } from './durations.ts';
+import { type HealthCheck, INSTANCE_HEALTHS, type Verdict } from './resources.ts';
+
+/** A valid check with all defaults filled in. */
+export type StoredCheck = HealthCheck &
+  Required<Pick<HealthCheck, 'interval' | 'timeout' | 'failures' | 'passes'>>;
+
+const INTERVAL_MS = { least: 1000, most: 3_600_000 };
+const TIMEOUT_MS = { least: 100, most: 60_000 };
+const DEFAULT_TIMEOUT_MS = 2000;
+const RESULTS_MAX = 100;
+const PATH = /^\/[!-~]{0,1023}$/;
+const GRPC_SERVICE = /^[ -~]{1,256}$/;
+const REASON_CHARS_MAX = 2048;
+
+/** What readers are told until a verdict is stored. */
+export const NO_VERDICT: Verdict = {
+  health: 'critical',
+  reason: 'not probed yet: if this stays, start a member or gateway with --health-check-networks',
+  hasPassed: false,
+};
+
+/** Returns the check with its defaults, or else a text such as `/interval: 1s to 1h expected`. */
+export function parseCheck(from: Readonly<Record<string, unknown>>): StoredCheck | string {
+  const { http, tcp, grpc, port, tls, interval = '10s', failures = 3, passes = 2 } = from;
+  if ([http, tcp, grpc].filter((kind) => kind !== undefined).length !== 1)
+    return ': exactly one of http, tcp and grpc expected';
+  if (http !== undefined && !matches(http, PATH))
+    return '/http: a path such as /healthz expected, in ASCII and without spaces';
+  if (tcp !== undefined && tcp !== true) return '/tcp: true expected';
+  if (grpc !== undefined && grpc !== true && !matches(grpc, GRPC_SERVICE))
+    return '/grpc: true or the name of a service expected';
+  if (port !== undefined && !isCount(port, 65_535)) return '/port: 1 to 65535 expected';
+  if (tls !== undefined && (typeof tls !== 'boolean' || tcp))
+    return '/tls: true or false expected, and only with http or grpc';
+  const intervalMs = durationWithin(interval, INTERVAL_MS);
+  if (intervalMs === undefined) return '/interval: 1s to 1h expected';
+  const { timeout = intervalMs < DEFAULT_TIMEOUT_MS ? interval : '2s' } = from;
+  if ((durationWithin(timeout, TIMEOUT_MS) ?? Number.POSITIVE_INFINITY) > intervalMs)
+    return '/timeout: 100ms to 1m expected, and no more than the interval';
+  if (!isCount(failures, RESULTS_MAX)) return `/failures: 1 to ${RESULTS_MAX} expected`;
+  if (!isCount(passes, RESULTS_MAX)) return `/passes: 1 to ${RESULTS_MAX} expected`;
+  const fields = Object.entries({ http, tcp, grpc, port, tls, interval, timeout, failures, passes });
+  return Object.fromEntries(fields.filter(([, value]) => value !== undefined)) as StoredCheck;
+}
+
+/** Returns `undefined` unless the fields are those of a verdict. */
+export function parseVerdict(from: Readonly<Record<string, unknown>>): Verdict | undefined {
+  const health = INSTANCE_HEALTHS.find((one) => one === from.health);
+  if (health === undefined || typeof from.reason !== 'string') return undefined;
+  return { health, reason: from.reason.slice(0, REASON_CHARS_MAX), hasPassed: from.hasPassed === true };
+}
+
+const matches = (value: unknown, pattern: RegExp): boolean =>
+  typeof value === 'string' && pattern.test(value);
+
+const isCount = (value: unknown, most: number): boolean =>
+  Number.isInteger(value) && (value as number) >= 1 && (value as number) <= most;
+
+function durationWithin(value: unknown, { least, most }: typeof INTERVAL_MS): number | undefined {
+  const ms = typeof value === 'string' ? parseDurationMs(value) : undefined;
+  return ms !== undefined && ms >= least && ms <= most ? ms : undefined;
+}

@@ -1,0 +1,93 @@
+/** The health checks that the registry runs. docs/internals/decisions/0041-one-elected-prober.md explains the design. */
+import { type Log, onAbort, sleep, waitAtMost } from '@muster/base';
+import type { Credentials } from '../cache/login.ts';
+import type { RegistryContext } from '../store/context.ts';
+import { campaign, hold, resign, type Term } from './election.ts';
+import { Follower } from './follow.ts';
+import { type Probe, Prober } from './prober.ts';
+import { Session } from './session.ts';
+
+export type { Probe, ProbeRequest } from './prober.ts';
+export type { ProbeResult } from './results.ts';
+
+type Options = {
+  /** Names this server in the prober's key. */
+  readonly name: string;
+  readonly probe: Probe;
+  /** A stand-alone gateway needs these if the cluster has users. */
+  readonly credentials?: Credentials | undefined;
+};
+
+const RETRY_MS = 1000;
+/** A server that is starting has no leader for a while, which is not worth a warning. */
+const QUIET_FAILURES = 2;
+const CLOSE_MS = 1500;
+
+/** Stands for election from its construction until `close`, and runs all checks while it is elected. */
+export class HealthChecks {
+  readonly #session: Session;
+  readonly #log: Log<'info'>;
+  readonly #options: Options;
+  readonly #closed = new AbortController();
+  readonly #ended: Promise<void>;
+  #prober: Prober | undefined;
+
+  constructor(context: RegistryContext & { readonly log: Log<'info'> }, options: Options) {
+    this.#session = new Session(context, options.credentials);
+    this.#log = context.log;
+    this.#options = options;
+    const { signal } = this.#closed;
+    this.#ended = this.#repeat(
+      'cannot stand for election as the prober of health checks',
+      signal,
+      async () => {
+        const term = await campaign(this.#session, options.name, signal);
+        if (term) await this.#serve(term);
+      },
+    );
+  }
+
+  get isElected(): boolean {
+    return this.#prober !== undefined;
+  }
+
+  /** How many checks this server runs. */
+  get size(): number {
+    return this.#prober?.size ?? 0;
+  }
+
+  /** Stops probing and hands the office over. It does not wait long for a store that is away. */
+  async close(): Promise<void> {
+    this.#closed.abort();
+    await waitAtMost(this.#session.context.clock, CLOSE_MS, this.#ended);
+  }
+
+  async #serve(term: Term): Promise<void> {
+    const prober = (this.#prober = new Prober(this.#session, this.#options.probe, term.fence));
+    const follower = new Follower(this.#session, (name, kv) => prober.set(name, kv));
+    const ended = new AbortController();
+    const { signal } = ended;
+    const off = onAbort(this.#closed.signal, () => ended.abort());
+    this.#log.info({}, 'this server now runs the health checks');
+    void this.#repeat('cannot read the health checks', signal, () => follower.run(signal));
+    void hold(this.#session, term, () => follower.revision, signal).then(() => ended.abort());
+    await new Promise<void>((resolve) => onAbort(signal, () => resolve()));
+    off();
+    prober.close();
+    this.#prober = undefined;
+    this.#log.info({}, 'this server no longer runs the health checks');
+    await resign(this.#session, term.lease);
+  }
+
+  async #repeat(failure: string, signal: AbortSignal, attempt: () => Promise<void>): Promise<void> {
+    for (let failures = 0; !signal.aborted; ) {
+      try {
+        await attempt();
+        failures = 0;
+      } catch (error) {
+        if (++failures > QUIET_FAILURES && !signal.aborted) this.#session.failed(failure, error);
+        await sleep(this.#session.context.clock, RETRY_MS, signal);
+      }
+    }
+  }
+}

@@ -1,0 +1,193 @@
+/** Runs the checks during one term, and stores the verdicts that change. */
+import { LIMITS, Limiter } from '@muster/admission';
+import type { Timer } from '@muster/base';
+import {
+  decodeStored,
+  hostAndPort,
+  ifModRevision,
+  parseDurationMs,
+  type StoredCheck,
+  type Verdict,
+  withMembers,
+} from '@muster/contract';
+import type { Compare, KeyValue, RequestOp } from '@muster/kv';
+import { type InstanceId, instanceKey } from '../store/instances.ts';
+import { type ProbeResult, Results } from './results.ts';
+import type { Session } from './session.ts';
+import { Stalls } from './stalls.ts';
+
+/** What to probe. `host` is a name or an IP address without brackets. */
+export type ProbeRequest = {
+  readonly host: string;
+  readonly port: number;
+  readonly tls: boolean;
+  readonly timeoutMs: number;
+  readonly check: StoredCheck;
+};
+
+/** Makes one probe. It must not reject, and must end by itself. */
+export type Probe = (request: ProbeRequest) => Promise<ProbeResult>;
+
+/** New checks start at least this far apart. */
+const START_GAP_MS = 1;
+/** Until its first pass, an instance is probed after this pause, which doubles up to the interval. */
+const STARTING_PAUSE_MS = 500;
+/** A failure does not count if this process was stalled for more than this part of the timeout. */
+const STALLED_PART = 0.25;
+const WRITE_ATTEMPTS = 3;
+const TLS_SCHEMES = /^(https|grpcs|wss):/i;
+const NO_PORT: ProbeResult = { health: 'unknown', reason: 'not probed: the instance has no host and port' };
+
+/** What an instance's document says about its check. Equal `signature`s mean equal probes. */
+type Declared = {
+  readonly check: StoredCheck;
+  readonly request: ProbeRequest | undefined;
+  readonly signature: string;
+  readonly verdict: Verdict | undefined;
+};
+
+type Running = Omit<Declared, 'verdict'> & {
+  readonly name: InstanceId;
+  readonly intervalMs: number;
+  /** Probes are due at this time modulo the interval, which spreads them. */
+  readonly phaseMs: number;
+  readonly results: Results;
+  verdict: Verdict | undefined;
+  pauseMs: number;
+  timer: Timer | undefined;
+  aborted: boolean;
+};
+
+export class Prober {
+  readonly #session: Session;
+  readonly #probe: Probe;
+  readonly #fence: readonly Compare[];
+  /** A check has at most one probe here, which bounds the queue. */
+  readonly #limiter: Limiter;
+  readonly #stalls: Stalls;
+  readonly #running = new Map<string, Running>();
+  #lastStartMs = 0;
+  #isClosed = false;
+
+  constructor(session: Session, probe: Probe, fence: readonly Compare[]) {
+    this.#session = session;
+    this.#probe = probe;
+    this.#fence = fence;
+    this.#limiter = new Limiter(LIMITS.healthProbes, session.context.clock);
+    this.#stalls = new Stalls(session.context.clock);
+  }
+
+  get size(): number {
+    return this.#running.size;
+  }
+
+  /** Starts, updates or ends the check of an instance. */
+  set(name: InstanceId, kv: KeyValue | undefined): void {
+    const { clock, prng } = this.#session.context;
+    const id = `${name.ns}/${name.service}/${name.id}`;
+    const [known, declared] = [this.#running.get(id), this.#isClosed ? undefined : declaredIn(kv)];
+    const isReset = known?.verdict !== undefined && declared?.verdict === undefined;
+    if (known && known.signature === declared?.signature && !isReset)
+      return this.#note(known, declared.verdict);
+    if (known) this.#end(known);
+    if (!declared) return void this.#running.delete(id);
+    const intervalMs = parseDurationMs(declared.check.interval) as number;
+    const schedule = { intervalMs, phaseMs: prng.float() * intervalMs, pauseMs: STARTING_PAUSE_MS };
+    const one = { ...declared, ...schedule, name, results: new Results(), timer: undefined, aborted: false };
+    this.#running.set(id, one);
+    if (declared.verdict) return this.#schedule(one, this.#untilDue(one));
+    this.#lastStartMs = Math.max(clock.nowMs(), this.#lastStartMs + START_GAP_MS);
+    this.#schedule(one, Math.min(this.#lastStartMs - clock.nowMs(), one.phaseMs));
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const one of this.#running.values()) this.#end(one);
+    this.#running.clear();
+  }
+
+  #end(one: Running): void {
+    one.aborted = true;
+    if (one.timer) this.#session.context.clock.cancel(one.timer);
+  }
+
+  #note(one: Running, verdict: Verdict | undefined): void {
+    if (JSON.stringify(one.verdict) === JSON.stringify(verdict)) return;
+    one.results.stored(one.verdict, verdict, this.#session.context.clock.nowMs());
+    one.verdict = verdict;
+  }
+
+  #untilDue({ intervalMs, phaseMs }: Running): number {
+    return intervalMs - ((this.#session.context.clock.nowMs() + intervalMs - phaseMs) % intervalMs);
+  }
+
+  #schedule(one: Running, delayMs: number): void {
+    const { clock } = this.#session.context;
+    one.timer = clock.schedule(delayMs, async () => {
+      one.timer = undefined;
+      const dueAtMs = clock.nowMs();
+      // Services take turns, so that one whose instances all hang does not hold up the others.
+      const client = { address: `${one.name.ns}/${one.name.service}`, connection: this, aborted: false };
+      await this.#limiter
+        .run(client, () => (one.aborted ? undefined : this.#run(one, dueAtMs)))
+        .catch((error) => this.#session.failed('cannot store the verdict of a health check', error));
+      if (one.aborted) return;
+      // A timer may fire a little early, and must not find the same time due again.
+      const untilMs = this.#untilDue(one);
+      const nextMs =
+        clock.nowMs() + untilMs - dueAtMs < one.intervalMs / 2 ? untilMs + one.intervalMs : untilMs;
+      const isStarting = !one.verdict?.hasPassed && one.pauseMs < one.intervalMs;
+      this.#schedule(one, isStarting ? one.pauseMs : nextMs);
+      if (isStarting) one.pauseMs *= 2;
+    });
+  }
+
+  async #run(one: Running, dueAtMs: number): Promise<void> {
+    const { clock } = this.#session.context;
+    const { name, request } = one;
+    if (clock.nowMs() - dueAtMs > one.intervalMs)
+      this.#session.warn('health checks run late, because too many probes wait for an answer', name);
+    const stalledMs = this.#stalls.measure();
+    const result = request ? await this.#probe(request) : NO_PORT;
+    const isDoubtful = stalledMs() > STALLED_PART * (request?.timeoutMs ?? Number.POSITIVE_INFINITY);
+    if (one.aborted) return;
+    if (isDoubtful && (result.health === 'critical' || result.health === 'unknown'))
+      return this.#session.warn(
+        'a failed health check does not count, because this server was too busy',
+        name,
+      );
+    const verdict = one.results.add(result, one.check, one.verdict, clock.nowMs());
+    if (verdict) await this.#store(one, verdict);
+  }
+
+  /** A verdict that cannot be stored is dropped. The next result brings it again if it still holds. */
+  async #store(one: Running, verdict: Verdict): Promise<void> {
+    const { api, log } = this.#session.context;
+    const key = instanceKey(one.name);
+    for (let attempt = 0; attempt < WRITE_ATTEMPTS && !one.aborted; attempt++) {
+      const [kv] = (await this.#session.call((call) => api.range({ key }, call))).kvs;
+      const declared = declaredIn(kv);
+      const isSame =
+        declared?.signature === one.signature && declared.verdict?.reason === one.verdict?.reason;
+      if (!kv || !isSame || one.aborted) return;
+      const compare = [...this.#fence, ifModRevision(key, kv.modRevision)];
+      const value = withMembers(kv.value, { verdict });
+      const success: RequestOp[] = [{ type: 'put', put: { key, value, ignoreLease: true } }];
+      if (!(await this.#session.call((call) => api.txn({ compare, success, failure: [] }, call))).succeeded)
+        continue;
+      log.debug({ ...one.name, ...verdict }, 'stored the verdict of a health check');
+      return this.#note(one, verdict);
+    }
+  }
+}
+
+function declaredIn(kv: KeyValue | undefined): Declared | undefined {
+  const stored = kv && decodeStored(kv.value);
+  if (!stored?.check) return undefined;
+  const { check, verdict, url = '' } = stored;
+  const at = hostAndPort(stored);
+  const port = check.port ?? at?.port;
+  const [tls, timeoutMs] = [check.tls ?? TLS_SCHEMES.test(url), parseDurationMs(check.timeout) as number];
+  const request = at && port ? { host: at.host, port, tls, timeoutMs, check } : undefined;
+  return { check, request, verdict, signature: JSON.stringify([kv?.createRevision, request ?? check]) };
+}

@@ -1,0 +1,54 @@
+/** Decides when the results of a check change its verdict. */
+import type { InstanceHealth, StoredCheck, Verdict } from '@muster/contract';
+
+/** What one probe found. `unknown` means that the probe could not be made. */
+export type ProbeResult = { readonly health: InstanceHealth; readonly reason: string };
+
+const SEVERITY: Readonly<Record<InstanceHealth, number>> = {
+  passing: 0,
+  warning: 1,
+  unknown: 2,
+  critical: 3,
+};
+/** A dead host may refuse and time out by turns, and every write wakes all subscribers. */
+const NEW_REASON_EVERY_MS = 600_000;
+
+/** The latest results in a row that differ from the verdict in the same way. */
+export class Results {
+  #count = 0;
+  /** Of those results, the one that is nearest to the verdict. */
+  #nearest: ProbeResult | undefined;
+  #rewordedAtMs = Number.NEGATIVE_INFINITY;
+
+  /** Counts a result, and returns the verdict to store, if any. Call `stored` once it is. */
+  add(
+    found: ProbeResult,
+    check: StoredCheck,
+    verdict: Verdict | undefined,
+    nowMs: number,
+  ): Verdict | undefined {
+    // That an instance cannot be probed is no reason to call it again.
+    const staysCritical =
+      found.health === 'unknown' && (!verdict?.hasPassed || verdict.health === 'critical');
+    const result: ProbeResult = { health: staysCritical ? 'critical' : found.health, reason: found.reason };
+    if (!verdict || (!verdict.hasPassed && result.health !== 'critical'))
+      return { ...result, hasPassed: result.health !== 'critical' };
+    const changeOf = ({ health }: ProbeResult) => SEVERITY[health] - SEVERITY[verdict.health];
+    const [change, last] = [changeOf(result), this.#nearest];
+    const continues =
+      last !== undefined &&
+      Math.sign(changeOf(last)) === Math.sign(change) &&
+      (change !== 0 || last.reason === result.reason);
+    this.#count = continues ? this.#count + 1 : 1;
+    this.#nearest = continues && Math.abs(changeOf(last)) < Math.abs(change) ? last : result;
+    if (this.#count < (change < 0 ? check.passes : check.failures)) return undefined;
+    const isNews = result.reason !== verdict.reason && nowMs - this.#rewordedAtMs >= NEW_REASON_EVERY_MS;
+    return change !== 0 || isNews ? { ...this.#nearest, hasPassed: verdict.hasPassed } : undefined;
+  }
+
+  /** Starts counting again, because the stored verdict has changed. */
+  stored(before: Verdict | undefined, after: Verdict | undefined, nowMs: number): void {
+    this.#nearest = undefined;
+    this.#rewordedAtMs = before?.health === after?.health ? nowMs : Number.NEGATIVE_INFINITY;
+  }
+}

@@ -1,0 +1,50 @@
+import { LogThrottle } from '@muster/base';
+import { KvError } from '@muster/contract';
+import type { CallOptions } from '@muster/kv';
+import { isRefusal } from '../cache/cached-service.ts';
+import { type Credentials, Login } from '../cache/login.ts';
+import { REGISTRY_PREFIX } from '../store/check-keys.ts';
+import type { RegistryContext } from '../store/context.ts';
+
+const TIMEOUT_MS = 3000;
+const WARN_EVERY_MS = 60_000;
+
+/** How the health checks of one server reach the store and the log. */
+export class Session {
+  readonly context: RegistryContext;
+  readonly #login: Login;
+  readonly #internal: boolean;
+  readonly #throttles = new Map<string, LogThrottle>();
+
+  /** Without credentials, calls have the server's own permissions. */
+  constructor(context: RegistryContext, credentials: Credentials | undefined) {
+    this.context = context;
+    this.#login = new Login(context, credentials);
+    this.#internal = credentials === undefined;
+  }
+
+  call<T>(send: (options: CallOptions) => Promise<T>, timeoutMs = TIMEOUT_MS): Promise<T> {
+    return this.#login.call((options) => send({ ...options, internal: this.#internal, timeoutMs }));
+  }
+
+  /** Returns the options for a watch, which ends if its member is cut off. */
+  watchOptions(): Promise<CallOptions> {
+    return this.call(async ({ timeoutMs: _, ...options }) => ({ ...options, requireLeader: 'lasting' }));
+  }
+
+  /** Logs each `message` at most once a minute. */
+  warn(message: string, fields: Readonly<Record<string, unknown>>): void {
+    const throttle = this.#throttles.get(message) ?? new LogThrottle(1, WARN_EVERY_MS);
+    this.#throttles.set(message, throttle);
+    const admitted = throttle.admit(this.context.clock.nowMs());
+    if (admitted) this.context.log.warn({ ...fields, ...admitted }, message);
+  }
+
+  /** Logs that a call has failed, with the remedy if the store refused it. */
+  failed(message: string, thrown: unknown): void {
+    const error = KvError.from(thrown);
+    const isRefused = isRefusal(error) || error.code === 'USER_EMPTY' || error.code === 'AUTH_FAILED';
+    const remedy = `: set --health-check-user to a user with readwrite on the prefix ${REGISTRY_PREFIX}`;
+    this.warn(isRefused ? message + remedy : message, { error: error.detail ?? error.message });
+  }
+}

@@ -1,0 +1,22 @@
+/** The keys of the health checks. No namespace has their prefix, because its name cannot begin with `_`. */
+import { utf8, utf8Text } from '@muster/base';
+import type { InstanceId } from './instances.ts';
+
+/** The prefix of all namespaces, and of the keys below. */
+export const REGISTRY_PREFIX = '/muster/';
+/** Each instance with a check has an empty key here, so that the prober need not read the others. */
+export const CHECK_INDEX_PREFIX = `${REGISTRY_PREFIX}_health/checks/`;
+/** The elected prober holds this key with a lease. The value names its server. */
+export const PROBER_KEY = utf8(`${REGISTRY_PREFIX}_health/prober`);
+
+export function checkIndexKey({ ns, service, id }: InstanceId): Uint8Array {
+  return utf8(`${CHECK_INDEX_PREFIX}${ns}/${service}/${id}`);
+}
+
+/** Returns `undefined` unless the key is a `checkIndexKey`. */
+export function indexedInstance(key: Uint8Array): InstanceId | undefined {
+  const text = utf8Text(key);
+  if (!text.startsWith(CHECK_INDEX_PREFIX)) return undefined;
+  const [ns, service, id, more] = text.slice(CHECK_INDEX_PREFIX.length).split('/');
+  return ns && service && id && more === undefined ? { ns, service, id } : undefined;
+}

@@ -1,0 +1,61 @@
+/** What a registration with a health check needs besides its document. */
+import { EMPTY_BYTES, utf8Text } from '@muster/base';
+import { ifModRevision, KvError, permitted, type StoredInstance } from '@muster/contract';
+import type { CallOptions, Compare, EtcdApi, KeyValue, RequestOp } from '@muster/kv';
+import { CHECK_INDEX_PREFIX, checkIndexKey, PROBER_KEY } from '../store/check-keys.ts';
+import type { RegistryContext } from '../store/context.ts';
+import { type InstanceId, instanceKey } from '../store/instances.ts';
+
+/** A registration is answered without the warning rather than late. */
+const WARNING_TIMEOUT_MS = 500;
+
+/** Returns the compares and operations that enter an instance into the index of checks, under its own lease. */
+export async function indexed(
+  { api }: RegistryContext,
+  name: InstanceId,
+  { lease, stored }: { readonly lease: bigint; readonly stored: StoredInstance },
+  call: CallOptions,
+): Promise<{ readonly also: readonly Compare[]; readonly with: readonly RequestOp[] }> {
+  if (!stored.check) return { also: [], with: [] };
+  const key = checkIndexKey(name);
+  const { kvs } = await api.range({ key }, call).catch((error) => {
+    if (KvError.from(error).code !== 'PERMISSION_DENIED') throw error;
+    const detail = `a check needs the permission readwrite on the prefix ${CHECK_INDEX_PREFIX}${name.ns}/${name.service}/`;
+    throw new KvError('PERMISSION_DENIED', { detail });
+  });
+  const put: RequestOp = { type: 'put', put: { key, value: EMPTY_BYTES, lease } };
+  return { also: [ifModRevision(key, kvs[0]?.modRevision)], with: kvs[0]?.lease === lease ? [] : [put] };
+}
+
+/**
+ * Takes an instance out of the index, provided that its key still has `modRevision`, which is 0 after a deletion. It never
+ * rejects, because the prober ignores an entry without a check.
+ */
+export async function unindex(
+  { api, log }: RegistryContext,
+  name: InstanceId,
+  modRevision: number,
+  call: CallOptions,
+): Promise<void> {
+  const compare = [ifModRevision(instanceKey(name), modRevision)];
+  const success: RequestOp[] = [{ type: 'deleteRange', deleteRange: { key: checkIndexKey(name) } }];
+  await api
+    .txn({ compare, success, failure: [] }, { ...call, internal: true })
+    .catch((err) => log.debug({ err, ...name }, 'could not take an instance out of the index of checks'));
+}
+
+/** A search is enough to tell, and is cheaper than parsing. */
+export function mayHaveCheck({ value }: KeyValue): boolean {
+  return utf8Text(value).includes('"check"');
+}
+
+/** Returns a warning if no server runs the checks. It never rejects, and says nothing if it cannot tell. */
+export async function noProberWarning(api: EtcdApi, call: CallOptions): Promise<string | undefined> {
+  const options = { ...call, internal: true, timeoutMs: WARNING_TIMEOUT_MS };
+  const found = await permitted(api.range({ key: PROBER_KEY }, options)).catch(() => undefined);
+  if (found?.kvs.length !== 0) return undefined;
+  return (
+    'no server runs health checks, so verdicts do not change and a new instance with a check gets no calls: ' +
+    'start a member or gateway with --health-check-networks, such as --health-check-networks 10.0.0.0/8'
+  );
+}
