@@ -17,6 +17,12 @@ export const REGISTER_FLAGS = {
   ttl: string('How long the registration outlives this command when it is killed', '15s'),
 };
 
+export const APPLY_FLAGS = {
+  namespace: NAMESPACE,
+  prune: bool("remove the permanent instances of the file's services that the file does not have"),
+  all: bool('with --prune, also remove those of all other services in the namespace'),
+};
+
 export const EXPLAIN_FLAGS = {
   namespace: NAMESPACE,
   zone: string('Zone of the caller, as in connect({ zone })'),
@@ -28,6 +34,18 @@ export const SERVICE: Group = {
   name: 'service',
   summary: 'Services registered with Muster',
   children: [
+    verb({
+      name: 'apply',
+      summary: 'Registers the permanent instances that a file declares, with their health checks',
+      usage: '<file> [options]',
+      description:
+        'The file is YAML or JSON, and - reads standard input. For example: ' +
+        '{services: {redis: {main: {address: 10.0.0.5, port: 6379, check: {tcp: true}}}}}. ' +
+        'Nothing is written unless the whole file is valid, and only what differs is written.',
+      flags: APPLY_FLAGS,
+      formats: FORMATS,
+      load: async () => (await import('./apply.ts')).serviceApply,
+    }),
     verb({
       name: 'deregister',
       summary: 'Removes an instance, no matter who registered it',

@@ -1,4 +1,4 @@
-import { applying, decodeStored, instanceOfKey, type StoredInstance } from '@muster/contract';
+import { applying, decodeStored, instanceOfKey, NO_VERDICT, type StoredInstance } from '@muster/contract';
 import type { Event, KeyValue, ResponseHeader } from '@muster/kv';
 
 /** A stored instance, with the operator's overrides applied. */
@@ -13,6 +13,10 @@ export type InstanceDocument = {
   readonly weight: number;
   /** What an operator has set. */
   readonly override: StoredInstance['override'];
+  readonly isPermanent: boolean;
+  readonly check: StoredInstance['check'];
+  /** An instance has this if it has a check. */
+  readonly verdict: StoredInstance['verdict'];
   readonly kv: KeyValue;
 };
 
@@ -42,6 +46,9 @@ export function instanceOf(kv: KeyValue, namespace: string): InstanceDocument | 
     version,
     weight: shown.weight ?? 1,
     override,
+    isPermanent: own.permanent === true && kv.lease === 0n,
+    check: own.check,
+    verdict: own.check && (own.verdict ?? NO_VERDICT),
     kv,
   };
 }

@@ -18,11 +18,9 @@ import type { Call, Run } from '../../parser/command.ts';
 import { badArgs, errorText, Failure, onlyArg } from '../../process/failure.ts';
 import { aborted, pause } from '../../process/pause.ts';
 import type { DRAIN_FLAGS, REGISTER_FLAGS, SERVICE_FLAGS } from './definitions.ts';
+import { checkNamespace, INSTANCE, INSTANCE_RULE, SERVICE, SERVICE_RULE } from './names.ts';
 
-/** The REST API's rules for names, ids and metadata. */
-const NAMESPACE = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
-const SERVICE = /^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/;
-const INSTANCE = /^[A-Za-z0-9][A-Za-z0-9._:@-]{0,127}$/;
+/** The REST API's rules for metadata and TTLs. */
 const METADATA = { pairs: 64, length: 4096 };
 const TTL_SECONDS = { min: 2, max: 86_400 };
 /** The pause between attempts to restore a lost registration. */
@@ -35,18 +33,9 @@ export const serviceRegister: Run<typeof REGISTER_FLAGS> = async (call) => {
   const service = onlyArg(call.args, 'service register command needs a service as its argument');
   const { id = '' } = call.flags;
   const name = { ns: call.flags.namespace, service, id: id === '' ? randomBytes(8).toString('hex') : id };
-  if (!NAMESPACE.test(name.ns))
-    throw badArgs(
-      `--namespace ${JSON.stringify(name.ns)}: a namespace begins with a letter or a digit, and has up to 64 of those and '._-'`,
-    );
-  if (!SERVICE.test(service))
-    throw badArgs(
-      `${service}: a service's name begins with a letter or a digit, and has up to 128 of those and '._-'`,
-    );
-  if (!INSTANCE.test(name.id))
-    throw badArgs(
-      `--id ${id}: an id begins with a letter or a digit, and has up to 128 of those and '._:@-'`,
-    );
+  checkNamespace(name.ns);
+  if (!SERVICE.test(service)) throw badArgs(`${service}: ${SERVICE_RULE}`);
+  if (!INSTANCE.test(name.id)) throw badArgs(`--id ${id}: ${INSTANCE_RULE}`);
   const { put, ttlSeconds } = registrationOf(call.flags);
   const client = await call.connect();
   const shown = `Instance ${name.id} of ${service}`;
@@ -148,7 +137,7 @@ const unknownInstance = ({ ns, service, id }: InstanceId) =>
   new Failure(`no instance ${id} of service ${service} in namespace ${ns}`);
 
 /** Runs `change` with the registry's writer, and puts the writer's own refusals into words. */
-async function write<T>(
+export async function write<T>(
   { signal }: Call<typeof SERVICE_FLAGS>,
   { api, options }: EtcdClient,
   name: InstanceId,

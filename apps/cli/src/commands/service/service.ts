@@ -1,6 +1,7 @@
 import { pickByWeight } from '@muster/base';
 import { idToHex, isServing, servicesPrefix, shownInstance } from '@muster/contract';
 import { chained } from '@muster/etcd';
+import { noProberWarning } from '@muster/registry';
 import { prefixRange } from '../../client/key-range.ts';
 import { watchMessages } from '../../client/watch-iterator.ts';
 import type { Call, Run } from '../../parser/command.ts';
@@ -30,15 +31,26 @@ export const serviceList: Run<typeof SERVICE_FLAGS> = async (call) => {
   if (call.args.length > 0) throw badArgs('service list command accepts no arguments');
   const { instances } = await read(call, '');
   const names = [...new Set(instances.map((one) => one.service))];
+  const hasChecks = instances.some((one) => one.check);
   const rows = names.map((name) => {
     const own = instances.filter((one) => one.service === name);
     const count = (status: string) => own.filter((one) => one.status === status).length;
-    return { name, instances: own.length, up: count('up'), draining: count('draining') };
+    const critical = hasChecks && { critical: own.filter((one) => one.health === 'critical').length };
+    return { name, instances: own.length, up: count('up'), draining: count('draining'), ...critical };
   });
   const cells = rows.map((row) => Object.values(row).map(String));
   const json = () => rows;
-  await call.printer.print(listView(['SERVICE', 'INSTANCES', 'UP', 'DRAINING'], cells, json));
+  const head = ['SERVICE', 'INSTANCES', 'UP', 'DRAINING', ...(hasChecks ? ['CRITICAL'] : [])];
+  await call.printer.print(listView(head, cells, json));
+  if (hasChecks) await warnWithoutProber(call);
 };
+
+/** Resolves with whether it has warned that no server runs the checks. */
+export async function warnWithoutProber(call: ServiceCall): Promise<boolean> {
+  const warning = await call.send(noProberWarning);
+  if (warning) call.io.err(`Warning: ${warning}\n`);
+  return warning !== undefined;
+}
 
 export const serviceShow: Run<typeof SERVICE_FLAGS> = async (call) => {
   const service = onlyService(call.args, 'show');
@@ -46,9 +58,11 @@ export const serviceShow: Run<typeof SERVICE_FLAGS> = async (call) => {
   if (instances.length === 0) {
     throw new Failure(`no instances of service ${service} in namespace ${call.flags.namespace}`);
   }
-  const rows = instances.map(cellsOf);
+  const hasChecks = instances.some((one) => one.check);
+  const rows = instances.map((one) => cellsOf(one, hasChecks));
   const json = () => instances.map(jsonOf);
-  await call.printer.print(listView(COLUMNS, rows, json));
+  await call.printer.print(listView(hasChecks ? [...COLUMNS, 'CHECK'] : COLUMNS, rows, json));
+  if (hasChecks) await warnWithoutProber(call);
 };
 
 const COLUMNS = ['INSTANCE', 'ADDRESS', 'STATUS', 'HEALTH', 'ZONE', 'VERSION', 'LEASE'];
@@ -68,10 +82,19 @@ export const servicePick: Run<typeof SERVICE_FLAGS> = async (call) => {
   await call.printer.print({ simple: () => [rowText([picked.address])], json: () => jsonOf(picked) });
 };
 
-function cellsOf(one: InstanceDocument): string[] {
+function cellsOf(one: InstanceDocument, withCheck = one.check !== undefined): string[] {
   const status = one.override?.status === undefined ? one.status : `${one.status} (override)`;
-  const lease = one.kv.lease === 0n ? 'none' : idToHex(one.kv.lease);
-  return [one.id, one.address, status, one.health, one.zone, one.version, lease];
+  const lease = one.isPermanent ? 'permanent' : one.kv.lease === 0n ? 'none' : idToHex(one.kv.lease);
+  return [
+    one.id,
+    one.address,
+    status,
+    one.health,
+    one.zone,
+    one.version,
+    lease,
+    ...(withCheck ? [one.verdict?.reason ?? ''] : []),
+  ];
 }
 
 export function jsonOf(one: InstanceDocument): GoValue {
@@ -85,6 +108,9 @@ export function jsonOf(one: InstanceDocument): GoValue {
     zone,
     version,
     override: override as GoValue | undefined,
+    permanent: one.isPermanent || undefined,
+    check: one.check,
+    verdict: one.verdict,
     lease: kv.lease,
     create_revision: kv.createRevision,
     mod_revision: kv.modRevision,
@@ -103,7 +129,8 @@ export const serviceWatch: Run<typeof SERVICE_FLAGS> = async (call) => {
   };
   for (let isFirst = true; !call.signal.aborted; isFirst = false) {
     const { header, instances } = await read(call, service);
-    if (isFirst && call.printer.format === 'simple') call.io.out(`${['CHANGE', ...COLUMNS].join(', ')}\n`);
+    const head = ['CHANGE', ...COLUMNS, ...(instances.some((one) => one.check) ? ['CHECK'] : [])];
+    if (isFirst && call.printer.format === 'simple') call.io.out(`${head.join(', ')}\n`);
     for (const change of differences(known, instances)) await tell(change);
     for await (const change of changesAfter(call, service, header.revision ?? 0)) await tell(change);
   }

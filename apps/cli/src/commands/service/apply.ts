@@ -1,0 +1,151 @@
+/** `service apply` makes the permanent instances of a namespace what a file declares. */
+import { readFile } from 'node:fs/promises';
+import { text } from 'node:stream/consumers';
+import { isLoopback, KvError, NO_VERDICT } from '@muster/contract';
+import { type InstanceId, instanceKey, loopbackWarning, type Registration } from '@muster/registry';
+import type { Call, Run } from '../../parser/command.ts';
+import { listView } from '../../print/printer.ts';
+import { badArgs, errorText, Failure, onlyArg } from '../../process/failure.ts';
+import { inParallel } from '../../process/parallel.ts';
+import { pause } from '../../process/pause.ts';
+import { type Declarations, parseDeclarations } from './declarations.ts';
+import type { APPLY_FLAGS } from './definitions.ts';
+import { type InstanceDocument, instanceOf } from './documents.ts';
+import { checkNamespace } from './names.ts';
+import { write } from './register.ts';
+import { read, warnWithoutProber } from './service.ts';
+
+type ApplyCall = Call<typeof APPLY_FLAGS>;
+
+/** What happens to one instance. One that the file does not have is `surplus`. */
+type Step = {
+  readonly name: InstanceId;
+  readonly registration?: Registration;
+  readonly surplus?: InstanceDocument;
+  result: 'not applied' | 'created' | 'changed' | 'unchanged' | 'removed' | 'not in the file';
+  verdict?: InstanceDocument['verdict'];
+};
+
+const CALLS_AT_A_TIME = 16;
+/** The first verdicts are awaited for a little longer than a probe's default timeout. */
+const VERDICT_WAIT_MS = 3000;
+const VERDICT_POLL_MS = 100;
+
+export const serviceApply: Run<typeof APPLY_FLAGS> = async (call) => {
+  const file = onlyArg(
+    call.args,
+    'service apply command needs a file as its argument, or - for standard input',
+  );
+  checkNamespace(call.flags.namespace);
+  if (call.flags.all && !call.flags.prune) throw badArgs('--all needs --prune');
+  const source = await (file === '-' ? text(call.io.stdin) : readFile(file, 'utf8')).catch((error) => {
+    throw new Failure(`cannot read ${file}: ${error.message}`);
+  });
+  const declarations = parseDeclarations(source, file === '-' ? 'standard input' : file);
+  // Each `connect` and `send` would otherwise connect and log in anew.
+  const client = await call.connect();
+  const send: ApplyCall['send'] = (one) => one(client.api, client.options(call.signal));
+  await apply({ ...call, connect: async () => client, send }, declarations);
+};
+
+async function apply(call: ApplyCall, declarations: Declarations): Promise<void> {
+  const steps = await plan(call, declarations);
+  const declared = steps.filter((step) => step.registration);
+  try {
+    await each(declared, (step) => register(call, step));
+    // Removals come last, so that a service whose instances are replaced is never empty.
+    await awaitVerdicts(call, declared);
+    if (call.flags.prune) await each(steps, (step) => remove(call, step));
+  } finally {
+    await report(call, steps);
+  }
+}
+
+async function plan(call: ApplyCall, declarations: Declarations): Promise<Step[]> {
+  const ns = call.flags.namespace;
+  const steps: Step[] = [];
+  for (const [service, instances] of declarations)
+    for (const [id, registration] of instances)
+      steps.push({ name: { ns, service, id }, registration, result: 'not applied' });
+  for (const service of call.flags.all ? [''] : declarations.keys()) {
+    for (const surplus of (await read(call, service)).instances) {
+      if (!surplus.isPermanent || declarations.get(surplus.service)?.has(surplus.id)) continue;
+      steps.push({
+        name: { ns, service: surplus.service, id: surplus.id },
+        surplus,
+        result: 'not in the file',
+      });
+    }
+  }
+  return steps;
+}
+
+/** Starts no more work after a failure, and throws that once the running work has ended. */
+async function each(steps: readonly Step[], work: (step: Step) => Promise<void>): Promise<void> {
+  let next = 0;
+  let failure: Failure | undefined;
+  await inParallel(CALLS_AT_A_TIME, async () => {
+    for (let step = steps[next++]; step && !failure; step = steps[next++]) {
+      const { service, id } = step.name;
+      await work(step).catch((error) => {
+        const { code, detail } = KvError.from(error);
+        const why = (code === 'PERMISSION_DENIED' && detail) || errorText(error);
+        failure ??= new Failure(`${service}/${id}: ${why}`);
+      });
+    }
+  });
+  if (failure) throw failure;
+}
+
+async function register(call: ApplyCall, step: Step): Promise<void> {
+  const { created, written } = await write(call, await call.connect(), step.name, (writer, options) =>
+    writer.register(step.name, step.registration as Registration, undefined, options),
+  );
+  step.result = created ? 'created' : written ? 'changed' : 'unchanged';
+}
+
+async function remove(call: ApplyCall, step: Step): Promise<void> {
+  if (!step.surplus) return;
+  // The lease 0 keeps an instance safe that has registered itself under this id meanwhile.
+  await write(call, await call.connect(), step.name, (writer, options) =>
+    writer.deregister(step.name, 0n, undefined, options),
+  );
+  step.result = 'removed';
+}
+
+async function awaitVerdicts(call: ApplyCall, steps: readonly Step[]): Promise<void> {
+  let waiting = steps.filter((step) => step.registration?.put.check);
+  if (waiting.length === 0) return;
+  const deadlineMs = (await warnWithoutProber(call)) ? 0 : performance.now() + VERDICT_WAIT_MS;
+  for (;;) {
+    await each(waiting, async (step) => {
+      const [kv] = (await call.send((api, options) => api.range({ key: instanceKey(step.name) }, options)))
+        .kvs;
+      step.verdict = kv && instanceOf(kv, step.name.ns)?.verdict;
+    });
+    waiting = waiting.filter((step) => step.verdict === NO_VERDICT);
+    if (waiting.length === 0 || performance.now() >= deadlineMs || call.signal.aborted) return;
+    await pause(VERDICT_POLL_MS, call.signal);
+  }
+}
+
+async function report(call: ApplyCall, steps: readonly Step[]): Promise<void> {
+  const rows = steps.map(({ name, result, verdict }) => [
+    name.service,
+    name.id,
+    result,
+    verdict ? `${verdict.health}: ${verdict.reason}` : '',
+  ]);
+  const json = () =>
+    steps.map(({ name: { service, id }, result, verdict }) => ({ service, id, result, verdict }));
+  await call.printer.print(listView(['SERVICE', 'INSTANCE', 'RESULT', 'CHECK'], rows, json));
+  if (!call.flags.prune && steps.some((step) => step.surplus))
+    call.io.err('The instances that are not in the file stay registered. --prune removes them.\n');
+  const put = steps.find(({ result, registration }) => result === 'created' && isLocal(registration))
+    ?.registration?.put;
+  const warning = put && (await call.send((api, options) => loopbackWarning(api, put, options)));
+  if (warning) call.io.err(`Warning: ${warning}\n`);
+}
+
+const isLocal = (registration: Registration | undefined): boolean =>
+  isLoopback(registration?.put.url ?? registration?.put.address ?? '');

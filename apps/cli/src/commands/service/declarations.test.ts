@@ -1,0 +1,47 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { parseDeclarations } from './declarations.ts';
+
+test('ids stay as they are written, and instances may share fields', () => {
+  const text = `services:
+  db:
+    007: &first {address: a, port: 1, check: {tcp: true}}
+    1.10: {<<: *first, port: 2}
+  gone: {}`;
+  const declared = parseDeclarations(text, 'f');
+  const ports = [...(declared.get('db') ?? [])].map(([id, { put }]) => [id, put.port, put.check?.interval]);
+  assert.deepEqual(ports, [
+    ['007', 1, '10s'],
+    ['1.10', 2, '10s'],
+  ]);
+  assert.equal(declared.get('gone')?.size, 0);
+});
+
+test('every wrong instance is named', () => {
+  const db = {
+    a: { address: 'a', prot: 1 },
+    b: { url: 'http://b', version: 1.2 },
+    c: { url: 'http://c', ttl: 5 },
+    d: { url: 'redis://d', check: { tcp: true } },
+    e: {},
+    'f/g': {},
+  };
+  const expected = [
+    'namespace: .*--namespace',
+    'db/a: expected no member "prot"',
+    'db/b: version: expected string: put the value in quotes',
+    'db/c: permanent: neither ttl',
+    'db/d: check: a host and a port',
+    'db/e: expected url',
+    'db/f/g: an id begins',
+    'list: expected instances by their ids',
+  ];
+  const text = JSON.stringify({ namespace: 'x', services: { db, list: [] } });
+  assert.throws(() => parseDeclarations(text, 'f'), new RegExp(expected.join('.*\n  ')));
+});
+
+test('an empty file, a repeated id and a second document are refused', () => {
+  assert.throws(() => parseDeclarations('', 'f'), /expected a map/);
+  assert.throws(() => parseDeclarations('services:\n  db:\n    a: {}\n    a: {}', 'f'), /unique at line 4/);
+  assert.throws(() => parseDeclarations('services: {}\n---\nservices: {}', 'f'), /multiple documents/);
+});
