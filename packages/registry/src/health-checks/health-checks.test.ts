@@ -50,7 +50,7 @@ function setup(t: TestContext) {
   };
   const start = (name: string, probe: Probe, changes: Partial<EtcdApi> = {}) => {
     const get = (_: unknown, method: keyof EtcdApi) => changes[method] ?? store[method].bind(store);
-    const api = new Proxy(store as EtcdApi, { get });
+    const api = new Proxy({}, { get }) as EtcdApi;
     const checks = new HealthChecks({ ...context, api }, { name, probe });
     t.after(() => Promise.all([checks.close(), run(2000)]));
     return checks;
