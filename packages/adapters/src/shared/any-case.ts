@@ -2,7 +2,7 @@
 import type { KnownService, ServiceCache, ServiceQuery, Snapshot } from '@muster/registry';
 
 /** A service whose name is new and not in lowercase is found after this time at most. */
-export const NAMES_MAX_AGE_MS = 1000;
+export const NAMES_MAX_AGE_MS = 200;
 
 const spellings = new WeakMap<Snapshot, Map<string, string[]>>();
 

@@ -85,12 +85,11 @@ export class CachedService {
   /** See `ServiceCache.peek`. */
   peek(maxAgeMs: number | undefined, source: string | undefined): KnownService | undefined {
     const known = this.#known;
-    if (known === undefined || (this.#isBehind && known.isCurrent && maxAgeMs === undefined))
-      return undefined;
+    if (known === undefined) return undefined;
     const ageMs = this.#context.clock.nowMs() - this.#checkedAtMs;
-    const dueMs = known.isCurrent && !this.#isBehind ? REVALIDATE_MS : (maxAgeMs ?? RETRY_MS);
-    if (ageMs >= dueMs) void this.#refresh(source);
-    return known;
+    const isOutdated = known.isCurrent && this.#isBehind && ageMs >= (maxAgeMs ?? 0);
+    if (isOutdated || ageMs >= (known.isCurrent ? REVALIDATE_MS : RETRY_MS)) void this.#refresh(source);
+    return isOutdated ? undefined : known;
   }
 
   /** Asks the store now, after any read that began earlier. */

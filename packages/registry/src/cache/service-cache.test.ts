@@ -163,3 +163,21 @@ test('made-up names displace neither real services nor subscribers', async () =>
   for (let i = 0; i < 10; i++) follow(`followed${i}`);
   assert.throws(() => follow('more'), { code: 'TOO_MANY_REQUESTS' });
 });
+
+test('peek neither waits nor begins to follow, and only a young state is returned in spite of a change', async (t) => {
+  const { cluster, member, cache, put, read } = await setup();
+  const query = { ns: 'default', service: 'orders' };
+  await put('orders', 'a');
+  const range = t.mock.method(member.api, 'range');
+  assert.equal(cache.peek(query), undefined);
+  await cluster.run(100);
+  assert.equal(range.mock.callCount(), 0);
+  const first = await read('orders');
+  assert.equal(cache.peek(query), first);
+  await put('orders', 'b');
+  assert.equal(cache.peek(query, 1000), first);
+  assert.equal(cache.read(query, 1000), first);
+  await cluster.run(1000);
+  assert.equal(cache.peek(query, 1000), undefined);
+  assert.deepEqual(idsOf(await cluster.wait(Promise.resolve(cache.read(query, 1000)))), ['a', 'b']);
+});

@@ -50,8 +50,8 @@ export class ServiceCache {
 
   /**
    * Returns the service at once if no change has been reported, or if the registry is away. Otherwise it waits for the new
-   * state, for less than a second if an older one is known. With `maxAgeMs` it never waits for a newer state, and asks
-   * for one at most that often.
+   * state, for less than a second if an older one is known. A state that is younger than `maxAgeMs` is returned in spite of
+   * a change, so that the store is asked at most that often.
    *
    * It rejects with a `KvError` if the credentials are refused (see `isRefusal`), or if it cannot tell whether the service
    * has instances. It never throws.
