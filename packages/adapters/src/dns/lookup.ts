@@ -13,12 +13,13 @@ import type { AdapterContext } from '../shared/context.ts';
 import { parentsOf, type ServiceName } from './names.ts';
 import { recordsOf, type ServiceRecords } from './records.ts';
 
-/** A name without a service is a `parent` if there are services below it. */
-export type Found = ServiceRecords | 'parent' | 'absent';
+/** A name without serving instances is a `parent` if there are services below it. */
+type Absence = 'parent' | 'absent';
+export type Found = ServiceRecords | Absence;
 
 type Match = { readonly query: ServiceQuery; readonly snapshot: Snapshot };
 /** Yields what it needs to know, so that one search serves those who can wait and those who cannot. */
-type Search = Generator<ServiceQuery, Match | 'parent' | 'absent', KnownService | KvError>;
+type Search<T> = Generator<ServiceQuery, T, KnownService | KvError>;
 
 /** The records by their tags. `size` counts the records, and one more for each entry. */
 type Kept = { readonly byTags: Map<string, ServiceRecords>; size: number };
@@ -47,43 +48,58 @@ export class Lookup {
 
   /** Returns `undefined` unless the result is at hand. With `maxAgeMs`, a result that is being replaced will do. */
   peek(name: ServiceName, maxAgeMs?: number): Found | undefined {
-    const search = this.#search(name);
+    const match = this.#atOnce(this.#search(name), maxAgeMs);
+    if (typeof match !== 'object') return match;
+    const records = this.#keptFor(match.snapshot, name);
+    return records?.exists === false ? this.#atOnce(this.#absence(name), maxAgeMs) : records;
+  }
+
+  /** Rejects with a `KvError` if the credentials are refused or if it cannot tell. */
+  async find(name: ServiceName, client: ClientId): Promise<Found> {
+    const match = await this.#waiting(this.#search(name));
+    if (typeof match === 'string') return match;
+    const records = await this.#recordsOf(match, name, client);
+    return records.exists ? records : this.#waiting(this.#absence(name));
+  }
+
+  #atOnce<T>(search: Search<T>, maxAgeMs: number | undefined): T | undefined {
     let step = search.next();
     while (!step.done) {
       const known = this.#context.services.peek(step.value, maxAgeMs ?? maxAgeOf(step.value));
       if (known === undefined) return undefined;
       step = search.next(known);
     }
-    return typeof step.value === 'string' ? step.value : this.#keptFor(step.value.snapshot, name);
+    return step.value;
   }
 
-  /** Rejects with a `KvError` if the credentials are refused or if it cannot tell. */
-  async find(name: ServiceName, client: ClientId): Promise<Found> {
-    const { services } = this.#context;
-    const search = this.#search(name);
+  async #waiting<T>(search: Search<T>): Promise<T> {
     let step = search.next();
     while (!step.done) {
-      const read = Promise.resolve(services.read(step.value, maxAgeOf(step.value)));
+      const read = Promise.resolve(this.#context.services.read(step.value, maxAgeOf(step.value)));
       step = search.next(await read.catch((error) => KvError.from(error)));
     }
-    if (typeof step.value === 'string') return step.value;
-    let { query, snapshot } = step.value;
+    return step.value;
+  }
+
+  async #recordsOf({ query, snapshot }: Match, name: ServiceName, client: ClientId): Promise<ServiceRecords> {
+    const { services } = this.#context;
     const key = `${query.ns}/${query.service}/${name.tagsKey}`;
     // A large service may change faster than it is encoded. All who wait meanwhile then share the next result.
     if (this.#encoding.has(key)) {
       await this.#encoding.get(key);
-      snapshot = services.peek(query, NAMES_MAX_AGE_MS)?.snapshot ?? snapshot;
+      snapshot = services.peek(query, Number.POSITIVE_INFINITY)?.snapshot ?? snapshot;
     }
+    const scheduler = schedulerOf(this.#context.clock);
+    if (scheduler.shouldYield) await scheduler.yield(client);
     return (
       this.#keptFor(snapshot, name) ?? this.#encoding.get(key) ?? this.#encode(key, snapshot, name, client)
     );
   }
 
-  /** Prefers names in lowercase. Throws if nothing is found and an error may be the reason. */
-  *#search(name: ServiceName): Search {
+  /** Finds the first spelling that has instances. Throws if it cannot tell, or if every spelling is refused. */
+  *#search(name: ServiceName): Search<Match | Absence> {
     const credentials = this.#credentials;
-    const errors: KvError[] = [];
-    let isRead = false;
+    const states: (KnownService | KvError)[] = [];
     for (const ns of name.namespaces) {
       const names = name.services.map((one) => one.toLowerCase());
       let all: KnownService | KvError | undefined;
@@ -92,19 +108,27 @@ export class Lookup {
         const state = yield query;
         if (hasInstances(state)) return { query, snapshot: state.snapshot };
         if (state instanceof KvError && !isRefusal(state)) throw state;
-        if (state instanceof KvError) errors.push(state);
-        else isRead = true;
-        if (all !== undefined || i < names.length - 1) continue;
+        states.push(state);
+        if (i !== name.services.length - 1) continue;
+        // Listing a namespace is costly, so it comes only after the names in lowercase.
         all = yield { ns, service: '*', credentials };
         const others = all instanceof KvError ? undefined : otherSpellings(all.snapshot);
         const more = others ? names.flatMap((one) => others.get(one) ?? []) : name.services;
         names.push(...more.filter((one) => !names.includes(one)));
       }
-      if (all === undefined || !hasInstances(all)) continue;
-      const parents = this.#parentsIn(all.snapshot);
-      return names.some((one) => parents.has(one)) ? 'parent' : 'absent';
+      if (all !== undefined && hasInstances(all)) return yield* this.#absence(name);
     }
-    if (!isRead) throw errors[0];
+    if (states.every((state) => state instanceof KvError)) throw states[0];
+    return 'absent';
+  }
+
+  *#absence({ namespaces, services }: ServiceName): Search<Absence> {
+    for (const ns of namespaces) {
+      const all = yield { ns, service: '*', credentials: this.#credentials };
+      if (!hasInstances(all)) continue;
+      const parents = this.#parentsIn(all.snapshot);
+      return services.some((one) => parents.has(one.toLowerCase())) ? 'parent' : 'absent';
+    }
     return 'absent';
   }
 

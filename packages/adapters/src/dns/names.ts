@@ -87,6 +87,7 @@ function readings(labels: readonly string[]): string[] {
 
 /** Returns the names above that of a service, in lowercase and without the zone: `b.c` and `c` for `a.b.c`. */
 export function parentsOf(service: string): string[] {
+  if (service.length <= LABEL_CHARS && !service.includes('.')) return [];
   const labels = service.toLowerCase().match(/[^.]{1,63}/g) ?? [];
   return labels.slice(1).map((_, i) => labels.slice(i + 1).join('.'));
 }

@@ -42,8 +42,6 @@ export type Asker = {
 
 const NAMES_MAX = 10_000;
 const LOG_PERIOD_MS = 10_000;
-/** A service is read again this often for queries that may not wait. */
-const STALE_MS = 100;
 
 const one = (record: Buffer): Section => ({ count: 1, parts: [record] });
 
@@ -95,7 +93,7 @@ export class Zone {
     const client = { address: clientAddress(asker.address), connection: asker.transport };
     const release = this.#waiting.tryAcquire(client.address);
     if (release !== undefined) return this.#answerLater(name, query, asker, client).finally(release);
-    const stale = this.#lookup.peek(name, STALE_MS) ?? new KvError('TOO_MANY_REQUESTS');
+    const stale = this.#lookup.peek(name, Number.POSITIVE_INFINITY) ?? new KvError('TOO_MANY_REQUESTS');
     return this.#conclude(name, stale, query, asker);
   }
 
@@ -154,7 +152,7 @@ function fixedResponse(name: Exclude<Name, ServiceName>, type: number): Response
 }
 
 function serviceResponse(name: ServiceName, found: Found, query: Query, asker: Asker): Response {
-  if (typeof found === 'string' || !found.exists) {
+  if (typeof found === 'string') {
     const isParent = name.isParent || (found === 'parent' && !name.isSrv);
     return isParent ? NODATA : NXDOMAIN;
   }

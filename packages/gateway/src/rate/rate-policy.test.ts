@@ -175,3 +175,12 @@ test('a user who logs in by certificate does not escape the limit by using sever
   isOn = true;
   assert.deepEqual([put(), put({ token: 'ann' }), put(), put({ token: 'bob' })], [true, true, false, true]);
 });
+
+test('datagrams, whose source may be forged, do not use up the budget of connections from that address', () => {
+  const clock = new ManualClock();
+  const rate = new RatePolicy({ clock, ledger: countingLedger(clock, 2, 1000), max: 2, windowMs: 1000 });
+  const ask = (transport: 'udp' | 'tcp') => rate.admitQuery('10.0.0.1', transport);
+  assert.deepEqual([ask('udp'), ask('udp'), ask('udp')], [true, true, false]);
+  assert.ok(rate.take({ address: '10.0.0.1', token: undefined }, '/v1/kv/a').ok);
+  assert.deepEqual([ask('tcp'), ask('tcp')], [true, false]);
+});
