@@ -677,6 +677,9 @@ importers:
       '@standard-schema/spec':
         specifier: ^1.1.0
         version: 1.1.0
+      '@types/dns-packet':
+        specifier: ^5.6.5
+        version: 5.6.5
       '@types/istanbul-lib-coverage':
         specifier: ^2.0.6
         version: 2.0.6
@@ -695,6 +698,9 @@ importers:
       ast-v8-to-istanbul:
         specifier: ^1.0.8
         version: 1.0.8
+      dns-packet:
+        specifier: ^5.6.1
+        version: 5.6.1
       etcd3:
         specifier: ^1.1.2
         version: 1.1.2

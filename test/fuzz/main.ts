@@ -5,7 +5,7 @@
 import { randomBytes } from 'node:crypto';
 import { parseArgs } from 'node:util';
 import { startMuster } from '../support/muster.ts';
-import { fuzz, TARGETS } from './runner.ts';
+import { fuzz, MEMBER_FLAGS, TARGETS } from './runner.ts';
 import { Tally } from './target.ts';
 
 const { values } = parseArgs({
@@ -22,7 +22,7 @@ if (unknown !== undefined)
 const shareMs = (Number(values.minutes) * 60_000) / names.length;
 
 for (const name of names) {
-  const cluster = await startMuster(1, { flags: ['--body-timeout=5s'] });
+  const cluster = await startMuster(1, { flags: MEMBER_FLAGS });
   const [member] = cluster.members;
   if (!member) throw new Error('no member');
   const started = performance.now();

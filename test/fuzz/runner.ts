@@ -4,6 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { Prng } from '@muster/base';
 import type { MusterMember } from '../support/muster.ts';
 import { openDecoders } from './decoders.ts';
+import { openDns } from './dns.ts';
 import { openGrpc } from './grpc.ts';
 import { openHttp2 } from './http2.ts';
 import { openJson } from './json.ts';
@@ -17,8 +18,12 @@ export const TARGETS: Readonly<Record<string, Open>> = {
   json: openJson,
   websocket: openWebSocket,
   peer: openPeer,
+  dns: openDns,
   decoders: openDecoders,
 };
+
+/** The flags of the member that the targets are opened on. */
+export const MEMBER_FLAGS = ['--body-timeout=5s', '--listen-dns=127.0.0.1:0'];
 
 /** A failing input: `<target> <seed>`, and what it did. */
 type Finding = { readonly target: string; readonly seed: string; readonly error: Error };

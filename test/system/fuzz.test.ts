@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';
-import { fuzz, replay, TARGETS } from '../fuzz/runner.ts';
+import { fuzz, MEMBER_FLAGS, replay, TARGETS } from '../fuzz/runner.ts';
 import { type MusterCluster, type MusterMember, startMuster } from '../support/muster.ts';
 import { IS_STRESS, SEED } from '../support/stress.ts';
 
@@ -18,7 +18,7 @@ describe('almost right input', { timeout: 120_000 }, () => {
   let cluster: MusterCluster;
   let member: MusterMember;
   before(async () => {
-    cluster = await startMuster(1, { flags: ['--body-timeout=5s'] });
+    cluster = await startMuster(1, { flags: MEMBER_FLAGS });
     member = cluster.members[0] as MusterMember;
   });
   after(() => cluster?.close());
