@@ -10,6 +10,7 @@ const PYTHON_MODULES = '/usr/lib/python3/dist-packages';
 const PROGRAMS = {
   chromium: ['chromium'],
   curl: ['curl'],
+  dig: ['bind9-dnsutils'],
   etcd: ['etcd-server'],
   etcdctl: ['etcd-client'],
   h2load: ['nghttp2-client'],
@@ -21,6 +22,8 @@ const PROGRAMS = {
   nginx: ['nginx-light'],
   openssl: ['openssl'],
   patroni: ['patroni', `${PYTHON_MODULES}/patroni/dcs/etcd3.py`],
+  prometheus: ['prometheus'],
+  promtool: ['prometheus'],
   python3: ['python3', '/usr/bin/python3'],
   'python3-etcd3': ['python3-etcd3', `${PYTHON_MODULES}/etcd3`],
   'python3-etcd3gw': ['python3-etcd3gw', `${PYTHON_MODULES}/etcd3gw`],

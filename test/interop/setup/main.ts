@@ -1,5 +1,6 @@
-/** `npm run setup:interop` installs the Debian and Python packages and builds the Go programs that the slower tiers use. */
+/** `npm run setup:interop` installs the packages of Debian, PyPI and conda-forge, and builds the Go programs that the slower tiers use. */
 import { spawnSync } from 'node:child_process';
+import { installCondaPrograms } from '../../support/conda.ts';
 import { missingPackages } from '../../support/debian.ts';
 import { buildGoPrograms } from '../../support/go.ts';
 import { installPythonPrograms } from '../../support/python.ts';
@@ -33,7 +34,7 @@ function installPackages(): void {
     );
 }
 
-for (const step of [installPackages, installPythonPrograms, buildGoPrograms]) {
+for (const step of [installPackages, installPythonPrograms, installCondaPrograms, buildGoPrograms]) {
   try {
     step();
   } catch (error) {

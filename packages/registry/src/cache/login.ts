@@ -3,7 +3,7 @@ import type { CallOptions } from '@muster/kv';
 import type { RegistryContext } from '../store/context.ts';
 
 /**
- * Whose permissions a read has. A `user` without a password is taken on trust, so it must come from the operator and never
+ * A read has the permissions of these. A `user` without a password is taken on trust, so it must come from the operator and never
  * from a request. Only a member accepts one.
  */
 export type Credentials = { readonly token: string } | { readonly user: string; readonly password?: string };

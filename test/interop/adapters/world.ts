@@ -1,0 +1,214 @@
+/** Three members with an adapter, and the service `orders`, which the adapter's real consumers must follow. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { setTimeout as delay } from 'node:timers/promises';
+import { Prng } from '@muster/base';
+import { type Client, connect, type RegisterOptions, type Registration } from '@muster/sdk';
+import { CutProxy } from '../../support/cut-proxy.ts';
+import { type MusterCluster, type MusterMember, startMuster, statusOf } from '../../support/muster.ts';
+import { freePorts } from '../../support/ports.ts';
+import { until } from '../../support/until.ts';
+
+/** The server of one instance. `stop` lets running calls finish, and `kill` does not. */
+export type Served = { readonly port: number; stop(): Promise<void>; kill(): void };
+
+export type Instance = Served & {
+  readonly id: string;
+  /** Each instance has a loopback address of its own. */
+  readonly host: string;
+  readonly registration: Registration;
+  /** Ends the server and the heartbeats, so that the lease expires. */
+  die(): void;
+};
+
+export type Consumer = {
+  readonly name: string;
+  /** Resolves with the instances that it uses now, each as its id, its host or `host:port`. Repeats do not matter. */
+  sees(): Promise<readonly string[]>;
+  /** Set this if it rightly keeps an instance that drains, as a scraper does. */
+  readonly keepsDraining?: boolean;
+};
+
+type Options = {
+  /** Returns the flags of a member, for which `port` is free. */
+  readonly flags: (port: number) => readonly string[];
+  /** Starts an instance's server. By default it answers every HTTP request with the id. */
+  readonly serve?: (id: string, host: string) => Promise<Served>;
+  /** The rest of each registration. */
+  readonly register?: Partial<RegisterOptions>;
+};
+
+const QUIET = { info() {}, warn() {} };
+const CALLERS = 4;
+const CALLS_PER_STEP = 50;
+
+export class World implements AsyncDisposable {
+  readonly cluster: MusterCluster;
+  /** The member that consumers ask. It is never killed. */
+  readonly member: MusterMember;
+  /** The port that `flags` got for each member. */
+  readonly ports: readonly number[];
+  readonly #options: Options;
+  readonly #instances: Instance[] = [];
+  readonly #clients: Client[] = [];
+  readonly #relays: CutProxy[] = [];
+
+  private constructor(options: Options, cluster: MusterCluster, ports: readonly number[]) {
+    this.#options = options;
+    this.cluster = cluster;
+    this.member = cluster.members[0] as MusterMember;
+    this.ports = ports;
+  }
+
+  static async start(options: Options): Promise<World> {
+    const ports = await freePorts(3);
+    const cluster = await startMuster(3, { flagsOf: (i) => options.flags(ports[i] as number) });
+    return new World(options, cluster, ports);
+  }
+
+  /** The port that `flags` got for `member`. */
+  get port(): number {
+    return this.ports[0] as number;
+  }
+
+  /** Starts an instance of `orders`, and registers it with the SDK. */
+  async add(id: string, more: Partial<RegisterOptions> = {}): Promise<Instance> {
+    const host = `127.0.0.${10 + this.#relays.length}`;
+    const relay = await CutProxy.start(this.member.clientUrl, new Prng(1), 1);
+    this.#relays.push(relay);
+    const served = await (this.#options.serve ?? serveId)(id, host);
+    const client = connect({ endpoints: relay.url, logger: QUIET });
+    this.#clients.push(client);
+    const options = { name: 'orders', id, url: `http://${host}:${served.port}`, shutdown: false as const };
+    const registration = await client.services.register({ ...options, ...this.#options.register, ...more });
+    const die = () => {
+      relay.target = 'http://127.0.0.1:1';
+      relay.cutAll();
+      served.kill();
+    };
+    const instance = { ...served, id, host, registration, die };
+    this.#instances.push(instance);
+    return instance;
+  }
+
+  /** Waits until every consumer uses exactly these instances. */
+  async untilSeen(consumers: readonly Consumer[], expected: readonly Instance[]): Promise<void> {
+    await Promise.all(consumers.map((consumer) => until(() => this.#assertSees(consumer, expected))));
+  }
+
+  /** Instances come, drain, die, reach zero and return, and the leader is killed on the way. It leaves none, and three members. */
+  async follow(consumers: readonly Consumer[]): Promise<void> {
+    const [a, b] = [await this.add('a'), await this.add('b')];
+    await this.untilSeen(consumers, [a, b]);
+    const c = await this.add('c', { ttl: '3s' });
+    await this.untilSeen(consumers, [a, b, c]);
+    await a.registration.update({ status: 'draining' });
+    await Promise.all(consumers.map((one) => this.untilSeen([one], one.keepsDraining ? [a, b, c] : [b, c])));
+    await a.registration.close();
+    await this.untilSeen(consumers, [b, c]);
+    c.die();
+    await this.#untilRegistered(1);
+    await this.untilSeen(consumers, [b]);
+    const killed = await this.#killLeader(() =>
+      Promise.all(consumers.map((one) => this.#assertSees(one, [b]))),
+    );
+    await b.registration.close();
+    await this.untilSeen(consumers, []);
+    const d = await this.add('d');
+    await Promise.all([this.untilSeen(consumers, [d]), killed.start()]);
+    await d.registration.close();
+    await this.untilSeen(consumers, []);
+  }
+
+  /**
+   * Replaces three instances one by one under constant calls, of which none may fail. Each call resolves with the id of the
+   * instance that answered. An instance drains, lingers for `lingerMs` and stops, as it does at SIGTERM.
+   */
+  async rollingRestart(calls: readonly (() => Promise<string>)[], lingerMs: number): Promise<void> {
+    const old = [await this.add('old1'), await this.add('old2'), await this.add('old3')];
+    const answers = calls.map(() => new Set<string>());
+    await Promise.all(
+      calls.map((call, i) => until(async () => (answers[i] as Set<string>).add(await call()).size === 3)),
+    );
+    const failures: string[] = [];
+    let [made, isCalling] = [0, true];
+    const keepCalling = async (call: () => Promise<string>, i: number) => {
+      for (; isCalling; made++) {
+        await call().then(
+          (id) => answers[i]?.add(id),
+          (error) => failures.push(`caller ${i}: ${error}`),
+        );
+        // The calls leave the machine to the programs under test.
+        await delay(10);
+      }
+    };
+    const callers = Array.from({ length: CALLERS }, () => calls.map(keepCalling)).flat();
+    try {
+      for (const [i, { registration, stop }] of old.entries()) {
+        await registration.drain({ waitForObservers: true, linger: lingerMs, stop });
+        const { id } = await this.add(`new${i + 1}`);
+        const enough = made + CALLS_PER_STEP;
+        await until(() => failures.length > 0 || (made >= enough && answers.every((ids) => ids.has(id))));
+      }
+    } finally {
+      isCalling = false;
+      await Promise.all(callers);
+    }
+    assert.deepEqual(failures, []);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const { kill } of this.#instances) kill();
+    await Promise.all(this.#clients.map((client) => client.close()));
+    await Promise.all(this.#relays.map((relay) => relay.close()));
+    await this.cluster.close();
+  }
+
+  async #assertSees({ name, sees }: Consumer, expected: readonly Instance[]): Promise<void> {
+    const idOf = (seen: string) =>
+      this.#instances.find(({ host, port }) => seen === host || seen === `${host}:${port}`)?.id ?? seen;
+    const ids = [...new Set((await sees()).map(idOf))].sort();
+    assert.deepEqual({ [name]: ids }, { [name]: expected.map(({ id }) => id).sort() });
+  }
+
+  #untilRegistered(count: number): Promise<unknown> {
+    return until(async () => {
+      const response = await fetch(`${this.member.clientUrl}/v1/services/orders/instances`);
+      return ((await response.json()) as { instances: unknown[] }).instances.length === count;
+    });
+  }
+
+  /** Repeats `check` until there is a new leader. Resolves with the member that was killed. */
+  async #killLeader(check: () => Promise<unknown>): Promise<MusterMember> {
+    const { members } = this.cluster;
+    const leader = await until(async () => {
+      const found = members[await this.cluster.leader()] as MusterMember;
+      if (found !== this.member) return found;
+      const targetID = (await statusOf(members[1]?.clientUrl as string))?.header.member_id;
+      const body = JSON.stringify({ targetID });
+      await fetch(`${found.clientUrl}/v3/maintenance/transfer-leadership`, { method: 'POST', body });
+      return false;
+    });
+    let isElected = false;
+    const elected = leader
+      .stop('SIGKILL')
+      .then(() => this.cluster.leader())
+      .finally(() => (isElected = true));
+    do await Promise.all([check(), delay(20)]);
+    while (!isElected);
+    await Promise.all([elected, check()]);
+    return leader;
+  }
+}
+
+async function serveId(id: string, host: string): Promise<Served> {
+  const server = createServer((_, response) => response.end(id)).listen(0, host);
+  await once(server, 'listening');
+  return {
+    port: (server.address() as AddressInfo).port,
+    stop: () => new Promise((resolve) => server.close(() => resolve())),
+    kill: () => server.close().closeAllConnections(),
+  };
+}

@@ -1,0 +1,33 @@
+/** The programs that tests take from conda-forge, because Debian lacks them or has them too old. */
+import { execFileSync, spawnSync } from 'node:child_process';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { missing } from './missing.ts';
+
+const HOME = fileURLToPath(new URL('../../node_modules/.cache/muster-test/conda', import.meta.url));
+const VERSIONS = { caddy: '2.11.2', consul: '1.7.3', traefik: '3.7.1' } as const;
+const PACKAGES = Object.entries(VERSIONS).map(([name, version]) => `${name}=${version}`);
+const STAMP = join(HOME, 'installed.txt');
+
+const isInstalled = (): boolean => existsSync(STAMP) && readFileSync(STAMP, 'utf8') === PACKAGES.join(' ');
+
+/** Returns the path of a program. If it is not installed, this warns and returns `undefined`, or throws in CI. */
+export function condaProgram(name: keyof typeof VERSIONS): string | undefined {
+  return isInstalled() ? join(HOME, 'bin', name) : missing(name);
+}
+
+/** Installs the pinned versions, unless they are there. Throws if that fails. */
+export function installCondaPrograms(): void {
+  if (isInstalled()) return;
+  const installer = ['micromamba', 'mamba', 'conda'].find(
+    (name) => spawnSync(name, ['--version']).status === 0,
+  );
+  if (installer === undefined)
+    throw new Error('Caddy, Consul and Traefik come from conda-forge: install micromamba, and try again.');
+  console.log(`Installing with ${installer}: ${PACKAGES.join(' ')}`);
+  rmSync(HOME, { recursive: true, force: true });
+  const options = ['--yes', '--quiet', '--prefix', HOME, '--override-channels', '--channel', 'conda-forge'];
+  execFileSync(installer, ['create', ...options, ...PACKAGES], { stdio: 'inherit' });
+  writeFileSync(STAMP, PACKAGES.join(' '));
+}
