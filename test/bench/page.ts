@@ -3,7 +3,12 @@ import { readFileSync, writeFileSync } from 'node:fs';
 
 const PAGE = new URL('../../docs/benchmarks.md', import.meta.url);
 
-export const HEADINGS = { registry: '## The registry', store: '## The store', calls: '## Calls by name' };
+export const HEADINGS = {
+  registry: '## The registry',
+  store: '## The store',
+  calls: '## Calls by name',
+  adapters: "## DNS and Consul's API",
+};
 
 /** `text` begins with the part's heading. */
 export function writePart(part: keyof typeof HEADINGS, text: string, file: string | URL = PAGE): void {

@@ -11,6 +11,7 @@ const PROGRAMS = {
   chromium: ['chromium'],
   curl: ['curl'],
   dig: ['bind9-dnsutils'],
+  dnsperf: ['dnsperf'],
   etcd: ['etcd-server'],
   etcdctl: ['etcd-client'],
   h2load: ['nghttp2-client'],

@@ -22,7 +22,7 @@ export type RunningDemo = {
 
 /** Starts it and waits for its banner. Without `dataDir` the data is gone when the test ends. */
 export async function startDemo(options: { readonly dataDir?: string } = {}): Promise<RunningDemo> {
-  const base = await portsInARow(6);
+  const base = await portsInARow(9);
   const dataDir = options.dataDir ?? join(temporaryDirectory('demo'), 'data');
   const child = spawn(process.execPath, [MAIN, `--base-port=${base}`, `--data-dir=${dataDir}`], {
     stdio: ['ignore', 'pipe', 'pipe'],

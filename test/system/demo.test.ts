@@ -1,5 +1,6 @@
 /** `npm start` as a process: what it says, what is there, how it ends, and what is there the next time. */
 import assert from 'node:assert/strict';
+import { Resolver } from 'node:dns/promises';
 import { delimiter } from 'node:path';
 import { after, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
@@ -24,10 +25,16 @@ async function said(child: Child, text: RegExp): Promise<void> {
 }
 
 test('it starts, tells of deaths, stops in order, and finds its data again', async () => {
-  const base = await portsInARow(6);
+  const base = await portsInARow(9);
   const dataDir = temporaryDirectory('demo');
   const url = `http://127.0.0.1:${base}`;
+  await using _consul = await listening(base + 7);
   const first = await started(base, dataDir);
+  assert.match(first.output, /Consul API stays off, because port \d+ is in use/);
+  assert.ok(first.output.includes(`dig @127.0.0.1 -p ${base + 6} +short orders.muster SRV`));
+  const resolver = new Resolver();
+  resolver.setServers([`127.0.0.1:${base + 6}`]);
+  assert.equal((await resolver.resolveSrv('orders.muster')).length, 2);
   assert.match(first.output, new RegExp(`${url}/ui/`));
   const { services } = (await (await fetch(`${url}/v1/services`)).json()) as {
     services: { name: string; instances: number }[];
@@ -64,7 +71,7 @@ test('it starts, tells of deaths, stops in order, and finds its data again', asy
 });
 
 test('it stops in order when a signal ends npm alone, which passes none on', async () => {
-  const base = await portsInARow(6);
+  const base = await portsInARow(9);
   const dataDir = temporaryDirectory('demo');
   const flags = [
     '--bare',
@@ -89,7 +96,7 @@ test('it stops in order when a signal ends npm alone, which passes none on', asy
 });
 
 test('a port in use is told by its number, with what to do', async () => {
-  const base = await portsInARow(6);
+  const base = await portsInARow(9);
   const dataDir = temporaryDirectory('demo');
   await using other = await listening(base + 2);
   const child = new Child(process.execPath, [MAIN, '--base-port', String(base), '--data-dir', dataDir]);

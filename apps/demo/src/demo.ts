@@ -118,7 +118,7 @@ export class Demo {
   }
 
   #memberArgs(member: MemberConfig): string[] {
-    const { members, memberFlags } = this.#options.config;
+    const { members, adapters, memberFlags } = this.#options.config;
     return [
       'apps/server/src/main.ts',
       `--name=${member.name}`,
@@ -129,6 +129,7 @@ export class Demo {
       `--initial-advertise-peer-urls=${peerUrl(member)}`,
       `--initial-cluster=${members.map((each) => `${each.name}=${peerUrl(each)}`).join(',')}`,
       '--initial-cluster-token=muster-demo',
+      ...(member === members[0] ? adapters : []).map(({ flag, value }) => `--${flag}=${value}`),
       ...memberFlags,
     ];
   }

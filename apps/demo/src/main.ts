@@ -20,7 +20,21 @@ if (config === undefined) {
   console.error(`${config}\n\n${USAGE}`);
   process.exitCode = 2;
 } else {
-  await run(config);
+  await run(await withFreeAdapters(config));
+}
+
+/** The members do not need the adapters, so one whose port is taken, perhaps by Consul, is left off. */
+async function withFreeAdapters(config: DemoConfig): Promise<DemoConfig> {
+  const adapters = [];
+  for (const adapter of config.adapters) {
+    const [taken] = await takenPorts(
+      adapter.port === undefined ? [] : [adapter.port],
+      adapter.name === 'DNS',
+    );
+    if (taken === undefined) adapters.push(adapter);
+    else console.log(`• ${adapter.name} stays off, because ${taken}. Choose another with --${adapter.flag}.`);
+  }
+  return { ...config, adapters };
 }
 
 async function run(config: DemoConfig): Promise<void> {
@@ -94,17 +108,21 @@ async function banner(demo: Demo, config: DemoConfig): Promise<string> {
   const host = first ? clientUrl(first).replace('http://', '') : '';
   const other = second ? clientUrl(second).replace('http://', '') : '';
   const leader = await demo.leader();
+  const adapters = config.adapters.map(({ name, value }) => `  ${name.padEnd(12)}${value}\n`).join('');
+  const dns = config.adapters.find(({ name }) => name === 'DNS');
+  const [, dnsHost, dnsPort] = /^\[?([^,\]]+)\]?:(\d+)/.exec(dns?.value ?? '') ?? [];
+  const dig = dnsPort ? `  dig @${dnsHost} -p ${dnsPort} +short orders.muster SRV\n` : '';
   return `
 Muster is up: ${config.members.length} members${leader ? `, ${leader} leads` : ''}.
 
   Live page   http://${host}/ui/
-  Data, logs  ${config.dataDir}
+${adapters}  Data, logs  ${config.dataDir}
 
 Things to try in another terminal:
 
   curl ${host}/v1/services
   curl '${host}/v1/services/orders/instances'
-  curl -X PUT ${host}/v1/kv/hello -d world
+${dig}  curl -X PUT ${host}/v1/kv/hello -d world
   curl ${other}/v1/kv/hello
   curl -N '${host}/v1/watch?prefix=hello'
   curl ${host}/v3/kv/range -d '{"key":"aGVsbG8="}'

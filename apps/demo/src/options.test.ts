@@ -45,6 +45,16 @@ test('what cannot be is refused with what was expected; help is asked for, not r
   assert.equal(readConfig(['--help'], {}, '/'), undefined);
 });
 
+test('the adapters listen on loopback, unless their flags say otherwise', () => {
+  const valuesOf = (...args: string[]) => planOf(args).adapters.map(({ value }) => value);
+  assert.deepEqual(valuesOf(), ['127.0.0.1:8600', 'http://127.0.0.1:8500', 'http://127.0.0.1:8502']);
+  const args = ['--base-port=5000', '--listen-dns', '[::1]:53', '--listen-xds-urls='];
+  assert.deepEqual(
+    [valuesOf(...args), planOf(args).memberFlags],
+    [['[::1]:53', 'http://127.0.0.1:5007'], []],
+  );
+});
+
 test('flags that are not its own go to the members', () => {
   const args = ['--cors', 'http://localhost:5173', '--data-dir', '/d', '--quota-backend-bytes=5', '--bare'];
   const { memberFlags, dataDir, bare } = planOf(args);
