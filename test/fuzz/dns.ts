@@ -5,6 +5,7 @@ import { connect } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import type { Prng } from '@muster/base';
 import { type Answer, decode, encode } from 'dns-packet';
+import { dnsPortIn } from '../support/dns.ts';
 import { putKey } from '../support/etcd-json.ts';
 import { joined, mutateBytes, randomBytes } from './mutate.ts';
 import { answered, type Open, Tally, Violation } from './target.ts';
@@ -48,7 +49,7 @@ const OPT = Buffer.of(0, 0, 41);
 const PROBE = encode({ id: 0xfffe, questions: [{ name: 'api.eu.muster', type: 'A' }] });
 
 export const openDns: Open = async (member) => {
-  const port = Number(/:(\d+)"\],"msg":"serving DNS"/.exec(member.log())?.[1]);
+  const port = dnsPortIn(member.log());
   for (const [service, count] of Object.entries(SERVICES)) {
     const puts = Array.from({ length: count }, (_, i) => {
       const host = service === 'hosts' ? `h${i}.example` : i % 4 === 3 ? `[fd00::${i}]` : `10.0.0.${i}`;

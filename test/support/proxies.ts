@@ -21,15 +21,16 @@ export type ProxyServer = {
 };
 
 /** The page's block in this language, with addresses of this machine in place of its own. */
-function configOf(
+export function configOf(
   language: string,
   changes: readonly (readonly [from: string | RegExp, to: string])[],
+  page = PAGE,
 ): string {
   const [, block] =
-    new RegExp(`^\`\`\`${language}\\n([\\s\\S]*?)^\`\`\``, 'm').exec(readFileSync(PAGE, 'utf8')) ?? [];
+    new RegExp(`^\`\`\`${language}\\n([\\s\\S]*?)^\`\`\``, 'm').exec(readFileSync(page, 'utf8')) ?? [];
   return changes.reduce((text, [from, to]) => {
     const changed = text.replaceAll(from, to);
-    if (changed === text) throw new Error(`${PAGE}: no ${from} in the block for ${language}`);
+    if (changed === text) throw new Error(`${page}: no ${from} in the block for ${language}`);
     return changed;
   }, block ?? '');
 }
