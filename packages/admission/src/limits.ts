@@ -25,7 +25,7 @@ export const LIMITS = /* @__PURE__ */ named({
   webSockets: { counts: 'WebSockets (`--max-sockets`)', capacity: 10_000 },
   streams: {
     counts:
-      'streams and long polls under `/v1`; as many streams, and waits for locks, under `/v3` (`--max-streams`)',
+      "streams and long polls under `/v1`, with Consul's blocking queries; as many streams, and waits for locks, under `/v3` (`--max-streams`)",
     capacity: 10_000,
   },
   grpcCalls: { counts: 'open gRPC calls', capacity: 200_000 },

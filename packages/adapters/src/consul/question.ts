@@ -37,8 +37,7 @@ const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
 
 /** These would narrow or replace the result. */
 const UNSUPPORTED: Readonly<Record<string, string>> = {
-  filter:
-    'filter expressions are not supported: use tag and passing, or the filters of GET /v1/services/NAME on the client port',
+  filter: "filter is not supported: use tag and passing, or the filters of Muster's API",
   'node-meta': 'nodes have no metadata in Muster: give the instances a tag, and use tag',
   segment: 'Muster has no network segments: use a namespace, with ns',
   peer: 'Muster has no cluster peering: ask a server of the other cluster',
@@ -168,17 +167,14 @@ function decoded(text: string): string {
   }
 }
 
-/** Says what to use instead of an endpoint that is not served. */
+/** Says what to use instead of an endpoint that is not served. npm's consul 2.0.1 shows only texts under 80 characters. */
 export function adviceOn(path: string): string {
   if (/^\/v1\/(kv|txn)\b/.test(path))
-    return "Muster does not serve Consul's KV store: use /v1/kv on the client port, or any client of etcd";
+    return "Muster does not serve Consul's KV store: use /v1/kv on the client port";
   if (/^\/v1\/session\b/.test(path))
-    return "Muster does not serve Consul's sessions: use the leases and locks of its SDK, or of any client of etcd";
+    return "Muster does not serve Consul's sessions: use the leases and locks of its SDK";
   if (/^\/v1\/(agent\/(service|check)\/|catalog\/(de)?register)/.test(path))
-    return (
-      "Muster serves only the read side of Consul's API: turn this client's registration off, and register with " +
-      '`musterd run`, the SDK, or PUT /v1/services/NAME/instances/ID on the client port'
-    );
+    return "Muster serves only Consul's reads: register with `musterd run` or Muster's SDK";
   return (
     `Muster does not serve ${quoted(path)} on this port, which has only Consul's reads of services: use ` +
     "GET /v1/health/service/NAME or /v1/catalog/services, or Muster's own API on the client port"

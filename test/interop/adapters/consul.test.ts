@@ -1,0 +1,149 @@
+/** Traefik and npm's `consul` on Consul's API, configured as the guide has it. */
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import Consul from 'consul';
+import { request } from 'undici';
+import { temporaryDirectory } from '../../support/at-exit.ts';
+import { Child } from '../../support/child.ts';
+import { condaProgram } from '../../support/conda.ts';
+import { debianProgram } from '../../support/debian.ts';
+import { startEtcd } from '../../support/etcd.ts';
+import { base64, post } from '../../support/etcd-json.ts';
+import { makeGateway } from '../../support/gateway.ts';
+import { freePorts } from '../../support/ports.ts';
+import { MUSTERD } from '../../support/programs.ts';
+import { configOf } from '../../support/proxies.ts';
+import { until } from '../../support/until.ts';
+import { type Consumer, World } from './world.ts';
+
+const GUIDE = new URL('../../../docs/guide/consul.md', import.meta.url);
+const [traefikProgram, etcdProgram] = [condaProgram('traefik'), debianProgram('etcd')];
+const TAGS = ['traefik.enable=true', 'traefik.http.routers.orders.rule=Host(`orders.example.com`)'];
+const LINGER_MS = 2000;
+
+async function startTraefik(consulPort: number) {
+  const [port] = await freePorts(1);
+  const changes = [
+    [':80"', `127.0.0.1:${port}"`],
+    [':8500', `:${consulPort}`],
+  ] as const;
+  const file = join(temporaryDirectory('traefik'), 'traefik.yml');
+  const quiet = 'global:\n  checkNewVersion: false\n  sendAnonymousUsage: false\n';
+  writeFileSync(file, quiet + configOf('yaml', changes, GUIDE));
+  const child = new Child(traefikProgram as string, [`--configFile=${file}`]);
+  /** Resolves with the instance's answer, or with `undefined` if there is no route. */
+  const ask = async (): Promise<string | undefined> => {
+    const { statusCode, body } = await request(`http://127.0.0.1:${port}`, {
+      headers: { host: 'orders.example.com' },
+    });
+    const text = await body.text();
+    assert.ok(statusCode === 200 || statusCode === 404, `${statusCode} ${text}`);
+    return statusCode === 200 ? text : undefined;
+  };
+  await child.ready(ask, 60_000);
+  // Traefik takes the instances in turn, and there are never more than three.
+  const sees = async () => {
+    const ids = [];
+    for (let i = 0; i < 6; i++) ids.push((await ask()) ?? []);
+    return ids.flat();
+  };
+  return { name: 'Traefik', ask, sees, stop: () => child.stop('SIGKILL') };
+}
+
+/** Runs the guide's program, which prints the addresses at each change. */
+function startWatcher(consulPort: number): Consumer & { readonly child: Child } {
+  const program = configOf('js', [['8500', String(consulPort)]], GUIDE);
+  const cwd = fileURLToPath(new URL('.', import.meta.url));
+  const child = new Child(process.execPath, ['--input-type=module', '--eval', program], {
+    cwd,
+    env: { NO_COLOR: '1' },
+  });
+  const sees = async () => {
+    const last = child.output.match(/\[[^\]]*\]/g)?.at(-1) ?? assert.fail(child.output);
+    return last.match(/[\d.]+:\d+/g) ?? [];
+  };
+  return { name: 'npm consul', sees, child };
+}
+
+describe('three members', { skip: traefikProgram === undefined && 'Traefik is missing' }, () => {
+  let world: World;
+  let traefik: Awaited<ReturnType<typeof startTraefik>>;
+  before(async () => {
+    const flags = (port: number) => [`--listen-consul-urls=http://127.0.0.1:${port}`];
+    world = await World.start({ flags, register: { tags: TAGS } });
+    traefik = await startTraefik(world.port);
+  });
+  after(() => Promise.all([traefik?.stop(), world?.[Symbol.asyncDispose]()]));
+
+  test('Traefik and npm consul follow a service while the leader is killed', async (t) => {
+    const watcher = startWatcher(world.port);
+    t.after(() => watcher.child.stop('SIGKILL'));
+    await world.follow([traefik, watcher]);
+    assert.doesNotMatch(watcher.child.output, /[a-z]/, 'the watch has had an error');
+  });
+
+  test('Traefik routes to a program that musterd run has tagged', async () => {
+    const program = `require('node:http').createServer((_, res) => res.end('run')).listen(process.env.PORT)`;
+    const args = [
+      MUSTERD,
+      'run',
+      'orders',
+      ...TAGS.flatMap((tag) => ['--tag', tag]),
+      '--',
+      process.execPath,
+      '-e',
+      program,
+    ];
+    const child = new Child(process.execPath, args, { env: { MUSTER_ENDPOINTS: world.member.clientUrl } });
+    try {
+      await until(async () => (await traefik.ask()) === 'run');
+    } finally {
+      await child.stop();
+    }
+    await world.untilSeen([traefik], []);
+  });
+
+  test('a rolling restart fails no request through Traefik', () =>
+    world.rollingRestart([async () => (await traefik.ask()) ?? assert.fail('no route')], LINGER_MS));
+});
+
+test('npm consul reads through a gateway in front of etcd, with users and after etcd has stopped', {
+  skip: etcdProgram === undefined && 'etcd is missing',
+}, async (t) => {
+  const etcd = await startEtcd(etcdProgram as string, ['--bcrypt-cost=4']);
+  t.after(() => etcd.stop());
+  const [port, consulPort] = (await freePorts(2)) as [number, number];
+  const gateway = makeGateway(port, [etcd.url], [`--listen-consul-urls=http://127.0.0.1:${consulPort}`]);
+  t.after(() => gateway.stop('SIGKILL'));
+  await gateway.start();
+  const consul = new Consul({ host: '127.0.0.1', port: consulPort });
+  const ids = async (options: object) =>
+    (await consul.health.service({ service: 'orders', ...options })).map(({ Service }) => Service.ID).join();
+  const put = (id: string) =>
+    post(etcd.url, '/v3/kv/put', {
+      key: base64(`/muster/default/services/orders/${id}`),
+      value: base64('{"url":"http://10.0.0.1"}'),
+    });
+  await put('a');
+  for (const token of ['', '6a1253d2-1785-24fd-91c2-f8e78c745511', 'root:pw'])
+    assert.equal(await ids({ token }), 'a', token);
+  const [blocked] = await Promise.all([ids({ index: 2n }), put('b')]);
+  assert.equal(blocked, 'a,b');
+  await assert.rejects(ids({ filter: 'Service.Port == 80' }), /use tag and passing/);
+  await assert.rejects(consul.kv.get('a'), /does not serve Consul's KV store/);
+  await assert.rejects(consul.agent.service.register('billing'), /musterd run/);
+
+  await post(etcd.url, '/v3/auth/user/add', { name: 'root', password: 'pw' });
+  await post(etcd.url, '/v3/auth/role/add', { name: 'root' });
+  await post(etcd.url, '/v3/auth/user/grant', { user: 'root', role: 'root' });
+  await post(etcd.url, '/v3/auth/enable', {});
+  for (const token of ['', 'root', 'root:wrong'])
+    await assert.rejects(ids({ token, consistent: true }), /forbidden/);
+  await until(async () => (await ids({ token: 'root:pw', consistent: true })) === 'a,b');
+  await etcd.stop();
+  assert.equal(await ids({ token: 'root:pw' }), 'a,b');
+  await assert.rejects(ids({ token: 'root:pw', service: 'billing' }), /service unavailable/);
+});
