@@ -16,7 +16,7 @@ export const TYPE = {
   AXFR: 252,
   ANY: 255,
 } as const;
-export const RCODE = { NOERROR: 0, FORMERR: 1, SERVFAIL: 2, NXDOMAIN: 3, NOTIMP: 4, REFUSED: 5, BADVERS: 16 };
+const RCODE = { NOERROR: 0, FORMERR: 1, SERVFAIL: 2, NXDOMAIN: 3, NOTIMP: 4, REFUSED: 5, BADVERS: 16 };
 export type Rcode = keyof typeof RCODE;
 
 export const MESSAGE_BYTES_MAX = 65_535;
@@ -166,7 +166,7 @@ export function writeResponse(query: Query, response: Response): Buffer {
   if (ednsFlags === undefined) return bytes;
   bytes.set(OPT, at);
   bytes[at + 5] = rcode >> 4;
-  // Of the flags only "DNSSEC OK" is echoed (RFC 3225).
+  // Only the flag "DNSSEC OK" is echoed (RFC 3225).
   bytes[at + 7] = (ednsFlags >> 8) & 0x80;
   return bytes;
 }

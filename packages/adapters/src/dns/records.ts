@@ -17,7 +17,7 @@ const HOST_NAME = /^(?=.{1,253}$)(?:[\w-]{1,63}\.)*[\w-]{1,63}$/;
 const STEP = 100;
 
 /** Records of one type, back to back. */
-export class RecordSet {
+class RecordSet {
   readonly bytes: Uint8Array;
   /** Where each record begins, and where the last one ends. */
   readonly #offsets: Uint32Array;

@@ -9,7 +9,7 @@ import { EDNS_BYTES } from './message.ts';
 import { TcpConnection, type TcpContext } from './tcp.ts';
 import { Zone, type ZoneOptions } from './zone.ts';
 
-export type DnsOptions = ZoneOptions &
+type DnsOptions = ZoneOptions &
   TcpContext & {
     /** Each is `host:port`, with an IP address or `localhost`. Port 0 picks one that is free for UDP and TCP. */
     readonly addresses: readonly string[];

@@ -21,7 +21,7 @@ import {
 import { type Name, parseName, type ServiceName, ZONE } from './names.ts';
 import { addressRecord, srvResponse, TTL } from './records.ts';
 
-export type Transport = 'udp' | 'tcp';
+type Transport = 'udp' | 'tcp';
 
 export type ZoneOptions = Pick<AdapterContext, 'services' | 'clock' | 'log'> & {
   /** The value of `--dns-user`. */
@@ -30,7 +30,7 @@ export type ZoneOptions = Pick<AdapterContext, 'services' | 'clock' | 'log'> & {
   readonly admit: (address: string, transport: Transport) => boolean;
 };
 
-/** Who has asked, and where the response goes. */
+/** The client that has sent a query and gets its response. */
 export type Asker = {
   readonly address: string;
   readonly transport: Transport;
