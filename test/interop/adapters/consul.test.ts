@@ -145,5 +145,5 @@ test('npm consul reads through a gateway in front of etcd, with users and after 
   await until(async () => (await ids({ token: 'root:pw', consistent: true })) === 'a,b');
   await etcd.stop();
   assert.equal(await ids({ token: 'root:pw' }), 'a,b');
-  await assert.rejects(ids({ token: 'root:pw', service: 'billing' }), /service unavailable/);
+  await assert.rejects(ids({ token: 'root:pw', service: 'billing' }), /Muster cannot tell/);
 });
