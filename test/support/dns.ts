@@ -1,4 +1,4 @@
-/** Returns the port that a server got for `--listen-dns=127.0.0.1:0`. `freePorts` cannot serve, because it holds the UDP ports. */
+/** Returns the port that a server got for `--listen-dns=127.0.0.1:0`. */
 export function dnsPortIn(log = ''): number {
   const port = /:(\d+)"\].*"serving DNS"/.exec(log)?.[1];
   if (port === undefined) throw new Error(`the log names no port for DNS:\n${log}`);

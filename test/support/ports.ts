@@ -29,13 +29,14 @@ export async function portsInARow(count: number): Promise<number> {
 
 /**
  * A TCP port looks free while a test has its member stopped. Another test that took it would get the first one's
- * clients. So the UDP port of the same number serves as a lock, which the system releases when the process ends.
+ * clients. So a UDP port serves as a lock, which the system releases when the process ends. It lies above `LAST`, because
+ * DNS needs the UDP port of the same number.
  */
 function claim(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = createSocket('udp4').unref();
     socket.once('error', () => socket.close(() => resolve(false)));
-    socket.bind(port, '127.0.0.1', () => resolve(true));
+    socket.bind(port + LAST, '127.0.0.1', () => resolve(true));
   });
 }
 

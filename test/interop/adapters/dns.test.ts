@@ -21,8 +21,7 @@ import { type Consumer, World } from './world.ts';
 
 const GUIDE = new URL('../../../docs/guide/dns.md', import.meta.url);
 const LINGER_MS = 3000;
-/** `freePorts` holds the UDP ports of 127.0.0.1. */
-const HOST = '127.0.0.2';
+const HOST = '127.0.0.1';
 const caddy = condaProgram('caddy');
 const etcd = goProgram('etcd-3.7.5');
 
