@@ -1,5 +1,4 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { ADAPTER_URL_FLAGS } from '@muster/daemon/adapters';
 import { misused } from '@muster/daemon/command-line';
 import { clientPolicyOf } from '@muster/daemon/flags';
 import { createRuntime, openFrontend } from '@muster/daemon/frontend';
@@ -9,7 +8,7 @@ import { DEFAULT_LIMITS, type GatewayLimits, gatewayLimits, Metrics } from '@mus
 import { ClientPort, TlsIdentity } from '@muster/http-server';
 import { fitHeapEvenly } from '@muster/http-server/heap';
 import { createConcurrency } from '@muster/kv';
-import type { FlagValues } from './flags.ts';
+import { type FlagValues, wantsTls } from './flags.ts';
 import { countsFor, Upstream } from './upstream.ts';
 import { withClusterLimits } from './upstream-limits.ts';
 
@@ -89,8 +88,7 @@ function limitsOf(values: FlagValues): GatewayLimits {
 }
 
 function identityOf(values: FlagValues, log: Logger): TlsIdentity | undefined {
-  const urls = [...values['listen-urls'], ...ADAPTER_URL_FLAGS.flatMap((name) => values[name])];
-  if (!urls.some((url) => url.startsWith('https:'))) return undefined;
+  if (!wantsTls(values)) return undefined;
   const { 'cert-file': cert, 'key-file': key, 'trusted-ca-file': ca, 'client-crl-file': crl } = values;
   if (cert === '' || key === '') throw misused('https URLs require --cert-file and --key-file');
   const requireCertificate = values['client-cert-auth'] || ca !== '';

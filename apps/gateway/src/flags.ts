@@ -1,5 +1,5 @@
 /** One table of flags drives parsing, environment variables and `--help`. */
-import { ADAPTER_FLAGS } from '@muster/daemon/adapters';
+import { ADAPTER_FLAGS, ADAPTER_URL_FLAGS } from '@muster/daemon/adapters';
 import {
   type Flag,
   flag,
@@ -100,9 +100,13 @@ export function readCommandLine(args: readonly string[], env: NodeJS.ProcessEnv)
   return { action: 'run', values: values as FlagValues };
 }
 
+/** Whether any listener has an https URL. */
+export const wantsTls = (values: FlagValues): boolean =>
+  (['listen-urls', ...ADAPTER_URL_FLAGS] as const).some((name) => values[name].some((url) => url.startsWith('https:')));
+
 /** An operator who gives these flags expects TLS, so the gateway must not start without it. */
 function refuseUnusedTlsFlags(values: FlagValues): void {
-  if (values['listen-urls'].some((url) => url.startsWith('https:'))) return;
+  if (wantsTls(values)) return;
   for (const name of [
     'cert-file',
     'key-file',
