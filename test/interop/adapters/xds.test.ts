@@ -172,22 +172,22 @@ describe('xDS', { concurrency: 2 }, () => {
     using _a = await register(url, 'orders/instances/a');
     using _s = await register(url, 'orders/instances/s?ns=staging');
     const own = [ORDERS, 'xds:///orders.muster', 'xds:///orders:50051'];
-    const staging = ['xds:///staging/orders', 'xds:///orders.staging._ns.muster'];
-    await using callers = await startCallers(urlOf(port), { targets: ['xds:///a/b/c', ...staging, ...own] });
+    const staging = 'xds:///orders.staging._ns.muster';
+    await using callers = await startCallers(urlOf(port), { targets: ['xds:///a/b/c', staging, ...own] });
     await Promise.all([
       ...own.map((target) => untilAllSee(callers, ['a'], target)),
-      ...staging.map((target) => untilAllSee(callers, ['s'], target)),
+      untilAllSee(callers, ['s'], staging),
       untilAllSee(callers, [], 'xds:///a/b/c'),
     ]);
     const tokenOf = await enableUsers(url);
-    await until(() => /cannot read staging\/orders.*--xds-user/.test(cluster.members[0]?.log() ?? ''));
+    await until(() => /cannot read orders\.staging.*--xds-user/.test(cluster.members[0]?.log() ?? ''));
     using _b = await register(url, 'orders/instances/b', await tokenOf('root'));
     await untilAllSee(callers, ['a', 'b']);
-    await Promise.all(staging.map((target) => untilAllSee(callers, ['s'], target)));
-    await using late = await startCallers(urlOf(port), { targets: [staging[0] as string, ORDERS] });
+    await untilAllSee(callers, ['s'], staging);
+    await using late = await startCallers(urlOf(port), { targets: [staging, ORDERS] });
     await untilAllSee(late, ['a', 'b']);
     assert.deepEqual(late.flatMap(({ failures }) => failures), []);
-    for (const one of late) console.log(one.name, await one.next(1, staging[0]));
+    for (const one of late) console.log(one.name, one.child.output.split('\n').find((l) => l.startsWith(staging)) ?? ['late', await one.next(1, staging)], await callers[late.indexOf(one)]?.next(1,'xds:///a/b/c'));
   });
 
   test('who may read over xDS', async (t) => {

@@ -22,16 +22,23 @@ import {
 
 export type Service = { readonly ns: string; readonly name: string };
 
-const TARGET = /^(?:([a-z\d][\w.-]{0,63})\/)?([a-z\d][\w.-]{0,127})$/i;
+const SERVICE = /^[a-z\d][\w.-]{0,127}$/i;
+const NAMESPACE = /^[a-z\d][\w.-]{0,63}$/i;
 
-/** Parses `[namespace/]service[:port]` or a service's name in DNS. Returns `undefined` if it is neither. */
+/**
+ * Parses a service's name, or its name in DNS, and ignores a port. Returns `undefined` for anything else. No form has a slash,
+ * because grpc-js sends the target to the instances as the authority of its calls.
+ */
 export function serviceOf(target: string): Service | undefined {
   const plain = target.replace(/:\d{1,5}$/, '');
-  const [, label, space] = /^([^/]+?)(?:\.([^./]+)\._ns)?\.muster\.?$/.exec(plain) ?? [];
+  const isInZone = /\.muster\.?$/.test(plain);
+  const labels = plain.replace(/\.muster\.?$/, '').split('.');
+  const space: string[] = [];
+  while (isInZone && labels.at(-1) === '_ns') space.unshift(labels.splice(-2)[0] as string);
   // DNS has names for the instances with a tag, which would pass for services here.
-  if (label?.endsWith('._tag')) return undefined;
-  const [, ns = DEFAULT_NAMESPACE, name] = TARGET.exec(space ? `${space}/${label}` : (label ?? plain)) ?? [];
-  return name === undefined ? undefined : { ns, name };
+  if (isInZone && labels.at(-1) === '_tag') return undefined;
+  const [ns, name] = [space.length > 0 ? space.join('.') : DEFAULT_NAMESPACE, labels.join('.')];
+  return NAMESPACE.test(ns) && SERVICE.test(name) ? { ns, name } : undefined;
 }
 
 export type TargetHost = {
@@ -164,7 +171,7 @@ export class Target {
 
   /** No client can have endpoints under an invalid name, so an empty assignment is true, and fails its calls at once. */
   #refuseName(): void {
-    const text = 'an xDS target names no service: write xds:///orders or xds:///NAMESPACE/orders';
+    const text = 'an xDS target names no service: write xds:///orders or xds:///orders.NAMESPACE._ns.muster';
     this.#host.warn({ target: abridged(this.#name, 256) }, text);
     this.#isBusy = true;
     void this.#assign(undefined, 0);
