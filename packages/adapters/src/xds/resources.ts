@@ -75,11 +75,11 @@ type Assignment = {
  * Returns the serving instances as a `ClusterLoadAssignment`. gRPC's round robin ignores the weights of endpoints but
  * honours those of localities, so the instances of each weight form a locality.
  */
-export function* assignmentOf(name: string, snapshot: Snapshot | undefined): Steps<Assignment> {
+export function* assignmentOf(name: string, snapshot: Snapshot): Steps<Assignment> {
   const merged = new Map<string, Encoded>();
   const leftOut: string[] = [];
   let steps = 0;
-  for (const { value } of snapshot ? (yield* snapshot.instances({})).entries : []) {
+  for (const { value } of (yield* snapshot.instances({})).entries) {
     let verdict = verdicts.get(value);
     if (verdict === undefined) verdicts.set(value, (verdict = verdictOn(value)));
     if (verdict === 'no address') leftOut.push(value.id);
@@ -107,6 +107,10 @@ export type Response = { readonly nonce: string; readonly frame: Buffer };
 export function responseOf(typeUrl: string, values: readonly Uint8Array[]): Response {
   return framed({ typeUrl, resources: values.map((value) => ({ typeUrl, value })) });
 }
+
+/** An assignment without endpoints fails calls at once. */
+export const emptyResponseOf = (name: string): Response =>
+  responseOf(ASSIGNMENT, [encoded(ClusterLoadAssignmentSchema, { clusterName: name })]);
 
 /** Says why an assignment is missing, as in gRPC's proposal A88. Clients that do not know it see an empty response. */
 export function errorResponseOf(name: string, { code, message }: GrpcStatus): Response {

@@ -136,7 +136,9 @@ test('a target is a service, with or without a namespace, the suffix of DNS and 
     '',
     '*',
     '*.muster',
-    'orders.*._ns.muster', 'staging._ns.muster', 'staging/orders',
+    'orders.*._ns.muster',
+    'staging._ns.muster',
+    'staging/orders',
     'a/b/c',
     '/a',
     'a b',
@@ -293,6 +295,20 @@ test('an invalid or forbidden name spoils no other, and holds up no drain', asyn
   await client.answer();
   await cluster.wait(member.api.roleGrantPermission({ name: 'r', permission }, root));
   assert.deepEqual(await client.news(3000), ['orders=10.0.0.1:1']);
+});
+
+test('a forbidden name has an empty assignment only for a client that cannot have endpoints', async () => {
+  const { cluster, open } = await setup({ user: { user: 'ann' } });
+  await withUsers(cluster);
+  const [fresh, back, moved] = [open(), open(), open()];
+  for (const client of [fresh, back]) await client.ask(['secret'], [LISTENER, CLUSTER]);
+  assert.deepEqual(await fresh.ask(['secret']), ['secret=']);
+  back.send({ typeUrl: ASSIGNMENT, resourceNames: ['secret'], versionInfo: 'old' });
+  assert.deepEqual(await back.news(), ['secret!7']);
+  await back.ask(['secret', 'other'], [LISTENER, CLUSTER]);
+  assert.deepEqual(await back.answer({ versionInfo: 'old' }), ['other=']);
+  // Versions belong to a server, so a client that comes from another one names none.
+  assert.equal((await moved.ask(['secret'], [LISTENER, CLUSTER, ASSIGNMENT])).at(-1), 'secret!7');
 });
 
 test('a token replaces the configured user, and a stream without valid credentials is ended', async () => {

@@ -6,7 +6,7 @@ import { GrpcCode } from '@muster/contract';
 import { type CallStream, GrpcStatus, invalidArgument, type StreamSession, statusOf } from '@muster/etcd';
 import type { Credentials } from '@muster/registry';
 import { type DiscoveryRequest, DiscoveryRequestSchema } from './gen/xds_pb.js';
-import { ASSIGNMENT, CLUSTER, LISTENER, responseOf } from './resources.ts';
+import { ASSIGNMENT, CLUSTER, emptyResponseOf, LISTENER, responseOf } from './resources.ts';
 import { type Service, Target, type TargetHost, type Version } from './target.ts';
 
 /** Makes drains wait for a caller until `seen` has reached them. The result ends that; `isLost` if it may go on calling. */
@@ -28,6 +28,10 @@ export type SessionHost = TargetHost & {
 /** A name that the stream has asked for, as a resource of any type. */
 type Watch = {
   readonly target: Target;
+  /** It has been sent the cluster. */
+  hasCluster?: boolean;
+  /** The client is known to have no endpoints, not even from an earlier stream. */
+  isBlank?: boolean | undefined;
   sent?: Version | undefined;
   /** The last assignment that the client has acknowledged. */
   accepted?: Version | undefined;
@@ -38,9 +42,9 @@ type Watch = {
 
 /** The most names of one type on a stream, and the most assignments that wait for its answer. */
 export const NAMES_MAX = 1000;
-/** The memory of a name besides its text, and how often that is kept in the resources. */
-const WATCH_BYTES = 1024;
-const NAME_COPIES = 10;
+/** The memory of a name of one type besides its text, and how often that is kept. */
+const NAME_BYTES = 512;
+const NAME_COPIES = 8;
 /** A stream that cannot be served is ended after this time, in which an election ends or grpc-js adds other names. */
 const PATIENCE_MS = 2000;
 
@@ -57,6 +61,7 @@ export class AdsSession implements StreamSession<Uint8Array> {
   readonly #owed = new Set<string>();
   /** By nonce, in the order in which they were sent. */
   readonly #unanswered = new Map<string, { readonly watch: Watch; readonly version: Version }>();
+  #hasAskedForAssignments = false;
   #hasResponded = false;
   #isFull = false;
   #isClosed = false;
@@ -73,7 +78,15 @@ export class AdsSession implements StreamSession<Uint8Array> {
   }
 
   message(bytes: Uint8Array): void {
-    const pending = this.#queue.advance(this.#clientId, this.#take(bytes));
+    const request = decode(bytes);
+    const added = this.#take(request);
+    const mayHaveEndpoints = !this.#hasAskedForAssignments && request.versionInfo !== '';
+    this.#hasAskedForAssignments ||= request.typeUrl === ASSIGNMENT;
+    if (added.length === 0) return this.#wake();
+    const pending = this.#queue.advance(
+      this.#clientId,
+      this.#subscribe(request.typeUrl, added, mayHaveEndpoints),
+    );
     if (pending === undefined) return;
     this.ready = false;
     const resume = () => {
@@ -105,14 +118,15 @@ export class AdsSession implements StreamSession<Uint8Array> {
     }
   }
 
-  *#take(bytes: Uint8Array): Steps<void> {
-    const request = decode(bytes);
+  /** Returns the names that the request adds. */
+  #take(request: DiscoveryRequest): string[] {
     const { typeUrl, resourceNames, node, errorDetail } = request;
     this.#observer.client ||= abridged(node?.id ?? '', 128);
     const before = this.#names.get(typeUrl);
     if (before === undefined) {
       const text = 'an xDS client asks for a type that is not served: Muster serves only gRPC clients';
-      return this.#host.warn({ ...this.#observer, type: abridged(typeUrl, 256) }, text);
+      this.#host.warn({ ...this.#observer, type: abridged(typeUrl, 256) }, text);
+      return [];
     }
     if (errorDetail) {
       this.#host.stats.nacks++;
@@ -127,15 +141,21 @@ export class AdsSession implements StreamSession<Uint8Array> {
     }
     this.#names.set(typeUrl, names);
     for (const name of before) if (!names.has(name)) this.#unsubscribe(typeUrl, name);
+    const all = [...this.#names.values()].flatMap((some) => [...some]);
+    const held = all.reduce((sum, name) => sum + NAME_BYTES + NAME_COPIES * name.length, 0);
+    return this.#stream.retain(held) ? [...names].filter((name) => !before.has(name)) : [];
+  }
+
+  *#subscribe(typeUrl: string, names: readonly string[], mayHaveEndpoints: boolean): Steps<void> {
     for (const name of names) {
       if (this.#isClosed) return;
-      if (before.has(name)) continue;
-      if (!this.#watches.has(name)) this.#watch(name);
-      this.#owed.add(typeUrl);
+      const watch = this.#watches.get(name) ?? this.#watch(name);
+      // A client that comes back asks for all it has at once, and says which version. A new one waits for the cluster.
+      if (typeUrl === ASSIGNMENT) watch.isBlank = watch.hasCluster === true && !mayHaveEndpoints;
       yield;
     }
-    const held = this.#watches.keys().reduce((sum, name) => sum + WATCH_BYTES + NAME_COPIES * name.length, 0);
-    if (this.#stream.retain(held)) this.#wake();
+    this.#owed.add(typeUrl);
+    this.#wake();
   }
 
   /** A client may answer only the last of several responses, and its answer then holds for all of them. */
@@ -153,15 +173,17 @@ export class AdsSession implements StreamSession<Uint8Array> {
     return JSON.stringify([this.#stream.options.token, name]);
   }
 
-  #watch(name: string): void {
+  #watch(name: string): Watch {
     const { targets, user } = this.#host;
     const { token, source } = this.#stream.options;
     const key = this.#keyOf(name);
     const target = targets.get(key) ?? new Target(this.#host, name, token ? { token } : user);
     targets.set(key, target);
     target.listeners.add(this.#wake);
-    this.#watches.set(name, { target });
+    const watch = { target };
+    this.#watches.set(name, watch);
     target.follow(this.#clientId, source);
+    return watch;
   }
 
   #unsubscribe(typeUrl: string, name: string): void {
@@ -204,7 +226,9 @@ export class AdsSession implements StreamSession<Uint8Array> {
     ] as const) {
       if (this.#isFull || !this.#owed.delete(typeUrl)) continue;
       // A response that lacks a name would withdraw it.
-      const values = this.#watchesOf(typeUrl).map(({ target }) => target[kind]);
+      const watches = this.#watchesOf(typeUrl);
+      const values = watches.map(({ target }) => target[kind]);
+      if (typeUrl === CLUSTER) for (const watch of watches) watch.hasCluster = true;
       this.#send(responseOf(typeUrl, values).frame);
     }
     for (const watch of this.#watchesOf(ASSIGNMENT)) if (!this.#isClosed) this.#offer(watch);
@@ -217,7 +241,7 @@ export class AdsSession implements StreamSession<Uint8Array> {
   #offer(watch: Watch): void {
     const { target } = watch;
     if (target.latest === undefined) return;
-    const { version, frame } = target.latest;
+    const { version } = target.latest;
     // Only a client that may read the service can hold up its drains.
     if (version.revision !== undefined && target.service) {
       const seen = () => target.seenWith(watch.accepted);
@@ -230,7 +254,11 @@ export class AdsSession implements StreamSession<Uint8Array> {
     if (mustWait || watch.sent === version) return;
     watch.sent = version;
     watch.isUnanswered = true;
-    this.#unanswered.set(version.nonce, { watch, version });
+    watch.isBlank &&= version.revision === undefined;
+    // Without an assignment, the calls of a forbidden target would wait for 15 s, or in grpc-js until their deadline.
+    const isDenied = watch.isBlank && target.failure?.code === GrpcCode.PERMISSION_DENIED;
+    const { nonce, frame } = isDenied ? emptyResponseOf(target.name) : target.latest;
+    this.#unanswered.set(nonce, { watch, version });
     this.#send(frame);
   }
 

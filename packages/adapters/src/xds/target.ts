@@ -14,6 +14,7 @@ import {
   ASSIGNMENT,
   assignmentOf,
   clusterOf,
+  emptyResponseOf,
   errorResponseOf,
   listenerOf,
   type Response,
@@ -52,7 +53,6 @@ export type TargetHost = {
 
 /** One response about a target's assignment. It lacks the frame, so that a slow client does not keep that in memory. */
 export type Version = {
-  readonly nonce: string;
   /** A revision at which the service had these endpoints. It is absent if the response is an error. */
   revision: number | undefined;
 };
@@ -63,16 +63,16 @@ const NO_QUORUM = new KvError('NO_LEADER');
 export class Target {
   /** Each is called when there is a new version. */
   readonly listeners = new Set<() => void>();
+  readonly name: string;
   /** Absent if the name is invalid. */
   readonly service: Service | undefined;
   readonly listener: Uint8Array;
   readonly cluster: Uint8Array;
   readonly #host: TargetHost;
-  readonly #name: string;
   readonly #credentials: Credentials | undefined;
   #subscription: Subscription | undefined;
   #release: (() => void) | undefined;
-  #latest: { readonly version: Version; readonly frame: Buffer } | undefined;
+  #latest: (Response & { readonly version: Version }) | undefined;
   /** What `#latest` was made from. */
   #source: Snapshot | KvError | undefined;
   #isEmpty = false;
@@ -81,7 +81,7 @@ export class Target {
 
   constructor(host: TargetHost, name: string, credentials: Credentials | undefined) {
     this.#host = host;
-    this.#name = name;
+    this.name = name;
     this.#credentials = credentials;
     this.service = serviceOf(name);
     this.listener = listenerOf(name);
@@ -111,8 +111,8 @@ export class Target {
 
   /** Starts to follow the service, unless that has succeeded before. `source` is the client's IP address. */
   follow(client: ClientId, source: string | undefined): void {
-    if (this.#subscription || this.#isBusy) return;
-    if (this.service === undefined) return this.#refuseName();
+    if (this.#subscription) return;
+    if (this.service === undefined) return this.#latest ? undefined : this.#refuseName();
     const { services, limiter } = this.#host;
     const query = { ns: this.service.ns, service: this.service.name, credentials: this.#credentials, source };
     try {
@@ -158,11 +158,11 @@ export class Target {
     this.#isBusy = false;
   }
 
-  async #assign(snapshot: Snapshot | undefined, revision: number): Promise<void> {
-    const steps = assignmentOf(this.#name, snapshot);
+  async #assign(snapshot: Snapshot, revision: number): Promise<void> {
+    const steps = assignmentOf(this.name, snapshot);
     const { bytes, isEmpty, leftOut } = await schedulerOf(this.#host.clock).run(steps, { connection: this });
     if (leftOut.length > this.#leftOut) {
-      const fields = { target: this.#name, count: leftOut.length, instances: leftOut.slice(0, 5) };
+      const fields = { target: this.name, count: leftOut.length, instances: leftOut.slice(0, 5) };
       this.#host.warn(fields, 'xDS leaves out instances: register them with an IP address and a port');
     }
     [this.#source, this.#isEmpty, this.#leftOut] = [snapshot, isEmpty, leftOut.length];
@@ -172,9 +172,8 @@ export class Target {
   /** No client can have endpoints under an invalid name, so an empty assignment is true, and fails its calls at once. */
   #refuseName(): void {
     const text = 'an xDS target names no service: write xds:///orders or xds:///orders.NAMESPACE._ns.muster';
-    this.#host.warn({ target: abridged(this.#name, 256) }, text);
-    this.#isBusy = true;
-    void this.#assign(undefined, 0);
+    this.#host.warn({ target: abridged(this.name, 256) }, text);
+    this.#publish(emptyResponseOf(this.name), 0);
   }
 
   #fail(error: KvError): void {
@@ -182,18 +181,17 @@ export class Target {
     [this.#source, this.#isEmpty] = [error, false];
     const text = isRefusal(error) ? 'an xDS client may not read a service' : 'xDS cannot read a service';
     this.#host.warn({ error: status.message }, text);
-    this.#publish(errorResponseOf(this.#name, status), undefined);
+    this.#publish(errorResponseOf(this.name, status), undefined);
   }
 
   #publish({ nonce, frame }: Response, revision: number | undefined): void {
-    const known = this.#latest?.version;
-    if (known?.nonce === nonce) known.revision = revision;
-    else this.#latest = { version: { nonce, revision }, frame };
+    if (this.#latest?.nonce === nonce) this.#latest.version.revision = revision;
+    else this.#latest = { nonce, frame, version: { revision } };
     for (const listener of this.listeners) listener();
   }
 
   #statusOf(error: KvError): GrpcStatus {
-    const text = `Muster cannot read ${this.#name}: ${error.detail ?? error.message}`;
+    const text = `Muster cannot read ${this.name}: ${error.detail ?? error.message}`;
     if (!isRefusal(error)) return new GrpcStatus(GrpcCode.UNAVAILABLE, text);
     const isToken = this.#credentials !== undefined && 'token' in this.#credentials;
     const remedy = `${isToken ? 'send a valid token of' : 'set --xds-user to'} a user who may read the service`;

@@ -19,6 +19,11 @@ export declare const file_xds: GenFile;
  */
 export declare type DiscoveryRequest = Message<"muster.xds.DiscoveryRequest"> & {
   /**
+   * @generated from field: string version_info = 1;
+   */
+  versionInfo: string;
+
+  /**
    * @generated from field: muster.xds.Node node = 2;
    */
   node?: Node | undefined;
