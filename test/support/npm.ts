@@ -10,6 +10,9 @@ import { plainEnv } from './packed.ts';
 const run = promisify(execFile);
 /** Caches downloaded Node binaries, which are more than 100 MB each. */
 const NODES = fileURLToPath(new URL('../../node_modules/.muster-nodes', import.meta.url));
+const GRPC_JS_XDS = fileURLToPath(
+  new URL('../../node_modules/.cache/muster-test/grpc-js-xds-1.14.1', import.meta.url),
+);
 const UNREACHABLE = /\b(ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ECONNRESET|ETIMEDOUT|ENETUNREACH|EHOSTUNREACH)\b/;
 
 /** An empty project outside the repository in which `packages` were installed. */
@@ -34,6 +37,17 @@ export async function nodeOf(version: string): Promise<string> {
   rmSync(home, { recursive: true, force: true });
   renameSync(directory, home);
   return program;
+}
+
+/** Returns a project that has grpc-js with xDS, and installs it if needed. It is too large to be a dependency. */
+export async function grpcJsXdsProject(): Promise<string> {
+  if (existsSync(GRPC_JS_XDS)) return GRPC_JS_XDS;
+  mkdirSync(dirname(GRPC_JS_XDS), { recursive: true });
+  const directory = temporaryDirectory('grpc-js-xds', dirname(GRPC_JS_XDS));
+  writeFileSync(join(directory, 'package.json'), '{ "private": true, "type": "module" }\n');
+  await install(directory, ['@grpc/grpc-js@1.14.7', '@grpc/grpc-js-xds@1.14.1']);
+  if (!existsSync(GRPC_JS_XDS)) renameSync(directory, GRPC_JS_XDS);
+  return GRPC_JS_XDS;
 }
 
 /** Adds packages to a project. */

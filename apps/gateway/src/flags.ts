@@ -102,7 +102,9 @@ export function readCommandLine(args: readonly string[], env: NodeJS.ProcessEnv)
 
 /** Whether any listener has an https URL. */
 export const wantsTls = (values: FlagValues): boolean =>
-  (['listen-urls', ...ADAPTER_URL_FLAGS] as const).some((name) => values[name].some((url) => url.startsWith('https:')));
+  (['listen-urls', ...ADAPTER_URL_FLAGS] as const).some((name) =>
+    values[name].some((url) => url.startsWith('https:')),
+  );
 
 /** An operator who gives these flags expects TLS, so the gateway must not start without it. */
 function refuseUnusedTlsFlags(values: FlagValues): void {

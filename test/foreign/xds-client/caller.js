@@ -10,6 +10,13 @@ for (const target of process.argv.slice(2)) {
     setTimeout(call, 20);
   };
   const call = () =>
-    client.makeUnaryRequest('/shop.Orders/Who', Buffer.from, String, '', { deadline: Date.now() + 60_000 }, report);
+    client.makeUnaryRequest(
+      '/shop.Orders/Who',
+      Buffer.from,
+      String,
+      '',
+      { deadline: Date.now() + 60_000 },
+      report,
+    );
   call();
 }

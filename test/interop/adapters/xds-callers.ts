@@ -11,7 +11,7 @@ import { type handleUnaryCall, Server, ServerCredentials } from '@grpc/grpc-js';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { goProgram } from '../../support/go.ts';
-import { projectWith } from '../../support/npm.ts';
+import { grpcJsXdsProject } from '../../support/npm.ts';
 import { pythonProgram } from '../../support/python.ts';
 import type { Consumer, Served } from './world.ts';
 
@@ -24,15 +24,19 @@ const SAMPLE_CALLS = 8;
 export const ORDERS = 'xds:///orders';
 export const skip = go === undefined || python === undefined;
 
-let project: Promise<string> | undefined;
+let script: Promise<string> | undefined;
+
+async function placeScript(): Promise<string> {
+  const path = join(await grpcJsXdsProject(), 'caller.js');
+  cpSync(join(SOURCES, 'caller.js'), path);
+  return path;
+}
 
 const COMMANDS = {
   'grpc-go': async () => [go as string],
   grpcio: async () => [python as string, join(SOURCES, 'caller.py')],
   async 'grpc-js'() {
-    const directory = await (project ??= projectWith('@grpc/grpc-js@1.14.7', '@grpc/grpc-js-xds@1.14.1'));
-    cpSync(join(SOURCES, 'caller.js'), join(directory, 'caller.js'));
-    return [process.execPath, join(directory, 'caller.js')];
+    return [process.execPath, await (script ??= placeScript())];
   },
 };
 
@@ -60,8 +64,10 @@ export class Caller implements Consumer {
   async next(count: number, target = ORDERS): Promise<string[]> {
     const answers: string[] = [];
     const signal = AbortSignal.timeout(60_000);
-    const silent = () => Promise.reject(new Error(`${this.name} has gone silent: ${this.child.output.slice(-2000)}`));
-    while (answers.length < count) answers.push((await once(this.#answers, target, { signal }).catch(silent))[0]);
+    const silent = () =>
+      Promise.reject(new Error(`${this.name} has gone silent: ${this.child.output.slice(-2000)}`));
+    while (answers.length < count)
+      answers.push((await once(this.#answers, target, { signal }).catch(silent))[0]);
     return answers;
   }
 
@@ -91,7 +97,8 @@ export async function startCallers(url: string, options: CallerOptions = {}) {
   const env = { [variable]: path, no_grpc_proxy: '*', http_proxy: '', https_proxy: '', HTTPS_PROXY: '' };
   const commands = await Promise.all(libraries.map((library) => COMMANDS[library]()));
   const callers = commands.map(
-    ([program = '', ...args], i) => new Caller(libraries[i] as string, new Child(program, [...args, ...targets], { env })),
+    ([program = '', ...args], i) =>
+      new Caller(libraries[i] as string, new Child(program, [...args, ...targets], { env })),
   );
   const stop = async () => void (await Promise.all(callers.map(({ child }) => child.stop('SIGKILL'))));
   return Object.assign(callers, { [Symbol.asyncDispose]: stop });
@@ -110,7 +117,10 @@ export async function serveGrpc(id: string, host: string): Promise<Served> {
     isStopped ? done({ code: 13, details: `${id} was called after it had stopped` }) : done(null, id);
   const server = new Server();
   server.addService({ who }, { who: answer });
-  const port = await promisify(server.bindAsync.bind(server))(`${host}:0`, ServerCredentials.createInsecure());
+  const port = await promisify(server.bindAsync.bind(server))(
+    `${host}:0`,
+    ServerCredentials.createInsecure(),
+  );
   // After a GOAWAY, gRPC would send its calls elsewhere even if Muster had told it nothing.
   return { port, stop: async () => void (isStopped = true), kill: () => server.forceShutdown() };
 }

@@ -16,7 +16,7 @@ import { startEtcd } from '../../support/etcd.ts';
 import { base64, post } from '../../support/etcd-json.ts';
 import { makeGateway } from '../../support/gateway.ts';
 import { goProgram } from '../../support/go.ts';
-import { startMuster } from '../../support/muster.ts';
+import { type MusterMember, startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { until } from '../../support/until.ts';
 import { World } from './world.ts';
@@ -34,7 +34,9 @@ const metricOf = async (url: string, name: string) =>
   Number(new RegExp(`^${name} (.*)`, 'm').exec(await (await fetch(`${url}/metrics`)).text())?.[1]);
 
 const untilAllSee = (callers: readonly Caller[], ids: readonly string[], target = ORDERS) =>
-  Promise.all(callers.map(({ name, sees }) => until(async () => assert.deepEqual(await sees(target), ids, name))));
+  Promise.all(
+    callers.map(({ name, sees }) => until(async () => assert.deepEqual(await sees(target), ids, name))),
+  );
 
 /** Starts a server, and registers it with plain HTTP. */
 async function register(url: string, path: string, token = '') {
@@ -59,18 +61,24 @@ async function enableUsers(url: string) {
     ['enable', {}],
   ] as const;
   for (const [path, body] of steps) await post(url, `/v3/auth/${path}`, body);
-  return async (name: string): Promise<string> => ((await post(url, '/v3/auth/authenticate', { name, password: name })) as { token: string }).token;
+  return async (name: string): Promise<string> =>
+    ((await post(url, '/v3/auth/authenticate', { name, password: name })) as { token: string }).token;
 }
 
 // The tests wait for clients most of the time.
 describe('xDS', { concurrency: 2 }, () => {
-  test('callers follow a service, share their calls by weight, and lose none in a rolling restart', { skip }, async () => {
+  test('callers follow a service, share their calls by weight, and lose none in a rolling restart', {
+    skip,
+  }, async () => {
     await using world = await startWorld();
     await using callers = await startCallers(urlOf(world.port));
     await world.untilSeen(callers, []);
     await world.follow(callers);
 
-    const [light, heavy] = [await world.add('light', { weight: 0.5 }), await world.add('heavy', { weight: 3.5 })];
+    const [light, heavy] = [
+      await world.add('light', { weight: 0.5 }),
+      await world.add('heavy', { weight: 3.5 }),
+    ];
     await world.add('named', { url: 'http://orders.example:80' });
     await world.add('twin', { url: `http://${light.host}:${light.port}`, weight: 0.5 });
     await world.add('idle', { weight: 0 });
@@ -96,7 +104,9 @@ describe('xDS', { concurrency: 2 }, () => {
       return answer;
     });
     await world.rollingRestart(calls, 0);
-    const metrics = ['muster_xds_nacks_total', 'muster_xds_streams'].map((name) => metricOf(world.member.clientUrl, name));
+    const metrics = ['muster_xds_nacks_total', 'muster_xds_streams'].map((name) =>
+      metricOf(world.member.clientUrl, name),
+    );
     assert.deepEqual(await Promise.all(metrics), [0, 3]);
   });
 
@@ -110,7 +120,10 @@ describe('xDS', { concurrency: 2 }, () => {
     assert.deepEqual([report.allSeen, report.seen], [true, 2]);
     assert.match(report.observers[0]?.client ?? '', /shop/);
 
-    for (const [{ registration }, port] of [[b, world.ports[0]], [c, world.ports[2]]] as const) {
+    for (const [{ registration }, port] of [
+      [b, world.ports[0]],
+      [c, world.ports[2]],
+    ] as const) {
       const session = connectHttp2(urlOf(port)).on('error', () => {});
       const call = new RawCall(session, STREAM);
       const request = { typeUrl: ASSIGNMENT, resourceNames: ['orders'] };
@@ -131,7 +144,9 @@ describe('xDS', { concurrency: 2 }, () => {
     }
   });
 
-  test('when its member dies a caller keeps its instances, and moves if it has a load balancer', { skip: skip || skipWithout('haproxy') }, async (t) => {
+  test('when its member dies a caller keeps its instances, and moves if it has a load balancer', {
+    skip: skip || skipWithout('haproxy'),
+  }, async (t) => {
     await using world = await startWorld();
     const { members } = world.cluster;
     const [port] = await freePorts(1);
@@ -152,7 +167,7 @@ describe('xDS', { concurrency: 2 }, () => {
     await using balanced = await startCallers(urlOf(port));
     const all = [...direct, ...balanced];
     await world.untilSeen(all, [a]);
-    const doomed = members[2] as (typeof members)[number];
+    const doomed = members[2] as MusterMember;
     assert.equal(await metricOf(doomed.clientUrl, 'muster_xds_streams'), 6);
     for (const { failures } of all) failures.length = 0;
     await doomed.stop('SIGKILL');
@@ -161,14 +176,18 @@ describe('xDS', { concurrency: 2 }, () => {
     await world.untilSeen(direct, [a]);
     await doomed.start();
     await world.untilSeen(all, [a, b]);
-    assert.deepEqual(all.flatMap(({ failures }) => failures), []);
+    assert.deepEqual(
+      all.flatMap(({ failures }) => failures),
+      [],
+    );
   });
 
   test('each form of a target works beside names that are invalid or forbidden', { skip }, async (t) => {
     const [port] = await freePorts(1);
     const cluster = await startMuster(1, { flags: [...flags(port), '--xds-user=ann', '--bcrypt-cost=4'] });
     t.after(() => cluster.close());
-    const url = cluster.endpoints[0] as string;
+    const member = cluster.members[0] as MusterMember;
+    const url = member.clientUrl;
     using _a = await register(url, 'orders/instances/a');
     using _s = await register(url, 'orders/instances/s?ns=staging');
     const own = [ORDERS, 'xds:///orders.muster', 'xds:///orders:50051'];
@@ -180,14 +199,24 @@ describe('xDS', { concurrency: 2 }, () => {
       untilAllSee(callers, [], 'xds:///a/b/c'),
     ]);
     const tokenOf = await enableUsers(url);
-    await until(() => /cannot read orders\.staging.*--xds-user/.test(cluster.members[0]?.log() ?? ''));
+    await until(() => /cannot read orders\.staging.*--xds-user/.test(member.log()));
     using _b = await register(url, 'orders/instances/b', await tokenOf('root'));
     await untilAllSee(callers, ['a', 'b']);
     await untilAllSee(callers, ['s'], staging);
     await using late = await startCallers(urlOf(port), { targets: [staging, ORDERS] });
     await untilAllSee(late, ['a', 'b']);
-    assert.deepEqual(late.flatMap(({ failures }) => failures), []);
-    for (const one of late) console.log(one.name, one.child.output.split('\n').find((l) => l.startsWith(staging)) ?? ['late', await one.next(1, staging)], await callers[late.indexOf(one)]?.next(1,'xds:///a/b/c'));
+    assert.deepEqual(
+      late.flatMap(({ failures }) => failures),
+      [],
+    );
+    await untilAllSee(late, [], staging);
+    // Those that come back must keep the endpoints of the name that has been forbidden meanwhile.
+    await late[Symbol.asyncDispose]();
+    await member.stop();
+    await member.start();
+    using _c = await register(url, 'orders/instances/c', await tokenOf('root'));
+    await untilAllSee(callers, ['a', 'b', 'c']);
+    await untilAllSee(callers, ['s'], staging);
   });
 
   test('who may read over xDS', async (t) => {
@@ -210,29 +239,50 @@ describe('xDS', { concurrency: 2 }, () => {
       [{ token }, 'orders='],
       [{ authorization: `Bearer ${token}` }, 'orders='],
     ] as const;
-    assert.deepEqual(await Promise.all(table.map(([headers]) => ask(headers))), table.map(([, said]) => said));
+    assert.deepEqual(
+      await Promise.all(table.map(([headers]) => ask(headers))),
+      table.map(([, said]) => said),
+    );
   });
 
-  test('a gateway in front of etcd serves xDS with TLS, and waits for its own clients', { skip: skip || etcd === undefined }, async (t) => {
+  test('a gateway in front of etcd serves xDS with TLS, and waits for its own clients', {
+    skip: skip || etcd === undefined,
+  }, async (t) => {
     const store = await startEtcd(etcd as string, ['--bcrypt-cost=4']);
     t.after(() => store.stop());
     await enableUsers(store.url);
     const [http, port] = await freePorts(2);
     const authority = new CertificateAuthority();
     const [server, client] = [authority.issue({ name: 'gateway' }), authority.issue({ name: 'shop' })];
-    const gateway = makeGateway(http as number, [store.url], [
-      `--listen-xds-urls=https://127.0.0.1:${port}`,
-      '--xds-user=ann:ann',
-      ...[`--cert-file=${server.cert}`, `--key-file=${server.key}`, `--trusted-ca-file=${authority.cert}`],
-    ]);
+    const gateway = makeGateway(
+      http as number,
+      [store.url],
+      [
+        `--listen-xds-urls=https://127.0.0.1:${port}`,
+        '--xds-user=ann:ann',
+        ...[`--cert-file=${server.cert}`, `--key-file=${server.key}`, `--trusted-ca-file=${authority.cert}`],
+      ],
+    );
     t.after(() => gateway.stop('SIGKILL'));
     await gateway.start();
-    const muster = connect({ endpoints: gateway.url, auth: { name: 'root', password: 'root' }, logger: QUIET });
+    const muster = connect({
+      endpoints: gateway.url,
+      auth: { name: 'root', password: 'root' },
+      logger: QUIET,
+    });
     t.after(() => muster.close());
     const add = async (id: string) => {
       const { port, kill, stop } = await serveGrpc(id, '127.0.0.1');
       t.after(kill);
-      return { stop, registration: await muster.services.register({ name: 'orders', id, url: urlOf(port), shutdown: false }) };
+      return {
+        stop,
+        registration: await muster.services.register({
+          name: 'orders',
+          id,
+          url: urlOf(port),
+          shutdown: false,
+        }),
+      };
     };
     const [{ registration, stop }] = [await add('a'), await add('b')];
     // @grpc/grpc-js-xds 1.14.1 knows no credentials of the type `tls` (src/xds-bootstrap.ts).
@@ -241,12 +291,19 @@ describe('xDS', { concurrency: 2 }, () => {
       env: { MUSTER_CACERT: authority.cert, MUSTER_CERT: client.cert, MUSTER_KEY: client.key },
     });
     await untilAllSee(callers, ['a', 'b']);
-    const { seen, waiting, allSeen } = await registration.drain({ waitForObservers: true, timeout: '10m', stop });
+    const { seen, waiting, allSeen } = await registration.drain({
+      waitForObservers: true,
+      timeout: '10m',
+      stop,
+    });
     assert.deepEqual({ seen, waiting, allSeen }, { seen: 2, waiting: 0, allSeen: false });
     await untilAllSee(callers, ['b']);
     await store.stop();
     await until(async () => (await metricOf(gateway.url, 'muster_gateway_cluster_reachable')) === 0);
     await untilAllSee(callers, ['b']);
-    assert.deepEqual(callers.flatMap(({ failures }) => failures), []);
+    assert.deepEqual(
+      callers.flatMap(({ failures }) => failures),
+      [],
+    );
   });
 });

@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { installCondaPrograms } from '../../support/conda.ts';
 import { missingPackages } from '../../support/debian.ts';
 import { buildGoPrograms } from '../../support/go.ts';
+import { grpcJsXdsProject } from '../../support/npm.ts';
 import { installPythonPrograms } from '../../support/python.ts';
 
 function aptGet(...args: readonly string[]): void {
@@ -34,9 +35,18 @@ function installPackages(): void {
     );
 }
 
-for (const step of [installPackages, installPythonPrograms, installCondaPrograms, buildGoPrograms]) {
+// npm mostly waits for the network, so it runs beside the other steps.
+const installing = grpcJsXdsProject();
+installing.catch(() => {});
+for (const step of [
+  installPackages,
+  installPythonPrograms,
+  installCondaPrograms,
+  buildGoPrograms,
+  () => installing,
+]) {
   try {
-    step();
+    await step();
   } catch (error) {
     console.error((error as Error).message);
     process.exitCode = 1;

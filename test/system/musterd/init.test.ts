@@ -108,3 +108,20 @@ it('overwrites nothing, and says what it can write', () => {
     /^expected one of compose, systemd, kubernetes, helm, alerts, xds: musterd init compose$/m,
   );
 });
+
+it('writes a bootstrap file for xDS, and says what is wrong with an address', () => {
+  const cwd = written('xds');
+  const { xds_servers, node } = JSON.parse(readFileSync(join(cwd, 'xds-bootstrap.json'), 'utf8'));
+  // Without a locality, @grpc/grpc-js-xds 1.14.1 fails every call.
+  assert.deepEqual([xds_servers[0].server_uri, node.locality], ['127.0.0.1:8502', {}]);
+  const said = (...args: string[]) => {
+    const { status, stderr } = spawnSync(process.execPath, [MAIN, 'init', 'xds', ...args], {
+      cwd,
+      encoding: 'utf8',
+    });
+    return `${status} ${stderr}`;
+  };
+  assert.match(said('[::1]:8502'), /^1 nothing was written: xds-bootstrap.json would be overwritten/);
+  assert.match(said('http://muster'), /^2 http:\/\/muster: expected a URL with a port/);
+  assert.match(said('a:8502,b:8502'), /^2 expected one URL.*load balancer/);
+});
