@@ -68,6 +68,11 @@ it('writes a unit that starts what npm installs', () => {
   assert.equal(startOf([], readEnvFile(join(cwd, 'etcd.env'))).initialCluster.size, 3);
 });
 
+it('writes the alert rules', () => {
+  const rules = readFileSync(join(written('alerts'), 'muster-alerts.yaml'), 'utf8');
+  assert.match(rules, /alert: MusterServiceHasNoHealthyInstance/);
+});
+
 it('writes manifests, or the chart that they are made of, beside the image that they name', () => {
   assert.deepEqual(readdirSync(written('kubernetes')).sort(), ['Dockerfile', 'kubernetes.yaml']);
   const cwd = written('helm');
