@@ -1,0 +1,127 @@
+/** The alert rules that `musterd init alerts` writes, evaluated by promtool on made-up series. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { parse } from 'yaml';
+import { temporaryDirectory } from '../../support/at-exit.ts';
+import { debianProgram, skipWithout } from '../../support/debian.ts';
+import { startMuster } from '../../support/muster.ts';
+import { until } from '../../support/until.ts';
+
+const RULES = fileURLToPath(new URL('../../../apps/musterd/deploy/alerts.yaml', import.meta.url));
+const skip = skipWithout('promtool');
+
+/** The series of a member with one healthy instance. A case changes some of them after five minutes. */
+const USUAL = {
+  up: ['up', '', 1],
+  leader: ['etcd_server_has_leader', '', 1],
+  used: ['etcd_mvcc_db_total_size_in_use_in_bytes', '', 10],
+  quota: ['etcd_server_quota_backend_bytes', '', 100],
+  complete: ['muster_catalog_complete', '', 1],
+  current: ['muster_catalog_current', 'ns="default"', 1],
+  omitted: ['muster_catalog_omitted_services', 'ns="default"', 0],
+  healthy: ['muster_service_healthy_instances', 'ns="default",service="orders"', 1],
+  passing: ['muster_service_instances', 'ns="default",service="orders",health="passing"', 1],
+  critical: ['muster_service_instances', 'ns="default",service="orders",health="critical"', 0],
+} as const;
+
+type Changes = { readonly [Name in keyof typeof USUAL]?: number | 'gone' };
+
+const NO_SERVICE: Changes = { healthy: 'gone', passing: 'gone', critical: 'gone' };
+const NO_NAMESPACE: Changes = { ...NO_SERVICE, current: 'gone', omitted: 'gone' };
+const LOADING: Changes = { ...NO_NAMESPACE, complete: 0 };
+const DOWN: Changes = { ...NO_NAMESPACE, up: 0, leader: 'gone', used: 'gone', quota: 'gone', complete: 'gone' };
+const CUT_OFF: Changes = { leader: 0, current: 0, complete: 0 };
+const CRITICAL: Changes = { healthy: 0, passing: 0, critical: 1 };
+
+const all = (changes: Changes) => [changes, changes, changes];
+const ORDERS = 'ns="default",service="orders"';
+const NO_INSTANCE = `alertname="MusterServiceHasNoHealthyInstance",${ORDERS}`;
+const NOT_COUNTED = 'alertname="MusterServicesAreNotCounted"';
+const NO_LEADER = 'alertname="MusterHasNoLeader"';
+const down = (i: number) => `alertname="MusterServerIsDown",instance="m${i}"`;
+
+/** Each case has the changes of three members, and all alerts that fire then. */
+const CASES: Record<string, readonly [members: readonly Changes[], ...alerts: string[]]> = {
+  'all is well': [all({})],
+  'the last instance is critical': [all(CRITICAL), NO_INSTANCE],
+  'the last instance has expired': [all(NO_SERVICE), NO_INSTANCE],
+  'the whole namespace is gone': [all(NO_NAMESPACE), NO_INSTANCE],
+  'it has expired, and another namespace cannot be read': [all({ ...NO_SERVICE, complete: 0 }), NO_INSTANCE],
+  'it has expired, but a member that is cut off still counts it': [[CUT_OFF, NO_SERVICE, NO_SERVICE], NO_INSTANCE],
+  'it has recovered, but a member that is cut off does not know': [[{ ...CUT_OFF, ...CRITICAL }, {}, {}]],
+  'a member has restarted': [[LOADING, {}, {}]],
+  'a member is down': [[DOWN, {}, {}], down(0)],
+  'the quorum is lost': [[DOWN, DOWN, CUT_OFF], down(0), down(1), NO_LEADER, NOT_COUNTED],
+  'all members are down': [all(DOWN), down(0), down(1), down(2), NO_LEADER],
+  'the password is wrong': [all(LOADING), NOT_COUNTED],
+  'the service is beyond the limit': [
+    all({ ...NO_SERVICE, omitted: 1, complete: 0 }),
+    'alertname="MusterServicesAreOmitted",ns="default"',
+  ],
+  'half of the instances are critical': [all({ critical: 1 }), `alertname="MusterServiceIsHalfCritical",${ORDERS}`],
+  'the store is nearly full': [all({ used: 90 }), 'alertname="MusterStoreIsNearlyFull"'],
+  'the store has no quota': [all({ quota: 0 })],
+};
+
+function promtool(...args: string[]): void {
+  const { status, stdout, stderr } = spawnSync(debianProgram('promtool') as string, args, { encoding: 'utf8' });
+  assert.equal(status, 0, stdout + stderr);
+}
+
+test('promtool accepts the rules', { skip }, () => promtool('check', 'rules', RULES));
+
+test('each alert fires once in its case, and at no time in the others', { skip }, () => {
+  const tests = Object.entries(CASES).map(([name, [members, ...alerts]]) => ({
+    name,
+    interval: '1m',
+    input_series: [
+      { series: 'up{job="other",instance="x"}', values: '0x30' },
+      ...members.flatMap((changes, i) =>
+        Object.entries(USUAL).map(([key, [metric, labels, usual]]) => {
+          const later = changes[key as keyof Changes] ?? usual;
+          return {
+            series: `${metric}{job="muster",instance="m${i}",${labels}}`,
+            values: `${usual}x5 ${later === 'gone' ? 'stale' : `${later}x30`}`,
+          };
+        }),
+      ),
+    ],
+    promql_expr_test: ['ALERTS{alertstate="firing"}', 'max_over_time(ALERTS{alertstate="firing"}[1h])'].map(
+      (firing) => ({
+        expr: `count without (job, severity, alertstate) (${firing})`,
+        eval_time: '30m',
+        exp_samples: alerts.map((labels) => ({ labels: `{${labels}}`, value: 1 })),
+      }),
+    ),
+  }));
+  const file = join(temporaryDirectory('alerts'), 'cases.json');
+  writeFileSync(file, JSON.stringify({ rule_files: [RULES], evaluation_interval: '1m', tests }));
+  promtool('test', 'rules', file);
+  const tested = Object.values(CASES).flat().join();
+  for (const [, alert] of readFileSync(RULES, 'utf8').matchAll(/alert: (\w+)/g))
+    assert.ok(tested.includes(`"${alert}"`), `${alert} has no case`);
+});
+
+test('a member exports every metric that the rules name, with the labels of the cases', async (t) => {
+  const muster = await startMuster(1);
+  t.after(() => muster.close());
+  const [url] = muster.endpoints;
+  const body = JSON.stringify({ url: 'http://10.0.0.1', ttl: 600 });
+  const headers = { 'content-type': 'application/json' };
+  await fetch(`${url}/v1/services/orders/instances/a`, { method: 'PUT', headers, body });
+  const text = await until(async () => {
+    const text = await (await fetch(`${url}/metrics`)).text();
+    return text.includes('\nmuster_catalog_complete 1') && text;
+  });
+  const { groups } = parse(readFileSync(RULES, 'utf8')) as { groups: { rules: { expr: string }[] }[] };
+  const expressions = groups.flatMap(({ rules }) => rules.map(({ expr }) => expr)).join('\n');
+  // Functions are followed by a parenthesis, and the names of recorded series have colons.
+  const named = new Set(expressions.match(/(?<![\w:])[a-z]+_\w+(?![\w:(])/g));
+  const series = Object.values(USUAL).filter(([metric]) => metric !== 'up');
+  assert.deepEqual(named, new Set(series.map(([metric]) => metric)));
+  for (const [metric, labels] of series) assert.ok(text.includes(`\n${metric}${labels && `{${labels}}`} `), metric);
+});
