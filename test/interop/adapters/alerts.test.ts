@@ -33,7 +33,14 @@ type Changes = { readonly [Name in keyof typeof USUAL]?: number | 'gone' };
 const NO_SERVICE: Changes = { healthy: 'gone', passing: 'gone', critical: 'gone' };
 const NO_NAMESPACE: Changes = { ...NO_SERVICE, current: 'gone', omitted: 'gone' };
 const LOADING: Changes = { ...NO_NAMESPACE, complete: 0 };
-const DOWN: Changes = { ...NO_NAMESPACE, up: 0, leader: 'gone', used: 'gone', quota: 'gone', complete: 'gone' };
+const DOWN: Changes = {
+  ...NO_NAMESPACE,
+  up: 0,
+  leader: 'gone',
+  used: 'gone',
+  quota: 'gone',
+  complete: 'gone',
+};
 const CUT_OFF: Changes = { leader: 0, current: 0, complete: 0 };
 const CRITICAL: Changes = { healthy: 0, passing: 0, critical: 1 };
 
@@ -51,7 +58,10 @@ const CASES: Record<string, readonly [members: readonly Changes[], ...alerts: st
   'the last instance has expired': [all(NO_SERVICE), NO_INSTANCE],
   'the whole namespace is gone': [all(NO_NAMESPACE), NO_INSTANCE],
   'it has expired, and another namespace cannot be read': [all({ ...NO_SERVICE, complete: 0 }), NO_INSTANCE],
-  'it has expired, but a member that is cut off still counts it': [[CUT_OFF, NO_SERVICE, NO_SERVICE], NO_INSTANCE],
+  'it has expired, but a member that is cut off still counts it': [
+    [CUT_OFF, NO_SERVICE, NO_SERVICE],
+    NO_INSTANCE,
+  ],
   'it has recovered, but a member that is cut off does not know': [[{ ...CUT_OFF, ...CRITICAL }, {}, {}]],
   'a member has restarted': [[LOADING, {}, {}]],
   'a member is down': [[DOWN, {}, {}], down(0)],
@@ -62,13 +72,18 @@ const CASES: Record<string, readonly [members: readonly Changes[], ...alerts: st
     all({ ...NO_SERVICE, omitted: 1, complete: 0 }),
     'alertname="MusterServicesAreOmitted",ns="default"',
   ],
-  'half of the instances are critical': [all({ critical: 1 }), `alertname="MusterServiceIsHalfCritical",${ORDERS}`],
+  'half of the instances are critical': [
+    all({ critical: 1 }),
+    `alertname="MusterServiceIsHalfCritical",${ORDERS}`,
+  ],
   'the store is nearly full': [all({ used: 90 }), 'alertname="MusterStoreIsNearlyFull"'],
   'the store has no quota': [all({ quota: 0 })],
 };
 
 function promtool(...args: string[]): void {
-  const { status, stdout, stderr } = spawnSync(debianProgram('promtool') as string, args, { encoding: 'utf8' });
+  const { status, stdout, stderr } = spawnSync(debianProgram('promtool') as string, args, {
+    encoding: 'utf8',
+  });
   assert.equal(status, 0, stdout + stderr);
 }
 
@@ -123,5 +138,6 @@ test('a member exports every metric that the rules name, with the labels of the 
   const named = new Set(expressions.match(/(?<![\w:])[a-z]+_\w+(?![\w:(])/g));
   const series = Object.values(USUAL).filter(([metric]) => metric !== 'up');
   assert.deepEqual(named, new Set(series.map(([metric]) => metric)));
-  for (const [metric, labels] of series) assert.ok(text.includes(`\n${metric}${labels && `{${labels}}`} `), metric);
+  for (const [metric, labels] of series)
+    assert.ok(text.includes(`\n${metric}${labels && `{${labels}}`} `), metric);
 });

@@ -96,14 +96,14 @@ export class ClientPorts {
 
 /** It copies nothing else from `http`, because these URLs often lack the TLS that protects the store. */
 function metricsOnly(http: HttpHandler, { clientTls, pages }: Config): HttpHandler {
-  const isStranger = ({ socket }: IncomingMessage) =>
+  const isOutside = ({ socket }: IncomingMessage) =>
     (clientTls?.policy.requireCertificate === true && !(socket as TLSSocket).encrypted) ||
     (pages.loopbackOnly && socket.localAddress !== undefined && !isLoopback(socket.localAddress));
   return {
     shouldUpgrade: http.shouldUpgrade,
     request(req: IncomingMessage, res: ServerResponse) {
-      // Whoever could not use the client port gets the counts of no namespace, because they name the services.
-      if (/^\/metrics(\?|$)/.test(req.url ?? '') && isStranger(req)) req.url = '/metrics?ns=';
+      // The counts name services, so a client that could not use the client port gets those of no namespace.
+      if (/^\/metrics(\?|$)/.test(req.url ?? '') && isOutside(req)) req.url = '/metrics?ns=';
       if (METRICS_PATH.test(req.url ?? '')) return http.request(req, res);
       res.writeHead(404, ['Content-Type', 'text/plain; charset=utf-8', 'X-Content-Type-Options', 'nosniff']);
       res.end('404 page not found\n');

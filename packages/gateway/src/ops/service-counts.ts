@@ -62,7 +62,7 @@ export class ServiceCounts {
       if (known instanceof Promise) known.catch(() => {});
       else shown.push({ ns, known: this.#isAway ? { ...known, isCurrent: false } : known });
     }
-    // For named namespaces, this would tell a stranger whether they exist.
+    // For named namespaces, this would tell any client whether they exist.
     const isAll = isConfirmed && this.#isAll && !namespaces && shown.length === this.#names.length;
     return countsText(shown, isAll);
   }
