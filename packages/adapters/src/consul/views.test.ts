@@ -33,6 +33,8 @@ test('an instance has the fields and headers that clients read, on both ways thr
       CheckID: 'service:a',
       Name: "Service 'orders' check",
       Status: 'passing',
+      Notes: '',
+      Output: '',
     };
     assert.deepEqual(Checks, [
       { ...check, ServiceID: 'a', ServiceName: 'orders', ServiceTags: ['Blue'], ...indexes },

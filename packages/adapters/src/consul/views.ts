@@ -96,6 +96,8 @@ function checkOf({ instance, host, status }: Shown) {
     CheckID: `service:${instance.id}`,
     Name: `Service '${instance.service}' check`,
     Status: status,
+    Notes: '',
+    Output: '',
     ServiceID: instance.id,
     ServiceName: instance.service,
     ServiceTags: instance.tags,
