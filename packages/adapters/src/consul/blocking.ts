@@ -148,8 +148,8 @@ class Watch {
       this.#isDue = true;
     };
     for (const name of names) subscribe(name, () => void this.#check());
-    // A service without instances may appear in any spelling.
-    if (exists || spellingsOf(services, this.#question) instanceof Promise) return;
+    // A service without instances may appear in any spelling, which only a user who may list the namespace can learn.
+    if (exists || !services.peek({ ...this.#question, service: '*' }, Number.POSITIVE_INFINITY)) return;
     subscribe('*', () => {
       const spellings = spellingsOf(services, this.#question);
       if (Array.isArray(spellings) && spellings.some((name) => !this.#subscriptions.has(name)))

@@ -20,7 +20,9 @@ test('a long list is encoded in slices, once for all who ask, and again only for
   const { put, v1, clock } = await startConsul(t);
   const tags = ['x'.repeat(2000)];
   for (let i = 0; i < 600; i++) await put(`s${i % 3}/${i}`, { tags });
-  const snapshots = async () => [(await v1.services.read({ ns: 'default', service: '*' })).snapshot];
+  const snapshots = async () => [
+    (await v1.services.readConsistent({ ns: 'default', service: '*' })).snapshot,
+  ];
   // Each look at this clock uses up a time slice.
   let nowMs = 0;
   const hurried = Object.assign(Object.create(clock), { nowMs: () => (nowMs += 10) });
