@@ -1,0 +1,160 @@
+/** A real Redis is declared with the guide's file, and DNS follows it. */
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { Resolver } from 'node:dns/promises';
+import { readFileSync } from 'node:fs';
+import { describe, type TestContext, test } from 'node:test';
+import { promisify } from 'node:util';
+import { parse } from 'yaml';
+import { Child } from '../../support/child.ts';
+import { debianProgram, skipWithout } from '../../support/debian.ts';
+import { startEtcd } from '../../support/etcd.ts';
+import { makeGateway } from '../../support/gateway.ts';
+import { startMuster } from '../../support/muster.ts';
+import { freePorts } from '../../support/ports.ts';
+import { MUSTERCTL } from '../../support/programs.ts';
+import { until } from '../../support/until.ts';
+
+const GUIDE = readFileSync(new URL('../../../docs/guide/health-checks.md', import.meta.url), 'utf8');
+const NETWORKS = '--health-check-networks=127.0.0.0/8';
+
+async function redis(t: TestContext) {
+  const [port] = await freePorts(1);
+  let child: Child | undefined;
+  t.after(() => child?.stop('SIGKILL'));
+  const start = async () => {
+    const flags = ['--port', `${port}`, '--bind', '127.0.0.1', '--save', ''];
+    const started = (child = new Child(debianProgram('redis-server') as string, flags));
+    await started.ready(async () => assert.match(started.output, /Ready to accept/));
+  };
+  await start();
+  const [, block = ''] = /^```yaml\n(.*?)^```/ms.exec(GUIDE) ?? [];
+  const file = block.replace('10.0.0.5', '127.0.0.1').replace('6379', `${port}`);
+  return { port, file, start, stop: () => child?.stop() };
+}
+
+function ctl(endpoints: readonly string[], args: readonly string[], input = '') {
+  const running = promisify(execFile)(MUSTERCTL, [`--endpoints=${endpoints.join()}`, ...args]);
+  running.child.stdin?.end(input);
+  return running;
+}
+
+/** Waits until DNS gives this port for `redis`, or for `undefined` says that there is none. */
+function untilDns(dnsPort: number, port: number | undefined) {
+  const resolver = new Resolver({ timeout: 1000, tries: 1 });
+  resolver.setServers([`127.0.0.1:${dnsPort}`]);
+  return until(async () => {
+    const found = await resolver.resolveSrv('redis.muster').then(
+      (records) => records.map((one) => one.port).join(),
+      (error) => error.code,
+    );
+    return found === String(port ?? 'ENOTFOUND');
+  });
+}
+
+const dnsPortIn = (log = '') => Number([...log.matchAll(/:(\d+)"\].*serving DNS/g)].at(-1)?.[1]);
+const isProber = (log: string) => /now runs the health checks(?![\s\S]*no longer runs)/.test(log);
+
+describe('checks that the registry runs', { concurrency: true }, () => {
+  const skip = skipWithout('redis-server');
+  test('Redis leaves DNS and returns, also after the leader and the prober were killed', {
+    skip,
+  }, async (t) => {
+    const server = await redis(t);
+    const cluster = await startMuster(3, { flags: [NETWORKS, '--listen-dns=127.0.0.1:0'] });
+    t.after(() => cluster.close());
+    const { members, endpoints } = cluster;
+    const dnsOf = (i: number) => dnsPortIn(members[i]?.log());
+    const metrics = (url: string) => fetch(`${url}/metrics`).then((response) => response.text());
+    const prober = async () => {
+      const found = await until(async () => {
+        const elected = (await Promise.all(endpoints.map(metrics))).map((text) =>
+          /^muster_health_check_prober 1/m.test(text),
+        );
+        return elected.filter(Boolean).length === 1 && { index: elected.indexOf(true) };
+      });
+      return found.index;
+    };
+    await prober();
+    const apply = (file: string, ...flags: string[]) =>
+      ctl(endpoints, ['service', 'apply', '-', ...flags], file);
+    assert.match((await apply(server.file)).stdout, /^redis, main, created.*\nsearch, s1, created/m);
+    await untilDns(dnsOf(0), server.port);
+    const show = async (service: string) => (await ctl(endpoints, ['service', 'show', service])).stdout;
+    await until(async () =>
+      /starting, critical.*10.0.0.6 is in no allowed.*--health-check-networks/.test(await show('search')),
+    );
+
+    const revision = async () => (await (await fetch(`${endpoints[0]}/v1/services`)).json()).revision;
+    const before = await revision();
+    assert.match((await apply(server.file)).stdout, /^redis, main, unchanged, passing: TCP/m);
+    await assert.rejects(apply(`${server.file.replace('1s', '2s')}  bad: []`), { code: 3 });
+    assert.equal(await revision(), before);
+
+    const leader = await cluster.leader();
+    await Promise.all([members[leader]?.stop('SIGKILL'), server.stop()]);
+    await untilDns(dnsOf((leader + 1) % 3), undefined);
+    await members[leader]?.start();
+    assert.match(await show('redis'), /up, critical, .*permanent, .*ECONNREFUSED/);
+
+    const killed = await prober();
+    await members[killed]?.stop('SIGKILL');
+    await server.start();
+    await untilDns(dnsOf((killed + 1) % 3), server.port);
+
+    const { redis: own } = parse(server.file).services;
+    const smaller = JSON.stringify({ services: { redis: { spare: own.main } } });
+    assert.match((await apply(smaller)).stdout, /^redis, main, not in the file/m);
+    assert.match((await apply(smaller, '--prune')).stdout, /^redis, main, removed, \n$/m);
+    assert.match((await apply(smaller, '--prune', '--all')).stdout, /^search, s1, removed/m);
+  });
+
+  const options = { skip: skipWithout('redis-server', 'etcd') };
+  test('gateways in front of etcd with users elect a prober, which hands over', options, async (t) => {
+    const server = await redis(t);
+    const etcd = await startEtcd(debianProgram('etcd') as string, ['--bcrypt-cost=4']);
+    t.after(() => etcd.stop());
+    const v3 = async (path: string, body: object) => {
+      const response = await fetch(`${etcd.url}/v3/auth/${path}`, {
+        method: 'POST',
+        body: JSON.stringify(body),
+      });
+      assert.ok(response.ok, await response.text());
+    };
+    for (const [name, prefix] of [
+      ['root', '/'],
+      ['ann', '/muster/default/'],
+      ['checks', '/muster/'],
+    ] as const) {
+      await v3('user/add', { name, password: 'secret' });
+      await v3('role/add', { name });
+      await v3('user/grant', { user: name, role: name });
+      const perm = { permType: 'READWRITE', key: btoa(prefix), range_end: btoa(`${prefix.slice(0, -1)}0`) };
+      await v3('role/grant', { name, perm });
+    }
+    await v3('enable', {});
+    const apply = (user: string) =>
+      ctl([etcd.url], [`--user=${user}:secret`, 'service', 'apply', '-'], server.file);
+    await assert.rejects(apply('ann'), /readwrite on the prefix \/muster\/_health\/checks\/default\//);
+    assert.match((await apply('root')).stderr, /no server runs health checks.*--health-check-networks/);
+
+    const ports = await freePorts(3);
+    const user = '--health-check-user=checks:secret';
+    const flags = [[user], [user, '--listen-dns=127.0.0.1:0', '--dns-user=ann:secret'], []];
+    const gateways = ports.map((port, i) => makeGateway(port, [etcd.url], [NETWORKS, ...(flags[i] ?? [])]));
+    for (const gateway of gateways) t.after(() => gateway.stop('SIGKILL'));
+    const [first, second, refused] = gateways;
+    await first?.start();
+    await until(() => isProber(first?.log() ?? ''));
+    await Promise.all([second?.start(), refused?.start()]);
+    const dns = await until(() => dnsPortIn(second?.log()) || false);
+    await untilDns(dns, server.port);
+    await first?.stop();
+    await server.stop();
+    await untilDns(dns, undefined);
+    assert.ok(isProber(second?.log() ?? ''));
+    await server.start();
+    await untilDns(dns, server.port);
+    await until(() => /set --health-check-user/.test(refused?.log() ?? ''));
+  });
+});
