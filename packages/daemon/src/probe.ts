@@ -63,7 +63,7 @@ async function probeAt(addresses: LookupAddress[], request: ProbeRequest): Promi
     : check.grpc !== undefined
       ? probeGrpc(target, typeof check.grpc === 'string' ? check.grpc : '')
       : probeTcp(target));
-  // Whoever may read the instance sees the reason, so it must not quote what a server has said.
+  // Every reader of the instance sees the reason, so it must not quote what a server has said.
   const told = reason.replace(/(: gRPC status \d*).*/s, '$1');
   const outcome = told.slice(told.lastIndexOf(`:${port}: `));
   return health === 'critical' && OWN_TROUBLE.test(outcome) ? notProbed(told) : { health, reason: told };

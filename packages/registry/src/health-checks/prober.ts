@@ -126,7 +126,7 @@ export class Prober {
     one.timer = clock.schedule(delayMs, async () => {
       one.timer = undefined;
       const dueAtMs = clock.nowMs();
-      // Services take turns, so that one whose instances all hang does not hold up the others.
+      // The queue is fair among services, so one whose instances all hang does not hold up the others.
       const client = { address: `${one.name.ns}/${one.name.service}`, connection: this, aborted: false };
       await this.#limiter
         .run(client, () => (one.aborted ? undefined : this.#run(one, dueAtMs)))

@@ -16,7 +16,7 @@ const NEW_REASON_EVERY_MS = 600_000;
 /** The latest results in a row that differ from the verdict in the same way. */
 export class Results {
   #count = 0;
-  /** Of those results, the one that is nearest to the verdict. */
+  /** This is the one among those results that is nearest to the verdict. */
   #nearest: ProbeResult | undefined;
   #rewordedAtMs = Number.NEGATIVE_INFINITY;
 
