@@ -40,7 +40,7 @@ const COMMANDS = {
   },
 };
 
-export type Library = keyof typeof COMMANDS;
+type Library = keyof typeof COMMANDS;
 
 /** One process. An answer is the id of an instance, or `!` with a status code and its text. */
 export class Caller implements Consumer {

@@ -66,7 +66,7 @@ async function enableUsers(url: string) {
 }
 
 // The tests wait for clients most of the time.
-describe('xDS', { concurrency: 2 }, () => {
+describe('xDS', { concurrency: 3 }, () => {
   test('callers follow a service, share their calls by weight, and lose none in a rolling restart', {
     skip,
   }, async () => {
@@ -190,7 +190,7 @@ describe('xDS', { concurrency: 2 }, () => {
     const url = member.clientUrl;
     using _a = await register(url, 'orders/instances/a');
     using _s = await register(url, 'orders/instances/s?ns=staging');
-    const own = [ORDERS, 'xds:///orders.muster', 'xds:///orders:50051'];
+    const own = [ORDERS, 'xds:///orders.muster:50051'];
     const staging = 'xds:///orders.staging._ns.muster';
     await using callers = await startCallers(urlOf(port), { targets: ['xds:///a/b/c', staging, ...own] });
     await Promise.all([

@@ -19,7 +19,7 @@ export type XdsOptions = {
 };
 
 /** `stats` has the open streams, and the responses that clients have rejected so far. */
-export type XdsListener = Listener & { readonly stats: Readonly<SessionHost['stats']> };
+type XdsListener = Listener & { readonly stats: Readonly<SessionHost['stats']> };
 
 const SERVICE = 'envoy.service.discovery.v3.AggregatedDiscoveryService';
 /** A request cannot be decoded in steps. This leaves room for a thousand long names. */
