@@ -9,7 +9,7 @@ export type MemberConfig = {
 };
 
 /** A listener of the first member for programs without the SDK. */
-export type AdapterConfig = {
+type AdapterConfig = {
   readonly name: string;
   readonly flag: string;
   /** The flag's value. */
