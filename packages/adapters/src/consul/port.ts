@@ -6,10 +6,11 @@ import { KvError, servicesPrefix } from '@muster/contract';
 import { ClientPort, type HttpHandler } from '@muster/http-server';
 import { type Credentials, isRefusal } from '@muster/registry';
 import type { AdapterContext, Listener } from '../shared/context.ts';
+import { SendBatch } from '../shared/send-batch.ts';
 import { type Answer, Answers } from './answers.ts';
 import { BlockingQueries, type LongPolls } from './blocking.ts';
 import { type Body, ONE_WRITE_BYTES, textBody } from './bodies.ts';
-import { adviceOn, credentialsOf, type Question, questionOf } from './question.ts';
+import { adviceOn, credentialsOf, isDecidedByUrl, type Question, questionOf } from './question.ts';
 import { DATACENTER } from './views.ts';
 
 type Request = Pick<IncomingMessage, 'method' | 'url' | 'headers' | 'socket'>;
@@ -27,6 +28,10 @@ type ConsulOptions = AdapterContext & {
   /** Puts the gateway's limits on pipelined requests, bodies and unread responses around a listener. */
   guard(listener: RequestListener): RequestListener;
 };
+
+/** A longer body is sent at once, because a batch of them would hold up the thread. */
+const BATCHED_BYTES = 16 * 1024;
+const QUESTIONS_MAX = 10_000;
 
 const NOT_EMBEDDED = ['Cross-Origin-Resource-Policy', 'same-origin', 'X-Frame-Options', 'DENY'];
 const JSON_HEADERS = ['Content-Type', 'application/json', ...NOT_EMBEDDED];
@@ -66,6 +71,9 @@ class Handler {
   readonly #options: ConsulOptions;
   readonly #answers: Answers;
   readonly #blocking: BlockingQueries;
+  readonly #batch: SendBatch;
+  /** The questions of recent requests by their URLs, if nothing else has a part in them. */
+  readonly #questions = new Map<string, Question>();
   readonly #warnings = new LogThrottle(1, 60_000);
   /** Those who are being sent a long body. It is in memory once, so only the first of them is charged for it. */
   readonly #readers = new Map<Body, Set<BudgetShare>>();
@@ -73,6 +81,7 @@ class Handler {
   constructor(options: ConsulOptions) {
     this.#options = options;
     this.#answers = new Answers(options);
+    this.#batch = new SendBatch(options.clock);
     this.#blocking = new BlockingQueries(options, this.#answers);
   }
 
@@ -99,40 +108,42 @@ class Handler {
   /** Responds itself unless the request is a question to the catalog. */
   #admit(req: Request, res: Response): Question | undefined {
     const { method, url = '', headers, socket } = req;
+    const isPlain = isDecidedByUrl(req);
+    const known = isPlain ? this.#questions.get(url) : undefined;
+    if (known !== undefined) return this.#passes(req, res, undefined, false) ? known : undefined;
     const [, path = '', search] = /^([^?]*)\??(.*)$/s.exec(url) ?? [];
     const query = new URLSearchParams(search);
     const own = credentialsOf(headers, query);
-    const refusal = this.#options.check(
-      req,
-      own && 'token' in own ? own.token : undefined,
-      query.has('index'),
-    );
-    if (refusal !== undefined)
-      return void refuse(
-        res,
-        refusal.status,
-        refusal.text,
-        refusal.retryAfter ? ['Retry-After', refusal.retryAfter] : [],
-      );
+    if (!this.#passes(req, res, own && 'token' in own ? own.token : undefined, query.has('index')))
+      return undefined;
     if (method !== 'GET' && method !== 'HEAD')
       return void refuse(res, 405, adviceOn(path), ['Allow', 'GET, HEAD']);
     const about = ABOUT_SERVER.get(path);
-    if (about === undefined)
-      return questionOf(path, query, headers, {
-        credentials: own ?? this.#options.user,
-        source: socket.remoteAddress,
-      });
+    if (about === undefined) {
+      const reader = { credentials: own ?? this.#options.user, source: socket.remoteAddress };
+      const question = questionOf(path, query, headers, reader);
+      if (this.#questions.size >= QUESTIONS_MAX) this.#questions.clear();
+      if (isPlain && own === undefined && !query.has('index')) this.#questions.set(url, question);
+      return question;
+    }
     const { localAddress = '', localPort } = socket;
     const address = `${localAddress.includes(':') ? `[${localAddress}]` : localAddress}:${localPort}`;
     return void sendShort(res, 200, [...JSON_HEADERS], textBody(JSON.stringify(about(address))));
   }
 
+  /** Responds if the request fails the checks of host, origin and rate. */
+  #passes(req: Request, res: Response, token: string | undefined, isBlocking: boolean): boolean {
+    const refusal = this.#options.check(req, token, isBlocking);
+    if (refusal === undefined) return true;
+    refuse(res, refusal.status, refusal.text, refusal.retryAfter ? ['Retry-After', refusal.retryAfter] : []);
+    return false;
+  }
+
   #send(req: Request, res: Response, { body, index, isCurrent }: Answer): Promise<void> | undefined {
-    const headers = JSON_HEADERS.concat(
-      ['X-Consul-Index', String(index)],
-      ['X-Consul-KnownLeader', String(isCurrent)],
-      ['X-Consul-LastContact', '0'],
-    );
+    const headers = [...JSON_HEADERS, 'X-Consul-LastContact', '0'];
+    headers.push('X-Consul-Index', String(index), 'X-Consul-KnownLeader', String(isCurrent));
+    if ('send' in res && body.bytes <= BATCHED_BYTES)
+      return void this.#batch.add(() => res.send(200, headers, body.chunks));
     if (body.chunks.length === 1) return void sendShort(res, 200, headers, body);
     if (!this.#options.budget.isCrowdedBy(body.bytes)) return this.#stream(req, res, headers, body);
     const detail = `this list of ${body.bytes} bytes takes over half of --max-client-bytes: ask for less, or raise that flag`;

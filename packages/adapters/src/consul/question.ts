@@ -1,5 +1,5 @@
 /** Turns a request into a question to the catalog, or refuses it. */
-import type { IncomingHttpHeaders } from 'node:http';
+import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { abridged, goDurationMs } from '@muster/base';
 import { DEFAULT_NAMESPACE, KvError } from '@muster/contract';
 import type { Credentials, ServiceQuery } from '@muster/registry';
@@ -55,6 +55,18 @@ export function credentialsOf(headers: IncomingHttpHeaders, query: URLSearchPara
   if (!token || UUID.test(token)) return undefined;
   const colon = token.indexOf(':');
   return colon < 0 ? { token } : { user: token.slice(0, colon), password: token.slice(colon + 1) };
+}
+
+/** Whether this is a GET with a short URL, and without any header that `credentialsOf` or `questionOf` reads. */
+export function isDecidedByUrl({
+  method,
+  url = '',
+  headers,
+}: Pick<IncomingMessage, 'method' | 'url' | 'headers'>): boolean {
+  const hasScope = headers['x-consul-namespace'] || headers['x-consul-partition'];
+  return (
+    method === 'GET' && url.length <= 256 && !hasScope && !headers['x-consul-token'] && !headers.authorization
+  );
 }
 
 /** Throws BAD_REQUEST for anything that is not served exactly as it was asked. */

@@ -5,6 +5,7 @@ import { type AddressInfo, createServer, isIPv6, type Server } from 'node:net';
 import { waitAtMost } from '@muster/base';
 import { bind, bindRefusal, tcpAddress } from '@muster/http-server';
 import type { Listener } from '../shared/context.ts';
+import { SendBatch } from '../shared/send-batch.ts';
 import { EDNS_BYTES } from './message.ts';
 import { TcpConnection, type TcpContext } from './tcp.ts';
 import { Zone, type ZoneOptions } from './zone.ts';
@@ -27,6 +28,7 @@ const BIND_ATTEMPTS = 10;
 /** Serves the zone `muster` on every address, or on none. Throws `StartRefused` if one is not available. */
 export async function openDns(options: DnsOptions): Promise<Listener & Pick<Zone, 'totals'>> {
   const zone = new Zone(options);
+  const batch = new SendBatch(options.clock);
   const bound: { readonly tcp: Server; readonly udp: Awaited<ReturnType<typeof bindUdp>> }[] = [];
   const connections = new Map<TcpConnection, () => void>();
   const listen = () =>
@@ -43,11 +45,12 @@ export async function openDns(options: DnsOptions): Promise<Listener & Pick<Zone
     for (const connection of connections.keys()) connection.end();
     await waitAtMost(options.clock, graceMs, Promise.all(closed));
     for (const destroy of connections.values()) destroy();
+    batch.flush();
     for (const { udp } of all) udp.close();
   };
   try {
     for (const address of options.addresses)
-      bound.push(await bindBoth(tcpAddress(`dns://${address}`), listen, zone));
+      bound.push(await bindBoth(tcpAddress(`dns://${address}`), listen, zone, batch));
   } catch (error) {
     await close(0);
     throw error;
@@ -58,13 +61,18 @@ export async function openDns(options: DnsOptions): Promise<Listener & Pick<Zone
   return { addresses, close, totals: zone.totals };
 }
 
-async function bindBoth(wanted: ReturnType<typeof tcpAddress>, listen: () => Server, zone: Zone) {
+async function bindBoth(
+  wanted: ReturnType<typeof tcpAddress>,
+  listen: () => Server,
+  zone: Zone,
+  batch: SendBatch,
+) {
   for (let attempt = 1; ; attempt++) {
     const tcp = listen();
     await bind(tcp, wanted, false);
     const address = { host: wanted.host, port: (tcp.address() as AddressInfo).port };
     try {
-      return { tcp, udp: await bindUdp(address, zone) };
+      return { tcp, udp: await bindUdp(address, zone, batch) };
     } catch (error) {
       tcp.close();
       if (wanted.port !== 0 || attempt === BIND_ATTEMPTS) throw bindRefusal(error, address, 'udp');
@@ -73,7 +81,7 @@ async function bindBoth(wanted: ReturnType<typeof tcpAddress>, listen: () => Ser
 }
 
 /** libuv reads at most 32 datagrams in one iteration of the event loop, so a flood waits in the kernel, which drops the rest. */
-async function bindUdp({ host, port }: ReturnType<typeof tcpAddress>, zone: Zone) {
+async function bindUdp({ host, port }: ReturnType<typeof tcpAddress>, zone: Zone, batch: SendBatch) {
   const family = isIPv6(host) ? 6 : 4;
   const socket = createSocket({
     type: `udp${family}`,
@@ -89,9 +97,10 @@ async function bindUdp({ host, port }: ReturnType<typeof tcpAddress>, zone: Zone
       address,
       transport: 'udp',
       udpBytesMax: LOOPBACK.test(address) ? LOOPBACK_BYTES : EDNS_BYTES,
-      send(response) {
-        if (isOpen && socket.getSendQueueCount() < UNSENT_MAX) socket.send(response, from, address);
-      },
+      send: (response) =>
+        batch.add(() => {
+          if (isOpen && socket.getSendQueueCount() < UNSENT_MAX) socket.send(response, from, address);
+        }),
     });
     if (answered === undefined) return;
     waiting.add(answered);
