@@ -2041,9 +2041,19 @@ components:
           maxLength: 20
           description: From `100ms` to `1m`, and at most the interval. The default is `2s`, or the interval if that is less.
         failures:
-          { type: integer, minimum: 1, maximum: 100, description: Results in a row that worsen the verdict. The default is 3. }
+          {
+            type: integer,
+            minimum: 1,
+            maximum: 100,
+            description: Results in a row that worsen the verdict. The default is 3.,
+          }
         passes:
-          { type: integer, minimum: 1, maximum: 100, description: Results in a row that improve the verdict. The default is 2. }
+          {
+            type: integer,
+            minimum: 1,
+            maximum: 100,
+            description: Results in a row that improve the verdict. The default is 2.,
+          }
     Verdict:
       type: object
       description: |
@@ -2052,7 +2062,11 @@ components:
       required: [health, reason, hasPassed]
       properties:
         health: { $ref: "#/components/schemas/InstanceHealth" }
-        reason: { type: string, description: "What the probe found, or why it cannot be made. It quotes no response." }
+        reason:
+          {
+            type: string,
+            description: "What the probe found, or why it cannot be made. It quotes no response.",
+          }
         hasPassed:
           type: boolean
           description: Until the check has passed once, an instance that is `up` is shown as `starting`.
@@ -2270,7 +2284,11 @@ components:
         modRevision: { type: integer }
         ttl: { type: integer, description: Seconds }
         heartbeatEvery: { type: number, description: Seconds between heartbeats, a third of `ttl` }
-        warning: { type: string, description: Says why some callers cannot reach the registered address or why its check cannot run }
+        warning:
+          {
+            type: string,
+            description: Says why some callers cannot reach the registered address or why its check cannot run,
+          }
 
     Member:
       type: object

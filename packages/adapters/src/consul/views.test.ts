@@ -116,6 +116,7 @@ test('the lists of a namespace cover all its services, also where they share ids
   assert.notEqual(first.ID, second.ID);
   assert.deepEqual(Object.keys((await json('catalog/node/10.0.0.2')).Services), ['2']);
   assert.equal(await json('catalog/node/10.0.0.3'), null);
+  assert.equal('other' in (await json('catalog/services?')), false);
   for (const [query, headers] of [
     ['ns=staging'],
     ['dc=staging.dc1'],
