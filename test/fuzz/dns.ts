@@ -76,17 +76,17 @@ function inputOf(prng: Prng): Buffer {
   const edns = {
     udpPayloadSize: prng.pick(SIZES),
     ednsVersion: Number(prng.chance(0.05)),
-    flags: prng.int(0, 0x10000),
+    flags: prng.int(0, 0xffff),
   };
   const options = prng.chance(0.3) ? [{ code: 10, data: Buffer.from(randomBytes(prng, 64)) }] : [];
   const bytes = encode({
-    id: prng.int(0, 0x8000),
-    flags: prng.chance(0.9) ? 0x100 : prng.int(0, 0x8000),
+    id: prng.int(0, 0x7fff),
+    flags: prng.chance(0.9) ? 0x100 : prng.int(0, 0x7fff),
     questions: [{ name, type: prng.pick(TYPES) as 'A' }],
     authorities: prng.chance(0.1) ? [{ name, type: 'NS', data: name }] : [],
     additionals: prng.chance(0.6) ? [{ name: '.', type: 'OPT', ...edns, options } as Answer] : [],
   });
-  if (prng.chance(0.2)) bytes[prng.int(0, bytes.length)] = prng.pick(EDGE_BYTES);
+  if (prng.chance(0.2)) bytes[prng.int(0, bytes.length - 1)] = prng.pick(EDGE_BYTES);
   return prng.chance(0.4) ? Buffer.from(mutateBytes(prng, bytes)) : bytes;
 }
 
@@ -145,7 +145,7 @@ async function overTcp(prng: Prng, port: number, tally: Tally): Promise<void> {
   const stream = isIntact ? frames : mutateBytes(prng, frames);
   const what = `the stream ${Buffer.from(stream).toString('hex')}`;
   const socket = connect({ port, host: '127.0.0.1', noDelay: true }).on('error', () => {});
-  const cut = prng.int(0, stream.length + 1);
+  const cut = prng.int(0, stream.length);
   await answered(new Promise((sent) => socket.write(stream.subarray(0, cut), sent)), what);
   socket.end(stream.subarray(cut));
   if (!isIntact) {
