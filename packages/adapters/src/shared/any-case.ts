@@ -1,5 +1,6 @@
 /** DNS and Consul ignore the case of names, and Muster does not. */
 import type { KnownService, ServiceCache, ServiceQuery, Snapshot } from '@muster/registry';
+import { groupBy } from './group-by.ts';
 
 /** A service whose name is new and not in lowercase is found after this time at most. */
 export const NAMES_MAX_AGE_MS = 200;
@@ -23,7 +24,7 @@ export function otherSpellings(snapshot: Snapshot): Map<string, string[]> {
   if (others === undefined) {
     const names = snapshot.services.entries.map(({ value }) => value.name);
     const mixed = names.filter((name) => name !== name.toLowerCase());
-    spellings.set(snapshot, (others = Map.groupBy(mixed, (name) => name.toLowerCase())));
+    spellings.set(snapshot, (others = groupBy(mixed, (name) => name.toLowerCase())));
   }
   return others;
 }

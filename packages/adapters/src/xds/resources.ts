@@ -1,4 +1,5 @@
 /** Encodes the three resources that make a target callable. All three have the target's name. */
+
 import { createHash } from 'node:crypto';
 import { create, type DescMessage, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
 import type { Steps } from '@muster/base';
@@ -6,6 +7,7 @@ import type { Instance } from '@muster/contract';
 import { encodeFramed, type GrpcStatus } from '@muster/etcd';
 import type { Snapshot } from '@muster/registry';
 import { endpointsOf } from '../shared/endpoints.ts';
+import { groupBy } from '../shared/group-by.ts';
 import {
   ClusterLoadAssignmentSchema,
   ClusterSchema,
@@ -87,9 +89,9 @@ export function* assignmentOf(name: string, snapshot: Snapshot): Steps<Assignmen
       merged.set(verdict.key, verdict);
     if (++steps % STEP_INSTANCES === 0) yield;
   }
-  const total = merged.values().reduce((sum, { weight }) => sum + weight, 0);
+  const total = [...merged.values()].reduce((sum, { weight }) => sum + weight, 0);
   const endpoints: Uint8Array[] = [];
-  for (const [weight, group] of Map.groupBy(merged.values(), (one) => one.weight)) {
+  for (const [weight, group] of groupBy(merged.values(), (one) => one.weight)) {
     yield;
     const value = Math.max(1, Math.round((WEIGHT_SUM * weight * group.length) / total));
     const head = { locality: { subZone: `weight ${weight}` }, loadBalancingWeight: { value } };

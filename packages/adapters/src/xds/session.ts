@@ -193,7 +193,7 @@ export class AdsSession implements StreamSession<Uint8Array> {
       watch.leave?.(false);
       this.#watches.set(name, { target: watch.target });
     }
-    if (!this.#names.values().some((names) => names.has(name))) this.#unwatch(name, watch);
+    if (![...this.#names.values()].some((names) => names.has(name))) this.#unwatch(name, watch);
   }
 
   #unwatch(name: string, { target }: Watch): void {
