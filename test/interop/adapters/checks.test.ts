@@ -103,10 +103,16 @@ describe('checks that the registry runs', { concurrency: true }, () => {
     await untilDns(dnsOf((killed + 1) % 3), server.port);
 
     const { redis: own } = parse(server.file).services;
+    const mistyped = JSON.stringify({ services: { redis: { spare: { ...own.main, port: 1 } } } });
+    await assert.rejects(apply(mistyped, '--prune'), /redis: no instance of the file has passed its check/);
+    assert.match(await show('redis'), /main/);
     const smaller = JSON.stringify({ services: { redis: { spare: own.main } } });
     assert.match((await apply(smaller)).stdout, /^redis, main, not in the file/m);
+    await until(async () => /spare, unchanged, passing/.test((await apply(smaller)).stdout));
     assert.match((await apply(smaller, '--prune')).stdout, /^redis, main, removed, \n$/m);
     assert.match((await apply(smaller, '--prune', '--all')).stdout, /^search, s1, removed/m);
+    await ctl(endpoints, ['service', 'drain', 'redis', 'spare']);
+    assert.match((await apply(smaller)).stderr, /an operator has set redis\/spare to draining/);
   });
 
   const options = { skip: skipWithout('redis-server', 'etcd') };

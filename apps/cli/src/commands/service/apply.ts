@@ -23,7 +23,8 @@ type Step = {
   readonly registration?: Registration;
   readonly surplus?: InstanceDocument;
   result: 'not applied' | 'created' | 'changed' | 'unchanged' | 'removed' | 'not in the file';
-  verdict?: InstanceDocument['verdict'];
+  /** What the store has after the write. */
+  stored?: InstanceDocument | undefined;
 };
 
 const CALLS_AT_A_TIME = 16;
@@ -54,8 +55,8 @@ async function apply(call: ApplyCall, declarations: Declarations): Promise<void>
   try {
     await each(declared, (step) => register(call, step));
     // Removals come last, so that a service whose instances are replaced is never empty.
-    await awaitVerdicts(call, declared);
-    if (call.flags.prune) await each(steps, (step) => remove(call, step));
+    await readBack(call, declared);
+    if (call.flags.prune) await prune(call, steps);
   } finally {
     await report(call, steps);
   }
@@ -104,6 +105,33 @@ async function register(call: ApplyCall, step: Step): Promise<void> {
   step.result = created ? 'created' : written ? 'changed' : 'unchanged';
 }
 
+const getsCalls = (one: InstanceDocument | undefined): boolean =>
+  one?.status === 'up' && one.health !== 'critical' && one.weight > 0;
+
+/** Keeps the working instances of a service whose declared ones get no calls because of their checks, and then throws. */
+async function prune(call: ApplyCall, steps: readonly Step[]): Promise<void> {
+  const servicesOf = (some: readonly Step[]) => new Set(some.map(({ name }) => name.service));
+  const working = servicesOf(steps.filter(({ stored }) => getsCalls(stored)));
+  const failing = servicesOf(
+    steps.filter(
+      ({ stored }) =>
+        stored?.check &&
+        !working.has(stored.service) &&
+        (stored.status === 'starting' || stored.health === 'critical'),
+    ),
+  );
+  const isKept = ({ name, surplus }: Step) => failing.has(name.service) && getsCalls(surplus);
+  await each(
+    steps.filter((step) => !isKept(step)),
+    (step) => remove(call, step),
+  );
+  const kept = [...servicesOf(steps.filter(isKept))].join(', ');
+  if (kept !== '')
+    throw new Failure(
+      `${kept}: no instance of the file has passed its check, so the working ones stay. Apply again when one passes, or remove them with service deregister`,
+    );
+}
+
 async function remove(call: ApplyCall, step: Step): Promise<void> {
   if (!step.surplus) return;
   // The lease 0 keeps an instance safe that has registered itself under this id meanwhile.
@@ -113,34 +141,47 @@ async function remove(call: ApplyCall, step: Step): Promise<void> {
   step.result = 'removed';
 }
 
-async function awaitVerdicts(call: ApplyCall, steps: readonly Step[]): Promise<void> {
-  let waiting = steps.filter((step) => step.registration?.put.check);
-  if (waiting.length === 0) return;
-  const deadlineMs = (await warnWithoutProber(call)) ? 0 : performance.now() + VERDICT_WAIT_MS;
+/** Reads what was stored, and waits a little for first verdicts. */
+async function readBack(call: ApplyCall, steps: readonly Step[]): Promise<void> {
+  let waiting = steps;
+  const isProbed = steps.some((step) => step.registration?.put.check) && !(await warnWithoutProber(call));
+  const deadlineMs = isProbed ? performance.now() + VERDICT_WAIT_MS : 0;
   for (;;) {
     await each(waiting, async (step) => {
       const [kv] = (await call.send((api, options) => api.range({ key: instanceKey(step.name) }, options)))
         .kvs;
-      step.verdict = kv && instanceOf(kv, step.name.ns)?.verdict;
+      step.stored = kv && instanceOf(kv, step.name.ns);
     });
-    waiting = waiting.filter((step) => step.verdict === NO_VERDICT);
+    waiting = waiting.filter((step) => step.stored?.verdict === NO_VERDICT);
     if (waiting.length === 0 || performance.now() >= deadlineMs || call.signal.aborted) return;
     await pause(VERDICT_POLL_MS, call.signal);
   }
 }
 
 async function report(call: ApplyCall, steps: readonly Step[]): Promise<void> {
-  const rows = steps.map(({ name, result, verdict }) => [
+  const rows = steps.map(({ name, result, stored }) => [
     name.service,
     name.id,
     result,
-    verdict ? `${verdict.health}: ${verdict.reason}` : '',
+    stored?.verdict ? `${stored.verdict.health}: ${stored.verdict.reason}` : '',
   ]);
   const json = () =>
-    steps.map(({ name: { service, id }, result, verdict }) => ({ service, id, result, verdict }));
+    steps.map(({ name: { service, id }, result, stored }) => ({
+      service,
+      id,
+      result,
+      verdict: stored?.verdict,
+    }));
   await call.printer.print(listView(['SERVICE', 'INSTANCE', 'RESULT', 'CHECK'], rows, json));
   if (!call.flags.prune && steps.some((step) => step.surplus))
     call.io.err('The instances that are not in the file stay registered. --prune removes them.\n');
+  for (const { name, stored } of steps) {
+    const status = stored?.override?.status ?? 'up';
+    if (status !== 'up')
+      call.io.err(
+        `Warning: an operator has set ${name.service}/${name.id} to ${status}. service drain --undo clears that.\n`,
+      );
+  }
   const put = steps.find(({ result, registration }) => result === 'created' && isLocal(registration))
     ?.registration?.put;
   const warning = put && (await call.send((api, options) => loopbackWarning(api, put, options)));
