@@ -28,7 +28,8 @@ type Reading = Awaited<ReturnType<Catalog['read']>> & {
 
 /** A reader waits this long for a quorum, and as long again for the state of one member. */
 const QUORUM_MS = 400;
-const TIMEOUT_MS = 5000;
+/** Resolvers give up after 5 s. */
+const TIMEOUT_MS = 3000;
 /** A state is checked again when it is read after this time, because etcd keeps a watch whose permission has gone. */
 const REVALIDATE_MS = 5000;
 const RETRY_MS = 1000;
@@ -49,6 +50,8 @@ export class CachedService {
   #epoch = '';
   #revision = 0;
   #checkedAtMs = Number.NEGATIVE_INFINITY;
+  /** Until then, readers wait for the refresh that is under way. */
+  #awaitedUntilMs = 0;
   #replacedAtMs: number | undefined;
   /** The latest revision that the watch has reported. */
   #reported = 0;
@@ -86,9 +89,14 @@ export class CachedService {
   peek(maxAgeMs: number | undefined, source: string | undefined): KnownService | undefined {
     const known = this.#known;
     if (known === undefined) return undefined;
-    const ageMs = this.#context.clock.nowMs() - this.#checkedAtMs;
-    const isOutdated = known.isCurrent && this.#isBehind && ageMs >= (maxAgeMs ?? 0);
-    if (isOutdated || ageMs >= (known.isCurrent ? REVALIDATE_MS : RETRY_MS)) void this.#refresh(source);
+    const nowMs = this.#context.clock.nowMs();
+    const ageMs = nowMs - this.#checkedAtMs;
+    const dueMs = known.isCurrent ? REVALIDATE_MS : RETRY_MS;
+    // Steady readers keep the state checked in the background. After a pause, the outage or the login may be long over.
+    if (ageMs >= 2 * dueMs && !this.#refreshing) this.#awaitedUntilMs = nowMs + QUORUM_MS;
+    const isDoubtful = nowMs < this.#awaitedUntilMs || (known.isCurrent && this.#isBehind);
+    const isOutdated = isDoubtful && ageMs >= (maxAgeMs ?? 0);
+    if (isOutdated || ageMs >= dueMs) void this.#refresh(source);
     return isOutdated ? undefined : known;
   }
 
@@ -160,6 +168,7 @@ export class CachedService {
       .catch((error) => this.#fail(KvError.from(error)))
       .then(() => {
         this.#refreshing = undefined;
+        this.#awaitedUntilMs = 0;
         this.#checkedAtMs = this.#context.clock.nowMs();
         const isNews = this.#known?.snapshot !== known?.snapshot || this.#failure?.code !== failure?.code;
         const state = this.state as KnownService | KvError;

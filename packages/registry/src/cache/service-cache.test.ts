@@ -126,6 +126,24 @@ test('each user sees what the store permits, until the permission or the passwor
   assert.deepEqual([seen, await codes('orders', [ann[0]])], [['PERMISSION_DENIED'], 'PERMISSION_DENIED']);
 });
 
+test('the first read after a pause knows that an outage or a password has ended', async () => {
+  const { cluster, member, put, read, loseQuorum } = await setup();
+  await withUsers(cluster, [['read', servicesPrefix('default'), '/muster/default/services0']]);
+  await put('orders', 'a');
+  const ann = { user: 'ann', password: 'ann' };
+  await read('orders', ann);
+  await loseQuorum();
+  assert.equal((await read('orders', ann)).isCurrent, false);
+  for (const other of cluster.members) if (other !== member) cluster.start(other);
+  await cluster.run(10_000);
+  await put('orders', 'b');
+  assert.deepEqual(idsOf(await read('orders', ann)), ['a', 'b']);
+  const root = await login(cluster, member, 'root');
+  await cluster.wait(member.api.userChangePassword({ name: 'ann', password: 'new' }, root));
+  await cluster.run(10_000);
+  assert.equal(await codeOf(read('orders', ann)), 'AUTH_FAILED');
+});
+
 test('after a wipe, instances have time to register again before their service is empty', async () => {
   let store: SimMember | undefined;
   const world = await setup((member, { clock }) =>

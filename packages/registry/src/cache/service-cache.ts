@@ -49,7 +49,7 @@ export class ServiceCache {
   }
 
   /**
-   * Returns the service at once if no change has been reported, or if the registry is away. Otherwise it waits for the new
+   * Returns the service at once if it was read lately, and either has not changed or cannot be asked for. Otherwise it waits for the new
    * state, for less than a second if an older one is known. A state that is younger than `maxAgeMs` is returned in spite of
    * a change, so that the store is asked at most that often.
    *
