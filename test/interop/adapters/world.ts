@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import type { AddressInfo, Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Prng } from '@muster/base';
 import { type Client, connect, type RegisterOptions, type Registration } from '@muster/sdk';
@@ -205,10 +205,18 @@ export class World implements AsyncDisposable {
 
 async function serveId(id: string, host: string): Promise<Served> {
   const server = createServer((_, response) => response.end(id)).listen(0, host);
-  await once(server, 'listening');
+  const sockets: Socket[] = [];
+  await once(
+    server.on('connection', (socket) => sockets.push(socket)),
+    'listening',
+  );
   return {
     port: (server.address() as AddressInfo).port,
-    stop: () => new Promise((resolve) => server.close(() => resolve())),
+    async stop() {
+      // A proxy keeps spare connections, which `close` would wait for until their first request is overdue.
+      for (const socket of sockets) if (socket.bytesRead === 0) socket.destroy();
+      await once(server.close(), 'close');
+    },
     kill: () => server.close().closeAllConnections(),
   };
 }

@@ -78,6 +78,7 @@ assert [one.id for one in call("find_instances", url_query=["http://10.0.0.2"]).
 assert call("list_observers", "orders").observers == []
 call("delete_instance", "orders", "d")
 assert call("list_services").services[0].instances == 4
+assert "10.0.0.5:80" in [target for group in call("list_prometheus_targets") for target in group.targets]
 
 assert call("list_members").leader == call("get_status").member_id
 assert call("get_document")["openapi"] == "3.1.0"
