@@ -84,10 +84,10 @@ export class Answers {
       .map(({ snapshot }) => snapshot)
       .filter(({ services }) => services.entries.length > 0);
     const exists = snapshots.length > 0;
-    // A user may be permitted only one spelling.
+    // A user may be permitted only one spelling, and without a quorum an unused one cannot be confirmed as empty.
     for (const [i, read] of reads.entries())
-      if (!isKnown(read) && (!isRefusal(read) || (!exists && asked[i] === question.service))) throw read;
-    const isCurrent = known.every((one) => one.isCurrent);
+      if (!isKnown(read) && !exists && (!isRefusal(read) || asked[i] === question.service)) throw read;
+    const isCurrent = reads.every((read) => (isKnown(read) ? read.isCurrent : isRefusal(read)));
     if (question.isConsistent && !isCurrent) throw unconfirmed();
     const changedAt = Math.max(1, ...known.map((one) => one.changedAt));
     const names = asked.filter((_, i) => isKnown(reads[i] as Read));

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { KvError } from '@muster/contract';
 import { until } from '../../../../test/support/until.ts';
 import { gatewayLimits } from '../../../gateway/src/index.ts';
+import type { StoreApi } from '../../../gateway/test/store-api.ts';
 import { idsOf, startConsul } from '../../test/consul-harness.ts';
 
 const ORDERS = 'health/service/orders';
@@ -108,4 +109,17 @@ test('an outage gives the last known state, and an error if there is none or the
     const reply = await get(`${ORDERS}?${query}`);
     assert.deepEqual([idsOf(reply), reply.headers['x-consul-knownleader']], ['a', 'false']);
   }
+});
+
+test('without a quorum, a service is found in another spelling', async (t) => {
+  const wrap = (store: StoreApi) => {
+    const range = store.range.bind(store);
+    store.range = (request) =>
+      request.serializable ? range(request) : Promise.reject(new KvError('NO_LEADER'));
+    return store;
+  };
+  const { get, put } = await startConsul(t, { wrap });
+  await put('Orders/a');
+  const reply = await get(ORDERS);
+  assert.deepEqual([reply.status, idsOf(reply), reply.headers['x-consul-knownleader']], [200, 'a', 'false']);
 });

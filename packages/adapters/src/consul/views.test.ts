@@ -124,3 +124,11 @@ test('the lists of a namespace cover all its services, also where they share ids
   ] as const)
     assert.deepEqual((await get(`catalog/services?${query}`, headers)).json, { other: [] });
 });
+
+test("a check's output is the reason of the registry's verdict", async (t) => {
+  const { get, put } = await startConsul(t);
+  const verdict = { health: 'critical', reason: 'connection refused', hasPassed: true };
+  await put('redis/main', { check: { tcp: true }, verdict });
+  const [{ Status, Output }] = (await get('health/checks/redis')).json;
+  assert.deepEqual([Status, Output], ['critical', 'connection refused']);
+});

@@ -97,7 +97,7 @@ function checkOf({ instance, host, status }: Shown) {
     Name: `Service '${instance.service}' check`,
     Status: status,
     Notes: '',
-    Output: '',
+    Output: instance.verdict?.reason ?? '',
     ServiceID: instance.id,
     ServiceName: instance.service,
     ServiceTags: instance.tags,

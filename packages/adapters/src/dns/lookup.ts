@@ -30,6 +30,9 @@ const KEPT_PER_INSTANCE = 16;
 const hasInstances = (state: KnownService | KvError): state is KnownService =>
   !(state instanceof KvError) && state.snapshot.services.entries.length > 0;
 
+const isDoubt = (state: KnownService | KvError): state is KvError =>
+  state instanceof KvError && !isRefusal(state);
+
 const maxAgeOf = ({ service }: ServiceQuery) => (service === '*' ? NAMES_MAX_AGE_MS : undefined);
 
 export class Lookup {
@@ -107,7 +110,8 @@ export class Lookup {
         const query = { ns, service: names[i] as string, credentials };
         const state = yield query;
         if (hasInstances(state)) return { query, snapshot: state.snapshot };
-        if (state instanceof KvError && !isRefusal(state)) throw state;
+        // A member without a leader cannot confirm that a service is empty, but may know another spelling.
+        if (isDoubt(state) && state.code !== 'NO_LEADER') throw state;
         states.push(state);
         if (i !== name.services.length - 1) continue;
         // Listing a namespace is costly, so it comes only after the names in lowercase.
@@ -116,6 +120,8 @@ export class Lookup {
         const more = others ? names.flatMap((one) => others.get(one) ?? []) : name.services;
         names.push(...more.filter((one) => !names.includes(one)));
       }
+      const doubt = states.find(isDoubt);
+      if (doubt !== undefined) throw doubt;
       if (all !== undefined && hasInstances(all)) return yield* this.#absence(name);
     }
     if (states.every((state) => state instanceof KvError)) throw states[0];

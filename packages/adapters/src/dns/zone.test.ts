@@ -337,10 +337,12 @@ test('what is not a plain query gets the code that says so, and a response gets 
 test('without a quorum the last known state is answered, and what is not known is SERVFAIL', async () => {
   const { cluster, member, put, expect, warnings } = await setup();
   await put('orders', '10.0.0.1');
+  await put('Pay', '10.0.0.2');
   await expect({ 'orders.muster': '10.0.0.1' });
   for (const other of cluster.members) if (other !== member) cluster.crash(other);
   await cluster.run(10_000);
   await expect({
+    'pay.muster': '10.0.0.2',
     'orders.muster': '10.0.0.1',
     '_orders._tcp.muster': '10.0.0.1',
     'unknown.muster': 'SERVFAIL',
