@@ -58,9 +58,11 @@ export class ServiceCounts {
     else await waitAtMost(this.#clock, PATIENCE_MS, confirm());
     const shown: NamespaceState[] = [];
     for (const ns of wanted()) {
-      const known = this.#services.read(queryOf(ns), PAUSE_MS);
-      if (known instanceof Promise) known.catch(() => {});
-      else shown.push({ ns, known: this.#isAway ? { ...known, isCurrent: false } : known });
+      const read = this.#services.read(queryOf(ns), PAUSE_MS);
+      const isLate = read instanceof Promise;
+      if (isLate) read.catch(() => {});
+      const known = isLate ? this.#services.peek(queryOf(ns), Number.POSITIVE_INFINITY) : read;
+      if (known) shown.push({ ns, known: this.#isAway || isLate ? { ...known, isCurrent: false } : known });
     }
     // For named namespaces, this would tell any client whether they exist.
     const isAll = isConfirmed && this.#isAll && !namespaces && shown.length === this.#names.length;
