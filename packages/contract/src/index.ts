@@ -52,7 +52,9 @@ export { INSTANCE_HEALTHS, INSTANCE_STATUSES } from './resources.ts';
 export {
   DEFAULT_NAMESPACE,
   instanceOfKey,
+  isNamespace,
   isServiceKey,
+  isServiceName,
   OVERRIDE_SUFFIX,
   serviceOfPrefix,
   servicesPrefix,

@@ -10,6 +10,12 @@ export const OVERRIDE_SUFFIX = '/override';
 /** Names and ids have the patterns of the REST API, so that an operator can address every instance that is called. */
 const INSTANCE = /^\/muster\/([^/]+)\/services\/([A-Za-z0-9][\w.-]{0,127})\/([A-Za-z0-9][\w.:@-]{0,127})$/;
 
+/** Whether the REST API accepts this name for a namespace. */
+export const isNamespace = (name: string): boolean => /^[A-Za-z0-9][\w.-]{0,63}$/.test(name);
+
+/** Whether the REST API accepts this name for a service. */
+export const isServiceName = (name: string): boolean => /^[A-Za-z0-9][\w.-]{0,127}$/.test(name);
+
 /** The key prefix of a namespace or of one service. It ends in `/`, so that `user` never matches `user-admin`. */
 export function servicesPrefix(namespace: string, service = ''): string {
   return `/muster/${namespace}/services/${service === '' ? '' : `${service}/`}`;

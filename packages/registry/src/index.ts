@@ -3,7 +3,7 @@ export { type Credentials, idOf } from './cache/login.ts';
 export { ServiceCache, type ServiceQuery, type Subscription } from './cache/service-cache.ts';
 export { CATALOG_LIMITS, Catalog, type CatalogLimits } from './catalog/catalog.ts';
 export type { Listing } from './catalog/listing.ts';
-export { findNamespaces, isNamespace } from './catalog/namespaces.ts';
+export { findNamespaces } from './catalog/namespaces.ts';
 export type { ServiceState, Snapshot } from './catalog/snapshot.ts';
 export type { RegistryContext } from './store/context.ts';
 export {

@@ -8,6 +8,7 @@ import { promisify } from 'node:util';
 import { parse } from 'yaml';
 import { Child } from '../../support/child.ts';
 import { debianProgram, skipWithout } from '../../support/debian.ts';
+import { dnsPortIn } from '../../support/dns.ts';
 import { startEtcd } from '../../support/etcd.ts';
 import { makeGateway } from '../../support/gateway.ts';
 import { startMuster } from '../../support/muster.ts';
@@ -52,7 +53,6 @@ function untilDns(dnsPort: number, port: number | undefined) {
   });
 }
 
-const dnsPortIn = (log = '') => Number([...log.matchAll(/:(\d+)"\].*serving DNS/g)].at(-1)?.[1]);
 const isProber = (log: string) => /now runs the health checks(?![\s\S]*no longer runs)/.test(log);
 
 describe('checks that the registry runs', { concurrency: true }, () => {
@@ -153,7 +153,7 @@ describe('checks that the registry runs', { concurrency: true }, () => {
     await first?.start();
     await until(() => isProber(first?.log() ?? ''));
     await Promise.all([second?.start(), refused?.start()]);
-    const dns = await until(() => dnsPortIn(second?.log()) || false);
+    const dns = await until(() => dnsPortIn(second?.log()));
     await untilDns(dns, server.port);
     await first?.stop();
     await server.stop();

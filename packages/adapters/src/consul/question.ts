@@ -1,7 +1,7 @@
 /** Turns a request into a question to the catalog, or refuses it. */
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { abridged, goDurationMs } from '@muster/base';
-import { DEFAULT_NAMESPACE, KvError } from '@muster/contract';
+import { DEFAULT_NAMESPACE, isNamespace, isServiceName, KvError } from '@muster/contract';
 import type { Credentials, ServiceQuery } from '@muster/registry';
 import {
   AGENT_CHECKS,
@@ -30,8 +30,6 @@ const WAIT_MAX_MS = 600_000;
 const TAGS_MAX = 16;
 /** The cache keeps the credentials with each service. A JWT with an RSA signature has about 800 characters. */
 const TOKEN_CHARS_MAX = 4096;
-const SERVICE_NAME = /^[A-Za-z0-9][\w.-]{0,127}$/;
-const NAMESPACE = /^[A-Za-z0-9][\w.-]{0,63}$/;
 /** Consul's own tokens have this form, and Muster's never do. */
 const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
 
@@ -119,7 +117,7 @@ function namespaceOf(query: URLSearchParams, headers: IncomingHttpHeaders): stri
   const named = query.get('ns') || headers['x-consul-namespace'] || undefined;
   const ns = dc === DATACENTER ? String(named ?? DEFAULT_NAMESPACE) : dc.slice(0, dc.lastIndexOf('.'));
   if (ns !== (named ?? ns)) throw bad('dc and ns name different namespaces: give only one of them');
-  if (NAMESPACE.test(ns)) return ns;
+  if (isNamespace(ns)) return ns;
   throw bad(`namespace ${quoted(ns)}: expected a letter or a digit, and up to 63 more of those and '._-'`);
 }
 
@@ -144,7 +142,7 @@ function routeOf(path: string, query: URLSearchParams): Pick<Question, 'service'
   const status = isPassing(query) ? 'passing' : undefined;
   const viewOf = OF_SERVICE.get(endpoint);
   if (viewOf !== undefined) {
-    if (SERVICE_NAME.test(name)) return { service: name, view: viewOf({ tags, status }) };
+    if (isServiceName(name)) return { service: name, view: viewOf({ tags, status }) };
     throw bad(`service ${quoted(name)}: expected a letter or a digit, and up to 127 more of those and '._-'`);
   }
   const view = namespaceViewOf(endpoint, name);

@@ -6,7 +6,7 @@
  *     ADDRESS-PORT.addr.muster
  */
 import { isIPv4 } from 'node:net';
-import { DEFAULT_NAMESPACE } from '@muster/contract';
+import { DEFAULT_NAMESPACE, isNamespace, isServiceName } from '@muster/contract';
 
 export const ZONE = 'muster';
 
@@ -33,8 +33,6 @@ export type Name =
   | { readonly kind: 'foreign' | 'apex' | 'parent' | 'absent' };
 
 const LABEL_CHARS = 63;
-const SERVICE = /^[a-z\d][\w.-]{0,127}$/i;
-const NAMESPACE = /^[a-z\d][\w.-]{0,63}$/i;
 const TRANSPORT = /^_(?:tcp|udp)$/i;
 const TARGETS = 'addr';
 const TARGET = /^(?:(\d+-\d+-\d+-\d+)|([\da-f]{32}))-\d{1,5}$/i;
@@ -57,9 +55,9 @@ export function parseName(wire: string): Name {
   const isSrv = labels[0]?.startsWith('_') === true;
   if (transport === 0 || (transport === labels.length - 1 && !isSrv)) return { kind: 'parent' };
   const services = (isSrv ? servicesInSrv(labels, transport) : readings(labels)).filter((one) =>
-    SERVICE.test(one),
+    isServiceName(one),
   );
-  if (services.length === 0 || !NAMESPACE.test(ns)) return { kind: 'absent' };
+  if (services.length === 0 || !isNamespace(ns)) return { kind: 'absent' };
   const namespaces = [...new Set([ns.toLowerCase(), ns])];
   return { kind: 'service', namespaces, services, tags, tagsKey: JSON.stringify(tags), isSrv, isParent };
 }

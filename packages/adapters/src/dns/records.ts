@@ -3,7 +3,7 @@ import { isIPv4 } from 'node:net';
 import type { Steps } from '@muster/base';
 import type { Instance } from '@muster/contract';
 import type { Snapshot } from '@muster/registry';
-import { type Endpoint, endpointsOf } from '../shared/endpoints.ts';
+import { type Endpoint, endpointOf } from '../shared/endpoints.ts';
 import { encodeRecord, MESSAGE_BYTES_MAX, type Response, type Section } from './message.ts';
 import { isTag, targetOf } from './names.ts';
 
@@ -139,13 +139,12 @@ function* endpointsWith(snapshot: Snapshot, tags: readonly string[]): Steps<Endp
   const { entries } = yield* snapshot.instances({});
   const hasTags = (one: Instance) => tags.every((label) => one.tags.some((tag) => isTag(label, tag)));
   const merged = new Map<string, Endpoint>();
-  for (let at = 0; at < entries.length; at += STEP) {
-    if (at > 0) yield;
-    const instances = entries.slice(at, at + STEP).map(({ value }) => value);
-    for (const endpoint of endpointsOf(instances.filter(hasTags))) {
-      const key = `${endpoint.port} ${endpoint.host}`;
-      if (endpoint.weight > (merged.get(key)?.weight ?? 0)) merged.set(key, endpoint);
-    }
+  for (const [i, { value }] of entries.entries()) {
+    if (i % STEP === STEP - 1) yield;
+    const endpoint = hasTags(value) ? endpointOf(value) : undefined;
+    if (endpoint === undefined) continue;
+    const key = `${endpoint.port} ${endpoint.host}`;
+    if (endpoint.weight > (merged.get(key)?.weight ?? 0)) merged.set(key, endpoint);
   }
   return [...merged.values()];
 }

@@ -6,7 +6,7 @@ import type { Steps } from '@muster/base';
 import type { Instance } from '@muster/contract';
 import { encodeFramed, type GrpcStatus } from '@muster/etcd';
 import type { Snapshot } from '@muster/registry';
-import { endpointsOf } from '../shared/endpoints.ts';
+import { endpointOf } from '../shared/endpoints.ts';
 import { groupBy } from '../shared/group-by.ts';
 import {
   ClusterLoadAssignmentSchema,
@@ -57,7 +57,7 @@ type Verdict = Encoded | 'not serving' | 'no address';
 const verdicts = new WeakMap<Instance, Verdict>();
 
 function verdictOn(instance: Instance): Verdict {
-  const [found] = endpointsOf([instance]);
+  const found = endpointOf(instance);
   if (found === undefined) return 'not serving';
   const { host: address, port: portValue = 0, family, weight } = found;
   if (family === 0 || portValue < 1 || portValue > 65_535) return 'no address';

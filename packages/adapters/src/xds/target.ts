@@ -1,7 +1,7 @@
 /** What follows `xds:///`, and the assignment that all streams which ask for it share. */
 import { type ClientId, type Limiter, schedulerOf } from '@muster/admission';
 import { abridged, type Clock } from '@muster/base';
-import { DEFAULT_NAMESPACE, GrpcCode, KvError } from '@muster/contract';
+import { DEFAULT_NAMESPACE, GrpcCode, isNamespace, isServiceName, KvError } from '@muster/contract';
 import { GrpcStatus } from '@muster/etcd';
 import {
   type Credentials,
@@ -23,9 +23,6 @@ import {
 
 export type Service = { readonly ns: string; readonly name: string };
 
-const SERVICE = /^[a-z\d][\w.-]{0,127}$/i;
-const NAMESPACE = /^[a-z\d][\w.-]{0,63}$/i;
-
 /**
  * Parses a service's name, or its name in DNS, and ignores a port. Returns `undefined` for anything else. No form has a slash,
  * because grpc-js sends the target to the instances as the authority of its calls.
@@ -39,7 +36,7 @@ export function serviceOf(target: string): Service | undefined {
   // DNS has names for the instances with a tag, which would pass for services here.
   if (isInZone && labels.at(-1) === '_tag') return undefined;
   const [ns, name] = [space.length > 0 ? space.join('.') : DEFAULT_NAMESPACE, labels.join('.')];
-  return NAMESPACE.test(ns) && SERVICE.test(name) ? { ns, name } : undefined;
+  return isNamespace(ns) && isServiceName(name) ? { ns, name } : undefined;
 }
 
 export type TargetHost = {

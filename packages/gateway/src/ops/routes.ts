@@ -1,8 +1,8 @@
 /** Serves health, version and metrics at etcd's paths and in its formats. */
 import { type Clock, utf8 } from '@muster/base';
-import { permitted } from '@muster/contract';
+import { isNamespace, permitted } from '@muster/contract';
 import type { EtcdApi } from '@muster/kv';
-import { isNamespace, type ServiceCache } from '@muster/registry';
+import type { ServiceCache } from '@muster/registry';
 import { type Context, Hono } from 'hono';
 import { staticCredentials } from '../http/credentials.ts';
 import { headOf, nodeEnv } from '../http/node-bindings.ts';

@@ -1,12 +1,9 @@
 import { binaryString, compareBytes, keyAfter, prefixEnd, utf8 } from '@muster/base';
-import { servicesPrefix } from '@muster/contract';
+import { isNamespace, servicesPrefix } from '@muster/contract';
 import type { CallOptions, EtcdApi } from '@muster/kv';
 
 const ROOT = utf8('/muster/');
 const SLASH = 0x2f;
-
-/** Whether the REST API accepts this name. */
-export const isNamespace = (name: string): boolean => /^[A-Za-z0-9][\w.-]{0,63}$/.test(name);
 
 /**
  * Finds up to `limit` namespaces that have keys of services, by reading one key of each and skipping the rest. `more` is

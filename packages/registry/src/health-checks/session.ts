@@ -43,8 +43,7 @@ export class Session {
   /** Logs that a call has failed, with the remedy if the store refused it. */
   failed(message: string, thrown: unknown): void {
     const error = KvError.from(thrown);
-    const isRefused = isRefusal(error) || error.code === 'USER_EMPTY' || error.code === 'AUTH_FAILED';
     const remedy = `: set --health-check-user to a user with readwrite on the prefix ${REGISTRY_PREFIX}`;
-    this.warn(isRefused ? message + remedy : message, { error: error.detail ?? error.message });
+    this.warn(isRefusal(error) ? message + remedy : message, { error: error.detail ?? error.message });
   }
 }
