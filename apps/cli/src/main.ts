@@ -1,8 +1,7 @@
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { SAME_SIGNAL_MS } from '@muster/base';
+import { rawText, SAME_SIGNAL_MS } from '@muster/base';
 import type { ConnectSpec } from './client/connect.ts';
-import { textOf } from './process/raw-text.ts';
 import { type Guard, run } from './run.ts';
 
 /** 128 plus the signal's number: how a shell shows a program that a signal ended. */
@@ -66,7 +65,7 @@ function givenArguments(): string[] {
   const given = process.argv.slice(2);
   if (process.platform !== 'linux' || !given.some((one) => one.includes('\ufffd'))) return given;
   const all = readFileSync('/proc/self/cmdline', 'latin1').split('\0').slice(0, -1);
-  return all.slice(-given.length).map((one) => textOf(Buffer.from(one, 'latin1')));
+  return all.slice(-given.length).map((one) => rawText(Buffer.from(one, 'latin1')));
 }
 
 function flushed(stream: NodeJS.WriteStream): Promise<void> {

@@ -36,6 +36,7 @@ export { credentialsFrom, PASSWORD_BYTES_MAX, passwordOf, reloading } from './pa
 export { notedPayloadBytes, notePayloadBytes } from './payload-sizes.ts';
 export { abridged, goString, printable, printableLines } from './printable.ts';
 export { type Chance, Prng } from './prng.ts';
+export { BYTES_FROM, rawBytes, rawText } from './raw-text.ts';
 export { SAME_SIGNAL_MS } from './signals.ts';
 export { Sorter, sortInSteps } from './sorter.ts';
 export { runSteps, type Steps } from './steps.ts';

@@ -1,15 +1,23 @@
 export { isAuthError, NO_SPACE_REMEDY, permitted } from './auth-errors.ts';
 export { ifAbsent, ifLease, ifModRevision } from './compares.ts';
 export {
-  CONFIG_VERSIONS_CHARS_MAX,
-  CONFIG_VERSIONS_MAX,
   type ConfigVersion,
   configKey,
   configVersionsPrefix,
   decodeConfigVersion,
-  encodeConfigVersion,
   isConfigName,
 } from './config-keys.ts';
+export {
+  type Config,
+  type ConfigChange,
+  type ConfigEntry,
+  type ConfigReader,
+  findRollback,
+  planConfigWrite,
+  readConfig,
+  restoreOf,
+  whyNotJson,
+} from './config-versions.ts';
 export { parseDurationMs, parseSeconds } from './durations.ts';
 export { ANY_EPOCH, EPOCH_METADATA, epochOf } from './epoch.ts';
 export {
@@ -45,6 +53,8 @@ export {
 } from './instance-document.ts';
 export { countParts, hasInexactNumber, JSON_PARTS_MAX, LONG_JSON_NAME, passedBound } from './json-bounds.ts';
 export { fromBase64, idFromHex, idToHex, leaseIdFromHex, toBase64, toBase64Url } from './json-codec.ts';
+export { jsonDifferences } from './json-differences.ts';
+export { isQueueEntry, leaseInKey, SEMAPHORE_PLACES, SEMAPHORE_QUEUE } from './lock-keys.ts';
 export { parseServerFrame } from './parse-server-frame.ts';
 export { parseUrl } from './parse-url.ts';
 export type * from './resources.ts';

@@ -1,6 +1,5 @@
-import { prefixEnd } from '@muster/base';
+import { prefixEnd, rawBytes } from '@muster/base';
 import { badArgs } from '../process/failure.ts';
-import { bytesOf } from '../process/raw-text.ts';
 
 const FROM_HERE = Uint8Array.of(0);
 
@@ -19,13 +18,13 @@ export function rangeOf(
     throw badArgs('too many arguments, only accept one argument when `--prefix` or `--from-key` is set');
   }
   if (flags.prefix) return prefixRange(first);
-  const key = bytesOf(first);
+  const key = rawBytes(first);
   if (flags['from-key']) return { key: key.length === 0 ? FROM_HERE : key, rangeEnd: FROM_HERE };
-  return end === undefined ? { key } : { key, rangeEnd: bytesOf(end) };
+  return end === undefined ? { key } : { key, rangeEnd: rawBytes(end) };
 }
 
 /** The empty prefix selects all keys. */
 export function prefixRange(prefix: string): Required<KeyRange> {
-  const key = bytesOf(prefix);
+  const key = rawBytes(prefix);
   return { key: key.length === 0 ? FROM_HERE : key, rangeEnd: prefixEnd(key) };
 }

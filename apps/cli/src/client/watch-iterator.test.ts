@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { rawBytes } from '@muster/base';
 import type { EtcdApi, WatchHandle, WatchSink } from '@muster/kv';
-import { bytesOf } from '../process/raw-text.ts';
 import { watchMessages } from './watch-iterator.ts';
 
 const header = { clusterId: 1n, memberId: 1n, revision: 1, raftTerm: 1 };
@@ -28,7 +28,7 @@ function fake() {
 test('a slow reader holds the watch back, and lets it go on', async () => {
   const { api, state, send } = fake();
   const stop = new AbortController();
-  const messages = watchMessages(api, { key: bytesOf('k') }, stop.signal);
+  const messages = watchMessages(api, { key: rawBytes('k') }, stop.signal);
   const first = messages.next();
   let taken = 1;
   while (send()) taken++;
@@ -45,7 +45,7 @@ test('a slow reader holds the watch back, and lets it go on', async () => {
 
 test('what is canceled ends after it was told', async () => {
   const { api, state } = fake();
-  const messages = watchMessages(api, { key: bytesOf('k') }, new AbortController().signal);
+  const messages = watchMessages(api, { key: rawBytes('k') }, new AbortController().signal);
   const first = messages.next();
   state.sink?.({ type: 'canceled', header, compactRevision: 5, reason: '' });
   assert.equal((await first).value?.type, 'canceled');

@@ -1,8 +1,7 @@
 /** Values written as Go writes them. */
 
-import { goString } from '@muster/base';
+import { BYTES_FROM, goString, rawText } from '@muster/base';
 import { toBase64 } from '@muster/contract';
-import { BYTES_FROM, textOf } from '../process/raw-text.ts';
 
 /** What `goJson` takes: `undefined` fields are left out, bytes become base64, `bigint`s bare numbers. */
 export type GoValue =
@@ -60,7 +59,7 @@ const PRINTABLE = /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]$/u;
 /** Quotes like Go's %q: unprintable characters and invalid UTF-8 bytes are escaped. */
 export function goQuote(value: Uint8Array | string): string {
   const bytes = typeof value === 'string' ? Buffer.from(value) : value;
-  return `"${Array.from(textOf(bytes), quotedLetter).join('')}"`;
+  return `"${Array.from(rawText(bytes), quotedLetter).join('')}"`;
 }
 
 function quotedLetter(letter: string): string {

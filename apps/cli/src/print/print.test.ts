@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { rawBytes } from '@muster/base';
 import type { KeyValue, ResponseHeader } from '@muster/kv';
 import { rangeText, roleText } from '../commands/auth/views.ts';
 import type { Format } from '../flags/globals.ts';
-import { bytesOf } from '../process/raw-text.ts';
 import { memoryIo } from '../testing/memory-io.ts';
 import { memberListView, statusView } from './cluster-views.ts';
 import { goJson, goQuote, humanBytes } from './go-text.ts';
@@ -13,8 +13,8 @@ import { printerFor, type View } from './printer.ts';
 
 const header: ResponseHeader = { clusterId: 2n ** 64n - 1n, memberId: 7n, revision: 5, raftTerm: 2 };
 const kv: KeyValue = {
-  key: bytesOf('a'),
-  value: bytesOf('b'),
+  key: rawBytes('a'),
+  value: rawBytes('b'),
   createRevision: 2,
   modRevision: 5,
   version: 3,
@@ -85,7 +85,7 @@ test('each response of a transaction is wrapped, its header is the revision alon
 test('a watch prints type, previous pair and pair; deletions have an empty value', async () => {
   const deleted: KeyValue = {
     key: kv.key,
-    value: bytesOf(''),
+    value: rawBytes(''),
     createRevision: 0,
     modRevision: 6,
     version: 0,
@@ -192,14 +192,14 @@ test("Go's quoting, JSON escapes and sizes", () => {
 test('permissions name ranges, prefixes and open ends', () => {
   const text = (parts: readonly (string | Uint8Array)[]) =>
     parts.map((part) => Buffer.from(part).toString()).join('');
-  assert.equal(text(rangeText(bytesOf('a'), bytesOf('c'), true)), '[a, c)');
-  assert.equal(text(rangeText(bytesOf('a'), bytesOf('b'), true)), '[a, b) (prefix a)');
-  assert.equal(text(rangeText(bytesOf('a'), Uint8Array.of(0), true)), '[a, <open ended>');
+  assert.equal(text(rangeText(rawBytes('a'), rawBytes('c'), true)), '[a, c)');
+  assert.equal(text(rangeText(rawBytes('a'), rawBytes('b'), true)), '[a, b) (prefix a)');
+  assert.equal(text(rangeText(rawBytes('a'), Uint8Array.of(0), true)), '[a, <open ended>');
   assert.equal(
     text(
       roleText('r', [
-        { type: 'readwrite', key: bytesOf('k') },
-        { type: 'write', key: bytesOf('w') },
+        { type: 'readwrite', key: rawBytes('k') },
+        { type: 'write', key: rawBytes('w') },
       ]),
     ),
     'Role r\nKV Read:\n\tk\nKV Write:\n\tk\n\tw\n',

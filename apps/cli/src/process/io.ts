@@ -1,5 +1,5 @@
 import type { Readable } from 'node:stream';
-import { textOf } from './raw-text.ts';
+import { rawText } from '@muster/base';
 
 /** The process as commands see it; tests give their own. */
 export type Io = {
@@ -24,7 +24,7 @@ export async function* readLines(stdin: NodeJS.ReadableStream, signal?: AbortSig
   const stop = () => lines.close();
   signal?.addEventListener('abort', stop, { once: true });
   try {
-    for await (const line of lines) yield textOf(Buffer.from(line, 'latin1'));
+    for await (const line of lines) yield rawText(Buffer.from(line, 'latin1'));
   } finally {
     signal?.removeEventListener('abort', stop);
     lines.close();

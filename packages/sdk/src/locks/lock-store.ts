@@ -1,5 +1,5 @@
 import { TextMap, utf8Text } from '@muster/base';
-import type { KeyPage } from '@muster/contract';
+import { isQueueEntry, type KeyPage, leaseInKey, SEMAPHORE_PLACES, SEMAPHORE_QUEUE } from '@muster/contract';
 import type { Client } from '../client.ts';
 import { LOCK_PAGE_SIZE } from '../core/limits.ts';
 import { type RawValue, rawCodec } from '../kv/codec.ts';
@@ -22,11 +22,7 @@ export type Contender = {
 /** The keys that currently exist. */
 type Present = TextMap<Entry<RawValue>>;
 
-/**
- * Reads and writes the keys of locks. The layout is that of etcd's locks and elections, so the two exclude each other:
- * `NAME/LEASE`, with the lease in hex, ordered by create revision. A semaphore queues under `NAME/queue=LEASE`, and the
- * head of that queue takes a key such as `NAME/place=0`. A further slash would put these keys into the queue of another lock.
- */
+/** Reads and writes the keys of locks, whose layout `lock-keys.ts` of the contract describes. */
 export class LockStore {
   readonly #kv: Kv;
   readonly #restClient: RestClient;
@@ -194,36 +190,11 @@ function queueKeyOf({ name, places, leaseId }: Contender): {
   readonly queue: string;
   readonly key: string;
 } {
-  const queue = places === undefined ? `${name}/` : `${name}/queue=`;
+  const queue = places === undefined ? `${name}/` : name + SEMAPHORE_QUEUE;
   return { queue, key: queue + leaseInKey(leaseId) };
 }
 
-/** etcd's clients write the lease without leading zeros. */
-const leaseInKey = (leaseId: string) => leaseId.replace(/^0+/, '');
-
-/** Lease ids are signed in etcd's API, so Go writes one whose top bit is set with a minus sign. */
-const namesLease = (text: string, leaseId: string) =>
-  text === leaseInKey(leaseId) || text === BigInt.asIntN(64, BigInt(`0x${leaseId}`)).toString(16);
-
-/** etcd's Proclaim can move a leader's key to another lease than the one that the key names. */
-const mayHaveMoved = (text: string, { version, value }: Entry<RawValue>) =>
-  version > 1 && /^-?[1-9a-f][\da-f]{0,15}$/.test(text) && !textOf(value).startsWith('{"Op":0,"Addr":');
-
-/**
- * Tells queue entries from other keys under the same prefix, such as nested locks or instances registered with
- * `etcdNaming`.
- */
-const isQueueEntry =
-  (prefix: string) =>
-  (entry: Entry<RawValue>): boolean => {
-    const last = entry.key.slice(prefix.length);
-    if (prefix.endsWith(PLACES) && /^\d+$/.test(last)) return true;
-    return !!entry.leaseId && (namesLease(last, entry.leaseId) || mayHaveMoved(last, entry));
-  };
-
-const PLACES = '/place=';
-
-const placesOf = ({ name }: Pick<Contender, 'name'>) => name + PLACES;
+const placesOf = ({ name }: Pick<Contender, 'name'>) => name + SEMAPHORE_PLACES;
 
 /** Returns the first free place, or `places` if all are taken. */
 function freePlace(contender: Contender, taken: TextMap<unknown>): number {

@@ -1,10 +1,10 @@
+import { rawBytes } from '@muster/base';
 import type { PermissionType } from '@muster/kv';
 import { type KeyRange, rangeOf } from '../../client/key-range.ts';
 import type { Run } from '../../parser/command.ts';
 import { doneView } from '../../print/header.ts';
 import type { Text } from '../../print/printer.ts';
 import { badArgs, onlyArg } from '../../process/failure.ts';
-import { bytesOf } from '../../process/raw-text.ts';
 import type { PERMISSION_FLAGS } from './definitions.ts';
 import { namesView, rangeText, roleView } from './views.ts';
 
@@ -60,7 +60,7 @@ export const roleRevokePermission: Run<typeof PERMISSION_FLAGS> = async (call) =
   const request = { role, key, ...(rangeEnd && { rangeEnd }) };
   const result = await call.send((api, options) => api.roleRevokePermission(request, options));
   const view = doneView('', 'AuthRoleRevokePermissionResponse', result);
-  const shown = rangeText(bytesOf(range[0] as string), rangeEnd, false);
+  const shown = rangeText(rawBytes(range[0] as string), rangeEnd, false);
   const text: Text = [
     `Permission of ${rangeEnd ? 'range' : 'key'} `,
     ...shown,

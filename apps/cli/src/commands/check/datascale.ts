@@ -1,9 +1,9 @@
+import { rawBytes } from '@muster/base';
 import type { EtcdClient } from '../../client/connect.ts';
 import type { Call, Run } from '../../parser/command.ts';
 import { Exit, Failure } from '../../process/failure.ts';
 import { inParallel } from '../../process/parallel.ts';
 import { bar, progressLine } from '../../process/progress.ts';
-import { bytesOf } from '../../process/raw-text.ts';
 import type { DATASCALE_FLAGS } from './definitions.ts';
 import { residentBytes } from './server-metrics.ts';
 import { checkEmpty, cleanUp } from './test-keys.ts';
@@ -54,7 +54,7 @@ async function fill(call: Call<typeof DATASCALE_FLAGS>, client: EtcdClient, load
     await inParallel(load.clients, async () => {
       while (next < load.keys && !call.signal.aborted) {
         const slot = next++;
-        const key = bytesOf(
+        const key = rawBytes(
           `${call.flags.prefix}${String(slot).padStart(KEY_BYTES - call.flags.prefix.length, '0')}`,
         );
         await client.api.put({ key, value }, client.options(call.signal));

@@ -1,10 +1,10 @@
+import { rawBytes } from '@muster/base';
 import type { EtcdClient } from '../../client/connect.ts';
 import type { Call, Run } from '../../parser/command.ts';
 import { Exit, errorText, Failure } from '../../process/failure.ts';
 import { inParallel } from '../../process/parallel.ts';
 import { pause } from '../../process/pause.ts';
 import { bar, progressLine } from '../../process/progress.ts';
-import { bytesOf } from '../../process/raw-text.ts';
 import type { PERF_FLAGS } from './definitions.ts';
 import { checkEmpty, cleanUp } from './test-keys.ts';
 
@@ -62,7 +62,7 @@ async function measure(call: Call<typeof PERF_FLAGS>, client: EtcdClient, load: 
       if (sentAt - startedAt > SECONDS * 1000 + 1000) return;
       try {
         await client.api.put(
-          { key: bytesOf(`${call.flags.prefix}${slot}`), value },
+          { key: rawBytes(`${call.flags.prefix}${slot}`), value },
           client.options(call.signal),
         );
         spread.add((performance.now() - sentAt) / 1000);

@@ -1,3 +1,4 @@
+import { rawBytes } from '@muster/base';
 import type { EtcdClient } from '../../client/connect.ts';
 import { formatDuration } from '../../flags/duration.ts';
 import type { Call, Run } from '../../parser/command.ts';
@@ -10,7 +11,6 @@ import {
   statusView,
 } from '../../print/cluster-views.ts';
 import { Exit, errorText, Failure } from '../../process/failure.ts';
-import { bytesOf } from '../../process/raw-text.ts';
 import type { CLUSTER_FLAGS, HASHKV_FLAGS } from './definitions.ts';
 
 /** Returns --endpoints, or with --cluster the client URLs of all members. */
@@ -88,7 +88,7 @@ function healthLine({ endpoint, health, took, error }: EndpointHealth): string {
     : `${endpoint} is unhealthy: failed to commit proposal: ${error}\n`;
 }
 
-const HEALTH_KEY = bytesOf('health');
+const HEALTH_KEY = rawBytes('health');
 
 async function healthOf(endpoint: string, call: Call<typeof CLUSTER_FLAGS>): Promise<EndpointHealth> {
   const client = await call.connect([endpoint]);

@@ -1,9 +1,9 @@
+import { rawBytes } from '@muster/base';
 import { acquire, type Won } from '../../client/mutex.ts';
 import type { Call, Run } from '../../parser/command.ts';
 import { getView } from '../../print/kv-views.ts';
 import { badArgs, Failure } from '../../process/failure.ts';
 import { aborted } from '../../process/pause.ts';
-import { bytesOf } from '../../process/raw-text.ts';
 import type { ELECT_FLAGS } from './definitions.ts';
 
 const ELECTION_TTL_SECONDS = 60;
@@ -21,7 +21,7 @@ export const elect: Run<typeof ELECT_FLAGS> = async (call) => {
 
 async function observe(call: Call<typeof ELECT_FLAGS>, name: string): Promise<void> {
   const { concurrency } = await call.connect();
-  const request = { name: bytesOf(name) };
+  const request = { name: rawBytes(name) };
   for await (const leader of concurrency.observe(request, { signal: call.signal })) {
     await printLeader(call, leader);
   }
@@ -31,7 +31,7 @@ async function observe(call: Call<typeof ELECT_FLAGS>, name: string): Promise<vo
 /** Leads until the command is stopped, then resigns. */
 async function campaign(call: Call<typeof ELECT_FLAGS>, name: string, proposal: string): Promise<void> {
   const client = await call.connect();
-  const wanted = { name: bytesOf(name), value: bytesOf(proposal), ttlSeconds: ELECTION_TTL_SECONDS };
+  const wanted = { name: rawBytes(name), value: rawBytes(proposal), ttlSeconds: ELECTION_TTL_SECONDS };
   const { session, won } = await acquire(client, wanted, call.signal);
   try {
     await printLeader(call, won);

@@ -1,9 +1,9 @@
+import { rawBytes } from '@muster/base';
 import { acquire } from '../../client/mutex.ts';
 import type { Run } from '../../parser/command.ts';
 import { runProgram } from '../../process/child.ts';
 import { badArgs, Failure } from '../../process/failure.ts';
 import { aborted } from '../../process/pause.ts';
-import { bytesOf } from '../../process/raw-text.ts';
 import type { LOCK_FLAGS } from './definitions.ts';
 
 /** Holds the lock while the program runs, or until the command is stopped; then gives it back. */
@@ -13,7 +13,7 @@ export const lock: Run<typeof LOCK_FLAGS> = async (call) => {
     throw badArgs('lock takes a lock name argument and an optional command to execute');
   }
   const client = await call.connect();
-  const wanted = { name: bytesOf(name), value: new Uint8Array(), ttlSeconds: call.flags.ttl };
+  const wanted = { name: rawBytes(name), value: new Uint8Array(), ttlSeconds: call.flags.ttl };
   const { session, won } = await acquire(client, wanted, call.signal);
   try {
     const { kv, header } = won;

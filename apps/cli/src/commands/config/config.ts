@@ -1,14 +1,21 @@
 import { hostname, userInfo } from 'node:os';
 import { buffer } from 'node:stream/consumers';
-import { prefixEnd, printable } from '@muster/base';
-import { type ConfigVersion, configKey, isConfigName } from '@muster/contract';
+import { prefixEnd, printable, rawBytes, rawText } from '@muster/base';
+import {
+  type Config,
+  type ConfigVersion,
+  configKey,
+  findRollback,
+  isConfigName,
+  jsonDifferences,
+  restoreOf,
+  whyNotJson,
+} from '@muster/contract';
 import type { Call, Run } from '../../parser/command.ts';
 import { listView } from '../../print/printer.ts';
 import { badArgs, Exit, Failure } from '../../process/failure.ts';
-import { bytesOf, textOf } from '../../process/raw-text.ts';
 import type { WRITE_CONFIG_FLAGS } from './definitions.ts';
-import { differences } from './diff.ts';
-import { type Config, readConfig, writeConfig } from './versions.ts';
+import { loadConfig, writeConfig } from './versions.ts';
 
 type None = Record<never, never>;
 type WriteCall = Call<typeof WRITE_CONFIG_FLAGS>;
@@ -22,7 +29,7 @@ export const configSet: Run<typeof WRITE_CONFIG_FLAGS> = async (call) => {
   if (others.length > 0)
     throw badArgs(`config set needs a name and JSON in one argument, got ${others.length} more`);
   const checked = nameIn(name, 'set');
-  const text = given ?? textOf(await buffer(call.io.stdin)).trim();
+  const text = given ?? rawText(await buffer(call.io.stdin)).trim();
   const wrong = whyNotJson(text);
   if (wrong) throw new Failure(`the value for ${checked} is not JSON: ${wrong}`, Exit.INVALID_INPUT);
   const written = await writeConfig(call, checked, () => ({ text, by: author(call), note: call.flags.note }));
@@ -38,8 +45,7 @@ export const configRollback: Run<typeof WRITE_CONFIG_FLAGS> = async (call) => {
     passedOver = earlier?.passedOver ?? [];
     const wrong = whyNotJson(to.text);
     if (wrong) throw new Failure(`version ${to.number} of ${name} is not JSON: ${wrong}`, Exit.INVALID_INPUT);
-    const note = call.flags.note || `as version ${to.number}`;
-    return { text: to.text, by: author(call), note, restores: to.number };
+    return restoreOf(to, author(call), call.flags.note);
   });
   await say(call, name, written, passedOver);
 };
@@ -61,18 +67,9 @@ async function say(
   });
 }
 
-function whyNotJson(text: string): string | undefined {
-  try {
-    JSON.parse(text);
-    return undefined;
-  } catch (error) {
-    return (error as Error).message;
-  }
-}
-
 export const configGet: Run<None> = async (call) => {
   const [name, version] = atMost(call, 2, 'get');
-  const config = await readConfig(call, name);
+  const config = await loadConfig(call, name);
   const text = version === undefined ? config.text : (await versionOf(call, config, version)).text;
   if (text === undefined) throw await missing(call, name);
   await call.printer.print({
@@ -83,7 +80,7 @@ export const configGet: Run<None> = async (call) => {
 
 export const configHistory: Run<None> = async (call) => {
   const [name] = atMost(call, 1, 'history');
-  const { versions } = await readConfig(call, name);
+  const { versions } = await loadConfig(call, name);
   if (versions.length === 0) throw await missing(call, name);
   const newestFirst = versions.map((version, i) => ({ version, former: versions[i - 1] })).reverse();
   const rows = newestFirst.map(({ version, former }) => {
@@ -96,17 +93,17 @@ export const configHistory: Run<None> = async (call) => {
 
 function changesIn(former: ConfigVersion | undefined, { text }: ConfigVersion): string {
   if (!former) return '';
-  const paths = differences(former.text, text).map(({ path }) => path || 'all');
+  const paths = jsonDifferences(former.text, text).map(({ path }) => path || 'all');
   const more = paths.length - CHANGES_SHOWN;
   return `${paths.slice(0, CHANGES_SHOWN).join(' ')}${more > 0 ? ` and ${more} more` : ''}`;
 }
 
 export const configDiff: Run<None> = async (call) => {
   const [name, from, to] = atMost(call, 3, 'diff');
-  const config = await readConfig(call, name);
+  const config = await loadConfig(call, name);
   const before = from === undefined ? await formerOf(call, config) : await versionOf(call, config, from);
   const after = to === undefined ? config.text : (await versionOf(call, config, to)).text;
-  const found = differences(before.text, after);
+  const found = jsonDifferences(before.text, after);
   const line = (sign: string, path: string, json: string | undefined) =>
     json === undefined ? [] : [`${sign} ${printable(path === '' ? json : `${path}: ${json}`)}\n`];
   await call.printer.print({
@@ -124,32 +121,16 @@ async function formerOf(call: Call<None>, { name, text, versions }: Config): Pro
   throw new Failure(`${name} has only one version: there is none before it`);
 }
 
-/**
- * Finds the target of `rollback`: the newest valid version before the current one. A rollback counts as the version
- * that it restored, so that repeated rollbacks go further back.
- */
+/** Finds the target of a `rollback` that names no version. */
 async function earlierThan(
   call: Call<None>,
-  { name, text, versions }: Config,
+  config: Config,
 ): Promise<{ readonly version: ConfigVersion; readonly passedOver: readonly number[] }> {
+  const { name, versions } = config;
   if (versions.length === 0) throw await missing(call, name);
-  let at = versions.length - 1;
-  // Others may write the history. Going only backwards ends even if it has a loop.
-  for (
-    let version = versions[at];
-    version?.restores !== undefined && version.restores < version.number;
-    version = versions[at]
-  )
-    at = versions.findIndex(({ number }) => number === version?.restores);
-  // If the key was deleted, the last version itself is a candidate.
-  const before = versions.slice(0, text === undefined ? at + 1 : Math.max(at, 0)).reverse();
-  const passedOver: number[] = [];
-  for (const version of before) {
-    if (version.text === text) continue;
-    if (whyNotJson(version.text) === undefined) return { version, passedOver };
-    passedOver.push(version.number);
-  }
-  const current = versions[at]?.number ?? 'the current one';
+  const { from, target, notJson } = findRollback(config);
+  if (target) return { version: target, passedOver: notJson };
+  const current = from?.number ?? 'the current one';
   throw new Failure(`${name} has no version before ${current} that can be restored: see config history`);
 }
 
@@ -169,10 +150,10 @@ async function versionOf(
 
 async function missing(call: Call<None>, name: string): Promise<Failure> {
   const { api, options } = await call.connect();
-  const key = bytesOf(configKey(''));
+  const key = rawBytes(configKey(''));
   const range = { key, rangeEnd: prefixEnd(key), keysOnly: true, limit: 1000 };
   const { kvs } = await api.range(range, options(call.signal)).catch(() => ({ kvs: [] }));
-  const names = kvs.map((kv) => textOf(kv.key).slice(key.length)).filter(isConfigName);
+  const names = kvs.map((kv) => rawText(kv.key).slice(key.length)).filter(isConfigName);
   const there = names.slice(0, LISTED_MAX).map(printable).join(', ');
   return new Failure(`${configKey(name)} does not exist${there === '' ? '' : `; found ${there}`}`);
 }

@@ -1,9 +1,8 @@
-import { equalBytes } from '@muster/base';
+import { equalBytes, rawBytes } from '@muster/base';
 import { ifAbsent } from '@muster/contract';
 import type { Compare } from '@muster/kv';
 import type { EtcdClient } from '../../client/connect.ts';
 import { Failure } from '../../process/failure.ts';
-import { bytesOf } from '../../process/raw-text.ts';
 
 /** An import's progress. It is stored at the destination, in the same transaction as the data. */
 export type Marker = {
@@ -23,7 +22,7 @@ export class MarkerKey {
 
   constructor(target: EtcdClient, key: string) {
     this.#target = target;
-    this.key = bytesOf(key);
+    this.key = rawBytes(key);
   }
 
   async read(signal: AbortSignal): Promise<Marker | undefined> {

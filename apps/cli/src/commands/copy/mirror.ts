@@ -1,10 +1,10 @@
+import { rawBytes } from '@muster/base';
 import type { EtcdClient } from '../../client/connect.ts';
 import { prefixRange } from '../../client/key-range.ts';
 import { watchMessages } from '../../client/watch-iterator.ts';
 import type { Call, Run } from '../../parser/command.ts';
 import { canceledWatchText } from '../../print/kv-views.ts';
 import { badArgs, explainedForCopy, Failure, onlyArg } from '../../process/failure.ts';
-import { bytesOf } from '../../process/raw-text.ts';
 import type { MIRROR_FLAGS } from './definitions.ts';
 import { connectDestination } from './destination.ts';
 import { byKey, byRevision, operationOf } from './replay.ts';
@@ -53,8 +53,8 @@ export const makeMirror: Run<typeof MIRROR_FLAGS> = async (call) => {
 
 function renamer(flags: MirrorCall['flags']): (key: Uint8Array) => Uint8Array {
   if (flags['dest-prefix'] === '' && !flags['no-dest-prefix']) return (key) => key;
-  const from = bytesOf(flags.prefix).length;
-  const to = bytesOf(flags['dest-prefix']);
+  const from = rawBytes(flags.prefix).length;
+  const to = rawBytes(flags['dest-prefix']);
   return (key) => Buffer.concat([to, key.subarray(from)]);
 }
 

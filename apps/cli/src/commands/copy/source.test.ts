@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { rawBytes } from '@muster/base';
 import type { EtcdApi, KeyValue, RangeRequest } from '@muster/kv';
 import type { EtcdClient } from '../../client/connect.ts';
 import { prefixRange } from '../../client/key-range.ts';
-import { bytesOf } from '../../process/raw-text.ts';
 import { pagesByCreation, pagesByKey } from './source.ts';
 
 const header = { clusterId: 1n, memberId: 1n, revision: 9_999, raftTerm: 1 };
@@ -40,7 +40,7 @@ function clientOf(all: readonly KeyValue[]): EtcdClient & { readonly asked: numb
 
 function kvOf(name: string, createRevision: number, size = 1): KeyValue {
   const value = new Uint8Array(size);
-  return { key: bytesOf(name), value, createRevision, modRevision: 9_000, version: 1, lease: 0n };
+  return { key: rawBytes(name), value, createRevision, modRevision: 9_000, version: 1, lease: 0n };
 }
 
 const signal = new AbortController().signal;

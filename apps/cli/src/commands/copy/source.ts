@@ -1,8 +1,8 @@
+import { rawBytes } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { KeyValue } from '@muster/kv';
 import type { EtcdClient } from '../../client/connect.ts';
 import { watchMessages } from '../../client/watch-iterator.ts';
-import { bytesOf } from '../../process/raw-text.ts';
 
 /** About how many bytes one page of keys brings. */
 const PAGE_BYTES = 4 * 1024 * 1024;
@@ -78,9 +78,9 @@ export type SourceState = {
 
 /** Finds the compact revision with a watch from revision 1, which is canceled if any history is gone. */
 export async function sourceState(client: EtcdClient, signal: AbortSignal): Promise<SourceState> {
-  const { header } = await client.api.range({ key: bytesOf('\0'), countOnly: true }, client.options(signal));
+  const { header } = await client.api.range({ key: rawBytes('\0'), countOnly: true }, client.options(signal));
   const { clusterId, epoch, revision = 0 } = header;
-  const probe = { key: bytesOf('\0'), startRevision: 1 };
+  const probe = { key: rawBytes('\0'), startRevision: 1 };
   const messages = watchMessages(client.api, probe, signal, {}, (handle) => handle.requestProgress());
   for await (const message of messages) {
     if (message.type === 'created') continue;

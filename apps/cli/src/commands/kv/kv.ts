@@ -1,4 +1,5 @@
 import { buffer } from 'node:stream/consumers';
+import { rawBytes } from '@muster/base';
 import type {
   DeleteRangeRequest,
   KeyValue,
@@ -16,7 +17,6 @@ import { decimalOf, leaseIdOf } from '../../flags/numbers.ts';
 import type { Call, Run } from '../../parser/command.ts';
 import { deleteView, getView, putView } from '../../print/kv-views.ts';
 import { badArgs, Exit, Failure, onlyArg } from '../../process/failure.ts';
-import { bytesOf } from '../../process/raw-text.ts';
 import type { COMPACTION_FLAGS, DEL_FLAGS, GET_FLAGS, PUT_FLAGS } from './definitions.ts';
 
 const PUT_ARGS = 'put command needs 1 argument and input from stdin or 2 arguments';
@@ -59,7 +59,7 @@ export function putRequest(
 }
 
 function asBytes(value: string | Uint8Array): Uint8Array {
-  return typeof value === 'string' ? bytesOf(value) : value;
+  return typeof value === 'string' ? rawBytes(value) : value;
 }
 
 export const get: Run<typeof GET_FLAGS> = async (call) => {

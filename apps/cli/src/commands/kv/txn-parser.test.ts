@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { rawBytes } from '@muster/base';
 import { Failure } from '../../process/failure.ts';
-import { bytesOf } from '../../process/raw-text.ts';
 import { parseCompare, parseOperation, splitWords } from './txn-parser.ts';
 
-const key = bytesOf('k');
+const key = rawBytes('k');
 
 test('comparisons, with all the names etcdctl has for a target', () => {
   assert.deepEqual(parseCompare('mod("k") > "5"'), {
@@ -15,7 +15,7 @@ test('comparisons, with all the names etcdctl has for a target', () => {
   });
   for (const name of ['val', 'value']) {
     const compare = parseCompare(`${name}("k") = "a \\"b\\"\\x00"`);
-    assert.deepEqual(compare.operand, { kind: 'value', bytes: bytesOf('a "b"\0') });
+    assert.deepEqual(compare.operand, { kind: 'value', bytes: rawBytes('a "b"\0') });
   }
   for (const [name, target] of [
     ['c', 'create'],
@@ -46,12 +46,12 @@ test('comparisons that are none say why, with exit code 3', () => {
 test('operations take the flags of their commands', () => {
   assert.deepEqual(parseOperation('put k "a b" --prev-kv'), {
     type: 'put',
-    put: { key, value: bytesOf('a b'), prevKv: true },
+    put: { key, value: rawBytes('a b'), prevKv: true },
   });
   assert.deepEqual(parseOperation("get 'k' --limit 2"), { type: 'range', range: { key, limit: 2 } });
   assert.deepEqual(parseOperation('del --prefix k'), {
     type: 'deleteRange',
-    deleteRange: { key, rangeEnd: bytesOf('l') },
+    deleteRange: { key, rangeEnd: rawBytes('l') },
   });
   assert.deepEqual(parseOperation('put "\\xff\\xc3(" "é\\x80"'), {
     type: 'put',

@@ -1,10 +1,10 @@
+import { rawBytes, rawText } from '@muster/base';
 import type { Compare, CompareResult, RequestOp } from '@muster/kv';
 import type { FlagValues } from '../../flags/flag.ts';
 import { decimalOf, hexOf } from '../../flags/numbers.ts';
 import type { Group } from '../../parser/command.ts';
 import { parseLine } from '../../parser/parse.ts';
 import { Exit, Failure } from '../../process/failure.ts';
-import { bytesOf, textOf } from '../../process/raw-text.ts';
 import { type DEL_FLAGS, type GET_FLAGS, KV_COMMANDS, type PUT_FLAGS } from './definitions.ts';
 import { deleteRequest, getRequest, putRequest } from './kv.ts';
 
@@ -99,7 +99,7 @@ export function splitWords(line: string): string[] | undefined {
     if (match[1] !== undefined) {
       const bytes = unquote(match[1]);
       if (!bytes) return undefined;
-      words.push(textOf(bytes));
+      words.push(rawText(bytes));
     } else words.push(match[2] ?? (match[3] as string));
   }
   return words;
@@ -126,13 +126,13 @@ function unquote(quoted: string): Uint8Array | undefined {
     /\\x([0-9a-fA-F]{2})|\\u([0-9a-fA-F]{4})|\\U([0-9a-fA-F]{8})|\\([0-7]{3})|\\(.)|([^\\]+)/gsu;
   for (const match of body.matchAll(pattern)) {
     const [, byte, short, long, octal, letter, text] = match;
-    if (text !== undefined) parts.push(bytesOf(text));
+    if (text !== undefined) parts.push(rawBytes(text));
     else if (byte !== undefined) parts.push(Uint8Array.of(Number.parseInt(byte, 16)));
     else if (octal !== undefined) parts.push(Uint8Array.of(Number.parseInt(octal, 8) & 0xff));
     else if (short !== undefined || long !== undefined) {
       const point = Number.parseInt((short ?? long) as string, 16);
       if (point > 0x10ffff) return undefined;
-      parts.push(bytesOf(String.fromCodePoint(point)));
+      parts.push(rawBytes(String.fromCodePoint(point)));
     } else {
       const escaped = ESCAPES[letter as string];
       if (escaped === undefined) return undefined;

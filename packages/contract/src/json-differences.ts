@@ -8,7 +8,10 @@ type Difference = {
   readonly after: string | undefined;
 };
 
-export function differences(before: string | undefined, after: string | undefined): readonly Difference[] {
+export function jsonDifferences(
+  before: string | undefined,
+  after: string | undefined,
+): readonly Difference[] {
   const [old, now] = [leavesOf(before), leavesOf(after)];
   const paths = [...new Set([...old.keys(), ...now.keys()])].filter(
     (path) => old.get(path) !== now.get(path),

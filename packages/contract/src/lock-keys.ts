@@ -1,0 +1,42 @@
+/**
+ * The keys of locks. The layout is that of etcd's locks and elections, so the two exclude each other: `NAME/LEASE`, with
+ * the lease in hex, ordered by create revision. A semaphore queues under `NAME/queue=LEASE`, and the head of that queue
+ * takes a key such as `NAME/place=0`. A further slash would put these keys into the queue of another lock.
+ */
+import { utf8Text } from '@muster/base';
+
+export const SEMAPHORE_QUEUE = '/queue=';
+export const SEMAPHORE_PLACES = '/place=';
+
+type Candidate = {
+  readonly key: string;
+  readonly value: string | Uint8Array;
+  readonly version: number;
+  /** 16 hex digits. */
+  readonly leaseId?: string | undefined;
+};
+
+/** etcd's clients write the lease without leading zeros. */
+export const leaseInKey = (leaseId: string): string => leaseId.replace(/^0+/, '');
+
+/** Lease ids are signed in etcd's API, so Go writes one whose top bit is set with a minus sign. */
+const namesLease = (text: string, leaseId: string) =>
+  text === leaseInKey(leaseId) || text === BigInt.asIntN(64, BigInt(`0x${leaseId}`)).toString(16);
+
+/** etcd's Proclaim can move a leader's key to another lease than the one that the key names. */
+const mayHaveMoved = (text: string, { version, value }: Candidate) =>
+  version > 1 &&
+  /^-?[1-9a-f][\da-f]{0,15}$/.test(text) &&
+  !(typeof value === 'string' ? value : utf8Text(value)).startsWith('{"Op":0,"Addr":');
+
+/**
+ * Tells the entries of the queue or the places at `prefix` from other keys there, such as nested locks or instances
+ * registered with `etcdNaming`.
+ */
+export const isQueueEntry =
+  (prefix: string) =>
+  (entry: Candidate): boolean => {
+    const last = entry.key.slice(prefix.length);
+    if (prefix.endsWith(SEMAPHORE_PLACES) && /^\d+$/.test(last)) return true;
+    return !!entry.leaseId && (namesLease(last, entry.leaseId) || mayHaveMoved(last, entry));
+  };
