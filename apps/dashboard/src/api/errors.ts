@@ -1,0 +1,8 @@
+import { MusterError } from '@muster/sdk/browser';
+
+export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+
+/** Returns the HTTP status of a refusal, or `undefined` for any other failure. */
+export function statusOf(error: unknown): number | undefined {
+  return error instanceof MusterError ? error.status : undefined;
+}

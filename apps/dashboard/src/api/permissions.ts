@@ -1,0 +1,61 @@
+/** What the user may do. This only decides what the page offers: the server checks every request itself. */
+import { signal } from '@preact/signals';
+import { json, session } from './session.ts';
+
+type Access = 'read' | 'write';
+
+/** The keys from `start` up to, but without, `end`. Both have one character for each byte. */
+export type Permission = { readonly start: string; readonly end: string; readonly access: readonly Access[] };
+
+type Role = {
+  readonly perm?: readonly {
+    readonly permType?: keyof typeof ACCESS;
+    readonly key?: string;
+    readonly range_end?: string;
+  }[];
+};
+
+const ACCESS = { READ: ['read'], WRITE: ['write'], READWRITE: ['read', 'write'] } as const;
+/** It sorts after every key. */
+const INFINITY = '\u0100';
+const EVERYTHING: readonly Permission[] = [{ start: '', end: INFINITY, access: ACCESS.READWRITE }];
+
+/** Sorted by `start`. Without a login everything is offered, and with one nothing is until the roles are known. */
+export const permissions = signal(session.peek() ? [] : EVERYTHING);
+
+/** Reads the user's roles again, which every user may do. */
+export async function loadPermissions(signal?: AbortSignal): Promise<readonly Permission[]> {
+  const name = session.peek()?.name;
+  if (name === undefined) return permissions.peek();
+  const ask = <T>(path: string, body: object) => json<T>({ method: 'POST', path, body }, signal);
+  const { roles = [] } = await ask<{ roles?: string[] }>('/v3/auth/user/get', { name });
+  const found = roles.includes('root')
+    ? EVERYTHING
+    : (await Promise.all(roles.map((role) => ask<Role>('/v3/auth/role/get', { role })))).flatMap(
+        permissionsOf,
+      );
+  const sorted = found.toSorted((a, b) => (a.start < b.start ? -1 : 1));
+  if (JSON.stringify(sorted) !== JSON.stringify(permissions.peek())) permissions.value = sorted;
+  return sorted;
+}
+
+function permissionsOf({ perm = [] }: Role): Permission[] {
+  return perm.map(({ permType = 'READ', key = '', range_end = '' }) => {
+    const [start, end] = [atob(key), atob(range_end)];
+    if (end === '\0') return { start: start === '\0' ? '' : start, end: INFINITY, access: ACCESS[permType] };
+    return { start, end: end === '' ? `${start}\0` : end, access: ACCESS[permType] };
+  });
+}
+
+/** Whether the user has this access to a key, or to all keys with a prefix. A component that asks is kept up to date. */
+export function may(access: Access, what: { readonly key: string } | { readonly prefix: string }): boolean {
+  const start = bytesOf('key' in what ? what.key : what.prefix);
+  const end = start + ('key' in what ? '\0' : INFINITY);
+  let covered = start;
+  for (const one of permissions.value)
+    if (one.access.includes(access) && one.start <= covered && one.end > covered) covered = one.end;
+  return covered >= end;
+}
+
+const bytesOf = (text: string): string =>
+  Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join('');

@@ -1,0 +1,87 @@
+/** Hooks that keep a component's data current. */
+import { signal } from '@preact/signals';
+import { useEffect, useMemo, useState } from 'preact/hooks';
+import { endpoint } from './http.ts';
+
+/** Both are absent while it loads. If both are present, `data` is the last that could be read. */
+export type Resource<T> = { readonly data?: T | undefined; readonly error?: unknown };
+
+type Source<T> = (report: (next: Resource<T>) => void, signal: AbortSignal) => Promise<void>;
+
+const RETRY_MS = 2_000;
+
+const isVisible = signal(!document.hidden);
+document.addEventListener('visibilitychange', () => {
+  isVisible.value = !document.hidden;
+});
+
+const refreshes = signal(0);
+
+/** Makes every `usePolled` load again now. */
+export function refresh(): void {
+  refreshes.value++;
+}
+
+/** Resolves after `ms`, or at once when the signal fires. */
+export function pause(ms: number, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    const done = () => {
+      clearTimeout(timer);
+      signal.removeEventListener('abort', done);
+      resolve();
+    };
+    const timer = setTimeout(done, signal.aborted ? 0 : ms);
+    signal.addEventListener('abort', done);
+  });
+}
+
+/**
+ * Runs `source` while the page is visible, and again after a pause if it rejects. The source must stop when its signal
+ * fires. A change of `deps` forgets the data, whereas a change of `restarts` keeps it until there is newer.
+ */
+export function useLive<T>(
+  source: Source<T>,
+  deps: readonly unknown[],
+  restarts: readonly unknown[] = [],
+): Resource<T> {
+  const slot = useMemo((): { resource: Resource<T> } => ({ resource: {} }), deps);
+  const [, render] = useState<unknown>();
+  const visible = isVisible.value;
+  useEffect(() => {
+    if (!visible) return;
+    const running = new AbortController();
+    const { signal } = running;
+    const report = ({ data = slot.resource.data, error }: Resource<T>) => {
+      if (signal.aborted || (data === slot.resource.data && error === slot.resource.error)) return;
+      slot.resource = { data, error };
+      render(slot.resource);
+    };
+    const run = (): Promise<void> =>
+      source(report, signal).catch(async (error) => {
+        report({ error });
+        await pause(RETRY_MS, signal);
+        if (!signal.aborted) void run();
+      });
+    void run();
+    return () => running.abort();
+  }, [slot, visible, ...restarts]);
+  return slot.resource;
+}
+
+/**
+ * Calls `load` again `everyMs` after each result, after each action, and when the page moves to another member.
+ * `previous` is the last result of this run, with which `load` can make a long poll.
+ */
+export function usePolled<T>(
+  load: (signal: AbortSignal, previous: T | undefined) => Promise<T>,
+  deps: readonly unknown[],
+  everyMs = 2_000,
+): Resource<T> {
+  const poll: Source<T> = async (report, signal) => {
+    for (let data: T | undefined; !signal.aborted; await pause(everyMs, signal)) {
+      data = await load(signal, data);
+      report({ data });
+    }
+  };
+  return useLive(poll, deps, [refreshes.value, endpoint.value]);
+}

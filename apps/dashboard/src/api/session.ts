@@ -1,0 +1,78 @@
+/** The login. The token is stored for the tab, so that it survives a reload. The password stays in memory. */
+import type { LoginRequest, LoginResult } from '@muster/contract';
+import { signal } from '@preact/signals';
+import { statusOf } from './errors.ts';
+import { type ApiRequest, baseUrl, send } from './http.ts';
+
+type Session = { readonly name: string; readonly token: string };
+
+const STORED = `muster-session ${baseUrl}`;
+
+/** This is `undefined` until a server has asked for a login and got one. */
+export const session = signal<Session | undefined>(
+  JSON.parse(sessionStorage.getItem(STORED) ?? 'null') ?? undefined,
+);
+
+/** While this is set, requests wait for the person to log in. Calling it lets them go on. */
+export const loginPrompt = signal<(() => void) | undefined>(undefined);
+
+let credentials: LoginRequest | undefined;
+let renewal: Promise<void> | undefined;
+
+/** Rejects with the server's reason if the login is refused. */
+export async function logIn({ name, password }: LoginRequest): Promise<void> {
+  const response = await send({ method: 'POST', path: '/v1/auth/login', body: { name, password } });
+  const { token }: LoginResult = await response.json();
+  const before = session.peek();
+  credentials = { name, password };
+  session.value = { name, token };
+  sessionStorage.setItem(STORED, JSON.stringify(session.value));
+  // What is on the page was read with the permissions of somebody else.
+  if (before !== undefined && before.name !== name) return location.reload();
+  loginPrompt.peek()?.();
+  loginPrompt.value = undefined;
+}
+
+export function logOut(): void {
+  sessionStorage.removeItem(STORED);
+  location.reload();
+}
+
+/** Replaces a token that was refused, and asks the person if the password is not known or no longer right. */
+export async function renew(refused: string | undefined): Promise<void> {
+  if (session.peek()?.token !== refused) return;
+  renewal ??= logInAgain().finally(() => {
+    renewal = undefined;
+  });
+  return renewal;
+}
+
+async function logInAgain(): Promise<void> {
+  try {
+    if (credentials) return await logIn(credentials);
+  } catch (error) {
+    if (statusOf(error) !== 401) throw error;
+    credentials = undefined;
+  }
+  return new Promise((resolve) => {
+    loginPrompt.value = resolve;
+  });
+}
+
+/** Sends a request as the user who is logged in. If the server wants a login, it waits for one and tries again. */
+export async function call(request: ApiRequest, signal?: AbortSignal): Promise<Response> {
+  for (let attempt = 1; ; attempt++) {
+    const token = session.peek()?.token;
+    try {
+      return await send(request, token, signal);
+    } catch (error) {
+      if (statusOf(error) !== 401 || attempt === 3) throw error;
+      await renew(token);
+    }
+  }
+}
+
+/** Like `call`, but resolves with the parsed body. */
+export async function json<T>(request: ApiRequest, signal?: AbortSignal): Promise<T> {
+  return (await call(request, signal)).json();
+}

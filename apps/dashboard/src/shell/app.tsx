@@ -1,0 +1,55 @@
+import type { ComponentType } from 'preact';
+import { useEffect, useErrorBoundary, useState } from 'preact/hooks';
+import { clientFor } from '../api/connection.ts';
+import { messageOf } from '../api/errors.ts';
+import { loadPermissions } from '../api/permissions.ts';
+import { usePolled } from '../api/resource.ts';
+import { loginPrompt, session } from '../api/session.ts';
+import { Empty, Notice } from '../ui/states.tsx';
+import { Header } from './header.tsx';
+import { href, namespace, route } from './location.ts';
+import { Login } from './login.tsx';
+import { ROUTES } from './routes.ts';
+
+const PERMISSIONS_EVERY_MS = 15_000;
+
+export function App() {
+  const ns = namespace.value;
+  useEffect(() => void clientFor(ns), [ns]);
+  usePolled(loadPermissions, [session.value?.name], PERMISSIONS_EVERY_MS);
+  const [path = ROUTES[0]?.path] = route.value.segments;
+  return (
+    <>
+      <Header path={path} />
+      <main id="main" tabIndex={-1}>
+        <Page key={path} path={path} />
+      </main>
+      {loginPrompt.value && <Login />}
+    </>
+  );
+}
+
+/** Loads a page's code, and keeps a failure of the page away from the navigation. */
+function Page({ path }: { readonly path: string | undefined }) {
+  const [loading] = useState(() => ROUTES.find((one) => one.path === path)?.load());
+  const [loaded, setLoaded] = useState<{ View?: ComponentType; error?: unknown }>({});
+  const [crash] = useErrorBoundary(reportError);
+  useEffect(() => {
+    if (!(loading instanceof Promise)) return;
+    loading.then(
+      (View) => setLoaded({ View }),
+      (error) => setLoaded({ error }),
+    );
+  }, [loading]);
+  const error = crash ?? loaded.error;
+  if (error)
+    return <Notice tone="bad">This view failed: {messageOf(error)}. Reload the page to try again.</Notice>;
+  if (loading === undefined)
+    return (
+      <Empty title="There is no such view">
+        <a href={href([])}>Go to the services.</a>
+      </Empty>
+    );
+  const View = loading instanceof Promise ? loaded.View : loading;
+  return View ? <View /> : null;
+}

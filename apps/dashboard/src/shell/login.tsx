@@ -1,0 +1,39 @@
+import { useState } from 'preact/hooks';
+import { messageOf } from '../api/errors.ts';
+import { logIn, session } from '../api/session.ts';
+import { Dialog } from '../ui/dialog.tsx';
+import { Notice } from '../ui/states.tsx';
+
+/** It opens above the view, so that an ended session loses nothing that was typed. */
+export function Login() {
+  const [error, setError] = useState<unknown>();
+  const submit = (form: HTMLFormElement) => {
+    const data = new FormData(form);
+    logIn({ name: String(data.get('name')), password: String(data.get('password')) }).catch(setError);
+  };
+  return (
+    <Dialog title="Log in to Muster" onSubmit={submit}>
+      <p class="muted">{session.value ? 'Your session has ended.' : 'This registry has users.'}</p>
+      <label class="field">
+        User
+        <input
+          name="name"
+          autocomplete="username"
+          autocapitalize="none"
+          defaultValue={session.value?.name}
+          required
+        />
+      </label>
+      <label class="field">
+        Password
+        <input name="password" type="password" autocomplete="current-password" required />
+      </label>
+      {error !== undefined && <Notice tone="bad">{messageOf(error)}</Notice>}
+      <footer>
+        <button type="submit" class="primary">
+          Log in
+        </button>
+      </footer>
+    </Dialog>
+  );
+}

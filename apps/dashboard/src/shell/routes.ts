@@ -1,0 +1,12 @@
+import type { ComponentType } from 'preact';
+import { ServicesPage } from '../pages/services/services-page.tsx';
+
+type Route = {
+  /** The first segment of the URL. The page reads the rest from `route`. */
+  readonly path: string;
+  readonly title: string;
+  readonly load: () => Promise<ComponentType> | ComponentType;
+};
+
+/** The pages, in the order of the navigation. The first is the start page. */
+export const ROUTES: readonly Route[] = [{ path: 'services', title: 'Services', load: () => ServicesPage }];

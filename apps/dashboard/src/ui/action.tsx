@@ -1,0 +1,89 @@
+/** Every change that the console makes is one HTTP request, which the person can also copy. */
+import type { ComponentChildren } from 'preact';
+import { useRef, useState } from 'preact/hooks';
+import { curlCommand } from '../api/curl.ts';
+import { messageOf } from '../api/errors.ts';
+import { type ApiRequest, encode } from '../api/http.ts';
+import { refresh } from '../api/resource.ts';
+import { call, session } from '../api/session.ts';
+import { Dialog } from './dialog.tsx';
+import { Notice } from './states.tsx';
+
+type ActionProps = {
+  readonly title: string;
+  /** The label of the button that sends the request, such as `Drain`. */
+  readonly verb: string;
+  readonly isDangerous?: boolean;
+  /** The request for what is typed at present. An error says why there is none. */
+  readonly request: ApiRequest | Error;
+  /** It runs after a success, before the dialog closes. */
+  readonly onDone?: (response: Response) => unknown;
+  /** It runs after a failure. The dialog stays open and shows the reason. */
+  readonly onFailed?: (error: unknown) => void;
+  readonly onClose: () => void;
+  /** What will happen, and the fields. */
+  readonly children?: ComponentChildren;
+};
+
+export function ActionDialog(props: ActionProps) {
+  const { title, verb, isDangerous, request, onDone, onFailed, onClose, children } = props;
+  const [{ isBusy, error }, setState] = useState<{ isBusy?: boolean; error?: unknown }>({});
+  const submit = async () => {
+    if (isBusy) return;
+    if (request instanceof Error) return setState({ error: request });
+    setState({ isBusy: true });
+    try {
+      const response = await call(request);
+      await onDone?.(response);
+      onClose();
+    } catch (error) {
+      setState({ error });
+      onFailed?.(error);
+    }
+    refresh();
+  };
+  return (
+    <Dialog title={title} onSubmit={submit} onClose={onClose}>
+      {children}
+      {error !== undefined && <Notice tone="bad">{messageOf(error)}</Notice>}
+      <footer>
+        <button type="submit" class={isDangerous ? 'danger' : 'primary'} aria-disabled={isBusy}>
+          {isBusy ? 'Sending…' : verb}
+        </button>
+        <button type="button" onClick={onClose}>
+          Cancel
+        </button>
+        {!(request instanceof Error) && <CopyAsCurl request={request} />}
+      </footer>
+    </Dialog>
+  );
+}
+
+/** Copies the command, and shows it, so that the person sees what was copied. */
+function CopyAsCurl({ request }: { readonly request: ApiRequest }) {
+  const ref = useRef<HTMLPreElement>(null);
+  const [copied, setCopied] = useState<string>();
+  const command = curlCommand(encode(request), session.value !== undefined);
+  const copy = async () => {
+    setCopied(command);
+    try {
+      await navigator.clipboard.writeText(command);
+    } catch {
+      // A page without TLS has no `navigator.clipboard`.
+      if (ref.current) ref.current.hidden = false;
+      if (ref.current) getSelection()?.selectAllChildren(ref.current);
+      document.execCommand('copy');
+    }
+  };
+  return (
+    <>
+      <button type="button" class="quiet copy" onClick={copy}>
+        {copied === command ? 'Copied' : 'Copy as curl'}
+      </button>
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls, which needs the focus */}
+      <pre ref={ref} class="curl" hidden={copied === undefined} tabIndex={0}>
+        {command}
+      </pre>
+    </>
+  );
+}

@@ -1,0 +1,35 @@
+import type { ComponentChildren } from 'preact';
+import { useId, useLayoutEffect, useRef } from 'preact/hooks';
+
+type DialogProps = {
+  readonly title: string;
+  readonly onSubmit: (form: HTMLFormElement) => void;
+  /** Without it, the dialog cannot be dismissed. */
+  readonly onClose?: () => void;
+  readonly children: ComponentChildren;
+};
+
+/** A modal form. It is open for as long as it is rendered, and then gives the focus back. */
+export function Dialog({ title, onSubmit, onClose, children }: DialogProps) {
+  const ref = useRef<HTMLDialogElement>(null);
+  const id = useId();
+  useLayoutEffect(() => {
+    const dialog = ref.current;
+    dialog?.showModal();
+    return () => dialog?.close();
+  }, []);
+  const closed = () => (onClose ? onClose() : ref.current?.showModal());
+  return (
+    <dialog ref={ref} aria-labelledby={id} onClose={closed}>
+      <form
+        onSubmit={(event) => {
+          event.preventDefault();
+          onSubmit(event.currentTarget);
+        }}
+      >
+        <h2 id={id}>{title}</h2>
+        {children}
+      </form>
+    </dialog>
+  );
+}

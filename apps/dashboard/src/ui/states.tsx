@@ -1,0 +1,52 @@
+/** What a view shows instead of its data, or above it. */
+import type { ComponentChildren } from 'preact';
+import { messageOf, statusOf } from '../api/errors.ts';
+import type { Resource } from '../api/resource.ts';
+import type { Tone } from './badge.tsx';
+
+export function Notice({ tone, children }: { readonly tone: Tone; readonly children: ComponentChildren }) {
+  return (
+    <div class="notice" data-tone={tone} role={tone === 'bad' ? 'alert' : 'status'}>
+      {children}
+    </div>
+  );
+}
+
+export function Empty({
+  title,
+  children,
+}: {
+  readonly title: string;
+  readonly children?: ComponentChildren;
+}) {
+  return (
+    <div class="empty">
+      <p class="title">{title}</p>
+      {children}
+    </div>
+  );
+}
+
+type LoadedProps<T> = {
+  readonly resource: Resource<T>;
+  /** What is read, such as `the services`. */
+  readonly what: string;
+  readonly children: (data: T) => ComponentChildren;
+};
+
+/** Shows a resource's data, or that it is loading, not permitted, failed or out of date. */
+export function Loaded<T>({ resource: { data, error }, what, children }: LoadedProps<T>) {
+  if (statusOf(error) === 403) return <Empty title={`You may not read ${what}`}>{messageOf(error)}</Empty>;
+  if (data === undefined && error === undefined) return <p class="loading">Loading {what}…</p>;
+  return (
+    <>
+      {error !== undefined && (
+        <Notice tone={data === undefined ? 'bad' : 'warn'}>
+          <strong>{data === undefined ? `Could not read ${what}.` : 'This may be out of date.'}</strong>{' '}
+          {messageOf(error)}
+        </Notice>
+      )}
+      {data !== undefined && children(data)}
+    </>
+  );
+}
