@@ -1207,6 +1207,119 @@ paths:
         "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
+  /v1/calls:
+    get:
+      operationId: listCalls
+      tags: [services]
+      summary: List who calls whom in a namespace
+      description: |
+        Counts the observers of all services, on all members, by caller and called service. The registry does not see
+        requests: a client counts while it subscribes to a service with `calls`, as the SDK in Node does, or follows it by xDS.
+
+        A client belongs to a service if its socket also subscribes to the `key` of one of that service's instances. The
+        SDK does so for each instance that it registers. Other clients are grouped by their name.
+      parameters:
+        - $ref: "#/components/parameters/ns"
+        - name: service
+          in: query
+          description: |
+            Only the calls to and from these services. Calls to services that the user may not read are left out, and such
+            callers are not named. The default is all of the namespace, which needs permission to read all.
+          schema:
+            { type: array, items: { $ref: "#/components/schemas/ServiceName" }, minItems: 1, maxItems: 64 }
+        - $ref: "#/components/parameters/namespace"
+        - $ref: "#/components/parameters/timeout"
+      responses:
+        "200":
+          description: The combined reports of all members
+          headers:
+            X-Store-Revision: { $ref: "#/components/headers/X-Store-Revision" }
+            X-Store-Epoch: { $ref: "#/components/headers/X-Store-Epoch" }
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/CallList" } }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
+  /v1/history:
+    get:
+      operationId: listHistory
+      tags: [services]
+      summary: List the revisions at which instances changed, around one revision
+      description: |
+        Finds the revisions before and after `at` that registered, changed or removed an instance. `at` defaults to the
+        newest revision. A compacted one gets 410 `COMPACTED` with `compactRevision`. The store keeps no clock times.
+
+        The search reads the store's history, so it takes longer the more other keys have changed in between.
+      parameters:
+        - $ref: "#/components/parameters/ns"
+        - name: service
+          in: query
+          description: Only this service. The default is all of the namespace, which needs permission to read all.
+          schema: { $ref: "#/components/schemas/ServiceName" }
+        - $ref: "#/components/parameters/at"
+        - $ref: "#/components/parameters/namespace"
+        - $ref: "#/components/parameters/timeout"
+      responses:
+        "200":
+          description: The neighbouring changes
+          headers:
+            X-Store-Revision: { $ref: "#/components/headers/X-Store-Revision" }
+            X-Store-Epoch: { $ref: "#/components/headers/X-Store-Epoch" }
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/History" } }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
+  /v1/history/diff:
+    get:
+      operationId: diffHistory
+      tags: [services]
+      summary: Compare the services at a past revision with the current ones
+      description: |
+        The cost depends on the number of instances, and not on the number of revisions since `at`. To list all instances
+        as they were, read their keys with `GET /v1/kv` and `at`.
+      parameters:
+        - $ref: "#/components/parameters/ns"
+        - name: service
+          in: query
+          description: Only this service. The default is all of the namespace, which needs permission to read all.
+          schema: { $ref: "#/components/schemas/ServiceName" }
+        - $ref: "#/components/parameters/at"
+        - $ref: "#/components/parameters/namespace"
+        - $ref: "#/components/parameters/timeout"
+      responses:
+        "200":
+          description: The services then and now, and the instances that differ
+          headers:
+            X-Store-Revision: { $ref: "#/components/headers/X-Store-Revision" }
+            X-Store-Epoch: { $ref: "#/components/headers/X-Store-Epoch" }
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/HistoryDiff" } }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
   /v1/services/{name}/pick:
     parameters:
       - $ref: "#/components/parameters/serviceName"
@@ -2209,6 +2322,12 @@ components:
         address: { type: string, description: The client's IP address }
         revision: { type: integer, description: It has seen all changes of the service up to this one. }
         seen: { type: boolean, description: Whether it has seen the requested revision }
+        services:
+          type: array
+          items: { type: string }
+          description: |
+            Up to 16 services of this namespace that the client registers (see `GET /v1/calls`) and that the user may
+            read. It is absent if there are none.
     ObserverList:
       type: object
       required: [service, revision, allSeen, seen, waiting, unknown, observers]
@@ -2244,6 +2363,104 @@ components:
           type: array
           items: { $ref: "#/components/schemas/Observer" }
           description: At most 100 per member. Those that have not seen the change come first.
+    Call:
+      type: object
+      description: It has `from` or `program`, or neither if the callers gave no name or the user may not read their service.
+      required: [to, clients]
+      properties:
+        from: { type: string, description: The service that the callers register }
+        program:
+          type: string
+          description: The name of callers that register nothing, without the host and process that the SDK adds
+        to: { type: string, description: "The called service, or `*` for clients that follow all services" }
+        clients: { type: integer, description: The number of callers }
+    CallList:
+      type: object
+      required: [calls, unknown]
+      properties:
+        calls:
+          type: array
+          items: { $ref: "#/components/schemas/Call" }
+          description: At most 5,000, sorted by `to` and then by caller.
+        more: { type: boolean, description: "True if calls were left out. Ask about fewer services then." }
+        unknown:
+          type: array
+          items: { type: string }
+          description: Describes callers that could not be listed, such as those of a member that did not respond.
+    InstanceChange:
+      type: object
+      description: An instance that was added has no `before`, and one that was removed has no `after`.
+      required: [service, id]
+      properties:
+        service: { type: string }
+        id: { type: string }
+        before: { $ref: "#/components/schemas/Instance" }
+        after: { $ref: "#/components/schemas/Instance" }
+    HistoryStep:
+      type: object
+      description: One revision, with the numbers of instances that it added, removed and changed.
+      required: [revision, added, removed, changed, changes]
+      properties:
+        revision: { type: integer }
+        added: { type: integer }
+        removed: { type: integer }
+        changed: { type: integer }
+        changes:
+          type: array
+          items: { $ref: "#/components/schemas/InstanceChange" }
+          description: |
+            The last step up to `at` lists at most 100 changes, and fewer if they exceed 1 MiB. The other steps list their
+            first change, unless it exceeds 16 KiB.
+    History:
+      type: object
+      required: [revision, oldest, newest, epoch, steps]
+      properties:
+        revision: { type: integer, description: The requested revision }
+        oldest: { type: integer, description: The oldest revision that can be read. All steps come after it. }
+        newest: { type: integer, description: The store's current revision }
+        epoch: { type: string, description: Identifies the store. Revisions of different epochs are unrelated. }
+        steps:
+          type: array
+          items: { $ref: "#/components/schemas/HistoryStep" }
+          description: |
+            Consecutive steps in ascending order, at most 10 up to `at` and 10 after it. They include the last two up to
+            `at` and the first after it, as far as those exist.
+    InstanceCounts:
+      type: object
+      required: [instances, serving]
+      properties:
+        instances: { type: integer }
+        serving: { type: integer, description: How many of them get calls }
+    ServiceDiff:
+      type: object
+      description: One service at the past revision and now, with the numbers of instances added, removed and changed since.
+      required: [name, before, after, added, removed, changed]
+      properties:
+        name: { type: string }
+        before: { $ref: "#/components/schemas/InstanceCounts" }
+        after: { $ref: "#/components/schemas/InstanceCounts" }
+        added: { type: integer }
+        removed: { type: integer }
+        changed: { type: integer }
+    HistoryDiff:
+      type: object
+      required: [revision, newest, epoch, added, removed, changed, services, changes]
+      properties:
+        revision: { type: integer, description: The requested revision }
+        newest: { type: integer, description: The revision with which it was compared }
+        epoch: { type: string, description: Identifies the store. Revisions of different epochs are unrelated. }
+        added: { type: integer, description: The number of instances that exist only now }
+        removed: { type: integer, description: The number of instances that existed only then }
+        changed: { type: integer, description: The number of instances whose fields differ }
+        services:
+          type: array
+          items: { $ref: "#/components/schemas/ServiceDiff" }
+          description: At most 1,000. Those that differ come first, and each group is sorted by name.
+        more: { type: boolean, description: True if services were left out }
+        changes:
+          type: array
+          items: { $ref: "#/components/schemas/InstanceChange" }
+          description: At most 100 of the instances that differ, and fewer if they exceed 1 MiB.
     ServiceSummary:
       type: object
       required: [name, instances, status, health]

@@ -76,7 +76,11 @@ assert [override.id for override in call("list_overrides").overrides] == ["a"]
 call("delete_override", "orders", "a")
 assert [one.id for one in call("find_instances", url_query=["http://10.0.0.2"]).instances] == ["b"]
 assert call("list_observers", "orders").observers == []
+assert call("list_calls").calls == []
 call("delete_instance", "orders", "d")
+removal = call("list_history", service="orders").steps[-1]
+assert [change.id for change in removal.changes] == ["d"]
+assert call("diff_history", at=removal.revision - 1).removed == 1
 assert call("list_services").services[0].instances == 4
 assert "10.0.0.5:80" in [target for group in call("list_prometheus_targets") for target in group.targets]
 

@@ -476,6 +476,74 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/calls": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List who calls whom in a namespace
+         * @description Counts the observers of all services, on all members, by caller and called service. The registry does not see
+         *     requests: a client counts while it subscribes to a service with `calls`, as the SDK in Node does, or follows it by xDS.
+         *
+         *     A client belongs to a service if its socket also subscribes to the `key` of one of that service's instances. The
+         *     SDK does so for each instance that it registers. Other clients are grouped by their name.
+         */
+        get: operations["listCalls"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/history": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List the revisions at which instances changed, around one revision
+         * @description Finds the revisions before and after `at` that registered, changed or removed an instance. `at` defaults to the
+         *     newest revision. A compacted one gets 410 `COMPACTED` with `compactRevision`. The store keeps no clock times.
+         *
+         *     The search reads the store's history, so it takes longer the more other keys have changed in between.
+         */
+        get: operations["listHistory"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/history/diff": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Compare the services at a past revision with the current ones
+         * @description The cost depends on the number of instances, and not on the number of revisions since `at`. To list all instances
+         *     as they were, read their keys with `GET /v1/kv` and `at`.
+         */
+        get: operations["diffHistory"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/services/{name}/pick": {
         parameters: {
             query?: never;
@@ -1008,6 +1076,11 @@ export interface components {
             revision: number;
             /** @description Whether it has seen the requested revision */
             seen: boolean;
+            /**
+             * @description Up to 16 services of this namespace that the client registers (see `GET /v1/calls`) and that the user may
+             *     read. It is absent if there are none.
+             */
+            services?: string[];
         };
         ObserverList: {
             service: string;
@@ -1039,6 +1112,93 @@ export interface components {
             memberSilent?: boolean;
             /** @description At most 100 per member. Those that have not seen the change come first. */
             observers: components["schemas"]["Observer"][];
+        };
+        /** @description It has `from` or `program`, or neither if the callers gave no name or the user may not read their service. */
+        Call: {
+            /** @description The service that the callers register */
+            from?: string;
+            /** @description The name of callers that register nothing, without the host and process that the SDK adds */
+            program?: string;
+            /** @description The called service, or `*` for clients that follow all services */
+            to: string;
+            /** @description The number of callers */
+            clients: number;
+        };
+        CallList: {
+            /** @description At most 5,000, sorted by `to` and then by caller. */
+            calls: components["schemas"]["Call"][];
+            /** @description True if calls were left out. Ask about fewer services then. */
+            more?: boolean;
+            /** @description Describes callers that could not be listed, such as those of a member that did not respond. */
+            unknown: string[];
+        };
+        /** @description An instance that was added has no `before`, and one that was removed has no `after`. */
+        InstanceChange: {
+            service: string;
+            id: string;
+            before?: components["schemas"]["Instance"];
+            after?: components["schemas"]["Instance"];
+        };
+        /** @description One revision, with the numbers of instances that it added, removed and changed. */
+        HistoryStep: {
+            revision: number;
+            added: number;
+            removed: number;
+            changed: number;
+            /**
+             * @description The last step up to `at` lists at most 100 changes, and fewer if they exceed 1 MiB. The other steps list their
+             *     first change, unless it exceeds 16 KiB.
+             */
+            changes: components["schemas"]["InstanceChange"][];
+        };
+        History: {
+            /** @description The requested revision */
+            revision: number;
+            /** @description The oldest revision that can be read. All steps come after it. */
+            oldest: number;
+            /** @description The store's current revision */
+            newest: number;
+            /** @description Identifies the store. Revisions of different epochs are unrelated. */
+            epoch: string;
+            /**
+             * @description Consecutive steps in ascending order, at most 10 up to `at` and 10 after it. They include the last two up to
+             *     `at` and the first after it, as far as those exist.
+             */
+            steps: components["schemas"]["HistoryStep"][];
+        };
+        InstanceCounts: {
+            instances: number;
+            /** @description How many of them get calls */
+            serving: number;
+        };
+        /** @description One service at the past revision and now, with the numbers of instances added, removed and changed since. */
+        ServiceDiff: {
+            name: string;
+            before: components["schemas"]["InstanceCounts"];
+            after: components["schemas"]["InstanceCounts"];
+            added: number;
+            removed: number;
+            changed: number;
+        };
+        HistoryDiff: {
+            /** @description The requested revision */
+            revision: number;
+            /** @description The revision with which it was compared */
+            newest: number;
+            /** @description Identifies the store. Revisions of different epochs are unrelated. */
+            epoch: string;
+            /** @description The number of instances that exist only now */
+            added: number;
+            /** @description The number of instances that existed only then */
+            removed: number;
+            /** @description The number of instances whose fields differ */
+            changed: number;
+            /** @description At most 1,000. Those that differ come first, and each group is sorted by name. */
+            services: components["schemas"]["ServiceDiff"][];
+            /** @description True if services were left out */
+            more?: boolean;
+            /** @description At most 100 of the instances that differ, and fewer if they exceed 1 MiB. */
+            changes: components["schemas"]["InstanceChange"][];
         };
         ServiceSummary: {
             name: string;
@@ -2974,6 +3134,140 @@ export interface operations {
             403: components["responses"]["Problem"];
             410: components["responses"]["Problem"];
             421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+        };
+    };
+    listCalls: {
+        parameters: {
+            query?: {
+                /** @description Namespace of services. */
+                ns?: components["parameters"]["ns"];
+                /**
+                 * @description Only the calls to and from these services. Calls to services that the user may not read are left out, and such
+                 *     callers are not named. The default is all of the namespace, which needs permission to read all.
+                 */
+                service?: components["schemas"]["ServiceName"][];
+            };
+            header?: {
+                /** @description The same as `ns`, which takes precedence. */
+                "X-Namespace"?: components["parameters"]["namespace"];
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The combined reports of all members */
+            200: {
+                headers: {
+                    "X-Store-Revision": components["headers"]["X-Store-Revision"];
+                    "X-Store-Epoch": components["headers"]["X-Store-Epoch"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CallList"];
+                };
+            };
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+        };
+    };
+    listHistory: {
+        parameters: {
+            query?: {
+                /** @description Namespace of services. */
+                ns?: components["parameters"]["ns"];
+                /** @description Only this service. The default is all of the namespace, which needs permission to read all. */
+                service?: components["schemas"]["ServiceName"];
+                /** @description Read as of this revision. */
+                at?: components["parameters"]["at"];
+            };
+            header?: {
+                /** @description The same as `ns`, which takes precedence. */
+                "X-Namespace"?: components["parameters"]["namespace"];
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The neighbouring changes */
+            200: {
+                headers: {
+                    "X-Store-Revision": components["headers"]["X-Store-Revision"];
+                    "X-Store-Epoch": components["headers"]["X-Store-Epoch"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["History"];
+                };
+            };
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+        };
+    };
+    diffHistory: {
+        parameters: {
+            query?: {
+                /** @description Namespace of services. */
+                ns?: components["parameters"]["ns"];
+                /** @description Only this service. The default is all of the namespace, which needs permission to read all. */
+                service?: components["schemas"]["ServiceName"];
+                /** @description Read as of this revision. */
+                at?: components["parameters"]["at"];
+            };
+            header?: {
+                /** @description The same as `ns`, which takes precedence. */
+                "X-Namespace"?: components["parameters"]["namespace"];
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The services then and now, and the instances that differ */
+            200: {
+                headers: {
+                    "X-Store-Revision": components["headers"]["X-Store-Revision"];
+                    "X-Store-Epoch": components["headers"]["X-Store-Epoch"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["HistoryDiff"];
+                };
+            };
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            422: components["responses"]["Problem"];
             429: components["responses"]["Problem"];
             431: components["responses"]["HeadTooLarge"];
             500: components["responses"]["Problem"];

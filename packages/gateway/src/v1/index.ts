@@ -14,7 +14,9 @@ import { PeerObservers, peerQueryHandler } from './observers/peer-observers.ts';
 import { loadDocument, type OpenApiDocument } from './openapi/document.ts';
 import { requireQueryKey } from './params/keys.ts';
 import { login } from './routes/auth.ts';
+import { listCalls } from './routes/calls.ts';
 import { getStatus, listMembers } from './routes/cluster.ts';
+import { diffHistory, listHistory } from './routes/history.ts';
 import { deleteKey, getEntry, getKey, putEntry, putKey } from './routes/kv.ts';
 import { deleteKeys, listKeys } from './routes/kv-prefix.ts';
 import { LEASE_HANDLERS } from './routes/leases.ts';
@@ -62,12 +64,14 @@ export function createV1(deps: V1Deps): V1 {
   const cluster = new ClusterWatch(context, deps);
   const observers = new Observers(deps.clock, deps.limits.observers);
   const watch = new WatchGateway(context, cluster, observers, new RenewalBatcher(context, deps.rate));
-  const others = deps.askOthers && new PeerObservers(deps.askOthers);
+  const others = deps.askOthers && new PeerObservers('observers', deps.askOthers);
+  const othersCalls = deps.askOthers && new PeerObservers('calls', deps.askOthers);
   const observersRoute = new ObserversRoute(context, observers, others, deps.userOf);
   const documentHeaders = { 'content-type': 'application/json', 'cache-control': 'no-cache' };
   const router = new V1Router(context, document, {
     ...STATELESS_HANDLERS,
     listObservers: (_, request) => observersRoute.list(request),
+    listCalls: (_, request) => listCalls(context, observers, othersCalls, request),
     watch: (_, request) => watch.stream(request),
     listMembers: (_, request) => listMembers(context, cluster, request),
     getDocument: () => ({ status: 200, headers: headerMap(documentHeaders), body: [document.json] }),
@@ -108,6 +112,8 @@ const STATELESS_HANDLERS = {
   login,
   getStatus,
   listPrometheusTargets,
+  listHistory,
+  diffHistory,
   ...LEASE_HANDLERS,
   ...SERVICE_HANDLERS,
 } satisfies Partial<Handlers>;

@@ -27,7 +27,18 @@ export type Permission = {
 };
 
 /** A client on one socket. */
-export type ObserverClient = Pick<Observer, 'client' | 'address'>;
+export type ObserverClient = Pick<Observer, 'client' | 'address'> & {
+  /** Returns the services of a namespace that the client registers. */
+  readonly registers?: (ns: string) => readonly string[];
+};
+
+/** An open subscription with `calls`. `service` may be `*`. */
+export type Calling = {
+  readonly service: string;
+  readonly client: ObserverClient;
+  /** False for a gRPC watch, whose client may or may not call the instances. */
+  readonly isDeclared: boolean;
+};
 
 type Entry = {
   readonly service: string;
@@ -141,6 +152,20 @@ export class Observers {
     );
   }
 
+  /** Lists the open and permitted subscriptions of a namespace, service by service. It yields `undefined` for each other one. */
+  *callings(ns: string): Generator<Calling | undefined> {
+    const prefix = keyOf(ns, '');
+    for (const [key, entries] of this.#byService) {
+      yield undefined;
+      if (!key.startsWith(prefix)) continue;
+      const service = key.slice(prefix.length);
+      for (const { client, seen, lostAtMs, permission } of entries) {
+        const isOpen = lostAtMs === undefined && permission?.mayHaveView !== false;
+        yield isOpen ? { service, client, isDeclared: (seen ?? permission) !== undefined } : undefined;
+      }
+    }
+  }
+
   *#callersOf({ ns, service }: ObserverQuestion, verdicts: Promise<void>[]): Steps<Callers> {
     const now = this.#clock.nowMs();
     const keys = [keyOf(ns, service), keyOf(ns, '*')];
@@ -203,7 +228,7 @@ export class Observers {
 
   #report(
     { clients, gone, silent, skipped, reconnecting }: Callers,
-    { revision, named }: ObserverQuestion,
+    { ns, revision, named }: ObserverQuestion,
   ): ObserverReport {
     const waiting = countBehind(clients, revision);
     const goneBehind = countBehind(gone, revision);
@@ -213,7 +238,7 @@ export class Observers {
     if (skipped > 0) unknown.push(`${skipped} beyond the ${this.#countMax} subscriptions that are checked`);
     if (goneBehind > 0) unknown.push(`${goneBehind} that lost the connection before seeing the change`);
     if (reconnecting) unknown.push('callers that may still be reconnecting');
-    const observers = named ? namesOf(clients, revision) : [];
+    const observers = named ? namesOf(clients, ns, revision) : [];
     return {
       seen: clients.size - waiting,
       waiting,
@@ -280,12 +305,14 @@ function countBehind(clients: ReadonlyMap<ObserverClient, number>, revision: num
 }
 
 /** Clients that have not seen the revision come first. */
-function namesOf(clients: ReadonlyMap<ObserverClient, number>, revision: number): Observer[] {
+function namesOf(clients: ReadonlyMap<ObserverClient, number>, ns: string, revision: number): Observer[] {
   const names: Observer[] = [];
   for (const seen of [false, true]) {
-    for (const [client, upTo] of clients) {
+    for (const [{ client, address, registers }, upTo] of clients) {
       if (names.length === NAMED_MAX) return names;
-      if (upTo >= revision === seen) names.push({ ...client, revision: upTo, seen });
+      if (upTo >= revision !== seen) continue;
+      const services = [...(registers?.(ns) ?? [])];
+      names.push({ client, address, revision: upTo, seen, ...(services.length > 0 && { services }) });
     }
   }
   return names;

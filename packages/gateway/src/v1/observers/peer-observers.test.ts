@@ -7,7 +7,7 @@ const about = (service: string) => ({ ns: 'default', service, revision: 1, named
 
 function recorded() {
   const messages: string[] = [];
-  const others = new PeerObservers(async (question) => {
+  const others = new PeerObservers('observers', async (question) => {
     messages.push(utf8Text(question));
     return [];
   });
@@ -23,7 +23,7 @@ test("a flood of questions does not delay another client's drain", async () => {
 });
 
 test('questions whose clients have left do not pile up behind a silent member', async () => {
-  const others = new PeerObservers(() => new Promise(() => {}));
+  const others = new PeerObservers('observers', () => new Promise(() => {}));
   void others.ask(about('first'), { connection: {} });
   await new Promise(setImmediate);
   let kept = 0;

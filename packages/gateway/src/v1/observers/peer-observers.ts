@@ -1,7 +1,8 @@
 /** Collects reports on observers from the other members' gateways. */
 import { type ClientId, FairQueue, type Scheduler } from '@muster/admission';
-import { utf8, utf8Text } from '@muster/base';
+import { type Steps, utf8, utf8Text } from '@muster/base';
 import { KvError } from '@muster/contract';
+import { type CallsQuestion, type CallsReport, callsReport } from './calls.ts';
 import type { ObserverQuestion, ObserverReport, Observers } from './observers.ts';
 
 /** Asks all other members. `answer` is `undefined` if a member times out or does not understand the question. */
@@ -9,40 +10,52 @@ export type AskOthers = (
   question: Uint8Array,
 ) => Promise<readonly { readonly member: string; readonly answer: Uint8Array | undefined }[]>;
 
-type Answers = readonly {
+/** Questions are keyed by kind, so that later versions can add others. */
+type Kinds = {
+  readonly observers: { readonly question: ObserverQuestion; readonly report: ObserverReport };
+  readonly calls: { readonly question: CallsQuestion; readonly report: CallsReport };
+};
+type Kind = keyof Kinds;
+type Question<K extends Kind> = Kinds[K]['question'];
+type Report<K extends Kind> = Kinds[K]['report'];
+type Asked = { readonly [K in Kind]?: readonly Question<K>[] };
+
+type Answers<K extends Kind> = readonly {
   readonly member: string;
-  readonly reports: readonly ObserverReport[] | undefined;
+  readonly reports: readonly Report<K>[] | undefined;
 }[];
 
-/** Questions are keyed by kind, so that later versions can add others. */
-type Asked = { readonly observers?: readonly ObserverQuestion[] };
+type Reports<K extends Kind> = readonly { readonly member: string; readonly report: Report<K> | undefined }[];
 
-type Reports = readonly { readonly member: string; readonly report: ObserverReport | undefined }[];
-
-type Waiting = {
-  readonly question: ObserverQuestion;
+type Waiting<K extends Kind> = {
+  readonly question: Question<K>;
   readonly client: ClientId;
-  readonly resolve: (reports: Reports) => void;
+  readonly resolve: (reports: Reports<K>) => void;
   readonly reject: (error: unknown) => void;
 };
 
 /** Bounds one message, so that its answer comes before the member who asks gives up. */
-const QUESTIONS_MAX = 32;
-/** Each member has one message in flight, so only messages that it has given up can exceed this number. */
+const QUESTIONS_MAX = { observers: 32, calls: 1 };
+/** Each member has one message of a kind in flight, so only messages that it has given up can exceed this number. */
 const ANSWERING_MAX = 16;
 
-/** Keeps one message in flight. Questions that arrive meanwhile wait for the next ones, and their clients are served round-robin. */
-export class PeerObservers {
+/**
+ * Asks one kind of question, so that a map of calls never delays a drain. It keeps one message in flight. Questions that
+ * arrive meanwhile wait for the next ones, and their clients are served round-robin.
+ */
+export class PeerObservers<K extends Kind> {
+  readonly #kind: K;
   readonly #askOthers: AskOthers;
-  readonly #waiting = new FairQueue<Waiting>();
+  readonly #waiting = new FairQueue<Waiting<K>>();
   #isSending = false;
 
-  constructor(askOthers: AskOthers) {
+  constructor(kind: K, askOthers: AskOthers) {
+    this.#kind = kind;
     this.#askOthers = askOthers;
   }
 
   /** Rejects with CANCELED if the client leaves before its question is sent, so the open requests bound what waits. */
-  ask(question: ObserverQuestion, client: ClientId): Promise<Reports> {
+  ask(question: Question<K>, client: ClientId): Promise<Reports<K>> {
     for (const { reject } of this.#waiting.sweep((one) => one.client.aborted === true))
       reject(new KvError('CANCELED'));
     return new Promise((resolve, reject) => {
@@ -55,8 +68,8 @@ export class PeerObservers {
 
   async #sendAll(): Promise<void> {
     while (this.#waiting.size > 0) {
-      const length = Math.min(this.#waiting.size, QUESTIONS_MAX);
-      const batch = Array.from({ length }, () => this.#waiting.shift() as Waiting);
+      const length = Math.min(this.#waiting.size, QUESTIONS_MAX[this.#kind]);
+      const batch = Array.from({ length }, () => this.#waiting.shift() as Waiting<K>);
       try {
         const answers = await this.#send(batch.map(({ question }) => question));
         for (const [at, { resolve }] of batch.entries())
@@ -68,12 +81,11 @@ export class PeerObservers {
     this.#isSending = false;
   }
 
-  async #send(observers: readonly ObserverQuestion[]): Promise<Answers> {
-    const asked: Asked = { observers };
-    const answers = await this.#askOthers(utf8(JSON.stringify(asked)));
+  async #send(questions: readonly Question<K>[]): Promise<Answers<K>> {
+    const answers = await this.#askOthers(utf8(JSON.stringify({ [this.#kind]: questions })));
     return answers.map(({ member, answer }) => ({
       member,
-      reports: answer && (JSON.parse(utf8Text(answer)) as ObserverReport[]),
+      reports: answer && (JSON.parse(utf8Text(answer)) as Report<K>[]),
     }));
   }
 }
@@ -86,17 +98,26 @@ export function peerQueryHandler(
   table: Observers,
   scheduler: Scheduler,
 ): (question: Uint8Array) => Promise<Uint8Array | undefined> {
-  const members = { connection: table };
-  let answering = 0;
+  const answerer = <Q>(reports: (questions: readonly Q[]) => Steps<unknown>) => {
+    const members = { connection: {} };
+    let answering = 0;
+    return async (questions: readonly Q[]) => {
+      if (answering === ANSWERING_MAX) return undefined;
+      answering++;
+      try {
+        await scheduler.yield(members);
+        return utf8(JSON.stringify(await scheduler.run(reports(questions), members)));
+      } finally {
+        answering--;
+      }
+    };
+  };
+  const onObservers = answerer<ObserverQuestion>((questions) => table.reports(questions));
+  const onCalls = answerer<CallsQuestion>(function* ([question]) {
+    return question ? [yield* callsReport(table, question)] : [];
+  });
   return async (question) => {
-    const { observers } = JSON.parse(utf8Text(question)) as Asked;
-    if (observers === undefined || answering === ANSWERING_MAX) return undefined;
-    answering++;
-    try {
-      await scheduler.yield(members);
-      return utf8(JSON.stringify(await scheduler.run(table.reports(observers), members)));
-    } finally {
-      answering--;
-    }
+    const { observers, calls } = JSON.parse(utf8Text(question)) as Asked;
+    return observers ? onObservers(observers) : calls && onCalls(calls);
   };
 }

@@ -10,6 +10,8 @@ import { clientIdIn } from '../../http/request-body.ts';
 import { revisionOf, type V1Context, type V1Deps } from '../context/context.ts';
 import type { ObserverQuestion, Observers } from '../observers/observers.ts';
 import type { PeerObservers } from '../observers/peer-observers.ts';
+import { readableServices } from '../observers/readable-services.ts';
+import { unknownCallers } from '../observers/unknown-callers.ts';
 import { json, storeHeaders } from '../responses/json-response.ts';
 import type { V1Request } from '../routing/router.ts';
 import { namespaceOf } from './services.ts';
@@ -22,13 +24,12 @@ type Found = Omit<ObserverList, 'service' | 'revision'>;
 const POLL_BACKOFF_MS = { first: 5, most: 1_000 };
 /** Once all known clients have seen the change, a silent member is asked this many times: it may be busy. */
 const SILENT_CHANCES = 2;
-const NOBODY_TO_ASK = 'the clients of other gateways, and of the cluster itself';
 
 export class ObserversRoute {
   readonly #context: V1Context;
   readonly #table: Observers;
   /** Absent in a standalone gateway. */
-  readonly #others: PeerObservers | undefined;
+  readonly #others: PeerObservers<'observers'> | undefined;
   readonly #userOf: V1Deps['userOf'];
   /** Waiting requests count against both, so that neither one service nor one user can take all slots. */
   readonly #heldByService: Limiter;
@@ -37,7 +38,7 @@ export class ObserversRoute {
   constructor(
     context: V1Context,
     table: Observers,
-    others: PeerObservers | undefined,
+    others: PeerObservers<'observers'> | undefined,
     userOf: V1Deps['userOf'],
   ) {
     this.#userOf = userOf;
@@ -66,7 +67,13 @@ export class ObserversRoute {
       ({ header } = await this.#newestChange(ns, service, request));
     }
     const list = await this.#collect({ ns, service, revision, named: true }, clientId);
-    return json({ service, revision, ...list }, 200, storeHeaders(this.#context, header));
+    const named = list.observers.flatMap(({ services = [] }) => services);
+    const readable = await readableServices(this.#context, ns, named, request.call);
+    const observers = list.observers.map(({ services: all, ...observer }) => {
+      const services = all?.filter((name) => readable.has(name));
+      return services?.length ? { ...observer, services } : observer;
+    });
+    return json({ service, revision, ...list, observers }, 200, storeHeaders(this.#context, header));
   }
 
   /** This read is also the permission check: listing a service's callers requires read access to the service. */
@@ -145,12 +152,8 @@ export class ObserversRoute {
     const { scheduler } = this.#context;
     await scheduler.yield(clientId);
     const reports = await scheduler.run(this.#table.reports([question]), clientId);
-    const unknown = others ? [] : [NOBODY_TO_ASK];
-    for (const { member, report } of others ?? []) {
-      if (report) reports.push(report);
-      else unknown.push(`the clients of member ${member}, which did not report`);
-    }
-    unknown.push(...merged(reports.flatMap((report) => report.unknown)));
+    for (const { report } of others ?? []) if (report) reports.push(report);
+    const unknown = unknownCallers(reports, others);
     const waiting = reports.reduce((sum, report) => sum + report.waiting, 0);
     const reconnecting = reports.some((report) => report.reconnecting);
     return {
@@ -165,15 +168,4 @@ export class ObserversRoute {
         .sort((a, b) => Number(a.seen) - Number(b.seen)),
     };
   }
-}
-
-/** Says each sentence once. If it begins with a count, the counts are added up. */
-function merged(sentences: readonly string[]): string[] {
-  const sums = new Map<string, number>();
-  for (const sentence of sentences) {
-    const count = /^\d*/.exec(sentence)?.[0] ?? '';
-    const rest = sentence.slice(count.length);
-    sums.set(rest, (sums.get(rest) ?? 0) + Number(count));
-  }
-  return [...sums].map(([rest, sum]) => `${sum || ''}${rest}`);
 }

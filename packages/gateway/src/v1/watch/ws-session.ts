@@ -26,6 +26,7 @@ import { Outbox, type Outboxes } from '../../outbox/outbox.ts';
 import type { ClusterWatch } from '../context/cluster-state.ts';
 import { revisionOf, type V1Context } from '../context/context.ts';
 import type { ObserverClient, Observers } from '../observers/observers.ts';
+import { Registrations } from '../observers/registrations.ts';
 import { parseClientFrame } from './client-frames.ts';
 import { ClusterFeed } from './cluster-feed.ts';
 import type { RenewalBatcher } from './renewal-batcher.ts';
@@ -72,6 +73,7 @@ export class WsSession {
   readonly #hooks: SessionHooks;
   /** Maps subscription ids to the functions that remove them from the observers. */
   readonly #observing = new Map<string, (isLost: boolean) => void>();
+  readonly #registrations = new Registrations();
   #self: ObserverClient;
   /** Frames that arrived before `welcome` was sent. */
   #early: ClientFrame[] = [];
@@ -109,7 +111,8 @@ export class WsSession {
     this.#earlyShare = this.#context.budget.share(clientId, () =>
       this.#close(CloseCode.LATER, 'too many requests'),
     );
-    this.#self = { client: '', address: request.socket.remoteAddress ?? '' };
+    const { registers } = this.#registrations;
+    this.#self = { client: '', address: request.socket.remoteAddress ?? '', registers };
     this.#heardAtMs = this.#context.clock.nowMs();
     this.#token = socketToken(request.headers);
     this.#hooks = {
@@ -327,6 +330,7 @@ export class WsSession {
         const leave = this.#deps.observers.add({ ns, name }, this.#self, seen, subscription.feed);
         this.#observing.set(id, (isLost) => leave(isLost && subscription.feed.mayHaveView));
       }
+      if ('kv' in frame.sel) this.#registrations.add(id, frame.sel.kv);
       subscription.feed.start(this.#epoch);
     } catch (error) {
       this.#forget(id, false);
@@ -346,6 +350,7 @@ export class WsSession {
   #forget(id: string, isLost: boolean): void {
     this.#subscriptions.delete(id);
     this.#progressAsked.delete(id);
+    this.#registrations.delete(id);
     this.#observing.get(id)?.(isLost);
     this.#observing.delete(id);
   }

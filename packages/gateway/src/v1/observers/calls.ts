@@ -1,0 +1,73 @@
+/** Counts observers by caller and called service. */
+import type { Steps } from '@muster/base';
+import type { Call, CallList } from '@muster/contract';
+import type { ObserverClient, Observers } from './observers.ts';
+
+/** With `services`, only the calls to and from those are wanted. */
+export type CallsQuestion = { readonly ns: string; readonly services?: readonly string[] | undefined };
+export type CallsReport = CallList;
+
+type Caller = Pick<Call, 'from' | 'program'>;
+
+/** A list has at most this many calls. */
+const CALLS_MAX = 5000;
+/** One step looks at this many subscriptions. */
+const STEP_ENTRIES = 256;
+/** The SDK in Node adds this to the name of its program. */
+const HOST_AND_PROCESS = / on \S+, process \d+$/;
+
+/** Adds up the clients of equal calls, and keeps a bounded number of calls. */
+export class CallCounter {
+  readonly #calls = new Map<string, Call>();
+  /** Whether calls were left out. */
+  more = false;
+
+  add({ from, program }: Caller, to: string, clients: number): void {
+    // Only a program's name can contain a space.
+    const key = `${to} ${from ?? ''} ${program ?? ''}`;
+    const known = this.#calls.get(key);
+    if (known) known.clients += clients;
+    else if (this.#calls.size === CALLS_MAX) this.more = true;
+    else this.#calls.set(key, { ...(from && { from }), ...(program && { program }), to, clients });
+  }
+
+  list(unknown: string[]): CallList {
+    const calls = [...this.#calls.keys()].sort().map((key) => this.#calls.get(key) as Call);
+    return { calls, ...(this.more && { more: true }), unknown };
+  }
+}
+
+/** Reports the calls of this gateway's clients. */
+export function* callsReport(table: Observers, { ns, services }: CallsQuestion): Steps<CallsReport> {
+  const wanted = services && new Set(services);
+  const counter = new CallCounter();
+  /** A client may subscribe to a service several times, with different filters. */
+  const clients = new Map<ObserverClient, { readonly callers: readonly Caller[]; countedFor?: string }>();
+  let undeclared = 0;
+  let looked = 0;
+  for (const calling of table.callings(ns)) {
+    if (++looked % STEP_ENTRIES === 0) yield;
+    if (calling === undefined) continue;
+    const { service, client, isDeclared } = calling;
+    const isCalled = wanted === undefined || service === '*' || wanted.has(service);
+    if (!isDeclared) {
+      if (isCalled) undeclared++;
+      continue;
+    }
+    let known = clients.get(client);
+    if (known === undefined) clients.set(client, (known = { callers: callersOf(client, ns) }));
+    if (known.countedFor === service) continue;
+    known.countedFor = service;
+    for (const caller of known.callers)
+      if (isCalled || wanted.has(caller.from ?? '')) counter.add(caller, service, 1);
+  }
+  const overGrpc = `${undeclared} over gRPC or stand-alone gateways, which do not say who calls`;
+  return counter.list(undeclared > 0 ? [overGrpc] : []);
+}
+
+function callersOf({ client, registers }: ObserverClient, ns: string): Caller[] {
+  const services = registers?.(ns) ?? [];
+  return services.length > 0
+    ? services.map((from) => ({ from }))
+    : [{ program: client.replace(HOST_AND_PROCESS, '') }];
+}
