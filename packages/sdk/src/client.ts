@@ -1,4 +1,5 @@
 import { type Chance, type Clock, type Deferred, deferred, withDefaultHost } from '@muster/base';
+import { type AuthApi, createAuth } from './auth.ts';
 import type { Duration } from './core/duration.ts';
 import { closedError } from './core/errors.ts';
 import { type ConnectionStatus, type Logger, type Off, SILENT_LOGGER } from './core/events.ts';
@@ -16,7 +17,9 @@ import { type Auth, Login } from './transport/login.ts';
 import { RestClient } from './transport/rest-client.ts';
 import { CONSOLE, SlowCallWarnings } from './transport/slow-call-warnings.ts';
 import { SseFallback } from './transport/sse-fallback.ts';
+import { type Tokens, tokensOf } from './transport/tokens.ts';
 import type { Transport } from './transport/transport.ts';
+import { CLIENT_PARTS } from './watch/client-parts.ts';
 import { type ClusterView, LiveClusterView } from './watch/cluster-view.ts';
 import { KvWatch, type Watch, type WatchOptions, type WatchSelector } from './watch/kv-watch.ts';
 import type { KeyMapClass } from './watch/watch-session.ts';
@@ -58,6 +61,7 @@ export function checkConnectOptions(options: ConnectOptions, own: Readonly<Recor
 
 /** A client of a Muster cluster. It connects on first use. */
 export interface Client extends AsyncDisposable {
+  readonly auth: AuthApi;
   readonly kv: Kv;
   readonly leases: Leases;
   readonly services: Services;
@@ -118,7 +122,8 @@ export function createClient(options: ConnectOptions, platform: Platform) {
   let closing: Promise<void> | undefined;
   const close = async () => {
     slowCalls.close();
-    await Promise.all([...closers].map((end) => end()));
+    // Without a wait, a call that follows `close()` can be told from one that it cuts short.
+    if (closers.size > 0) await Promise.all([...closers].map((end) => end()));
     unsupervise?.();
     keepAlive.close();
     channels.close();
@@ -139,6 +144,7 @@ export function createClient(options: ConnectOptions, platform: Platform) {
     return begun;
   };
   const client: InternalClient = {
+    auth: createAuth(restClient),
     kv: createKv(restClient),
     leases: createLeases(shared),
     services: createServices(shared),
@@ -157,6 +163,7 @@ export function createClient(options: ConnectOptions, platform: Platform) {
     close: () => (closing ??= close()),
     [Symbol.asyncDispose]: () => client.close(),
   };
+  CLIENT_PARTS.set(client, shared);
   const watchOnAnySocket: Client['watch'] = (selector, how) =>
     watch(selector, how, channels.pickConnection());
   return { client, restClient, watchOnAnySocket };
@@ -165,7 +172,7 @@ export function createClient(options: ConnectOptions, platform: Platform) {
 /** Creates the ways to reach the registry: HTTP calls, logins and the shared socket, with warnings if they stall. */
 function createChannels(options: ConnectOptions, platform: Platform) {
   const { clock, prng, transport } = platform;
-  const { namespace } = options;
+  const { namespace, auth } = options;
   const logger = options.logger ?? SILENT_LOGGER;
   const warnings = options.logger ?? CONSOLE;
   const headers: Record<string, string> = namespace === undefined ? {} : { 'x-namespace': namespace };
@@ -177,7 +184,9 @@ function createChannels(options: ConnectOptions, platform: Platform) {
     named === undefined ? new DynamicEndpoints(urls, clock, prng, found) : new Endpoints(urls, clock, prng);
   const restOptions = { endpoints, transport, clock, prng, headers };
   const loginClient = new RestClient(restOptions);
-  const login = options.auth && new Login(options.auth, loginClient);
+  const login: Tokens | undefined =
+    auth &&
+    ('token' in auth ? tokensOf(auth, { clock, prng, logger: warnings }) : new Login(auth, loginClient));
   const restClient = new RestClient({ ...restOptions, login, timeout: options.timeout });
   const clientName = options.clientName ?? 'muster-sdk';
   const sockets = new SseFallback({
@@ -201,6 +210,7 @@ function createChannels(options: ConnectOptions, platform: Platform) {
   const route = renewOverSocket(connection, endpoints, clock);
   const close = () => {
     for (const channel of [...connections, restClient, loginClient]) channel.close();
+    login?.close?.();
   };
   return { restClient, connection, pickConnection, route, slowCalls, close };
 }

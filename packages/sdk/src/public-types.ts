@@ -1,4 +1,5 @@
 /** The types that the entry points for Node and for browsers both export. */
+export type { AuthApi, ScopedToken, TokenOptions } from './auth.ts';
 export type { Duration } from './core/duration.ts';
 export type { ClientErrorCode, MusterErrorCode, ProblemLike } from './core/errors.ts';
 export type { ConnectionStatus, Logger, Off } from './core/events.ts';
@@ -36,6 +37,7 @@ export type {
 export type { InstanceDescription } from './services/services.ts';
 export type { Auth } from './transport/login.ts';
 export type { CallOptions } from './transport/rest-client.ts';
+export type { TokenAuth, TokenFunction } from './transport/tokens.ts';
 export type { ClusterView } from './watch/cluster-view.ts';
 export type { Cursor } from './watch/cursor.ts';
 export type {

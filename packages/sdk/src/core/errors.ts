@@ -12,6 +12,8 @@ export type ClientErrorCode =
   | 'ABORTED'
   /** The client (or the watch) was closed. */
   | 'CLOSED'
+  /** The function in `auth.token` threw, returned no token, or has not answered. */
+  | 'TOKEN_FAILED'
   /** Neither the current configuration nor any earlier version matches the schema. */
   | 'INVALID_CONFIG'
   /** The response does not follow the API contract. */
@@ -39,6 +41,8 @@ export type ProblemLike = {
  * connection at that moment, it looks like the response to a request that the server never read.
  */
 export const REQUEST_TIMEOUT = 408;
+
+const RENEW_ADVICE = ' (to renew tokens, pass a function: auth: { token: () => … })';
 
 type MusterErrorOptions = {
   readonly status?: number | undefined;
@@ -90,7 +94,9 @@ export class MusterError extends Error {
         ? problem.retryable
         : [REQUEST_TIMEOUT, 502, 503, 504].includes(status);
     const message = [problem.title, problem.detail].filter(Boolean).join(': ') || `HTTP status ${status}`;
-    return new MusterError(code, message, { status, retryable, problem, endpoint });
+    // A refusal with a status comes from a server, which does not know the SDK's options.
+    const advice = code === 'INVALID_AUTH_TOKEN' && status === 401 ? RENEW_ADVICE : '';
+    return new MusterError(code, message + advice, { status, retryable, problem, endpoint });
   }
 }
 

@@ -53,6 +53,15 @@ export const LEASE_TTL_MIN_MS = 1_000;
 export const RENEW_AFTER = 1 / 3;
 /** A keepalive request carries at most this many lease ids. */
 export const KEEPALIVE_IDS_MAX = 500;
+/** Calls and sockets wait this long for the function in `auth.token`, and then report that it has not answered. */
+export const TOKEN_WAIT_MS = 3_000;
+/** A function that has not answered is called again after this long. The wait doubles, since a person may be logging in. */
+export const TOKEN_PATIENCE = { firstMs: 5_000, maxMs: 30_000 } as const;
+/** The backoff after that function has failed. */
+export const TOKEN_BACKOFF = { firstMs: 200, maxMs: RECONNECT_DELAY_MAX_MS } as const;
+/** Tokens that are refused within this time, one after another, count as failures of the function. */
+export const TOKEN_YOUNG_MS = 1_000;
+
 /** The backoff after a failed keepalive. */
 export const KEEPALIVE_BACKOFF = { firstMs: 100, maxMs: 1_000 } as const;
 /** The backoff after a failed registration, which is retried without limit. */

@@ -19,6 +19,7 @@ export type {
   ServiceView,
   Stale,
 } from '../services/service-view.ts';
+export type { TokenAuth, TokenFunction } from '../transport/tokens.ts';
 export type { Cursor } from '../watch/cursor.ts';
 export type {
   Change,

@@ -5,18 +5,19 @@ import { followVisibility } from '../browser/visibility.ts';
 import { closedError, MusterError } from '../core/errors.ts';
 import { type ConnectionStatus, type Logger, type Off, SILENT_LOGGER } from '../core/events.ts';
 import { checkEvent, checkOptions } from '../core/options.ts';
+import { quiet } from '../core/quiet-close.ts';
 import type { Entry } from '../kv/entry.ts';
 import {
   type DiscoverOptions,
   discover as discoverOver,
   type ServiceView,
-  type ServiceViewOptions,
 } from '../services/service-view.ts';
 import { Connection } from '../transport/connection.ts';
 import { Endpoints, listOf } from '../transport/endpoints.ts';
-import type { Tokens } from '../transport/login.ts';
 import { SseFallback } from '../transport/sse-fallback.ts';
+import { type TokenAuth, type TokenFunction, tokensOf } from '../transport/tokens.ts';
 import type { Transport } from '../transport/transport.ts';
+import { CLIENT_PARTS, type ClientParts } from '../watch/client-parts.ts';
 import { KvWatch, type Watch, type WatchOptions, type WatchSelector } from '../watch/kv-watch.ts';
 
 type Sockets = Pick<Transport, 'openSocket'>;
@@ -26,8 +27,8 @@ export type WatchClientOptions = {
   readonly endpoints?: string | readonly string[];
   /** The namespace of services. Default: `default`. */
   readonly namespace?: string;
-  /** Credentials for a server that has authentication enabled: `bearer(() => …)`. */
-  readonly auth?: Tokens;
+  /** A token for a server that has authentication enabled, or a function that supplies tokens, as for `connect`. */
+  readonly auth?: TokenAuth;
   /** Receives the client's log. By default nothing is logged. */
   readonly logger?: Logger;
   /** Pass `eventStreams` to work behind a proxy that blocks WebSockets. By default the client keeps retrying the WebSocket. */
@@ -41,11 +42,9 @@ export interface WatchClient extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-const parts = new WeakMap<WatchClient, ServiceViewOptions>();
-
-function partsOf(client: WatchClient): ServiceViewOptions {
-  const found = parts.get(client);
-  if (found) return found;
+function partsOf(client: WatchClient): ClientParts {
+  const found = CLIENT_PARTS.get(client);
+  if (found && !('kv' in client)) return found;
   throw new MusterError('BAD_REQUEST', 'expected a client from createWatchClient()');
 }
 
@@ -58,9 +57,11 @@ export function createWatchClient(options: WatchClientOptions = {}): WatchClient
     logger: 1,
     fallback: 1,
   });
-  const { namespace, logger = SILENT_LOGGER } = options;
+  const { namespace, auth, logger = SILENT_LOGGER } = options;
+  if (auth) checkOptions('auth', auth, { token: 1 });
   const clock = browserClock;
   const prng = { float: Math.random };
+  const login = auth && tokensOf(auth, { clock, prng, logger });
   const connection = new Connection({
     endpoints: new Endpoints(listOf(options.endpoints ?? globalThis.location?.origin ?? ''), clock, prng),
     transport: options.fallback?.(logger) ?? { openSocket },
@@ -69,7 +70,7 @@ export function createWatchClient(options: WatchClientOptions = {}): WatchClient
     logger,
     headers: {},
     clientName: 'muster-sdk',
-    login: options.auth,
+    login,
   });
   const stopFollowing = followVisibility(connection, clock);
   const client: WatchClient = {
@@ -81,30 +82,17 @@ export function createWatchClient(options: WatchClientOptions = {}): WatchClient
     async close() {
       stopFollowing();
       connection.close();
+      login?.close?.();
     },
     [Symbol.asyncDispose]: () => client.close(),
   };
-  parts.set(client, { connection, clock, namespace });
+  CLIENT_PARTS.set(client, { connection, clock, namespace });
   return client;
 }
 
-/**
- * Authenticates with tokens from `ask`, which is called on first use and whenever a token is rejected. Until it returns
- * a valid token, watches wait and `status()` says why.
- */
-export function bearer(ask: () => string | Promise<string>): Tokens {
-  let refused: string | undefined;
-  return {
-    async token() {
-      const token = await ask();
-      if (token !== refused) return token;
-      throw new MusterError('INVALID_AUTH_TOKEN', 'token: expected a new one, got the refused one');
-    },
-    refused(token, status) {
-      if (status === 401) refused = token;
-      return status === 401;
-    },
-  };
+/** The same as `{ token }`, for the option `auth`. */
+export function bearer(token: TokenFunction): TokenAuth {
+  return { token };
 }
 
 /** Falls back to server-sent events if WebSockets are blocked: `createWatchClient({ fallback: eventStreams })`. */
@@ -146,5 +134,5 @@ export async function get<T = string>(
     const [first] = changes;
     return first?.type === 'put' ? first.entry : null;
   }
-  throw closedError('the client');
+  throw quiet(closedError('the client'));
 }

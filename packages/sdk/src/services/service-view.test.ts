@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { ServiceEvent, Instance as WireInstance } from '@muster/contract';
 import { instance, setup } from '../../test/view-harness.ts';
 import { MusterError } from '../core/errors.ts';
-import type { Tokens } from '../transport/login.ts';
+import type { Tokens } from '../transport/tokens.ts';
 import type { Stale } from './service-view.ts';
 
 const put =

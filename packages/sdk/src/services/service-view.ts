@@ -73,7 +73,7 @@ export interface ServiceView extends AsyncDisposable {
 /** A view that also tells the platform which store its `revision` belongs to. */
 export type InternalView = ServiceView & { readonly epoch: string };
 
-export type ServiceViewOptions = {
+type ServiceViewOptions = {
   readonly connection: Connection;
   readonly clock: Clock;
   readonly namespace: string | undefined;
@@ -119,6 +119,8 @@ export function checkName(name: unknown): void {
 
 export class LiveServiceView implements InternalView {
   epoch = '';
+  /** The refusal that has made the view stale, if any. */
+  declare error: MusterError | undefined;
   /** The store of the last complete state. */
   #syncedEpoch = '';
   readonly #clock: Clock;
@@ -343,12 +345,14 @@ export class LiveServiceView implements InternalView {
   }
 
   #onFailed(error: MusterError): void {
+    this.error = error;
     this.#ready.reject(error);
     if (error.code === 'CLOSED') void this.close();
     else this.#setStale(error.message);
   }
 
   #setStale(cause: string | undefined): void {
+    if (cause === undefined) this.error = undefined;
     const before = this.#stale || undefined;
     if (cause === before?.cause) return;
     const since = before?.since ?? new Date(this.#clock.wallMs());

@@ -6,6 +6,7 @@ import { MusterError } from '../core/errors.ts';
 import type { Off } from '../core/events.ts';
 import { DEREGISTER_TIMEOUT_MS, LEAVE_WAIT_MS, REGISTRATION_TTL_MS, WAIT_WARN_MS } from '../core/limits.ts';
 import { checkEvent, checkOptions, checkWatchable, definedOf } from '../core/options.ts';
+import { quiet } from '../core/quiet-close.ts';
 import { ttlSeconds } from '../leases/leases.ts';
 import type { Connection } from '../transport/connection.ts';
 import { CONSOLE, type SlowCallWarnings } from '../transport/slow-call-warnings.ts';
@@ -186,7 +187,7 @@ function warnIfStale(
 function calledHere<T>(call: string, answer: Promise<T>): Promise<T> {
   const closed = new MusterError('CLOSED', `${call}: the client was closed. Is an await missing?`);
   return answer.catch((error) => {
-    throw error instanceof MusterError && error.code === 'CLOSED' ? closed : error;
+    throw error instanceof MusterError && error.code === 'CLOSED' ? quiet(closed, error) : error;
   });
 }
 

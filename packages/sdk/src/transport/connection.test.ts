@@ -7,7 +7,7 @@ import { MusterError } from '../core/errors.ts';
 import { type ConnectionStatus, SILENT_LOGGER } from '../core/events.ts';
 import { Connection, type NamedFrame, type Subscriber, type Verdict } from './connection.ts';
 import { Endpoints } from './endpoints.ts';
-import type { Tokens } from './login.ts';
+import type { Tokens } from './tokens.ts';
 
 class Recorder implements Subscriber {
   readonly frames: NamedFrame[] = [];

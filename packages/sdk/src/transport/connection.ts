@@ -4,8 +4,8 @@ import { closedError, type MusterError, type ProblemLike } from '../core/errors.
 import { type ConnectionStatus, Listeners, type Logger, type Off } from '../core/events.ts';
 import { SOCKET_BACKOFF, SOCKET_STABLE_MS, SUBSCRIBE_BACKOFF } from '../core/limits.ts';
 import type { Endpoints } from './endpoints.ts';
-import type { Tokens } from './login.ts';
 import { type SessionHandlers, SocketSession } from './socket-session.ts';
+import type { Tokens } from './tokens.ts';
 import { type Transport, UPGRADE } from './transport.ts';
 
 /** A frame that names a subscription. */
@@ -97,6 +97,7 @@ export class Connection {
   #nextId = 0;
   #revision = 0;
   #lastFailure: SocketFailure | undefined;
+  #stopRenewing: Off | undefined;
 
   constructor(options: ConnectionOptions) {
     this.#options = options;
@@ -229,6 +230,7 @@ export class Connection {
     this.#progressed = false;
     this.#wasRefused = false;
     this.#lastFailure = undefined;
+    link.present(this.#options.login?.latest);
     // A planned move is not reported as a loss. The subscriptions simply resume on the new socket.
     if (before) this.#unbind();
     this.#setState({ kind: 'open', link, sinceMs: this.#options.clock.nowMs() });
@@ -247,6 +249,23 @@ export class Connection {
     entry.id = id;
     this.#byId.set(id, subscriber);
     link.send(frame);
+  }
+
+  /** A subscription ends with the token that it began with, so each one resumes from its cursor with the new token. */
+  #onToken(): void {
+    const link = this.link();
+    if (!link) this.nudge();
+    if (!link?.present(this.#options.login?.latest)) return;
+    this.#lastFailure = undefined;
+    for (const [subscriber, entry] of [...this.#subscribers]) {
+      const { id } = entry;
+      entry.id = undefined;
+      // The new subscription comes first, so that a drain always finds this client among the observers.
+      this.#subscribe(subscriber, link);
+      if (id === undefined) continue;
+      this.#byId.delete(id);
+      link.send({ t: 'unsub', id });
+    }
   }
 
   #onFrame(link: SocketSession, frame: ServerFrame): void {
@@ -311,7 +330,11 @@ export class Connection {
     const subscribe = (error?: MusterError): void => {
       if (entry.timer !== timer) return;
       if (error?.status === 401) subscriber.refused?.(error);
-      if (error) subscriber.detached(`login failed: ${error.message}`);
+      if (error) {
+        const cause = `login failed: ${error.message}`;
+        this.#lastFailure = { endpoint: link.endpoint, cause, opened: true, problem: error.problem };
+        subscriber.detached(cause);
+      }
       this.#subscribe(subscriber, link);
     };
     const delayMs = backoffDelayMs(SUBSCRIBE_BACKOFF, entry.attempts++, prng);
@@ -419,6 +442,9 @@ export class Connection {
 
   #setState(state: State): void {
     this.#state = state;
+    // Without a socket or the wish for one, no token is needed.
+    if ('link' in state) this.#stopRenewing ??= this.#options.login?.keepFresh?.(() => this.#onToken());
+    else if (state.kind !== 'backoff') this.#stopRenewing = void this.#stopRenewing?.();
     this.#listeners.emit(this.status);
   }
 }

@@ -37,7 +37,7 @@ const MAJORITY = 'A majority of the members must be running and connected.';
 const BY_PROBLEM: Readonly<Record<string, string>> = {
   AUTH_FAILED: 'Check name and password in `auth`, or in MUSTER_USER and MUSTER_PASSWORD.',
   USER_EMPTY: 'Use connect({ auth: { name, password } }), or MUSTER_USER and MUSTER_PASSWORD.',
-  INVALID_AUTH_TOKEN: 'The token in `auth` has expired: use a name and password instead.',
+  INVALID_AUTH_TOKEN: 'The token has ended, so `auth.token` must be a function that returns a new one.',
   PERMISSION_DENIED: 'The user needs a role that permits this.',
   NO_LEADER: MAJORITY,
 };
@@ -135,7 +135,12 @@ async function ofSymptoms(
 }
 
 function ofProblem(problem: ProblemLike): Diagnosis {
-  const { message, code } = MusterError.fromProblem(problem);
+  const { message, code } = MusterError.fromProblem(problem, 0);
+  if (code === 'TOKEN_FAILED')
+    return {
+      cause: `needs a token, but ${message} (${code})`,
+      remedy: 'Check that function and what it calls.',
+    };
   const cause = `refuses the request: ${message} (${code})`;
   return { cause, remedy: BY_PROBLEM[code] ?? 'See the log of the member.' };
 }

@@ -1,20 +1,13 @@
 import type { LoginRequest, LoginResult } from '@muster/contract';
 import { errorOf } from '../core/errors.ts';
 import { jsonOf, type RestClient } from './rest-client.ts';
+import { needsLogin, type TokenAuth, type Tokens } from './tokens.ts';
 
 /**
- * A user name and password, with which the client logs in as needed, or a token that it cannot renew. The client reads
- * them again after a refusal, so a getter can supply a rotated secret.
+ * A user name and password, with which the client logs in as needed, or a token, or a function that supplies tokens. The
+ * client reads them again after a refusal, so a getter can supply a rotated secret.
  */
-export type Auth = { readonly name: string; readonly password: string } | { readonly token: string };
-
-/** Supplies a socket with tokens. */
-export interface Tokens {
-  /** Resolves with a token, or with `undefined` if none is needed. Rejects if the login fails. */
-  token(): Promise<string | undefined>;
-  /** Reports that a request with `token` failed with the HTTP `status`, if it had one. Returns whether another token may mend that. */
-  refused(token: string | undefined, status: unknown): boolean;
-}
+export type Auth = { readonly name: string; readonly password: string } | TokenAuth;
 
 /**
  * Holds the client's token. It logs in on first use and again when a server rejects the token. Concurrent requests
@@ -22,7 +15,7 @@ export interface Tokens {
  */
 export class Login implements Tokens {
   readonly #restClient: RestClient;
-  readonly #auth: Auth;
+  readonly #auth: LoginRequest;
   #token: string | undefined;
   #known = false;
   /** The password of the last successful login. */
@@ -30,13 +23,12 @@ export class Login implements Tokens {
   #running: Promise<string | undefined> | undefined;
 
   /** `restClient` makes calls without a token. */
-  constructor(auth: Auth, restClient: RestClient) {
+  constructor(auth: LoginRequest, restClient: RestClient) {
     this.#auth = auth;
     this.#restClient = restClient;
   }
 
   async token(): Promise<string | undefined> {
-    if ('token' in this.#auth) return (this.#token ??= this.#auth.token);
     if (this.#known) return this.#token;
     this.#running ??= this.#login(this.#auth).finally(() => {
       this.#running = undefined;
@@ -45,10 +37,7 @@ export class Login implements Tokens {
   }
 
   refused(token: string | undefined, status: unknown): boolean {
-    // Once authentication is enabled, a gateway with a user of its own runs calls without a token as that user.
-    const needsLogin = status === 401 || (status === 403 && token === undefined);
-    if (!needsLogin) return false;
-    if ('token' in this.#auth) return (this.#token = this.#auth.token) !== token;
+    if (!needsLogin(token, status)) return false;
     if (token === this.#token) this.#known = false;
     return true;
   }

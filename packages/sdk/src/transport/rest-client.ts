@@ -15,9 +15,10 @@ import {
   SERVER_TIMEOUT_MAX_MS,
   SINGLE_ENDPOINT_ATTEMPTS_MAX,
 } from '../core/limits.ts';
+import { quiet } from '../core/quiet-close.ts';
 import type { Endpoints } from './endpoints.ts';
-import type { Login } from './login.ts';
 import { decideRetry, mayHaveApplied, type RetryPolicy, retryAfterMs } from './retry.ts';
+import type { Tokens } from './tokens.ts';
 import { type HttpRequest, type HttpResponse, type Transport, TransportError } from './transport.ts';
 
 /** Options that every call to the registry accepts. */
@@ -81,7 +82,7 @@ type RestClientOptions = {
   readonly prng: Chance;
   readonly headers: Readonly<Record<string, string>>;
   /** Without a login, requests carry no token. */
-  readonly login?: Login | undefined;
+  readonly login?: Tokens | undefined;
   /** The timeout of calls that name none. */
   readonly timeout?: Duration | undefined;
 };
@@ -191,7 +192,7 @@ export class RestClient {
     for (;;) {
       const attempt = await firstToFinish(clock, inFlight.keys(), waitMs, callSignal);
       const inDoubt = (ambiguous || inFlight.size > 0) && repeat !== 'safe';
-      this.#throwIfEnded(spec, state.signal, inDoubt);
+      this.#throwIfEnded(spec, state.signal, inDoubt, spec.method === 'GET');
       if (attempt?.ok) {
         return { ...attempt.response, endpoint: attempt.endpoint, repeated: ambiguous || inFlight.size > 1 };
       }
@@ -320,11 +321,17 @@ export class RestClient {
     };
   }
 
-  #throwIfEnded({ method, path }: CallSpec, signal: AbortSignal | undefined, inDoubt = false): void {
+  #throwIfEnded(
+    { method, path }: CallSpec,
+    signal: AbortSignal | undefined,
+    inDoubt = false,
+    isPendingRead = false,
+  ): void {
     if (signal?.aborted) throw markAmbiguous(abortedError(signal), inDoubt);
     if (this.#closed) {
       const text = `${method} ${path}: the client was closed. Is an await missing?`;
-      throw markAmbiguous(new MusterError('CLOSED', text), inDoubt);
+      const error = new MusterError('CLOSED', text);
+      throw isPendingRead ? quiet(error) : markAmbiguous(error, inDoubt);
     }
   }
 }

@@ -11,7 +11,7 @@ import {
 } from '@muster/contract';
 import { MusterError, type ProblemLike } from '../core/errors.ts';
 import { HEARTBEAT_GRACE_MS, PING_TIMEOUT_MS, SOCKET_OPEN_TIMEOUT_MS } from '../core/limits.ts';
-import type { Tokens } from './login.ts';
+import type { Tokens } from './tokens.ts';
 import type { Socket, Transport } from './transport.ts';
 
 export type Welcome = Extract<ServerFrame, { readonly t: 'welcome' }>;
@@ -84,10 +84,15 @@ export class SocketSession {
 
   /** Sends the client's token, unless the server has it. Rejects if the login fails. */
   async authorize(): Promise<undefined> {
-    const token = await this.#login?.token();
-    if (token === undefined || token === this.#token) return;
+    this.present(await this.#login?.token());
+  }
+
+  /** Sends a token for the subscriptions that follow. Returns false if the server has it already. */
+  present(token: string | undefined): boolean {
+    if (token === undefined || token === this.#token) return false;
     this.#token = token;
     this.send({ t: 'auth', token });
+    return true;
   }
 
   /** Reports a problem's status. Returns true if another token may mend it. */
@@ -187,7 +192,8 @@ export class SocketSession {
   /** Closes the socket and calls `onGone`. */
   fail(cause: string, code: number = CLOSE_BAD_FRAME): void {
     if (this.#gone) return;
-    this.#socket.close(code, cause.slice(0, 100));
+    // A reason of more than 123 bytes throws.
+    this.#socket.close(code, cause.slice(0, 100).replace(/[^ -~]/g, '?'));
     this.#end(cause);
   }
 

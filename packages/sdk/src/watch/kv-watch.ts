@@ -3,6 +3,7 @@ import type { KvEvent, KvItem, KvSelection } from '@muster/contract';
 import { abortedError, closedError, MusterError } from '../core/errors.ts';
 import type { Off } from '../core/events.ts';
 import { checkOptions } from '../core/options.ts';
+import { quiet } from '../core/quiet-close.ts';
 import { type Codec, textCodec } from '../kv/codec.ts';
 import { type Entry, entryOf, keyOfIdentity } from '../kv/entry.ts';
 import type { Connection } from '../transport/connection.ts';
@@ -232,7 +233,7 @@ export class KvWatch<T> implements Watch<T> {
     this.#ended = { error };
     this.#offAbort();
     this.#subscription?.close();
-    this.#ready.reject(error ?? closedError('the watch'));
+    this.#ready.reject(error ?? quiet(closedError('the watch')));
     this.#wake?.resolve();
   }
 

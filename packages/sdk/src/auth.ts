@@ -1,0 +1,57 @@
+import { type Duration, durationMs } from './core/duration.ts';
+import { checkOptions } from './core/options.ts';
+import {
+  CALL_OPTIONS,
+  type CallOptions,
+  JSON_HEADERS,
+  jsonOf,
+  type RestClient,
+} from './transport/rest-client.ts';
+
+export type TokenOptions = CallOptions & {
+  /** The services that the token may read and watch, in the client's namespace. */
+  readonly services?: readonly string[];
+  /** The prefixes of the keys that the token may read and watch. */
+  readonly prefixes?: readonly string[];
+  /** How long the token lasts. Default: 10 minutes. */
+  readonly ttl?: Duration;
+};
+
+export type ScopedToken = {
+  /** A JWT for `connect({ auth: { token } })` or the header `Authorization: Bearer`. */
+  readonly token: string;
+  /** The end of the token by the member's clock, in ISO 8601. */
+  readonly expiresAt: string;
+  /** The lifetime in seconds. */
+  readonly ttl: number;
+};
+
+export interface AuthApi {
+  /**
+   * Creates a token that can only read and watch the given services and key prefixes, and never more than this client's
+   * user may (`POST /v1/auth/tokens`). Rejects with `BAD_REQUEST` if the scope or `ttl` is invalid, and with
+   * `PERMISSION_DENIED` if this client has such a token itself.
+   */
+  createToken(options: TokenOptions): Promise<ScopedToken>;
+}
+
+export function createAuth(restClient: RestClient): AuthApi {
+  return {
+    async createToken(options = {}) {
+      checkOptions('createToken', options, { services: 1, prefixes: 1, ttl: 1, ...CALL_OPTIONS });
+      const { services, prefixes, ttl } = options;
+      const text = typeof ttl === 'number' ? `${Math.ceil(durationMs(ttl, 'ttl'))}ms` : ttl;
+      const body = JSON.stringify({ services, prefixes, ttl: text });
+      const path = '/v1/auth/tokens';
+      const spec = {
+        method: 'POST',
+        path,
+        headers: JSON_HEADERS,
+        body,
+        repeat: 'safe',
+        lacksRevision: true,
+      } as const;
+      return jsonOf(await restClient.call(spec, options));
+    },
+  };
+}

@@ -1,0 +1,14 @@
+import type { Clock } from '@muster/base';
+import type { Connection } from '../transport/connection.ts';
+import type { SlowCallWarnings } from '../transport/slow-call-warnings.ts';
+
+/** What the entry points that take a client as an argument need of it, to subscribe on its socket. */
+export type ClientParts = {
+  readonly connection: Connection;
+  readonly clock: Clock;
+  readonly namespace: string | undefined;
+  readonly slowCalls?: SlowCallWarnings;
+};
+
+/** Maps each client to its parts. */
+export const CLIENT_PARTS = /* @__PURE__ */ new WeakMap<object, ClientParts>();
