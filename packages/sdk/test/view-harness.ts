@@ -4,7 +4,7 @@ import { SILENT_LOGGER } from '../src/core/events.ts';
 import { type Diff, LiveServiceView } from '../src/services/service-view.ts';
 import { Connection } from '../src/transport/connection.ts';
 import { Endpoints } from '../src/transport/endpoints.ts';
-import type { Tokens } from '../src/transport/login.ts';
+import type { Tokens } from '../src/transport/tokens.ts';
 import { FakeTransport } from './fake-transport.ts';
 
 export function setup(login?: Tokens) {

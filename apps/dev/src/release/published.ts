@@ -62,17 +62,19 @@ export const PUBLISHED: readonly Published[] = [
       'old-node': 'src/node/check-node-version.ts',
       browser: 'src/browser/index.ts',
       modular: 'src/modular/index.ts',
+      react: 'src/react/index.ts',
     },
     exports: {
       // Browsers use the same types as Node.
       '.': { types: typesOf('node'), browser: codeOf('browser'), ...codeOf('node') },
       './browser': built('browser'),
       './modular': built('modular'),
+      './react': built('react'),
       './package.json': './package.json',
     },
     sideEffects: ['./dist/old-node.js', './dist/old-node.cjs'],
     dependencies: ['undici'],
-    peers: ['@opentelemetry/api'],
+    peers: ['@opentelemetry/api', 'react'],
     platform: 'neutral',
   },
   {

@@ -1,0 +1,13 @@
+'use client';
+
+export {
+  type KeyOptions,
+  type KeyResult,
+  MusterProvider,
+  type MusterProviderProps,
+  type ServiceOptions,
+  type ServiceResult,
+  useKey,
+  useService,
+} from './hooks.ts';
+export type { LiveResult } from './live-store.ts';

@@ -1,0 +1,144 @@
+import type { Timer } from '@muster/base';
+import { errorOf, MusterError } from '../core/errors.ts';
+import { Listeners, type Off } from '../core/events.ts';
+import { WAIT_WARN_MS } from '../core/limits.ts';
+import { CLIENT_PARTS, type ClientParts } from '../watch/client-parts.ts';
+
+/** What a hook returns. The object stays the same until one of its fields changes. */
+export type LiveResult<T> = {
+  /** This is `undefined` until the first answer. After that it keeps its last value through any failure. */
+  readonly data: T | undefined;
+  /** Whether the hook has neither data nor an error yet. A server always renders this state. */
+  readonly isLoading: boolean;
+  /** Whether `data` may be outdated, because the watch is interrupted. */
+  readonly isStale: boolean;
+  /** A refusal, or the cause of an interruption that has lasted 3 s. It goes away when a retry succeeds. */
+  readonly error: MusterError | undefined;
+};
+
+export const LOADING: LiveResult<never> = {
+  data: undefined,
+  isLoading: true,
+  isStale: false,
+  error: undefined,
+};
+
+/** One subscription, as the store reads it. */
+export type Source<T> = {
+  /** `cause` says why the data is not current, and is empty if it is merely not there yet. */
+  read(): { data: T | undefined; cause: string | undefined; error: MusterError | undefined };
+  close(): void;
+};
+
+/** Subscribes, and calls `changed` whenever `read` may give something new, but never before it has returned. */
+export type Open<T> = (parts: ClientParts, changed: () => void) => Source<T>;
+
+type Closable = { close(): Promise<void> };
+
+/** Shares subscriptions among the hooks below one provider. Creating a store has no effect, so a render may do it. */
+export class LiveStore {
+  readonly #queries = new Map<string, Query<unknown>>();
+  readonly #client: Closable | (() => Closable);
+  #own: Closable | undefined;
+
+  /** With a function, the store has a client of its own for as long as it has subscriptions. */
+  constructor(client: Closable | (() => Closable)) {
+    this.#client = client;
+  }
+
+  result<T>(id: string): LiveResult<T> {
+    return (this.#queries.get(id)?.result ?? LOADING) as LiveResult<T>;
+  }
+
+  subscribe<T>(id: string, open: Open<T>, listener: () => void): Off {
+    const query = this.#queries.get(id) ?? new Query<unknown>(() => this.#parts(), open);
+    this.#queries.set(id, query);
+    query.users++;
+    const off = query.listeners.add(listener);
+    return () => {
+      off();
+      // StrictMode and a change of page subscribe again at once, and keep the subscription and the socket.
+      if (--query.users === 0) setTimeout(() => this.#release(id, query));
+    };
+  }
+
+  #parts(): ClientParts {
+    const given = this.#client;
+    return CLIENT_PARTS.get(typeof given === 'function' ? (this.#own ??= given()) : given) as ClientParts;
+  }
+
+  #release(id: string, query: Query<unknown>): void {
+    if (query.users > 0 || this.#queries.get(id) !== query) return;
+    this.#queries.delete(id);
+    query.close();
+    if (this.#queries.size > 0) return;
+    void this.#own?.close();
+    this.#own = undefined;
+  }
+}
+
+/** Turns a subscription and the state of its socket into results. */
+class Query<T> {
+  result: LiveResult<T> = LOADING;
+  users = 0;
+  readonly listeners = new Listeners<void>();
+  #live: { readonly parts: ClientParts; readonly source: Source<T>; readonly off: Off } | undefined;
+  /** This is set during an interruption, which becomes an error when the timer has run out. */
+  #timer: Timer | undefined;
+  #isOverdue = false;
+
+  constructor(partsOf: () => ClientParts, open: Open<T>) {
+    const changed = () => this.#update();
+    try {
+      const parts = partsOf();
+      this.#live = { parts, source: open(parts, changed), off: parts.connection.onStatus(changed) };
+      changed();
+    } catch (thrown) {
+      this.result = { ...LOADING, isLoading: false, error: errorOf(thrown) };
+    }
+  }
+
+  close(): void {
+    const live = this.#live;
+    this.#live = undefined;
+    if (this.#timer) live?.parts.clock.cancel(this.#timer);
+    live?.off();
+    live?.source.close();
+  }
+
+  #update(): void {
+    if (!this.#live) return;
+    const { parts, source } = this.#live;
+    const { data, cause, error: refusal } = source.read();
+    const before = this.result;
+    // A hidden page has closed its socket on purpose.
+    this.#time(parts, cause !== undefined && parts.connection.status.state !== 'paused');
+    let error = refusal ?? (this.#isOverdue ? (interruption(parts, cause) ?? before.error) : undefined);
+    if (error?.message === before.error?.message) error = before.error;
+    const isStale = data !== undefined && cause !== undefined;
+    if (data === before.data && error === before.error && isStale === before.isStale) return;
+    this.result = { data, isLoading: data === undefined && !error, isStale, error };
+    this.listeners.emit();
+  }
+
+  #time({ clock }: ClientParts, isInterrupted: boolean): void {
+    if (isInterrupted) {
+      this.#timer ??= clock.schedule(WAIT_WARN_MS, () => {
+        this.#isOverdue = true;
+        this.#update();
+      });
+    } else if (this.#timer) {
+      clock.cancel(this.#timer);
+      this.#timer = undefined;
+      this.#isOverdue = false;
+    }
+  }
+}
+
+/** Returns `undefined` if nothing has failed, as while a large snapshot arrives. */
+function interruption({ connection }: ClientParts, cause: string | undefined): MusterError | undefined {
+  const failure = connection.lastFailure;
+  if (failure?.problem) return MusterError.fromProblem(failure.problem);
+  const text = failure ? `cannot connect to ${failure.endpoint}: ${failure.cause}` : cause;
+  return text ? new MusterError('CONNECT_FAILED', text, { retryable: true }) : undefined;
+}

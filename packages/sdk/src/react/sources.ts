@@ -1,0 +1,93 @@
+/** The subscriptions behind the hooks. Unlike `discover` and `watch`, they outlast a refusal, and recover from it. */
+import { deferred } from '@muster/base';
+import type { KvEvent, KvItem } from '@muster/contract';
+import { closedError, MusterError } from '../core/errors.ts';
+import { checkWatchable } from '../core/options.ts';
+import { type RawValue, rawCodec } from '../kv/codec.ts';
+import { type Entry, entryOf } from '../kv/entry.ts';
+import { checkName, type DiscoverOptions, type Instance, LiveServiceView } from '../services/service-view.ts';
+import { KV_SHAPE } from '../watch/item-shapes.ts';
+import { Subscription } from '../watch/subscription.ts';
+import type { Open } from './live-store.ts';
+
+export type Instances = { readonly instances: readonly Instance[]; readonly all: readonly Instance[] };
+
+export function serviceSource(name: string, filter: Omit<DiscoverOptions, 'signal'>): Open<Instances> {
+  return (parts, changed) => {
+    checkName(name);
+    checkWatchable(name, filter);
+    const view = new LiveServiceView(name, filter, parts);
+    const { stale: notLoaded } = view;
+    parts.slowCalls?.track(`useService(${JSON.stringify(name)})`, view.loaded());
+    // Reading a view sorts it, so changes that arrive together are read once.
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    view.on('change', () => {
+      timer ??= setTimeout(() => {
+        timer = undefined;
+        changed();
+      });
+    });
+    view.on('stale', changed);
+    let data: Instances | undefined;
+    return {
+      read() {
+        const { stale, error } = view;
+        if ((data || !stale) && data?.all !== view.all) data = { instances: view.instances, all: view.all };
+        return { data, cause: stale === notLoaded ? '' : stale ? stale.cause : undefined, error };
+      },
+      close() {
+        clearTimeout(timer);
+        void view.close();
+      },
+    };
+  };
+}
+
+export function keySource(key: string): Open<Entry<RawValue> | null> {
+  return (parts, changed) => {
+    if (typeof key !== 'string' || key === '')
+      throw new MusterError('BAD_REQUEST', `useKey: expected a key such as flags/theme; got ${key}`);
+    checkWatchable(key);
+    let data: Entry<RawValue> | null | undefined;
+    let cause: string | undefined = '';
+    let error: MusterError | undefined;
+    const answered = deferred<void>();
+    const subscription: Subscription<KvItem, KvEvent> = new Subscription(
+      { ...parts, selection: { kv: { key } }, shape: KV_SHAPE, snapshot: true, keepItems: false },
+      {
+        onBatch(batch) {
+          subscription.consumed(batch);
+          const last = batch.changes.at(-1);
+          data = last
+            ? last.type === 'put'
+              ? entryOf(last.item, rawCodec, batch.at.epoch)
+              : null
+            : (data ?? null);
+          if (batch.synced) cause = error = undefined;
+          answered.resolve();
+          changed();
+        },
+        onStatus({ state }, why) {
+          if (state === 'live') cause = error = undefined;
+          else cause = why ?? cause;
+          changed();
+        },
+        onFailed(refusal) {
+          error = refusal;
+          cause = refusal.message;
+          answered.reject(refusal);
+          changed();
+        },
+      },
+    );
+    answered.promise.catch(() => {});
+    parts.slowCalls?.track(`useKey(${JSON.stringify(key)})`, answered.promise);
+    return {
+      read: () => ({ data, cause, error }),
+      close() {
+        answered.reject(closedError('the watch'));
+        subscription.close();
+      },
+    };
+  };
+}
