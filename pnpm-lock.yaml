@@ -456,6 +456,9 @@ importers:
       ioredis:
         specifier: ^5.0.0
         version: 5.11.1
+      jose:
+        specifier: ^6.3.1
+        version: 6.3.1
       prom-client:
         specifier: ^15.1.3
         version: 15.1.3

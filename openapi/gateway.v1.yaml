@@ -1595,10 +1595,54 @@ paths:
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
 
+  /v1/auth/tokens:
+    post:
+      operationId: createToken
+      tags: [auth]
+      summary: Create a token that can only read and watch some services and keys
+      description: |
+        A backend calls this and hands the token to its page, which uses it like the token of a login. It never allows
+        more than the caller may do at the time of its use. Writes, leases, locks, callers, members and further tokens
+        get 403 `PERMISSION_DENIED`. Once it has expired, or its issuer has been deleted, requests get 401
+        `INVALID_AUTH_TOKEN` and its watches end. Asking for keys that the caller may not read gets 403. While
+        authentication is off, all tokens are ignored, and one that is made then is invalid once it is on.
+      parameters:
+        - $ref: "#/components/parameters/ns"
+        - $ref: "#/components/parameters/namespace"
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/attemptId"
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/TokenRequest" } }
+      responses:
+        "200":
+          description: The scoped token
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/ScopedToken" } }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "413": { $ref: "#/components/responses/Problem" }
+        "415": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "501": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
+
 components:
   securitySchemes:
     token:
-      { type: http, scheme: bearer, description: "From `/v1/auth/login`; needed where authentication is on." }
+      {
+        type: http,
+        scheme: bearer,
+        description: "From `/v1/auth/login` or `/v1/auth/tokens`; needed where authentication is on.",
+      }
     password: { type: http, scheme: basic, description: Only for `/v1/sd/prometheus`. }
 
   parameters:
@@ -1855,6 +1899,29 @@ components:
       required: [token]
       properties:
         token: { type: string, pattern: "^[A-Za-z0-9._~+/=-]+$" }
+    TokenRequest:
+      type: object
+      description: At least one service or prefix, and at most 100 together. The token may have up to 6,144 characters.
+      additionalProperties: false
+      properties:
+        services:
+          type: array
+          description: Services of the request's namespace. `*` stands for all of them, and allows listing them.
+          items: { type: string, pattern: '^(\*|[A-Za-z0-9][A-Za-z0-9._-]{0,127})$' }
+        prefixes:
+          type: array
+          description: The token may read all keys that begin with one of these. The namespace does not apply to them.
+          items: { type: string, minLength: 1 }
+        ttl:
+          { $ref: "#/components/schemas/Seconds", description: "From `1s` to `24h`. The default is `10m`." }
+    ScopedToken:
+      type: object
+      required: [token, expiresAt, ttl]
+      properties:
+        token:
+          { type: string, description: A JWT with the claims `iat` and `exp`., pattern: "^[A-Za-z0-9._-]+$" }
+        expiresAt: { type: string, description: "When the token ends, in ISO 8601 and UTC." }
+        ttl: { type: integer, description: The token's lifetime in seconds. }
 
     Entry:
       type: object

@@ -1,13 +1,22 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import type { Clock } from '@muster/base';
 import { misused } from '@muster/daemon/command-line';
 import { clientPolicyOf } from '@muster/daemon/flags';
 import { createRuntime, openFrontend } from '@muster/daemon/frontend';
 import type { Logger } from '@muster/daemon/logger';
 import { logLoweredLimits } from '@muster/daemon/lowered-limits';
-import { DEFAULT_LIMITS, type GatewayLimits, gatewayLimits, Metrics } from '@muster/gateway';
+import {
+  DEFAULT_LIMITS,
+  type GatewayLimits,
+  gatewayLimits,
+  Metrics,
+  withScopedRecipes,
+  withScopedTokens,
+} from '@muster/gateway';
 import { ClientPort, TlsIdentity } from '@muster/http-server';
 import { fitHeapEvenly } from '@muster/http-server/heap';
 import { createConcurrency } from '@muster/kv';
+import { EtcdIssuers } from './etcd-issuers.ts';
 import { type FlagValues, wantsTls } from './flags.ts';
 import { countsFor, Upstream } from './upstream.ts';
 import { withClusterLimits } from './upstream-limits.ts';
@@ -31,19 +40,18 @@ export async function startGateway(values: FlagValues, log: Logger): Promise<Run
   const upstream = new Upstream(values, clock, log);
   await upstream.start();
   const { remote } = upstream;
-  const api = withClusterLimits(remote.api, clock);
-  const recipes = createConcurrency(api, clock);
+  const { api, concurrency, issuers } = apisOf(upstream, clock);
   const { gateway, v1, http, connectionLimiter, failReadiness, serveAdapters } = await openFrontend(runtime, {
     role: 'gateway',
     api,
-    // Observing through ranges and watches lets the gateway charge and pace it like those.
-    concurrency: { ...remote.concurrency, observe: (request, options) => recipes.observe(request, options) },
+    concurrency,
     limits,
     version: () => upstream.version,
     probe: (clientUrl) => upstream.probe(clientUrl),
     memberUrls: () => remote.endpoints.map((url) => (/^\w+:/.test(url) ? url : `http://${url}`)),
   });
   upstream.onConnection = () => {
+    issuers.reconnected();
     v1.catalog.reconnected();
     v1.services.reconnected();
   };
@@ -71,6 +79,17 @@ export async function startGateway(values: FlagValues, log: Logger): Promise<Run
       upstream.close();
     },
   };
+}
+
+function apisOf({ remote, tokenRemote, user }: Upstream, clock: Clock) {
+  const clients = withClusterLimits(remote.api, clock);
+  const own = tokenRemote === remote ? clients : withClusterLimits(tokenRemote.api, clock);
+  const issuers = new EtcdIssuers(own, clients, user, clock);
+  const api = withScopedTokens({ ...clients, authenticate: issuers.authenticate }, issuers, clock);
+  const recipes = createConcurrency(api, clock);
+  // Observing through ranges and watches lets the gateway charge and pace it like those.
+  const observe: typeof recipes.observe = (request, options) => recipes.observe(request, options);
+  return { api, issuers, concurrency: withScopedRecipes({ ...remote.concurrency, observe }, recipes) };
 }
 
 function limitsOf(values: FlagValues): GatewayLimits {

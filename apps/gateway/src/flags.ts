@@ -38,6 +38,11 @@ const FLAGS = {
   'listen-urls': flag(listenUrls, 'http://127.0.0.1:2390', 'Where to serve, comma-separated.'),
   user: flag(parseText, '', 'User name, or name:password, for requests without a token.'),
   password: flag(parseText, '', "The user's password."),
+  'token-user': flag(
+    parseText,
+    '',
+    'name:password of a user with the role root, to check scoped tokens in front of etcd. Default: --user.',
+  ),
   cacert: flag(parseText, '', 'PEM file of the authorities that sign the members.'),
   cert: flag(parseText, '', 'PEM file of the certificate shown to the members.'),
   key: flag(parseText, '', 'PEM file of its key.'),

@@ -42,6 +42,10 @@ const COUNTS = countsFor(heapMib());
 
 export class Upstream {
   readonly remote: RemoteEtcd;
+  /** Calls as `--token-user`. Without that flag it is `remote`. */
+  readonly tokenRemote: RemoteEtcd;
+  /** The name in `--user`. */
+  readonly user: string | undefined;
   /** Called whenever a connection to a member has opened. */
   onConnection = (): void => {};
   readonly #clock: Clock;
@@ -66,14 +70,21 @@ export class Upstream {
       log,
       createLimiter: () => memberLimits(clock),
     };
-    try {
-      this.remote = connectEtcd({
+    const credentials = credentialsOf(values);
+    const tokenCredentials = tokenCredentialsOf(values);
+    this.user = credentials?.name;
+    const connect = (credentials: Login | undefined) =>
+      connectEtcd({
         ...options,
+        ...(credentials && { credentials }),
         onConnection: () => this.onConnection(),
         counts: { watches: COUNTS.watches, streamGroups: COUNTS.tokensWithStreams },
         coalesceWatches: true,
         watchesOverlap: () => LOSES_DELETIONS.test(this.#version.server),
       });
+    try {
+      this.remote = connect(credentials);
+      this.tokenRemote = tokenCredentials ? connect(tokenCredentials) : this.remote;
     } catch (error) {
       throw new StartRefused((error as Error).message, { exitCode: error instanceof TypeError ? 2 : 1 });
     }
@@ -112,6 +123,7 @@ export class Upstream {
     this.#closed = true;
     if (this.#timer) this.#clock.cancel(this.#timer);
     this.remote.close();
+    this.tokenRemote.close();
   }
 
   async #look(): Promise<void> {
@@ -153,7 +165,7 @@ export class Upstream {
       try {
         const pems = { ...this.#pems, ...pemsOf({ ...this.#values, ...others }) };
         if (printOf(pems) === printOf(this.#pems)) continue;
-        this.remote.renewTls(pems);
+        for (const remote of new Set([this.remote, this.tokenRemote])) remote.renewTls(pems);
         this.#pems = pems;
       } catch (error) {
         broken = tlsReason(error as Error);
@@ -180,7 +192,6 @@ function pemsOf({ cacert, cert, key }: FlagValues): Pems {
 
 function connectOptions(values: FlagValues, pems: Pems): ConnectOptions {
   const tls = tlsOf(values, pems);
-  const credentials = credentialsOf(values);
   return {
     endpoints: values.endpoints,
     balance: values.balance,
@@ -189,11 +200,17 @@ function connectOptions(values: FlagValues, pems: Pems): ConnectOptions {
     keepaliveTimeoutMs: values['keepalive-timeout'],
     autoSyncMs: values['auto-sync-interval'],
     tls,
-    ...(credentials === undefined ? {} : { credentials }),
   };
 }
 
-function credentialsOf({ user, password }: FlagValues): ConnectOptions['credentials'] {
+type Login = { readonly name: string; readonly password: string };
+
+function tokenCredentialsOf({ 'token-user': user }: FlagValues): Login | undefined {
+  if (user !== '' && !user.includes(':')) throw misused('--token-user: expected name:password');
+  return credentialsOf({ user, password: '' });
+}
+
+function credentialsOf({ user, password }: Pick<FlagValues, 'user' | 'password'>): Login | undefined {
   if (user === '') {
     if (password !== '') throw misused('--password requires --user');
     return undefined;

@@ -59,6 +59,7 @@ export { parseServerFrame } from './parse-server-frame.ts';
 export { parseUrl } from './parse-url.ts';
 export type * from './resources.ts';
 export { INSTANCE_HEALTHS, INSTANCE_STATUSES } from './resources.ts';
+export { isScopedToken, SCOPED_TOKEN_HEADER } from './scoped-tokens.ts';
 export {
   DEFAULT_NAMESPACE,
   instanceOfKey,

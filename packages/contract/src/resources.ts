@@ -46,6 +46,8 @@ export type ClusterState = Schemas['ClusterState'];
 export type StatusResource = Schemas['Status'];
 export type LoginRequest = Schemas['Login'];
 export type LoginResult = Schemas['LoggedIn'];
+export type TokenRequest = Schemas['TokenRequest'];
+export type ScopedToken = Schemas['ScopedToken'];
 export type Problem = Schemas['Problem'];
 
 export const INSTANCE_STATUSES = ['starting', 'up', 'draining', 'down', 'maintenance'] as const;

@@ -10,4 +10,6 @@ export type { VersionInfo } from './ops/routes.ts';
 export type { RatePolicy } from './rate/rate-policy.ts';
 export { openRatePolicy } from './rate/rate-policy.ts';
 export { isRedisUrl } from './rate/redis-url.ts';
+export type { FoundIssuer, Issuer, Issuers } from './tokens/issuers.ts';
+export { withScopedRecipes, withScopedTokens } from './tokens/scoped-api.ts';
 export { createV1, type V1, type V1Deps } from './v1/index.ts';

@@ -9,6 +9,7 @@ export class RefusingAdmin implements AuthApi, AdminApi {
   authDisable = refused;
   authStatus = refused;
   authenticate = refused;
+  createToken = refused;
   userAdd = refused;
   userGet = refused;
   userList = refused;

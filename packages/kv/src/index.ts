@@ -10,6 +10,8 @@ export {
   checkUser,
 } from './auth/auth-checks.ts';
 export { type AuthStore, ROOT } from './auth/auth-store.ts';
+export { ALL_PERMISSIONS, GrantedPermissions, type KeyPermissions } from './auth/key-permissions.ts';
+export { watchReason } from './auth/watch-reason.ts';
 
 export {
   changesPermissions,

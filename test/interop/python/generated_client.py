@@ -87,4 +87,5 @@ assert "10.0.0.5:80" in [target for group in call("list_prometheus_targets") for
 assert call("list_members").leader == call("get_status").member_id
 assert call("get_document")["openapi"] == "3.1.0"
 assert call("login", body=m.Login("ann", "secret"), expect=[409]).code == "AUTH_NOT_ENABLED"
+assert call("create_token", body=m.TokenRequest(services=["orders"], ttl="1m")).ttl == 60
 assert not uncalled, uncalled

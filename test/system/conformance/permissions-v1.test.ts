@@ -58,6 +58,7 @@ const ROWS: readonly Row[] = [
   // The stream has begun when the permission is checked: it ends with the problem.
   ['GET /v1/watch?prefix=k', 200, 200],
   ['GET /v1/watch?cluster=true', 200, 200],
+  ['POST /v1/auth/tokens', 403, 200, { services: ['s'] }],
   ['GET /v1/members', 200, 200],
   ['GET /v1/status', 200, 200],
   ['DELETE /v1/leases/7', 403, 204],

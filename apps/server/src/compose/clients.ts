@@ -2,8 +2,10 @@ import { KvError } from '@muster/contract';
 import type { GrpcSettings } from '@muster/daemon/adapters';
 import { openFrontend } from '@muster/daemon/frontend';
 import { ENVELOPE_BYTES, GrpcServer } from '@muster/etcd/grpc-server';
+import { withScopedTokens } from '@muster/gateway';
 import type { TlsIdentity } from '@muster/http-server';
 import { createConcurrency, txnItemsMax } from '@muster/kv';
+import { memberIssuers } from '../auth/member-issuers.ts';
 import { dashboardDirOf } from '../config/config.ts';
 import { ETCD_CLUSTER_VERSION, ETCD_STORAGE_VERSION, ETCD_VERSION } from '../config/version.ts';
 import { ClientPorts } from './client-ports.ts';
@@ -16,10 +18,11 @@ import { loadStatic } from './static-files.ts';
 /** Serves the member's API over HTTP and gRPC. `failReadiness` fails the health checks of both. */
 export async function serveClients(
   { config, runtime, undo }: Startup,
-  { member, api }: OpenMember,
+  { member, api: local }: OpenMember,
   tls: TlsIdentity | undefined,
 ) {
   const { clock, budget, metrics, log } = runtime;
+  const api = withScopedTokens(local, memberIssuers(member, local), clock);
   // HTTP and gRPC share this, because a client may retry a lock over the other protocol.
   const concurrency = createConcurrency(api, clock);
   const frontend = await openFrontend(runtime, {

@@ -2,7 +2,7 @@
 import { fromBinary } from '@bufbuild/protobuf';
 import { type ClientId, type RunQueue, schedulerOf } from '@muster/admission';
 import { abridged, type Steps, type Timer } from '@muster/base';
-import { GrpcCode } from '@muster/contract';
+import { GrpcCode, isScopedToken } from '@muster/contract';
 import { type CallStream, GrpcStatus, invalidArgument, type StreamSession, statusOf } from '@muster/etcd';
 import type { Credentials } from '@muster/registry';
 import { type DiscoveryRequest, DiscoveryRequestSchema } from './gen/xds_pb.js';
@@ -242,8 +242,8 @@ export class AdsSession implements StreamSession<Uint8Array> {
     const { target } = watch;
     if (target.latest === undefined) return;
     const { version } = target.latest;
-    // Only a client that may read the service can hold up its drains.
-    if (version.revision !== undefined && target.service) {
+    // Only a client that may read the service can hold up its drains, and none with a scoped token.
+    if (version.revision !== undefined && target.service && !isScopedToken(this.#stream.options.token)) {
       const seen = () => target.seenWith(watch.accepted);
       watch.leave ??= this.#host.addObserver(target.service, this.#observer, seen);
     } else {

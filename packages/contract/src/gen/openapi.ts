@@ -692,6 +692,30 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/auth/tokens": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Create a token that can only read and watch some services and keys
+         * @description A backend calls this and hands the token to its page, which uses it like the token of a login. It never allows
+         *     more than the caller may do at the time of its use. Writes, leases, locks, callers, members and further tokens
+         *     get 403 `PERMISSION_DENIED`. Once it has expired, or its issuer has been deleted, requests get 401
+         *     `INVALID_AUTH_TOKEN` and its watches end. Asking for keys that the caller may not read gets 403. While
+         *     authentication is off, all tokens are ignored, and one that is made then is invalid once it is on.
+         */
+        post: operations["createToken"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
 }
 export type webhooks = Record<string, never>;
 export interface components {
@@ -720,6 +744,23 @@ export interface components {
         };
         LoggedIn: {
             token: string;
+        };
+        /** @description At least one service or prefix, and at most 100 together. The token may have up to 6,144 characters. */
+        TokenRequest: {
+            /** @description Services of the request's namespace. `*` stands for all of them, and allows listing them. */
+            services?: string[];
+            /** @description The token may read all keys that begin with one of these. The namespace does not apply to them. */
+            prefixes?: string[];
+            /** @description From `1s` to `24h`. The default is `10m`. */
+            ttl?: components["schemas"]["Seconds"];
+        };
+        ScopedToken: {
+            /** @description A JWT with the claims `iat` and `exp`. */
+            token: string;
+            /** @description When the token ends, in ISO 8601 and UTC. */
+            expiresAt: string;
+            /** @description The token's lifetime in seconds. */
+            ttl: number;
         };
         /** @description A key with its value. `key` or `keyBase64`; at most one of `value`, `valueBase64`, `json`. */
         Entry: {
@@ -3606,6 +3647,58 @@ export interface operations {
             429: components["responses"]["Problem"];
             431: components["responses"]["HeadTooLarge"];
             500: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+        };
+    };
+    createToken: {
+        parameters: {
+            query?: {
+                /** @description Namespace of services. */
+                ns?: components["parameters"]["ns"];
+            };
+            header?: {
+                /** @description The same as `ns`, which takes precedence. */
+                "X-Namespace"?: components["parameters"]["namespace"];
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+                /**
+                 * @description A random id, new for each attempt. Browsers silently send a POST again if its connection breaks. A server that
+                 *     has recently seen the id does not run the request, and answers 503 `DUPLICATE_ATTEMPT`: the first copy may have
+                 *     been applied. Servers do not share these ids, and forget them when they restart.
+                 */
+                "X-Attempt-Id"?: components["parameters"]["attemptId"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["TokenRequest"];
+            };
+        };
+        responses: {
+            /** @description The scoped token */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ScopedToken"];
+                };
+            };
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            409: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            413: components["responses"]["Problem"];
+            415: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            501: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
         };

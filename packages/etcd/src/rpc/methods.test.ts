@@ -16,6 +16,7 @@ import {
 import { file_election } from '../gen/election_pb.js';
 import { file_health } from '../gen/health_pb.js';
 import { file_lock } from '../gen/lock_pb.js';
+import { file_muster } from '../gen/muster_pb.js';
 import { file_rpc } from '../gen/rpc_pb.js';
 import type { IDS, RENAMED } from '../messages/field-layout.ts';
 import { type Codec, encode } from '../protobuf/codec.ts';
@@ -80,7 +81,7 @@ test('methods whose types cannot be derived use their own codecs', () => {
 });
 
 test('the table has every method of the proto files once, and no JSON path twice', () => {
-  const declared = [file_rpc, file_lock, file_election, file_health]
+  const declared = [file_rpc, file_lock, file_election, file_health, file_muster]
     .flatMap(({ services }) => services)
     .flatMap(({ typeName, methods }) => methods.map(({ name }) => `/${typeName}/${name}`));
   assert.deepEqual(

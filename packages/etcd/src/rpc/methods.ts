@@ -8,6 +8,7 @@ import type { CallOptions, ConcurrencyApi, EtcdApi, RangeRequest, RequestOp, Txn
 import { Election } from '../gen/election_pb.js';
 import { Health } from '../gen/health_pb.js';
 import { Lock } from '../gen/lock_pb.js';
+import { Auth as MusterAuth } from '../gen/muster_pb.js';
 import { Auth, Cluster, KV, Lease, Maintenance, Watch } from '../gen/rpc_pb.js';
 import { txnRequestBytes } from '../messages/sizes.ts';
 import type { RangePart } from '../protobuf/kv-responses.ts';
@@ -191,6 +192,7 @@ export const METHODS = {
   authDisable: method(Auth.method.authDisable, ['auth/disable']),
   authStatus: method(Auth.method.authStatus, ['auth/status'], { onlyReads }),
   authenticate: method(Auth.method.authenticate, ['auth/authenticate'], { repeatable }),
+  createToken: method(MusterAuth.method.createToken, [], { onlyReads }),
   userAdd: method(Auth.method.userAdd, ['auth/user/add'], { request: userAddRequest }),
   userGet: method(Auth.method.userGet, ['auth/user/get'], { onlyReads }),
   userList: method(Auth.method.userList, ['auth/user/list'], { onlyReads }),

@@ -13,7 +13,7 @@ import { Observers } from './observers/observers.ts';
 import { PeerObservers, peerQueryHandler } from './observers/peer-observers.ts';
 import { loadDocument, type OpenApiDocument } from './openapi/document.ts';
 import { requireQueryKey } from './params/keys.ts';
-import { login } from './routes/auth.ts';
+import { createToken, login } from './routes/auth.ts';
 import { listCalls } from './routes/calls.ts';
 import { getStatus, listMembers } from './routes/cluster.ts';
 import { diffHistory, listHistory } from './routes/history.ts';
@@ -110,6 +110,7 @@ const STATELESS_HANDLERS = {
   txn,
   batch,
   login,
+  createToken,
   getStatus,
   listPrometheusTargets,
   listHistory,

@@ -32,6 +32,14 @@ export interface AuthApi {
     request: { readonly name: string; readonly password: string },
     options?: CallOptions,
   ): Promise<WithHeader<{ readonly token: string }>>;
+  /**
+   * Issues a token that can only read and watch the keys under `prefixes`, and only while the caller may. This is Muster's
+   * extension, which `withScopedTokens` of the gateway package adds to a store: etcd answers UNIMPLEMENTED.
+   */
+  createToken(
+    request: CreateTokenRequest,
+    options?: CallOptions,
+  ): Promise<WithHeader<{ readonly token: string; readonly expiresAtSeconds: number }>>;
   userAdd(request: UserAddRequest, options?: CallOptions): Promise<WithHeader<unknown>>;
   userGet(
     request: { readonly name: string },
@@ -68,6 +76,8 @@ export interface AuthApi {
     options?: CallOptions,
   ): Promise<WithHeader<unknown>>;
 }
+
+export type CreateTokenRequest = { readonly prefixes: readonly string[]; readonly ttlSeconds: number };
 
 export type UserAddRequest = {
   readonly name: string;

@@ -221,6 +221,8 @@ export type WatchResponse =
       readonly header: ResponseHeader;
       readonly compactRevision: number;
       readonly reason: string;
+      /** Explains `reason` to the clients of `/v1`. etcd's protocol has no field for it. */
+      readonly detail?: string;
     };
 
 /**

@@ -61,6 +61,11 @@ export function authService(calls: Calls) {
     async authenticate(credentials, options = {}) {
       return calls.withHeader({ token: await logins.logIn(credentials, options) });
     },
+
+    /** A member has no cryptography of its own. The server adds this call, with `withScopedTokens`. */
+    async createToken() {
+      throw new KvError('UNIMPLEMENTED');
+    },
   } satisfies Partial<EtcdApi>;
 }
 

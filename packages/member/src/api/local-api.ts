@@ -1,4 +1,4 @@
-import type { EtcdApi } from '@muster/kv';
+import { type CallOptions, checkUser, type EtcdApi } from '@muster/kv';
 import type { Member } from '../main-loop/member.ts';
 import { authService } from './auth.ts';
 import type { AuthPorts } from './auth-ports.ts';
@@ -17,6 +17,8 @@ export interface LocalApi extends EtcdApi {
   readonly isEnablingAuth: boolean;
   /** The user of a simple token, which may have expired. It does not extend the token's life. */
   userOf(token: string): string | undefined;
+  /** Identifies the client, and runs `read` before users or roles can change. There is no name while authentication is off. */
+  asUser<T>(options: CallOptions, read: (name: string | undefined) => T): Promise<T>;
 }
 
 /** Puts etcd's services together. A call of `EtcdApi` that none of them implements is a type error here. */
@@ -33,6 +35,10 @@ export function localApi(
     ...maintenanceService(calls, options),
     ...authService(calls),
     userOf: (token) => member.tokens.whose(token),
+    asUser: (options, read) =>
+      calls.permitRead(options, true, checkUser, (origin) =>
+        read(typeof origin === 'object' ? origin.username : undefined),
+      ),
     get isEnablingAuth() {
       return calls.gate.isEnabling;
     },

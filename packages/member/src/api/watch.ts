@@ -9,8 +9,9 @@ import {
   type WatchHandle,
   type WatchRequest,
   type WatchSink,
+  watchReason,
 } from '@muster/kv';
-import { ANY_USER_OF_THE_NAME, reasonAgainstWatch, watchReason } from '../apply/watch-permissions.ts';
+import { ANY_USER_OF_THE_NAME, reasonAgainstWatch } from '../apply/watch-permissions.ts';
 import type { Member } from '../main-loop/member.ts';
 import type { Calls, Check } from './calls.ts';
 import { pendingWatch } from './pending-watch.ts';

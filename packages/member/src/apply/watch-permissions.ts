@@ -1,12 +1,6 @@
-import { ERRORS, GrpcCode, KvError } from '@muster/contract';
-import type { AuthStore, Origin } from '@muster/kv';
+import { KvError } from '@muster/contract';
+import { type AuthStore, type Origin, watchReason } from '@muster/kv';
 import type { MemberState } from '../state/member-state.ts';
-
-const CODE_NAMES: Readonly<Record<number, string>> = {
-  [GrpcCode.INVALID_ARGUMENT]: 'InvalidArgument',
-  [GrpcCode.PERMISSION_DENIED]: 'PermissionDenied',
-  [GrpcCode.UNAUTHENTICATED]: 'Unauthenticated',
-};
 
 /** The auth revision of a holder who was never identified: a certificate's name while authentication was off. */
 export const ANY_USER_OF_THE_NAME = 0;
@@ -14,18 +8,6 @@ export const ANY_USER_OF_THE_NAME = 0;
 /** Cancels every watch whose user has lost permission to read its range, for example with a role. */
 export function revokeWatches({ hub, machine }: MemberState): void {
   hub.revoke((holder, range) => reasonAgainstWatch(machine.auth, holder, range));
-}
-
-/**
- * Formats an error as etcd does in the cancel reason of a forbidden watch: as the text of a gRPC status. An error that
- * another member might not have keeps its plain text, by which the handlers recognise it.
- */
-export function watchReason(thrown: unknown): string {
-  const { code, row, message } = KvError.from(thrown);
-  // There was no room to wait for the newest permissions. The plain text would mean a limit on watches, which is final.
-  if (code === 'TOO_MANY_REQUESTS') return ERRORS.UNAVAILABLE.text;
-  if (row.retryable && row.grpc !== GrpcCode.INVALID_ARGUMENT) return message;
-  return `rpc error: code = ${CODE_NAMES[row.grpc] ?? 'Unknown'} desc = ${message}`;
 }
 
 /** One change of permissions can end all watches at once, which would take over a second with an error for each. */

@@ -93,6 +93,7 @@ export class ClusterWatch {
   async #isPermitted(listener: ClusterListener): Promise<boolean> {
     try {
       await this.#context.api.status(this.#context.leaderlessCall(listener.call()));
+      await this.#context.refuseScopedToken(listener.call());
     } catch (thrown) {
       const error = KvError.from(thrown);
       if (!isRefusal(error)) throw error;

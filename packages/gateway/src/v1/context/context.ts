@@ -9,7 +9,7 @@ import {
   whileWanted,
 } from '@muster/admission';
 import type { Clock, Log, Prng, Steps } from '@muster/base';
-import { epochOf, KvError, permitted } from '@muster/contract';
+import { epochOf, isScopedToken, KvError, permitted } from '@muster/contract';
 import type { Caller, CallOptions, EtcdApi, KeyValue, ResponseHeader } from '@muster/kv';
 import { Catalog, RegistryWriter, ServiceCache } from '@muster/registry';
 import type { GatewayLimits } from '../../limits/gateway-limits.ts';
@@ -97,6 +97,15 @@ export class V1Context {
     // Some versions of etcd tell their status to root only.
     const status = await permitted(this.api.status(asked));
     return this.epochOf((status ?? (await this.api.memberList({ linearizable: false }, asked))).header);
+  }
+
+  /**
+   * Call this before telling a client what the gateway knows of members or of other clients. It rejects for a scoped
+   * token, unless authentication is off. Only the store knows that, so it is asked for something that no scope covers.
+   */
+  async refuseScopedToken(call: CallOptions): Promise<void> {
+    if (isScopedToken(call.token))
+      await this.api.memberList({ linearizable: false }, this.leaderlessCall(call));
   }
 
   /** Call this when the store may have been replaced. */

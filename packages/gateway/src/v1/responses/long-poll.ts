@@ -251,7 +251,7 @@ const REMEDY = 'try another member, or read local state with consistency=seriali
 
 /** Converts the cancellation of a watch that began in `epoch` into an error. */
 export function cancelReason(
-  { compactRevision, reason, header }: WatchResponse & { type: 'canceled' },
+  { compactRevision, reason, detail, header }: WatchResponse & { type: 'canceled' },
   epoch: string,
 ): KvError {
   // A member gives NO_LEADER as the reason, because etcd's clients resume after that.
@@ -263,6 +263,7 @@ export function cancelReason(
     });
   }
   const known = KvError.fromText(reason);
+  if (known && detail !== undefined) return new KvError(known.code, { detail });
   return known ? withAdvice(known) : new KvError('WATCH_CANCELED', { detail: reason });
 }
 

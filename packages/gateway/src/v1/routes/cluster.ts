@@ -13,6 +13,7 @@ export async function listMembers(
 ): Promise<Reply> {
   // The state is cached for all callers, so this call checks the login. Listing members may not require one.
   await context.api.status(context.leaderlessCall(request.call));
+  await context.refuseScopedToken(request.call);
   return json(await cluster.state(request.call), 200, headerMap({ 'cache-control': 'no-store' }));
 }
 

@@ -54,6 +54,7 @@ export class ObserversRoute {
     const ns = namespaceOf(request);
     const service = request.path('name');
     const clientId = request.call.caller ?? clientIdIn(request.hono);
+    await this.#context.refuseScopedToken(request.call);
     const first = await this.#newestChange(ns, service, request);
     const revision = request.query.revision ?? first.revision;
     let { header } = first;

@@ -2,7 +2,7 @@
 
 import type { IncomingMessage } from 'node:http';
 import { deferred } from '@muster/base';
-import { CloseCode, encodeFrame, type GoawayReason, KvError } from '@muster/contract';
+import { CloseCode, encodeFrame, type GoawayReason, isScopedToken, KvError } from '@muster/contract';
 import type { WebSocket } from 'ws';
 import { abortResponseIn } from '../../http/open-requests.ts';
 import { badRequest, problemOf } from '../../http/problem-details.ts';
@@ -98,7 +98,7 @@ export class WatchGateway implements StreamOwner {
     const response = stream.response();
     // Any page may link here, and a browser tab that shows the stream calls nobody.
     const calls = query.calls === true && request.header('sec-fetch-mode') !== 'navigate';
-    if (query.service !== undefined && calls && this.#streams.has(stream)) {
+    if (query.service !== undefined && calls && !isScopedToken(call.token) && this.#streams.has(stream)) {
       const self = { client: '', address: call.source ?? '' };
       const service = { ns: namespaceOf(request), name: query.service };
       this.#streams.set(stream, this.#observers.add(service, self, undefined, stream.feed));

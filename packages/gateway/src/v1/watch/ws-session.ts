@@ -10,6 +10,7 @@ import {
   encodeFrame,
   type GoawayReason,
   idToHex,
+  isScopedToken,
   KvError,
   passedBound,
   RENEW_IDS_MAX,
@@ -324,7 +325,7 @@ export class WsSession {
       }
       const subscription = new SocketSubscription(frame, this.#hooks);
       this.#subscriptions.set(id, subscription);
-      if ('service' in frame.sel && frame.sel.service.calls) {
+      if ('service' in frame.sel && frame.sel.service.calls && !isScopedToken(this.#token)) {
         const { name, ns = DEFAULT_NAMESPACE } = frame.sel.service;
         const seen = () => subscription.seen;
         const leave = this.#deps.observers.add({ ns, name }, this.#self, seen, subscription.feed);

@@ -1,0 +1,234 @@
+/**
+ * The issuers of scoped tokens in front of etcd, which knows no such tokens. The gateway checks them itself, as a user
+ * with the role root. What it must remember is kept in etcd's roles, which only root can list and change.
+ */
+import { randomBytes } from 'node:crypto';
+import { type Clock, hex, setRecent, sleep, utf8 } from '@muster/base';
+import { KvError, permitted } from '@muster/contract';
+import type { FoundIssuer, Issuer, Issuers } from '@muster/gateway';
+import {
+  ALL_PERMISSIONS,
+  type CallOptions,
+  type EtcdApi,
+  GrantedPermissions,
+  type ResponseHeader,
+  ROOT,
+} from '@muster/kv';
+
+/** Nobody holds this role. The name of the key in its permission is the secret that all gateways sign with. */
+const KEY_ROLE = 'muster-token-key';
+/** Each issuer gets an empty role with this prefix and a random suffix. A new user of the same name lacks it. */
+const ISSUER_ROLE = 'muster-token-issuer-';
+
+/** etcd answers questions about users through its log, so calls share them, and there is a pause between two. */
+const PAUSE_MS = 20;
+const OWN: CallOptions = { timeoutMs: 5000, requireLeader: 'lasting' };
+const LOGINS_MAX = 16_384;
+
+const NEEDS_ROOT =
+  'in front of etcd the gateway checks scoped tokens itself: start it with --token-user NAME:PASSWORD, for a user who has the role root';
+const NEEDS_LOGIN =
+  'etcd does not tell whose token this is: log in at this gateway, or create tokens as a user without the role root';
+
+/** What was read at one auth revision. `issuers` has only the users that were asked for. */
+type Users = {
+  readonly revision: number;
+  readonly names: ReadonlySet<string>;
+  readonly key: string;
+  readonly issuers: Map<string, Issuer | undefined>;
+};
+
+export class EtcdIssuers implements Issuers {
+  readonly kind = 'gateway';
+  readonly reader: EtcdApi;
+  version = 0;
+  readonly #clients: EtcdApi;
+  readonly #defaultUser: string | undefined;
+  readonly #clock: Clock;
+  /** Maps the tokens of logins to their users. */
+  readonly #logins = new Map<string, string>();
+  #users: Users | 'off' | undefined;
+  #mayBeReplaced = false;
+  #header: ResponseHeader = { clusterId: 0n, memberId: 0n, raftTerm: 0 };
+  /** The look that has not begun yet, and the names that it must load. */
+  #next: { readonly names: Set<string>; readonly done: Promise<void> } | undefined;
+  #idle: Promise<unknown> = Promise.resolve();
+  #enrolling: Promise<unknown> = Promise.resolve();
+
+  /** `own` calls as root. `clients` makes the calls of clients, as `defaultUser` if they have no token. */
+  constructor(own: EtcdApi, clients: EtcdApi, defaultUser: string | undefined, clock: Clock) {
+    this.reader = own;
+    this.#clients = clients;
+    this.#defaultUser = defaultUser;
+    this.#clock = clock;
+  }
+
+  /** Logs a client in, and notes whose token that is. */
+  readonly authenticate: EtcdApi['authenticate'] = async (request, options) => {
+    const response = await this.#clients.authenticate(request, options);
+    setRecent(this.#logins, response.token, request.name, LOGINS_MAX);
+    return response;
+  };
+
+  /** Call this for each new connection. Another cluster may be at the same auth revision. */
+  reconnected(): void {
+    this.#mayBeReplaced = true;
+  }
+
+  readAs(_: string, options: CallOptions): CallOptions {
+    return options;
+  }
+
+  header(): ResponseHeader {
+    return this.#header;
+  }
+
+  find(name: string): FoundIssuer {
+    return this.#users === 'off' ? 'off' : this.#users?.issuers.get(name);
+  }
+
+  /** Resolves after a look at etcd that began after this call. */
+  refresh(names: readonly string[]): Promise<void> {
+    if (this.#next === undefined) {
+      const wanted = new Set<string>();
+      const done = this.#idle.then(() => {
+        this.#next = undefined;
+        return this.#look(wanted).catch(withSetupAdvice);
+      });
+      this.#next = { names: wanted, done };
+      this.#idle = done.catch(() => {}).then(() => sleep(this.#clock, PAUSE_MS));
+    }
+    for (const name of names) this.#next.names.add(name);
+    return this.#next.done;
+  }
+
+  async identify(options: CallOptions): ReturnType<Issuers['identify']> {
+    const { token } = options;
+    let name = token ? this.#logins.get(token) : this.#defaultUser;
+    await this.refresh(name === undefined ? [] : [name]);
+    const users = this.#users;
+    if (typeof users !== 'object') return undefined;
+    if (name === undefined) {
+      name = await this.#whose(users, options);
+      if (token) setRecent(this.#logins, token, name, LOGINS_MAX);
+    }
+    if (typeof this.find(name) !== 'object') await this.#enrol(name);
+    const issuer = this.find(name);
+    if (typeof issuer === 'object') return { name, secret: issuer.secret };
+    throw new KvError('AUTH_OLD_REVISION');
+  }
+
+  async #look(wanted: ReadonlySet<string>): Promise<void> {
+    const { header, enabled, authRevision: revision } = await this.reader.authStatus(OWN);
+    this.#header = header;
+    const before = typeof this.#users === 'object' ? this.#users : undefined;
+    if (!enabled) {
+      if (this.#users !== 'off') this.version++;
+      this.#users = 'off';
+    } else if (header.epoch !== undefined) {
+      // Muster's members check their own tokens, so none of the gateway's kind is valid.
+      this.#users = { revision, names: new Set(), key: '', issuers: new Map() };
+    } else if (before?.revision === revision && !this.#mayBeReplaced) {
+      await this.#load(before, wanted);
+    } else {
+      // If the reads below fail, the next look must repeat them.
+      this.#mayBeReplaced = false;
+      const users = await this.#read(revision, [...(before?.issuers.keys() ?? []), ...wanted]).catch(
+        (error) => {
+          this.#mayBeReplaced = true;
+          throw error;
+        },
+      );
+      this.#users = users;
+      this.version++;
+    }
+  }
+
+  async #read(revision: number, wanted: readonly string[]): Promise<Users> {
+    const [{ users: names }, key] = await Promise.all([this.reader.userList(OWN), this.#key()]);
+    const users = { revision, names: new Set(names), key, issuers: new Map() };
+    await this.#load(users, new Set(wanted));
+    return users;
+  }
+
+  async #load(users: Users, wanted: ReadonlySet<string>): Promise<void> {
+    const missing = [...wanted].filter((name) => users.names.has(name) && !users.issuers.has(name));
+    await Promise.all(
+      missing.map(async (name) => users.issuers.set(name, await this.#issuer(name, users.key))),
+    );
+  }
+
+  async #issuer(name: string, key: string): Promise<Issuer | undefined> {
+    const roles = await this.#rolesOf(name);
+    const marks = roles.filter((role) => role.startsWith(ISSUER_ROLE));
+    if (key === '' || marks.length === 0) return undefined;
+    const secret = JSON.stringify([key, name, marks.sort()]);
+    if (roles.includes(ROOT)) return { secret, permissions: ALL_PERMISSIONS };
+    return {
+      secret,
+      permissions: new GrantedPermissions(await Promise.all(roles.map((role) => this.#grants(role)))),
+    };
+  }
+
+  async #key(): Promise<string> {
+    return (await this.#grants(KEY_ROLE)).map(({ key }) => hex(key)).join();
+  }
+
+  async #rolesOf(name: string): Promise<readonly string[]> {
+    return (await unless('USER_NOT_FOUND', this.reader.userGet({ name }, OWN)))?.roles ?? [];
+  }
+
+  async #grants(role: string) {
+    return (await unless('ROLE_NOT_FOUND', this.reader.roleGet({ role }, OWN)))?.permissions ?? [];
+  }
+
+  /** etcd has no call that names a token's user. But it shows a user's roles to that user and to root alone. */
+  async #whose({ names }: Users, options: CallOptions): Promise<string> {
+    const isRoot = (await permitted(this.#clients.userList(options))) !== undefined;
+    const roots: string[] = [];
+    for (const name of names) {
+      if (options.caller?.aborted) throw new KvError('CANCELED');
+      const user = await unless('USER_NOT_FOUND', permitted(this.#clients.userGet({ name }, options)));
+      if (user && !isRoot && !user.roles.includes(ROOT)) return name;
+      if (user?.roles.includes(ROOT)) roots.push(name);
+    }
+    if (isRoot && roots.length === 1) return roots[0] as string;
+    throw new KvError('INVALID_AUTH_TOKEN', { detail: NEEDS_LOGIN });
+  }
+
+  /** Adds the key and the user's role if they are missing, for one user at a time. */
+  #enrol(name: string): Promise<void> {
+    const enrol = async () => {
+      if (typeof this.find(name) === 'object') return;
+      if ((await this.#key()) === '') {
+        await unless('ROLE_EXISTS', this.reader.roleAdd({ name: KEY_ROLE }, OWN));
+        const permission = { type: 'read', key: utf8(randomBytes(32).toString('base64url')) } as const;
+        await this.reader.roleGrantPermission({ name: KEY_ROLE, permission }, OWN);
+      }
+      if (!(await this.#rolesOf(name)).some((role) => role.startsWith(ISSUER_ROLE))) {
+        const role = `${ISSUER_ROLE}${randomBytes(8).toString('hex')}`;
+        await this.reader.roleAdd({ name: role }, OWN);
+        await this.reader.userGrantRole({ user: name, role }, OWN);
+      }
+      await this.refresh([name]);
+    };
+    const done = this.#enrolling.then(enrol).catch(withSetupAdvice);
+    this.#enrolling = done.catch(() => {});
+    return done;
+  }
+}
+
+function unless<T>(code: KvError['code'], asked: Promise<T>): Promise<T | undefined> {
+  return asked.catch((thrown) => (KvError.from(thrown).code === code ? undefined : Promise.reject(thrown)));
+}
+
+/** A refusal of the gateway's own login must not look like one of the client's token. */
+function withSetupAdvice(thrown: unknown): never {
+  const { code, row, message } = KvError.from(thrown);
+  if (code === 'UNIMPLEMENTED')
+    throw new KvError('NOT_CAPABLE', { detail: 'scoped tokens need etcd 3.5 or newer' });
+  if (code === 'AUTH_OLD_REVISION')
+    throw new KvError('UNAVAILABLE', { detail: 'the users keep changing: try again' });
+  if (row.http !== 401 && row.http !== 403) throw thrown;
+  throw new KvError('NOT_CAPABLE', { detail: `${NEEDS_ROOT} (${message})` });
+}

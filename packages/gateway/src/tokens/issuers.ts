@@ -1,0 +1,33 @@
+import type { CallOptions, EtcdApi, KeyPermissions, ResponseHeader } from '@muster/kv';
+
+/** A user who can issue scoped tokens, with the user's present permissions. */
+export type Issuer = {
+  /** The key of the user's tokens. It is never empty, and differs for another user of the same name or another store. */
+  readonly secret: string;
+  readonly permissions: Pick<KeyPermissions, 'mayRead'>;
+};
+
+/** `off` means that authentication is off, and `undefined` that no token in this name is valid. */
+export type FoundIssuer = Issuer | 'off' | undefined;
+
+/** What scoped tokens need to know of a store's users. A member has it in memory, and a gateway asks etcd for it. */
+export interface Issuers {
+  /** The claim `iss` of the tokens that are checked here. Others are passed on to the store. */
+  readonly kind: 'member' | 'gateway';
+  /** Makes the reads of tokens that have passed their check. */
+  readonly reader: Pick<EtcdApi, 'range' | 'txn' | 'watch' | 'status' | 'authStatus'>;
+  /** Returns the options for such a read. `options` has no credentials. */
+  readAs(name: string, options: CallOptions): CallOptions;
+  /** Returns the last known state of an issuer. It is asked for every call, so it must be quick. */
+  find(name: string): FoundIssuer;
+  /** Changes whenever a result of `find` may have. */
+  readonly version: string | number;
+  /** Brings `find` up to date for these names. It is absent at a member, whose state follows the log by itself. */
+  refresh?(names: readonly string[], options: CallOptions): Promise<void>;
+  /** Resolves when a member has applied all changes so far. */
+  catchUp?(options: CallOptions): Promise<unknown>;
+  /** Identifies the caller as an issuer. Resolves with `undefined` while authentication is off. */
+  identify(options: CallOptions): Promise<{ readonly name: string; readonly secret: string } | undefined>;
+  /** The header for responses that do not come from the store. */
+  header(): ResponseHeader;
+}

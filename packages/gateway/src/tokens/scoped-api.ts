@@ -1,0 +1,170 @@
+/** Scoped tokens, as a layer around `EtcdApi` that every protocol passes (docs/internals/decisions/0043-scoped-tokens.md). */
+import type { Clock } from '@muster/base';
+import { isScopedToken, KvError } from '@muster/contract';
+import { METHOD_ROWS } from '@muster/etcd';
+import type { CallOptions, ConcurrencyApi, CreateTokenRequest, EtcdApi, TxnRequest } from '@muster/kv';
+import type { Issuers } from './issuers.ts';
+import { described, explained, ONLY_READS } from './refusals.ts';
+import { ScopedWatches } from './scoped-watches.ts';
+import { type Span, spanOf, TokenChecker, withoutCredentials } from './token-checker.ts';
+import { signToken, TOKEN_LIMITS } from './token-format.ts';
+
+type Call = (...args: unknown[]) => Promise<unknown>;
+type Layer = { readonly api: EtcdApi; readonly issuers: Issuers; readonly checker: TokenChecker };
+
+/**
+ * The calls that a scoped token may make, with the keys that each one reads, or `undefined` if the request does more than
+ * read. All other methods are denied, also those that are added later. Every socket begins by asking for the status,
+ * which tells no more than `/metrics` tells anybody.
+ */
+const READS: Readonly<Record<string, (request: never) => readonly Span[] | undefined>> = {
+  range: (request: Span) => [request],
+  txn: (request: TxnRequest) => spansOfTxn(request, []),
+  status: () => [],
+  authStatus: () => [],
+};
+
+/**
+ * Returns `api` with `createToken`, and with calls that accept its tokens. Other credentials pass through untouched.
+ * Properties of `api` that are no calls stay as they are.
+ */
+export function withScopedTokens<Api extends EtcdApi>(api: Api, issuers: Issuers, clock: Clock): Api {
+  const layer = { api, issuers, checker: new TokenChecker(issuers, clock) };
+  const watches = new ScopedWatches(api, issuers, layer.checker, clock);
+  const inner = { ...api, createToken: tokenMaker(layer, clock) } as unknown as Record<string, Call>;
+  const calls: Record<string, unknown> = {};
+  for (const [name, { servedBy, takesRequest }] of METHOD_ROWS) {
+    const call = inner[name];
+    // A login is decided by its password, and clients send their old token with it.
+    if (servedBy !== 'api' || call === undefined || name === 'authenticate') continue;
+    calls[name] = takesRequest
+      ? (request: unknown, options?: CallOptions) =>
+          isScopedToken(options?.token)
+            ? scoped(layer, name, [request], options, call)
+            : call(request, options)
+      : (options?: CallOptions) =>
+          isScopedToken(options?.token) ? scoped(layer, name, [], options, call) : call(options);
+  }
+  const streams: Pick<EtcdApi, 'watch' | 'snapshot'> = {
+    watch: (request, sink, options) =>
+      isScopedToken(options?.token)
+        ? watches.open(options.token, request, sink, options)
+        : api.watch(request, sink, options),
+    snapshot: (options) =>
+      isScopedToken(options?.token) ? scopedSnapshot(layer, options) : api.snapshot(options),
+  };
+  return Object.create(api, Object.getOwnPropertyDescriptors({ ...calls, ...streams }));
+}
+
+/** etcd's own locks and elections know no scoped tokens, so calls with one go to `recipes`, which are built on the layer. */
+export function withScopedRecipes(remote: ConcurrencyApi, recipes: ConcurrencyApi): ConcurrencyApi {
+  const calls = METHOD_ROWS.filter(([, { servedBy }]) => servedBy === 'concurrency').map(([name]) => [
+    name,
+    (request: never, options?: CallOptions) =>
+      (isScopedToken(options?.token) ? recipes : remote)[name as keyof ConcurrencyApi](request, options),
+  ]);
+  return Object.fromEntries(calls);
+}
+
+async function scoped(
+  { issuers, checker }: Layer,
+  name: string,
+  request: [unknown?],
+  options: CallOptions,
+  passOn: Call,
+): Promise<unknown> {
+  const token = options.token as string;
+  const claims = checker.claimsOf(token);
+  const spans = READS[name]?.(request[0] as never);
+  const verified = await checker.admit(token, claims, spans ?? [], options);
+  if (verified === undefined)
+    return passOn(...request, options).catch((error) => Promise.reject(explained(error, claims)));
+  if (spans === undefined) throw ONLY_READS;
+  const read = issuers.reader[name as keyof Issuers['reader']] as Call;
+  return read(...request, issuers.readAs(verified.name, withoutCredentials(options))).finally(() => {
+    // A member catches up for a read, and may learn only then that the issuer has changed.
+    const refusal = checker.refusalOf(verified, spans);
+    if (refusal) throw refusal;
+  });
+}
+
+async function* scopedSnapshot(layer: Layer, options: CallOptions): ReturnType<EtcdApi['snapshot']> {
+  await scoped(layer, 'snapshot', [], options, async () => {});
+  yield* layer.api.snapshot(options);
+}
+
+/** Covers all compares and both branches, since the outcome of a compare reveals something about its keys. */
+function spansOfTxn({ compare, success, failure }: TxnRequest, spans: Span[]): Span[] | undefined {
+  for (const one of compare) spans.push(one);
+  for (const op of [...success, ...failure]) {
+    if (op.type === 'range') spans.push(op.range);
+    else if (op.type !== 'txn' || spansOfTxn(op.txn, spans) === undefined) return undefined;
+  }
+  return spans;
+}
+
+function tokenMaker({ api, issuers, checker }: Layer, clock: Clock): EtcdApi['createToken'] {
+  return async (request, options = {}) => {
+    const { prefixes, ttlSeconds } = checked(request);
+    const header = await requireReadable(api, prefixes, options);
+    // Only Muster's members send an epoch. They make their tokens themselves, so that those are valid everywhere.
+    if (issuers.kind === 'gateway' && header.epoch !== undefined)
+      return api.createToken({ prefixes, ttlSeconds }, options).catch(withUpgradeAdvice);
+    const issuer = await issuers.identify(options);
+    const iat = Math.round(clock.wallMs() / 1000);
+    const claims = {
+      iss: issuers.kind,
+      ...(issuer && { sub: issuer.name }),
+      prefixes,
+      iat,
+      exp: iat + ttlSeconds,
+    };
+    const token = await checker.queued(options, () => signToken(claims, issuer?.secret));
+    return { header, token, expiresAtSeconds: claims.exp };
+  };
+}
+
+function withUpgradeAdvice(thrown: unknown): never {
+  if (KvError.from(thrown).code !== 'UNIMPLEMENTED') throw thrown;
+  throw new KvError('UNIMPLEMENTED', { detail: 'the members are too old for scoped tokens: upgrade them' });
+}
+
+function checked({ prefixes, ttlSeconds }: CreateTokenRequest): CreateTokenRequest {
+  const refuse = (detail: string): never => {
+    throw new KvError('BAD_REQUEST', { detail });
+  };
+  const { prefixes: most, ttlMaxSeconds } = TOKEN_LIMITS;
+  const distinct = [...new Set(prefixes)];
+  if (distinct.length === 0 || distinct.includes(''))
+    refuse(
+      'the token would allow nothing, or everything: name at least one service or prefix, and no empty one',
+    );
+  if (distinct.length > most)
+    refuse(
+      `${distinct.length} services and prefixes given, at most ${most} fit into a token: use wider prefixes`,
+    );
+  if (ttlSeconds < 1 || ttlSeconds > ttlMaxSeconds)
+    refuse(
+      `ttl: ${ttlSeconds} s given, expected 1 s to ${ttlMaxSeconds / 3600} h: renew the token before it ends`,
+    );
+  return { prefixes: distinct, ttlSeconds };
+}
+
+/** Reads each prefix as the caller, without getting any keys. Resolves with the header of a response. */
+async function requireReadable(api: EtcdApi, prefixes: readonly string[], options: CallOptions) {
+  const reads = await Promise.allSettled(
+    prefixes.map((prefix) => api.range({ ...spanOf(prefix), countOnly: true, uncounted: true }, options)),
+  );
+  const denied = prefixes.filter((_, i) => {
+    const read = reads[i];
+    if (read?.status !== 'rejected') return false;
+    if (KvError.from(read.reason).code !== 'PERMISSION_DENIED') throw read.reason;
+    return true;
+  });
+  const [first] = reads;
+  if (first?.status === 'fulfilled' && denied.length === 0) return first.value.header;
+  const detail =
+    `this user may not read all of ${denied.map(described).join(', ')}, and a token allows no more than its issuer ` +
+    'may: ask for less, or ask root to grant a role with that permission';
+  throw new KvError('PERMISSION_DENIED', { detail });
+}

@@ -1,0 +1,204 @@
+import { abortedWhen } from '@muster/admission';
+import { type Clock, onAbort, type Timer } from '@muster/base';
+import { KvError } from '@muster/contract';
+import {
+  type CallOptions,
+  type EtcdApi,
+  type WatchHandle,
+  type WatchRequest,
+  type WatchResponse,
+  type WatchSink,
+  watchReason,
+} from '@muster/kv';
+import type { Issuers } from './issuers.ts';
+import { EXPIRED, explained } from './refusals.ts';
+import { type TokenChecker, type Verified, withoutCredentials } from './token-checker.ts';
+import type { Claims } from './token-format.ts';
+
+const LOOK_TIMEOUT_MS = 5000;
+
+/**
+ * Opens the watches of scoped tokens, and ends them when their token expires or its issuer changes. One timer serves
+ * them all. It runs at each full second while there are any, and visits only those watches that are concerned.
+ */
+export class ScopedWatches {
+  readonly api: EtcdApi;
+  readonly issuers: Issuers;
+  readonly checker: TokenChecker;
+  readonly #clock: Clock;
+  readonly #byExpiry = new Map<number, Set<ScopedWatch>>();
+  readonly #byIssuer = new Map<string, Set<ScopedWatch>>();
+  /** The version of the users that the watches were last checked against. */
+  checkedVersion: Issuers['version'] = '';
+  #isReviewing = false;
+  #timer: Timer | undefined;
+
+  constructor(api: EtcdApi, issuers: Issuers, checker: TokenChecker, clock: Clock) {
+    this.api = api;
+    this.issuers = issuers;
+    this.checker = checker;
+    this.#clock = clock;
+  }
+
+  open(token: string, request: WatchRequest, sink: WatchSink, options: CallOptions): WatchHandle {
+    const watch = new ScopedWatch(this, this.checker.claimsOf(token), request, sink);
+    // A sink gets its first response in a later iteration of the event loop.
+    watch.start(token, options).catch((error) => this.#clock.defer(() => watch.end(KvError.from(error))));
+    return watch;
+  }
+
+  add(watch: ScopedWatch): void {
+    const { claims, verified } = watch;
+    if (claims?.sub === undefined) return;
+    this.#byExpiry.set(claims.exp, (this.#byExpiry.get(claims.exp) ?? new Set()).add(watch));
+    if (verified)
+      this.#byIssuer.set(verified.name, (this.#byIssuer.get(verified.name) ?? new Set()).add(watch));
+    this.#schedule();
+  }
+
+  remove(watch: ScopedWatch): void {
+    const { claims } = watch;
+    if (claims?.sub === undefined) return;
+    removeFrom(this.#byExpiry, claims.exp, watch);
+    removeFrom(this.#byIssuer, claims.sub, watch);
+    if (this.#byExpiry.size > 0 || this.#timer === undefined) return;
+    this.#clock.cancel(this.#timer);
+    this.#timer = undefined;
+  }
+
+  #schedule(): void {
+    if (this.#byExpiry.size === 0) return;
+    this.#timer ??= this.#clock.schedule(1001 - (this.#clock.wallMs() % 1000), () => {
+      this.#timer = undefined;
+      const nowSeconds = this.#clock.wallMs() / 1000;
+      for (const [exp, watches] of this.#byExpiry)
+        if (exp <= nowSeconds) for (const watch of watches) watch.end(EXPIRED);
+      if (!this.#isReviewing && this.#byIssuer.size > 0) void this.#review();
+      this.#schedule();
+    });
+  }
+
+  async #review(): Promise<void> {
+    this.#isReviewing = true;
+    try {
+      await this.issuers.refresh?.([...this.#byIssuer.keys()], { timeoutMs: LOOK_TIMEOUT_MS });
+      if (this.issuers.version === this.checkedVersion) return;
+      this.checkedVersion = this.issuers.version;
+      for (const watches of this.#byIssuer.values()) for (const watch of watches) watch.check();
+    } catch {
+      // The store cannot be asked, and the next review tries again.
+    } finally {
+      this.#isReviewing = false;
+    }
+  }
+}
+
+function removeFrom<Key>(sets: Map<Key, Set<ScopedWatch>>, key: Key, watch: ScopedWatch): void {
+  const set = sets.get(key);
+  if (set?.delete(watch) && set.size === 0) sets.delete(key);
+}
+
+/** A watch at the store, which begins once its token has been admitted. */
+class ScopedWatch implements WatchHandle {
+  readonly claims: Claims | undefined;
+  /** Absent if the store checks the token itself. */
+  verified: Verified | undefined;
+  readonly #all: ScopedWatches;
+  readonly #request: WatchRequest;
+  readonly #sink: WatchSink;
+  #handle: WatchHandle | undefined;
+  #forgetSignal: (() => void) | undefined;
+  #wantsProgress = false;
+  #isOver = false;
+
+  constructor(all: ScopedWatches, claims: Claims | undefined, request: WatchRequest, sink: WatchSink) {
+    this.#all = all;
+    this.claims = claims;
+    this.#request = request;
+    this.#sink = sink;
+  }
+
+  get synced(): boolean {
+    return this.#handle?.synced ?? false;
+  }
+
+  get nextRevision(): number {
+    return this.#handle?.nextRevision ?? 0;
+  }
+
+  async start(token: string, options: CallOptions): Promise<void> {
+    const { api, issuers, checker } = this.#all;
+    this.#forgetSignal = onAbort(options.signal, () => this.cancel());
+    // A stream outlives its watches, so its caller cannot say whether this one is still wanted.
+    const caller = abortedWhen(options.caller ?? { connection: this }, () => this.#isOver);
+    this.verified = await checker.admit(token, this.claims, [this.#request], { ...options, caller });
+    if (this.#isOver) return;
+    // The users may have changed, and been reviewed, since the token was admitted.
+    const refusal = this.verified && checker.refusalOf(this.verified, [this.#request]);
+    if (refusal) throw refusal;
+    const take: WatchSink = (response) => this.#take(response);
+    const readAs = this.verified && issuers.readAs(this.verified.name, withoutCredentials(options));
+    this.#handle = (readAs ? issuers.reader : api).watch(this.#request, take, readAs ?? options);
+    this.#all.add(this);
+    if (this.#wantsProgress) this.#handle.requestProgress();
+  }
+
+  /** Ends the watch if its issuer's state forbids it. */
+  check(): void {
+    const refusal = this.verified && this.#all.checker.refusalOf(this.verified, [this.#request]);
+    if (refusal) this.end(refusal);
+  }
+
+  end(error: KvError): void {
+    if (this.#isOver) return;
+    this.cancel();
+    const { detail } = error;
+    const header = this.#all.issuers.header();
+    const reason = watchReason(error);
+    this.#sink({ type: 'canceled', header, compactRevision: 0, reason, ...(detail && { detail }) });
+  }
+
+  cancel(): void {
+    this.#handle?.cancel();
+    this.#leave();
+  }
+
+  resume(): void {
+    this.#handle?.resume();
+  }
+
+  requestProgress(): void {
+    this.#wantsProgress = true;
+    this.#handle?.requestProgress();
+  }
+
+  #leave(): void {
+    this.#isOver = true;
+    this.#forgetSignal?.();
+    this.#all.remove(this);
+  }
+
+  #take(response: WatchResponse): ReturnType<WatchSink> {
+    if (response.type === 'events') {
+      // No event may pass between a change that is known here and the next review.
+      const { checker, issuers } = this.#all;
+      if (checker.hasExpired(this.claims)) this.end(EXPIRED);
+      else if (issuers.version !== this.#all.checkedVersion) this.check();
+      if (this.#isOver) return true;
+    }
+    if (response.type !== 'canceled') return this.#sink(response);
+    this.#leave();
+    const refusal = this.#refusalFor(response.reason);
+    if (refusal?.detail === undefined) return this.#sink(response);
+    return this.#sink({ ...response, reason: watchReason(refusal), detail: refusal.detail });
+  }
+
+  /** Puts the store's reason in terms of the token. A member ends the watch of a deleted user as not permitted. */
+  #refusalFor(reason: string): KvError | undefined {
+    const { checker } = this.#all;
+    if (checker.hasExpired(this.claims)) return EXPIRED;
+    if (this.verified === undefined)
+      return explained(KvError.fromText(reason), this.claims) as KvError | undefined;
+    return checker.refusalOf(this.verified, [this.#request]);
+  }
+}

@@ -1,0 +1,140 @@
+import { abortedWhen, addressOf, LIMITS, Limiter } from '@muster/admission';
+import { type Clock, prefixEnd, utf8 } from '@muster/base';
+import { KvError } from '@muster/contract';
+import { type CallOptions, GrantedPermissions, type KeyPermissions } from '@muster/kv';
+import type { Issuer, Issuers } from './issuers.ts';
+import { EXPIRED, NO_LONGER_PERMITTED, outsideScope, REVOKED } from './refusals.ts';
+import { type Claims, claimsOf, verifyToken } from './token-format.ts';
+
+/** The verified tokens that are remembered have this many characters together. A usual one has 300. */
+const REMEMBERED_CHARS_MAX = 8 * 1024 * 1024;
+const CHECK_TIMEOUT_MS = 10_000;
+
+export type Span = { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array };
+
+/** A token whose signature matches `secret`. */
+export type Verified = {
+  readonly claims: Claims;
+  readonly name: string;
+  readonly secret: string;
+  readonly scope: KeyPermissions;
+};
+
+const timeoutError = () =>
+  new KvError('TIMEOUT', { detail: "a token's signature had to wait too long: this server is overloaded" });
+
+export const spanOf = (prefix: string): Required<Span> => {
+  const key = utf8(prefix);
+  return { key, rangeEnd: prefixEnd(key) };
+};
+
+/** Checks scoped tokens. Each signature is verified once, with a permit, since forging is cheaper than verifying. */
+export class TokenChecker {
+  readonly #issuers: Issuers;
+  readonly #clock: Clock;
+  readonly #signatures: Limiter;
+  /** The oldest comes first. */
+  readonly #verified = new Map<string, Verified>();
+  #chars = 0;
+
+  constructor(issuers: Issuers, clock: Clock) {
+    this.#issuers = issuers;
+    this.#clock = clock;
+    this.#signatures = new Limiter(LIMITS.tokenChecks, clock);
+  }
+
+  /** What a token claims, whether or not that is true. */
+  claimsOf(token: string): Claims | undefined {
+    return this.#verified.get(token)?.claims ?? claimsOf(token);
+  }
+
+  /** A token without an issuer does not expire, because tokens are ignored while authentication is off. */
+  hasExpired(claims: Claims | undefined): boolean {
+    return claims?.sub !== undefined && claims.exp * 1000 <= this.#clock.wallMs();
+  }
+
+  /** Returns why a verified token may not read all of `spans`, by the last known state of its issuer. */
+  refusalOf(token: Verified, spans: readonly Span[]): KvError | undefined {
+    const issuer = this.#issuers.find(token.name);
+    if (issuer === 'off') return undefined;
+    if (issuer?.secret !== token.secret) return REVOKED;
+    for (const { key, rangeEnd } of spans) {
+      if (!token.scope.mayRead(key, rangeEnd)) return outsideScope(key);
+      if (!issuer.permissions.mayRead(key, rangeEnd)) return NO_LONGER_PERMITTED;
+    }
+    return undefined;
+  }
+
+  /**
+   * Resolves if the token may read all of `spans`, or with `undefined` if it is for the store to decide, which gets the
+   * token as it is. Rejects with INVALID_AUTH_TOKEN or PERMISSION_DENIED, or because the store cannot be asked.
+   */
+  async admit(
+    token: string,
+    claims: Claims | undefined,
+    spans: readonly Span[],
+    options: CallOptions,
+  ): Promise<Verified | undefined> {
+    if (this.hasExpired(claims)) throw EXPIRED;
+    const issuers = this.#issuers;
+    if (claims?.sub === undefined || claims.iss !== issuers.kind) return undefined;
+    if (issuers.refresh) await issuers.refresh([claims.sub], options);
+    // A member that lags may not know yet of the issuer, of a permission, or that authentication is on.
+    for (let isCurrent = issuers.catchUp === undefined; ; isCurrent = true) {
+      const issuer = issuers.find(claims.sub);
+      const verified = typeof issuer === 'object' && (await this.#verify(token, claims, issuer, options));
+      if (this.hasExpired(claims)) throw EXPIRED;
+      const refusal = verified ? this.refusalOf(verified, spans) : REVOKED;
+      if (verified && refusal === undefined) return verified;
+      if (isCurrent && issuer === 'off') return undefined;
+      if (isCurrent) throw refusal;
+      await issuers.catchUp?.(withoutCredentials(options));
+    }
+  }
+
+  /** Runs the making or checking of a signature. They share their threads with the log's writes. */
+  queued<T>(options: CallOptions, job: () => Promise<T>): Promise<T> {
+    const { caller, signal, timeoutMs = CHECK_TIMEOUT_MS } = options;
+    const client = abortedWhen(
+      { address: addressOf(options) ?? '', connection: caller?.connection },
+      () => caller?.aborted || signal?.aborted || false,
+    );
+    return this.#signatures.run(client, job, { timeoutMs, timeoutError });
+  }
+
+  #verify(token: string, claims: Claims, { secret }: Issuer, options: CallOptions) {
+    return (
+      this.#verified.get(token) ??
+      this.queued(options, async () => {
+        // An earlier call with the same token may have had its turn meanwhile.
+        const known = this.#verified.get(token);
+        if (known || !(await verifyToken(token, secret, this.#clock.wallMs()))) return known;
+        const granted = claims.prefixes.map((prefix) => ({ type: 'read' as const, ...spanOf(prefix) }));
+        const verified = {
+          claims,
+          name: claims.sub as string,
+          secret,
+          scope: new GrantedPermissions([granted]),
+        };
+        this.#remember(token, verified);
+        return verified;
+      })
+    );
+  }
+
+  #remember(token: string, verified: Verified): void {
+    this.#verified.set(token, verified);
+    this.#chars += token.length;
+    for (const [oldest, { claims }] of this.#verified) {
+      if (this.#chars <= REMEMBERED_CHARS_MAX && !this.hasExpired(claims)) break;
+      this.#verified.delete(oldest);
+      this.#chars -= oldest.length;
+    }
+  }
+}
+
+/** Returns the options without anything that names a user or skips the checks. */
+export function withoutCredentials(options: CallOptions): CallOptions {
+  const { token: _, login: __, certificateName: ___, internal: ____, ...rest } = options;
+  return rest;
+}

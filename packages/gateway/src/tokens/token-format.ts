@@ -1,0 +1,68 @@
+/** A scoped token is a JWT (RFC 7519) that lists the key prefixes which it may read. */
+import { randomBytes } from 'node:crypto';
+import { utf8 } from '@muster/base';
+import { KvError, SCOPED_TOKEN_HEADER } from '@muster/contract';
+import { decodeJwt, errors, jwtVerify, SignJWT } from 'jose';
+
+export const TOKEN_LIMITS = {
+  ttlDefaultSeconds: 600,
+  ttlMaxSeconds: 86_400,
+  /** The services and prefixes of one token together. */
+  prefixes: 100,
+  /** Proxies commonly allow 8 KiB for a line of the request's head. */
+  chars: 6144,
+} as const;
+
+export type Claims = {
+  /** Who can check the token. */
+  readonly iss: string;
+  /** The issuing user. A token that was made while authentication was off has none. */
+  readonly sub?: string;
+  readonly prefixes: readonly string[];
+  /** Seconds since 1970. */
+  readonly iat: number;
+  readonly exp: number;
+};
+
+/** The library ignores spaces and padding in a signature, so one token could be sent in many spellings. */
+const COMPACT_FORM = /^[\w-]+\.[\w-]+\.[\w-]{43}$/;
+
+/** Without a secret, nobody can ever verify the token. Rejects with BAD_REQUEST if it gets too long. */
+export async function signToken(claims: Claims, secret: string | undefined): Promise<string> {
+  const token = await new SignJWT({ ...claims, jti: randomBytes(9).toString('base64url') })
+    .setProtectedHeader(SCOPED_TOKEN_HEADER)
+    .sign(secret === undefined ? randomBytes(32) : utf8(secret));
+  if (token.length <= TOKEN_LIMITS.chars) return token;
+  const detail =
+    `the token would have ${token.length} characters, and at most ${TOKEN_LIMITS.chars} fit into a header: ` +
+    'name fewer services, or shorter prefixes that cover several';
+  throw new KvError('BAD_REQUEST', { detail });
+}
+
+/** Returns what a token claims, which is not to be trusted yet, or `undefined` if it is malformed. */
+export function claimsOf(token: string): Claims | undefined {
+  if (token.length > TOKEN_LIMITS.chars || !COMPACT_FORM.test(token)) return undefined;
+  try {
+    const claims = decodeJwt(token);
+    const { iss, sub = '', prefixes, iat, exp } = claims;
+    const hasTexts =
+      Array.isArray(prefixes) && [iss, sub, ...prefixes].every((one) => typeof one === 'string');
+    return hasTexts && Number.isSafeInteger(iat) && Number.isSafeInteger(exp)
+      ? (claims as Claims)
+      : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Whether the token was signed with `secret` and is valid at the time `nowMs`. */
+export async function verifyToken(token: string, secret: string, nowMs: number): Promise<boolean> {
+  try {
+    const { alg, typ } = SCOPED_TOKEN_HEADER;
+    await jwtVerify(token, utf8(secret), { algorithms: [alg], typ, currentDate: new Date(nowMs) });
+    return true;
+  } catch (error) {
+    if (error instanceof errors.JOSEError) return false;
+    throw error;
+  }
+}
