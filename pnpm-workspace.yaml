@@ -14,3 +14,6 @@ allowBuilds:
 onlyBuiltDependencies:
   - node
   - lmdb
+overrides:
+  # Its install script reports each installation to a third party. The viewer itself does not use it.
+  swagger-ui-dist>@scarf/scarf: "-"

@@ -404,7 +404,9 @@ paths:
       requestBody:
         required: true
         content:
-          application/json: { schema: { $ref: "#/components/schemas/EntryPut" } }
+          application/json:
+            schema: { $ref: "#/components/schemas/EntryPut" }
+            example: { value: hello }
       responses:
         "200": { $ref: "#/components/responses/PutDone" }
         "201": { $ref: "#/components/responses/PutDone" }
@@ -514,7 +516,12 @@ paths:
       requestBody:
         required: true
         content:
-          application/json: { schema: { $ref: "#/components/schemas/TxnRequest" } }
+          application/json:
+            schema: { $ref: "#/components/schemas/TxnRequest" }
+            example:
+              if: [{ key: flags/dark, exists: false }]
+              then: [{ put: { key: flags/dark, value: "on" } }]
+              else: [{ get: { key: flags/dark } }]
       responses:
         "200":
           description: The results of the branch that ran
@@ -549,7 +556,9 @@ paths:
       requestBody:
         required: true
         content:
-          application/json: { schema: { $ref: "#/components/schemas/BatchRequest" } }
+          application/json:
+            schema: { $ref: "#/components/schemas/BatchRequest" }
+            example: { ops: [{ put: { key: greeting, value: hello } }, { get: { prefix: flags/ } }] }
       responses:
         "200":
           description: The result of each operation
@@ -604,7 +613,9 @@ paths:
       requestBody:
         required: true
         content:
-          application/json: { schema: { $ref: "#/components/schemas/LeaseGrant" } }
+          application/json:
+            schema: { $ref: "#/components/schemas/LeaseGrant" }
+            example: { ttl: 60 }
       responses:
         "201":
           description: Granted
@@ -872,7 +883,9 @@ paths:
       requestBody:
         required: true
         content:
-          application/json: { schema: { $ref: "#/components/schemas/InstancePut" } }
+          application/json:
+            schema: { $ref: "#/components/schemas/InstancePut" }
+            example: { url: "http://127.0.0.1:8080", version: 1.0.0, ttl: 60 }
       responses:
         "200":
           description: Renewed
@@ -916,7 +929,9 @@ paths:
       requestBody:
         required: true
         content:
-          application/json: { schema: { $ref: "#/components/schemas/InstancePut" } }
+          application/json:
+            schema: { $ref: "#/components/schemas/InstancePut" }
+            example: { url: "http://127.0.0.1:8080", version: 1.0.0, ttl: 60 }
       responses:
         "200":
           description: Renewed
@@ -964,7 +979,9 @@ paths:
       requestBody:
         required: true
         content:
-          application/json: { schema: { $ref: "#/components/schemas/InstancePatch" } }
+          application/json:
+            schema: { $ref: "#/components/schemas/InstancePatch" }
+            example: { status: draining }
           application/merge-patch+json: { schema: { $ref: "#/components/schemas/InstancePatch" } }
       responses:
         "200":
@@ -1144,7 +1161,9 @@ paths:
       requestBody:
         required: false
         content:
-          application/json: { schema: { $ref: "#/components/schemas/Heartbeat" } }
+          application/json:
+            schema: { $ref: "#/components/schemas/Heartbeat" }
+            example: { health: passing }
       responses:
         "200":
           description: Renewed

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { build, defineConfig, type Plugin } from 'vite';
 
@@ -29,11 +30,35 @@ function sdk(): Plugin {
   };
 }
 
+/** Adds Swagger UI to the page in `public/docs`. Its files are copied as they were published, which takes no time. */
+function apiViewer(): Plugin {
+  const read = (name: string) =>
+    readFileSync(new URL(`./node_modules/swagger-ui-dist/${name}`, import.meta.url), 'utf8');
+  return {
+    name: 'muster-api-viewer',
+    apply: 'build',
+    generateBundle() {
+      const emit = (name: string, source: string) =>
+        this.emitFile({ type: 'asset', fileName: `docs/${name}`, source });
+      // The source maps are left out.
+      for (const name of ['swagger-ui-bundle.js', 'swagger-ui.css'])
+        emit(name, read(name).replace(/\n\/[/*]# sourceMappingURL=.*\s*$/, ''));
+      emit('licenses.txt', ['NOTICE', 'LICENSE', 'swagger-ui-bundle.js.LICENSE.txt'].map(read).join('\n'));
+    },
+  };
+}
+
 export default defineConfig({
   // The page may be below a path of a proxy.
   base: './',
-  plugins: [sdk()],
-  build: { target: 'es2023', outDir: 'dist', emptyOutDir: true, assetsInlineLimit: 0 },
+  plugins: [sdk(), apiViewer()],
+  build: {
+    target: 'es2023',
+    outDir: 'dist',
+    emptyOutDir: true,
+    assetsInlineLimit: 0,
+    license: { fileName: 'licenses.txt' },
+  },
   // While developing, a member's API is behind the same origin as the page.
   server: { proxy: { '/v1': { target: 'http://127.0.0.1:2379', ws: true } } },
 });

@@ -17,6 +17,7 @@ const DASHBOARD_SOURCES = [
   'apps/dashboard/index.html',
   'apps/dashboard/vite.config.ts',
   'apps/dashboard/package.json',
+  'apps/dashboard/public',
   'apps/dashboard/src',
   'packages/base/src',
   'packages/contract/src',

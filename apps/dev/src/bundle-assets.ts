@@ -12,6 +12,8 @@ const CODE = /\.ts$/;
  * only points the code to where another bundle has put them.
  */
 export function bundleAssets({ emit }: { readonly emit: boolean }): Rolldown.Plugin {
+  // Several modules may refer to one file.
+  const emitted = new Set<string>();
   return {
     name: 'bundle-assets',
     transform(code, id) {
@@ -21,7 +23,8 @@ export function bundleAssets({ emit }: { readonly emit: boolean }): Rolldown.Plu
         if (!existsSync(path)) throw new Error(`${id} looks for ${path}, which is not there`);
         const name = nameOf(beside);
         const url = `new URL('./${name}${beside.endsWith('/') ? '/' : ''}', import.meta.url)`;
-        if (!emit) return url;
+        if (!emit || emitted.has(`${name} ${path}`)) return url;
+        emitted.add(`${name} ${path}`);
         if (CODE.test(path)) {
           this.emitFile({ type: 'chunk', id: path, fileName: name });
         } else if (beside.endsWith('/')) {

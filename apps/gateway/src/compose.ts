@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
 import type { Clock } from '@muster/base';
 import { misused } from '@muster/daemon/command-line';
 import { clientPolicyOf } from '@muster/daemon/flags';
@@ -46,6 +47,7 @@ export async function startGateway(values: FlagValues, log: Logger): Promise<Run
     api,
     concurrency,
     limits,
+    dashboardDir: fileURLToPath(new URL('../../dashboard/dist/', import.meta.url)),
     version: () => upstream.version,
     probe: (clientUrl) => upstream.probe(clientUrl),
     memberUrls: () => remote.endpoints.map((url) => (/^\w+:/.test(url) ? url : `http://${url}`)),

@@ -21,6 +21,7 @@ import type { ClientPolicy } from './flags.ts';
 import type { Logger } from './logger.ts';
 import { failingReadiness } from './readiness-gate.ts';
 import { SecurePrng } from './secure-prng.ts';
+import { openStaticFiles } from './static-files.ts';
 
 /** What all parts of one server share. */
 export type Runtime = Readonly<ReturnType<typeof createRuntime>>;
@@ -39,17 +40,23 @@ export function createRuntime(policy: ClientPolicy, log: Logger, metrics: Metric
   return { policy, log, metrics, clock, refusals, budget, prng: new SecurePrng() };
 }
 
-type FrontendOptions = Omit<GatewayOptions & V1Deps, keyof Runtime | 'originPolicy' | 'rate' | 'v1'> & {
+type FrontendOptions = Omit<
+  GatewayOptions & V1Deps,
+  keyof Runtime | 'originPolicy' | 'rate' | 'v1' | 'staticFiles'
+> & {
   /** Names the server in the response of a failing `/readyz`. */
   readonly role: 'member' | 'gateway';
   /** Returns the members' client URLs, whose web pages may call this server. */
   readonly memberUrls: () => readonly string[];
+  /** The directory of the built web pages. */
+  readonly dashboardDir: string;
 };
 
 /** In the result, `http` and `connectionLimiter` are options for `ClientPort`. Closing `gateway` also closes its rate limiter. */
 export async function openFrontend(runtime: Runtime, options: FrontendOptions) {
   const { policy, clock, log, refusals } = runtime;
   const { role, memberUrls, userOf, authEnabled, limits } = options;
+  const staticFiles = await openStaticFiles(options.dashboardDir);
   const originPolicy = new OriginPolicy({ ...policy.pages, memberUrls }, refusals);
   const rate = await openRatePolicy({
     ...policy.rate,
@@ -61,7 +68,7 @@ export async function openFrontend(runtime: Runtime, options: FrontendOptions) {
     log,
   });
   const v1 = createV1({ ...runtime, ...options, rate });
-  const gateway = createGateway({ ...runtime, ...options, originPolicy, rate, v1 });
+  const gateway = createGateway({ ...runtime, ...options, originPolicy, rate, v1, staticFiles });
   const connections = connectionsThatFit(limits.connections, descriptorLimit(), log.warn.bind(log));
   const http = {
     request: gateway.listener,

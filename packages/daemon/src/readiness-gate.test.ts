@@ -26,6 +26,7 @@ it('a stopping server fails readiness over both HTTP versions, and serves everyt
     limits,
     concurrency: createConcurrency(api),
     memberUrls: () => [],
+    dashboardDir: '/nonexistent',
     version: () => ({ server: '3.7.4', cluster: '3.7.0', storage: '3.7.0' }),
   });
   const port = await ClientPort.open({ urls: ['http://127.0.0.1:0'], http, connectionLimiter, limits });

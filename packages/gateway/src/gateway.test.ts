@@ -357,7 +357,7 @@ test('every /v1 answer names its request', async () => {
 
 test('the web page is served below everything else', async () => {
   const file = { body: Uint8Array.from(Buffer.from('<p>')), contentType: 'text/html; charset=utf-8' };
-  const { gateway } = testGateway({ staticFiles: (path) => (path === '/' ? file : undefined) });
+  const { gateway } = testGateway({ staticFiles: async (path) => (path === '/' ? file : undefined) });
   const page = await gateway.app.request('http://x/');
   assert.deepEqual(
     [page.status, await page.text(), page.headers.get('content-type'), page.headers.get('cache-control')],
@@ -369,7 +369,7 @@ test('the web page is served below everything else', async () => {
 
 test('a file that the browser has already is not sent again', async () => {
   const file = { body: Uint8Array.from(Buffer.from('x')), contentType: 'text/javascript', etag: '"a1"' };
-  const { gateway } = testGateway({ staticFiles: () => file });
+  const { gateway } = testGateway({ staticFiles: async () => file });
   const answer = (tags: string) =>
     gateway.app.request('http://x/sdk.js', { headers: { 'If-None-Match': tags } });
   for (const tags of ['"a1"', 'W/"a1"', '"a1-gzip"', '"b2", "a1"']) {
@@ -378,6 +378,23 @@ test('a file that the browser has already is not sent again', async () => {
   }
   const changed = await answer('"b2"');
   assert.deepEqual([changed.status, changed.headers.get('etag'), await changed.text()], [200, '"a1"', 'x']);
+});
+
+test('a file is compressed for those who accept that, and caches are told so', async () => {
+  const [body, packed] = ['plain', 'packed'].map((text) => Uint8Array.from(Buffer.from(text)));
+  assert.ok(body && packed);
+  const file = { body, contentType: 'text/css', etag: '"a1"', gzipped: async () => packed };
+  const { gateway } = testGateway({ staticFiles: async () => file });
+  const answer = async (accepted: string) => {
+    const asked = { 'Accept-Encoding': accepted, Origin: 'http://x', 'Sec-Fetch-Site': 'same-origin' };
+    const response = await gateway.app.request('http://x/ui/a.css', { headers: asked });
+    assert.equal(response.headers.get('vary'), 'Origin, Accept-Encoding');
+    return [await response.text(), response.headers.get('content-encoding'), response.headers.get('etag')];
+  };
+  for (const accepted of ['gzip', 'br, GZIP, zstd', 'gzip;q=0.05', 'br;q=0, gzip; q=1.0'])
+    assert.deepEqual(await answer(accepted), ['packed', 'gzip', '"a1-gzip"'], accepted);
+  for (const accepted of ['', 'identity', 'br', 'gzip;q=0', 'gzip; q=0.0, br'])
+    assert.deepEqual(await answer(accepted), ['plain', null, '"a1"'], accepted);
 });
 
 test('a body that does not arrive ends its connection, a watch may take its time', async () => {

@@ -23,6 +23,7 @@ import { getPath, normalizeTarget, targetError } from './http/request-target.ts'
 import type { GatewayLimits } from './limits/gateway-limits.ts';
 import type { Metrics } from './ops/metrics.ts';
 import { opsRoutes, pageNotFound, type VersionInfo } from './ops/routes.ts';
+import { fileResponse, type StaticFile } from './ops/static-file.ts';
 import type { RatePolicy } from './rate/rate-policy.ts';
 import { fastPathAdapter } from './v1/fast-path.ts';
 import { type V1Handler, v1Handler } from './v1/http-handler.ts';
@@ -32,15 +33,6 @@ import { EtcdHttpHandler } from './v3/http-handler.ts';
 import { etcdTarget, isEtcdPath } from './v3/paths.ts';
 import { send } from './v3/unary-call.ts';
 import { isWebSocketUpgrade, UpgradeHandler } from './websocket-server.ts';
-
-/** A file of the web page. */
-export type StaticFile = {
-  readonly body: Uint8Array<ArrayBuffer>;
-  readonly contentType: string;
-  readonly cacheControl?: string;
-  /** A strong ETag, including its quotes. */
-  readonly etag?: string;
-};
 
 export type GatewayOptions = {
   readonly api: EtcdApi;
@@ -64,7 +56,7 @@ export type GatewayOptions = {
   readonly metrics: Metrics;
   readonly version: () => VersionInfo;
   /** Looks up a file of the dashboard by path, where `/` is the start page. Returns `undefined` if there is none. */
-  readonly staticFiles?: (path: string) => StaticFile | undefined;
+  readonly staticFiles?: (path: string) => Promise<StaticFile | undefined>;
   readonly log: Log<'debug' | 'error'>;
   /** Muster's own API, as `createV1` returns it. */
   readonly v1: Pick<V1, 'app' | 'acceptSocket' | 'drain' | 'services'>;
@@ -188,7 +180,9 @@ function otherRoutes(
     const isPreflight = c.req.method === 'OPTIONS';
     if (isPreflight) c.res = new Response(null, { status: 200 });
     else await next();
+    const vary = c.res.headers.get('vary');
     setHeaders(c.res.headers, cors(c.req.header('origin')));
+    if (vary !== null && vary !== c.res.headers.get('vary')) c.res.headers.append('vary', vary);
     if (isPreflight) setHeaders(c.res.headers, preflightHeaders(c.req.raw.headers));
     // etcd's paths serve nothing that a page could embed.
     const isShown =
@@ -199,9 +193,9 @@ function otherRoutes(
   app.all('/openapi.json', (c) => v1.app.fetch(c.req.raw, c.env));
   app.route('/', opsRoutes({ ...options, services: v1.services, originPolicy: checks.originPolicy }));
   if (staticFiles !== undefined) {
-    app.get('*', (c, next) => {
-      const file = staticFiles(c.req.path);
-      return file === undefined ? next() : fileResponse(file, c.req.header('if-none-match'));
+    app.get('*', async (c, next) => {
+      const file = await staticFiles(c.req.path);
+      return file === undefined ? next() : fileResponse(file, c.req.raw.headers);
     });
   }
   app.notFound((c) => singleSlashes(c.req.raw) ?? pageNotFound());
@@ -220,17 +214,6 @@ function singleSlashes(request: Request): Response | undefined {
   if (single === path) return undefined;
   // 307 keeps the method and the body.
   return new Response(null, { status: 307, headers: { Location: single + new URL(request.url).search } });
-}
-
-function fileResponse(file: StaticFile, ifNoneMatch: string | undefined): Response {
-  const { etag, body, contentType, cacheControl = 'no-cache' } = file;
-  const headers = { 'Cache-Control': cacheControl, ...(etag !== undefined && { ETag: etag }) };
-  // The tag is matched without quotes, because a compressing proxy makes it weak or appends the encoding.
-  if (etag !== undefined && ifNoneMatch?.includes(etag.slice(1, -1)))
-    return new Response(null, { status: 304, headers });
-  return new Response(body, {
-    headers: { ...headers, 'Content-Type': contentType, 'X-Content-Type-Options': 'nosniff' },
-  });
 }
 
 type ListenerOptions = GatewayOptions & {

@@ -132,6 +132,10 @@ describe('musterd from npm', () => {
       const script = /src="\.\/(assets\/[^"]+)"/.exec(page)?.[1];
       await get(`${url}/ui/${script}`);
       await get(`${url}/openapi.json`);
+      assert.match(await get(`${url}/docs`), /swagger-ui-bundle\.js/);
+      await get(`${url}/docs/swagger-ui-bundle.js`);
+      assert.match(await get(`${url}/docs/licenses.txt`), /swagger-ui.*Apache License/s);
+      assert.match(await get(`${url}/ui/licenses.txt`), /preact.*MIT/s);
       const ctl = (args: string) => outputOf(musterd(`ctl ${args}`, project, node));
       assert.deepEqual(await ctl('get hello'), { how: 'exit code 0', output: 'hello\nworld\n' });
       assert.deepEqual(await ctl('user add ann:secret'), {

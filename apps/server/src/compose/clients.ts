@@ -13,7 +13,6 @@ import { COUNTS } from './count-limits.ts';
 import type { OpenMember } from './member.ts';
 import { askOthers } from './other-gateways.ts';
 import type { Startup } from './startup.ts';
-import { loadStatic } from './static-files.ts';
 
 /** Serves the member's API over HTTP and gRPC. `failReadiness` fails the health checks of both. */
 export async function serveClients(
@@ -38,7 +37,7 @@ export async function serveClients(
     memberHealth: (id) => id === member.id || member.isConnected(id),
     askOthers: askOthers(member),
     version: () => ({ server: ETCD_VERSION, cluster: ETCD_CLUSTER_VERSION, storage: ETCD_STORAGE_VERSION }),
-    staticFiles: await loadStatic(dashboardDirOf(config)),
+    dashboardDir: dashboardDirOf(config),
   });
   const { gateway, v1, http, connectionLimiter } = frontend;
   undo.push(async () => gateway.close());

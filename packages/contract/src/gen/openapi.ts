@@ -2026,6 +2026,11 @@ export interface operations {
         };
         requestBody: {
             content: {
+                /**
+                 * @example {
+                 *       "value": "hello"
+                 *     }
+                 */
                 "application/json": components["schemas"]["EntryPut"];
             };
         };
@@ -2210,6 +2215,31 @@ export interface operations {
         };
         requestBody: {
             content: {
+                /**
+                 * @example {
+                 *       "if": [
+                 *         {
+                 *           "key": "flags/dark",
+                 *           "exists": false
+                 *         }
+                 *       ],
+                 *       "then": [
+                 *         {
+                 *           "put": {
+                 *             "key": "flags/dark",
+                 *             "value": "on"
+                 *           }
+                 *         }
+                 *       ],
+                 *       "else": [
+                 *         {
+                 *           "get": {
+                 *             "key": "flags/dark"
+                 *           }
+                 *         }
+                 *       ]
+                 *     }
+                 */
                 "application/json": components["schemas"]["TxnRequest"];
             };
         };
@@ -2267,6 +2297,23 @@ export interface operations {
         };
         requestBody: {
             content: {
+                /**
+                 * @example {
+                 *       "ops": [
+                 *         {
+                 *           "put": {
+                 *             "key": "greeting",
+                 *             "value": "hello"
+                 *           }
+                 *         },
+                 *         {
+                 *           "get": {
+                 *             "prefix": "flags/"
+                 *           }
+                 *         }
+                 *       ]
+                 *     }
+                 */
                 "application/json": components["schemas"]["BatchRequest"];
             };
         };
@@ -2349,6 +2396,11 @@ export interface operations {
         };
         requestBody: {
             content: {
+                /**
+                 * @example {
+                 *       "ttl": 60
+                 *     }
+                 */
                 "application/json": components["schemas"]["LeaseGrant"];
             };
         };
@@ -2733,6 +2785,13 @@ export interface operations {
         };
         requestBody: {
             content: {
+                /**
+                 * @example {
+                 *       "url": "http://127.0.0.1:8080",
+                 *       "version": "1.0.0",
+                 *       "ttl": 60
+                 *     }
+                 */
                 "application/json": components["schemas"]["InstancePut"];
             };
         };
@@ -2804,6 +2863,13 @@ export interface operations {
         };
         requestBody: {
             content: {
+                /**
+                 * @example {
+                 *       "url": "http://127.0.0.1:8080",
+                 *       "version": "1.0.0",
+                 *       "ttl": 60
+                 *     }
+                 */
                 "application/json": components["schemas"]["InstancePut"];
             };
         };
@@ -2917,6 +2983,11 @@ export interface operations {
         };
         requestBody: {
             content: {
+                /**
+                 * @example {
+                 *       "status": "draining"
+                 *     }
+                 */
                 "application/json": components["schemas"]["InstancePatch"];
                 "application/merge-patch+json": components["schemas"]["InstancePatch"];
             };
@@ -3105,6 +3176,11 @@ export interface operations {
         };
         requestBody?: {
             content: {
+                /**
+                 * @example {
+                 *       "health": "passing"
+                 *     }
+                 */
                 "application/json": components["schemas"]["Heartbeat"];
             };
         };
