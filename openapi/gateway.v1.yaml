@@ -1535,6 +1535,31 @@ paths:
         "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
+  /v1/members/status:
+    get:
+      operationId: getClusterStatus
+      tags: [cluster]
+      summary: Read the status, lag and chief metrics of all members, and the alarms
+      description: |
+        The responding server asks the members, so the client need not reach them. All clients share one sample, which
+        is taken at most once a second. It also works without a quorum, and then takes up to 2 s.
+      parameters:
+        - $ref: "#/components/parameters/timeout"
+      responses:
+        "200":
+          description: The sample
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/ClusterStatus" } }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
   /v1/status:
     get:
       operationId: getStatus
@@ -2504,7 +2529,8 @@ components:
         revision: { type: integer, description: The requested revision }
         oldest: { type: integer, description: The oldest revision that can be read. All steps come after it. }
         newest: { type: integer, description: The store's current revision }
-        epoch: { type: string, description: Identifies the store. Revisions of different epochs are unrelated. }
+        epoch:
+          { type: string, description: Identifies the store. Revisions of different epochs are unrelated. }
         steps:
           type: array
           items: { $ref: "#/components/schemas/HistoryStep" }
@@ -2534,7 +2560,8 @@ components:
       properties:
         revision: { type: integer, description: The requested revision }
         newest: { type: integer, description: The revision with which it was compared }
-        epoch: { type: string, description: Identifies the store. Revisions of different epochs are unrelated. }
+        epoch:
+          { type: string, description: Identifies the store. Revisions of different epochs are unrelated. }
         added: { type: integer, description: The number of instances that exist only now }
         removed: { type: integer, description: The number of instances that existed only then }
         changed: { type: integer, description: The number of instances whose fields differ }
@@ -2617,6 +2644,46 @@ components:
         leader: { oneOf: [{ $ref: "#/components/schemas/MemberId" }, { type: "null" }] }
         term: { type: integer }
         revision: { type: integer }
+    ClusterStatus:
+      type: object
+      required: [ageMs, readLatencyMs, alarms, members]
+      properties:
+        ageMs: { type: integer, description: The time since the members were asked. }
+        readLatencyMs:
+          description: |
+            The duration of a linearizable read by the responding server, or null if that failed or took more than 1 s.
+          oneOf: [{ type: number }, { type: "null" }]
+        alarms: { type: array, items: { $ref: "#/components/schemas/Alarm" } }
+        members: { type: array, items: { $ref: "#/components/schemas/MemberStatus" } }
+    Alarm:
+      type: object
+      required: [memberId, alarm]
+      properties:
+        memberId: { $ref: "#/components/schemas/MemberId" }
+        alarm: { type: string, description: "`NOSPACE` or `CORRUPT`." }
+    MemberStatus:
+      type: object
+      description: A member that did not answer in time, or whose version is too old for it, has only an id and a name.
+      required: [id, name]
+      properties:
+        id: { $ref: "#/components/schemas/MemberId" }
+        name: { type: string }
+        status: { $ref: "#/components/schemas/Status" }
+        lag:
+          type: integer
+          description: |
+            The number of log entries that the leader has committed and this member has not applied. The two are not
+            asked at the same instant, so under load it is rarely 0. It is absent unless a leader answered.
+        metrics: { $ref: "#/components/schemas/MemberMetrics" }
+    MemberMetrics:
+      type: object
+      description: A stand-alone gateway reads these from the member's `/metrics`, and leaves them out if it cannot.
+      required: [watchers, logSyncs, logSyncSeconds]
+      properties:
+        watchers: { type: integer, description: Watches of the store. Clients of one server may share one. }
+        logSyncs: { type: integer, description: Syncs of the write-ahead log since the member started. }
+        logSyncSeconds: { type: number, description: The total duration of those syncs. }
+        musterVersion: { type: string, description: "Muster's own version. Only a member reports it." }
     Status:
       type: object
       required:

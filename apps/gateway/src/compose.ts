@@ -50,6 +50,7 @@ export async function startGateway(values: FlagValues, log: Logger): Promise<Run
     dashboardDir: fileURLToPath(new URL('../../dashboard/dist/', import.meta.url)),
     version: () => upstream.version,
     probe: (clientUrl) => upstream.probe(clientUrl),
+    inspect: (clientUrls, call) => upstream.inspect(clientUrls, call),
     memberUrls: () => remote.endpoints.map((url) => (/^\w+:/.test(url) ? url : `http://${url}`)),
   });
   upstream.onConnection = () => {

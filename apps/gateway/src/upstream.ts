@@ -1,6 +1,7 @@
 /** Connects to the cluster behind the gateway, and tracks its version and reachability. */
 
 import { readFileSync } from 'node:fs';
+import type { RequestOptions } from 'node:https';
 import type { Clock, Timer } from '@muster/base';
 import { isAuthError } from '@muster/contract';
 import { misused } from '@muster/daemon/command-line';
@@ -16,7 +17,9 @@ import type { VersionInfo } from '@muster/gateway';
 import { tlsReason } from '@muster/http-server';
 import { fitHeap, fitHeapSteeply, heapMib } from '@muster/http-server/heap';
 import { StartRefused } from '@muster/http-server/start-refused';
+import type { CallOptions } from '@muster/kv';
 import type { FlagValues } from './flags.ts';
+import { scrapeMember } from './member-metrics.ts';
 import { memberLimits } from './upstream-limits.ts';
 
 /** The interval between status requests to the cluster. */
@@ -117,6 +120,20 @@ export class Upstream {
     } catch (error) {
       return isAuthError(error);
     }
+  }
+
+  /** Reads the status and the metrics of one member, at the first of its URLs that may get a login. */
+  async inspect(clientUrls: readonly string[], call: CallOptions) {
+    const url = clientUrls.find((one) => this.remote.mayUse(one));
+    if (url === undefined) throw new Error('the member has no client URL that may be used');
+    const { 'server-name': servername, 'insecure-skip-tls-verify': isUnverified } = this.#values;
+    const pems = this.#pems as Pick<RequestOptions, keyof Pems>;
+    const tls = { ...pems, ...(servername !== '' && { servername }), rejectUnauthorized: !isUnverified };
+    const [status, metrics] = await Promise.all([
+      this.remote.direct(url).status(call),
+      scrapeMember(url, { ...tls, signal: AbortSignal.timeout(PROBE_TIMEOUT_MS) }).catch(() => undefined),
+    ]);
+    return { status, metrics };
   }
 
   close(): void {

@@ -84,6 +84,7 @@ assert call("diff_history", at=removal.revision - 1).removed == 1
 assert call("list_services").services[0].instances == 4
 assert "10.0.0.5:80" in [target for group in call("list_prometheus_targets") for target in group.targets]
 
+assert call("get_cluster_status").members[0].metrics.watchers >= 0
 assert call("list_members").leader == call("get_status").member_id
 assert call("get_document")["openapi"] == "3.1.0"
 assert call("login", body=m.Login("ann", "secret"), expect=[409]).code == "AUTH_NOT_ENABLED"

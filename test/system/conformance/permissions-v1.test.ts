@@ -60,6 +60,7 @@ const ROWS: readonly Row[] = [
   ['GET /v1/watch?cluster=true', 200, 200],
   ['POST /v1/auth/tokens', 403, 200, { services: ['s'] }],
   ['GET /v1/members', 200, 200],
+  ['GET /v1/members/status', 200, 200],
   ['GET /v1/status', 200, 200],
   ['DELETE /v1/leases/7', 403, 204],
 ];

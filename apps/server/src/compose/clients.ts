@@ -11,6 +11,7 @@ import { ETCD_CLUSTER_VERSION, ETCD_STORAGE_VERSION, ETCD_VERSION } from '../con
 import { ClientPorts } from './client-ports.ts';
 import { COUNTS } from './count-limits.ts';
 import type { OpenMember } from './member.ts';
+import { ownMetrics } from './member-metrics.ts';
 import { askOthers } from './other-gateways.ts';
 import type { Startup } from './startup.ts';
 
@@ -36,6 +37,7 @@ export async function serveClients(
     memberUrls: () => member.machine.members().flatMap(({ clientUrls }) => clientUrls),
     memberHealth: (id) => id === member.id || member.isConnected(id),
     askOthers: askOthers(member),
+    ownMetrics: () => ownMetrics(metrics, member),
     version: () => ({ server: ETCD_VERSION, cluster: ETCD_CLUSTER_VERSION, storage: ETCD_STORAGE_VERSION }),
     dashboardDir: dashboardDirOf(config),
   });

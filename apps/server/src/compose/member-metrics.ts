@@ -1,9 +1,10 @@
 import { idText } from '@muster/base';
-import type { HistogramName, MetricsIdentity, MetricsSource } from '@muster/gateway';
-import type { Observation } from '@muster/member';
+import type { MemberMetrics } from '@muster/contract';
+import type { HistogramName, Metrics, MetricsIdentity, MetricsSource } from '@muster/gateway';
+import type { Member, Observation } from '@muster/member';
 import type { Config } from '../config/config.ts';
 import { FEATURES } from '../config/flag-values.ts';
-import { ETCD_CLUSTER_VERSION, ETCD_VERSION } from '../config/version.ts';
+import { ETCD_CLUSTER_VERSION, ETCD_VERSION, MUSTER_VERSION } from '../config/version.ts';
 import { KeyTotal } from '../monitoring/key-total.ts';
 import type { MemberData } from './data.ts';
 import type { OpenMember } from './member.ts';
@@ -39,6 +40,13 @@ export function addMemberMetrics({ config, runtime }: Startup, data: MemberData,
     runtimeVersion: process.version,
     features: featuresOf(config),
   });
+}
+
+/** Returns the few metrics of `/v1/members/status`, without the cost of a scrape. */
+export async function ownMetrics(metrics: Metrics, member: Member): Promise<MemberMetrics> {
+  const { count, sum } = await metrics.totals('etcd_disk_wal_fsync_duration_seconds');
+  const { watchers } = member.hub.stats();
+  return { watchers, logSyncs: count, logSyncSeconds: sum, musterVersion: MUSTER_VERSION };
 }
 
 function sample(

@@ -636,6 +636,27 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/members/status": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Read the status, lag and chief metrics of all members, and the alarms
+         * @description The responding server asks the members, so the client need not reach them. All clients share one sample, which
+         *     is taken at most once a second. It also works without a quorum, and then takes up to 2 s.
+         */
+        get: operations["getClusterStatus"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/status": {
         parameters: {
             query?: never;
@@ -1298,6 +1319,42 @@ export interface components {
             leader: components["schemas"]["MemberId"] | null;
             term: number;
             revision: number;
+        };
+        ClusterStatus: {
+            /** @description The time since the members were asked. */
+            ageMs: number;
+            /** @description The duration of a linearizable read by the responding server, or null if that failed or took more than 1 s. */
+            readLatencyMs: number | null;
+            alarms: components["schemas"]["Alarm"][];
+            members: components["schemas"]["MemberStatus"][];
+        };
+        Alarm: {
+            memberId: components["schemas"]["MemberId"];
+            /** @description `NOSPACE` or `CORRUPT`. */
+            alarm: string;
+        };
+        /** @description A member that did not answer in time, or whose version is too old for it, has only an id and a name. */
+        MemberStatus: {
+            id: components["schemas"]["MemberId"];
+            name: string;
+            status?: components["schemas"]["Status"];
+            /**
+             * @description The number of log entries that the leader has committed and this member has not applied. The two are not
+             *     asked at the same instant, so under load it is rarely 0. It is absent unless a leader answered.
+             */
+            lag?: number;
+            metrics?: components["schemas"]["MemberMetrics"];
+        };
+        /** @description A stand-alone gateway reads these from the member's `/metrics`, and leaves them out if it cannot. */
+        MemberMetrics: {
+            /** @description Watches of the store. Clients of one server may share one. */
+            watchers: number;
+            /** @description Syncs of the write-ahead log since the member started. */
+            logSyncs: number;
+            /** @description The total duration of those syncs. */
+            logSyncSeconds: number;
+            /** @description Muster's own version. Only a member reports it. */
+            musterVersion?: string;
         };
         Status: {
             clusterId: string;
@@ -3604,6 +3661,39 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["ClusterState"];
+                };
+            };
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+        };
+    };
+    getClusterStatus: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The sample */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ClusterStatus"];
                 };
             };
             400: components["responses"]["Problem"];

@@ -75,7 +75,7 @@ export type Check = (api: EtcdApi, options: ProbeOptions) => Promise<void>;
 
 const serializableRead: Check = (api, options) => read(api, true, options);
 
-const linearizableRead: Check = (api, options) => read(api, false, options);
+export const linearizableRead: Check = (api, options) => read(api, false, options);
 
 const dataCorruption: Check = async (api, options) => {
   const answer = await permitted(api.alarm({ action: 'get', memberId: 0n, alarm: 'corrupt' }, options));

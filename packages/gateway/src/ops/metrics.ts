@@ -109,6 +109,14 @@ export class Metrics extends GrpcMetrics {
     this.#histograms.get(name)?.observe(seconds);
   }
 
+  /** Returns the number and the sum of all values that a histogram without labels has observed. */
+  async totals(name: HistogramName): Promise<{ readonly count: number; readonly sum: number }> {
+    const { values = [] } = (await this.#histograms.get(name)?.get()) ?? {};
+    const total = (suffix: string) =>
+      values.find(({ metricName }) => metricName === name + suffix)?.value ?? 0;
+    return { count: total('_count'), sum: total('_sum') };
+  }
+
   /** `to` is the peer's id as etcd prints it. */
   observeRoundTrip(to: string, seconds: number): void {
     this.#histograms.get('etcd_network_peer_round_trip_time_seconds')?.observe({ To: to }, seconds);

@@ -7,6 +7,7 @@ import type { Hono } from 'hono';
 import type { WebSocket } from 'ws';
 import { headerMap } from '../http/reply.ts';
 import { ClusterWatch } from './context/cluster-state.ts';
+import { StatusSampler } from './context/cluster-status.ts';
 import { V1Context, type V1Deps } from './context/context.ts';
 import { withObservedWatches } from './observers/grpc-observers.ts';
 import { Observers } from './observers/observers.ts';
@@ -15,7 +16,7 @@ import { loadDocument, type OpenApiDocument } from './openapi/document.ts';
 import { requireQueryKey } from './params/keys.ts';
 import { createToken, login } from './routes/auth.ts';
 import { listCalls } from './routes/calls.ts';
-import { getStatus, listMembers } from './routes/cluster.ts';
+import { getClusterStatus, getStatus, listMembers } from './routes/cluster.ts';
 import { diffHistory, listHistory } from './routes/history.ts';
 import { deleteKey, getEntry, getKey, putEntry, putKey } from './routes/kv.ts';
 import { deleteKeys, listKeys } from './routes/kv-prefix.ts';
@@ -62,11 +63,13 @@ export function createV1(deps: V1Deps): V1 {
   const context = new V1Context(deps);
   const document = loadDocument();
   const cluster = new ClusterWatch(context, deps);
+  const sampler = new StatusSampler(context, deps);
   const observers = new Observers(deps.clock, deps.limits.observers);
   const watch = new WatchGateway(context, cluster, observers, new RenewalBatcher(context, deps.rate));
   const others = deps.askOthers && new PeerObservers('observers', deps.askOthers);
   const othersCalls = deps.askOthers && new PeerObservers('calls', deps.askOthers);
   const observersRoute = new ObserversRoute(context, observers, others, deps.userOf);
+  const answerObservers = peerQueryHandler(observers, context.scheduler);
   const documentHeaders = { 'content-type': 'application/json', 'cache-control': 'no-cache' };
   const router = new V1Router(context, document, {
     ...STATELESS_HANDLERS,
@@ -74,6 +77,7 @@ export function createV1(deps: V1Deps): V1 {
     listCalls: (_, request) => listCalls(context, observers, othersCalls, request),
     watch: (_, request) => watch.stream(request),
     listMembers: (_, request) => listMembers(context, cluster, request),
+    getClusterStatus: (_, request) => getClusterStatus(context, sampler, request),
     getDocument: () => ({ status: 200, headers: headerMap(documentHeaders), body: [document.json] }),
   });
   return {
@@ -83,7 +87,7 @@ export function createV1(deps: V1Deps): V1 {
     catalog: context.catalog,
     services: context.services,
     longPolls: context,
-    answerMember: peerQueryHandler(observers, context.scheduler),
+    answerMember: (question) => sampler.answer(question) ?? answerObservers(question),
     expectCallers: () => observers.expectCallers(),
     addObserver: (...entry) => observers.add(...entry),
     grpcApi: withObservedWatches(deps.api, observers),

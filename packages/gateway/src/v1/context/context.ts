@@ -9,8 +9,16 @@ import {
   whileWanted,
 } from '@muster/admission';
 import type { Clock, Log, Prng, Steps } from '@muster/base';
-import { epochOf, isScopedToken, KvError, permitted } from '@muster/contract';
-import type { Caller, CallOptions, EtcdApi, KeyValue, ResponseHeader } from '@muster/kv';
+import { epochOf, isScopedToken, KvError, type MemberMetrics, permitted } from '@muster/contract';
+import type {
+  Caller,
+  CallOptions,
+  EtcdApi,
+  KeyValue,
+  ResponseHeader,
+  StatusResult,
+  WithHeader,
+} from '@muster/kv';
 import { Catalog, RegistryWriter, ServiceCache } from '@muster/registry';
 import type { GatewayLimits } from '../../limits/gateway-limits.ts';
 import type { RatePolicy } from '../../rate/rate-policy.ts';
@@ -34,6 +42,13 @@ export type V1Deps = {
   readonly memberHealth?: (memberId: bigint) => boolean | undefined;
   /** Whether anything answers at a member's client URL. Without a result, a GET of `/livez` decides. */
   readonly probe?: (clientUrl: string) => Promise<boolean | undefined>;
+  /** Reads this member's own metrics. */
+  readonly ownMetrics?: () => Promise<MemberMetrics>;
+  /** Asks the member at these URLs, or rejects. A standalone gateway has this instead of `askOthers` and `ownMetrics`. */
+  readonly inspect?: (
+    clientUrls: readonly string[],
+    call: CallOptions,
+  ) => Promise<{ readonly status: WithHeader<StatusResult>; readonly metrics: MemberMetrics | undefined }>;
 };
 
 /** Decoding a value of this size can take a millisecond. */

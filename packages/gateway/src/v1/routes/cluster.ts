@@ -1,8 +1,8 @@
-/** `/v1/members` and `/v1/status`. */
-import { idToHex, type StatusResource } from '@muster/contract';
+/** `/v1/members`, `/v1/members/status` and `/v1/status`. */
 import { headerMap, type Reply } from '../../http/reply.ts';
 import type { ClusterWatch } from '../context/cluster-state.ts';
-import { revisionOf, type V1Context } from '../context/context.ts';
+import { type StatusSampler, statusResource } from '../context/cluster-status.ts';
+import type { V1Context } from '../context/context.ts';
 import { json, storeHeaders } from '../responses/json-response.ts';
 import type { V1Request } from '../routing/router.ts';
 
@@ -20,21 +20,20 @@ export async function listMembers(
 export async function getStatus(context: V1Context, request: V1Request<'getStatus'>): Promise<Reply> {
   const status = await context.api.status(context.leaderlessCall(request.call));
   const { header } = status;
-  const body: StatusResource = {
-    clusterId: idToHex(header.clusterId),
-    memberId: idToHex(header.memberId),
-    epoch: context.epochOf(header),
-    version: status.version,
-    revision: revisionOf(header),
-    leader: status.leader === 0n ? null : idToHex(status.leader),
-    term: status.raftTerm,
-    raftIndex: status.raftIndex,
-    appliedIndex: status.raftAppliedIndex,
-    dbSize: status.dbSize,
-    dbSizeInUse: status.dbSizeInUse,
-    dbSizeQuota: status.dbSizeQuota,
-    learner: status.isLearner,
-    errors: [...status.errors],
-  };
-  return json(body, 200, storeHeaders(context, header));
+  return json(statusResource(status, context.epochOf(header)), 200, storeHeaders(context, header));
+}
+
+export async function getClusterStatus(
+  context: V1Context,
+  sampler: StatusSampler,
+  request: V1Request<'getClusterStatus'>,
+): Promise<Reply> {
+  // The sample is shared by all callers, so these calls check that this one may see both members and status.
+  await context.refuseScopedToken(request.call);
+  const call = context.leaderlessCall(request.call);
+  const [{ members }] = await Promise.all([
+    context.api.memberList({ linearizable: false }, call),
+    context.api.status(call),
+  ]);
+  return json(await sampler.read(members, call), 200, headerMap({ 'cache-control': 'no-store' }));
 }
