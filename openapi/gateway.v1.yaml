@@ -47,7 +47,8 @@ paths:
 
         `nextCursor` (also in `Link: rel="next"`) continues at the same revision. Paging requires `sort=key`. With
         `delimiter`, keys that are equal up to the next delimiter are returned as one entry of `prefixes`, or of
-        `prefixesBase64` if that prefix is not valid UTF-8. Such a listing is always ascending.
+        `prefixesBase64` if that prefix is not valid UTF-8. Such a listing is always ascending. It may have
+        `start` and `end` beside `prefix`, to list a part of that prefix as it is now.
 
         The `ETag` is weak and covers the (key, modRevision) pairs of the response. To long-poll until the selection
         changes, send `If-None-Match` with `Prefer: wait=30`, or `wait` with `since`.

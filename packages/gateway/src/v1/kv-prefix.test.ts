@@ -93,6 +93,22 @@ test('a delimiter answers each group once, over pages too', async () => {
   assert.deepEqual(keysOf(list), ['c']);
 });
 
+test('with a delimiter, start and end select a part of the prefix', async () => {
+  const { ask } = testV1();
+  await fill(ask, ['0', 'a/1', 'a/2/x', 'a/2/y', 'a/3', 'b/1']);
+  const listed = async (query: string) => {
+    const list = await pages(ask, `/v1/kv?delimiter=/&limit=1&${query}`);
+    return list.flatMap((page) => [...(page.prefixes ?? []), ...keysOf([page])]).join(' ');
+  };
+  assert.equal(await listed('prefix=a/&start=a/2/y'), 'a/2/ a/3');
+  assert.equal(await listed('prefix=a/&end=a/2/'), 'a/1');
+  assert.equal(await listed('prefix=a/&start=0&end=c'), 'a/1 a/2/ a/3');
+  assert.equal(await listed('prefix=a/&start=a/3&end=%00'), 'a/3');
+  assert.equal(await listed('prefix=&start=a/3'), 'a/ b/');
+  assert.equal(await listed('prefix=a/&start=b'), '');
+  assert.equal(await listed('prefix=a/&end=0'), '');
+});
+
 test('prefixes that are not UTF-8 are listed in base64, and have distinct ETags', async () => {
   const { ask, api } = testV1();
   const put = (key: string) => api.put({ key: Buffer.from(key, 'latin1'), value: Buffer.from('v') });

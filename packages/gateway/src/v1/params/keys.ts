@@ -1,5 +1,5 @@
 /** Turns the parameters of a request into keys and key ranges. */
-import { EMPTY_BYTES, prefixEnd, utf8 } from '@muster/base';
+import { compareBytes, EMPTY_BYTES, equalBytes, prefixEnd, utf8 } from '@muster/base';
 import { fromBase64, KvError, type KvSelection, leaseIdFromHex } from '@muster/contract';
 import { badRequest } from '../../http/problem-details.ts';
 
@@ -89,17 +89,28 @@ export function requireQueryKey(query: Pick<SpanQuery, 'key' | 'keyB64'>): Uint8
   return key;
 }
 
-/** Returns `undefined` if the query has neither a prefix nor an interval. */
-export function spanOfQuery(query: SpanQuery): Required<KeySpan> | undefined {
+/** Returns the keys that are in both spans. If there are none, the result ends before it starts. */
+function overlap(a: Required<KeySpan>, b: Required<KeySpan>): Required<KeySpan> {
+  const isOpen = ({ rangeEnd }: Required<KeySpan>) => equalBytes(rangeEnd, ZERO);
+  const endsFirst = isOpen(b) || (!isOpen(a) && compareBytes(a.rangeEnd, b.rangeEnd) < 0);
+  return { key: (compareBytes(a.key, b.key) > 0 ? a : b).key, rangeEnd: (endsFirst ? a : b).rangeEnd };
+}
+
+/**
+ * Returns `undefined` if the query has neither a prefix nor an interval. Only a listing with a delimiter may have both,
+ * because there the prefix also says where the groups begin.
+ */
+export function spanOfQuery(query: SpanQuery & { readonly delimiter?: string }): Required<KeySpan> | undefined {
   const prefix = queryBytes(query, 'prefix');
   const start = queryBytes(query, 'start');
   const end = queryBytes(query, 'end');
   if (keyOfQuery(query) !== undefined && (prefix ?? start ?? end) !== undefined)
     throw oneOf('key, prefix, start');
-  if (prefix !== undefined && (start ?? end) !== undefined) throw oneOf('prefix, start and end');
-  if (prefix !== undefined) return prefixSpan(prefix);
-  if (start === undefined && end === undefined) return undefined;
-  return intervalSpan(start ?? EMPTY_BYTES, end);
+  if (start === undefined && end === undefined) return prefix && prefixSpan(prefix);
+  const interval = intervalSpan(start ?? EMPTY_BYTES, end);
+  if (prefix === undefined) return interval;
+  if (query.delimiter === undefined) throw oneOf('prefix, start and end');
+  return overlap(prefixSpan(prefix), interval);
 }
 
 export function requireKeySize(key: Uint8Array, limit: number): void {
