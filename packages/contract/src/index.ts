@@ -54,7 +54,7 @@ export {
 export { countParts, hasInexactNumber, JSON_PARTS_MAX, LONG_JSON_NAME, passedBound } from './json-bounds.ts';
 export { fromBase64, idFromHex, idToHex, leaseIdFromHex, toBase64, toBase64Url } from './json-codec.ts';
 export { jsonDifferences } from './json-differences.ts';
-export { isQueueEntry, leaseInKey, SEMAPHORE_PLACES, SEMAPHORE_QUEUE } from './lock-keys.ts';
+export { isQueueEntry, leaseInKey, lockOf, SEMAPHORE_PLACES, SEMAPHORE_QUEUE } from './lock-keys.ts';
 export { parseServerFrame } from './parse-server-frame.ts';
 export { parseUrl } from './parse-url.ts';
 export type * from './resources.ts';

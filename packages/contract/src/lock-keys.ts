@@ -40,3 +40,16 @@ export const isQueueEntry =
     if (prefix.endsWith(SEMAPHORE_PLACES) && /^\d+$/.test(last)) return true;
     return !!entry.leaseId && (namesLease(last, entry.leaseId) || mayHaveMoved(last, entry));
   };
+
+/** Returns the lock or semaphore that a key belongs to, and the `place` that it holds. Any other key gives `undefined`. */
+export function lockOf(
+  entry: Candidate,
+): { readonly name: string; readonly isSemaphore: boolean; readonly place: number | undefined } | undefined {
+  const slash = entry.key.lastIndexOf('/');
+  if (slash === -1 || !entry.leaseId) return undefined;
+  const name = entry.key.slice(0, slash);
+  const kind = [SEMAPHORE_PLACES, SEMAPHORE_QUEUE].find((one) => entry.key.startsWith(one, slash));
+  if (!isQueueEntry(name + (kind ?? '/'))(entry)) return undefined;
+  const place = kind === SEMAPHORE_PLACES ? Number(entry.key.slice(slash + kind.length)) : undefined;
+  return { name, isSemaphore: kind !== undefined, place };
+}

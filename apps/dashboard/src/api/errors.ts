@@ -6,3 +6,7 @@ export const messageOf = (error: unknown): string => (error instanceof Error ? e
 export function statusOf(error: unknown): number | undefined {
   return error instanceof MusterError ? error.status : undefined;
 }
+
+/** Returns the code of a refusal, such as `COMPACTED`. */
+export const codeOf = (error: unknown): string | undefined =>
+  error instanceof MusterError ? error.code : undefined;

@@ -1,11 +1,11 @@
 /** What the user may do. This only decides what the page offers: the server checks every request itself. */
 import { signal } from '@preact/signals';
+import { INFINITY, type KeyRange, keyRange, prefixRange, within } from './key-ranges.ts';
 import { json, session } from './session.ts';
 
 type Access = 'read' | 'write';
 
-/** The keys from `start` up to, but without, `end`. Both have one character for each byte. */
-export type Permission = { readonly start: string; readonly end: string; readonly access: readonly Access[] };
+export type Permission = KeyRange & { readonly access: readonly Access[] };
 
 type Role = {
   readonly perm?: readonly {
@@ -16,8 +16,6 @@ type Role = {
 };
 
 const ACCESS = { READ: ['read'], WRITE: ['write'], READWRITE: ['read', 'write'] } as const;
-/** It sorts after every key. */
-const INFINITY = '\u0100';
 const EVERYTHING: readonly Permission[] = [{ start: '', end: INFINITY, access: ACCESS.READWRITE }];
 
 /** Sorted by `start`. Without a login everything is offered, and with one nothing is until the roles are known. */
@@ -49,13 +47,19 @@ function permissionsOf({ perm = [] }: Role): Permission[] {
 
 /** Whether the user has this access to a key, or to all keys with a prefix. A component that asks is kept up to date. */
 export function may(access: Access, what: { readonly key: string } | { readonly prefix: string }): boolean {
-  const start = bytesOf('key' in what ? what.key : what.prefix);
-  const end = start + ('key' in what ? '\0' : INFINITY);
-  let covered = start;
-  for (const one of permissions.value)
-    if (one.access.includes(access) && one.start <= covered && one.end > covered) covered = one.end;
-  return covered >= end;
+  const range = 'key' in what ? keyRange(what.key) : prefixRange(what.prefix);
+  const [part] = permitted(access, range);
+  return part?.start === range.start && part.end === range.end;
 }
 
-const bytesOf = (text: string): string =>
-  Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join('');
+/** Whether the user has this access to any key with the prefix. */
+export const maySome = (access: Access, prefix: string): boolean =>
+  permitted(access, prefixRange(prefix)).length > 0;
+
+/** Returns the parts of a range to which the user has this access. */
+export function permitted(access: Access, range: KeyRange): readonly KeyRange[] {
+  return within(
+    permissions.value.filter((one) => one.access.includes(access)),
+    range,
+  );
+}

@@ -76,6 +76,7 @@ export function usePolled<T>(
   load: (signal: AbortSignal, previous: T | undefined) => Promise<T>,
   deps: readonly unknown[],
   everyMs = 2_000,
+  restarts: readonly unknown[] = [],
 ): Resource<T> {
   const poll: Source<T> = async (report, signal) => {
     for (let data: T | undefined; !signal.aborted; await pause(everyMs, signal)) {
@@ -83,5 +84,5 @@ export function usePolled<T>(
       report({ data });
     }
   };
-  return useLive(poll, deps, [refreshes.value, endpoint.value]);
+  return useLive(poll, deps, [refreshes.value, endpoint.value, ...restarts]);
 }

@@ -9,4 +9,17 @@ type Route = {
 };
 
 /** The pages, in the order of the navigation. The first is the start page. */
-export const ROUTES: readonly Route[] = [{ path: 'services', title: 'Services', load: () => ServicesPage }];
+export const ROUTES: readonly Route[] = [
+  { path: 'services', title: 'Services', load: () => ServicesPage },
+  { path: 'keys', title: 'Keys', load: async () => (await import('../pages/keys/keys-page.tsx')).KeysPage },
+  {
+    path: 'config',
+    title: 'Config',
+    load: async () => (await import('../pages/config/configs-page.tsx')).ConfigsPage,
+  },
+  {
+    path: 'locks',
+    title: 'Locks',
+    load: async () => (await import('../pages/locks/locks-page.tsx')).LocksPage,
+  },
+];

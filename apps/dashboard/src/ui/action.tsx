@@ -14,8 +14,8 @@ type ActionProps = {
   /** The label of the button that sends the request, such as `Drain`. */
   readonly verb: string;
   readonly isDangerous?: boolean;
-  /** The request for what is typed at present. An error says why there is none. */
-  readonly request: ApiRequest | Error;
+  /** The request for what is typed at present. An error says why there is none. A function is asked again when it is sent. */
+  readonly request: ApiRequest | Error | (() => ApiRequest | Error);
   /** It runs after a success, before the dialog closes. */
   readonly onDone?: (response: Response) => unknown;
   /** It runs after a failure. The dialog stays open and shows the reason. */
@@ -26,10 +26,13 @@ type ActionProps = {
 };
 
 export function ActionDialog(props: ActionProps) {
-  const { title, verb, isDangerous, request, onDone, onFailed, onClose, children } = props;
+  const { title, verb, isDangerous, onDone, onFailed, onClose, children } = props;
   const [{ isBusy, error }, setState] = useState<{ isBusy?: boolean; error?: unknown }>({});
+  const requestNow = () => (typeof props.request === 'function' ? props.request() : props.request);
+  const request = requestNow();
   const submit = async () => {
     if (isBusy) return;
+    const request = requestNow();
     if (request instanceof Error) return setState({ error: request });
     setState({ isBusy: true });
     try {

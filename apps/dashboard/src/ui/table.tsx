@@ -69,6 +69,9 @@ export function Table<T>({ label, columns, rows, keyOf, pageSize = 50 }: TablePr
   );
 }
 
+/** Another search begins at its first page. A parameter that is not UTF-8 has the suffix `B64`. */
+const RESET = { start: undefined, startB64: undefined, qB64: undefined };
+
 /** A search box whose text is the parameter `q` of the URL. The key `/` moves the cursor into it. */
 export function Filter({ label }: { readonly label: string }) {
   return (
@@ -80,7 +83,7 @@ export function Filter({ label }: { readonly label: string }) {
       placeholder={label}
       autocomplete="off"
       value={route.value.query.get('q') ?? ''}
-      onInput={(event) => setQuery({ q: event.currentTarget.value || undefined })}
+      onInput={(event) => setQuery({ ...RESET, q: event.currentTarget.value || undefined })}
     />
   );
 }

@@ -1,0 +1,112 @@
+import { type Config, type ConfigVersion, restoreOf } from '@muster/contract';
+import { useState } from 'preact/hooks';
+import { label } from '../../api/raw-names.ts';
+import { session } from '../../api/session.ts';
+import type { Read } from '../../store/reads.ts';
+import { ActionDialog } from '../../ui/action.tsx';
+import { draftOf } from '../../values/draft.ts';
+import { Conflict, Editor, requireSucceeded, typedValue } from '../../values/editor.tsx';
+import { jsonMistake } from '../../values/json-text.ts';
+import { Differences } from '../../values/value.tsx';
+import { writeRequest } from './configs.ts';
+
+const STORED_AUTHOR = 'muster-author';
+
+type Props = {
+  /** It follows the store while the dialog is open. */
+  readonly now: Read<Config>;
+  readonly onClose: () => void;
+};
+
+/** What both dialogs have: the state that the person has seen, the author and the note, and the fields for them. */
+function useChange(now: Read<Config>) {
+  const [seen, setSeen] = useState(now);
+  const [author, setAuthor] = useState(localStorage.getItem(STORED_AUTHOR) ?? '');
+  const [note, setNote] = useState('');
+  const isSame = seen.epoch === now.epoch && seen.found.modRevision === now.found.modRevision;
+  const newest = now.found.versions.at(-1);
+  const done =
+    now.found.text === undefined ? 'deleted this configuration' : `written version ${newest?.number}`;
+  const who = (now.found.text !== undefined && newest?.by) || 'Somebody else';
+  const fields = (
+    <>
+      {!isSame && (
+        <Conflict before={seen.found.text} after={now.found.text} onAccept={() => setSeen(now)}>
+          {seen.epoch === now.epoch ? `${label(who)} has ${done}` : 'The store was wiped or restored'} in the
+          meantime.
+        </Conflict>
+      )}
+      <div class="fields">
+        <label class="field">
+          Note
+          <input
+            placeholder="The reason for the change"
+            value={note}
+            onInput={(event) => setNote(event.currentTarget.value)}
+          />
+        </label>
+        {!session.value && (
+          <label class="field">
+            Author
+            <input
+              placeholder="console"
+              value={author}
+              onInput={(event) => setAuthor(event.currentTarget.value)}
+              onChange={(event) => localStorage.setItem(STORED_AUTHOR, event.currentTarget.value)}
+            />
+          </label>
+        )}
+      </div>
+    </>
+  );
+  // A key that was created and deleted again has the same revision, 0, but may have gained versions.
+  return {
+    seen: isSame ? now : seen,
+    by: session.value?.name ?? (author.trim() || 'console'),
+    note: note.trim(),
+    fields,
+  };
+}
+
+export function EditConfig({ now, onClose }: Props) {
+  const { seen, by, note, fields } = useChange(now);
+  const [original] = useState(now.found.text ?? '{}');
+  const [draft, setDraft] = useState(() => draftOf(original));
+  const request = () => {
+    const text = typedValue(draft, original);
+    if (text instanceof Error) return text;
+    const mistake = jsonMistake(text);
+    return mistake
+      ? new Error(`This is not JSON. ${mistake.message}.`)
+      : writeRequest(seen, { text, by, note });
+  };
+  return (
+    <ActionDialog
+      title={`${seen.found.text === undefined ? 'Create' : 'Edit'} ${label(now.found.name)}`}
+      verb="Save"
+      request={request}
+      onDone={requireSucceeded}
+      onClose={onClose}
+    >
+      <Editor draft={draft} original={original} onChange={setDraft} />
+      {fields}
+    </ActionDialog>
+  );
+}
+
+export function RollBack({ now, version, onClose }: Props & { readonly version: ConfigVersion }) {
+  const { seen, by, note, fields } = useChange(now);
+  return (
+    <ActionDialog
+      title={`Roll ${label(now.found.name)} back to version ${version.number}`}
+      verb="Roll back"
+      request={() => writeRequest(seen, restoreOf(version, by, note))}
+      onDone={requireSucceeded}
+      onClose={onClose}
+    >
+      <p>This writes a new version with these changes, which running programs get at once.</p>
+      <Differences before={seen.found.text ?? ''} after={version.text} />
+      {fields}
+    </ActionDialog>
+  );
+}

@@ -1,0 +1,143 @@
+/** Every write of a key is conditional, so that none undoes what somebody else has written unseen. */
+import { parseSeconds } from '@muster/contract';
+import { useState } from 'preact/hooks';
+import { codeOf } from '../../api/errors.ts';
+import type { ApiRequest } from '../../api/http.ts';
+import { type KeyEntry, label, rawMember, rawParam } from '../../api/raw-names.ts';
+import { keyHref } from '../../store/links.ts';
+import type { Read } from '../../store/reads.ts';
+import { ActionDialog } from '../../ui/action.tsx';
+import { draftOf } from '../../values/draft.ts';
+import { Conflict, Editor, requireSucceeded, typedValue } from '../../values/editor.tsx';
+
+type State = Read<KeyEntry | undefined>;
+type Props = {
+  readonly name: string;
+  /** It follows the store while the dialog is open. */
+  readonly now: State;
+  readonly onClose: () => void;
+};
+
+/** Returns the state that the person has seen, and a notice if the store has moved on from it. */
+function useSeen(now: State) {
+  const [seen, setSeen] = useState(now);
+  const isSame = seen.epoch === now.epoch && seen.found?.modRevision === now.found?.modRevision;
+  const verb = !now.found ? 'deleted' : seen.found ? 'changed' : 'created';
+  const conflict = !isSame && (
+    <Conflict before={seen.found?.value} after={now.found?.value} onAccept={() => setSeen(now)}>
+      {seen.epoch === now.epoch ? `Somebody else has ${verb} this key` : 'The store was wiped or restored'} in
+      the meantime.
+    </Conflict>
+  );
+  return [seen, conflict] as const;
+}
+
+/** A transaction, because only that can keep a lease which also has keys that the user may not write. */
+function ifUnchanged(name: string, { found, epoch }: State, operation: object): ApiRequest {
+  const unchanged = { ...rawMember('key', name), modRevision: found?.modRevision ?? 0 };
+  const body = { if: [unchanged], then: [operation] };
+  return { method: 'POST', path: '/v1/txn', headers: { 'x-store-epoch': epoch }, body };
+}
+
+export function EditKey({ name, now, value: first, onClose }: Props & { readonly value: string }) {
+  const [seen, conflict] = useSeen(now);
+  const [draft, setDraft] = useState(() => draftOf(first));
+  const value = typedValue(draft, first);
+  const lease = seen.found?.leaseId !== undefined && { keepLease: true };
+  const put = (raw: string) => ({ put: { ...rawMember('key', name), ...rawMember('value', raw), ...lease } });
+  return (
+    <ActionDialog
+      title={`${seen.found ? 'Edit' : 'Create'} ${label(name)}`}
+      verb="Save"
+      request={value instanceof Error ? value : ifUnchanged(name, seen, put(value))}
+      onDone={requireSucceeded}
+      onClose={onClose}
+    >
+      <Editor draft={draft} original={first} onChange={setDraft} offersHex />
+      {conflict || (
+        <p class="muted">
+          It is saved only if nobody else has written the key in the meantime.
+          {lease && ' The key keeps its lease.'}
+        </p>
+      )}
+      {name.startsWith('config/') && (
+        <p class="muted">A value that is saved here gets no author in the configuration’s history.</p>
+      )}
+    </ActionDialog>
+  );
+}
+
+export function DeleteKey({ name, now, onClose }: Props) {
+  const [seen, conflict] = useSeen(now);
+  return (
+    <ActionDialog
+      title={`Delete ${label(name)}`}
+      verb="Delete"
+      isDangerous
+      request={ifUnchanged(name, seen, { delete: rawMember('key', name) })}
+      onDone={requireSucceeded}
+      onClose={onClose}
+    >
+      <p>Its value can be restored from the history until the store is compacted.</p>
+      {conflict}
+    </ActionDialog>
+  );
+}
+
+export function NewKey({ prefix, onClose }: { readonly prefix: string; readonly onClose: () => void }) {
+  const [key, setKey] = useState(prefix);
+  const [ttl, setTtl] = useState('');
+  const [draft, setDraft] = useState(draftOf(''));
+  const [taken, setTaken] = useState<string>();
+  const request = (): ApiRequest | Error => {
+    const value = typedValue(draft, '');
+    if (key === '') return new Error('The key needs a name.');
+    if (ttl !== '' && !parseSeconds(ttl))
+      return new Error('Give the time in whole seconds or more, such as 30s, 10m or 2h.');
+    if (value instanceof Error) return value;
+    const query = { ...rawParam('key', key), ttl: ttl || undefined };
+    return {
+      method: 'PUT',
+      path: '/v1/entry',
+      query,
+      headers: { 'if-none-match': '*' },
+      body: rawMember('value', value),
+    };
+  };
+  return (
+    <ActionDialog
+      title="New key"
+      verb="Create"
+      request={request()}
+      onDone={() => location.assign(keyHref(key))}
+      onFailed={(error) => setTaken(codeOf(error) === 'PRECONDITION_FAILED' ? key : undefined)}
+      onClose={onClose}
+    >
+      <label class="field">
+        Key
+        <input
+          autocomplete="off"
+          autocapitalize="none"
+          spellcheck={false}
+          value={key}
+          onInput={(event) => setKey(event.currentTarget.value)}
+        />
+      </label>
+      <Editor draft={draft} original="" onChange={setDraft} offersHex />
+      <label class="field">
+        Expires after
+        <input
+          placeholder="Never, or a time such as 10m"
+          autocapitalize="none"
+          value={ttl}
+          onInput={(event) => setTtl(event.currentTarget.value.trim())}
+        />
+      </label>
+      {taken === key && (
+        <p>
+          The key <a href={keyHref(key)}>{label(key)}</a> exists already. Edit it, or choose another name.
+        </p>
+      )}
+    </ActionDialog>
+  );
+}

@@ -1,0 +1,97 @@
+/** The parts of a dialog that changes a value by compare-and-set. */
+import type { TxnResultResource } from '@muster/contract';
+import type { ComponentChildren } from 'preact';
+import { useId, useMemo } from 'preact/hooks';
+import { Notice } from '../ui/states.tsx';
+import { type Draft, draftOf, isText, valueOfDraft } from './draft.ts';
+import { indentedJson } from './json-text.ts';
+import { Differences } from './value.tsx';
+
+/** Returns the value that was typed, or the reason why there is none. */
+export function typedValue(draft: Draft, original: string): string | Error {
+  try {
+    return valueOfDraft(draft, original);
+  } catch (error) {
+    return error as Error;
+  }
+}
+
+type EditorProps = {
+  readonly draft: Draft;
+  /** The value that the draft was made from. */
+  readonly original: string;
+  readonly onChange: (draft: Draft) => void;
+  readonly offersHex?: boolean;
+};
+
+export function Editor({ draft, original, onChange, offersHex }: EditorProps) {
+  const id = useId();
+  const isHex = draft.encoding === 'hex';
+  const value = useMemo(() => typedValue(draft, original), [draft, original]);
+  const indented = useMemo(() => (isHex ? undefined : indentedJson(draft.typed)), [draft]);
+  // A text area would lose carriage returns that only the hex has.
+  const canConvert =
+    typeof value === 'string' &&
+    (!isHex || (isText(value) && typedValue(draftOf(value), original) === value));
+  return (
+    <div class="editor">
+      <div class="controls">
+        <label for={id}>{isHex ? 'Value in hex' : 'Value'}</label>
+        {indented !== undefined && indented !== draft.typed.trimEnd() && (
+          <button type="button" class="quiet" onClick={() => onChange({ ...draft, typed: indented })}>
+            Indent
+          </button>
+        )}
+        {(offersHex || isHex) && (
+          <button
+            type="button"
+            class="quiet"
+            disabled={!canConvert}
+            onClick={() => onChange(draftOf(value as string, isHex ? 'text' : 'hex'))}
+          >
+            {isHex ? 'Edit as text' : 'Edit as hex'}
+          </button>
+        )}
+      </div>
+      <textarea
+        id={id}
+        rows={12}
+        spellcheck={false}
+        autocapitalize="none"
+        autocomplete="off"
+        value={draft.typed}
+        onInput={(event) => onChange({ ...draft, typed: event.currentTarget.value })}
+      />
+    </div>
+  );
+}
+
+type ConflictProps = {
+  /** A sentence that says who did what. */
+  readonly children: ComponentChildren;
+  readonly before: string | undefined;
+  readonly after: string | undefined;
+  /** From then on the dialog's request compares with the other writer's revision. */
+  readonly onAccept: () => void;
+};
+
+/** Shows what somebody else has written since the dialog was opened. */
+export function Conflict({ children, before = '', after = '', onAccept }: ConflictProps) {
+  return (
+    <Notice tone="warn">
+      <div class="conflict">
+        <strong>{children}</strong>
+        <Differences before={before} after={after} />
+        <button type="button" class="accept" onClick={onAccept}>
+          Replace their change with mine
+        </button>
+      </div>
+    </Notice>
+  );
+}
+
+/** Rejects if the comparison of a transaction has failed, which HTTP reports as a success. */
+export async function requireSucceeded(response: Response): Promise<void> {
+  const { succeeded }: TxnResultResource = await response.json();
+  if (!succeeded) throw new Error('Conflict: nothing was written, because somebody else has written first.');
+}

@@ -1,0 +1,117 @@
+/** Shows values and their differences. Neither grows beyond a limit, however large the value is. */
+import { rawBytes } from '@muster/base';
+import type { ComponentChildren } from 'preact';
+import { useMemo, useState } from 'preact/hooks';
+import { cut, visible } from '../api/raw-names.ts';
+import { count, number } from '../ui/format.ts';
+import { Card } from '../ui/layout.tsx';
+import { isText } from './draft.ts';
+import { indentedJson } from './json-text.ts';
+import { hexDump, lineDifferences } from './line-differences.ts';
+import './values.css';
+
+const CHARS_MAX = 20_000;
+const HEX_BYTES_MAX = 4096;
+const DIFF_LINES_MAX = 400;
+const DIFF_LINE_CHARS_MAX = 2_000;
+const JSON_PART = /("[^"\\]*(?:\\.[^"\\]*)*(?:"|$):?|-?\d[\d.eE+-]*|true|false|null)/;
+const SIGNS = { added: '+', removed: '−', same: ' ', gap: ' ', note: ' ' };
+
+/** A block that can be scrolled with the keyboard. */
+function Block(props: { readonly class: string; readonly children: ComponentChildren }) {
+  return (
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls, which needs the focus
+    <pre class={`block ${props.class}`} tabIndex={0}>
+      {props.children}
+    </pre>
+  );
+}
+
+function highlighted(json: string): ComponentChildren {
+  const classOf = (part: string) => (part.endsWith('":') ? 'member' : part[0] === '"' ? 'string' : 'literal');
+  return json
+    .split(JSON_PART)
+    .map((part, i) => (i % 2 === 0 ? part : <span class={classOf(part)}>{part}</span>));
+}
+
+export function Value({ value, isRaw }: { readonly value: string; readonly isRaw?: boolean }) {
+  const { kind, shown, rest } = useMemo(() => {
+    if (!isText(value)) {
+      const bytes = rawBytes(value);
+      const rest = bytes.length > HEX_BYTES_MAX && count(HEX_BYTES_MAX, 'byte');
+      return { kind: 'hex', shown: hexDump(bytes.subarray(0, HEX_BYTES_MAX)), rest };
+    }
+    const json = isRaw ? undefined : indentedJson(value);
+    const text = visible(cut(json ?? value, CHARS_MAX).replaceAll('\r\n', '\n'), '\n\t\u200d');
+    const rest = (json ?? value).length > CHARS_MAX && count(CHARS_MAX, 'character');
+    return { kind: 'text', shown: json ? highlighted(text) : text, rest };
+  }, [value, isRaw]);
+  if (value === '') return <p class="muted">The value is empty.</p>;
+  return (
+    <>
+      <Block class={kind}>{shown}</Block>
+      {rest && <p class="muted left-out">Only the first {rest} are shown.</p>}
+    </>
+  );
+}
+
+function download(name: string, value: string): void {
+  const url = URL.createObjectURL(new Blob([rawBytes(value).slice()], { type: 'application/octet-stream' }));
+  Object.assign(document.createElement('a'), { href: url, download: name }).click();
+  URL.revokeObjectURL(url);
+}
+
+export function ValueCard({ name, value }: { readonly name: string; readonly value: string }) {
+  const [isRaw, setRaw] = useState(false);
+  const [kind, bytes] = useMemo(
+    () =>
+      [isText(value) ? (indentedJson(value) ? 'JSON' : 'Text') : 'Binary', rawBytes(value).length] as const,
+    [value],
+  );
+  const aside = (
+    <>
+      <span class="muted">
+        {kind}, {count(bytes, 'byte')}
+      </span>
+      {kind === 'JSON' && (
+        <button type="button" class="quiet" onClick={() => setRaw(!isRaw)}>
+          {isRaw ? 'Indented' : 'As stored'}
+        </button>
+      )}
+      <button type="button" class="quiet" onClick={() => download(name.split('/').at(-1) || 'value', value)}>
+        Download
+      </button>
+    </>
+  );
+  return (
+    <Card title="Value" aside={aside}>
+      <div class="body">
+        <Value value={value} isRaw={isRaw} />
+      </div>
+    </Card>
+  );
+}
+
+export function Differences({ before, after }: { readonly before: string; readonly after: string }) {
+  const lines = useMemo(() => lineDifferences(before, after), [before, after]);
+  if (!lines) return <p class="muted">The two values differ in too many lines to compare them.</p>;
+  if (lines.length === 0) return <p class="muted">The value is the same.</p>;
+  const more = lines.length - DIFF_LINES_MAX;
+  return (
+    <>
+      <Block class="diff">
+        {lines.slice(0, DIFF_LINES_MAX).map(({ kind, text }) => {
+          const Line = kind === 'added' ? 'ins' : kind === 'removed' ? 'del' : 'span';
+          return (
+            <Line class={kind}>
+              {SIGNS[kind]} {visible(cut(text, DIFF_LINE_CHARS_MAX), '\t\u200d')}
+              {text.length > DIFF_LINE_CHARS_MAX &&
+                ` … and ${number(text.length - DIFF_LINE_CHARS_MAX)} more characters`}
+            </Line>
+          );
+        })}
+      </Block>
+      {more > 0 && <p class="muted left-out">{count(more, 'more line')} not shown.</p>}
+    </>
+  );
+}

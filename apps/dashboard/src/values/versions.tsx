@@ -1,0 +1,88 @@
+import type { ComponentChildren } from 'preact';
+import { route, setQuery } from '../shell/location.ts';
+import { Differences, Value } from './value.tsx';
+
+export type Version = {
+  /** It names the version in the URL. */
+  readonly id: number;
+  readonly title: string;
+  /** What stands beside the title, such as the author. */
+  readonly about: ComponentChildren;
+  /** `undefined` for a deletion. */
+  readonly value: string | undefined;
+  /** The value that this one replaced, if it is known. */
+  readonly before: string | undefined;
+  readonly action?: ComponentChildren;
+};
+
+type Props = {
+  /** Newest first. */
+  readonly versions: readonly Version[];
+  readonly current: string | undefined;
+  /** The parameter of the URL that has the `id` of the open version. */
+  readonly param: string;
+};
+
+/** Lists versions, of which one is open and shows its change. */
+export function Versions({ versions, current, param }: Props) {
+  const openId = Number(route.value.query.get(param) ?? versions[0]?.id);
+  return (
+    <ol class="versions">
+      {versions.map((version) => {
+        const isOpen = version.id === openId;
+        return (
+          <li key={version.id}>
+            <button
+              type="button"
+              aria-expanded={isOpen}
+              onClick={() => setQuery({ [param]: isOpen ? 0 : version.id })}
+            >
+              <strong>{version.title}</strong> {version.about}
+            </button>
+            {isOpen && <OpenVersion version={version} current={current} />}
+          </li>
+        );
+      })}
+    </ol>
+  );
+}
+
+function OpenVersion({
+  version,
+  current,
+}: {
+  readonly version: Version;
+  readonly current: string | undefined;
+}) {
+  const { value, before, action } = version;
+  const choices = [
+    before !== undefined && (['change', 'What changed', before, value ?? ''] as const),
+    value !== undefined && (['value', 'Whole value', undefined, value] as const),
+    value !== undefined &&
+      current !== undefined &&
+      value !== current &&
+      (['now', 'From this to now', value, current] as const),
+  ].filter((choice) => choice !== false);
+  const chosen = choices.find(([name]) => name === route.value.query.get('show')) ?? choices[0];
+  if (!chosen) return null;
+  const [, , from, to] = chosen;
+  return (
+    <div class="open">
+      <div class="controls">
+        {choices.map(([name, label]) => (
+          <button
+            key={name}
+            type="button"
+            class="quiet"
+            aria-pressed={name === chosen[0]}
+            onClick={() => setQuery({ show: name })}
+          >
+            {label}
+          </button>
+        ))}
+        <span class="action">{action}</span>
+      </div>
+      {from === undefined ? <Value value={to} /> : <Differences before={from} after={to} />}
+    </div>
+  );
+}
