@@ -46,7 +46,7 @@ export async function bundle({ entries, outDir, platform, format, dependencies }
     banner: { dts: '/// <reference lib="esnext.disposable" />' },
     deps: { neverBundle: [external], alwaysBundle: [new RegExp(`^(?!${external.source})`)] },
     logLevel: 'warn',
-    // Lint finds `eval` in our own code.
-    checks: { bundlerTimings: false, eval: false },
+    // Lint finds `eval` in our own code. An entry keeps its 'use client', which the tests of the packed SDK check.
+    checks: { bundlerTimings: false, eval: false, moduleLevelDirective: false },
   });
 }

@@ -1,5 +1,6 @@
-import { type Duration, durationMs } from './core/duration.ts';
+import type { Duration } from './core/duration.ts';
 import { checkOptions } from './core/options.ts';
+import { ttlSeconds } from './leases/leases.ts';
 import {
   CALL_OPTIONS,
   type CallOptions,
@@ -9,11 +10,11 @@ import {
 } from './transport/rest-client.ts';
 
 export type TokenOptions = CallOptions & {
-  /** The services that the token may read and watch, in the client's namespace. */
+  /** The services that the token may read and watch, in the client's namespace. `*` stands for all. */
   readonly services?: readonly string[];
   /** The prefixes of the keys that the token may read and watch. */
   readonly prefixes?: readonly string[];
-  /** How long the token lasts. Default: 10 minutes. */
+  /** How long the token lasts, from 1 s to 24 h. Default: 10 minutes. */
   readonly ttl?: Duration;
 };
 
@@ -30,7 +31,7 @@ export interface AuthApi {
   /**
    * Creates a token that can only read and watch the given services and key prefixes, and never more than this client's
    * user may (`POST /v1/auth/tokens`). Rejects with `BAD_REQUEST` if the scope or `ttl` is invalid, and with
-   * `PERMISSION_DENIED` if this client has such a token itself.
+   * `PERMISSION_DENIED` if the user may not read the scope, or if this client has such a token itself.
    */
   createToken(options: TokenOptions): Promise<ScopedToken>;
 }
@@ -40,8 +41,11 @@ export function createAuth(restClient: RestClient): AuthApi {
     async createToken(options = {}) {
       checkOptions('createToken', options, { services: 1, prefixes: 1, ttl: 1, ...CALL_OPTIONS });
       const { services, prefixes, ttl } = options;
-      const text = typeof ttl === 'number' ? `${Math.ceil(durationMs(ttl, 'ttl'))}ms` : ttl;
-      const body = JSON.stringify({ services, prefixes, ttl: text });
+      const body = JSON.stringify({
+        services,
+        prefixes,
+        ttl: ttl === undefined ? ttl : `${ttlSeconds(ttl)}s`,
+      });
       const path = '/v1/auth/tokens';
       const spec = {
         method: 'POST',

@@ -3,6 +3,7 @@ import { type AuthApi, createAuth } from './auth.ts';
 import type { Duration } from './core/duration.ts';
 import { closedError } from './core/errors.ts';
 import { type ConnectionStatus, type Logger, type Off, SILENT_LOGGER } from './core/events.ts';
+import { FirstReads } from './core/first-reads.ts';
 import { SOCKET_SHARE_MAX } from './core/limits.ts';
 import { checkEvent, checkOptions, checkWatchable } from './core/options.ts';
 import { createKv, type Kv } from './kv/kv.ts';
@@ -122,8 +123,8 @@ export function createClient(options: ConnectOptions, platform: Platform) {
   let closing: Promise<void> | undefined;
   const close = async () => {
     slowCalls.close();
-    // Without a wait, a call that follows `close()` can be told from one that it cuts short.
-    if (closers.size > 0) await Promise.all([...closers].map((end) => end()));
+    channels.firstReads.close();
+    await Promise.all([...closers].map((end) => end()));
     unsupervise?.();
     keepAlive.close();
     channels.close();
@@ -187,7 +188,8 @@ function createChannels(options: ConnectOptions, platform: Platform) {
   const login: Tokens | undefined =
     auth &&
     ('token' in auth ? tokensOf(auth, { clock, prng, logger: warnings }) : new Login(auth, loginClient));
-  const restClient = new RestClient({ ...restOptions, login, timeout: options.timeout });
+  const firstReads = new FirstReads();
+  const restClient = new RestClient({ ...restOptions, login, firstReads, timeout: options.timeout });
   const clientName = options.clientName ?? 'muster-sdk';
   const sockets = new SseFallback({
     transport,
@@ -212,7 +214,7 @@ function createChannels(options: ConnectOptions, platform: Platform) {
     for (const channel of [...connections, restClient, loginClient]) channel.close();
     login?.close?.();
   };
-  return { restClient, connection, pickConnection, route, slowCalls, close };
+  return { restClient, connection, pickConnection, route, slowCalls, firstReads, close };
 }
 
 function createSlowCallWarnings(

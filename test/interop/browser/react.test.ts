@@ -27,11 +27,12 @@ const RECORDER = `
 import { connect } from '@muster/sdk';
 import { muster } from './muster.js';
 
-export const seen = { keys: [], instances: [] };
+export const seen = { keys: [], instances: [], stale: 0 };
 const orders = await muster.services.discover('orders');
 orders.on('change', ({ added, changed }) => {
   for (const instance of [...added, ...changed.map(({ after }) => after)]) seen.instances.push(instance.modRevision);
 });
+orders.on('stale', () => seen.stale++);
 const watch = muster.watch('flags/');
 await watch.ready;
 (async () => {
@@ -53,18 +54,21 @@ export async function closeAtOnce() {
   client.services.discover('orders').then(() => {});
   (async () => await client.kv.get('pending'))();
   client.watch('flags/').ready.then(() => {});
-  const handled = client.services.discover('orders').catch((error) => error.code);
   client.kv.put('lost', '');
   client.close();
   client.services.discover('afterwards');
-  const code = await handled;
+  const other = connect({ endpoints: import.meta.env.MUSTER_ENDPOINTS });
+  const waiting = other.services.discover('orders').catch((error) => error.code);
+  await null;
+  other.close();
+  const code = await waiting;
   setTimeout(() => Promise.reject('last'));
   await last;
   return { code, reported: reported.map((text) => /pending|lost|afterwards|orders|watch/.exec(text)[0]).sort() };
 }
 `;
 
-type Seen = { readonly keys: string[]; readonly instances: number[] };
+type Seen = { readonly keys: string[]; readonly instances: number[]; readonly stale: number };
 type Tab = { readonly page: Page; readonly urls: string[]; readonly log: string[]; readonly errors: Error[] };
 
 const recorder = <T>({ page }: Tab, member: string) =>
@@ -156,11 +160,14 @@ describe('the React example, with users and tokens of 5 s', { skip: CHROMIUM ===
       await until(() => tabs.every((tab, i) => tokensOf(tab) > (before[i] as number)));
     };
     try {
+      await renewed();
+      for (const tab of tabs)
+        assert.equal((await recorder<Seen>(tab, 'seen')).stale, 0, 'a renewal was seen');
       for (const member of cluster.members) {
         await member.stop('SIGTERM');
         await member.start();
-        await renewed();
       }
+      await renewed();
     } finally {
       isWriting = false;
       await writing;
@@ -192,7 +199,7 @@ describe('the React example, with users and tokens of 5 s', { skip: CHROMIUM ===
     }
   });
 
-  test('reports no read that close() cuts short, but a lost write and a call after it', async () => {
+  test('drops the reads of a client that an effect closes at once, but reports a lost write and a later call', async () => {
     assert.deepEqual(await recorder(tabs[0], 'closeAtOnce()'), {
       code: 'CLOSED',
       reported: ['afterwards', 'lost'],

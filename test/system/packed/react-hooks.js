@@ -19,7 +19,7 @@ const token = await scoped({ services: ['*'], prefixes: ['app/'] });
 const options = () => ({ endpoints, auth: { token: () => token }, logger: { info() {}, warn() {} } });
 
 const window = new Window();
-Object.assign(globalThis, { window, document: window.document, addEventListener() {} });
+Object.assign(globalThis, { window, document: window.document });
 const { createRoot, hydrateRoot } = await import('react-dom/client');
 const { flushSync } = await import('react-dom');
 

@@ -98,7 +98,7 @@ describe('the hooks for React', { concurrency: true }, () => {
         for (const file of ['react.js', 'react.cjs'])
           assert.match(
             readFileSync(join(cwd, 'node_modules', NAMES.sdk, 'dist', file), 'utf8'),
-            /^["']use client["'];/,
+            /^\s*("use strict";\s*)?"use client";/,
           );
       });
     });

@@ -23,12 +23,14 @@ export function followVisibility(connection: Connection, clock: Clock): Off {
     }
   };
   const onOnline = () => connection.nudge();
-  const following = new AbortController();
-  const { signal } = following;
-  document.addEventListener('visibilitychange', onVisibility, { signal });
-  for (const event of ['online', 'pageshow']) globalThis.addEventListener(event, onOnline, { signal });
+  // The option `signal` would do, but jsdom, in which components are tested, refuses Node's signals.
+  const listen = (method: 'addEventListener' | 'removeEventListener') => {
+    document[method]('visibilitychange', onVisibility);
+    for (const event of ['online', 'pageshow']) globalThis[method]?.(event, onOnline);
+  };
+  listen('addEventListener');
   return () => {
     stopTimer();
-    following.abort();
+    listen('removeEventListener');
   };
 }

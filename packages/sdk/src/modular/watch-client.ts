@@ -4,8 +4,8 @@ import { STREAM_LIMIT } from '../browser/network-errors.ts';
 import { followVisibility } from '../browser/visibility.ts';
 import { closedError, MusterError } from '../core/errors.ts';
 import { type ConnectionStatus, type Logger, type Off, SILENT_LOGGER } from '../core/events.ts';
+import { FirstReads } from '../core/first-reads.ts';
 import { checkEvent, checkOptions } from '../core/options.ts';
-import { quiet } from '../core/quiet-close.ts';
 import type { Entry } from '../kv/entry.ts';
 import {
   type DiscoverOptions,
@@ -73,6 +73,7 @@ export function createWatchClient(options: WatchClientOptions = {}): WatchClient
     login,
   });
   const stopFollowing = followVisibility(connection, clock);
+  const firstReads = new FirstReads();
   const client: WatchClient = {
     status: () => connection.status,
     on: (event, listener) => {
@@ -80,13 +81,14 @@ export function createWatchClient(options: WatchClientOptions = {}): WatchClient
       return connection.onStatus(listener);
     },
     async close() {
+      firstReads.close();
       stopFollowing();
       connection.close();
       login?.close?.();
     },
     [Symbol.asyncDispose]: () => client.close(),
   };
-  CLIENT_PARTS.set(client, { connection, clock, namespace });
+  CLIENT_PARTS.set(client, { connection, clock, namespace, firstReads });
   return client;
 }
 
@@ -120,7 +122,8 @@ export function discover(
   name: string,
   filter: DiscoverOptions = {},
 ): Promise<ServiceView> {
-  return discoverOver(name, filter, partsOf(client));
+  const parts = partsOf(client);
+  return parts.firstReads.guard(discoverOver(name, filter, parts));
 }
 
 /** Reads a key, or resolves with `null` if it does not exist. There is no deadline other than `signal`. */
@@ -130,9 +133,11 @@ export async function get<T = string>(
   options: Pick<WatchOptions<T>, 'codec' | 'signal'> = {},
 ): Promise<Entry<T> | null> {
   checkOptions('get', options, { codec: 1, signal: 1 });
-  for await (const { changes } of watch(client, { key }, options).batches()) {
+  const begun = watch(client, { key }, options);
+  await begun.ready;
+  for await (const { changes } of begun.batches()) {
     const [first] = changes;
     return first?.type === 'put' ? first.entry : null;
   }
-  throw quiet(closedError('the client'));
+  throw closedError('the client');
 }

@@ -4,9 +4,9 @@ import { abortable } from '../core/abort.ts';
 import { type Duration, durationMs } from '../core/duration.ts';
 import { MusterError } from '../core/errors.ts';
 import type { Off } from '../core/events.ts';
+import type { FirstReads } from '../core/first-reads.ts';
 import { DEREGISTER_TIMEOUT_MS, LEAVE_WAIT_MS, REGISTRATION_TTL_MS, WAIT_WARN_MS } from '../core/limits.ts';
 import { checkEvent, checkOptions, checkWatchable, definedOf } from '../core/options.ts';
-import { quiet } from '../core/quiet-close.ts';
 import { ttlSeconds } from '../leases/leases.ts';
 import type { Connection } from '../transport/connection.ts';
 import { CONSOLE, type SlowCallWarnings } from '../transport/slow-call-warnings.ts';
@@ -114,6 +114,7 @@ type ServicesOptions = RegistrarOptions & {
   readonly closers: Set<() => Promise<void>>;
   readonly slowCalls: SlowCallWarnings;
   readonly connection: Connection;
+  readonly firstReads: FirstReads;
 };
 
 const DESCRIPTION = {
@@ -148,7 +149,7 @@ export function createServices(options: ServicesOptions): InternalServices {
       checkWatchable(name, filter);
       const call = `discover(${JSON.stringify(name)})`;
       const view = discover(name, filter, options).then((loaded) => warnIfStale(name, loaded, options));
-      return calledHere(call, options.slowCalls.track(call, view));
+      return options.firstReads.guard(calledHere(call, options.slowCalls.track(call, view)));
     },
   };
 }
@@ -187,7 +188,7 @@ function warnIfStale(
 function calledHere<T>(call: string, answer: Promise<T>): Promise<T> {
   const closed = new MusterError('CLOSED', `${call}: the client was closed. Is an await missing?`);
   return answer.catch((error) => {
-    throw error instanceof MusterError && error.code === 'CLOSED' ? quiet(closed, error) : error;
+    throw error instanceof MusterError && error.code === 'CLOSED' ? closed : error;
   });
 }
 

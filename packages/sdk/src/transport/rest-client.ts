@@ -8,6 +8,7 @@ import {
   objectOf,
   REQUEST_TIMEOUT,
 } from '../core/errors.ts';
+import type { FirstReads } from '../core/first-reads.ts';
 import {
   CALL_BACKOFF,
   CALL_TIMEOUT_MS,
@@ -15,7 +16,6 @@ import {
   SERVER_TIMEOUT_MAX_MS,
   SINGLE_ENDPOINT_ATTEMPTS_MAX,
 } from '../core/limits.ts';
-import { quiet } from '../core/quiet-close.ts';
 import type { Endpoints } from './endpoints.ts';
 import { decideRetry, mayHaveApplied, type RetryPolicy, retryAfterMs } from './retry.ts';
 import type { Tokens } from './tokens.ts';
@@ -83,6 +83,7 @@ type RestClientOptions = {
   readonly headers: Readonly<Record<string, string>>;
   /** Without a login, requests carry no token. */
   readonly login?: Tokens | undefined;
+  readonly firstReads?: FirstReads;
   /** The timeout of calls that name none. */
   readonly timeout?: Duration | undefined;
 };
@@ -131,7 +132,12 @@ export class RestClient {
     return this.#options.endpoints;
   }
 
-  async call(spec: CallSpec, options: CallOptions = {}): Promise<CallResult> {
+  call(spec: CallSpec, options: CallOptions = {}): Promise<CallResult> {
+    const result = this.#call(spec, options);
+    return (spec.method === 'GET' && this.#options.firstReads?.guard(result)) || result;
+  }
+
+  async #call(spec: CallSpec, options: CallOptions): Promise<CallResult> {
     const { clock } = this.#options;
     const { signal } = options;
     const timeoutMs = this.timeoutMs(options);
@@ -192,7 +198,7 @@ export class RestClient {
     for (;;) {
       const attempt = await firstToFinish(clock, inFlight.keys(), waitMs, callSignal);
       const inDoubt = (ambiguous || inFlight.size > 0) && repeat !== 'safe';
-      this.#throwIfEnded(spec, state.signal, inDoubt, spec.method === 'GET');
+      this.#throwIfEnded(spec, state.signal, inDoubt);
       if (attempt?.ok) {
         return { ...attempt.response, endpoint: attempt.endpoint, repeated: ambiguous || inFlight.size > 1 };
       }
@@ -321,17 +327,11 @@ export class RestClient {
     };
   }
 
-  #throwIfEnded(
-    { method, path }: CallSpec,
-    signal: AbortSignal | undefined,
-    inDoubt = false,
-    isPendingRead = false,
-  ): void {
+  #throwIfEnded({ method, path }: CallSpec, signal: AbortSignal | undefined, inDoubt = false): void {
     if (signal?.aborted) throw markAmbiguous(abortedError(signal), inDoubt);
     if (this.#closed) {
       const text = `${method} ${path}: the client was closed. Is an await missing?`;
-      const error = new MusterError('CLOSED', text);
-      throw isPendingRead ? quiet(error) : markAmbiguous(error, inDoubt);
+      throw markAmbiguous(new MusterError('CLOSED', text), inDoubt);
     }
   }
 }

@@ -1,4 +1,5 @@
 import type { Clock } from '@muster/base';
+import type { FirstReads } from '../core/first-reads.ts';
 import type { Connection } from '../transport/connection.ts';
 import type { SlowCallWarnings } from '../transport/slow-call-warnings.ts';
 
@@ -7,6 +8,7 @@ export type ClientParts = {
   readonly connection: Connection;
   readonly clock: Clock;
   readonly namespace: string | undefined;
+  readonly firstReads: FirstReads;
   readonly slowCalls?: SlowCallWarnings;
 };
 

@@ -2,8 +2,8 @@ import { type Clock, type Deferred, deferred, onAbort } from '@muster/base';
 import type { KvEvent, KvItem, KvSelection } from '@muster/contract';
 import { abortedError, closedError, MusterError } from '../core/errors.ts';
 import type { Off } from '../core/events.ts';
+import type { FirstReads } from '../core/first-reads.ts';
 import { checkOptions } from '../core/options.ts';
-import { quiet } from '../core/quiet-close.ts';
 import { type Codec, textCodec } from '../kv/codec.ts';
 import { type Entry, entryOf, keyOfIdentity } from '../kv/entry.ts';
 import type { Connection } from '../transport/connection.ts';
@@ -102,9 +102,11 @@ type Parts = {
   readonly connection: Connection;
   readonly clock: Clock;
   readonly keyMap?: KeyMapClass | undefined;
+  readonly firstReads?: FirstReads;
 };
 
 export class KvWatch<T> implements Watch<T> {
+  declare readonly ready: Promise<Cursor>;
   readonly #subscription: Subscription<KvItem, KvEvent>;
   readonly #codec: Codec<T>;
   readonly #queue: WaitingBatch[] = [];
@@ -130,7 +132,8 @@ export class KvWatch<T> implements Watch<T> {
     const from = options.from === undefined ? undefined : positionOf(options.from);
     this.#codec = options.codec ?? (textCodec as Codec<unknown> as Codec<T>);
     this.#cursor = from;
-    this.#ready.promise.catch(() => {});
+    this.ready = parts.firstReads?.guard(this.#ready.promise) ?? this.#ready.promise;
+    this.ready.catch(() => {});
     const { signal } = options;
     if (signal?.aborted) throw abortedError(signal);
     this.#offAbort = onAbort(signal, () => this.#finish(abortedError(signal as AbortSignal)));
@@ -159,10 +162,6 @@ export class KvWatch<T> implements Watch<T> {
         onFailed: (error) => this.#finish(error.code === 'CLOSED' ? undefined : error),
       },
     );
-  }
-
-  get ready(): Promise<Cursor> {
-    return this.#ready.promise;
   }
 
   get cursor(): Cursor | undefined {
@@ -233,7 +232,7 @@ export class KvWatch<T> implements Watch<T> {
     this.#ended = { error };
     this.#offAbort();
     this.#subscription?.close();
-    this.#ready.reject(error ?? quiet(closedError('the watch')));
+    this.#ready.reject(error ?? closedError('the watch'));
     this.#wake?.resolve();
   }
 

@@ -2,7 +2,6 @@ import type { Clock } from '@muster/base';
 import type { SubFrame } from '@muster/contract';
 import { closedError, type MusterError } from '../core/errors.ts';
 import { WATCH_CREDIT } from '../core/limits.ts';
-import { quiet } from '../core/quiet-close.ts';
 import type { Attachment, Connection, NamedFrame, Subscriber, Verdict } from '../transport/connection.ts';
 import type { Position } from './cursor.ts';
 import {
@@ -97,7 +96,7 @@ export class Subscription<I extends Item, E> implements Subscriber {
   }
 
   closed(): void {
-    this.#fail(quiet(closedError('the client')));
+    this.#fail(closedError('the client'));
   }
 
   #reportStatus(cause?: string): void {
