@@ -38,14 +38,14 @@ export function Editor({ draft, original, onChange, offersHex }: EditorProps) {
       <div class="controls">
         <label for={id}>{isHex ? 'Value in hex' : 'Value'}</label>
         {indented !== undefined && indented !== draft.typed.trimEnd() && (
-          <button type="button" class="quiet" onClick={() => onChange({ ...draft, typed: indented })}>
+          <button type="button" class="small" onClick={() => onChange({ ...draft, typed: indented })}>
             Indent
           </button>
         )}
         {(offersHex || isHex) && (
           <button
             type="button"
-            class="quiet"
+            class="small"
             disabled={!canConvert}
             onClick={() => onChange(draftOf(value as string, isHex ? 'text' : 'hex'))}
           >
@@ -71,19 +71,28 @@ type ConflictProps = {
   readonly children: ComponentChildren;
   readonly before: string | undefined;
   readonly after: string | undefined;
-  /** From then on the dialog's request compares with the other writer's revision. */
+  /** The dialog's verb, such as `Save`. */
+  readonly verb: string;
+  /** It must make the dialog's request compare with the other writer's revision. The dialog is then submitted. */
   readonly onAccept: () => void;
 };
 
 /** Shows what somebody else has written since the dialog was opened. */
-export function Conflict({ children, before = '', after = '', onAccept }: ConflictProps) {
+export function Conflict({ children, before = '', after = '', verb, onAccept }: ConflictProps) {
+  // A submit button would be the form's first, which Enter presses.
+  const accept = (form: HTMLFormElement | null) => {
+    onAccept();
+    setTimeout(() => form?.requestSubmit());
+  };
   return (
     <Notice tone="warn">
       <div class="conflict">
-        <strong>{children}</strong>
+        <p>
+          <strong>{children}</strong> This is their change, which yours would replace:
+        </p>
         <Differences before={before} after={after} />
-        <button type="button" class="accept" onClick={onAccept}>
-          Replace their change with mine
+        <button type="button" class="accept" onClick={(event) => accept(event.currentTarget.form)}>
+          {verb} anyway
         </button>
       </div>
     </Notice>

@@ -74,11 +74,11 @@ export function ValueCard({ name, value }: { readonly name: string; readonly val
         {kind}, {count(bytes, 'byte')}
       </span>
       {kind === 'JSON' && (
-        <button type="button" class="quiet" onClick={() => setRaw(!isRaw)}>
+        <button type="button" class="small" onClick={() => setRaw(!isRaw)}>
           {isRaw ? 'Indented' : 'As stored'}
         </button>
       )}
-      <button type="button" class="quiet" onClick={() => download(name.split('/').at(-1) || 'value', value)}>
+      <button type="button" class="small" onClick={() => download(name.split('/').at(-1) || 'value', value)}>
         Download
       </button>
     </>

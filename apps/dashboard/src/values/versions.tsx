@@ -69,17 +69,18 @@ function OpenVersion({
   return (
     <div class="open">
       <div class="controls">
-        {choices.map(([name, label]) => (
-          <button
-            key={name}
-            type="button"
-            class="quiet"
-            aria-pressed={name === chosen[0]}
-            onClick={() => setQuery({ show: name })}
-          >
-            {label}
-          </button>
-        ))}
+        {choices.length > 1 &&
+          choices.map(([name, label]) => (
+            <button
+              key={name}
+              type="button"
+              class="quiet"
+              aria-pressed={name === chosen[0]}
+              onClick={() => setQuery({ show: name })}
+            >
+              {label}
+            </button>
+          ))}
         <span class="action">{action}</span>
       </div>
       {from === undefined ? <Value value={to} /> : <Differences before={from} after={to} />}

@@ -155,8 +155,7 @@ async function conflict(): Promise<void> {
   await dialog().getByText('Conflict: nothing was written').waitFor();
   assert.deepEqual([await editor().inputValue(), await textAt('shop/limits')], [limits(20), limits(99)]);
   await checkView(page, 'key-conflict');
-  await button('Replace their change with mine').click();
-  await submit('Save');
+  await submit('Save anyway');
   assert.equal(await textAt('shop/limits'), limits(20));
   await card('History').locator('ins', { hasText: '"rate": 20' }).waitFor();
   await checkView(page, 'key');
@@ -253,13 +252,12 @@ async function configuration(): Promise<void> {
   await dialog().getByText('Somebody else has written version 2').waitFor();
   await button('Save').click();
   await dialog().getByText('Conflict: nothing was written').waitFor();
-  await button('Replace their change with mine').click();
-  await pasteIntoShell();
+  await submit('Save anyway');
   await follows(3);
   await page.getByRole('button', { name: 'Version 3 current bob' }).waitFor();
   await checkView(page, 'config');
   await button('Roll back').click();
-  await submit('Roll back');
+  await pasteIntoShell();
   await follows(2);
   // It goes on from where the console's rollback has ended.
   assert.match(

@@ -19,7 +19,7 @@ type Props = {
 };
 
 /** What both dialogs have: the state that the person has seen, the author and the note, and the fields for them. */
-function useChange(now: Read<Config>) {
+function useChange(now: Read<Config>, verb: string) {
   const [seen, setSeen] = useState(now);
   const [author, setAuthor] = useState(localStorage.getItem(STORED_AUTHOR) ?? '');
   const [note, setNote] = useState('');
@@ -31,7 +31,7 @@ function useChange(now: Read<Config>) {
   const fields = (
     <>
       {!isSame && (
-        <Conflict before={seen.found.text} after={now.found.text} onAccept={() => setSeen(now)}>
+        <Conflict verb={verb} before={seen.found.text} after={now.found.text} onAccept={() => setSeen(now)}>
           {seen.epoch === now.epoch ? `${label(who)} has ${done}` : 'The store was wiped or restored'} in the
           meantime.
         </Conflict>
@@ -69,7 +69,7 @@ function useChange(now: Read<Config>) {
 }
 
 export function EditConfig({ now, onClose }: Props) {
-  const { seen, by, note, fields } = useChange(now);
+  const { seen, by, note, fields } = useChange(now, 'Save');
   const [original] = useState(now.found.text ?? '{}');
   const [draft, setDraft] = useState(() => draftOf(original));
   const request = () => {
@@ -95,7 +95,7 @@ export function EditConfig({ now, onClose }: Props) {
 }
 
 export function RollBack({ now, version, onClose }: Props & { readonly version: ConfigVersion }) {
-  const { seen, by, note, fields } = useChange(now);
+  const { seen, by, note, fields } = useChange(now, 'Roll back');
   return (
     <ActionDialog
       title={`Roll ${label(now.found.name)} back to version ${version.number}`}

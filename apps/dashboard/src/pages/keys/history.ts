@@ -33,15 +33,20 @@ export async function readHistory(wanted: Wanted, signal: AbortSignal): Promise<
   let deletions: readonly number[] | undefined;
   for (let at = wanted.from; writes.length <= PAGE_VERSIONS; at = (writes.at(-1) as Write).revision - 1) {
     const isCreation = writes.at(-1)?.entry?.version === 1;
+    let isReplaying = false;
     try {
       const entry = isCreation ? undefined : await readKey(wanted.key, signal, at);
       if (!entry && isCreation && !wanted.passesDeletions && !deletions) return { writes, end: 'created' };
+      isReplaying = !entry;
       if (!entry) deletions ??= await deletionsOf(wanted, at ?? Infinity, signal);
       const revision = entry?.modRevision ?? deletions?.findLast((one) => one <= (at ?? Infinity));
       if (revision === undefined) return { writes, end: 'complete' };
       writes.push({ revision, ...(entry && { entry }) });
     } catch (error) {
-      return { writes, end: codeOf(error) === 'COMPACTED' ? 'compacted' : { failure: messageOf(error) } };
+      if (codeOf(error) === 'COMPACTED') return { writes, end: 'compacted' };
+      // The page repeats a read that fails, but a replay costs the server too much for that.
+      if (isReplaying) return { writes, end: { failure: messageOf(error) } };
+      throw error;
     }
   }
   return { writes };

@@ -19,13 +19,13 @@ type Props = {
 };
 
 /** Returns the state that the person has seen, and a notice if the store has moved on from it. */
-function useSeen(now: State) {
+function useSeen(now: State, verb: string) {
   const [seen, setSeen] = useState(now);
   const isSame = seen.epoch === now.epoch && seen.found?.modRevision === now.found?.modRevision;
-  const verb = !now.found ? 'deleted' : seen.found ? 'changed' : 'created';
+  const done = !now.found ? 'deleted' : seen.found ? 'changed' : 'created';
   const conflict = !isSame && (
-    <Conflict before={seen.found?.value} after={now.found?.value} onAccept={() => setSeen(now)}>
-      {seen.epoch === now.epoch ? `Somebody else has ${verb} this key` : 'The store was wiped or restored'} in
+    <Conflict verb={verb} before={seen.found?.value} after={now.found?.value} onAccept={() => setSeen(now)}>
+      {seen.epoch === now.epoch ? `Somebody else has ${done} this key` : 'The store was wiped or restored'} in
       the meantime.
     </Conflict>
   );
@@ -40,7 +40,7 @@ function ifUnchanged(name: string, { found, epoch }: State, operation: object): 
 }
 
 export function EditKey({ name, now, value: first, onClose }: Props & { readonly value: string }) {
-  const [seen, conflict] = useSeen(now);
+  const [seen, conflict] = useSeen(now, 'Save');
   const [draft, setDraft] = useState(() => draftOf(first));
   const value = typedValue(draft, first);
   const lease = seen.found?.leaseId !== undefined && { keepLease: true };
@@ -68,7 +68,7 @@ export function EditKey({ name, now, value: first, onClose }: Props & { readonly
 }
 
 export function DeleteKey({ name, now, onClose }: Props) {
-  const [seen, conflict] = useSeen(now);
+  const [seen, conflict] = useSeen(now, 'Delete');
   return (
     <ActionDialog
       title={`Delete ${label(name)}`}

@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import { keyRange } from '../../api/key-ranges.ts';
 import { may, maySome } from '../../api/permissions.ts';
 import type { KeyEntry } from '../../api/raw-names.ts';
-import { label } from '../../api/raw-names.ts';
+import { label, visible } from '../../api/raw-names.ts';
 import { href } from '../../shell/location.ts';
 import { configHref, lockHref, prefixHref } from '../../store/links.ts';
 import { readKey, useKeys } from '../../store/reads.ts';
@@ -80,6 +80,7 @@ function Details({ entry }: { readonly entry: KeyEntry }) {
     <Card title="Details">
       <Facts
         facts={[
+          ['Whole key', label(key) !== visible(key) && <span class="mono">{visible(key)}</span>],
           ['Version', number(entry.version)],
           ['Changed at', `revision ${entry.modRevision}`],
           ['Created at', `revision ${entry.createRevision}`],

@@ -39,7 +39,7 @@ function entryColumns<T extends { readonly entry: KeyEntry }>(
       class: 'mono lease',
       cell: ({ entry }) => <a href={keyHref(entry.key)}>{entry.leaseId ?? 'none'}</a>,
     },
-    { title: 'Created at', class: 'number wide-only', cell: ({ entry }) => entry.createRevision },
+    { title: 'Revision', class: 'number wide-only', cell: ({ entry }) => entry.createRevision },
     {
       title: 'Time left',
       class: 'number',
