@@ -737,6 +737,30 @@ paths:
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
 
+  /v1/namespaces:
+    get:
+      operationId: listNamespaces
+      tags: [services]
+      summary: List the namespaces that have instances or overrides
+      description: It lists at most 256, and needs the permission to read the prefix `/muster/`.
+      parameters:
+        - $ref: "#/components/parameters/consistency"
+        - $ref: "#/components/parameters/timeout"
+      responses:
+        "200":
+          description: The names, sorted
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/NamespaceList" } }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
   /v1/services:
     get:
       operationId: listServices
@@ -2577,10 +2601,13 @@ components:
           description: At most 100 of the instances that differ, and fewer if they exceed 1 MiB.
     ServiceSummary:
       type: object
-      required: [name, instances, status, health]
+      required: [name, instances, serving, status, health]
       properties:
         name: { type: string }
         instances: { type: integer }
+        serving:
+          type: integer
+          description: How many get calls, because they are `up`, not `critical`, and have an address and a weight above 0.
         status:
           type: object
           description: Instance counts by status. Values that are not instance documents count as `malformed`.
@@ -2596,6 +2623,12 @@ components:
           type: object
           description: All names begin with `__meta_muster_`.
           additionalProperties: { type: string }
+    NamespaceList:
+      type: object
+      required: [namespaces, more]
+      properties:
+        namespaces: { type: array, items: { type: string } }
+        more: { type: boolean, description: Whether the limit may have left some out }
     ServiceList:
       type: object
       required: [revision, cursor, services]

@@ -38,6 +38,7 @@ export type HistoryStep = Schemas['HistoryStep'];
 export type History = Schemas['History'];
 export type ServiceDiff = Schemas['ServiceDiff'];
 export type HistoryDiff = Schemas['HistoryDiff'];
+export type NamespaceList = Schemas['NamespaceList'];
 export type ServiceSummary = Schemas['ServiceSummary'];
 export type ServiceList = Schemas['ServiceList'];
 export type RegistrationResult = Schemas['RegistrationResult'];

@@ -131,14 +131,15 @@ describe('behind a proxy', { skip: isMissing }, () => {
     assert.equal(await statusOf({ a: 'a\x7f' }), 400);
   });
 
-  test('the live page, at the root and below a path', async () => {
+  test('the console, at the root and below a path', async () => {
     for (const at of [...proxies.map(({ url }) => `${url}/`), `${proxies[0]?.url}/muster/ui/`, `${bare}/`]) {
       const page = await browser.newPage();
       const sockets: string[] = [];
       page.on('websocket', (socket) => sockets.push(socket.url()));
       await page.goto(at);
       await page.getByText('Live').waitFor();
-      await page.locator('.members li').nth(2).waitFor();
+      await page.getByRole('link', { name: 'Members' }).click();
+      await page.getByText('m3').first().waitFor();
       assert.equal(sockets[0], `${at.replace('http', 'ws').replace('ui/', '')}v1/watch`);
       await page.close();
     }

@@ -73,6 +73,7 @@ assert find(health=[m.InstanceHealth.WARNING, m.InstanceHealth.CRITICAL]) == ["b
 call("patch_instance", "orders", "a", body=m.InstancePatch(status=m.InstanceStatus.DOWN))
 assert find(status=[m.InstanceStatus.DOWN]) == ["a"]
 assert [override.id for override in call("list_overrides").overrides] == ["a"]
+assert call("list_namespaces").namespaces == ["default"]
 call("delete_override", "orders", "a")
 assert [one.id for one in call("find_instances", url_query=["http://10.0.0.2"]).instances] == ["b"]
 assert call("list_observers", "orders").observers == []

@@ -46,6 +46,7 @@ const ROWS: readonly Row[] = [
   ['GET /v1/services/s/pick', 403, 200],
   ['GET /v1/services/s/observers', 403, 200],
   ['GET /v1/instances?url=http://10.0.0.1', 403, 200],
+  ['GET /v1/namespaces', 403, 200],
   ['GET /v1/overrides', 403, 200],
   ['GET /v1/calls', 403, 200],
   ['GET /v1/calls?service=s', 403, 200],

@@ -18,13 +18,20 @@ type Role = {
 const ACCESS = { READ: ['read'], WRITE: ['write'], READWRITE: ['read', 'write'] } as const;
 const EVERYTHING: readonly Permission[] = [{ start: '', end: INFINITY, access: ACCESS.READWRITE }];
 
+/** The value of `permissions` until the roles of a user have been read. */
+export const UNKNOWN: readonly Permission[] = [];
+
 /** Sorted by `start`. Without a login everything is offered, and with one nothing is until the roles are known. */
-export const permissions = signal(session.peek() ? [] : EVERYTHING);
+export const permissions = signal(session.peek() ? UNKNOWN : EVERYTHING);
+
+let readFor: string | undefined;
 
 /** Reads the user's roles again, which every user may do. */
 export async function loadPermissions(signal?: AbortSignal): Promise<readonly Permission[]> {
   const name = session.peek()?.name;
   if (name === undefined) return permissions.peek();
+  if (readFor !== name) permissions.value = UNKNOWN;
+  readFor = name;
   const ask = <T>(path: string, body: object) => json<T>({ method: 'POST', path, body }, signal);
   const { roles = [] } = await ask<{ roles?: string[] }>('/v3/auth/user/get', { name });
   const found = roles.includes('root')
@@ -33,7 +40,8 @@ export async function loadPermissions(signal?: AbortSignal): Promise<readonly Pe
         permissionsOf,
       );
   const sorted = found.toSorted((a, b) => (a.start < b.start ? -1 : 1));
-  if (JSON.stringify(sorted) !== JSON.stringify(permissions.peek())) permissions.value = sorted;
+  const before = permissions.peek();
+  if (before === UNKNOWN || JSON.stringify(sorted) !== JSON.stringify(before)) permissions.value = sorted;
   return sorted;
 }
 

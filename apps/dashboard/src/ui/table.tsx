@@ -20,7 +20,7 @@ type TableProps<T> = {
 };
 
 /** Shows one page of the rows, so that its cost does not grow with them. */
-export function Table<T>({ label, columns, rows, keyOf, pageSize = 50 }: TableProps<T>) {
+export function Table<T>({ label, columns, rows, keyOf, pageSize = 25 }: TableProps<T>) {
   const [wanted, setPage] = useState(0);
   const last = Math.max(0, Math.ceil(rows.length / pageSize) - 1);
   const page = Math.min(wanted, last);

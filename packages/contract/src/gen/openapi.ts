@@ -258,6 +258,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/namespaces": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List the namespaces that have instances or overrides
+         * @description It lists at most 256, and needs the permission to read the prefix `/muster/`.
+         */
+        get: operations["listNamespaces"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/services": {
         parameters: {
             query?: never;
@@ -1266,6 +1286,8 @@ export interface components {
         ServiceSummary: {
             name: string;
             instances: number;
+            /** @description How many get calls, because they are `up`, not `critical`, and have an address and a weight above 0. */
+            serving: number;
             /** @description Instance counts by status. Values that are not instance documents count as `malformed`. */
             status: {
                 [key: string]: number;
@@ -1282,6 +1304,11 @@ export interface components {
             labels: {
                 [key: string]: string;
             };
+        };
+        NamespaceList: {
+            namespaces: string[];
+            /** @description Whether the limit may have left some out */
+            more: boolean;
         };
         ServiceList: {
             revision: number;
@@ -2633,6 +2660,42 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["KeptAlive"];
+                };
+            };
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+        };
+    };
+    listNamespaces: {
+        parameters: {
+            query?: {
+                /** @description `serializable` reads the member's local state, which may be stale. */
+                consistency?: components["parameters"]["consistency"];
+            };
+            header?: {
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The names, sorted */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["NamespaceList"];
                 };
             };
             400: components["responses"]["Problem"];

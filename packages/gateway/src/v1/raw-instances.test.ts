@@ -75,7 +75,7 @@ test('the list of services does not count a malformed document as up', async () 
   await raw('config/a', { url: 'http://a:1' });
   await raw('config/b', ['no document']);
   assert.deepEqual((await json(ask('/v1/services'))).services, [
-    { name: 'config', instances: 2, status: { up: 1, malformed: 1 }, health: { unknown: 2 } },
+    { name: 'config', instances: 2, serving: 1, status: { up: 1, malformed: 1 }, health: { unknown: 2 } },
   ]);
 });
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ManualClock, utf8, utf8Text } from '@muster/base';
-import { KvError, servicesPrefix } from '@muster/contract';
+import { KvError, type ServiceList, servicesPrefix } from '@muster/contract';
 import type { EtcdApi } from '@muster/kv';
 import { json, putJson, serveV1, testV1 } from '../../test/v1-harness.ts';
 
@@ -262,4 +262,22 @@ test("any heartbeat asks for a registration if the key for Go's resolver is lost
   assert.deepEqual([(await beat({})).status, (await beat({ load: 1 })).status], [404, 404]);
   await put(NAMED);
   assert.equal((await beat({})).status, 200);
+});
+
+test('the list of services counts the instances that get calls', async () => {
+  const { ask } = testV1();
+  const url = 'http://a';
+  const bodies = [{ url }, { url, health: 'warning' }, { url, health: 'critical' }, { url, weight: 0 }, {}];
+  for (const [id, body] of bodies.entries()) await ask(`/v1/services/orders/instances/${id}`, putJson(body));
+  const serving = async () => (await json<ServiceList>(ask('/v1/services'))).services[0]?.serving;
+  assert.equal(await serving(), 2);
+  await ask('/v1/services/orders/instances/0', putJson({ status: 'draining' }, 'PATCH'));
+  assert.equal(await serving(), 1);
+});
+
+test('namespaces are listed while they have instances', async () => {
+  const { ask } = registry();
+  for (const ns of ['b', 'a-b', 'a', 'gone']) await ask(`${AT}?ns=${ns}`, putJson({}));
+  await ask(`${AT}?ns=gone`, { method: 'DELETE' });
+  assert.deepEqual(await json(ask('/v1/namespaces')), { namespaces: ['a', 'a-b', 'b'], more: false });
 });

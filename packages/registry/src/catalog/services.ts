@@ -5,6 +5,7 @@ import {
   INSTANCE_HEALTHS,
   INSTANCE_STATUSES,
   type Instance,
+  isServing,
   servicesPrefix,
 } from '@muster/contract';
 import type { Event, KeyValue } from '@muster/kv';
@@ -140,6 +141,7 @@ class Service {
   /** Counts the instances by status and by health, whose words all differ. */
   readonly #counts: Record<string, number> = {};
   #healthy = 0;
+  #serving = 0;
   #instanceBytes = 0;
   #checksum = 0;
   #state: ServiceState | undefined;
@@ -159,6 +161,7 @@ class Service {
     const value = {
       name: this.name,
       instances: instances.length,
+      serving: this.#serving,
       status: this.#counted([...INSTANCE_STATUSES, 'malformed']),
       health: this.#counted(INSTANCE_HEALTHS),
     };
@@ -197,6 +200,7 @@ class Service {
     for (const word of [malformed ? 'malformed' : status, health])
       this.#counts[word] = (this.#counts[word] ?? 0) + sign;
     if (status === 'up' && health !== 'critical') this.#healthy += sign;
+    if (isServing(entry.value)) this.#serving += sign;
     this.#checksum = (this.#checksum + sign * entry.checksum) | 0;
     this.#instanceBytes += sign * entry.bytes;
     this.bytes += sign * (memoryOf(entry) + INDEX_BYTES);

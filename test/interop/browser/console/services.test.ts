@@ -1,19 +1,216 @@
+/** The overview, the pages of services and instances, and their actions. */
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { once } from 'node:events';
 import { after, before, describe, test } from 'node:test';
+import { promisify } from 'node:util';
+import { type Instance, servicesPrefix, WATCH_PROTOCOL } from '@muster/contract';
+import { connect } from '@muster/sdk';
+import type { Page } from 'playwright-core';
+import { WebSocket } from 'ws';
+import { fleet, SICK } from '../../../support/fleet.ts';
+import { freePorts } from '../../../support/ports.ts';
 import { type Console, checkView, NEEDS_CHROMIUM, startConsole } from './harness.ts';
 
-describe('the console', NEEDS_CHROMIUM, () => {
-  let world: Console;
+const MARKUP = '<img src=x onerror=alert(1)>';
+
+let world: Console;
+let page: Page;
+
+const at = (name: string) => `/v1/services/${name.replace('/', '/instances/')}`;
+const register = (name: string, body: object = {}) =>
+  world.admin.call<{ leaseId: string }>('PUT', at(name), { url: 'http://10.0.0.1:80', ttl: '10m', ...body });
+const stored = (name: string) => world.admin.call<Instance>('GET', at(name));
+const row = (name: string) =>
+  page.getByRole('row').filter({ has: page.getByRole('link', { name, exact: true }) });
+const card = (name: string) => page.getByRole('region', { name });
+const button = (name: string) => page.getByRole('button', { name, exact: true });
+const confirm = (name: string) => page.getByRole('dialog').getByRole('button', { name, exact: true }).click();
+const goTo = (hash: string) => page.goto(`${world.cluster.endpoints[0]}/ui/${hash}`);
+
+/** A caller that acknowledges changes only when it is told to. */
+async function slowCaller(service: string) {
+  const socket = new WebSocket(`${world.admin.endpoint.replace('http', 'ws')}/v1/watch`, WATCH_PROTOCOL);
+  const send = (frame: object) => socket.send(JSON.stringify(frame));
+  let rev = 0;
+  socket.on('message', (data) => {
+    const frame = JSON.parse(String(data));
+    if (frame.id === 's') rev = frame.rev ?? rev;
+    if (frame.t === 'snap') send({ t: 'ack', id: 's', rev });
+  });
+  await once(socket, 'open');
+  send({ t: 'hello', v: 1, client: `reports ${MARKUP}` });
+  send({ t: 'sub', id: 's', sel: { service: { name: service, calls: true } }, snapshot: true });
+  return { acknowledge: () => send({ t: 'ack', id: 's', rev }), close: () => socket.close() };
+}
+
+describe('the registry in the console', NEEDS_CHROMIUM, () => {
   before(async () => {
-    world = await startConsole(1);
+    world = await startConsole(1, ['--health-check-networks=127.0.0.1']);
+    page = await world.open('', { permissions: ['clipboard-read', 'clipboard-write'] });
   });
   after(() => world?.close());
 
-  test('a user logs in and sees the services', async () => {
-    await world.admin.call('PUT', '/v1/services/orders/instances/o1', { url: 'http://10.0.0.1/', ttl: '5m' });
-    await world.admin.addUser('ann', { '/muster/': 'READ' });
-    const page = await world.open('', { user: 'ann' });
-    await page.getByRole('link', { name: 'orders' }).waitFor();
+  test('an empty registry shows a command that fills it', async () => {
+    await page.getByText('No service is registered').waitFor();
     await page.getByText('Live').waitFor();
-    await checkView(page, 'overview');
+    await checkView(page, 'overview-empty');
+    await promisify(execFile)('sh', ['-c', String(await page.locator('.empty pre').textContent())]);
+    await row('orders').getByText('1 of 1').waitFor();
+    await world.admin.call('DELETE', at('orders/a'));
+    await page.getByText('No service is registered').waitFor();
+    await card('Recent departures').getByText('deregistered').waitFor();
+  });
+
+  test('the overview counts what can be called, and puts trouble first', async () => {
+    await register('billing/b1');
+    await register('orders/o1', { version: '2.1.0', zone: 'a' });
+    await register('orders/o2', { version: '2.1.0', zone: 'b', health: 'critical' });
+    await row('orders').getByText('1 of 2').waitFor();
+    assert.deepEqual(await page.getByRole('rowheader').allInnerTexts(), ['orders', 'billing']);
+    await checkView(page, 'overview-3');
+    await world.admin.putAll([[`${servicesPrefix('default', 'torn')}t1`, 'null']]);
+    await row('torn').getByText('0 of 1').waitFor();
+    assert.deepEqual(await page.getByRole('rowheader').allInnerTexts(), ['torn', 'orders', 'billing']);
+    await world.admin.call('DELETE', at('torn/t1'));
+  });
+
+  test('a namespace is chosen, and stays in every link and action', async () => {
+    await world.admin.call('PUT', `${at('orders/s1')}?ns=staging`, { url: 'http://10.1.0.1', ttl: '10m' });
+    await page.reload();
+    await page.getByLabel('Namespace').selectOption('staging');
+    await row('orders').getByText('1 of 1').waitFor();
+    await page.getByRole('link', { name: 'orders', exact: true }).click();
+    await page.reload();
+    await button('Drain s1').click();
+    await page.getByText('This is the last instance of orders').waitFor();
+    await confirm('Drain');
+    await page.getByText('No other instance can be called').waitFor();
+  });
+
+  test('an instance shows why it is sick, and markup as text', async () => {
+    const [port] = await freePorts(1);
+    const check = { tcp: true, interval: '1s', failures: 1 };
+    const metadata = { commit: '9f3c2ab', [MARKUP]: `</dd><script>alert(2)</script>` };
+    await register('orders/o3', { url: `http://127.0.0.1:${port}`, version: '<b>3</b>', check, metadata });
+    await goTo('#/services/orders');
+    await row('o3')
+      .getByText(/check: .*refused/i)
+      .waitFor();
+    await card('Deployment').getByRole('link', { name: '2.1.0 × 2' }).click();
+    await row('o3').waitFor({ state: 'detached' });
+    await page.goBack();
+    await row('o3').getByRole('link').click();
+    await card('Health')
+      .getByText(/refused/i)
+      .waitFor();
+    await card('Metadata').getByText(MARKUP).waitFor();
+    await card('Metadata').getByText('<script>alert(2)</script>').waitFor();
+    assert.equal(await page.locator('main :is(img, script, b)').count(), 0);
+    await checkView(page, 'instance');
+  });
+
+  test('a drain shows live which callers have seen it', async (t) => {
+    const muster = connect({ endpoints: world.admin.endpoint, clientName: 'checkout' });
+    const slow = await slowCaller('orders');
+    t.after(slow.close);
+    t.after(() => muster.close());
+    await muster.services.discover('orders');
+    await goTo('#/services/orders');
+    await card('Callers').getByText(MARKUP).waitFor();
+    await button('Drain o2').click();
+    await checkView(page, 'drain-dialog');
+    await confirm('Drain');
+    const drain = card('Drain of o2');
+    await drain.getByText('1 of 2 callers has seen').waitFor();
+    await drain.getByRole('row', { name: 'reports' }).getByText('not yet').waitFor();
+    await checkView(page, 'service');
+    slow.acknowledge();
+    await drain.getByText('Nobody calls o2 any more').waitFor();
+    await button('Resume o2').click();
+    await confirm('Resume');
+    await drain.waitFor({ state: 'detached' });
+    assert.equal((await stored('orders/o2')).override, undefined);
+  });
+
+  test('a failed action says why and keeps what was typed, and its curl command works', async () => {
+    await goTo('#/services/orders/o1');
+    await button('Weight').click();
+    const weight = page.getByRole('dialog').getByLabel('Weight');
+    await weight.fill('-3');
+    await weight.press('Enter');
+    await page.getByRole('alert').getByText('weight').waitFor();
+    assert.equal(await weight.inputValue(), '-3');
+    await weight.fill('7');
+    await button('Copy as curl').click();
+    await promisify(execFile)('sh', ['-c', await page.evaluate(() => navigator.clipboard.readText())]);
+    await page.keyboard.press('Escape');
+    await card('Registration').getByText('7 (set by an operator)').waitFor();
+  });
+
+  test('maintenance and removal work, and departures have their cause, also after a reload', async () => {
+    await button('Maintenance').click();
+    await confirm('Begin maintenance');
+    await card('Health').getByText('maintenance (set by an operator)').waitFor();
+    await button('Remove').click();
+    await confirm('Remove');
+    await page.getByText('This instance is not registered').waitFor();
+    await world.admin.call('DELETE', `/v1/leases/${(await stored('orders/o2')).leaseId}`);
+    await goTo('#/services/orders');
+    await page.reload();
+    const causes = card('Recent departures').locator('.detail');
+    await causes.nth(2).waitFor();
+    assert.deepEqual(await causes.allInnerTexts(), [
+      'lease ended while it was critical',
+      'left while an operator had set it to maintenance',
+      'deregistered',
+    ]);
+    const { revision } = await world.admin.call<{ revision: number }>('GET', '/v1/status');
+    await world.admin.call('POST', '/v3/kv/compaction', { revision });
+    await page.reload();
+    await card('Recent departures').getByText('Nothing has left').waitFor();
+  });
+
+  test('the keyboard alone finds an instance by its address and drains it', async () => {
+    await register('billing/b2', { url: 'http://10.0.0.9:8080' });
+    await goTo('#/');
+    await row('billing').waitFor();
+    await page.keyboard.press('/');
+    await page.keyboard.type('10.0.0.9:8080');
+    await row('b2').waitFor();
+    for (const key of ['Tab', 'Enter']) await page.keyboard.press(key);
+    await button('Drain').waitFor();
+    for (const key of ['Tab', 'Tab', 'Tab', 'Enter']) await page.keyboard.press(key);
+    await page.getByRole('dialog', { name: 'Drain b2' }).waitFor();
+    await page.keyboard.press('Enter');
+    await page.getByText('No known caller calls b2').waitFor();
+    assert.equal(await page.evaluate(() => document.activeElement?.textContent), 'Resume');
+  });
+
+  test('three clicks drain the one sick instance among 20,000, and nobody calls it', async (t) => {
+    await world.admin.call('DELETE', '/v1/kv?prefix=/muster/');
+    await world.admin.putAll(fleet(20_000));
+    const muster = connect({ endpoints: world.admin.endpoint, clientName: 'checkout' });
+    t.after(() => muster.close());
+    await muster.services.discover(SICK.service);
+    await goTo('#/');
+    await page.getByText('19,999 of 20,000 instances').waitFor();
+    await checkView(page, 'overview-20000');
+    assert.ok((await page.locator('*').count()) < 1000);
+    await page.getByRole('rowheader').first().getByRole('link').click();
+    await page.getByRole('button', { name: 'Drain' }).first().click();
+    await confirm('Drain');
+    await page.getByText(`Nobody calls ${SICK.id} any more`).waitFor();
+    await checkView(page, 'service-drained');
+  });
+
+  test('a single service of 20,000 instances is paged, with the sick one first', async () => {
+    await world.admin.putAll(fleet(20_000, { ns: 'one', services: 1 }));
+    await goTo('#/?ns=one');
+    await page.getByRole('rowheader').first().getByRole('link').click();
+    await page.getByText('1 to 20 of 20,000').waitFor();
+    await page.getByRole('row').nth(1).getByText('critical').waitFor();
+    await button('Next').click();
+    await page.getByText('21 to 40 of 20,000').waitFor();
   });
 });

@@ -8,6 +8,7 @@ import {
   idToHex,
   KvError,
   leaseIdFromHex,
+  type NamespaceList,
   type OverrideList,
   type RegistrationResult,
   type ServiceList,
@@ -15,6 +16,7 @@ import {
 } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import {
+  findNamespaces,
   type InstanceFilter,
   type InstanceId,
   instanceKey,
@@ -31,7 +33,7 @@ import {
   VERSION_FILTER_EXPECTED,
 } from '@muster/registry';
 import { badRequest } from '../../http/problem-details.ts';
-import { emptyReply, type Reply } from '../../http/reply.ts';
+import { emptyReply, headerMap, type Reply } from '../../http/reply.ts';
 import { revisionOf, type V1Context } from '../context/context.ts';
 import { formatCursor } from '../params/cursors.ts';
 import { keyEtag, matchesNone, parseEtags } from '../params/etags.ts';
@@ -44,6 +46,7 @@ import { registrationOf } from './instance-put.ts';
 import { longPollOf } from './wait-params.ts';
 
 export const SERVICE_HANDLERS = {
+  listNamespaces,
   listServices,
   listInstances,
   getInstance,
@@ -58,6 +61,7 @@ export const SERVICE_HANDLERS = {
   pickInstance,
 };
 
+const NAMESPACES_MAX = 256;
 const FILTERS = ['status', 'health', 'zone', 'version', 'tag'];
 
 type Namespaced = { readonly query: { readonly ns?: string }; header(name: string): string | undefined };
@@ -131,6 +135,12 @@ function respondWithListing(
     read,
     ...longPollOf(request),
   });
+}
+
+async function listNamespaces({ api }: V1Context, request: V1Request<'listNamespaces'>): Promise<Reply> {
+  const serializable = request.query.consistency === 'serializable';
+  const { names, more } = await findNamespaces(api, { limit: NAMESPACES_MAX, serializable }, request.call);
+  return json({ namespaces: names.toSorted(), more } satisfies NamespaceList, 200, headerMap({}));
 }
 
 function listServices(context: V1Context, request: V1Request<'listServices'>): Promise<Reply> {

@@ -1,0 +1,129 @@
+/** What an operator can do to an instance. */
+import { type Instance, type InstancePatch, isServing, servicesPrefix } from '@muster/contract';
+import { signal } from '@preact/signals';
+import { useEffect, useState } from 'preact/hooks';
+import type { ApiRequest } from '../../api/http.ts';
+import { may } from '../../api/permissions.ts';
+import { namespace } from '../../shell/location.ts';
+import { ActionDialog } from '../../ui/action.tsx';
+import { Notice } from '../../ui/states.tsx';
+import { instancePath } from './data.ts';
+
+type Action = 'Drain' | 'Resume' | 'Maintenance' | 'Weight' | 'Remove';
+
+const CONSEQUENCES = {
+  Drain:
+    'Callers move to the other instances, and this one finishes the calls that it has. It stays drained until you resume it, even if it registers again.',
+  Maintenance: 'The instance gets no calls until you resume it, even if it registers again.',
+  Resume: 'The status that the instance declares applies again.',
+  Weight: 'Calls are shared in proportion to the weights, and a weight of 0 gets none.',
+  Remove:
+    'This deletes the registration. A program that still runs will register again, so drain it to keep calls away.',
+} as const;
+
+/** The dialog belongs to the page, so that it stays open if the instance's row moves or goes. */
+const pending = signal<{ readonly action: Action; readonly instance: Instance } | undefined>(undefined);
+
+const close = () => {
+  pending.value = undefined;
+};
+
+export const mayChange = (service: string): boolean =>
+  may('write', { prefix: servicesPrefix(namespace.value, service) });
+
+function actionsFor({ malformed, override }: Instance): readonly Action[] {
+  if (malformed) return ['Remove'];
+  const status = override?.status;
+  return [
+    status ? 'Resume' : 'Drain',
+    ...(status === 'maintenance' ? [] : (['Maintenance'] as const)),
+    'Weight',
+    'Remove',
+  ];
+}
+
+/** In a row there is room only for the first. */
+export function ActionButtons({
+  instance,
+  inRow,
+}: {
+  readonly instance: Instance;
+  readonly inRow?: boolean;
+}) {
+  if (!may('write', { prefix: servicesPrefix(namespace.value, instance.service) + instance.id })) return null;
+  return (
+    <>
+      {actionsFor(instance)
+        .slice(0, inRow ? 1 : undefined)
+        .map((action, index) => (
+          // The first button keeps the focus when Drain turns into Resume.
+          <button
+            key={index === 0 ? 'first' : action}
+            type="button"
+            aria-label={inRow ? `${action} ${instance.id}` : undefined}
+            onClick={() => (pending.value = { action, instance })}
+          >
+            {action}
+          </button>
+        ))}
+    </>
+  );
+}
+
+/** `serving` is the number of the service's instances that get calls now. */
+export function PendingAction({ serving }: { readonly serving: number }) {
+  useEffect(() => close, []);
+  return pending.value ? <InstanceDialog {...pending.value} serving={serving} /> : null;
+}
+
+function InstanceDialog({
+  action,
+  instance,
+  serving,
+}: {
+  action: Action;
+  instance: Instance;
+  serving: number;
+}) {
+  const [weight, setWeight] = useState(String(instance.weight));
+  const isLast = serving === 1 && isServing(instance) && (action !== 'Weight' || weight === '0');
+  const verb = { Weight: 'Set the weight', Maintenance: 'Begin maintenance' }[action as string] ?? action;
+  return (
+    <ActionDialog
+      title={verb === action ? `${action} ${instance.id}` : `${verb} of ${instance.id}`}
+      verb={verb}
+      isDangerous={action === 'Remove'}
+      request={requestFor(action, instance, weight.trim())}
+      onClose={close}
+    >
+      <p>{CONSEQUENCES[action]}</p>
+      {action === 'Weight' && (
+        <label class="field">
+          Weight, or nothing for the instance's own
+          <input
+            inputMode="decimal"
+            value={weight}
+            onInput={(event) => setWeight(event.currentTarget.value)}
+          />
+        </label>
+      )}
+      {isLast && action !== 'Resume' && (
+        <Notice tone="warn">This is the last instance of {instance.service} that can be called.</Notice>
+      )}
+    </ActionDialog>
+  );
+}
+
+function requestFor(action: Action, instance: Instance, weight: string): ApiRequest | Error {
+  const target = { path: instancePath(instance), query: { ns: namespace.value } };
+  if (action === 'Remove') return { method: 'DELETE', ...target };
+  if (action === 'Weight' && !Number.isFinite(Number(weight)))
+    return new Error('The weight must be a number, such as 2 or 0.5.');
+  const patches = {
+    Drain: { status: 'draining' },
+    Maintenance: { status: 'maintenance' },
+    Resume: { status: null },
+    Weight: { weight: weight === '' ? null : Number(weight) },
+  } satisfies Record<string, InstancePatch>;
+  return { method: 'PATCH', ...target, body: patches[action] };
+}

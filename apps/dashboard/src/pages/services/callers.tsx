@@ -1,0 +1,108 @@
+/** Who calls a service, and whether they have seen a drain. */
+import type { Instance, Observer, ObserverList } from '@muster/contract';
+import { href, namespace } from '../../shell/location.ts';
+import { Badge, type Tone } from '../../ui/badge.tsx';
+import { count, number } from '../../ui/format.ts';
+import { Card } from '../../ui/layout.tsx';
+import { Empty, Loaded, Notice } from '../../ui/states.tsx';
+import { type Column, Table } from '../../ui/table.tsx';
+import { useObservers } from './data.ts';
+
+const PAGE_SIZE = 8;
+
+export function Callers({ service }: { readonly service: string }) {
+  const resource = useObservers(namespace.value, service);
+  return (
+    <Card title="Callers" aside={<a href={href(['map'], { service })}>Show on the map</a>}>
+      <Loaded resource={resource} what="the callers">
+        {(report) => (
+          <>
+            {report.unknown.length > 0 && (
+              <Notice tone="neutral">Not listed: {report.unknown.join('; ')}.</Notice>
+            )}
+            {report.observers.length === 0 && (
+              <Empty title="No known caller">
+                Programs that call it through the SDK or xDS are listed here.
+              </Empty>
+            )}
+            <ObserverTable report={report} />
+          </>
+        )}
+      </Loaded>
+    </Card>
+  );
+}
+
+/** Shows live which callers have seen that the instance is out of service. `serving` counts the instances that are not. */
+export function DrainProgress({
+  instance,
+  serving,
+}: {
+  readonly instance: Instance;
+  readonly serving: number;
+}) {
+  const resource = useObservers(namespace.value, instance.service, instance.modRevision);
+  return (
+    <Card title={`Drain of ${instance.id}`}>
+      <Loaded resource={resource} what="the callers">
+        {(report) => {
+          const [tone, headline, detail] = verdictOf(report, instance.id, serving);
+          return (
+            <>
+              <Notice tone={tone}>
+                <strong>{headline}</strong> {detail}
+              </Notice>
+              <ObserverTable report={report} isDrain />
+            </>
+          );
+        }}
+      </Loaded>
+    </Card>
+  );
+}
+
+function verdictOf(
+  { seen, waiting, unknown }: ObserverList,
+  id: string,
+  serving: number,
+): [Tone, string, string] {
+  const progress = `${number(seen)} of ${count(seen + waiting, 'caller')} ${seen === 1 ? 'has' : 'have'} seen the drain.`;
+  if (serving === 0)
+    return [
+      'warn',
+      `${id} may still get calls.`,
+      'No other instance can be called, so the SDK falls back on it.',
+    ];
+  if (waiting > 0) return ['warn', `Waiting for ${count(waiting, 'caller')}.`, progress];
+  if (unknown.length > 0)
+    return ['warn', `${id} may still get calls.`, `${progress} Nothing is known of ${unknown.join('; ')}.`];
+  const others = 'Clients that use DNS or poll are not counted, and follow at their next lookup.';
+  if (seen === 0) return ['good', `No known caller calls ${id}.`, others];
+  return ['good', `Nobody calls ${id} any more.`, `${progress} ${others}`];
+}
+
+function ObserverTable({ report, isDrain }: { readonly report: ObserverList; readonly isDrain?: boolean }) {
+  const { observers, seen, waiting } = report;
+  if (observers.length === 0) return null;
+  const columns: Column<Observer>[] = [
+    { title: 'Caller', cell: ({ client }) => client },
+    { title: 'Address', class: 'mono whole', cell: ({ address }) => address },
+  ];
+  const hasSeen = (one: Observer) => (
+    <Badge tone={one.seen ? 'good' : 'warn'}>{one.seen ? 'seen' : 'not yet'}</Badge>
+  );
+  if (isDrain) columns.push({ title: 'Drain', class: 'number', cell: hasSeen });
+  const unlisted = seen + waiting - observers.length;
+  return (
+    <>
+      <Table
+        label="Callers"
+        columns={columns}
+        rows={observers}
+        keyOf={(one) => String(observers.indexOf(one))}
+        pageSize={PAGE_SIZE}
+      />
+      {unlisted > 0 && <p class="body muted">{number(unlisted)} more are counted, but not listed.</p>}
+    </>
+  );
+}

@@ -1,0 +1,120 @@
+/** Says in words how an instance or a service is doing, and orders them with trouble first. */
+import { type Instance, isServing, type ServiceSummary } from '@muster/contract';
+import type { Tone } from '../../ui/badge.tsx';
+
+export type Condition = { readonly tone: Tone; readonly word: string };
+
+const SEVERITY: Readonly<Record<Tone, number>> = { bad: 0, warn: 1, neutral: 2, good: 3 };
+
+/** The one word that matters most. An instance that gets no calls is never `good`. */
+export function conditionOf(instance: Instance): Condition {
+  const { status, health, weight, malformed } = instance;
+  if (malformed) return { tone: 'bad', word: 'malformed' };
+  if (status === 'down') return { tone: 'bad', word: status };
+  if (status !== 'up') return { tone: status === 'draining' ? 'warn' : 'neutral', word: status };
+  if (health === 'critical') return { tone: 'bad', word: health };
+  if (!isServing(instance)) return { tone: 'neutral', word: weight === 0 ? 'weight 0' : 'no address' };
+  return health === 'warning' ? { tone: 'warn', word: health } : { tone: 'good', word: 'serving' };
+}
+
+/** Says where the health comes from. */
+export function healthReason({ health, verdict, malformed }: Instance): string {
+  if (malformed) return 'Its key holds a value that is not an instance document.';
+  if (verdict?.health === health) return `The registry's check: ${verdict.reason}`;
+  return health === 'unknown' ? 'The instance reports no health.' : 'The instance reports this itself.';
+}
+
+export function sortedInstances(instances: readonly Instance[]): Instance[] {
+  // An instance that is sick stays at the top while it is drained.
+  const rank = (one: Instance) => (one.health === 'critical' ? 0 : SEVERITY[conditionOf(one).tone]);
+  return instances.toSorted((a, b) => rank(a) - rank(b));
+}
+
+/** What is unusual about a service, the worst first, each with the number of instances. */
+export function findingsOf({ status, health }: ServiceSummary): (Condition & { readonly count: number })[] {
+  const all = [
+    ['bad', 'critical', health.critical],
+    ['bad', 'down', status.down],
+    ['bad', 'malformed', status.malformed],
+    ['warn', 'warning', health.warning],
+    ['warn', 'draining', status.draining],
+    ['neutral', 'maintenance', status.maintenance],
+    ['neutral', 'starting', status.starting],
+  ] as const;
+  return all.flatMap(([tone, word, count]) => (count ? [{ tone, word, count }] : []));
+}
+
+export function toneOfService(service: ServiceSummary): Tone {
+  if (service.serving === 0) return 'bad';
+  return findingsOf(service)[0]?.tone ?? (service.serving < service.instances ? 'neutral' : 'good');
+}
+
+/** Among services with the same kind of trouble, the one with the smallest serving share comes first. */
+export function sortedServices(services: readonly ServiceSummary[]): ServiceSummary[] {
+  return services
+    .map((service) => ({
+      service,
+      rank: 2 * SEVERITY[toneOfService(service)] + service.serving / service.instances,
+    }))
+    .sort((a, b) => a.rank - b.rank)
+    .map(({ service }) => service);
+}
+
+/** Counts as `GET /v1/services` does. */
+export function summaryOf(name: string, instances: readonly Instance[]): ServiceSummary {
+  return {
+    name,
+    instances: instances.length,
+    serving: instances.filter(isServing).length,
+    status: Object.fromEntries(tally(instances, (one) => (one.malformed ? 'malformed' : one.status))),
+    health: Object.fromEntries(tally(instances, (one) => one.health)),
+  };
+}
+
+/** Counts the instances by a property, the most frequent value first. */
+export function tally(
+  instances: readonly Instance[],
+  propertyOf: (instance: Instance) => string | undefined,
+): [string, number][] {
+  const counts = new Map<string, number>();
+  for (const value of instances.map(propertyOf)) if (value) counts.set(value, (counts.get(value) ?? 0) + 1);
+  return [...counts].sort((a, b) => b[1] - a[1]);
+}
+
+/** The instance's address in its shortest form. */
+export const addressOf = ({ url, address }: Instance): string =>
+  url?.replace(/^http:\/\/|\/$/g, '') ?? address ?? '';
+
+/** Returns a test for a search, whose words must all occur in what is known of the instance. `zone=a` is exact. */
+export function matcher(search: string): (instance: Instance) => boolean {
+  const words = search.toLowerCase().split(/\s+/).filter(Boolean);
+  return (one) => {
+    if (words.length === 0) return true;
+    const { id, url, version, zone, status, health, tags, metadata } = one;
+    const pairs = [...Object.entries(metadata), ['version', version], ['zone', zone]].filter(
+      ([, value]) => value,
+    );
+    const parts = [
+      id,
+      url,
+      status,
+      health,
+      conditionOf(one).word,
+      ...tags,
+      ...pairs.map((pair) => pair.join('=')),
+    ];
+    const text = ` ${parts.join(' ')} `.toLowerCase();
+    return words.every((word) => text.includes(/^(version|zone)=./.test(word) ? ` ${word} ` : word));
+  };
+}
+
+/** The store records only a deletion, so its cause follows from the instance's last state. */
+export function causeOfDeparture({ status, override, permanent, health, verdict }: Instance): Condition {
+  if (override?.status === status && status !== 'up')
+    return { tone: 'neutral', word: `left while an operator had set it to ${status}` };
+  if (permanent || status === 'draining') return { tone: 'neutral', word: 'deregistered' };
+  if (status !== 'up') return { tone: 'neutral', word: `left with the status ${status}` };
+  if (health !== 'critical') return { tone: 'bad', word: 'lease ended without a drain' };
+  const reason = verdict?.health === health ? `: ${verdict.reason}` : '';
+  return { tone: 'bad', word: `lease ended while it was critical${reason}` };
+}

@@ -1,0 +1,132 @@
+import { type HealthCheck, type Instance, isServing, servicesPrefix } from '@muster/contract';
+import { href, namespace } from '../../shell/location.ts';
+import { Badge } from '../../ui/badge.tsx';
+import { number } from '../../ui/format.ts';
+import { Card, Facts, PageTitle } from '../../ui/layout.tsx';
+import { Empty, Loaded } from '../../ui/states.tsx';
+import { ActionButtons, PendingAction } from './actions.tsx';
+import { Callers, DrainProgress } from './callers.tsx';
+import { healthReason } from './condition.ts';
+import { useInstances } from './data.ts';
+import { Departures } from './departures.tsx';
+import { InstanceBadges, trailTo } from './parts.tsx';
+
+const HEALTH_TONES = { passing: 'good', warning: 'warn', critical: 'bad', unknown: 'neutral' } as const;
+
+export function InstancePage({ service, id }: { readonly service: string; readonly id: string }) {
+  const resource = useInstances(namespace.value, service);
+  const instance = resource.data?.find((one) => one.id === id);
+  const serving = resource.data?.filter(isServing).length ?? 0;
+  return (
+    <>
+      <PageTitle
+        title={id}
+        trail={trailTo(service)}
+        note={instance && <InstanceBadges instance={instance} />}
+      >
+        {instance && <ActionButtons instance={instance} />}
+      </PageTitle>
+      <Loaded resource={resource} what={`the service ${service}`}>
+        {() => (
+          <div class="columns">
+            <div class="stack">
+              {instance?.status === 'draining' && <DrainProgress instance={instance} serving={serving} />}
+              {instance ? (
+                <Details instance={instance} />
+              ) : (
+                <div class="card">
+                  <Empty title="This instance is not registered">
+                    It appears here if it registers again.
+                  </Empty>
+                </div>
+              )}
+            </div>
+            <div class="stack">
+              <Callers service={service} />
+              <Departures service={service} id={id} />
+            </div>
+          </div>
+        )}
+      </Loaded>
+      <PendingAction serving={serving} />
+    </>
+  );
+}
+
+function Details({ instance }: { readonly instance: Instance }) {
+  const { service, id, health, check, override = {}, tags, ttl, registeredAt } = instance;
+  const key = servicesPrefix(namespace.value, service) + id;
+  const overridden = (field: keyof typeof override, value: string) => (
+    <>
+      {value} {field in override && <span class="muted">(set by an operator)</span>}
+    </>
+  );
+  const metadata = Object.entries(instance.metadata);
+  return (
+    <>
+      <Card title="Health">
+        <Facts
+          facts={[
+            ['Gets calls', isServing(instance) ? 'yes' : 'no'],
+            ['Status', overridden('status', instance.status)],
+            [
+              'Health',
+              <Badge key="health" tone={HEALTH_TONES[health]}>
+                {health}
+              </Badge>,
+            ],
+            ['Reason', healthReason(instance)],
+            ['Check', check && describe(check)],
+            ['Load', instance.load],
+          ]}
+        />
+      </Card>
+      <Card title="Registration">
+        <Facts
+          facts={[
+            ['Address', <code key="address">{instance.url ?? instance.address ?? 'none'}</code>],
+            ['Version', instance.version],
+            ['Zone', instance.zone],
+            ['Weight', overridden('weight', number(instance.weight))],
+            ['Tags', (tags.length > 0 || 'tags' in override) && overridden('tags', tags.join(', '))],
+            [
+              'Lease',
+              instance.leaseId
+                ? `${instance.leaseId}${ttl ? `, with a TTL of ${ttl} s` : ''}`
+                : 'none, so it cannot expire',
+            ],
+            ['Registered', registeredAt && new Date(registeredAt).toLocaleString()],
+            [
+              'Last change',
+              <a key="change" href={href(['history'], { revision: instance.modRevision, service })}>
+                revision {number(instance.modRevision)}
+              </a>,
+            ],
+            [
+              'Key',
+              <a key="key" href={href(['keys'], { key })}>
+                <code>{key}</code>
+              </a>,
+            ],
+          ]}
+        />
+      </Card>
+      <Card title="Metadata">
+        {metadata.length > 0 ? (
+          <Facts facts={metadata} />
+        ) : (
+          <p class="body muted">The instance has registered none.</p>
+        )}
+      </Card>
+    </>
+  );
+}
+
+function describe({ http, grpc, port, interval }: HealthCheck): string {
+  const probe = http
+    ? `GET ${http}`
+    : grpc
+      ? `gRPC health${grpc === true ? '' : ` of ${grpc}`}`
+      : 'a TCP connection';
+  return `${probe}${port ? ` on port ${port}` : ''}, every ${interval}`;
+}

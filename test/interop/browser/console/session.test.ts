@@ -1,0 +1,113 @@
+/** The console on a bad day: members go away, and users may do only a part. */
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { servicesPrefix } from '@muster/contract';
+import type { Page } from 'playwright-core';
+import { ALIAS, type Console, checkView, logIn, NEEDS_CHROMIUM, startConsole } from './harness.ts';
+
+let world: Console;
+
+const register = (service: string, id: string) =>
+  world.admin.putAll([[servicesPrefix('default', service) + id, '{"url":"http://10.0.0.1"}']]);
+const link = (page: Page, name: string) => page.getByRole('link', { name, exact: true });
+
+describe('the console', NEEDS_CHROMIUM, () => {
+  before(async () => {
+    world = await startConsole(3);
+    for (const service of ['orders', 'team-a', 'team-b']) await register(service, 'i1');
+  });
+  after(() => world?.close());
+
+  test('outlives the member that served it, and its actions go on working', async () => {
+    const [first] = world.cluster.members;
+    const page = await world.open('');
+    const aliased = await world.open('#/services/orders', {
+      server: first?.clientUrl.replace('127.0.0.1', ALIAS) ?? '',
+    });
+    for (const one of [page, aliased]) await one.getByText('Live').waitFor();
+    await first?.stop('SIGKILL');
+    await world.cluster.leader();
+    await register('orders', 'i2');
+    await page.getByText('Live, 1 member down').waitFor();
+    await page.getByText('2 of 2', { exact: true }).waitFor();
+    await checkView(page, 'overview-member-down');
+    await link(page, 'orders').click();
+    await page.getByRole('button', { name: 'Drain i2' }).click();
+    await page.keyboard.press('Enter');
+    await page.getByText('i2 may still get calls').waitFor();
+    for (const name of await page
+      .getByRole('navigation', { name: 'Views' })
+      .getByRole('link')
+      .allInnerTexts()) {
+      if (name === 'API') continue;
+      await page.getByRole('navigation', { name: 'Views' }).getByRole('link', { name }).click();
+      await page.getByRole('heading', { level: 1 }).waitFor();
+    }
+    assert.equal(new URL(page.url()).origin, first?.clientUrl);
+    // The others take no socket from a page of that name, so the view is loaded from one of them.
+    await aliased.waitForURL((url) => world.cluster.endpoints.slice(1).includes(url.origin));
+    await link(aliased, 'i2').waitFor();
+    await first?.start();
+    await page.getByText('Live', { exact: true }).waitFor();
+    await Promise.all([page.close(), aliased.close()]);
+  });
+
+  test('asks for a login once users are enabled, and offers a reader no action', async () => {
+    const page = await world.open('#/services/orders');
+    await page.getByRole('button', { name: 'Drain i1' }).waitFor();
+    await world.admin.addUser('reader', { '/muster/': 'READ' });
+    await logIn(page, 'reader', 'wrong');
+    await page.getByRole('alert').getByText('authentication failed').waitFor();
+    await checkView(page, 'login');
+    await logIn(page, 'reader');
+    await register('orders', 'i3');
+    await link(page, 'i3').click();
+    // The login survives a reload.
+    await page.reload();
+    await page.getByRole('region', { name: 'Registration' }).waitFor();
+    await page.getByRole('region', { name: 'Recent departures' }).getByText('None').waitFor();
+    assert.equal(await page.locator('main button').count(), 0);
+    await checkView(page, 'instance-read-only');
+    await page.getByRole('button', { name: 'Log out reader' }).click();
+    await page.getByLabel('Password').waitFor();
+    assert.equal(await page.getByText('10.0.0.1').count(), 0);
+    await page.close();
+  });
+
+  test('shows a user the services of its permissions, with the actions that it may take', async () => {
+    const root = servicesPrefix('default');
+    await register('secret', 'i1');
+    await world.admin.addUser('team', { [`${root}team-`]: 'READWRITE', [`${root}orders/`]: 'READ' });
+    const page = await world.open('', { user: 'team' });
+    await link(page, 'team-b').waitFor();
+    assert.deepEqual(await page.getByRole('rowheader').allInnerTexts(), ['orders', 'team-a', 'team-b']);
+    await link(page, 'orders').click();
+    await link(page, 'i1').waitFor();
+    assert.equal(await page.getByRole('button', { name: 'Drain' }).count(), 0);
+    await page.evaluate(() => location.assign('#/services/secret'));
+    await page.getByText('You may not read the service secret').waitFor();
+    await page.evaluate(() => location.assign('#/services/team-a'));
+    await page.getByRole('button', { name: 'Drain i1' }).click();
+    await page.getByRole('button', { name: 'Copy as curl' }).click();
+    await page.getByText('Bearer $MUSTER_TOKEN').waitFor();
+    // A new password ends the token. The person is asked again, and the action goes on.
+    await world.admin.call('POST', '/v3/auth/user/changepw', { name: 'team', password: 'new' });
+    await page.getByRole('button', { name: 'Drain', exact: true }).dispatchEvent('click');
+    await page.getByText('Your session has ended').waitFor();
+    await logIn(page, 'team', 'new');
+    await page.getByRole('button', { name: 'Resume i1' }).waitFor();
+    await page.close();
+  });
+
+  test('says so when the cluster has no quorum, and keeps what it knew', async () => {
+    const page = await world.open('', { user: 'reader' });
+    await link(page, 'orders').waitFor();
+    await Promise.all(world.cluster.members.slice(1).map((member) => member.stop('SIGKILL')));
+    await page
+      .getByText(/No leader|Connection lost/)
+      .first()
+      .waitFor();
+    await page.getByText('This may be out of date').first().waitFor();
+    await link(page, 'orders').waitFor();
+  });
+});
