@@ -176,7 +176,9 @@ async function faithfulEdit(): Promise<void> {
   await openKey('binary');
   await shows('Only the first 4,096 bytes are shown.');
   await button('Edit').click();
-  await editor().fill((await editor().inputValue()).replace('00', 'fe'));
+  await editor().evaluate((area: HTMLTextAreaElement) => area.setSelectionRange(0, 2));
+  await editor().focus();
+  await page.keyboard.type('fe');
   await submit('Save');
   assert.deepEqual((await muster.kv.get('binary', { codec: bytesCodec }))?.value, bytes.with(0, 0xfe));
 }
