@@ -22,4 +22,9 @@ export const ROUTES: readonly Route[] = [
     title: 'Locks',
     load: async () => (await import('../pages/locks/locks-page.tsx')).LocksPage,
   },
+  {
+    path: 'members',
+    title: 'Members',
+    load: async () => (await import('../pages/members/members-page.tsx')).MembersPage,
+  },
 ];

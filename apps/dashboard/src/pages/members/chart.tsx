@@ -1,0 +1,146 @@
+/** A small line chart over time. Its legend holds the values as text. */
+import { useEffect, useRef, useState } from 'preact/hooks';
+import uPlot from 'uplot';
+import 'uplot/dist/uPlot.min.css';
+import { Card } from '../../ui/layout.tsx';
+import { theme } from '../../ui/theme.ts';
+import type { Values } from './samples.ts';
+
+/** `colour` selects one of the style sheet's colours. */
+export type Line = { readonly name: string; readonly colour: number; readonly values: Values };
+
+type ChartProps = {
+  readonly title: string;
+  /** What is measured, in a few words. */
+  readonly about: string;
+  /** In seconds since 1970. */
+  readonly times: readonly number[];
+  readonly lines: readonly Line[];
+  readonly format: (value: number) => string;
+  /** The steps that the vertical axis may use, in rising order. */
+  readonly steps: number[];
+};
+
+const HEIGHT = 130;
+const SPAN_MIN_SECONDS = 30;
+const FONT = '11px system-ui, sans-serif';
+const dark = matchMedia('(prefers-color-scheme: dark)');
+
+const clockTime = (seconds: number): string => new Date(seconds * 1000).toLocaleTimeString('en-GB');
+
+/** A value between two gaps is part of no line, so it gets a dot. */
+function isolated(plot: uPlot, series: number): number[] {
+  const values = plot.data[series] as Values;
+  const isKnown = (index: number) => typeof values[index] === 'number';
+  return [...values.keys()].filter((index) => isKnown(index) && !isKnown(index - 1) && !isKnown(index + 1));
+}
+
+/** A canvas knows no CSS variables, so each drawing reads its colours from elements. */
+function optionsFor({ lines, format, steps }: ChartProps, box: HTMLElement): uPlot.Options {
+  const colourOf = (index: number) => () =>
+    getComputedStyle(box.parentElement?.querySelectorAll('.swatch')[index] ?? box).color;
+  const axis = { font: FONT, stroke: () => getComputedStyle(box).color, ticks: { show: false } };
+  const grid = { width: 1, stroke: () => getComputedStyle(box).borderTopColor };
+  // Two steps reach above the highest value, so that the labels are round and few.
+  const top = (max: number | null) => 2 * (steps.find((step) => 2 * step >= (max ?? 0) * 1.05) ?? max ?? 1);
+  return {
+    width: box.clientWidth,
+    height: HEIGHT,
+    padding: [8, 6, 0, 0],
+    legend: { show: false },
+    cursor: { y: false, drag: { x: false, y: false }, points: { show: false } },
+    scales: {
+      x: { range: ({ data: [times] }) => spanOf(times[0] ?? 0, times[times.length - 1] ?? 0) },
+      y: { range: (_, _min, max) => [0, top(max)] },
+    },
+    axes: [
+      { ...axis, size: 24, space: 80, grid: { show: false }, values: (_, ticks) => ticks.map(clockTime) },
+      {
+        ...axis,
+        size: 58,
+        grid,
+        splits: (_, _axis, _min, max) => [0, max / 2, max],
+        values: (_, ticks) => ticks.map(format),
+      },
+    ],
+    series: [
+      {},
+      ...lines.map((_, index) => ({
+        stroke: colourOf(index),
+        width: 1.75,
+        points: { show: false, filter: isolated, size: 4, fill: colourOf(index) },
+      })),
+    ],
+  };
+}
+
+const spanOf = (first: number, last: number): [number, number] => [
+  Math.min(first, last - SPAN_MIN_SECONDS),
+  last,
+];
+
+/** Keeps a plot in `box`, as wide as that is. `pointed` is the index of the sample under the pointer. */
+function usePlot(props: ChartProps) {
+  const box = useRef<HTMLDivElement>(null);
+  const plot = useRef<uPlot>(undefined);
+  const [pointed, setPointed] = useState<number>();
+  const data = [props.times, ...props.lines.map(({ values }) => values)] as uPlot.AlignedData;
+  useEffect(() => {
+    const element = box.current as HTMLElement;
+    const hooks = { setCursor: [({ cursor }: uPlot) => setPointed(cursor.idx ?? undefined)] };
+    const made = new uPlot({ ...optionsFor(props, element), hooks }, data, element);
+    plot.current = made;
+    const resizes = new ResizeObserver(() => made.setSize({ width: element.clientWidth, height: HEIGHT }));
+    resizes.observe(element);
+    const redraw = () => made.redraw(false);
+    dark.addEventListener('change', redraw);
+    return () => {
+      dark.removeEventListener('change', redraw);
+      resizes.disconnect();
+      made.destroy();
+    };
+  }, [props.lines.length, theme.value]);
+  useEffect(() => plot.current?.setData(data), [props.times]);
+  return { box, pointed };
+}
+
+export function Chart(props: ChartProps) {
+  const { title, about, times, lines, format } = props;
+  const { box, pointed } = usePlot(props);
+  const index = pointed ?? times.length - 1;
+  const known = lines.flatMap(({ values }) => values.filter((value) => value !== null));
+  const summary =
+    known.length === 0
+      ? 'no values yet'
+      : `between ${format(Math.min(...known))} and ${format(Math.max(...known))} since ${clockTime(times[0] ?? 0)}`;
+  return (
+    <Card
+      title={title}
+      aside={
+        <span class="muted">{pointed === undefined ? about : `at ${clockTime(times[index] ?? 0)}`}</span>
+      }
+    >
+      <div class="body chart">
+        <div ref={box} class="plot" role="img" aria-label={`${title}: ${summary}`} />
+        <dl class="legend">
+          {lines.map(({ name, colour, values }) => {
+            const value = values[index];
+            return (
+              <div key={name}>
+                <dt>
+                  <Swatch colour={colour} /> {name}
+                </dt>
+                <dd>{typeof value === 'number' ? format(value) : '–'}</dd>
+              </div>
+            );
+          })}
+        </dl>
+      </div>
+    </Card>
+  );
+}
+
+/** The colours repeat after seven members. A negative one stands for the whole cluster. */
+export function Swatch({ colour }: { readonly colour: number }) {
+  return <span class="swatch" data-colour={colour < 0 ? undefined : colour % 7} />;
+}

@@ -1,0 +1,69 @@
+import { Chart, type Line } from './chart.tsx';
+import type { Row } from './rows.ts';
+import { countedBytes, gauge, type Sample, syncMs, type Values, writesPerSecond } from './samples.ts';
+import { bytes, milliseconds, rounded } from './units.ts';
+
+const DECIMAL = Array.from({ length: 10 }, (_, power) =>
+  [1, 2, 3, 5].map((step) => step * 10 ** power),
+).flat();
+const FRACTIONS = [0.1, 0.2, 0.5, ...DECIMAL];
+const BINARY = Array.from({ length: 32 }, (_, power) => 2 ** (power + 10));
+
+/** The charts of the cluster, with a line for each of `rows` where members differ. */
+export function Charts({
+  samples,
+  rows,
+}: {
+  readonly samples: readonly Sample[];
+  readonly rows: readonly Row[];
+}) {
+  const times = samples.map(({ at }) => at);
+  const started = rows.filter(({ clientUrls }) => clientUrls.length > 0);
+  const each = (read: (id: string) => Values): Line[] =>
+    started.map(({ id, name, colour }) => ({ name, colour, values: read(id) }));
+  const counts = { times, format: rounded, steps: DECIMAL };
+  const durations = { times, format: milliseconds, steps: FRACTIONS };
+  const reads = samples.map(({ status }) => status?.readLatencyMs ?? null);
+  return (
+    <div class="charts">
+      <Chart
+        {...counts}
+        title="Writes"
+        about="revisions per second"
+        lines={[{ name: 'cluster', colour: -1, values: writesPerSecond(samples) }]}
+      />
+      <Chart
+        {...counts}
+        title="Watchers"
+        about="watches of the store"
+        lines={each((id) => gauge(samples, id, ({ metrics }) => metrics?.watchers))}
+      />
+      <Chart
+        times={times}
+        format={bytes}
+        steps={BINARY}
+        title="Size"
+        about="counted against the quota"
+        lines={each((id) => gauge(samples, id, countedBytes))}
+      />
+      <Chart
+        {...durations}
+        title="Read latency"
+        about="one linearizable read"
+        lines={[{ name: 'at this server', colour: -1, values: reads }]}
+      />
+      <Chart
+        {...durations}
+        title="Disk latency"
+        about="mean sync of the log"
+        lines={each((id) => syncMs(samples, id))}
+      />
+      <Chart
+        {...counts}
+        title="Lag"
+        about="entries behind the leader"
+        lines={each((id) => gauge(samples, id, ({ lag }) => lag))}
+      />
+    </div>
+  );
+}
