@@ -68,7 +68,7 @@ function onStatus(next: ConnectionStatus): void {
  * Opens the view at another member when its own server is gone. Members accept WebSockets only from pages at an
  * advertised address, so a page that was opened under any other name has to be loaded again.
  */
-async function failOver(): Promise<void> {
+export async function failOver(): Promise<void> {
   if (await answers(baseUrl)) return;
   for (const url of memberUrls())
     if (new URL(url).origin !== location.origin && (await answers(url)))

@@ -1,6 +1,6 @@
 import type { ComponentType } from 'preact';
 import { useEffect, useErrorBoundary, useState } from 'preact/hooks';
-import { clientFor } from '../api/connection.ts';
+import { clientFor, failOver } from '../api/connection.ts';
 import { messageOf } from '../api/errors.ts';
 import { loadPermissions } from '../api/permissions.ts';
 import { usePolled } from '../api/resource.ts';
@@ -38,7 +38,8 @@ function Page({ path }: { readonly path: string | undefined }) {
     if (!(loading instanceof Promise)) return;
     loading.then(
       (View) => setLoaded({ View }),
-      (error) => setLoaded({ error }),
+      // Only the server of this page has its code, and that may be gone.
+      (error) => failOver().finally(() => setLoaded({ error })),
     );
   }, [loading]);
   const error = crash ?? loaded.error;

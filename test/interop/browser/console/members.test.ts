@@ -118,6 +118,10 @@ describe('the members in the console', NEEDS_CHROMIUM, () => {
     await world.admin.call('POST', '/v3/maintenance/alarm', { ...alarm, action: 'ACTIVATE' });
     await page.close();
     page = await world.open('#/members', { user: 'ann' });
+    await page.getByRole('table').waitFor();
+    const headers = { authorization: `Bearer ${world.admin.token}` };
+    const atLearner = await fetch(`${client}/v1/members/status`, { headers });
+    assert.equal(atLearner.status, 200, await atLearner.text());
     await rowOf(page, name).filter({ hasText: 'learnerNOSPACEMuster' }).waitFor();
     const notice = page.getByRole('alert').filter({ hasText: 'musterctl alarm disarm' });
     await notice.getByRole('link', { name }).click();
@@ -130,8 +134,14 @@ describe('the members in the console', NEEDS_CHROMIUM, () => {
   });
 
   test('it outlives the member that served it, and says when the quorum is lost', async () => {
-    const [first, , third] = world.cluster.members;
+    const [first, second, third] = world.cluster.members;
+    const elsewhere = await world.open('#/services', { user: 'ann' });
+    await elsewhere.getByText('Live', { exact: true }).waitFor();
     await first?.stop('SIGKILL');
+    // This page has yet to load the view's code, which its server can no longer send.
+    await elsewhere.getByRole('link', { name: 'Members', exact: true }).click();
+    await elsewhere.waitForURL(`${second?.clientUrl}/ui/#/members`);
+    await elsewhere.close();
     await page.getByText('m1 is down. The cluster has a quorum, but stops if one more fails.').waitFor();
     await rowOf(page, 'm1').getByText('down').waitFor();
     await charted(page, 'Size', 0, /^–$/);
