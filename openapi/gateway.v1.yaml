@@ -1970,7 +1970,7 @@ components:
         token: { type: string, pattern: "^[A-Za-z0-9._~+/=-]+$" }
     TokenRequest:
       type: object
-      description: At least one service or prefix, and at most 100 together. The token may have up to 6,144 characters.
+      description: At least one service or prefix, and at most 64 together. The token may have up to 4,096 characters.
       additionalProperties: false
       properties:
         services:

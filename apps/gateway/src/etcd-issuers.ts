@@ -48,7 +48,10 @@ export class EtcdIssuers implements Issuers {
   /** Maps the tokens of logins to their users. */
   readonly #logins = new Map<string, string>();
   #users: Users | 'off' | undefined;
+  /** The users that tokens have named. They are read again after a change, also if authentication was off meanwhile. */
+  #asked = new Set<string>();
   #mayBeReplaced = false;
+  #enabledUntilMs = 0;
   #header: ResponseHeader = { clusterId: 0n, memberId: 0n, raftTerm: 0 };
   /** The look that has not begun yet, and the names that it must load. */
   #next: { readonly names: Set<string>; readonly done: Promise<void> } | undefined;
@@ -119,29 +122,43 @@ export class EtcdIssuers implements Issuers {
   }
 
   async #look(wanted: ReadonlySet<string>): Promise<void> {
-    const { header, enabled, authRevision: revision } = await this.reader.authStatus(OWN);
-    this.#header = header;
+    const status = await unless('UNIMPLEMENTED', this.reader.authStatus(OWN));
+    const header = (this.#header = status?.header ?? this.#header);
+    // etcd 3.4 tells no auth revision. NaN equals nothing, so every look reads the users again.
+    const revision = status?.authRevision ?? Number.NaN;
     const before = typeof this.#users === 'object' ? this.#users : undefined;
-    if (!enabled) {
+    if (!(status?.enabled ?? (await this.#isEnabled()))) {
       if (this.#users !== 'off') this.version++;
       this.#users = 'off';
     } else if (header.epoch !== undefined) {
       // Muster's members check their own tokens, so none of the gateway's kind is valid.
+      if (before === undefined) this.version++;
       this.#users = { revision, names: new Set(), key: '', issuers: new Map() };
     } else if (before?.revision === revision && !this.#mayBeReplaced) {
       await this.#load(before, wanted);
+      for (const name of wanted) if (before.issuers.has(name)) this.#asked.add(name);
     } else {
       // If the reads below fail, the next look must repeat them.
       this.#mayBeReplaced = false;
-      const users = await this.#read(revision, [...(before?.issuers.keys() ?? []), ...wanted]).catch(
-        (error) => {
-          this.#mayBeReplaced = true;
-          throw error;
-        },
-      );
+      const users = await this.#read(revision, [...this.#asked, ...wanted]).catch((error) => {
+        this.#mayBeReplaced = true;
+        throw error;
+      });
       this.#users = users;
+      this.#asked = new Set(users.issuers.keys());
       this.version++;
     }
+  }
+
+  /** Only a login shows whether etcd 3.4 has authentication on. If it has, it logs the attempt, so this is done seldom. */
+  async #isEnabled(): Promise<boolean> {
+    if (this.#clock.nowMs() < this.#enabledUntilMs) return true;
+    const login = this.reader.authenticate({ name: '', password: '' }, OWN);
+    const error = await login.then(() => undefined, KvError.from);
+    if (error?.code === 'AUTH_NOT_ENABLED') return false;
+    if (error !== undefined && error.code !== 'AUTH_FAILED') throw error;
+    this.#enabledUntilMs = this.#clock.nowMs() + 10_000;
+    return true;
   }
 
   async #read(revision: number, wanted: readonly string[]): Promise<Users> {
@@ -225,8 +242,6 @@ function unless<T>(code: KvError['code'], asked: Promise<T>): Promise<T | undefi
 /** A refusal of the gateway's own login must not look like one of the client's token. */
 function withSetupAdvice(thrown: unknown): never {
   const { code, row, message } = KvError.from(thrown);
-  if (code === 'UNIMPLEMENTED')
-    throw new KvError('NOT_CAPABLE', { detail: 'scoped tokens need etcd 3.5 or newer' });
   if (code === 'AUTH_OLD_REVISION')
     throw new KvError('UNAVAILABLE', { detail: 'the users keep changing: try again' });
   if (row.http !== 401 && row.http !== 403) throw thrown;

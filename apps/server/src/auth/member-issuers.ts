@@ -10,14 +10,18 @@ import type { LocalApi, Member } from '@muster/member';
  */
 export function memberIssuers(member: Member, api: LocalApi): Issuers {
   const issuers = new Map<string, Issuer>();
-  let known: { readonly auth?: AuthStore; readonly generation?: number } = {};
+  let known: {
+    readonly auth?: AuthStore;
+    readonly generation?: number;
+    readonly epoch?: string | undefined;
+  } = {};
   let version = 0;
 
   /** A snapshot replaces the whole state. */
   function current(): AuthStore {
-    const { auth } = member.machine;
-    if (auth === known.auth && auth.generation === known.generation) return auth;
-    known = { auth, generation: auth.generation };
+    const { auth, epoch } = member.machine;
+    if (auth === known.auth && auth.generation === known.generation && epoch === known.epoch) return auth;
+    known = { auth, generation: auth.generation, epoch };
     version++;
     issuers.clear();
     return auth;

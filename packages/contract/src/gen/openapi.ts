@@ -787,7 +787,7 @@ export interface components {
         LoggedIn: {
             token: string;
         };
-        /** @description At least one service or prefix, and at most 100 together. The token may have up to 6,144 characters. */
+        /** @description At least one service or prefix, and at most 64 together. The token may have up to 4,096 characters. */
         TokenRequest: {
             /** @description Services of the request's namespace. `*` stands for all of them, and allows listing them. */
             services?: string[];

@@ -21,9 +21,9 @@ export interface Issuers {
   /** Returns the last known state of an issuer. It is asked for every call, so it must be quick. */
   find(name: string): FoundIssuer;
   /** Changes whenever a result of `find` may have. */
-  readonly version: string | number;
-  /** Brings `find` up to date for these names. It is absent at a member, whose state follows the log by itself. */
-  refresh?(names: readonly string[], options: CallOptions): Promise<void>;
+  readonly version: number;
+  /** Brings `find` up to date for these names and all earlier ones. It is absent at a member, which follows the log. */
+  refresh?(names: readonly string[]): Promise<void>;
   /** Resolves when a member has applied all changes so far. */
   catchUp?(options: CallOptions): Promise<unknown>;
   /** Identifies the caller as an issuer. Resolves with `undefined` while authentication is off. */

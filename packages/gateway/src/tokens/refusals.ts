@@ -21,7 +21,7 @@ export const NO_LONGER_PERMITTED = denied(
 export const ONLY_READS = denied(
   'a scoped token can only read and watch its services and prefixes: use the token of a login for this',
 );
-const WITHOUT_ISSUER = invalid('the scoped token was made while authentication was off');
+export const WITHOUT_ISSUER = invalid('the scoped token was made while authentication was off');
 const BEYOND = denied(
   'a scoped token can only read and watch its services and prefixes, while its issuer may',
 );

@@ -6,7 +6,7 @@ import type { CallOptions, ConcurrencyApi, CreateTokenRequest, EtcdApi, TxnReque
 import type { Issuers } from './issuers.ts';
 import { described, explained, ONLY_READS } from './refusals.ts';
 import { ScopedWatches } from './scoped-watches.ts';
-import { type Span, spanOf, TokenChecker, withoutCredentials } from './token-checker.ts';
+import { IGNORED, type Span, spanOf, TokenChecker, withoutCredentials } from './token-checker.ts';
 import { signToken, TOKEN_LIMITS } from './token-format.ts';
 
 type Call = (...args: unknown[]) => Promise<unknown>;
@@ -79,6 +79,7 @@ async function scoped(
   const verified = await checker.admit(token, claims, spans ?? [], options);
   if (verified === undefined)
     return passOn(...request, options).catch((error) => Promise.reject(explained(error, claims)));
+  if (verified === IGNORED) return passOn(...request, withoutCredentials(options));
   if (spans === undefined) throw ONLY_READS;
   const read = issuers.reader[name as keyof Issuers['reader']] as Call;
   return read(...request, issuers.readAs(verified.name, withoutCredentials(options))).finally(() => {
@@ -89,8 +90,8 @@ async function scoped(
 }
 
 async function* scopedSnapshot(layer: Layer, options: CallOptions): ReturnType<EtcdApi['snapshot']> {
-  await scoped(layer, 'snapshot', [], options, async () => {});
-  yield* layer.api.snapshot(options);
+  const passedOn = await scoped(layer, 'snapshot', [], options, async (passed) => passed);
+  yield* layer.api.snapshot(passedOn as CallOptions);
 }
 
 /** Covers all compares and both branches, since the outcome of a compare reveals something about its keys. */

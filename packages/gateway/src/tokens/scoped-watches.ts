@@ -10,12 +10,11 @@ import {
   type WatchSink,
   watchReason,
 } from '@muster/kv';
+import { HeldResponses } from './held-responses.ts';
 import type { Issuers } from './issuers.ts';
 import { EXPIRED, explained } from './refusals.ts';
-import { type TokenChecker, type Verified, withoutCredentials } from './token-checker.ts';
+import { IGNORED, type TokenChecker, type Verified, withoutCredentials } from './token-checker.ts';
 import type { Claims } from './token-format.ts';
-
-const LOOK_TIMEOUT_MS = 5000;
 
 /**
  * Opens the watches of scoped tokens, and ends them when their token expires or its issuer changes. One timer serves
@@ -27,9 +26,10 @@ export class ScopedWatches {
   readonly checker: TokenChecker;
   readonly #clock: Clock;
   readonly #byExpiry = new Map<number, Set<ScopedWatch>>();
-  readonly #byIssuer = new Map<string, Set<ScopedWatch>>();
+  /** The watches whose tokens are checked here, and not by the store. */
+  readonly #verified = new Set<ScopedWatch>();
   /** The version of the users that the watches were last checked against. */
-  checkedVersion: Issuers['version'] = '';
+  #checkedVersion = -1;
   #isReviewing = false;
   #timer: Timer | undefined;
 
@@ -49,31 +49,34 @@ export class ScopedWatches {
 
   add(watch: ScopedWatch): void {
     const { claims, verified } = watch;
-    if (claims?.sub === undefined) return;
-    this.#byExpiry.set(claims.exp, (this.#byExpiry.get(claims.exp) ?? new Set()).add(watch));
-    if (verified)
-      this.#byIssuer.set(verified.name, (this.#byIssuer.get(verified.name) ?? new Set()).add(watch));
+    if (claims?.sub !== undefined)
+      this.#byExpiry.set(claims.exp, (this.#byExpiry.get(claims.exp) ?? new Set()).add(watch));
+    if (verified) this.#verified.add(watch);
     this.#schedule();
   }
 
   remove(watch: ScopedWatch): void {
-    const { claims } = watch;
-    if (claims?.sub === undefined) return;
-    removeFrom(this.#byExpiry, claims.exp, watch);
-    removeFrom(this.#byIssuer, claims.sub, watch);
-    if (this.#byExpiry.size > 0 || this.#timer === undefined) return;
+    const exp = watch.claims?.exp ?? 0;
+    const expiring = this.#byExpiry.get(exp);
+    if (expiring?.delete(watch) && expiring.size === 0) this.#byExpiry.delete(exp);
+    this.#verified.delete(watch);
+    if (this.#hasWatches || this.#timer === undefined) return;
     this.#clock.cancel(this.#timer);
     this.#timer = undefined;
   }
 
+  get #hasWatches(): boolean {
+    return this.#byExpiry.size > 0 || this.#verified.size > 0;
+  }
+
   #schedule(): void {
-    if (this.#byExpiry.size === 0) return;
+    if (!this.#hasWatches) return;
     this.#timer ??= this.#clock.schedule(1001 - (this.#clock.wallMs() % 1000), () => {
       this.#timer = undefined;
       const nowSeconds = this.#clock.wallMs() / 1000;
       for (const [exp, watches] of this.#byExpiry)
         if (exp <= nowSeconds) for (const watch of watches) watch.end(EXPIRED);
-      if (!this.#isReviewing && this.#byIssuer.size > 0) void this.#review();
+      if (!this.#isReviewing && this.#verified.size > 0) void this.#review();
       this.#schedule();
     });
   }
@@ -81,21 +84,16 @@ export class ScopedWatches {
   async #review(): Promise<void> {
     this.#isReviewing = true;
     try {
-      await this.issuers.refresh?.([...this.#byIssuer.keys()], { timeoutMs: LOOK_TIMEOUT_MS });
-      if (this.issuers.version === this.checkedVersion) return;
-      this.checkedVersion = this.issuers.version;
-      for (const watches of this.#byIssuer.values()) for (const watch of watches) watch.check();
+      await this.issuers.refresh?.([]);
+      if (this.issuers.version === this.#checkedVersion) return;
+      this.#checkedVersion = this.issuers.version;
+      for (const watch of this.#verified) watch.check();
     } catch {
       // The store cannot be asked, and the next review tries again.
     } finally {
       this.#isReviewing = false;
     }
   }
-}
-
-function removeFrom<Key>(sets: Map<Key, Set<ScopedWatch>>, key: Key, watch: ScopedWatch): void {
-  const set = sets.get(key);
-  if (set?.delete(watch) && set.size === 0) sets.delete(key);
 }
 
 /** A watch at the store, which begins once its token has been admitted. */
@@ -107,7 +105,9 @@ class ScopedWatch implements WatchHandle {
   readonly #request: WatchRequest;
   readonly #sink: WatchSink;
   #handle: WatchHandle | undefined;
+  #held: HeldResponses | undefined;
   #forgetSignal: (() => void) | undefined;
+  #checkedVersion = -1;
   #wantsProgress = false;
   #isOver = false;
 
@@ -119,11 +119,11 @@ class ScopedWatch implements WatchHandle {
   }
 
   get synced(): boolean {
-    return this.#handle?.synced ?? false;
+    return this.#held?.firstRevision === undefined && (this.#handle?.synced ?? false);
   }
 
   get nextRevision(): number {
-    return this.#handle?.nextRevision ?? 0;
+    return this.#held?.firstRevision ?? this.#handle?.nextRevision ?? 0;
   }
 
   async start(token: string, options: CallOptions): Promise<void> {
@@ -136,16 +136,27 @@ class ScopedWatch implements WatchHandle {
     // The users may have changed, and been reviewed, since the token was admitted.
     const refusal = this.verified && checker.refusalOf(this.verified, [this.#request]);
     if (refusal) throw refusal;
-    const take: WatchSink = (response) => this.#take(response);
+    const deliver: WatchSink = (response) => this.#take(response);
+    const resume = () => this.#handle?.resume();
+    const held = this.verified && issuers.refresh && new HeldResponses(deliver, () => this.#look(), resume);
+    this.#held = held;
+    const take: WatchSink = held ? (response) => held.take(response) : deliver;
     const readAs = this.verified && issuers.readAs(this.verified.name, withoutCredentials(options));
-    this.#handle = (readAs ? issuers.reader : api).watch(this.#request, take, readAs ?? options);
+    this.#handle = (readAs && this.verified !== IGNORED ? issuers.reader : api).watch(
+      this.#request,
+      take,
+      readAs ?? options,
+    );
     this.#all.add(this);
     if (this.#wantsProgress) this.#handle.requestProgress();
   }
 
   /** Ends the watch if its issuer's state forbids it. */
   check(): void {
-    const refusal = this.verified && this.#all.checker.refusalOf(this.verified, [this.#request]);
+    const { issuers, checker } = this.#all;
+    if (this.verified === undefined || this.#checkedVersion === issuers.version) return;
+    this.#checkedVersion = issuers.version;
+    const refusal = checker.refusalOf(this.verified, [this.#request]);
     if (refusal) this.end(refusal);
   }
 
@@ -164,7 +175,7 @@ class ScopedWatch implements WatchHandle {
   }
 
   resume(): void {
-    this.#handle?.resume();
+    (this.#held ?? this.#handle)?.resume();
   }
 
   requestProgress(): void {
@@ -172,8 +183,13 @@ class ScopedWatch implements WatchHandle {
     this.#handle?.requestProgress();
   }
 
+  async #look(): Promise<void> {
+    await this.#all.issuers.refresh?.([]).catch((error) => this.end(KvError.from(error)));
+  }
+
   #leave(): void {
     this.#isOver = true;
+    this.#held?.clear();
     this.#forgetSignal?.();
     this.#all.remove(this);
   }
@@ -181,9 +197,8 @@ class ScopedWatch implements WatchHandle {
   #take(response: WatchResponse): ReturnType<WatchSink> {
     if (response.type === 'events') {
       // No event may pass between a change that is known here and the next review.
-      const { checker, issuers } = this.#all;
-      if (checker.hasExpired(this.claims)) this.end(EXPIRED);
-      else if (issuers.version !== this.#all.checkedVersion) this.check();
+      if (this.#all.checker.hasExpired(this.claims)) this.end(EXPIRED);
+      else this.check();
       if (this.#isOver) return true;
     }
     if (response.type !== 'canceled') return this.#sink(response);

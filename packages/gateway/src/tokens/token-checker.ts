@@ -3,7 +3,7 @@ import { type Clock, prefixEnd, utf8 } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { type CallOptions, GrantedPermissions, type KeyPermissions } from '@muster/kv';
 import type { Issuer, Issuers } from './issuers.ts';
-import { EXPIRED, NO_LONGER_PERMITTED, outsideScope, REVOKED } from './refusals.ts';
+import { EXPIRED, NO_LONGER_PERMITTED, outsideScope, REVOKED, WITHOUT_ISSUER } from './refusals.ts';
 import { type Claims, claimsOf, verifyToken } from './token-format.ts';
 
 /** The verified tokens that are remembered have this many characters together. A usual one has 300. */
@@ -18,6 +18,17 @@ export type Verified = {
   readonly name: string;
   readonly secret: string;
   readonly scope: KeyPermissions;
+};
+
+/**
+ * Stands for any token while authentication is off in etcd, whose releases before 3.6 refuse unknown tokens even then. So
+ * the call goes on without its token, and a watch ends once authentication is on, since no issuer has this secret.
+ */
+export const IGNORED: Verified = {
+  claims: { iss: '', prefixes: [], iat: 0, exp: 0 },
+  name: '',
+  secret: '',
+  scope: new GrantedPermissions([]),
 };
 
 const timeoutError = () =>
@@ -57,7 +68,7 @@ export class TokenChecker {
   refusalOf(token: Verified, spans: readonly Span[]): KvError | undefined {
     const issuer = this.#issuers.find(token.name);
     if (issuer === 'off') return undefined;
-    if (issuer?.secret !== token.secret) return REVOKED;
+    if (issuer?.secret !== token.secret) return token === IGNORED ? WITHOUT_ISSUER : REVOKED;
     for (const { key, rangeEnd } of spans) {
       if (!token.scope.mayRead(key, rangeEnd)) return outsideScope(key);
       if (!issuer.permissions.mayRead(key, rangeEnd)) return NO_LONGER_PERMITTED;
@@ -77,8 +88,12 @@ export class TokenChecker {
   ): Promise<Verified | undefined> {
     if (this.hasExpired(claims)) throw EXPIRED;
     const issuers = this.#issuers;
-    if (claims?.sub === undefined || claims.iss !== issuers.kind) return undefined;
-    if (issuers.refresh) await issuers.refresh([claims.sub], options);
+    if (claims?.iss !== issuers.kind) return undefined;
+    if (issuers.refresh) {
+      await issuers.refresh(claims.sub === undefined ? [] : [claims.sub]);
+      if (issuers.find('') === 'off') return IGNORED;
+    }
+    if (claims.sub === undefined) return undefined;
     // A member that lags may not know yet of the issuer, of a permission, or that authentication is on.
     for (let isCurrent = issuers.catchUp === undefined; ; isCurrent = true) {
       const issuer = issuers.find(claims.sub);

@@ -8,9 +8,9 @@ export const TOKEN_LIMITS = {
   ttlDefaultSeconds: 600,
   ttlMaxSeconds: 86_400,
   /** The services and prefixes of one token together. */
-  prefixes: 100,
-  /** Proxies commonly allow 8 KiB for a line of the request's head. */
-  chars: 6144,
+  prefixes: 64,
+  /** Proxies commonly allow 8 KiB for a line of the request's head, and Consul's API takes this much. */
+  chars: 4096,
 } as const;
 
 export type Claims = {

@@ -23,6 +23,7 @@ export async function listCalls(
   request: V1Request<'listCalls'>,
 ): Promise<Reply> {
   const { call } = request;
+  await context.refuseScopedToken(call);
   const ns = namespaceOf(request);
   const services = request.query.service;
   let header: ResponseHeader | undefined;
