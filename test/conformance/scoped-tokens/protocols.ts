@@ -37,15 +37,18 @@ export async function overHttp(
   return `${answer.statusCode < 300 ? '' : `failed ${answer.statusCode} `}${text}`;
 }
 
+/** An idle client does not keep the process alive. */
+const clients = new Map<string, grpc.Client>();
+
 export async function overGrpc(
   url: string,
   rpc: DescMethod,
   asked: EtcdRequest,
   token: string,
 ): Promise<string> {
-  const client = new grpc.Client(new URL(url).host, grpc.credentials.createInsecure());
+  const client = clients.get(url) ?? new grpc.Client(new URL(url).host, grpc.credentials.createInsecure());
+  clients.set(url, client);
   const answer = await firstAnswer(client, rpc, asked, token);
-  client.close();
   return `${'code' in answer ? 'failed ' : ''}${readable(answer)}`;
 }
 

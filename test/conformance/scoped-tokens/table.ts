@@ -187,6 +187,8 @@ export const V1_ROWS: Readonly<Record<keyof OpenApiOperations, Row<HttpRequest>>
   heartbeatInstance: { write: [`POST ${OWN}/heartbeat`] },
   listObservers: { write: ['GET /v1/services/orders/observers'] },
   listCalls: { write: ['GET /v1/calls', 'GET /v1/calls?service=orders'] },
+  getClusterStatus: { write: ['GET /v1/members/status'] },
+  listNamespaces: { outside: ['GET /v1/namespaces'] },
   listMembers: { write: ['GET /v1/members'] },
   watch: {
     within: ['service=orders', 'prefix=flags/', 'key=flags/a'].flatMap(watches),
