@@ -416,9 +416,11 @@ export class Connection {
   #unbind(cause?: string): void {
     this.#byId.clear();
     for (const [subscriber, entry] of [...this.#subscribers]) {
-      if (entry.timer) this.#options.clock.cancel(entry.timer);
+      const { id, timer } = entry;
+      if (timer) this.#options.clock.cancel(timer);
       entry.timer = undefined;
-      if (cause !== undefined && entry.id !== undefined) subscriber.detached(cause);
+      // A subscriber that waits for another token has not been told of an interruption yet.
+      if (cause !== undefined && (id !== undefined || timer)) subscriber.detached(cause);
       entry.id = undefined;
     }
   }

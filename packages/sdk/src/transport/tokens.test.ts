@@ -136,6 +136,14 @@ test('a token without times is used until it is refused, and all who need the ne
   );
 });
 
+test('a view that waits for its next token is stale when the socket is lost meanwhile', async () => {
+  const { transport, view, expire } = setup(jwt);
+  const stales = await view();
+  expire();
+  transport.socket.lose();
+  assert.ok(stales.at(-1));
+});
+
 const FAULTS: readonly (readonly [string, () => unknown, RegExp])[] = [
   ['throws', () => assert.fail('no session'), /auth\.token failed: no session/],
   ['rejects', () => Promise.reject('no session'), /auth\.token failed: no session/],
