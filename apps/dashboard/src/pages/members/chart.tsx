@@ -6,8 +6,13 @@ import { Card } from '../../ui/layout.tsx';
 import { theme } from '../../ui/theme.ts';
 import type { Values } from './samples.ts';
 
-/** `colour` selects one of the style sheet's colours. */
-export type Line = { readonly name: string; readonly colour: number; readonly values: Values };
+/** `colour` selects one of the style sheet's colours. `absent` says why the newest value is missing. */
+export type Line = {
+  readonly name: string;
+  readonly colour: number;
+  readonly values: Values;
+  readonly absent?: string;
+};
 
 type ChartProps = {
   readonly title: string;
@@ -27,6 +32,12 @@ const FONT = '11px system-ui, sans-serif';
 const dark = matchMedia('(prefers-color-scheme: dark)');
 
 const clockTime = (seconds: number): string => new Date(seconds * 1000).toLocaleTimeString('en-GB');
+
+/** A label near the right edge would be cut off. */
+const timeLabels = (plot: uPlot, ticks: number[]) =>
+  ticks.map((tick) =>
+    plot.valToPos(tick, 'x') > plot.bbox.width / uPlot.pxRatio - 22 ? '' : clockTime(tick),
+  );
 
 /** A value between two gaps is part of no line, so it gets a dot. */
 function isolated(plot: uPlot, series: number): number[] {
@@ -54,7 +65,7 @@ function optionsFor({ lines, format, steps }: ChartProps, box: HTMLElement): uPl
       y: { range: (_, _min, max) => [0, top(max)] },
     },
     axes: [
-      { ...axis, size: 24, space: 80, grid: { show: false }, values: (_, ticks) => ticks.map(clockTime) },
+      { ...axis, size: 24, space: 80, grid: { show: false }, values: timeLabels },
       {
         ...axis,
         size: 58,
@@ -123,14 +134,14 @@ export function Chart(props: ChartProps) {
       <div class="body chart">
         <div ref={box} class="plot" role="img" aria-label={`${title}: ${summary}`} />
         <dl class="legend">
-          {lines.map(({ name, colour, values }) => {
+          {lines.map(({ name, colour, values, absent = '–' }) => {
             const value = values[index];
             return (
               <div key={name}>
                 <dt>
                   <Swatch colour={colour} /> {name}
                 </dt>
-                <dd>{typeof value === 'number' ? format(value) : '–'}</dd>
+                <dd>{typeof value === 'number' ? format(value) : pointed === undefined ? absent : '–'}</dd>
               </div>
             );
           })}

@@ -1,3 +1,4 @@
+import { endpoint } from '../../api/http.ts';
 import { Chart, type Line } from './chart.tsx';
 import type { Row } from './rows.ts';
 import { countedBytes, gauge, type Sample, syncMs, type Values, writesPerSecond } from './samples.ts';
@@ -21,6 +22,9 @@ export function Charts({
   const started = rows.filter(({ clientUrls }) => clientUrls.length > 0);
   const each = (read: (id: string) => Values): Line[] =>
     started.map(({ id, name, colour }) => ({ name, colour, values: read(id) }));
+  const syncs = each((id) => syncMs(samples, id)).map((line, index) =>
+    started[index]?.metrics && samples.at(-2)?.status ? { ...line, absent: 'idle' } : line,
+  );
   const counts = { times, format: rounded, steps: DECIMAL };
   const durations = { times, format: milliseconds, steps: FRACTIONS };
   const reads = samples.map(({ status }) => status?.readLatencyMs ?? null);
@@ -50,14 +54,9 @@ export function Charts({
         {...durations}
         title="Read latency"
         about="one linearizable read"
-        lines={[{ name: 'at this server', colour: -1, values: reads }]}
+        lines={[{ name: `at ${new URL(endpoint.value).host}`, colour: -1, values: reads }]}
       />
-      <Chart
-        {...durations}
-        title="Disk latency"
-        about="mean sync of the log"
-        lines={each((id) => syncMs(samples, id))}
-      />
+      <Chart {...durations} title="Disk latency" about="mean sync of the log" lines={syncs} />
       <Chart
         {...counts}
         title="Lag"
