@@ -11,6 +11,12 @@ type Route = {
 /** The pages, in the order of the navigation. The first is the start page. */
 export const ROUTES: readonly Route[] = [
   { path: 'services', title: 'Services', load: () => ServicesPage },
+  { path: 'map', title: 'Map', load: async () => (await import('../pages/map/map-page.tsx')).MapPage },
+  {
+    path: 'history',
+    title: 'History',
+    load: async () => (await import('../pages/history/history-page.tsx')).HistoryPage,
+  },
   { path: 'keys', title: 'Keys', load: async () => (await import('../pages/keys/keys-page.tsx')).KeysPage },
   {
     path: 'config',

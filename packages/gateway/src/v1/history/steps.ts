@@ -17,7 +17,7 @@ const NEIGHBOURS_MAX = 10;
 const SAMPLE_BYTES_MAX = 16 * 1024;
 /** The first search starts this many revisions back, and each further one `GROWTH` times as far. */
 const FIRST_WINDOW = 256;
-const GROWTH = 8;
+const GROWTH = 4;
 
 type Found = Omit<HistoryStep, 'changes'> & { events: Event[]; bytes: number };
 

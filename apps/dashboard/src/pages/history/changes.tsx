@@ -1,0 +1,118 @@
+/** Shows changes of instances. */
+import type { HistoryStep, Instance, InstanceChange } from '@muster/contract';
+import { href } from '../../shell/location.ts';
+import { Badge } from '../../ui/badge.tsx';
+import { count, number } from '../../ui/format.ts';
+import { Table } from '../../ui/table.tsx';
+import { addressOf, conditionOf } from '../services/condition.ts';
+import { fieldChanges } from './fields.ts';
+
+type Counts = Pick<HistoryStep, 'added' | 'removed' | 'changed'>;
+
+const FIELDS_MAX = 8;
+const VALUE_CHARS_MAX = 200;
+const TONES = { added: 'good', removed: 'bad', changed: 'warn' } as const;
+const KINDS = ['added', 'removed', 'changed'] as const;
+
+export const totalOf = ({ added, removed, changed }: Counts): number => added + removed + changed;
+
+const kindOf = ({ before, after }: InstanceChange) =>
+  before && after ? 'changed' : after ? 'added' : 'removed';
+
+export function CountBadges({ counts }: { readonly counts: Counts }) {
+  return (
+    <span class="badges">
+      {KINDS.filter((kind) => counts[kind] > 0).map((kind) => (
+        <Badge key={kind} tone={TONES[kind]}>
+          {number(counts[kind])} {kind}
+        </Badge>
+      ))}
+    </span>
+  );
+}
+
+/** Says in a few words what a step did. */
+export function headlineOf(step: HistoryStep): {
+  readonly tone: string;
+  readonly subject: string;
+  readonly text: string;
+} {
+  const kinds = KINDS.filter((kind) => step[kind] > 0);
+  const tone = TONES[kinds.length === 1 ? (kinds[0] ?? 'changed') : 'changed'];
+  const [change] = step.changes;
+  if (change === undefined || totalOf(step) > 1)
+    return { tone, subject: count(totalOf(step), 'instance'), text: kinds.join(', ') };
+  const { service, id, before, after } = change;
+  const [field] = before && after ? fieldChanges(before, after) : [];
+  const isPlain = field && ['status', 'health', 'weight'].includes(field.name);
+  const text = isPlain
+    ? `${field.name} ${field.after}`
+    : `${field?.name.slice(0, 40) ?? ''} ${kindOf(change)}`;
+  return { tone, subject: `${service}/${id}`, text };
+}
+
+type TableProps = {
+  readonly label: string;
+  readonly of: Counts & { readonly changes: readonly InstanceChange[] };
+};
+
+export function ChangeTable({ label, of }: TableProps) {
+  const unlisted = totalOf(of) - of.changes.length;
+  return (
+    <div class="changes">
+      <Table
+        label={label}
+        rows={of.changes}
+        keyOf={(one) => `${one.service}/${one.id} ${kindOf(one)}`}
+        pageSize={10}
+        columns={[
+          {
+            title: 'Instance',
+            cell: ({ service, id }) => (
+              <>
+                <a href={href(['services', service])}>{service}</a> /{' '}
+                <a href={href(['services', service, id])}>{id}</a>
+              </>
+            ),
+          },
+          { title: 'Change', cell: (one) => <Badge tone={TONES[kindOf(one)]}>{kindOf(one)}</Badge> },
+          { title: 'Details', cell: (one) => <Details change={one} /> },
+        ]}
+      />
+      {unlisted > 0 && <p class="unlisted muted">{number(unlisted)} more are counted, but not listed.</p>}
+    </div>
+  );
+}
+
+function Details({ change: { before, after } }: { readonly change: InstanceChange }) {
+  if (!before || !after) {
+    const one = (before ?? after) as Instance;
+    const state = `${before ? 'was ' : ''}${conditionOf(one).word}`;
+    return (
+      <span class="muted">
+        {[state, addressOf(one), one.version, one.zone]
+          .filter(Boolean)
+          .map((text) => cut(text ?? ''))
+          .join(' · ')}
+      </span>
+    );
+  }
+  const fields = fieldChanges(before, after);
+  if (fields.length === 0) return <span class="muted">written again, with the same fields</span>;
+  return (
+    <ul class="field-changes">
+      {fields.slice(0, FIELDS_MAX).map(({ name, before: from, after: to }) => (
+        <li key={name}>
+          <span class="muted">{cut(name)}</span> {from === undefined ? 'none' : <del>{cut(from)}</del>} →{' '}
+          {to === undefined ? 'none' : <ins>{cut(to)}</ins>}
+        </li>
+      ))}
+      {fields.length > FIELDS_MAX && (
+        <li class="muted">and {count(fields.length - FIELDS_MAX, 'other field')}</li>
+      )}
+    </ul>
+  );
+}
+
+const cut = (text: string): string =>
+  text.length > VALUE_CHARS_MAX ? `${text.slice(0, VALUE_CHARS_MAX)}…` : text || '""';

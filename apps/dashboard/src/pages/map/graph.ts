@@ -1,0 +1,69 @@
+/** Turns a list of calls into a graph that is small enough to draw. */
+import type { Call } from '@muster/contract';
+
+/** `program` is a caller that registers nothing, `unnamed` stands for all callers without a name, and `any` for `*`. */
+export type Node = {
+  readonly id: string;
+  readonly kind: 'service' | 'program' | 'unnamed' | 'any';
+  readonly name: string;
+};
+export type Edge = { readonly id: string; readonly from: Node; readonly to: Node; readonly clients: number };
+export type Graph = { readonly nodes: readonly Node[]; readonly edges: readonly Edge[] };
+
+/** More would be unreadable, and their layout would block the page for more than about 0.1 s. */
+export const DRAWN_MAX = { nodes: 36, edges: 64 };
+
+const node = (kind: Node['kind'], name: string): Node => ({ id: `${kind} ${name}`, kind, name });
+
+export function edgeOf({ from: service, program, to: called, clients }: Call): Edge {
+  const caller = program === undefined ? node('unnamed', 'Unidentified clients') : node('program', program);
+  const from = service === undefined ? caller : node('service', service);
+  const to = called === '*' ? node('any', 'Any service') : node('service', called);
+  return { id: `${to.id} ${from.id}`, from, to, clients };
+}
+
+/**
+ * Chooses what to draw. It starts at `focus`, or else at the node with most edges, and adds neighbours before strangers.
+ * The result depends only on which edges exist, so that the picture stays still while their counts change.
+ */
+export function drawnGraph(edges: readonly Edge[], focus?: string): Graph {
+  const edgesAt = new Map<string, Edge[]>();
+  const nodes = new Map<string, Node>();
+  for (const edge of edges.toSorted(byId))
+    for (const end of [edge.from, edge.to]) {
+      nodes.set(end.id, end);
+      if (!edgesAt.get(end.id)?.push(edge)) edgesAt.set(end.id, [edge]);
+    }
+  const degree = ({ id }: Node) => edgesAt.get(id)?.length ?? 0;
+  const starts = [...nodes.values()].sort((a, b) => degree(b) - degree(a) || byId(a, b));
+  const center = focus === undefined ? [] : [node('service', focus)];
+  const chosen = new Map(center.map((one) => [one.id, one]));
+  const drawn = new Set<Edge>();
+  for (const start of [...center, ...starts]) {
+    // The loop also visits the nodes that it appends.
+    const queue = [start];
+    for (const { id } of queue)
+      for (const edge of alternating(edgesAt.get(id) ?? [], id)) {
+        const added = [...new Set([edge.from.id, edge.to.id])].filter((end) => !chosen.has(end));
+        if (drawn.size === DRAWN_MAX.edges || chosen.size + added.length > DRAWN_MAX.nodes) continue;
+        drawn.add(edge);
+        for (const end of added.map((one) => nodes.get(one) as Node)) {
+          chosen.set(end.id, end);
+          queue.push(end);
+        }
+      }
+  }
+  return { nodes: [...chosen.values()].sort(byId), edges: [...drawn].sort(byId) };
+}
+
+/** Takes incoming and outgoing edges in turn, so that a crowd of callers does not hide what a service calls. */
+function alternating(edges: readonly Edge[], id: string): Edge[] {
+  const turns = [0, 0];
+  return edges
+    .map((edge) => ({ edge, turn: (turns[Number(edge.to.id === id)] as number)++ }))
+    .sort((a, b) => a.turn - b.turn)
+    .map(({ edge }) => edge);
+}
+
+const byId = (a: { readonly id: string }, b: { readonly id: string }): number =>
+  a.id < b.id ? -1 : Number(a.id > b.id);

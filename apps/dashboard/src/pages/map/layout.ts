@@ -1,0 +1,116 @@
+/** Places a graph with dagre. All figures are in CSS pixels. */
+import { Graph as Dagre, layout, type Point } from '@dagrejs/dagre';
+import type { Graph, Node } from './graph.ts';
+
+/** `x` and `y` are the top left corner. */
+export type Box = Point & { readonly width: number };
+/** `path` is the `d` of an SVG path, and `label` is the place for the edge's count. */
+export type Line = { readonly path: string; readonly label: Point };
+
+export type Layout = {
+  readonly width: number;
+  readonly height: number;
+  readonly boxes: ReadonlyMap<string, Box>;
+  readonly lines: ReadonlyMap<string, Line>;
+};
+
+export const NODE_HEIGHT = 52;
+/** The room above a node for its call to itself. */
+const LOOP_HEIGHT = 30;
+/** An arrow ends this far from its node. */
+const GAP = 3;
+
+/** Callers come to the left of what they call, or above it if `isVertical`. */
+export function layOut(
+  { nodes, edges }: Graph,
+  widthOf: (node: Node) => number,
+  isVertical: boolean,
+): Layout {
+  const graph = new Dagre();
+  graph.setGraph({
+    rankdir: isVertical ? 'TB' : 'LR',
+    nodesep: 18,
+    edgesep: 14,
+    ranksep: isVertical ? 48 : 72,
+    marginx: 12,
+    marginy: 12,
+  });
+  const loops = new Set(edges.filter(({ from, to }) => from.id === to.id).map(({ to }) => to.id));
+  // Dagre keeps nodes in plain objects, and callers choose their names.
+  const keys = new Map(nodes.map(({ id }, index) => [id, `n${index}`]));
+  const keyOf = ({ id }: Node) => keys.get(id) as string;
+  for (const node of nodes)
+    graph.setNode(keyOf(node), {
+      width: widthOf(node),
+      height: NODE_HEIGHT + (loops.has(node.id) ? 2 * LOOP_HEIGHT : 0),
+    });
+  for (const { from, to } of edges)
+    if (from.id !== to.id) graph.setEdge(keyOf(from), keyOf(to), { width: 18, height: 12, labelpos: 'c' });
+  layout(graph);
+
+  const boxes = new Map<string, Box>();
+  for (const node of nodes) {
+    const { x, y, width } = graph.node(keyOf(node));
+    boxes.set(node.id, { x: x - width / 2, y: y - NODE_HEIGHT / 2, width });
+  }
+  const lines = new Map<string, Line>();
+  for (const { id, from, to } of edges) {
+    const [source, target] = [boxes.get(from.id), boxes.get(to.id)] as [Box, Box];
+    if (source === target) {
+      lines.set(id, loopAbove(source));
+      continue;
+    }
+    const { x, y, points } = graph.edge(keyOf(from), keyOf(to));
+    const bends: Point[] = points.slice(1, -1);
+    const start = portOf(source, bends[0] as Point, isVertical, 0);
+    const end = portOf(target, bends.at(-1) as Point, isVertical, GAP);
+    lines.set(id, { path: curveThrough([start, ...bends, end], isVertical), label: { x, y } });
+  }
+  const { width = 0, height = 0 } = graph.graph();
+  return { width, height, boxes, lines };
+}
+
+/** Returns a point on the side that faces `bend`. It leans towards the bend, so that edges fan out in their order. */
+function portOf({ x, y, width }: Box, bend: Point, isVertical: boolean, gap: number): Point {
+  const center = { x: x + width / 2, y: y + NODE_HEIGHT / 2 };
+  const [dx, dy] = [bend.x - center.x, bend.y - center.y];
+  const lean = (offset: number, side: number) => 0.4 * side * Math.tanh(offset / side);
+  return isVertical
+    ? { x: center.x + lean(dx, width), y: center.y + Math.sign(dy) * (NODE_HEIGHT / 2 + gap) }
+    : { x: center.x + Math.sign(dx) * (width / 2 + gap), y: center.y + lean(dy, NODE_HEIGHT) };
+}
+
+/** The curve leaves and arrives along the direction of the layout, and passes each bend in the direction of its neighbours. */
+function curveThrough(points: readonly Point[], isVertical: boolean): string {
+  const [along, across] = isVertical ? (['y', 'x'] as const) : (['x', 'y'] as const);
+  const slopes = points.map((point, i) => {
+    const [before, after] = [points[i - 1], points[i + 1]];
+    if (!before || !after) return 0;
+    const [a, b] = [before, after].map(
+      (other) => (other[across] - point[across]) / (other[along] - point[along]),
+    ) as [number, number];
+    // The harmonic mean keeps the curve from overshooting.
+    return a * b > 0 ? (2 * a * b) / (a + b) : 0;
+  });
+  const text = (i: number, shift: number) => {
+    const { [along]: main, [across]: cross } = points[i] as Point;
+    const pair = [main + shift, cross + shift * (slopes[i] as number)].map((value) => value.toFixed(1));
+    return (isVertical ? pair.reverse() : pair).join(' ');
+  };
+  return points
+    .map((point, i) => {
+      if (i === 0) return `M${text(0, 0)}`;
+      const reach = (point[along] - (points[i - 1] as Point)[along]) / 2.5;
+      return `C${text(i - 1, reach)} ${text(i, -reach)} ${text(i, 0)}`;
+    })
+    .join('');
+}
+
+function loopAbove({ x, y, width }: Box): Line {
+  const middle = x + width - 36;
+  const top = y - LOOP_HEIGHT;
+  return {
+    path: `M${middle + 22} ${y}C${middle + 26} ${top} ${middle - 26} ${top} ${middle - 22} ${y - GAP}`,
+    label: { x: middle, y: y - 0.75 * LOOP_HEIGHT },
+  };
+}

@@ -1,0 +1,159 @@
+import type { CallList, ServiceSummary } from '@muster/contract';
+import { useMemo } from 'preact/hooks';
+import { queryString } from '../../api/http.ts';
+import { usePolled } from '../../api/resource.ts';
+import { json } from '../../api/session.ts';
+import { href, namespace, route } from '../../shell/location.ts';
+import { Badge } from '../../ui/badge.tsx';
+import { number } from '../../ui/format.ts';
+import { Card, PageTitle } from '../../ui/layout.tsx';
+import { ServiceChoice } from '../../ui/service-choice.tsx';
+import { Empty, Loaded, Notice } from '../../ui/states.tsx';
+import { type Column, Filter, Table } from '../../ui/table.tsx';
+import { useServices } from '../services/data.ts';
+import { Diagram, type SummaryOf, stateOf } from './diagram.tsx';
+import { drawnGraph, type Edge, edgeOf, type Node } from './graph.ts';
+import './map.css';
+
+const CALLS_EVERY_MS = 3_000;
+/** `GET /v1/calls` takes at most this many services. */
+const ASKED_MAX = 64;
+
+/** `#/map`, and `#/map?service=NAME` for one service and its neighbours. */
+export function MapPage() {
+  const resource = useServices(namespace.value);
+  const focus = route.value.query.get('service') || undefined;
+  const trail = focus === undefined ? [] : [['Who calls whom', href(['map'])] as const];
+  return (
+    <>
+      <PageTitle
+        title={focus === undefined ? 'Who calls whom' : `Calls to and from ${focus}`}
+        trail={trail}
+        note={`in the namespace ${namespace.value}`}
+      >
+        <ServiceChoice names={resource.data?.services.map(({ name }) => name) ?? []} />
+      </PageTitle>
+      <Loaded resource={resource} what="the services of this namespace">
+        {({ services, etag }) => <Calls services={services} isPart={!etag} focus={focus} />}
+      </Loaded>
+    </>
+  );
+}
+
+type CallsProps = {
+  readonly services: readonly ServiceSummary[];
+  /** The user may read only these services. */
+  readonly isPart: boolean;
+  readonly focus: string | undefined;
+};
+
+function Calls({ services, isPart, focus }: CallsProps) {
+  const ns = namespace.value;
+  const names = focus ? [focus] : isPart ? services.map(({ name }) => name) : undefined;
+  const asked = (names ?? []).slice(0, ASKED_MAX).map((name) => `&service=${encodeURIComponent(name)}`);
+  const path = `/v1/calls${queryString({ ns })}${asked.join('')}`;
+  const load = async (signal: AbortSignal): Promise<CallList> =>
+    names?.length === 0 ? { calls: [], unknown: [] } : json({ path }, signal);
+  const resource = usePolled(load, [path], CALLS_EVERY_MS);
+  const summaries = useMemo(() => new Map(services.map((one) => [one.name, one])), [services]);
+  const summaryOf: SummaryOf = (name) => summaries.get(name);
+  return (
+    <Loaded resource={resource} what="the calls">
+      {(list) => (
+        <>
+          {list.unknown.length > 0 && (
+            <Notice tone="warn">
+              <strong>Some callers may be missing.</strong> Not shown: {list.unknown.join('; ')}.
+            </Notice>
+          )}
+          {(list.more || asked.length < (names?.length ?? 0)) && (
+            <Notice tone="neutral">
+              There are too many calls to list them all. Choose a service to see its own.
+            </Notice>
+          )}
+          {isPart && <Notice tone="neutral">Only the services that you may read are named.</Notice>}
+          <MapAndTable list={list} summaryOf={summaryOf} focus={focus} />
+        </>
+      )}
+    </Loaded>
+  );
+}
+
+function MapAndTable({
+  list,
+  summaryOf,
+  focus,
+}: {
+  readonly list: CallList;
+  readonly summaryOf: SummaryOf;
+  readonly focus: string | undefined;
+}) {
+  const edges = useMemo(() => list.calls.map(edgeOf), [list]);
+  const graph = useMemo(() => drawnGraph(edges, focus), [edges, focus]);
+  if (edges.length === 0) return <NoCalls focus={focus} />;
+  const search = route.value.query.get('q')?.trim().toLowerCase() ?? '';
+  const rows = edges.filter(({ from, to }) => `${from.name} ${to.name}`.toLowerCase().includes(search));
+  return (
+    <>
+      <figure class="card map">
+        <Diagram graph={graph} summaryOf={summaryOf} focus={focus} />
+        <figcaption class="muted">
+          {graph.edges.length < edges.length && (
+            <strong>
+              {number(graph.edges.length)} of {number(edges.length)} arrows are drawn, and the table has the
+              others.{' '}
+            </strong>
+          )}
+          An arrow counts the clients that follow a service in order to call it, and not their requests.
+          Callers that use DNS or poll are not known.
+        </figcaption>
+      </figure>
+      <Card title="Calls" aside={<Filter label="Caller or service" />}>
+        {rows.length === 0 ? (
+          <Empty title="No caller or service has such a name" />
+        ) : (
+          <Table
+            key={search}
+            label="Calls"
+            columns={columnsOf(summaryOf)}
+            rows={rows}
+            keyOf={({ id }) => id}
+          />
+        )}
+      </Card>
+    </>
+  );
+}
+
+function columnsOf(summaryOf: SummaryOf): Column<Edge>[] {
+  const state = ({ to }: Edge) => {
+    const { tone, text } = stateOf(to, summaryOf);
+    return <Badge tone={tone}>{text}</Badge>;
+  };
+  return [
+    { title: 'Caller', cell: ({ from }) => <Name node={from} /> },
+    { title: 'Called service', cell: ({ to }) => <Name node={to} /> },
+    { title: 'Its state', class: 'wide-only', cell: state },
+    { title: 'Clients', class: 'number', cell: ({ clients }) => number(clients) },
+  ];
+}
+
+function Name({ node: { kind, name } }: { readonly node: Node }) {
+  if (kind === 'service') return <a href={href(['services', name])}>{name}</a>;
+  return (
+    <>
+      {name} {kind === 'program' && <span class="muted">(program)</span>}
+    </>
+  );
+}
+
+function NoCalls({ focus }: { readonly focus: string | undefined }) {
+  return (
+    <div class="card">
+      <Empty title={focus === undefined ? 'No calls are known' : `No calls to or from ${focus} are known`}>
+        A program appears here while it calls a service through the SDK in Node, or through xDS:
+        <pre>{`await muster.fetch('http://${focus ?? 'orders'}.muster/');`}</pre>
+      </Empty>
+    </div>
+  );
+}
