@@ -130,6 +130,8 @@ const EXCEPTIONS = new Set([
   'packages/daemon @muster/sdk/health-probes',
   'packages/daemon @muster/sdk/lookup',
   'packages/daemon contract:isWildcard',
+  'packages/gateway kv:GrantedPermissions', // a token's scope covers ranges exactly as a role does
+  'packages/gateway kv:watchReason', // a scoped token's watch ends with the same texts as a user's
   'apps/cli sdk:Balancer', // says which instances the SDK would call, and why
 ]);
 

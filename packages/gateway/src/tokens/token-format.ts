@@ -14,7 +14,7 @@ export const TOKEN_LIMITS = {
 } as const;
 
 export type Claims = {
-  /** Who can check the token. */
+  /** The kind of server that can check the token. */
   readonly iss: string;
   /** The issuing user. A token that was made while authentication was off has none. */
   readonly sub?: string;

@@ -1,0 +1,73 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as turn } from 'node:timers/promises';
+import { ManualClock, utf8 } from '@muster/base';
+import { ALL_PERMISSIONS, type CallOptions, type EtcdApi, type WatchResponse } from '@muster/kv';
+import type { FoundIssuer } from './issuers.ts';
+import { withScopedTokens } from './scoped-api.ts';
+
+const header = { clusterId: 1n, memberId: 1n, raftTerm: 1 };
+const ISSUER = { secret: 's'.repeat(32), permissions: ALL_PERMISSIONS };
+const request = { key: utf8('flags/a') };
+
+/** A member that knows `known` of the issuer, and learns `current` when it catches up, as it does for every range. */
+function laggingMember() {
+  const clock = new ManualClock();
+  const state = { known: ISSUER as FoundIssuer, current: ISSUER as FoundIssuer, reads: [] as CallOptions[] };
+  const catchUp = async () => void (state.known = state.current);
+  const store = {
+    range: (_: unknown, options: CallOptions) =>
+      catchUp().then(() => state.reads.push(options) && { header }),
+    watch: () => ({ cancel() {} }),
+  } as unknown as EtcdApi;
+  const api = withScopedTokens(
+    store,
+    {
+      kind: 'member',
+      reader: store,
+      readAs: (certificateName, options) => ({ ...options, certificateName }),
+      find: () => state.known,
+      version: 1,
+      catchUp,
+      identify: async () => ({ name: 'backend', secret: ISSUER.secret }),
+      header: () => header,
+    },
+    clock,
+  );
+  const mint = async (ttlSeconds = 60) => (await api.createToken({ prefixes: ['flags/'], ttlSeconds })).token;
+  return { api, clock, state, mint };
+}
+
+test('a member that has not heard of the issuer, or of authentication, catches up before it decides', async () => {
+  const { api, state, mint } = laggingMember();
+  for (const known of [undefined, 'off'] as const) {
+    const token = await mint();
+    state.known = known;
+    await api.range(request, { token, internal: true, certificateName: 'root' });
+    assert.deepEqual(state.reads.at(-1), { certificateName: 'backend' });
+  }
+});
+
+test('a read is refused if the member learns on the way that the issuer was replaced', async () => {
+  const { api, state, mint } = laggingMember();
+  const token = await mint();
+  state.current = { ...ISSUER, secret: 't'.repeat(32) };
+  await assert.rejects(api.range(request, { token }), { code: 'INVALID_AUTH_TOKEN' });
+});
+
+test('one timer ends all watches, each when its own token expires', async (t) => {
+  const { api, clock, mint } = laggingMember();
+  const tokens = await Promise.all(Array.from({ length: 100 }, (_, i) => mint(i < 40 ? 2 : 4)));
+  for (const token of tokens) await api.range(request, { token });
+  const schedule = t.mock.method(clock, 'schedule');
+  const ended: WatchResponse[] = [];
+  for (const token of tokens) api.watch(request, (response) => ended.push(response) > 0, { token });
+  await turn();
+  assert.equal(schedule.mock.callCount(), 1);
+  for (const count of [0, 40, 40, 100, 100]) {
+    clock.advance(1001);
+    await turn();
+    assert.equal(ended.length, count);
+  }
+  assert.equal(schedule.mock.callCount(), 4, 'no timer runs without watches');
+});
