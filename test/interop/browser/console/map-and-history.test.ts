@@ -197,7 +197,7 @@ describe('the map and the history', NEEDS_CHROMIUM, () => {
     await run({ name: 'search', calls: ['search', 'orders'], auth });
     const page = await world.open('#/map', { user: 'ann' });
     await hasRows(page, 'Calls', [
-      'Unidentified clients search 1 of 1 serving 1',
+      'Unknown clients search 1 of 1 serving 1',
       'search search 1 of 1 serving 1',
     ]);
     const [, second] = world.cluster.members;

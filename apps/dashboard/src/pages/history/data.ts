@@ -72,7 +72,7 @@ async function outdated(prefix: string, { history, diff }: Past, signal: AbortSi
   }
 }
 
-export type PastInstances = {
+type PastInstances = {
   readonly instances: readonly Instance[];
   /** The id at which the next page begins. */
   readonly next: string | undefined;

@@ -1,7 +1,7 @@
 import type { Instance } from '@muster/contract';
 
 /** A side is `undefined` if the instance has no such field. */
-export type FieldChange = {
+type FieldChange = {
   readonly name: string;
   readonly before: string | undefined;
   readonly after: string | undefined;

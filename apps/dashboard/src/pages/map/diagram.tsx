@@ -18,6 +18,8 @@ const PADDING = 64;
 const NARROW = 640;
 /** A larger picture shrinks to this scale, and then scrolls. */
 const SCALE_MIN = 0.72;
+const SCALE_MAX = 1.15;
+const SCROLL_BAR = 16;
 
 const shortened = (name: string): string =>
   name.length > NAME_CHARS_MAX ? `${name.slice(0, 15)}…${name.slice(-10)}` : name;
@@ -45,26 +47,32 @@ export function stateOf(
   };
 }
 
-type Props = { readonly graph: Graph; readonly summaryOf: SummaryOf; readonly focus: string | undefined };
-
-export function Diagram({ graph, summaryOf, focus }: Props) {
+/** Measures the width of an element. It does not depend on a scroll bar, which the picture's size could switch on and off. */
+function useRoom() {
   const frame = useRef<HTMLDivElement>(null);
   const [room, setRoom] = useState(0);
-  const [active, setActive] = useState<string>();
   useLayoutEffect(() => {
     const element = frame.current as HTMLDivElement;
-    const measure = () => setRoom(element.clientWidth);
+    const measure = () => setRoom(element.offsetWidth - SCROLL_BAR);
     const observer = new ResizeObserver(() => requestAnimationFrame(measure));
     observer.observe(element);
     measure();
     return () => observer.disconnect();
   }, []);
+  return [frame, room] as const;
+}
+
+type Props = { readonly graph: Graph; readonly summaryOf: SummaryOf; readonly focus: string | undefined };
+
+export function Diagram({ graph, summaryOf, focus }: Props) {
+  const [frame, room] = useRoom();
+  const [active, setActive] = useState<string>();
   const shape = JSON.stringify([graph.nodes, graph.edges.map(({ id }) => id)]);
   const layout = useMemo(
     () => (room > 0 ? fitting(graph, room) : undefined),
     [shape, room > 0, room < NARROW],
   );
-  const scale = layout ? Math.max(SCALE_MIN, Math.min(1, room / layout.width)) : 1;
+  const scale = layout ? Math.max(SCALE_MIN, Math.min(SCALE_MAX, room / layout.width)) : 1;
   useLayoutEffect(() => {
     const [element, box] = [frame.current, layout?.boxes.get(`service ${focus}`)];
     if (element && box)

@@ -26,12 +26,13 @@ export function layOut(
   widthOf: (node: Node) => number,
   isVertical: boolean,
 ): Layout {
+  const isSmall = nodes.length <= 4;
   const graph = new Dagre();
   graph.setGraph({
     rankdir: isVertical ? 'TB' : 'LR',
     nodesep: 18,
-    edgesep: 14,
-    ranksep: isVertical ? 48 : 72,
+    edgesep: isSmall ? 28 : 14,
+    ranksep: isVertical ? 48 : isSmall ? 128 : 72,
     marginx: 12,
     marginy: 12,
   });

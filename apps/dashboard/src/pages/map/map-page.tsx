@@ -104,8 +104,8 @@ function MapAndTable({
               others.{' '}
             </strong>
           )}
-          An arrow counts the clients that follow a service in order to call it, and not their requests.
-          Callers that use DNS or poll are not known.
+          An arrow counts callers, and not their requests. Callers that use DNS or poll are not known, and a
+          service without known calls is not drawn.
         </figcaption>
       </figure>
       <Card title="Calls" aside={<Filter label="Caller or service" />}>

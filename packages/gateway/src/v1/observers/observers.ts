@@ -33,7 +33,7 @@ export type ObserverClient = Pick<Observer, 'client' | 'address'> & {
 };
 
 /** An open subscription with `calls`. `service` may be `*`. */
-export type Calling = {
+type Calling = {
   readonly service: string;
   readonly client: ObserverClient;
   /** False for a gRPC watch, whose client may or may not call the instances. */

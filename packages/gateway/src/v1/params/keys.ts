@@ -100,7 +100,9 @@ function overlap(a: Required<KeySpan>, b: Required<KeySpan>): Required<KeySpan> 
  * Returns `undefined` if the query has neither a prefix nor an interval. Only a listing with a delimiter may have both,
  * because there the prefix also says where the groups begin.
  */
-export function spanOfQuery(query: SpanQuery & { readonly delimiter?: string }): Required<KeySpan> | undefined {
+export function spanOfQuery(
+  query: SpanQuery & { readonly delimiter?: string },
+): Required<KeySpan> | undefined {
   const prefix = queryBytes(query, 'prefix');
   const start = queryBytes(query, 'start');
   const end = queryBytes(query, 'end');

@@ -1,7 +1,7 @@
 import { permitted } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { serviceSpan } from '@muster/registry';
-import type { V1Context } from '../context/context.ts';
+import type { V1Context } from './context.ts';
 
 /** With more names than this, it is cheaper to ask about the whole namespace first. */
 const FEW_NAMES = 8;
