@@ -35,7 +35,7 @@ const SOURCES = [
   'pnpm-lock.yaml',
   'tsconfig.json',
 ];
-/** Tells which sources the live page was built of, which Git does not know. */
+/** Tells which sources the console was built of, which Git does not know. */
 const PAGE = 'apps/dashboard/dist/.stamp';
 
 /** Resolves with the tarball. */

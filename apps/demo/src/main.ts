@@ -115,7 +115,7 @@ async function banner(demo: Demo, config: DemoConfig): Promise<string> {
   return `
 Muster is up: ${config.members.length} members${leader ? `, ${leader} leads` : ''}.
 
-  Live page   http://${host}/ui/
+  Console     http://${host}/ui/
 ${adapters}  Data, logs  ${config.dataDir}
 
 Things to try in another terminal:

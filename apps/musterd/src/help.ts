@@ -1,7 +1,7 @@
 export function helpText(): string {
   return `Muster, a service registry for the project in this folder.
 
-  musterd                            Serve one member with its live page, until Ctrl-C. Data in .muster/.
+  musterd                            Serve one member with its console, until Ctrl-C. Data in .muster/.
     --ephemeral                      Keep no data.
     --port 2400                      Use this port instead of 2379, and the next one for peers.
     --members 3                      A cluster whose members you can kill.

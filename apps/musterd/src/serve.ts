@@ -136,7 +136,7 @@ function banner(
   const isUsual = port === USUAL_PORT;
   const data = line.given.has('data-dir') ? line.values['data-dir'] : directory && relative('', directory);
   const lines = [
-    `The live page:  ${url}/ui/`,
+    `The console:    ${url}/ui/`,
     `From a shell:   curl -X PUT ${url}/v1/kv/hello -d world`,
     `From Node:      import { connect } from '@muster/sdk'; const muster = connect();`,
     `To stop:        Ctrl-C. The data ${data ? `stays in ${data.replace(/\/$/, '')}/` : 'is gone then'}.`,

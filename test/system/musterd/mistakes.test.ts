@@ -69,7 +69,7 @@ describe('musterd', () => {
     const [port] = await freePorts(1);
     const first = realpathSync(temporaryDirectory('first'));
     const serving = start(['--ephemeral', '--port', String(port)], {}, first);
-    const page = `The live page:  http://127.0.0.1:${port}/ui/`;
+    const page = `The console:    http://127.0.0.1:${port}/ui/`;
     await serving.ready(async () => assert.ok(serving.output.includes(page)), START_MS);
     assert.doesNotMatch(serving.output, /in use/);
     assert.match(

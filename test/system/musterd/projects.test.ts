@@ -24,7 +24,7 @@ function musterd(cwd: string, ...args: string[]): Child {
 /** Starts the registry of a project; its URL is what its banner says. */
 async function serve(cwd: string, ...args: string[]) {
   const registry = musterd(cwd, ...args);
-  const page = /^The live page: +(\S+)\/ui\/$/m;
+  const page = /^The console: +(\S+)\/ui\/$/m;
   await registry.ready(async () => assert.match(registry.output, page), START_MS);
   return { registry, url: page.exec(registry.output)?.[1] ?? '' };
 }

@@ -22,7 +22,7 @@ const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const MB = 1_000_000;
 const FETCHED_MAX = 32 * MB;
 const FIRST_ANSWER_MAX_MS = 5_000;
-const BANNER = /^The live page: +(\S+)\/ui\/\nFrom a shell: +(.*)\nFrom Node: +(.*)\nTo stop: +(.*)$/m;
+const BANNER = /^The console: +(\S+)\/ui\/\nFrom a shell: +(.*)\nFrom Node: +(.*)\nTo stop: +(.*)$/m;
 
 let tarball = '';
 /** A project that has the package. */

@@ -69,16 +69,23 @@ function onStatus(next: ConnectionStatus): void {
  * advertised address, so a page that was opened under any other name has to be loaded again.
  */
 export async function failOver(): Promise<void> {
-  if (await answers(baseUrl)) return;
+  if (await hasConsole(baseUrl)) return;
   for (const url of memberUrls())
-    if (new URL(url).origin !== location.origin && (await answers(url)))
+    if (new URL(url).origin !== location.origin && (await hasConsole(url)))
       return location.assign(`${url}/ui/${location.hash}`);
 }
 
-/** Whether the URL responds at all. The response itself is opaque, since it may be cross-origin. */
-function answers(url: string): Promise<boolean> {
-  return fetch(`${url}/livez`, { mode: 'no-cors', signal: AbortSignal.timeout(PROBE_TIMEOUT_MS) }).then(
-    () => true,
-    () => false,
-  );
+/**
+ * Whether a console can be loaded from the URL. etcd, which may be behind a gateway, lets every page read its 404. A
+ * member refuses this page's origin, so an opaque response has to do.
+ */
+function hasConsole(url: string): Promise<boolean> {
+  const ask = (mode: RequestMode) =>
+    fetch(`${url}/ui/`, { mode, cache: 'no-store', signal: AbortSignal.timeout(PROBE_TIMEOUT_MS) });
+  return ask('cors')
+    .catch(() => ask('no-cors'))
+    .then(
+      ({ status }) => status !== 404,
+      () => false,
+    );
 }

@@ -92,7 +92,7 @@ export const PUBLISHED: readonly Published[] = [
   },
   {
     name: NAMES.musterd,
-    description: 'A service registry in one command, with a live page; it speaks HTTP and etcd v3',
+    description: 'A service registry in one command, with a console; it speaks HTTP and etcd v3',
     keywords: ['service-discovery', 'service-registry', 'registry', 'etcd', 'cli', 'server'],
     from: 'apps/musterd',
     node: '>=20.19',

@@ -1,6 +1,6 @@
 apiVersion: v2
 name: muster
-description: A service registry with a live page, which speaks HTTP and etcd v3
+description: A service registry with a console, which speaks HTTP and etcd v3
 type: application
 version: 0.1.0
 appVersion: 0.1.0

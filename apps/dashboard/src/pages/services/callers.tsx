@@ -85,7 +85,19 @@ function ObserverTable({ report, isDrain }: { readonly report: ObserverList; rea
   const { observers, seen, waiting } = report;
   if (observers.length === 0) return null;
   const columns: Column<Observer>[] = [
-    { title: 'Caller', cell: ({ client }) => client },
+    {
+      title: 'Caller',
+      cell: ({ client, services = [] }) => (
+        <>
+          {services.map((name) => (
+            <a key={name} class="line" href={href(['services', name])}>
+              {name}
+            </a>
+          ))}
+          <span class={services.length > 0 ? 'detail' : undefined}>{client}</span>
+        </>
+      ),
+    },
     { title: 'Address', class: 'mono whole', cell: ({ address }) => address },
   ];
   const hasSeen = (one: Observer) => (
