@@ -74,7 +74,7 @@ export async function logIn(page: Page, user: string, password = PASSWORD): Prom
 }
 
 /** Prepares the store over HTTP, as root once there are users. */
-class Admin {
+export class Admin {
   readonly endpoint: string;
   token: string | undefined;
 

@@ -1,15 +1,14 @@
 /** The overview, the pages of services and instances, and their actions. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { once } from 'node:events';
 import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
-import { type Instance, servicesPrefix, WATCH_PROTOCOL } from '@muster/contract';
+import { type Instance, servicesPrefix } from '@muster/contract';
 import { connect } from '@muster/sdk';
 import type { Page } from 'playwright-core';
-import { WebSocket } from 'ws';
 import { fleet, SICK } from '../../../support/fleet.ts';
 import { freePorts } from '../../../support/ports.ts';
+import { slowCaller } from '../../../support/slow-caller.ts';
 import { type Console, checkView, NEEDS_CHROMIUM, startConsole } from './harness.ts';
 
 const MARKUP = '<img src=x onerror=alert(1)>';
@@ -27,22 +26,6 @@ const card = (name: string) => page.getByRole('region', { name });
 const button = (name: string) => page.getByRole('button', { name, exact: true });
 const confirm = (name: string) => page.getByRole('dialog').getByRole('button', { name, exact: true }).click();
 const goTo = (hash: string) => page.goto(`${world.cluster.endpoints[0]}/ui/${hash}`);
-
-/** A caller that acknowledges changes only when it is told to. */
-async function slowCaller(service: string) {
-  const socket = new WebSocket(`${world.admin.endpoint.replace('http', 'ws')}/v1/watch`, WATCH_PROTOCOL);
-  const send = (frame: object) => socket.send(JSON.stringify(frame));
-  let rev = 0;
-  socket.on('message', (data) => {
-    const frame = JSON.parse(String(data));
-    if (frame.id === 's') rev = frame.rev ?? rev;
-    if (frame.t === 'snap') send({ t: 'ack', id: 's', rev });
-  });
-  await once(socket, 'open');
-  send({ t: 'hello', v: 1, client: `reports ${MARKUP}` });
-  send({ t: 'sub', id: 's', sel: { service: { name: service, calls: true } }, snapshot: true });
-  return { acknowledge: () => send({ t: 'ack', id: 's', rev }), close: () => socket.close() };
-}
 
 describe('the registry in the console', NEEDS_CHROMIUM, () => {
   before(async () => {
@@ -112,7 +95,7 @@ describe('the registry in the console', NEEDS_CHROMIUM, () => {
 
   test('a drain shows live which callers have seen it', async (t) => {
     const muster = connect({ endpoints: world.admin.endpoint, clientName: 'checkout' });
-    const slow = await slowCaller('orders');
+    const slow = await slowCaller(world.admin.endpoint, 'orders', `reports ${MARKUP}`);
     t.after(slow.close);
     t.after(() => muster.close());
     await muster.services.discover('orders');

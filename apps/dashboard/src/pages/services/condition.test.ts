@@ -1,0 +1,54 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Instance } from '@muster/contract';
+import { causeOfDeparture, matcher, sortedServices, summaryOf } from './condition.ts';
+
+const instance = (fields: Partial<Instance> = {}): Instance => ({
+  service: 'orders',
+  id: 'a',
+  url: 'http://10.0.0.1',
+  status: 'up',
+  health: 'passing',
+  weight: 1,
+  tags: [],
+  metadata: {},
+  createRevision: 1,
+  modRevision: 1,
+  ...fields,
+});
+
+test('services are ordered by their worst trouble, and then by the share that is left', () => {
+  const service = (name: string, odd: Partial<Instance>, count: number) =>
+    summaryOf(
+      name,
+      Array.from({ length: 10 }, (_, i) => instance(i < count ? odd : {})),
+    );
+  const sorted = [
+    service('all in maintenance', { status: 'maintenance' }, 10),
+    service('seven critical', { health: 'critical' }, 7),
+    service('one down', { status: 'down' }, 1),
+    service('nine draining', { status: 'draining' }, 9),
+    service('one warning', { health: 'warning' }, 1),
+    service('one without weight', { weight: 0 }, 1),
+    service('healthy', {}, 0),
+  ];
+  assert.deepEqual(sortedServices(sorted.toReversed()), sorted);
+  assert.equal(sorted[1]?.serving, 3);
+});
+
+test('a search needs all its words, and a version or zone matches exactly', () => {
+  const one = instance({ version: '2.1.0', zone: 'EU', metadata: { commit: 'abc123' } });
+  const finds = (search: string) => matcher(search)(one);
+  assert.ok(['', '10.0.0.1 serving', 'commit=abc', '2.1', 'version=2.1.0 zone=eu'].every(finds));
+  assert.ok(!['10.0.0.1 critical', 'version=2.1', 'undefined'].some(finds));
+});
+
+test('only an instance that left while it was up has lost its lease', () => {
+  const toneOf = (fields: Partial<Instance>) => causeOfDeparture(instance(fields)).tone;
+  assert.deepEqual([{}, { health: 'critical' as const }].map(toneOf), ['bad', 'bad']);
+  assert.equal(toneOf({ override: { status: 'up' } }), 'bad');
+  assert.deepEqual([{ permanent: true }, { status: 'draining' as const }].map(toneOf), [
+    'neutral',
+    'neutral',
+  ]);
+});
