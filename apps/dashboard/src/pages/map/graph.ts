@@ -23,7 +23,7 @@ export function edgeOf({ from: service, program, to: called, clients }: Call): E
 }
 
 /**
- * Chooses what to draw. It starts at `focus`, or else at the node with most edges, and adds neighbours before strangers.
+ * Chooses what to draw. It starts at `focus`, or else at the node with most edges, and adds the nearest nodes first.
  * The result depends only on which edges exist, so that the picture stays still while their counts change.
  */
 export function drawnGraph(edges: readonly Edge[], focus?: string): Graph {
