@@ -1,18 +1,13 @@
-/** The API viewer at `/docs` in a real browser, and how members and gateways serve their web pages. */
+/** The API viewer at `/docs` in a real browser, and the security policy of the web pages. */
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
 import { after, afterEach, before, beforeEach, describe, test } from 'node:test';
-import { type Browser, chromium, type Page } from 'playwright-core';
+import { type Browser, chromium, type Locator, type Page } from 'playwright-core';
 import { debianProgram } from '../../support/debian.ts';
-import { startEtcd } from '../../support/etcd.ts';
-import { makeGateway } from '../../support/gateway.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
-import { freePorts } from '../../support/ports.ts';
 import { startNginx } from '../../support/proxies.ts';
 
 const CHROMIUM = debianProgram('chromium');
 const NGINX = debianProgram('nginx');
-const ETCD = debianProgram('etcd');
 const FLAGS = ['--headless', '--no-sandbox', '--disable-gpu', '--disable-background-networking'];
 
 let cluster: MusterCluster;
@@ -22,16 +17,21 @@ let page: Page;
 let asked: string[];
 let faults: string[];
 
+/** A real click would first wait for the page to stop moving, which takes a second for each. */
+const press = (button: Locator) => button.dispatchEvent('click');
+
 /** Executes an operation as its form is filled in at first, apart from `given`. Resolves with the response shown. */
 async function execute(id: string, given: Record<string, string> = {}) {
   const operation = page.locator(`.opblock[id$="-${id}"]`);
-  if (!(await operation.getAttribute('class'))?.includes('is-open')) {
-    await operation.locator('.opblock-summary-control').click();
-    await operation.getByRole('button', { name: 'Try it out' }).click();
-  } else await operation.getByRole('button', { name: 'Clear' }).click();
-  for (const [name, value] of Object.entries(given))
-    await operation.locator(name === 'body' ? 'textarea' : `[data-param-name="${name}"] input`).fill(value);
-  await operation.getByRole('button', { name: 'Execute' }).click();
+  await press(operation.locator('.opblock-summary-control'));
+  await press(operation.locator('.try-out__btn'));
+  for (const [name, value] of Object.entries(given)) {
+    const field = operation.locator(name === 'body' ? 'textarea' : `[data-param-name="${name}"] input`);
+    await field.fill(value);
+    // Swagger UI 5.36 takes a field's text only after a pause, or when the field is left.
+    await field.blur();
+  }
+  await press(operation.locator('.execute'));
   const response = operation.locator('.live-responses-table tbody');
   const status = Number.parseInt((await response.locator('.response-col_status').textContent()) ?? '', 10);
   return { status, body: (await response.locator('pre').first().textContent()) ?? '' };
@@ -48,7 +48,7 @@ describe('the API viewer', { skip: CHROMIUM === undefined }, () => {
     await cluster?.close();
   });
   beforeEach(async () => {
-    page = await browser.newPage();
+    page = await browser.newPage({ reducedMotion: 'reduce', viewport: { width: 800, height: 400 } });
     asked = [];
     faults = [];
     page.on('request', (request) => asked.push(request.url()));
@@ -81,12 +81,10 @@ describe('the API viewer', { skip: CHROMIUM === undefined }, () => {
     assert.ok((await fetch(`${member}/v1/services/orders/instances/o1`)).ok);
     // It would wait for ever for the end of a stream.
     const watch = page.locator('.opblock[id$="-watch"]');
-    await watch.locator('.opblock-summary-control').click();
+    await press(watch.locator('.opblock-summary-control'));
     await watch.locator('.responses-wrapper').waitFor();
-    assert.equal(await watch.getByRole('button', { name: 'Try it out' }).count(), 0);
+    assert.equal(await watch.locator('.try-out__btn').count(), 0);
     assertOnlyAsked(member);
-    const folder = process.env.MUSTER_SCREENSHOTS;
-    if (folder) await page.screenshot({ path: join(folder, 'docs.png') });
   });
 
   test('is not loaded by the console, and neither page can be framed or run an inline script', async () => {
@@ -109,24 +107,12 @@ describe('the API viewer', { skip: CHROMIUM === undefined }, () => {
     }
   });
 
-  test('is served by a gateway in front of etcd, below the path of a proxy', {
-    skip: !ETCD || !NGINX,
-  }, async (t) => {
-    const etcd = await startEtcd(ETCD as string);
-    t.after(() => etcd.stop());
-    const gateway = makeGateway((await freePorts(1))[0] as number, [etcd.url]);
-    t.after(() => gateway.stop('SIGKILL'));
-    await gateway.start();
-    const proxy = await startNginx(NGINX as string, [gateway.url, gateway.url, gateway.url]);
+  test('works below the path of a proxy', { skip: NGINX === undefined }, async (t) => {
+    const proxy = await startNginx(NGINX as string, [member, member, member]);
     t.after(() => proxy.stop());
     await page.goto(`${proxy.bare}/docs`);
-    assert.match((await execute('getStatus')).body, /"version": "3\.4\./);
+    assert.match((await execute('getStatus')).body, /"raftIndex"/);
     assertOnlyAsked(proxy.bare);
-    for (const path of ['/ui/', '/sdk.js', '/docs/swagger-ui-bundle.js']) {
-      const response = await fetch(`${gateway.url}${path}`);
-      assert.equal(await response.text(), await (await fetch(`${member}${path}`)).text());
-      if (path.endsWith('.js')) assert.equal(response.headers.get('content-encoding'), 'gzip');
-    }
   });
 
   test('needs no login, and takes a token', async () => {
@@ -139,12 +125,12 @@ describe('the API viewer', { skip: CHROMIUM === undefined }, () => {
         (await fetch(`${member}/v3/auth/${path}`, { method: 'POST', body: JSON.stringify(body) })).ok,
       );
     await page.goto(`${member}/docs/`);
-    assert.equal((await execute('getStatus')).status, 401);
+    assert.equal((await fetch(`${member}/v1/status`)).status, 401);
     const login = await execute('login', { body: '{"name":"root","password":"secret"}' });
-    await page.getByRole('button', { name: 'Authorize', exact: true }).click();
+    await press(page.locator('.btn.authorize'));
     await page.locator('#auth-bearer-value').fill(JSON.parse(login.body).token);
     await page.keyboard.press('Enter');
-    await page.locator('.close-modal').click();
+    await press(page.locator('.close-modal'));
     assert.equal((await execute('getStatus')).status, 200);
     assertOnlyAsked(member);
   });

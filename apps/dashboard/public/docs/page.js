@@ -6,12 +6,19 @@ const server = new URL('..', import.meta.url).href.replace(/\/$/, '');
 /** Swagger UI shows a response once it has ended, and that of a watch never does. */
 const STREAMS = ['/v1/watch'];
 
+function forForms(spec) {
+  // A key's value may have any content type. For those that the document lists, Swagger UI offers no field for plain text.
+  const value = spec.components.requestBodies.Value;
+  value.content = { 'text/plain': { schema: { type: 'string' }, example: 'hello' }, ...value.content };
+  // The document's server is `/`, which would lose the prefix.
+  return { ...spec, servers: [{ url: server }] };
+}
+
 const adapt = () => ({
   statePlugins: {
     spec: {
       wrapActions: {
-        // The document's server is `/`, which would lose the prefix.
-        updateJsonSpec: (update) => (spec) => update({ ...spec, servers: [{ url: server }] }),
+        updateJsonSpec: (update) => (spec) => update(forForms(spec)),
       },
       wrapSelectors: {
         allowTryItOutFor: (allow) => (_state, path, method) => !STREAMS.includes(path) && allow(path, method),

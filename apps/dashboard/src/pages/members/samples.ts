@@ -7,7 +7,7 @@ export type Sample = { readonly at: number; readonly status?: ClusterStatus };
 /** One value for each sample, or `null` where it is not known. */
 export type Values = (number | null)[];
 
-export const KEPT_SECONDS = 300;
+const KEPT_SECONDS = 300;
 /** Samples that are further apart are not connected: the tab was hidden, or the server did not answer. */
 const GAP_SECONDS = 10;
 /** The server samples at most once a second, so a closer one is the same again. */
