@@ -19,7 +19,7 @@ test('a change of the cluster reaches a crowd of listeners a few at a time', asy
     },
     memberList: async () => ({ members: [] }),
   };
-  const calls = { leaderlessCall: () => ({}), internalCall: () => ({}) };
+  const calls = { leaderlessCall: () => ({}), internalCall: () => ({}), refuseScopedToken() {} };
   const context = {
     api,
     clock,
@@ -58,7 +58,11 @@ test('a listener whose permission cannot be checked now holds up no other', asyn
       token === undefined ? { header: { memberId: 1n, revision }, leader: 0n } : new Promise(() => {}),
     memberList: async () => ({ members: [] }),
   };
-  const calls = { leaderlessCall: (call: CallOptions) => call, internalCall: () => ({}) };
+  const calls = {
+    leaderlessCall: (call: CallOptions) => call,
+    internalCall: () => ({}),
+    refuseScopedToken() {},
+  };
   const context = {
     api,
     clock,
@@ -99,7 +103,11 @@ test('listeners learn that their token has ended, or that the cluster no longer 
     },
     memberList: async () => ({ members: [{ id: 1n, name: 'one', peerUrls: [], clientUrls: [] }] }),
   };
-  const calls = { leaderlessCall: (call: CallOptions) => call, internalCall: () => ({}) };
+  const calls = {
+    leaderlessCall: (call: CallOptions) => call,
+    internalCall: () => ({}),
+    refuseScopedToken() {},
+  };
   const context = {
     api,
     clock,
@@ -147,7 +155,11 @@ test('polls do not keep alive the token of a caller or of a listener that has le
     },
     memberList: async () => ({ members: [] }),
   };
-  const calls = { leaderlessCall: (call: CallOptions) => call, internalCall: () => ({}) };
+  const calls = {
+    leaderlessCall: (call: CallOptions) => call,
+    internalCall: () => ({}),
+    refuseScopedToken() {},
+  };
   const context = {
     api,
     clock,
