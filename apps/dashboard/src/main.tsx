@@ -1,7 +1,7 @@
 import { effect } from '@preact/signals';
 import { render } from 'preact';
 import { App } from './shell/app.tsx';
-import { route } from './shell/location.ts';
+import { route } from './ui/location.ts';
 
 /** `/` puts the cursor into the filter, as in most tools that have one. */
 addEventListener('keydown', (event) => {

@@ -5,9 +5,9 @@ import { messageOf } from '../api/errors.ts';
 import { loadPermissions } from '../api/permissions.ts';
 import { usePolled } from '../api/resource.ts';
 import { loginPrompt, session } from '../api/session.ts';
+import { href, namespace, route } from '../ui/location.ts';
 import { Empty, Notice } from '../ui/states.tsx';
 import { Header } from './header.tsx';
-import { href, namespace, route } from './location.ts';
 import { Login } from './login.tsx';
 import { ROUTES } from './routes.ts';
 

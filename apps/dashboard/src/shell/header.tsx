@@ -3,8 +3,8 @@ import { cluster, status } from '../api/connection.ts';
 import { baseUrl } from '../api/http.ts';
 import { logOut, session } from '../api/session.ts';
 import { Badge, type Tone } from '../ui/badge.tsx';
+import { href } from '../ui/location.ts';
 import { nextTheme, theme } from '../ui/theme.ts';
-import { href } from './location.ts';
 import { ROUTES } from './routes.ts';
 
 const THEME_SIGNS = { auto: '◐', light: '☀', dark: '☾' };

@@ -1,5 +1,5 @@
 import { rawParam } from '../api/raw-names.ts';
-import { href } from '../shell/location.ts';
+import { href } from '../ui/location.ts';
 
 export const keyHref = (key: string): string => href(['keys'], rawParam('key', key));
 export const prefixHref = (prefix: string): string =>

@@ -1,5 +1,5 @@
 import { label, rawOfParams, rawParam } from '../api/raw-names.ts';
-import { hrefWith, route } from '../shell/location.ts';
+import { hrefWith, route } from '../ui/location.ts';
 
 /** The first key of the page, which the URL has as `start`. */
 export const pageStart = (): string | undefined => rawOfParams(route.value.query, 'start');

@@ -1,4 +1,4 @@
-import { route, setQuery } from '../shell/location.ts';
+import { route, setQuery } from './location.ts';
 
 /** A longer list would be slow to draw. The page of each service links to its views anyway. */
 const OPTIONS_MAX = 2000;

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import { route, setQuery } from '../shell/location.ts';
 import { number } from './format.ts';
+import { route, setQuery } from './location.ts';
 
 export type Column<T> = {
   readonly title: string;

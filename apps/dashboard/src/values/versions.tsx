@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact';
-import { route, setQuery } from '../shell/location.ts';
+import { route, setQuery } from '../ui/location.ts';
 import { Differences, Value } from './value.tsx';
 
 export type Version = {

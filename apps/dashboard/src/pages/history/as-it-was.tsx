@@ -1,8 +1,8 @@
 /** The services, or one service's instances, at the chosen revision. */
 import type { History, HistoryDiff, Instance, ServiceDiff } from '@muster/contract';
-import { href, hrefWith, namespace, route } from '../../shell/location.ts';
 import { count, number } from '../../ui/format.ts';
 import { Card } from '../../ui/layout.tsx';
+import { href, hrefWith, namespace, route } from '../../ui/location.ts';
 import { Empty, Loaded } from '../../ui/states.tsx';
 import { type Column, Table } from '../../ui/table.tsx';
 import { addressOf } from '../services/condition.ts';

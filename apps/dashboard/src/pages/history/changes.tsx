@@ -1,8 +1,8 @@
 /** Shows changes of instances. */
 import type { HistoryStep, Instance, InstanceChange } from '@muster/contract';
-import { href } from '../../shell/location.ts';
 import { Badge } from '../../ui/badge.tsx';
 import { count, number } from '../../ui/format.ts';
+import { href } from '../../ui/location.ts';
 import { Table } from '../../ui/table.tsx';
 import { addressOf, conditionOf } from '../services/condition.ts';
 import { fieldChanges } from './fields.ts';

@@ -1,9 +1,9 @@
 import { MusterError } from '@muster/sdk/browser';
 import type { ComponentChildren } from 'preact';
 import { useEffect } from 'preact/hooks';
-import { hrefWith, namespace, route, setQuery } from '../../shell/location.ts';
 import { number } from '../../ui/format.ts';
 import { Card, PageTitle } from '../../ui/layout.tsx';
+import { hrefWith, namespace, route, setQuery } from '../../ui/location.ts';
 import { ServiceChoice } from '../../ui/service-choice.tsx';
 import { Empty, Loaded } from '../../ui/states.tsx';
 import { useServices } from '../services/data.ts';

@@ -1,9 +1,9 @@
 /** Chooses the revision. */
 import type { History } from '@muster/contract';
 import { useEffect, useState } from 'preact/hooks';
-import { hrefWith, route, setQuery } from '../../shell/location.ts';
 import { number } from '../../ui/format.ts';
 import { Card } from '../../ui/layout.tsx';
+import { hrefWith, route, setQuery } from '../../ui/location.ts';
 import { headlineOf } from './changes.tsx';
 import { earlier, later } from './position.ts';
 

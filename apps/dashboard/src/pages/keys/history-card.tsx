@@ -1,10 +1,10 @@
 import { useRef } from 'preact/hooks';
 import type { KeyEntry } from '../../api/raw-names.ts';
 import { usePolled } from '../../api/resource.ts';
-import { hrefWith, route } from '../../shell/location.ts';
 import { Badge } from '../../ui/badge.tsx';
 import { number } from '../../ui/format.ts';
 import { Card } from '../../ui/layout.tsx';
+import { hrefWith, route } from '../../ui/location.ts';
 import { Loaded } from '../../ui/states.tsx';
 import { type Version, Versions } from '../../values/versions.tsx';
 import { type History, PAGE_VERSIONS, readHistory, type Write } from './history.ts';

@@ -1,5 +1,5 @@
 import { rawOfParams } from '../../api/raw-names.ts';
-import { route } from '../../shell/location.ts';
+import { route } from '../../ui/location.ts';
 import { KeyPage } from './key-page.tsx';
 import { TreePage } from './tree-page.tsx';
 import './keys.css';

@@ -10,13 +10,13 @@ import {
 } from '../../api/key-ranges.ts';
 import { may, maySome } from '../../api/permissions.ts';
 import { label, rawParam } from '../../api/raw-names.ts';
-import { href, route, setQuery } from '../../shell/location.ts';
 import { keyHref, prefixHref } from '../../store/links.ts';
 import { Pager, pageStart } from '../../store/pager.tsx';
 import { readableRanges, readKey, useKeys } from '../../store/reads.ts';
 import { Badge } from '../../ui/badge.tsx';
 import { number } from '../../ui/format.ts';
 import { PageTitle } from '../../ui/layout.tsx';
+import { href, route, setQuery } from '../../ui/location.ts';
 import { Empty, Loaded, Notice } from '../../ui/states.tsx';
 import { type Column, Table } from '../../ui/table.tsx';
 import { NewKey } from './key-dialogs.tsx';

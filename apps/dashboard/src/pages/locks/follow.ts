@@ -6,8 +6,8 @@ import { boundOf, INFINITY, type KeyRange, keyOfBound, prefixRange } from '../..
 import { type KeyEntry, rawMember } from '../../api/raw-names.ts';
 import { pause, type Resource } from '../../api/resource.ts';
 import { json } from '../../api/session.ts';
-import { namespace } from '../../shell/location.ts';
 import { readAtOnce } from '../../store/reads.ts';
+import { namespace } from '../../ui/location.ts';
 import { ENTRIES_MAX, type Found, isWanted, type Search, search } from './search.ts';
 
 const PACE_MS = 250;

@@ -4,12 +4,12 @@ import { boundOf, INFINITY, prefixRange, within } from '../../api/key-ranges.ts'
 import { may } from '../../api/permissions.ts';
 import { type KeyEntry, label, rawOfParams, rawParam } from '../../api/raw-names.ts';
 import { useLive } from '../../api/resource.ts';
-import { href, namespace, route } from '../../shell/location.ts';
 import { Pager, pageStart } from '../../store/pager.tsx';
 import { readableRanges } from '../../store/reads.ts';
 import { ActionDialog } from '../../ui/action.tsx';
 import { count } from '../../ui/format.ts';
 import { Card, PageTitle } from '../../ui/layout.tsx';
+import { href, namespace, route } from '../../ui/location.ts';
 import { Empty, Loaded, Notice } from '../../ui/states.tsx';
 import { Filter } from '../../ui/table.tsx';
 import { followLocks } from './follow.ts';

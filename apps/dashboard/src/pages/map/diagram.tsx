@@ -1,8 +1,8 @@
 import type { ServiceSummary } from '@muster/contract';
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { href } from '../../shell/location.ts';
 import type { Tone } from '../../ui/badge.tsx';
 import { count, number } from '../../ui/format.ts';
+import { href } from '../../ui/location.ts';
 import { toneOfService } from '../services/condition.ts';
 import type { Edge, Graph, Node } from './graph.ts';
 import { type Box, type Line, layOut, NODE_HEIGHT } from './layout.ts';

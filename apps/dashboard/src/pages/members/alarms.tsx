@@ -1,6 +1,6 @@
 /** The cluster's alarms, each with what mends it, as in docs/operating/alarms.md. */
 import type { ClusterStatus } from '@muster/contract';
-import { href } from '../../shell/location.ts';
+import { href } from '../../ui/location.ts';
 import { Notice } from '../../ui/states.tsx';
 import { errorsOf, type Row } from './rows.ts';
 

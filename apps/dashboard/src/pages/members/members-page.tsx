@@ -2,10 +2,10 @@
 import type { ClusterState, ClusterStatus } from '@muster/contract';
 import { usePolled } from '../../api/resource.ts';
 import { json } from '../../api/session.ts';
-import { href, route } from '../../shell/location.ts';
 import { Badge } from '../../ui/badge.tsx';
 import { count, number } from '../../ui/format.ts';
 import { Card, Facts, PageTitle } from '../../ui/layout.tsx';
+import { href, route } from '../../ui/location.ts';
 import { Empty, Loaded, Notice } from '../../ui/states.tsx';
 import { type Column, Table } from '../../ui/table.tsx';
 import { Alarms } from './alarms.tsx';

@@ -4,8 +4,8 @@ import { signal } from '@preact/signals';
 import { useEffect, useState } from 'preact/hooks';
 import type { ApiRequest } from '../../api/http.ts';
 import { may } from '../../api/permissions.ts';
-import { namespace } from '../../shell/location.ts';
 import { ActionDialog } from '../../ui/action.tsx';
+import { namespace } from '../../ui/location.ts';
 import { Notice } from '../../ui/states.tsx';
 import { instancePath } from './data.ts';
 

@@ -1,9 +1,9 @@
 /** Who calls a service, and whether they have seen a drain. */
 import type { Instance, Observer, ObserverList } from '@muster/contract';
-import { href, namespace } from '../../shell/location.ts';
 import { Badge, type Tone } from '../../ui/badge.tsx';
 import { count, number } from '../../ui/format.ts';
 import { Card } from '../../ui/layout.tsx';
+import { href, namespace } from '../../ui/location.ts';
 import { Empty, Loaded, Notice } from '../../ui/states.tsx';
 import { type Column, Table } from '../../ui/table.tsx';
 import { useObservers } from './data.ts';

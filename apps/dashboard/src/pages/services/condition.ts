@@ -2,7 +2,7 @@
 import { type Instance, isServing, type ServiceSummary } from '@muster/contract';
 import type { Tone } from '../../ui/badge.tsx';
 
-export type Condition = { readonly tone: Tone; readonly word: string };
+type Condition = { readonly tone: Tone; readonly word: string };
 
 const SEVERITY: Readonly<Record<Tone, number>> = { bad: 0, warn: 1, neutral: 2, good: 3 };
 

@@ -2,9 +2,9 @@ import { type Instance, type KvEvent, type StreamFrame, servicesPrefix } from '@
 import { framesOf, instanceOfEntry, retainedSince } from '../../api/history.ts';
 import { endpoint } from '../../api/http.ts';
 import { type Resource, useLive } from '../../api/resource.ts';
-import { href, namespace } from '../../shell/location.ts';
 import { number } from '../../ui/format.ts';
 import { Card } from '../../ui/layout.tsx';
+import { href, namespace } from '../../ui/location.ts';
 import { Empty, Loaded } from '../../ui/states.tsx';
 import { causeOfDeparture } from './condition.ts';
 

@@ -1,8 +1,8 @@
 import { type HealthCheck, type Instance, isServing, servicesPrefix } from '@muster/contract';
-import { href, namespace } from '../../shell/location.ts';
 import { Badge } from '../../ui/badge.tsx';
 import { number } from '../../ui/format.ts';
 import { Card, Facts, PageTitle } from '../../ui/layout.tsx';
+import { href, namespace } from '../../ui/location.ts';
 import { Empty, Loaded } from '../../ui/states.tsx';
 import { ActionButtons, PendingAction } from './actions.tsx';
 import { Callers, DrainProgress } from './callers.tsx';

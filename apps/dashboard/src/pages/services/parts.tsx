@@ -1,8 +1,8 @@
 /** Small things that the pages of the registry share. */
 import { DEFAULT_NAMESPACE, type Instance, type ServiceSummary } from '@muster/contract';
-import { href, namespace } from '../../shell/location.ts';
 import { Badge } from '../../ui/badge.tsx';
 import { number } from '../../ui/format.ts';
+import { href, namespace } from '../../ui/location.ts';
 import { conditionOf, findingsOf, toneOfService } from './condition.ts';
 
 /** An instance that is out of service and also sick gets both words. */

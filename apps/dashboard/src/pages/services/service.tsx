@@ -1,8 +1,8 @@
 import type { Instance } from '@muster/contract';
 import { useMemo } from 'preact/hooks';
-import { href, hrefWith, namespace, route } from '../../shell/location.ts';
 import { number } from '../../ui/format.ts';
 import { Card, Facts, PageTitle } from '../../ui/layout.tsx';
+import { href, hrefWith, namespace, route } from '../../ui/location.ts';
 import { Empty, Loaded } from '../../ui/states.tsx';
 import { type Column, Filter, Table } from '../../ui/table.tsx';
 import { ActionButtons, mayChange, PendingAction } from './actions.tsx';

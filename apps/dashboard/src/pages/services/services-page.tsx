@@ -1,4 +1,4 @@
-import { namespace, route } from '../../shell/location.ts';
+import { namespace, route } from '../../ui/location.ts';
 import { InstancePage } from './instance.tsx';
 import { Overview } from './overview.tsx';
 import { ServicePage } from './service.tsx';
