@@ -7,33 +7,42 @@ import {
   type StreamFrame,
   shownInstance,
 } from '@muster/contract';
-import { MusterError } from '@muster/sdk/browser';
+import { codeOf } from './errors.ts';
 import type { Query } from './http.ts';
+import { keyRange, rangeParams } from './key-ranges.ts';
 import { call, json } from './session.ts';
 
 /** The longest delay that a timer can have. */
 const NO_TIMEOUT_MS = 2 ** 31 - 1;
 
-/** Returns the cursor that lies `revisions` back, or the oldest that is retained. It needs to read `prefix`. */
-export async function retainedSince(prefix: string, revisions: number, signal: AbortSignal): Promise<string> {
-  const read = (at?: number) =>
-    json<KeyPage>({ path: '/v1/kv', query: { prefix, countOnly: true, at } }, signal);
+/**
+ * Returns the cursor that lies `revisions` back, or the oldest that is retained. It needs to read `key`, and searches by
+ * bisection, because etcd's refusal does not name the oldest revision.
+ */
+export async function retainedSince(key: string, signal: AbortSignal, revisions = Infinity): Promise<string> {
+  const query = { ...rangeParams(keyRange(key)), keysOnly: true };
+  const read = (at?: number) => json<KeyPage>({ path: '/v1/kv', query: { ...query, at } }, signal);
   const { revision, cursor } = await read();
-  const wanted = Math.max(1, revision - revisions);
-  const oldest = await read(wanted).then(
-    () => wanted,
-    (error) => {
-      if (error instanceof MusterError && error.code === 'COMPACTED')
-        return Number(error.problem?.compactRevision);
-      throw error;
-    },
-  );
-  return cursor.replace(/\d+$/, String(oldest));
+  let [compacted, retained] = [Math.max(0, revision - revisions), revision];
+  for (let at = compacted + 1; retained - compacted > 1; at = Math.floor((compacted + retained) / 2)) {
+    try {
+      await read(at);
+      retained = at;
+    } catch (error) {
+      if (codeOf(error) !== 'COMPACTED') throw error;
+      compacted = at;
+    }
+  }
+  return cursor.replace(/\d+$/, String(retained));
 }
 
 /** Yields the frames of `GET /v1/watch`. It rejects when the stream ends or skips a part of the history. */
-export async function* framesOf(query: Query, signal: AbortSignal): AsyncGenerator<StreamFrame> {
-  const { body } = await call({ path: '/v1/watch', query, timeoutMs: NO_TIMEOUT_MS }, signal);
+export async function* framesOf(
+  query: Query,
+  signal: AbortSignal,
+  timeoutMs = NO_TIMEOUT_MS,
+): AsyncGenerator<StreamFrame> {
+  const { body } = await call({ path: '/v1/watch', query, timeoutMs }, signal);
   const reader = (body as ReadableStream).pipeThrough(new TextDecoderStream()).getReader();
   try {
     let rest = '';

@@ -12,10 +12,12 @@ import { Login } from './login.tsx';
 import { ROUTES } from './routes.ts';
 
 const PERMISSIONS_EVERY_MS = 15_000;
+const LOAD_PAGES_AFTER_MS = 1_000;
 
 export function App() {
   const ns = namespace.value;
   useEffect(() => void clientFor(ns), [ns]);
+  useEffect(loadPagesSoon, []);
   usePolled(loadPermissions, [session.value?.name], PERMISSIONS_EVERY_MS);
   const [path = ROUTES[0]?.path] = route.value.segments;
   return (
@@ -29,6 +31,11 @@ export function App() {
   );
 }
 
+/** Only the server of this page has the code of its views, and it may be gone by the time that one is opened. */
+function loadPagesSoon(): void {
+  setTimeout(() => Promise.allSettled(ROUTES.map(({ load }) => load())), LOAD_PAGES_AFTER_MS);
+}
+
 /** Loads a page's code, and keeps a failure of the page away from the navigation. */
 function Page({ path }: { readonly path: string | undefined }) {
   const [loading] = useState(() => ROUTES.find((one) => one.path === path)?.load());
@@ -38,7 +45,6 @@ function Page({ path }: { readonly path: string | undefined }) {
     if (!(loading instanceof Promise)) return;
     loading.then(
       (View) => setLoaded({ View }),
-      // Only the server of this page has its code, and that may be gone.
       (error) => failOver().finally(() => setLoaded({ error })),
     );
   }, [loading]);

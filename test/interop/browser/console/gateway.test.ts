@@ -23,6 +23,7 @@ test('the console drains an instance in etcd, and waits for its gateway', {
   const admin = new Admin(gateway.url);
   for (const id of ['a', 'b', 'c'])
     await admin.call('PUT', `/v1/services/orders/instances/${id}`, { url: 'http://10.0.0.1', ttl: '5m' });
+  await admin.call('POST', '/v3/kv/compaction', { revision: 3 });
   await admin.call('DELETE', '/v1/services/orders/instances/c');
   await admin.addUser('ann', { '/muster/': 'READWRITE' });
   const page = await world.open('', { server: gateway.url, user: 'ann' });

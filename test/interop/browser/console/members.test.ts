@@ -137,6 +137,9 @@ describe('the members in the console', NEEDS_CHROMIUM, () => {
     const [first, second, third] = world.cluster.members;
     const elsewhere = await world.open('#/services', { user: 'ann' });
     await elsewhere.getByText('Live', { exact: true }).waitFor();
+    await elsewhere.route(`${first?.clientUrl}/ui/assets/members-page*`, (route) => route.abort());
+    await elsewhere.reload();
+    await elsewhere.getByText('Live', { exact: true }).waitFor();
     await first?.stop('SIGKILL');
     // This page has yet to load the view's code, which its server can no longer send.
     await elsewhere.getByRole('link', { name: 'Members', exact: true }).click();

@@ -1,8 +1,11 @@
 /** The console on a bad day: members go away, and users may do only a part. */
 import assert from 'node:assert/strict';
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { servicesPrefix } from '@muster/contract';
 import type { Page } from 'playwright-core';
+import { DASHBOARD } from '../../../support/dashboard.ts';
 import { ALIAS, type Console, checkView, logIn, NEEDS_CHROMIUM, startConsole } from './harness.ts';
 
 let world: Console;
@@ -25,6 +28,13 @@ describe('the console', NEEDS_CHROMIUM, () => {
       server: first?.clientUrl.replace('127.0.0.1', ALIAS) ?? '',
     });
     for (const one of [page, aliased]) await one.getByText('Live').waitFor();
+    // The page fetches the code of all views while its server is there.
+    await page.waitForFunction(
+      (count) =>
+        performance.getEntriesByType('resource').filter(({ name }) => name.includes('/assets/')).length >=
+        count,
+      readdirSync(join(DASHBOARD, 'assets')).length,
+    );
     await first?.stop('SIGKILL');
     await world.cluster.leader();
     await register('orders', 'i2');

@@ -32,7 +32,7 @@ export function HistoryCard({ name, epoch, current, onRestore }: Props) {
         ? previous
         : {
             newest: newest.current,
-            ...(await readHistory({ key: name, epoch, from, passesDeletions }, signal)),
+            ...(await readHistory({ key: name, from, passesDeletions }, signal)),
           },
     [name, epoch, from],
     LOOK_MS,

@@ -1,4 +1,4 @@
-/** Who calls a service, and whether they have seen a drain. */
+/** Shows who calls a service, and whether they have seen a drain. */
 import type { Instance, Observer, ObserverList } from '@muster/contract';
 import { Badge, type Tone } from '../../ui/badge.tsx';
 import { count, number } from '../../ui/format.ts';

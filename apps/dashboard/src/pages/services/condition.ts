@@ -66,13 +66,13 @@ export function summaryOf(name: string, instances: readonly Instance[]): Service
     name,
     instances: instances.length,
     serving: instances.filter(isServing).length,
-    status: Object.fromEntries(tally(instances, (one) => (one.malformed ? 'malformed' : one.status))),
-    health: Object.fromEntries(tally(instances, (one) => one.health)),
+    status: Object.fromEntries(countBy(instances, (one) => (one.malformed ? 'malformed' : one.status))),
+    health: Object.fromEntries(countBy(instances, (one) => one.health)),
   };
 }
 
 /** Counts the instances by a property, the most frequent value first. */
-export function tally(
+export function countBy(
   instances: readonly Instance[],
   propertyOf: (instance: Instance) => string | undefined,
 ): [string, number][] {

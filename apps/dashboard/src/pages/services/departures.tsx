@@ -19,7 +19,7 @@ function useDepartures(ns: string, service: string, id: string | undefined): Res
   return useLive<readonly Departure[]>(
     async (report, signal) => {
       const prefix = servicesPrefix(ns, service === '*' ? '' : service) + (id ?? '');
-      const since = await retainedSince(prefix, REVISIONS, signal);
+      const since = await retainedSince(prefix, signal, REVISIONS);
       let data: readonly Departure[] = [];
       let newest = 0;
       for await (const frame of framesOf({ prefix, since, only: 'delete', prevKv: true }, signal)) {

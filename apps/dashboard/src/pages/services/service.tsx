@@ -7,7 +7,7 @@ import { Empty, Loaded } from '../../ui/states.tsx';
 import { type Column, Filter, Table } from '../../ui/table.tsx';
 import { ActionButtons, mayChange, PendingAction } from './actions.tsx';
 import { Callers, DrainProgress } from './callers.tsx';
-import { addressOf, healthReason, matcher, sortedInstances, summaryOf, tally } from './condition.ts';
+import { addressOf, countBy, healthReason, matcher, sortedInstances, summaryOf } from './condition.ts';
 import { useInstances } from './data.ts';
 import { Departures } from './departures.tsx';
 import { InstanceBadges, ServiceBadges, trailTo } from './parts.tsx';
@@ -125,7 +125,7 @@ function Instances({
 /** Counts the instances by version and by zone. Each value is a link that filters them. */
 function Spread({ instances }: { readonly instances: readonly Instance[] }) {
   const valuesOf = (field: 'version' | 'zone') => {
-    const counts = tally(instances, (one) => one[field]);
+    const counts = countBy(instances, (one) => one[field]);
     if (counts.length === 0) return <span class="muted">none given</span>;
     return (
       <span class="badges">
