@@ -217,7 +217,8 @@ export class ClusterWatch {
 
   #publish(state: ClusterState): void {
     this.#polledAtMs = this.#context.clock.nowMs();
-    this.#state = state;
+    // A notification is dropped if the state changes during its permission check, which an equal state must not cause.
+    if (JSON.stringify(state) !== JSON.stringify(this.#state)) this.#state = state;
     if (!this.#isNotifying) void this.#notifyAll();
   }
 
