@@ -58,7 +58,9 @@ async function take(name: string, hash: string, height: number, prepare: (page: 
 }
 
 await take('overview', '', 640, (page) => page.getByText('deregistered').waitFor());
-await take('map', '#/map', 640, (page) => page.locator('svg').getByText('inventory').first().waitFor());
+await take('map', '#/map', 612, (page) =>
+  page.locator('svg').getByText('inventory', { exact: true }).last().waitFor(),
+);
 await admin.call('PATCH', at('orders', 'orders-3'), { status: 'draining' });
 await take('drain', '#/services/orders', 760, (page) => page.getByText('2 of 3 callers').waitFor());
 

@@ -1,6 +1,8 @@
 import { MusterError } from '@muster/sdk/browser';
 
-export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+/** etcd's texts begin with a prefix that means nothing to a person. */
+export const messageOf = (error: unknown): string =>
+  (error instanceof Error ? error.message : String(error)).replaceAll('etcdserver: ', '');
 
 /** Returns the HTTP status of a refusal, or `undefined` for any other failure. */
 export function statusOf(error: unknown): number | undefined {

@@ -36,7 +36,9 @@ export function Header({ path }: { readonly path: string | undefined }) {
             {one.title}
           </a>
         ))}
-        <a href={`${baseUrl}/docs`}>API</a>
+        <a class="wide-only" href={`${baseUrl}/docs`}>
+          API
+        </a>
       </nav>
       <div class="tools">
         <a href={href(['members'])} title={'endpoint' in current ? current.endpoint : undefined}>

@@ -75,7 +75,11 @@ function verdictOf(
     ];
   if (waiting > 0) return ['warn', `Waiting for ${count(waiting, 'caller')}.`, progress];
   if (unknown.length > 0)
-    return ['warn', `${id} may still get calls.`, `${progress} Nothing is known of ${unknown.join('; ')}.`];
+    return [
+      'warn',
+      `${id} may still get calls.`,
+      `${seen > 0 ? progress : ''} Nothing is known of ${unknown.join('; ')}.`,
+    ];
   const others = 'Clients that use DNS or poll are not counted, and follow at their next lookup.';
   if (seen === 0) return ['good', `No known caller calls ${id}.`, others];
   return ['good', `Nobody calls ${id} any more.`, `${progress} ${others}`];

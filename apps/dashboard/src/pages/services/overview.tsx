@@ -4,7 +4,7 @@ import { endpoint, queryString } from '../../api/http.ts';
 import { permissions } from '../../api/permissions.ts';
 import { usePolled } from '../../api/resource.ts';
 import { json } from '../../api/session.ts';
-import { count, number } from '../../ui/format.ts';
+import { number } from '../../ui/format.ts';
 import { PageTitle } from '../../ui/layout.tsx';
 import { href, namespace, route } from '../../ui/location.ts';
 import { Empty, Loaded } from '../../ui/states.tsx';
@@ -86,7 +86,10 @@ function Totals({ services }: { readonly services: readonly ServiceSummary[] }) 
         <strong>{number(services.length)}</strong> {services.length === 1 ? 'service' : 'services'}
       </p>
       <p class="card">
-        <strong>{number(sum('serving'))}</strong> of {count(sum('instances'), 'instance')} can be called
+        <strong>
+          {number(sum('serving'))} <small>of {number(sum('instances'))}</small>
+        </strong>{' '}
+        instances can be called
       </p>
       <p class="card" data-tone={troubled > 0 ? 'bad' : 'good'}>
         <strong>{number(troubled)}</strong> {troubled === 1 ? 'service needs' : 'services need'} attention
