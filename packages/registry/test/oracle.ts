@@ -36,6 +36,7 @@ export function assertEqualsScan(
   const services = [...Map.groupBy(instances, ({ service }) => service)].map(([name, own]) => ({
     name,
     instances: own.length,
+    serving: own.filter(isServing).length,
     status: tally(own, ({ status, malformed }) => (malformed ? 'malformed' : status)),
     health: tally(own, ({ health }) => health),
   }));
