@@ -1,7 +1,8 @@
 /** What the user may do. This only decides what the page offers: the server checks every request itself. */
 import { signal } from '@preact/signals';
+import { statusOf } from './errors.ts';
 import { INFINITY, type KeyRange, keyRange, prefixRange, within } from './key-ranges.ts';
-import { json, session } from './session.ts';
+import { forgetSession, json, session } from './session.ts';
 
 type Access = 'read' | 'write';
 
@@ -27,22 +28,36 @@ export const permissions = signal(session.peek() ? UNKNOWN : EVERYTHING);
 let readFor: string | undefined;
 
 /** Reads the user's roles again, which every user may do. */
-export async function loadPermissions(signal?: AbortSignal): Promise<readonly Permission[]> {
+export async function loadPermissions(signal?: AbortSignal): Promise<void> {
   const name = session.peek()?.name;
-  if (name === undefined) return permissions.peek();
-  if (readFor !== name) permissions.value = UNKNOWN;
+  if (name !== undefined && readFor !== name) permissions.value = UNKNOWN;
   readFor = name;
-  const ask = <T>(path: string, body: object) => json<T>({ method: 'POST', path, body }, signal);
-  const { roles = [] } = await ask<{ roles?: string[] }>('/v3/auth/user/get', { name });
-  const found = roles.includes('root')
+  const found = await (name === undefined
     ? EVERYTHING
-    : (await Promise.all(roles.map((role) => ask<Role>('/v3/auth/role/get', { role })))).flatMap(
-        permissionsOf,
-      );
-  const sorted = found.toSorted((a, b) => (a.start < b.start ? -1 : 1));
+    : permissionsOfUser(name, signal).catch(offerEverything));
   const before = permissions.peek();
-  if (before === UNKNOWN || JSON.stringify(sorted) !== JSON.stringify(before)) permissions.value = sorted;
-  return sorted;
+  if (before === UNKNOWN || JSON.stringify(found) !== JSON.stringify(before)) permissions.value = found;
+}
+
+async function permissionsOfUser(name: string, signal?: AbortSignal): Promise<readonly Permission[]> {
+  const ask = <T>(path: string, body = {}) =>
+    json<T>({ method: 'POST', path: `/v3/auth/${path}`, body }, signal);
+  // etcd 3.4 lacks this call.
+  const { enabled } = await ask<{ enabled?: boolean }>('status').catch(() => ({ enabled: true }));
+  if (!enabled) {
+    forgetSession();
+    return EVERYTHING;
+  }
+  const { roles = [] } = await ask<{ roles?: string[] }>('user/get', { name });
+  if (roles.includes('root')) return EVERYTHING;
+  const found = await Promise.all(roles.map((role) => ask<Role>('role/get', { role })));
+  return found.flatMap(permissionsOf).sort((a, b) => (a.start < b.start ? -1 : 1));
+}
+
+/** `/v3` can be closed to a browser that may use `/v1`, for example by a proxy or because of its client certificate. */
+function offerEverything(error: unknown): readonly Permission[] {
+  if ([400, 403, 404].includes(statusOf(error) ?? 0)) return EVERYTHING;
+  throw error;
 }
 
 function permissionsOf({ perm = [] }: Role): Permission[] {

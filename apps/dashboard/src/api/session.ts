@@ -13,8 +13,13 @@ export const session = signal<Session | undefined>(
   JSON.parse(sessionStorage.getItem(STORED) ?? 'null') ?? undefined,
 );
 
-/** While this is set, requests wait for the person to log in. Calling it lets them go on. */
-export const loginPrompt = signal<(() => void) | undefined>(undefined);
+/** While this is set, the person is asked to log in. Unless that `isOptional`, requests wait for `done`. */
+export const loginPrompt = signal<{ readonly done: () => void; readonly isOptional?: true } | undefined>(
+  undefined,
+);
+
+/** A gateway with a user of its own demands no login, but refuses what that user may not do. */
+export const wasRefusedWithoutLogin = signal(false);
 
 let credentials: LoginRequest | undefined;
 let renewal: Promise<void> | undefined;
@@ -29,8 +34,17 @@ export async function logIn({ name, password }: LoginRequest): Promise<void> {
   sessionStorage.setItem(STORED, JSON.stringify(session.value));
   // What is on the page was read with the permissions of somebody else.
   if (before !== undefined && before.name !== name) return location.reload();
-  loginPrompt.peek()?.();
+  loginPrompt.peek()?.done();
   loginPrompt.value = undefined;
+}
+
+export function offerLogin(): void {
+  loginPrompt.value = { done: () => location.reload(), isOptional: true };
+}
+
+export function forgetSession(): void {
+  sessionStorage.removeItem(STORED);
+  session.value = credentials = undefined;
 }
 
 export function logOut(): void {
@@ -55,7 +69,7 @@ async function logInAgain(): Promise<void> {
     credentials = undefined;
   }
   return new Promise((resolve) => {
-    loginPrompt.value = resolve;
+    loginPrompt.value = { done: resolve };
   });
 }
 
@@ -66,6 +80,7 @@ export async function call(request: ApiRequest, signal?: AbortSignal): Promise<R
     try {
       return await send(request, token, signal);
     } catch (error) {
+      if (statusOf(error) === 403 && token === undefined) wasRefusedWithoutLogin.value = true;
       if (statusOf(error) !== 401 || attempt === 3) throw error;
       await renew(token);
     }

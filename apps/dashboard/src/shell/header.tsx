@@ -1,7 +1,7 @@
 import type { ConnectionStatus } from '@muster/sdk/browser';
 import { cluster, status } from '../api/connection.ts';
 import { baseUrl } from '../api/http.ts';
-import { logOut, session } from '../api/session.ts';
+import { logOut, offerLogin, session, wasRefusedWithoutLogin } from '../api/session.ts';
 import { Badge, type Tone } from '../ui/badge.tsx';
 import { href } from '../ui/location.ts';
 import { nextTheme, theme } from '../ui/theme.ts';
@@ -46,6 +46,11 @@ export function Header({ path }: { readonly path: string | undefined }) {
             <Badge tone={tone}>{text}</Badge>
           </span>
         </a>
+        {!session.value && wasRefusedWithoutLogin.value && (
+          <button type="button" onClick={offerLogin}>
+            Log in
+          </button>
+        )}
         {session.value && (
           <button type="button" class="quiet user" onClick={logOut}>
             Log out {session.value.name}

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
 import { messageOf } from '../api/errors.ts';
-import { logIn, session } from '../api/session.ts';
+import { logIn, loginPrompt, session } from '../api/session.ts';
 import { Dialog } from '../ui/dialog.tsx';
 import { Notice } from '../ui/states.tsx';
 
@@ -11,8 +11,10 @@ export function Login() {
     const data = new FormData(form);
     logIn({ name: String(data.get('name')), password: String(data.get('password')) }).catch(setError);
   };
+  const close = () => (loginPrompt.value = undefined);
+  const isOptional = loginPrompt.value?.isOptional;
   return (
-    <Dialog title="Log in to Muster" onSubmit={submit}>
+    <Dialog title="Log in to Muster" onSubmit={submit} {...(isOptional && { onClose: close })}>
       <p class="muted">{session.value ? 'Your session has ended.' : 'This registry has users.'}</p>
       <label class="field">
         User
@@ -33,6 +35,11 @@ export function Login() {
         <button type="submit" class="primary">
           Log in
         </button>
+        {isOptional && (
+          <button type="button" onClick={close}>
+            Cancel
+          </button>
+        )}
       </footer>
     </Dialog>
   );

@@ -70,7 +70,7 @@ export async function startConsole(size: number, flags: readonly string[] = []) 
 export async function logIn(page: Page, user: string, password = PASSWORD): Promise<void> {
   await page.getByLabel('User', { exact: true }).fill(user);
   await page.getByLabel('Password').fill(password);
-  await page.getByRole('button', { name: 'Log in' }).click();
+  await page.getByRole('dialog').getByRole('button', { name: 'Log in' }).click();
 }
 
 /** Prepares the store over HTTP, as root once there are users. */

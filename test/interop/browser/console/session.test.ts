@@ -6,6 +6,8 @@ import { after, before, describe, test } from 'node:test';
 import { servicesPrefix } from '@muster/contract';
 import type { Page } from 'playwright-core';
 import { DASHBOARD } from '../../../support/dashboard.ts';
+import { makeGateway } from '../../../support/gateway.ts';
+import { freePorts } from '../../../support/ports.ts';
 import { ALIAS, type Console, checkView, logIn, NEEDS_CHROMIUM, startConsole } from './harness.ts';
 
 let world: Console;
@@ -109,8 +111,34 @@ describe('the console', NEEDS_CHROMIUM, () => {
     await page.close();
   });
 
+  test('offers a login at a gateway whose own user may not act', async (t) => {
+    const [port = 0] = await freePorts(1);
+    const gateway = makeGateway(port, world.cluster.endpoints, ['--user=reader:secret']);
+    t.after(() => gateway.stop('SIGKILL'));
+    await gateway.start();
+    const page = await world.open('#/services/team-b', { server: gateway.url });
+    await page.getByRole('button', { name: 'Drain i1' }).click();
+    await page.keyboard.press('Enter');
+    await page.getByRole('alert').getByText('permission').waitFor();
+    await page.keyboard.press('Escape');
+    await page.getByRole('button', { name: 'Log in' }).click();
+    await logIn(page, 'root');
+    await page.getByRole('button', { name: 'Log out root' }).waitFor();
+    await page.close();
+  });
+
+  test('forgets the login and its limits once users are disabled', async () => {
+    const page = await world.open('#/services/orders', { user: 'reader' });
+    await link(page, 'i1').waitFor();
+    await world.admin.call('POST', '/v3/auth/disable', {});
+    await page.reload();
+    await page.getByRole('button', { name: 'Drain i1' }).waitFor();
+    assert.equal(await page.getByRole('button', { name: 'Log out' }).count(), 0);
+    await page.close();
+  });
+
   test('says so when the cluster has no quorum, and keeps what it knew', async () => {
-    const page = await world.open('', { user: 'reader' });
+    const page = await world.open('');
     await link(page, 'orders').waitFor();
     await Promise.all(world.cluster.members.slice(1).map((member) => member.stop('SIGKILL')));
     await page

@@ -17,7 +17,7 @@ import { call, json } from '../../api/session.ts';
 import { summaryOf } from './condition.ts';
 
 /** A view that changes all the time is drawn at most this often. */
-const REDRAW_MS = 200;
+const REDRAW_MS = 300;
 const LONG_POLL = { headers: { prefer: 'wait=25' }, timeoutMs: 35_000 };
 /** A user who may not read the whole namespace costs one request for each service. */
 const SINGLE_SERVICES_MAX = 100;
