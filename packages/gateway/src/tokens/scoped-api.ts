@@ -31,12 +31,15 @@ const READS: Readonly<Record<string, (request: never) => readonly Span[] | undef
 export function withScopedTokens<Api extends EtcdApi>(api: Api, issuers: Issuers, clock: Clock): Api {
   const layer = { api, issuers, checker: new TokenChecker(issuers, clock) };
   const watches = new ScopedWatches(api, issuers, layer.checker, clock);
-  const inner = { ...api, createToken: tokenMaker(layer, clock) } as unknown as Record<string, Call>;
+  // Calls are looked up when they are made, because the test kit replaces one.
+  const inner: Record<string, Call> = Object.create(api, {
+    createToken: { value: tokenMaker(layer, clock) },
+  });
   const calls: Record<string, unknown> = {};
   for (const [name, { servedBy, takesRequest }] of METHOD_ROWS) {
-    const call = inner[name];
     // A login is decided by its password, and clients send their old token with it.
-    if (servedBy !== 'api' || call === undefined || name === 'authenticate') continue;
+    if (servedBy !== 'api' || !(name in inner) || name === 'authenticate') continue;
+    const call: Call = (...args) => (inner[name] as Call)(...args);
     calls[name] = takesRequest
       ? (request: unknown, options?: CallOptions) =>
           isScopedToken(options?.token)
