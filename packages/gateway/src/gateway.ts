@@ -42,6 +42,8 @@ export type GatewayOptions = {
   readonly authEnabled?: () => boolean;
   /** Returns whether clients are refused until authentication is on. The server is not ready meanwhile. */
   readonly isEnablingAuth?: () => boolean;
+  /** Returns the epoch of a member's store, which its health checks name. */
+  readonly epoch?: () => string | undefined;
   readonly clock: Clock;
   readonly prng: Prng;
   readonly limits: GatewayLimits;

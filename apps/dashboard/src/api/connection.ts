@@ -6,32 +6,35 @@ import { baseUrl, endpoint } from './http.ts';
 import { json, renew, session } from './session.ts';
 
 const PROBE_TIMEOUT_MS = 2_000;
-/** After this long without a socket, the page tries to move to another member. */
-const FAILOVER_AFTER_MS = 5_000;
+const FAILOVER_EVERY_MS = 2_000;
 
 export const status = signal<ConnectionStatus>({ state: 'idle' });
 /** The members and the leader, as the connected server last reported them. */
 export const cluster = signal<ClusterState | undefined>(undefined);
 
-let current: { readonly ns: string; readonly client: Promise<Client> } | undefined;
+/** Addresses of members that could not be verified, while the page's server is gone. A person may know them. */
+export const otherMembers = signal<readonly string[]>([]);
 
-/** Resolves with the client for the services of `ns`. Asking for another namespace closes the previous client. */
+let current: { readonly key: string; readonly client: Promise<Client> } | undefined;
+/** The epoch of the page's store. It is `undefined` if its server is no member. */
+let epoch: string | undefined;
+
+/** Resolves with the client for the services of `ns`. Another namespace or `endpoint` closes the previous client. */
 export function clientFor(ns: string): Promise<Client> {
-  if (current?.ns !== ns) {
+  const key = `${ns} ${endpoint.peek()}`;
+  if (current?.key !== key) {
     void current?.client.then((client) => client.close());
-    current = { ns, client: open(ns) };
+    current = { key, client: open(ns) };
   }
   return current.client;
 }
 
-const memberUrls = (): string[] => cluster.peek()?.members.flatMap((member) => member.clientUrls) ?? [];
-
 async function open(namespace: string): Promise<Client> {
-  // With the members' addresses the page can outlive its server.
+  // This waits for a login if one is needed, so that the socket does not begin with a refusal.
   cluster.value ??= await json<ClusterState>({ path: '/v1/members' }).catch(() => undefined);
   let given: string | undefined;
   const client = connect({
-    endpoints: [endpoint.peek(), baseUrl, ...memberUrls()],
+    endpoints: endpoint.peek(),
     namespace,
     clientName: 'console',
     auth: {
@@ -50,42 +53,58 @@ async function open(namespace: string): Promise<Client> {
   return client;
 }
 
-let failover: ReturnType<typeof setInterval> | undefined;
-
 function onStatus(next: ConnectionStatus): void {
   if (next.state === 'closed') return;
   status.value = next;
-  if (next.state === 'open') endpoint.value = next.endpoint;
-  if (next.state === 'connecting' || next.state === 'backoff') {
-    failover ??= setInterval(failOver, FAILOVER_AFTER_MS);
-  } else {
-    clearInterval(failover);
-    failover = undefined;
-  }
+  if (next.state === 'backoff') void failOver();
+  if (next.state !== 'open') return;
+  otherMembers.value = [];
+  if (next.endpoint !== baseUrl) return;
+  void probe(baseUrl, 'livez').then((answer) => {
+    if (answer) epoch = answer.epoch;
+  });
 }
 
-/**
- * Opens the view at another member when its own server is gone. Members accept WebSockets only from pages at an
- * advertised address, so a page that was opened under any other name has to be loaded again.
- */
-export async function failOver(): Promise<void> {
-  if (await hasConsole(baseUrl)) return;
-  for (const url of memberUrls())
-    if (new URL(url).origin !== location.origin && (await hasConsole(url)))
-      return location.assign(`${url}/ui/${location.hash}`);
-}
+setInterval(() => {
+  const { state } = status.peek();
+  if (document.hidden || state === 'paused' || state === 'idle') return;
+  if (state !== 'open' || cluster.peek()?.leader === null) void failOver();
+}, FAILOVER_EVERY_MS);
+
+let moving: Promise<void> | undefined;
 
 /**
- * Whether a console can be loaded from the URL. etcd, which may be behind a gateway, lets every page read its 404. A
- * member refuses this page's origin, so an opaque response has to do.
+ * Moves to another member if the present one is gone, or is without a leader while another has one. Seen through a
+ * tunnel or a mapped port, an advertised address may lead to another registry, so it must name the same epoch.
  */
-function hasConsole(url: string): Promise<boolean> {
-  const ask = (mode: RequestMode) =>
-    fetch(`${url}/ui/`, { mode, cache: 'no-store', signal: AbortSignal.timeout(PROBE_TIMEOUT_MS) });
-  return ask('cors')
-    .catch(() => ask('no-cors'))
-    .then(
-      ({ status }) => status !== 404,
-      () => false,
-    );
+export function failOver(): Promise<void> {
+  return (moving ??= move().finally(() => {
+    moving = undefined;
+  }));
+}
+
+async function move(): Promise<void> {
+  const from = endpoint.peek();
+  const isGone = (await probe(from, 'livez')) === undefined;
+  if (epoch === undefined || (!isGone && cluster.peek()?.leader !== null)) return;
+  const members = cluster.peek()?.members ?? [];
+  const advertised = members.flatMap(({ clientUrls }) => clientUrls).filter((url) => /^https?:/.test(url));
+  const urls = [...new Set([baseUrl, ...advertised])].filter((url) => url !== from);
+  const answers = await Promise.all(
+    urls.map((url) => probe(url, isGone ? 'livez' : 'readyz/linearizable_read')),
+  );
+  const next = urls.find((url, i) => answers[i] && (url === baseUrl || answers[i].epoch === epoch));
+  if (next !== undefined) endpoint.value = next;
+  else if (isGone && members.length > 1)
+    otherMembers.value = urls.filter((url, i) => url !== baseUrl && !answers[i]);
+}
+
+/** Resolves with `undefined` unless the health check passes. It sends no token. */
+async function probe(
+  url: string,
+  check: string,
+): Promise<{ readonly epoch: string | undefined } | undefined> {
+  const signal = AbortSignal.timeout(PROBE_TIMEOUT_MS);
+  const response = await fetch(`${url}/${check}`, { cache: 'no-store', signal }).catch(() => undefined);
+  return response?.ok ? { epoch: response.headers.get('x-store-epoch') ?? undefined } : undefined;
 }

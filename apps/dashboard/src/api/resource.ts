@@ -36,7 +36,7 @@ export function pause(ms: number, signal: AbortSignal): Promise<void> {
 }
 
 /**
- * Runs `source` while the page is visible, and again after a pause if it rejects. The source must stop when its signal
+ * Runs `source` while the page is visible, again at another member, and after a pause if it rejects. The source must stop when its signal
  * fires. A change of `deps` forgets the data, whereas a change of `restarts` keeps it until there is newer.
  */
 export function useLive<T>(
@@ -64,12 +64,12 @@ export function useLive<T>(
       });
     void run();
     return () => running.abort();
-  }, [slot, visible, ...restarts]);
+  }, [slot, visible, endpoint.value, ...restarts]);
   return slot.resource;
 }
 
 /**
- * Calls `load` again `everyMs` after each result, after each action, and when the page moves to another member.
+ * Calls `load` again `everyMs` after each result, and after each action.
  * `previous` is the last result of this run, with which `load` can make a long poll.
  */
 export function usePolled<T>(
@@ -84,5 +84,5 @@ export function usePolled<T>(
       report({ data });
     }
   };
-  return useLive(poll, deps, [refreshes.value, endpoint.value, ...restarts]);
+  return useLive(poll, deps, [refreshes.value, ...restarts]);
 }

@@ -1,7 +1,8 @@
 import type { ComponentType } from 'preact';
 import { useEffect, useErrorBoundary, useState } from 'preact/hooks';
-import { clientFor, failOver } from '../api/connection.ts';
+import { clientFor, failOver, otherMembers } from '../api/connection.ts';
 import { messageOf } from '../api/errors.ts';
+import { baseUrl, endpoint } from '../api/http.ts';
 import { loadPermissions } from '../api/permissions.ts';
 import { usePolled } from '../api/resource.ts';
 import { loginPrompt, session } from '../api/session.ts';
@@ -16,7 +17,7 @@ const LOAD_PAGES_AFTER_MS = 1_000;
 
 export function App() {
   const ns = namespace.value;
-  useEffect(() => void clientFor(ns), [ns]);
+  useEffect(() => void clientFor(ns), [ns, endpoint.value]);
   useEffect(loadPagesSoon, []);
   usePolled(loadPermissions, [session.value?.name], PERMISSIONS_EVERY_MS);
   const [path = ROUTES[0]?.path] = route.value.segments;
@@ -24,10 +25,30 @@ export function App() {
     <>
       <Header path={path} />
       <main id="main" tabIndex={-1}>
+        {otherMembers.value.length > 0 && <OtherMembers />}
         <Page key={path} path={path} />
       </main>
       {loginPrompt.value && <Login />}
     </>
+  );
+}
+
+const viewAt = (server: string): string => `${server}/ui/${location.hash}`;
+
+/** Members refuse a page that was opened under a name that none of them advertises, so it has to be loaded again. */
+function OtherMembers() {
+  return (
+    <Notice tone="warn">
+      <strong>The server of this page does not answer.</strong> If you can reach the members directly, open
+      this view at one of them:{' '}
+      <span class="badges">
+        {otherMembers.value.map((url) => (
+          <a key={url} class="button" href={viewAt(url)}>
+            {new URL(url).host}
+          </a>
+        ))}
+      </span>
+    </Notice>
   );
 }
 
@@ -45,7 +66,11 @@ function Page({ path }: { readonly path: string | undefined }) {
     if (!(loading instanceof Promise)) return;
     loading.then(
       (View) => setLoaded({ View }),
-      (error) => failOver().finally(() => setLoaded({ error })),
+      async (error) => {
+        await failOver();
+        if (endpoint.peek() === baseUrl) setLoaded({ error });
+        else location.assign(viewAt(endpoint.peek()));
+      },
     );
   }, [loading]);
   const error = crash ?? loaded.error;

@@ -18,10 +18,14 @@ export function Dialog({ title, onSubmit, onClose, children }: DialogProps) {
     dialog?.showModal();
     return () => dialog?.close();
   }, []);
+  const hasText = useRef(false);
+  // One stray Escape must not discard an edited value. The browser obeys a second one.
+  const keepText = (event: Event) => hasText.current && event.preventDefault();
   const closed = () => (onClose ? onClose() : ref.current?.showModal());
   return (
-    <dialog ref={ref} aria-labelledby={id} onClose={closed}>
+    <dialog ref={ref} aria-labelledby={id} onClose={closed} onCancel={keepText}>
       <form
+        onInput={({ target }) => (hasText.current ||= target instanceof HTMLTextAreaElement)}
         onSubmit={(event) => {
           event.preventDefault();
           onSubmit(event.currentTarget);

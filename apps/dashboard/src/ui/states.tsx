@@ -2,6 +2,7 @@
 import type { ComponentChildren } from 'preact';
 import { messageOf, statusOf } from '../api/errors.ts';
 import type { Resource } from '../api/resource.ts';
+import { loginPrompt } from '../api/session.ts';
 import type { Tone } from './badge.tsx';
 
 export function Notice({ tone, children }: { readonly tone: Tone; readonly children: ComponentChildren }) {
@@ -40,7 +41,7 @@ export function Loaded<T>({ resource: { data, error }, what, children }: LoadedP
   if (data === undefined && error === undefined) return <p class="loading">Loading {what}…</p>;
   return (
     <>
-      {error !== undefined && (
+      {error !== undefined && !loginPrompt.value && (
         <Notice tone={data === undefined ? 'bad' : 'warn'}>
           <strong>{data === undefined ? `Could not read ${what}.` : 'This may be out of date.'}</strong>{' '}
           {messageOf(error)}

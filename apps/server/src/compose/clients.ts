@@ -33,6 +33,7 @@ export async function serveClients(
     etcdJson: config.etcdJson,
     authEnabled: () => api.authEnabled,
     isEnablingAuth: () => api.isEnablingAuth,
+    epoch: () => member.machine.epoch,
     userOf: (token) => api.userOf(token),
     memberUrls: () => member.machine.members().flatMap(({ clientUrls }) => clientUrls),
     memberHealth: (id) => id === member.id || member.isConnected(id),

@@ -33,6 +33,7 @@ type OpsDeps = {
   readonly originPolicy: OriginPolicy;
   readonly authEnabled?: () => boolean;
   readonly isEnablingAuth?: () => boolean;
+  readonly epoch?: () => string | undefined;
   readonly clock: Clock;
   readonly metrics: Metrics;
   readonly version: () => VersionInfo;
@@ -66,6 +67,12 @@ export function opsRoutes(deps: OpsDeps): Hono {
     const { ok, reason } = await probes.queued(c, health);
     metrics.health(ok);
     return c.body(JSON.stringify({ health: String(ok), reason }), ok ? 200 : 503, TEXT);
+  });
+  // Without a login, a client can then tell whether an address leads to the store that it knows.
+  app.on('GET', ['/livez', '/readyz/linearizable_read'], (c, next) => {
+    c.header('X-Store-Epoch', deps.epoch?.());
+    c.header('Access-Control-Expose-Headers', 'X-Store-Epoch');
+    return next();
   });
   checkRoutes(app, api, probes, 'livez', LIVEZ_CHECKS, options);
   checkRoutes(app, api, probes, 'readyz', READYZ_CHECKS, options);

@@ -17,7 +17,7 @@ import { requireQueryKey } from './params/keys.ts';
 import { createToken, login } from './routes/auth.ts';
 import { listCalls } from './routes/calls.ts';
 import { getClusterStatus, getStatus, listMembers } from './routes/cluster.ts';
-import { diffHistory, listHistory } from './routes/history.ts';
+import { HISTORY_HANDLERS } from './routes/history.ts';
 import { deleteKey, getEntry, getKey, putEntry, putKey } from './routes/kv.ts';
 import { deleteKeys, listKeys } from './routes/kv-prefix.ts';
 import { LEASE_HANDLERS } from './routes/leases.ts';
@@ -117,8 +117,7 @@ const STATELESS_HANDLERS = {
   createToken,
   getStatus,
   listPrometheusTargets,
-  listHistory,
-  diffHistory,
+  ...HISTORY_HANDLERS,
   ...LEASE_HANDLERS,
   ...SERVICE_HANDLERS,
 } satisfies Partial<Handlers>;

@@ -1,5 +1,4 @@
 /** The console of a stand-alone gateway in front of etcd. */
-import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { startEtcd } from '../../../support/etcd.ts';
 import { makeGateway } from '../../../support/gateway.ts';
@@ -35,9 +34,7 @@ test('the console drains an instance in etcd, and waits for its gateway', {
   await page.getByText('a may still get calls').waitFor();
 
   await gateway.stop('SIGKILL');
-  // The page looks for another server twice. etcd has no console, so it stays.
-  for (const _ of [1, 2]) await page.waitForResponse(`${etcd.url}/ui/`);
-  assert.equal(new URL(page.url()).origin, gateway.url);
+  await page.getByText('Connection lost').waitFor();
   await gateway.start();
   await page.getByText('Live', { exact: true }).waitFor();
   await page.getByRole('button', { name: 'Resume a' }).click();

@@ -7,7 +7,9 @@ import { servicesPrefix } from '@muster/contract';
 import type { Page } from 'playwright-core';
 import { DASHBOARD } from '../../../support/dashboard.ts';
 import { makeGateway } from '../../../support/gateway.ts';
+import { startMuster } from '../../../support/muster.ts';
 import { freePorts } from '../../../support/ports.ts';
+import { until } from '../../../support/until.ts';
 import { ALIAS, type Console, checkView, logIn, NEEDS_CHROMIUM, startConsole } from './harness.ts';
 
 let world: Console;
@@ -56,12 +58,39 @@ describe('the console', NEEDS_CHROMIUM, () => {
       await page.getByRole('heading', { level: 1 }).waitFor();
     }
     assert.equal(new URL(page.url()).origin, first?.clientUrl);
-    // The others take no socket from a page of that name, so the view is loaded from one of them.
-    await aliased.waitForURL((url) => world.cluster.endpoints.slice(1).includes(url.origin));
+    // The others refuse a page of that name, so it offers to load the view from one of them.
+    await aliased.getByRole('link', { name: new URL(world.admin.endpoint).host }).click();
+    await aliased.waitForURL(`${world.admin.endpoint}/ui/#/services/orders`);
     await link(aliased, 'i2').waitFor();
     await first?.start();
     await page.getByText('Live', { exact: true }).waitFor();
     await Promise.all([page.close(), aliased.close()]);
+  });
+
+  test('does not move to another registry that answers at an advertised address', async (t) => {
+    const other = world.admin.endpoint;
+    const tunnelled = await startMuster(1, {
+      flags: [`--dashboard-dir=${DASHBOARD}`, `--advertise-client-urls=${other}`],
+    });
+    t.after(() => tunnelled.close());
+    const [member] = tunnelled.members;
+    const page = await world.open('', { server: member?.clientUrl ?? '' });
+    await page.waitForFunction(() =>
+      performance.getEntriesByType('resource').some(({ name }) => name.endsWith('/livez')),
+    );
+    const asked: string[] = [];
+    page.on('request', (request) => request.url().startsWith(other) && asked.push(request.url()));
+    await member?.stop('SIGKILL');
+    // A second look shows that the first has not led to a move.
+    await until(() => asked.length >= 2);
+    await member?.start();
+    await page.getByText('Live', { exact: true }).waitFor();
+    await page.getByText('No service is registered').waitFor();
+    assert.deepEqual(
+      [...new Set(asked)].filter((url) => !/livez|readyz/.test(url)),
+      [],
+    );
+    await page.close();
   });
 
   test('asks for a login once users are enabled, and offers a reader no action', async () => {
@@ -108,6 +137,14 @@ describe('the console', NEEDS_CHROMIUM, () => {
     await page.getByText('Your session has ended').waitFor();
     await logIn(page, 'team', 'new');
     await page.getByRole('button', { name: 'Resume i1' }).waitFor();
+    await page.close();
+  });
+
+  test('starts in the namespace that a user may read', async () => {
+    await world.admin.addUser('prod', { [servicesPrefix('prod')]: 'READ' });
+    const page = await world.open('', { user: 'prod' });
+    await page.getByText('No service is registered').waitFor();
+    assert.equal(await page.getByLabel('Namespace').inputValue(), 'prod');
     await page.close();
   });
 

@@ -8,7 +8,6 @@ import {
 } from '@muster/contract';
 import { statusOf } from '../../api/errors.ts';
 import { instanceOfEntry } from '../../api/history.ts';
-import { endpoint } from '../../api/http.ts';
 import { permissions } from '../../api/permissions.ts';
 import { pause, type Resource, useLive } from '../../api/resource.ts';
 import { call, json } from '../../api/session.ts';
@@ -48,7 +47,7 @@ export function usePast({ ns, service, at }: Selection): Resource<Past> {
       }
     },
     [ns, service],
-    [at, endpoint.value, permissions.value],
+    [at, permissions.value],
   );
 }
 

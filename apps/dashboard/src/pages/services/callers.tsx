@@ -80,7 +80,7 @@ function verdictOf(
       `${id} may still get calls.`,
       `${seen > 0 ? progress : ''} Nothing is known of ${unknown.join('; ')}.`,
     ];
-  const others = 'Clients that use DNS or poll are not counted, and follow at their next lookup.';
+  const others = 'Web pages, and clients that use DNS or poll, are not counted.';
   if (seen === 0) return ['good', `No known caller calls ${id}.`, others];
   return ['good', `Nobody calls ${id} any more.`, `${progress} ${others}`];
 }

@@ -1,6 +1,5 @@
 import { type Instance, type KvEvent, type StreamFrame, servicesPrefix } from '@muster/contract';
 import { framesOf, instanceOfEntry, retainedSince } from '../../api/history.ts';
-import { endpoint } from '../../api/http.ts';
 import { type Resource, useLive } from '../../api/resource.ts';
 import { number } from '../../ui/format.ts';
 import { Card } from '../../ui/layout.tsx';
@@ -30,7 +29,6 @@ function useDepartures(ns: string, service: string, id: string | undefined): Res
       }
     },
     [ns, service, id],
-    [endpoint.value],
   );
 }
 

@@ -1,12 +1,13 @@
 import { type InstancesAtUrls, isNamespace, type NamespaceList, type ServiceSummary } from '@muster/contract';
 import { useEffect, useMemo } from 'preact/hooks';
+import { statusOf } from '../../api/errors.ts';
 import { endpoint, queryString } from '../../api/http.ts';
 import { permissions } from '../../api/permissions.ts';
 import { usePolled } from '../../api/resource.ts';
 import { json } from '../../api/session.ts';
 import { number } from '../../ui/format.ts';
 import { PageTitle } from '../../ui/layout.tsx';
-import { href, namespace, route } from '../../ui/location.ts';
+import { href, namespace, route, setQuery } from '../../ui/location.ts';
 import { Empty, Loaded } from '../../ui/states.tsx';
 import { type Column, Filter, Table } from '../../ui/table.tsx';
 import { sortedServices, toneOfService } from './condition.ts';
@@ -34,6 +35,9 @@ const COLUMNS: readonly Column<ServiceSummary>[] = [
 
 export function Overview() {
   const resource = useServices(namespace.value);
+  // A user who may read nothing of the default namespace starts in one that the permissions name.
+  const start = statusOf(resource.error) === 403 && !route.value.query.has('ns') && permittedNamespaces()[0];
+  useEffect(() => void (start && setQuery({ ns: start })), [start]);
   return (
     <>
       <PageTitle title="Services" note={resource.data && !resource.data.etag && 'that you may read'}>
@@ -146,13 +150,18 @@ function AtAddress({ address }: { readonly address: string }) {
   );
 }
 
+function permittedNamespaces(): string[] {
+  return permissions.value
+    .flatMap(({ start }) => /^\/muster\/([^/]+)\//.exec(start)?.[1] ?? [])
+    .filter(isNamespace);
+}
+
 /** Offers the namespaces that the server lists and those that the user's permissions name. */
 function NamespaceChoice() {
   const load = (signal: AbortSignal) =>
     json<NamespaceList>({ path: '/v1/namespaces' }, signal).catch(() => undefined);
   const listed = usePolled(load, [], NAMESPACES_EVERY_MS).data?.namespaces ?? [];
-  const permitted = permissions.value.flatMap(({ start }) => /^\/muster\/([^/]+)\//.exec(start)?.[1] ?? []);
-  const names = new Set(['default', namespace.value, ...listed, ...permitted.filter(isNamespace)].sort());
+  const names = new Set(['default', namespace.value, ...listed, ...permittedNamespaces()].sort());
   return (
     <label class="controls muted">
       Namespace

@@ -71,6 +71,7 @@ export class V1Context {
   readonly registry: RegistryWriter;
   readonly scheduler: Scheduler;
   readonly renewalBatches: Limiter;
+  readonly historyReads: Limiter;
   readonly #held = new Set<() => void>();
   readonly #streams: Limiter;
   #isStopping = false;
@@ -90,6 +91,7 @@ export class V1Context {
     this.budget = deps.budget ?? new MemoryBudget();
     this.log = deps.log;
     this.renewalBatches = new Limiter(LIMITS.renewalBatches, deps.clock);
+    this.historyReads = new Limiter(LIMITS.historyReads, deps.clock);
   }
 
   /** Returns the epoch of the store that produced `header`, and remembers it. */

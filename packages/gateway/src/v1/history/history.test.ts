@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
+import { LIMITS } from '@muster/admission';
 import { Prng, utf8 } from '@muster/base';
 import {
   type History,
@@ -11,6 +13,7 @@ import {
   type Problem,
   servicesPrefix,
 } from '@muster/contract';
+import type { EtcdApi } from '@muster/kv';
 import { instanceOf, serviceSpan } from '@muster/registry';
 import { json, putJson, testV1 } from '../../../test/v1-harness.ts';
 
@@ -154,4 +157,25 @@ test('lists are bounded, and the counts are whole', async () => {
     (await history()).steps.slice(-2).map((one) => one.changes.length),
     [0, 1],
   );
+});
+
+test('a flood of requests runs a few at a time, and the rest waits or is refused', async () => {
+  let [running, most] = [0, 0];
+  const { api, ask } = testV1({
+    wrap: (inner: EtcdApi) => {
+      const range = inner.range.bind(inner);
+      const counting: EtcdApi['range'] = async (request, options) => {
+        if (!request.revision) return range(request, options);
+        most = Math.max(most, ++running);
+        await setImmediate();
+        return range(request, options).finally(() => running--);
+      };
+      return Object.assign(inner, { range: counting });
+    },
+  });
+  for (const id of 'ab')
+    await api.put({ key: utf8(`${servicesPrefix('default', 'a')}${id}`), value: utf8('{}') });
+  const answers = await Promise.all(Array.from({ length: 600 }, () => ask('/v1/history/diff?at=2')));
+  assert.deepEqual([...new Set(answers.map(({ status }) => status))].sort(), [200, 429]);
+  assert.ok(most >= 1 && most <= LIMITS.historyReads.concurrency, `${most} at a time`);
 });

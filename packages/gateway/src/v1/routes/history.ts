@@ -14,31 +14,40 @@ import { namespaceOf } from './services.ts';
 
 type HistoryRequest = V1Request<'listHistory'> | V1Request<'diffHistory'>;
 
-export async function listHistory(context: V1Context, request: V1Request<'listHistory'>): Promise<Reply> {
+export const HISTORY_HANDLERS = {
+  listHistory: withPermit(listHistory),
+  diffHistory: withPermit(diffHistory),
+};
+
+function withPermit<R extends HistoryRequest>(handler: (context: V1Context, request: R) => Promise<Reply>) {
+  return (context: V1Context, request: R): Promise<Reply> => {
+    const { caller, timeoutMs = context.limits.deadlineMs } = request.call;
+    const timeoutError = () =>
+      new KvError('DEADLINE', { detail: 'too many others are reading the history: try again' });
+    return context.historyReads.run(caller, () => handler(context, request), { timeoutMs, timeoutError });
+  };
+}
+
+async function listHistory(context: V1Context, request: V1Request<'listHistory'>): Promise<Reply> {
   const { call } = request;
   const span = serviceSpan(namespaceOf(request), request.query.service ?? '*');
   const { header } = await context.api.range({ ...span, countOnly: true, uncounted: true }, call);
   const { query, options } = questionOf(context, request, header);
-  const release = context.takeStream(call);
-  try {
-    // A compaction may pass the start of the search, though not the requested revision.
-    const found = await startingOver(context.limits, async () => {
-      const oldest = await oldestRevision(context, query, options);
-      // A watch that starts in the future reports no progress.
-      const isEmpty = query.at < oldest || oldest === revisionOf(header);
-      return { oldest, steps: isEmpty ? [] : await stepsAround(context, query, oldest, options) };
-    });
-    if (query.at < found.oldest) throw compacted(query.at, found.oldest);
-    // The search may have seen revisions that came after the first read.
-    const newest = Math.max(revisionOf(header), found.steps.at(-1)?.revision ?? 0);
-    const body: History = { revision: query.at, newest, epoch: options.epoch, ...found };
-    return json(body, 200, storeHeaders(context, header, newest));
-  } finally {
-    release();
-  }
+  // A compaction may pass the start of the search, though not the requested revision.
+  const found = await startingOver(context.limits, async () => {
+    const oldest = await oldestRevision(context, query, options);
+    // A watch that starts in the future reports no progress.
+    const isEmpty = query.at < oldest || oldest === revisionOf(header);
+    return { oldest, steps: isEmpty ? [] : await stepsAround(context, query, oldest, options) };
+  });
+  if (query.at < found.oldest) throw compacted(query.at, found.oldest);
+  // The search may have seen revisions that came after the first read.
+  const newest = Math.max(revisionOf(header), found.steps.at(-1)?.revision ?? 0);
+  const body: History = { revision: query.at, newest, epoch: options.epoch, ...found };
+  return json(body, 200, storeHeaders(context, header, newest));
 }
 
-export async function diffHistory(context: V1Context, request: V1Request<'diffHistory'>): Promise<Reply> {
+async function diffHistory(context: V1Context, request: V1Request<'diffHistory'>): Promise<Reply> {
   const { call } = request;
   const [ns, service] = [namespaceOf(request), request.query.service ?? '*'];
   const { header, snapshot, changedAt } = await context.catalog.read({ ns, service }, call);
