@@ -30,8 +30,10 @@ export function clientFor(ns: string): Promise<Client> {
 }
 
 async function open(namespace: string): Promise<Client> {
+  const learning = epoch === undefined && learnEpoch();
   // This waits for a login if one is needed, so that the socket does not begin with a refusal.
   cluster.value ??= await json<ClusterState>({ path: '/v1/members' }).catch(() => undefined);
+  await learning;
   let given: string | undefined;
   const client = connect({
     endpoints: endpoint.peek(),
@@ -59,10 +61,13 @@ function onStatus(next: ConnectionStatus): void {
   if (next.state === 'backoff') void failOver();
   if (next.state !== 'open') return;
   otherMembers.value = [];
-  if (next.endpoint !== baseUrl) return;
-  void probe(baseUrl, 'livez').then((answer) => {
-    if (answer) epoch = answer.epoch;
-  });
+  // The store may have been wiped.
+  if (next.endpoint === baseUrl && next.epoch !== epoch) void learnEpoch();
+}
+
+async function learnEpoch(): Promise<void> {
+  const answer = await probe(baseUrl, 'livez');
+  if (answer) epoch = answer.epoch;
 }
 
 setInterval(() => {

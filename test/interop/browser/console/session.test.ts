@@ -75,9 +75,7 @@ describe('the console', NEEDS_CHROMIUM, () => {
     t.after(() => tunnelled.close());
     const [member] = tunnelled.members;
     const page = await world.open('', { server: member?.clientUrl ?? '' });
-    await page.waitForFunction(() =>
-      performance.getEntriesByType('resource').some(({ name }) => name.endsWith('/livez')),
-    );
+    await page.getByText('Live', { exact: true }).waitFor();
     const asked: string[] = [];
     page.on('request', (request) => request.url().startsWith(other) && asked.push(request.url()));
     await member?.stop('SIGKILL');

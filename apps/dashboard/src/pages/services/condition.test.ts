@@ -44,11 +44,9 @@ test('a search needs all its words, and a version or zone matches exactly', () =
 });
 
 test('only an instance that left while it was up has lost its lease', () => {
-  const toneOf = (fields: Partial<Instance>) => causeOfDeparture(instance(fields)).tone;
+  const toneOf = (fields: Partial<Instance>) => causeOfDeparture(instance({ leaseId: '1', ...fields })).tone;
   assert.deepEqual([{}, { health: 'critical' as const }].map(toneOf), ['bad', 'bad']);
   assert.equal(toneOf({ override: { status: 'up' } }), 'bad');
-  assert.deepEqual([{ permanent: true }, { status: 'draining' as const }].map(toneOf), [
-    'neutral',
-    'neutral',
-  ]);
+  assert.equal(toneOf({ status: 'draining' }), 'neutral');
+  assert.equal(causeOfDeparture(instance()).word, 'deregistered');
 });

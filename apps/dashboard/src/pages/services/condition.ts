@@ -109,10 +109,10 @@ export function matcher(search: string): (instance: Instance) => boolean {
 }
 
 /** The store records only a deletion, so its cause follows from the instance's last state. */
-export function causeOfDeparture({ status, override, permanent, health, verdict }: Instance): Condition {
+export function causeOfDeparture({ status, override, leaseId, health, verdict }: Instance): Condition {
   if (override?.status === status && status !== 'up')
     return { tone: 'neutral', word: `left while an operator had set it to ${status}` };
-  if (permanent || status === 'draining') return { tone: 'neutral', word: 'deregistered' };
+  if (leaseId === undefined || status === 'draining') return { tone: 'neutral', word: 'deregistered' };
   if (status !== 'up') return { tone: 'neutral', word: `left with the status ${status}` };
   if (health !== 'critical') return { tone: 'bad', word: 'lease ended without a drain' };
   const reason = verdict?.health === health ? `: ${verdict.reason}` : '';
