@@ -60,5 +60,5 @@ export default defineConfig({
     license: { fileName: 'licenses.txt' },
   },
   // While developing, a member's API is behind the same origin as the page.
-  server: { proxy: { '/v1': { target: 'http://127.0.0.1:2379', ws: true } } },
+  server: { proxy: { '^/(v1|v3|livez|readyz)': { target: 'http://127.0.0.1:2379', ws: true } } },
 });

@@ -24,7 +24,7 @@ export type Claims = {
   readonly exp: number;
 };
 
-/** The library ignores spaces and padding in a signature, so one token could be sent in many spellings. */
+/** The compact serialization (RFC 7515, section 7.1), with a signature of 32 bytes. */
 const COMPACT_FORM = /^[\w-]+\.[\w-]+\.[\w-]{43}$/;
 
 /** Without a secret, nobody can ever verify the token. Rejects with BAD_REQUEST if it gets too long. */

@@ -149,6 +149,8 @@ async function conflict(): Promise<void> {
   await card('Value').getByText('"id": 12345678901234567890').waitFor();
   await button('Edit').click();
   await editor().fill(limits(20));
+  // One stray Escape does not discard the text.
+  await page.keyboard.press('Escape');
   await muster.kv.put('shop/limits', limits(99));
   await dialog().locator('ins', { hasText: '"rate": 99' }).waitFor();
   await button('Save').click();

@@ -172,6 +172,19 @@ describe('the console', NEEDS_CHROMIUM, () => {
     await page.close();
   });
 
+  test('forgets a login that a wiped store does not know', async () => {
+    const page = await world.open('#/services/orders');
+    const ended = JSON.stringify({ name: 'gone', token: 'ended.1' });
+    await page.evaluate(
+      (session) => sessionStorage.setItem(`muster-session ${location.origin}`, session),
+      ended,
+    );
+    await page.reload();
+    await page.getByRole('button', { name: 'Drain i1' }).waitFor();
+    assert.equal(await page.evaluate(() => sessionStorage.length), 0);
+    await page.close();
+  });
+
   test('says so when the cluster has no quorum, and keeps what it knew', async () => {
     const page = await world.open('');
     await link(page, 'orders').waitFor();

@@ -1,7 +1,7 @@
 /** `service apply` makes the permanent instances of a namespace what a file declares. */
 import { readFile } from 'node:fs/promises';
 import { text } from 'node:stream/consumers';
-import { isLoopback, KvError, NO_VERDICT } from '@muster/contract';
+import { isLoopback, isServing, KvError, NO_VERDICT, shownInstance } from '@muster/contract';
 import { type InstanceId, instanceKey, loopbackWarning, type Registration } from '@muster/registry';
 import type { Call, Run } from '../../parser/command.ts';
 import { listView } from '../../print/printer.ts';
@@ -106,7 +106,7 @@ async function register(call: ApplyCall, step: Step): Promise<void> {
 }
 
 const getsCalls = (one: InstanceDocument | undefined): boolean =>
-  one?.status === 'up' && one.health !== 'critical' && one.weight > 0;
+  one !== undefined && isServing(shownInstance(one, one.kv));
 
 /** Keeps the working instances of a service whose declared ones get no calls because of their checks, and then throws. */
 async function prune(call: ApplyCall, steps: readonly Step[]): Promise<void> {

@@ -1,5 +1,6 @@
 /** Shows changes of instances. */
 import type { HistoryStep, Instance, InstanceChange } from '@muster/contract';
+import { label } from '../../api/raw-names.ts';
 import { Badge } from '../../ui/badge.tsx';
 import { count, number } from '../../ui/format.ts';
 import { href } from '../../ui/location.ts';
@@ -10,7 +11,6 @@ import { fieldChanges } from './fields.ts';
 type Counts = Pick<HistoryStep, 'added' | 'removed' | 'changed'>;
 
 const FIELDS_MAX = 8;
-const VALUE_CHARS_MAX = 200;
 const TONES = { added: 'good', removed: 'bad', changed: 'warn' } as const;
 const KINDS = ['added', 'removed', 'changed'] as const;
 
@@ -92,7 +92,7 @@ function Details({ change: { before, after } }: { readonly change: InstanceChang
       <span class="muted">
         {[state, addressOf(one), one.version, one.zone]
           .filter(Boolean)
-          .map((text) => cut(text ?? ''))
+          .map((text) => shown(text ?? ''))
           .join(' · ')}
       </span>
     );
@@ -103,8 +103,8 @@ function Details({ change: { before, after } }: { readonly change: InstanceChang
     <ul class="field-changes">
       {fields.slice(0, FIELDS_MAX).map(({ name, before: from, after: to }) => (
         <li key={name}>
-          <span class="muted">{cut(name)}</span> {from === undefined ? 'none' : <del>{cut(from)}</del>} →{' '}
-          {to === undefined ? 'none' : <ins>{cut(to)}</ins>}
+          <span class="muted">{shown(name)}</span> {from === undefined ? 'none' : <del>{shown(from)}</del>} →{' '}
+          {to === undefined ? 'none' : <ins>{shown(to)}</ins>}
         </li>
       ))}
       {fields.length > FIELDS_MAX && (
@@ -114,5 +114,4 @@ function Details({ change: { before, after } }: { readonly change: InstanceChang
   );
 }
 
-const cut = (text: string): string =>
-  text.length > VALUE_CHARS_MAX ? `${text.slice(0, VALUE_CHARS_MAX)}…` : text || '""';
+const shown = (text: string): string => label(text) || '""';

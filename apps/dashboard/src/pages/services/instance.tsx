@@ -1,4 +1,5 @@
 import { type HealthCheck, type Instance, isServing, servicesPrefix } from '@muster/contract';
+import { keyHref } from '../../store/links.ts';
 import { Badge } from '../../ui/badge.tsx';
 import { number } from '../../ui/format.ts';
 import { Card, Facts, PageTitle } from '../../ui/layout.tsx';
@@ -104,7 +105,7 @@ function Details({ instance }: { readonly instance: Instance }) {
             ],
             [
               'Key',
-              <a key="key" href={href(['keys'], { key })}>
+              <a key="key" href={keyHref(key)}>
                 <code>{key}</code>
               </a>,
             ],
