@@ -7,6 +7,7 @@ import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { after, before, describe, test } from 'node:test';
 import { temporaryDirectory } from '../../support/at-exit.ts';
+import { keepOpen } from '../../support/keep-open.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { stressTimeLimit } from '../../support/stress.ts';
 
@@ -118,7 +119,7 @@ describe('three members', () => {
     const watched = ['orders', 'customers'].map((name) => `${endpoint}/v1/watch?service=${name}&calls=true`);
     const stop = new AbortController();
     const headers = { authorization: `Bearer ${root}` };
-    await Promise.all(watched.map((url) => fetch(url, { headers, signal: stop.signal })));
+    await Promise.all(watched.map((url) => keepOpen(url, { headers, signal: stop.signal })));
     const told = await observers('orders', ann);
     assert.equal(told.status, 200);
     assert.match(await told.text(), /"unknown":\["1 over event streams/);

@@ -5,6 +5,7 @@ import { temporaryDirectory } from '../../../support/at-exit.ts';
 import { startEtcd } from '../../../support/etcd.ts';
 import { makeGateway } from '../../../support/gateway.ts';
 import { goProgram } from '../../../support/go.ts';
+import { keepOpen } from '../../../support/keep-open.ts';
 import { makeMember } from '../../../support/muster.ts';
 import { freePorts } from '../../../support/ports.ts';
 import { type Console, checkView, NEEDS_CHROMIUM, startConsole } from './harness.ts';
@@ -65,7 +66,7 @@ describe('the members in the console', NEEDS_CHROMIUM, () => {
     t.after(() => watching.abort());
     t.after(keepWriting(endpoints[0] as string));
     for (const key of ['a', 'b'])
-      await fetch(`${endpoints[1]}/v1/watch?key=${key}`, { signal: watching.signal });
+      await keepOpen(`${endpoints[1]}/v1/watch?key=${key}`, { signal: watching.signal });
     const leader = await world.cluster.leader();
     for (const [index, { name, clientUrl }] of members.entries()) {
       const role = index === leader ? 'leader' : 'follower';
