@@ -170,6 +170,24 @@ describe('the registry in the console', NEEDS_CHROMIUM, () => {
     assert.equal(await page.evaluate(() => document.activeElement?.textContent), 'Resume');
   });
 
+  test('four windows side by side leave one of the six connections to a host for an action', async (t) => {
+    const profile = await world.browser.newContext();
+    t.after(() => profile.close());
+    // With the default of 30 s, a blocked window could wait for the end of a long poll.
+    profile.setDefaultTimeout(15_000);
+    const open = async (hash: string) => {
+      const window = await profile.newPage();
+      await window.goto(`${world.cluster.endpoints[0]}/ui/${hash}`);
+      await window.getByRole('region', { name: 'Recent departures' }).locator('.empty, li').first().waitFor();
+      return window;
+    };
+    const [overview] = [await open('#/'), await open('#/'), await open('#/')];
+    const service = await open('#/services/billing');
+    await service.getByRole('button', { name: 'Resume b2' }).click();
+    await service.getByRole('dialog').getByRole('button', { name: 'Resume' }).click();
+    await overview.getByRole('row', { name: 'billing' }).getByText('2 of 2').waitFor();
+  });
+
   test('three clicks drain the one sick instance among 20,000, and nobody calls it', async (t) => {
     await world.admin.call('DELETE', '/v1/kv?prefix=/muster/');
     await world.admin.putAll(fleet(20_000));

@@ -18,7 +18,8 @@ import { summaryOf } from './condition.ts';
 
 /** A view that changes all the time is drawn at most this often. */
 const REDRAW_MS = 300;
-const LONG_POLL = { headers: { prefer: 'wait=25' }, timeoutMs: 35_000 };
+/** The overview makes no long poll, because its departures already hold one of a browser's six connections to a host. */
+const POLL_MS = 500;
 /** A user who may not read the whole namespace costs one request for each service. */
 const SINGLE_SERVICES_MAX = 100;
 
@@ -37,9 +38,9 @@ export function useServices(ns: string): Resource<Services> {
   const load = async (signal: AbortSignal, previous: Services | undefined): Promise<Services> => {
     const { etag } = previous ?? {};
     if (previous && !etag) await pause(2_000, signal);
-    const waiting = etag && { ...LONG_POLL, headers: { ...LONG_POLL.headers, 'if-none-match': etag } };
+    const headers = etag ? { 'if-none-match': etag } : {};
     try {
-      const response = await call({ path: '/v1/services', query: { ns }, ...waiting }, signal);
+      const response = await call({ path: '/v1/services', query: { ns }, headers }, signal);
       if (response.status === 304) return previous as Services;
       const { services }: ServiceList = await response.json();
       return { services, etag: response.headers.get('etag') ?? '' };
@@ -52,7 +53,7 @@ export function useServices(ns: string): Resource<Services> {
       return { services: lists.map(({ service, instances }) => summaryOf(service, instances)) };
     }
   };
-  const resource = usePolled(load, [ns], REDRAW_MS, [permissions.value]);
+  const resource = usePolled(load, [ns], POLL_MS, [permissions.value]);
   // Until the roles are known, a refusal does not mean that nothing may be read.
   return permissions.value === UNKNOWN ? { data: resource.data } : resource;
 }
