@@ -27,6 +27,7 @@ const LOGINS_MAX = 16_384;
 
 const NEEDS_ROOT =
   'in front of etcd the gateway checks scoped tokens itself: start it with --token-user NAME:PASSWORD, for a user who has the role root';
+const LOGIN_PROBE_EVERY_MS = 10_000;
 const NEEDS_LOGIN =
   'etcd does not tell whose token this is: log in at this gateway, or create tokens as a user without the role root';
 
@@ -157,7 +158,7 @@ export class EtcdIssuers implements Issuers {
     const error = await login.then(() => undefined, KvError.from);
     if (error?.code === 'AUTH_NOT_ENABLED') return false;
     if (error !== undefined && error.code !== 'AUTH_FAILED') throw error;
-    this.#enabledUntilMs = this.#clock.nowMs() + 10_000;
+    this.#enabledUntilMs = this.#clock.nowMs() + LOGIN_PROBE_EVERY_MS;
     return true;
   }
 

@@ -125,7 +125,7 @@ describe('the API viewer', { skip: CHROMIUM === undefined }, () => {
         (await fetch(`${member}/v3/auth/${path}`, { method: 'POST', body: JSON.stringify(body) })).ok,
       );
     await page.goto(`${member}/docs/`);
-    assert.equal((await fetch(`${member}/v1/status`)).status, 401);
+    assert.equal((await execute('listMembers')).status, 401);
     const login = await execute('login', { body: '{"name":"root","password":"secret"}' });
     await press(page.locator('.btn.authorize'));
     await page.locator('#auth-bearer-value').fill(JSON.parse(login.body).token);

@@ -36,8 +36,9 @@ export function pause(ms: number, signal: AbortSignal): Promise<void> {
 }
 
 /**
- * Runs `source` while the page is visible, again at another member, and after a pause if it rejects. The source must stop when its signal
- * fires. A change of `deps` forgets the data, whereas a change of `restarts` keeps it until there is newer.
+ * Runs `source` while the page is visible. It starts over when the page moves to another member, and after a pause if it
+ * rejects. The source must stop when its signal fires. A change of `deps` forgets the data, whereas a change of `restarts`
+ * keeps it until there is newer.
  */
 export function useLive<T>(
   source: Source<T>,

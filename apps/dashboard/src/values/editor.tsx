@@ -1,7 +1,7 @@
 /** The parts of a dialog that changes a value by compare-and-set. */
 import type { TxnResultResource } from '@muster/contract';
 import type { ComponentChildren } from 'preact';
-import { useId, useMemo } from 'preact/hooks';
+import { useId, useMemo, useState } from 'preact/hooks';
 import { Notice } from '../ui/states.tsx';
 import { type Draft, draftOf, isText, valueOfDraft } from './draft.ts';
 import { indentedJson } from './json-text.ts';
@@ -66,6 +66,29 @@ export function Editor({ draft, original, onChange, offersHex }: EditorProps) {
   );
 }
 
+type Stored = { readonly epoch: string; readonly found: { readonly modRevision: number } | undefined };
+
+/**
+ * Returns the state that a dialog's request must compare with, and a notice if the store has moved on from it.
+ * `whoDid` words that change, such as `Somebody else has deleted this key`.
+ */
+export function useSeen<State extends Stored>(
+  now: State,
+  verb: string,
+  textOf: (state: State) => string | undefined,
+  whoDid: (seen: State) => string,
+): readonly [seen: State, conflict: ComponentChildren] {
+  const [seen, setSeen] = useState(now);
+  // A configuration that was created and deleted again has the same revision, 0, but may have gained versions.
+  if (seen.epoch === now.epoch && seen.found?.modRevision === now.found?.modRevision) return [now, undefined];
+  const conflict = (
+    <Conflict verb={verb} before={textOf(seen)} after={textOf(now)} onAccept={() => setSeen(now)}>
+      {seen.epoch === now.epoch ? whoDid(seen) : 'The store was wiped or restored'} in the meantime.
+    </Conflict>
+  );
+  return [seen, conflict];
+}
+
 type ConflictProps = {
   /** A sentence that says who did what. */
   readonly children: ComponentChildren;
@@ -78,7 +101,7 @@ type ConflictProps = {
 };
 
 /** Shows what somebody else has written since the dialog was opened. */
-export function Conflict({ children, before = '', after = '', verb, onAccept }: ConflictProps) {
+function Conflict({ children, before = '', after = '', verb, onAccept }: ConflictProps) {
   // A submit button would be the form's first, which Enter presses.
   const accept = (form: HTMLFormElement | null) => {
     onAccept();

@@ -18,7 +18,7 @@ export interface Issuers {
   readonly reader: Pick<EtcdApi, 'range' | 'txn' | 'watch' | 'status' | 'authStatus'>;
   /** Returns the options for such a read. `options` has no credentials. */
   readAs(name: string, options: CallOptions): CallOptions;
-  /** Returns the last known state of an issuer, and `off` for any name if it applies. It is asked for every call, so it must be quick. */
+  /** Returns the last known state of an issuer, or `off` while authentication is off. Every call asks, so it must be quick. */
   find(name: string): FoundIssuer;
   /** Changes whenever a result of `find` may have. */
   readonly version: number;

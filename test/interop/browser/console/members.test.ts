@@ -149,7 +149,8 @@ describe('the members in the console', NEEDS_CHROMIUM, () => {
     await page.getByText('m1 is down. The cluster has a quorum, but stops if one more fails.').waitFor();
     await rowOf(page, 'm1').getByText('down').waitFor();
     await charted(page, 'Size', 0, /^–$/);
-    assert.equal(await page.getByRole('row').filter({ hasText: 'leaderup' }).count(), 1);
+    // If m1 was the leader, the page can show it as down before the election is over. A second such row would fail.
+    await page.getByRole('row').filter({ hasText: 'leaderup' }).waitFor();
     await third?.stop('SIGKILL');
     await page.getByText('No quorum. This server reaches 1 of 3 voting members').waitFor();
     await rowOf(page, 'm2').getByText('no leader').waitFor();

@@ -55,6 +55,8 @@ describe('the console', NEEDS_CHROMIUM, () => {
       .allInnerTexts()) {
       if (name === 'API') continue;
       await page.getByRole('navigation', { name: 'Views' }).getByRole('link', { name }).click();
+      // Until the link is marked, the heading is that of the previous view.
+      await page.locator('nav [aria-current=page]').getByText(name, { exact: true }).waitFor();
       await page.getByRole('heading', { level: 1 }).waitFor();
     }
     assert.equal(new URL(page.url()).origin, first?.clientUrl);

@@ -5,7 +5,7 @@ import { session } from '../../api/session.ts';
 import type { Read } from '../../store/reads.ts';
 import { ActionDialog } from '../../ui/action.tsx';
 import { draftOf } from '../../values/draft.ts';
-import { Conflict, Editor, requireSucceeded, typedValue } from '../../values/editor.tsx';
+import { Editor, requireSucceeded, typedValue, useSeen } from '../../values/editor.tsx';
 import { jsonMistake } from '../../values/json-text.ts';
 import { Differences } from '../../values/value.tsx';
 import { writeRequest } from './configs.ts';
@@ -20,22 +20,17 @@ type Props = {
 
 /** What both dialogs have: the state that the person has seen, the author and the note, and the fields for them. */
 function useChange(now: Read<Config>, verb: string) {
-  const [seen, setSeen] = useState(now);
   const [author, setAuthor] = useState(localStorage.getItem(STORED_AUTHOR) ?? '');
   const [note, setNote] = useState('');
-  const isSame = seen.epoch === now.epoch && seen.found.modRevision === now.found.modRevision;
   const newest = now.found.versions.at(-1);
   const done =
     now.found.text === undefined ? 'deleted this configuration' : `written version ${newest?.number}`;
   const who = (now.found.text !== undefined && newest?.by) || 'Somebody else';
+  const whoDid = () => `${label(who)} has ${done}`;
+  const [seen, conflict] = useSeen(now, verb, ({ found }) => found.text, whoDid);
   const fields = (
     <>
-      {!isSame && (
-        <Conflict verb={verb} before={seen.found.text} after={now.found.text} onAccept={() => setSeen(now)}>
-          {seen.epoch === now.epoch ? `${label(who)} has ${done}` : 'The store was wiped or restored'} in the
-          meantime.
-        </Conflict>
-      )}
+      {conflict}
       <div class="fields">
         <label class="field">
           Note
@@ -59,13 +54,7 @@ function useChange(now: Read<Config>, verb: string) {
       </div>
     </>
   );
-  // A key that was created and deleted again has the same revision, 0, but may have gained versions.
-  return {
-    seen: isSame ? now : seen,
-    by: session.value?.name ?? (author.trim() || 'console'),
-    note: note.trim(),
-    fields,
-  };
+  return { seen, by: session.value?.name ?? (author.trim() || 'console'), note: note.trim(), fields };
 }
 
 export function EditConfig({ now, onClose }: Props) {

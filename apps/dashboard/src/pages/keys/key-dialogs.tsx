@@ -8,7 +8,7 @@ import { keyHref } from '../../store/links.ts';
 import type { Read } from '../../store/reads.ts';
 import { ActionDialog } from '../../ui/action.tsx';
 import { draftOf } from '../../values/draft.ts';
-import { Conflict, Editor, requireSucceeded, typedValue } from '../../values/editor.tsx';
+import { Editor, requireSucceeded, typedValue, useSeen } from '../../values/editor.tsx';
 
 type State = Read<KeyEntry | undefined>;
 type Props = {
@@ -18,18 +18,10 @@ type Props = {
   readonly onClose: () => void;
 };
 
-/** Returns the state that the person has seen, and a notice if the store has moved on from it. */
-function useSeen(now: State, verb: string) {
-  const [seen, setSeen] = useState(now);
-  const isSame = seen.epoch === now.epoch && seen.found?.modRevision === now.found?.modRevision;
-  const done = !now.found ? 'deleted' : seen.found ? 'changed' : 'created';
-  const conflict = !isSame && (
-    <Conflict verb={verb} before={seen.found?.value} after={now.found?.value} onAccept={() => setSeen(now)}>
-      {seen.epoch === now.epoch ? `Somebody else has ${done} this key` : 'The store was wiped or restored'} in
-      the meantime.
-    </Conflict>
-  );
-  return [seen, conflict] as const;
+function useSeenKey(now: State, verb: string) {
+  const whoDid = (seen: State) =>
+    `Somebody else has ${!now.found ? 'deleted' : seen.found ? 'changed' : 'created'} this key`;
+  return useSeen(now, verb, ({ found }) => found?.value, whoDid);
 }
 
 /** A transaction, because only that can keep a lease which also has keys that the user may not write. */
@@ -40,7 +32,7 @@ function ifUnchanged(name: string, { found, epoch }: State, operation: object): 
 }
 
 export function EditKey({ name, now, value: first, onClose }: Props & { readonly value: string }) {
-  const [seen, conflict] = useSeen(now, 'Save');
+  const [seen, conflict] = useSeenKey(now, 'Save');
   const [draft, setDraft] = useState(() => draftOf(first));
   const value = typedValue(draft, first);
   const lease = seen.found?.leaseId !== undefined && { keepLease: true };
@@ -68,7 +60,7 @@ export function EditKey({ name, now, value: first, onClose }: Props & { readonly
 }
 
 export function DeleteKey({ name, now, onClose }: Props) {
-  const [seen, conflict] = useSeen(now, 'Delete');
+  const [seen, conflict] = useSeenKey(now, 'Delete');
   return (
     <ActionDialog
       title={`Delete ${label(name)}`}

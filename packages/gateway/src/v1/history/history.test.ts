@@ -106,7 +106,7 @@ test('a search crosses long stretches of other keys and services, and finds a sh
   await remove('a/2');
   await others(3000);
   const other = await put('b/1');
-  assert.deepEqual(revisions(await history('?service=a')).slice(-2), [came, came + 1]);
+  assert.deepEqual(revisions(await history('?service=a')), [came, came + 1]);
   assert.deepEqual(revisions(await history(`?service=a&at=${came}`)), [first, came, came + 1]);
   assert.deepEqual(revisions(await history(`?at=${first}&service=b`)), [other]);
 });

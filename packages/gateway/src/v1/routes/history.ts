@@ -19,7 +19,7 @@ export const HISTORY_HANDLERS = {
   diffHistory: withPermit(diffHistory),
 };
 
-/** Runs a handler under the limiter `historyReads`. The wait for a permit has the request's timeout of its own. */
+/** Runs a handler under the limiter `historyReads`. The wait for a permit and the handler each get the request's timeout. */
 function withPermit<R extends HistoryRequest>(handler: (context: V1Context, request: R) => Promise<Reply>) {
   return (context: V1Context, request: R): Promise<Reply> => {
     const { caller, timeoutMs = context.limits.deadlineMs } = request.call;
