@@ -82,8 +82,8 @@ export async function podsOf(
 
 /** Writes the secrets that the comment at the top of the manifest asks for. */
 function writeSecrets(folder: string): void {
-  const authority = new CertificateAuthority();
   for (const port of ['client', 'peer']) {
+    const authority = new CertificateAuthority(`${port} authority`);
     const { cert, key } = authority.issue({ name: port });
     mkdirSync(join(folder, port), { recursive: true });
     for (const [name, from] of Object.entries({

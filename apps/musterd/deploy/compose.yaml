@@ -2,50 +2,69 @@
 # `musterd init systemd`. Clients on this host use http://127.0.0.1:2379, other services of this file http://m1:2379.
 name: muster
 
-x-member: &member
+x-image: &image
   build: .
   image: muster:latest
+  read_only: true
+
+x-member: &member
+  <<: *image
   restart: unless-stopped
   stop_grace_period: 30s
-  read_only: true
+  depends_on:
+    peer-tls:
+      condition: service_completed_successfully
 
 x-environment: &environment
   ETCD_LISTEN_CLIENT_URLS: http://0.0.0.0:2379
   # Keeps out web pages that point their own name at this port (DNS rebinding). Add any other name that clients use.
   ETCD_HOST_WHITELIST: m1,m2,m3,localhost,127.0.0.1
-  ETCD_LISTEN_PEER_URLS: http://0.0.0.0:2380
-  ETCD_INITIAL_CLUSTER: m1=http://m1:2380,m2=http://m2:2380,m3=http://m3:2380
+  ETCD_LISTEN_PEER_URLS: https://0.0.0.0:2380
+  ETCD_PEER_CERT_FILE: /etc/muster/peer/cert.pem
+  ETCD_PEER_KEY_FILE: /etc/muster/peer/key.pem
+  ETCD_PEER_TRUSTED_CA_FILE: /etc/muster/peer/cert.pem
+  ETCD_PEER_CLIENT_CERT_AUTH: "true"
+  # The members share one certificate, so their addresses prove nothing more.
+  ETCD_PEER_SKIP_CLIENT_SAN_VERIFICATION: "true"
+  ETCD_INITIAL_CLUSTER: m1=https://m1:2380,m2=https://m2:2380,m3=https://m3:2380
   ETCD_INITIAL_CLUSTER_TOKEN: muster
   ETCD_AUTO_COMPACTION_RETENTION: 8h
 
 services:
+  # Makes the one certificate that the peer port admits, and ends. Whoever has it can write anything, so mount its volume
+  # only in members. For a member of another name, add the name here and remove the volume.
+  peer-tls:
+    <<: *image
+    command: [certificate, /var/lib/muster, m1, m2, m3]
+    network_mode: none
+    volumes: ["peer-tls:/var/lib/muster"]
   m1:
     <<: *member
     environment:
       <<: *environment
       ETCD_NAME: m1
       ETCD_ADVERTISE_CLIENT_URLS: http://m1:2379
-      ETCD_INITIAL_ADVERTISE_PEER_URLS: http://m1:2380
+      ETCD_INITIAL_ADVERTISE_PEER_URLS: https://m1:2380
     ports: ["127.0.0.1:2379:2379"]
-    volumes: ["m1:/var/lib/muster"]
+    volumes: ["m1:/var/lib/muster", "peer-tls:/etc/muster/peer:ro"]
   m2:
     <<: *member
     environment:
       <<: *environment
       ETCD_NAME: m2
       ETCD_ADVERTISE_CLIENT_URLS: http://m2:2379
-      ETCD_INITIAL_ADVERTISE_PEER_URLS: http://m2:2380
+      ETCD_INITIAL_ADVERTISE_PEER_URLS: https://m2:2380
     ports: ["127.0.0.1:2381:2379"]
-    volumes: ["m2:/var/lib/muster"]
+    volumes: ["m2:/var/lib/muster", "peer-tls:/etc/muster/peer:ro"]
   m3:
     <<: *member
     environment:
       <<: *environment
       ETCD_NAME: m3
       ETCD_ADVERTISE_CLIENT_URLS: http://m3:2379
-      ETCD_INITIAL_ADVERTISE_PEER_URLS: http://m3:2380
+      ETCD_INITIAL_ADVERTISE_PEER_URLS: https://m3:2380
     ports: ["127.0.0.1:2383:2379"]
-    volumes: ["m3:/var/lib/muster"]
+    volumes: ["m3:/var/lib/muster", "peer-tls:/etc/muster/peer:ro"]
 
   # A service of yours. The others reach it by its name, so this is what it registers, and not localhost.
   # orders:
@@ -55,6 +74,7 @@ services:
   #     ORDERS_URL: http://orders:8080
 
 volumes:
+  peer-tls:
   m1:
   m2:
   m3:

@@ -3,8 +3,42 @@
 # *.muster-headless.muster.svc.cluster.local and muster.muster.svc.cluster.local. When they are renewed, the members take
 # the new files by themselves. This is Muster's Helm chart with some of its values; `musterd init helm` writes the chart.
 #
+# muster-peer-tls needs an issuer of its own, which signs for nobody else: whoever has a certificate of its authority can
+# write anything.
+#
 # A container of yours finds the members by MUSTER_ENDPOINTS=https://muster.muster.svc.cluster.local:2379, and by the files that
 # MUSTER_CACERT, MUSTER_CERT and MUSTER_KEY name. It registers the address of its pod (status.podIP), never localhost.
+---
+# Only members reach the peer port. Not every network plugin enforces this; the peers' certificates hold on all of them.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: muster
+  namespace: muster
+  labels:
+    app.kubernetes.io/name: muster
+    app.kubernetes.io/instance: muster
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: muster
+      app.kubernetes.io/instance: muster
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: muster
+              app.kubernetes.io/instance: muster
+      ports:
+        - port: 2380
+    # Every other port: clients, metrics, and wherever DNS, xDS or a sidecar listen.
+    - ports:
+        - port: 2379
+        - port: 2381
+        - { port: 1, endPort: 2378 }
+        - { port: 2382, endPort: 65535 }
+        - protocol: UDP
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

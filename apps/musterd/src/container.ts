@@ -1,7 +1,13 @@
 /** `musterd container`: the entry point of the container image. */
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
-import { checkContainer, flagsOfProcess, leaveContainer, runContainer } from '@muster/server/container';
+import {
+  checkContainer,
+  ensureCertificate,
+  flagsOfProcess,
+  leaveContainer,
+  runContainer,
+} from '@muster/server/container';
 import { ctl } from './ctl.ts';
 import { Failure } from './failure.ts';
 
@@ -12,6 +18,7 @@ const WORDS: Readonly<Record<string, (args: readonly string[]) => Promise<void>>
   gateway: async (args) => (await gatewayApp()).runGatewayContainer(args),
   ready,
   leave: () => leaveContainer(),
+  certificate,
   etcd: (args) => runContainer(args, 'musterd container'),
   etcdctl: ctl,
   musterctl: ctl,
@@ -38,4 +45,10 @@ async function ready([role]: readonly string[]): Promise<void> {
     // `docker inspect` shows it.
     throw new Failure(`not ready: ${message}`, 1);
   });
+}
+
+/** Makes the certificate by which the members of `compose.yaml` know each other, unless it is there. */
+async function certificate([directory, ...hosts]: readonly string[]): Promise<void> {
+  if (!directory || hosts.length === 0) throw new Failure('expected: certificate DIRECTORY HOST...', 2);
+  ensureCertificate(directory, hosts, 100);
 }

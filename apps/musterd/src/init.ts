@@ -47,7 +47,7 @@ compose.yaml has an example of a service of yours, which finds the members by MU
     }),
     next: ({ name, how }) => `${how}Then, on each of three hosts:
   put its name and address into etcd.env, and its certificates where that file says
-  (docs/operating/install.md in Muster's repository has the commands that make them)
+  (peers need an authority of their own: docs/operating/install.md in Muster's repository has the commands)
   sudo npm install --prefix /opt/muster ${name}
   sudo useradd --system --home-dir /var/lib/muster --shell /usr/sbin/nologin muster
   sudo install -d -o muster -g muster -m 700 /var/lib/muster

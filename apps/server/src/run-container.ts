@@ -9,6 +9,8 @@ import { isUnconfigured, promoteLearners, secure } from './container/housekeepin
 import { leaveOnScaleDown } from './container/scale-down.ts';
 import { runMember } from './run.ts';
 
+export { ensureCertificate } from './compose/tls-identities.ts';
+
 const JOIN = '--join';
 
 /** With `--join`, the member manages its own membership (see `container/auto-join.ts`). */

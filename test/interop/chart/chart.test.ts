@@ -1,6 +1,7 @@
 /** The Helm chart, by Helm itself and by Kubernetes' own types. Its StatefulSet runs in test/system/musterd/container.test.ts. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
+import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
@@ -19,6 +20,8 @@ type Variable = {
   readonly valueFrom?: { readonly secretKeyRef?: { readonly name: string; readonly key: string } };
 };
 type Resource = { readonly kind: string; readonly metadata: { readonly name: string } };
+
+const isPassword = ({ kind, metadata }: Resource) => kind === 'Secret' && !metadata.name.endsWith('-tls');
 
 const template = (...set: readonly string[]) =>
   spawnSync(helm, [CHART, 'my', 'default', ...set.flatMap((one) => ['--set', one])], { encoding: 'utf8' });
@@ -48,9 +51,11 @@ describe('the chart', { skip: helm === '' && 'it takes Go to build Helm' }, () =
         .resources.map(({ kind }) => kind)
         .sort();
     assert.deepEqual(kinds(), [
+      'NetworkPolicy',
       'PodDisruptionBudget',
       'Role',
       'RoleBinding',
+      'Secret',
       'Secret',
       'Service',
       'Service',
@@ -60,6 +65,8 @@ describe('the chart', { skip: helm === '' && 'it takes Go to build Helm' }, () =
     const least = [
       'auth.rbac.create=false',
       'pdb.create=false',
+      'networkPolicy.enabled=false',
+      'auth.peer.existingSecret=peers',
       'serviceAccount.create=false',
       'persistence.enabled=false',
     ];
@@ -99,6 +106,54 @@ describe('the chart', { skip: helm === '' && 'it takes Go to build Helm' }, () =
     );
   });
 
+  it('lets only members reach the peer port, and everybody the others', () => {
+    for (const text of [template().stdout, readFileSync(MANIFESTS, 'utf8')]) {
+      const objects = parseAllDocuments(text).map((document) => document.toJS());
+      const members = objects.find(({ kind }) => kind === 'StatefulSet').spec.selector;
+      const { podSelector, policyTypes, ingress } = objects.find(({ kind }) => kind === 'NetworkPolicy').spec;
+      assert.deepEqual([podSelector, policyTypes], [members, ['Ingress']]);
+      type Rule = { from?: unknown; ports: { protocol?: string; port?: number; endPort?: number }[] };
+      const listSources = (number: number, wanted = 'TCP') =>
+        (ingress as Rule[])
+          .filter(({ ports }) =>
+            ports.some(
+              ({ protocol = 'TCP', port = number, endPort = port }) =>
+                protocol === wanted && port <= number && number <= endPort,
+            ),
+          )
+          .flatMap(({ from }) => from ?? 'everybody');
+      assert.deepEqual(listSources(2380), [{ podSelector: members }]);
+      for (const port of [53, 2379, 2381, 8502, 8600]) assert.deepEqual(listSources(port), ['everybody']);
+      assert.deepEqual(listSources(8600, 'UDP'), ['everybody']);
+    }
+  });
+
+  it('requires a certificate of peers by default, which it makes with an authority of its own', () => {
+    const env = variables();
+    assert.equal(env.ETCD_LISTEN_PEER_URLS, 'https://0.0.0.0:2380');
+    assert.equal(env.ETCD_PEER_CLIENT_CERT_AUTH, 'true');
+    const objects = parseAllDocuments(template().stdout).map((document) => document.toJS());
+    const { volumes, containers } = objects.find(({ kind }) => kind === 'StatefulSet').spec.template.spec;
+    const [{ name, secret }] = volumes;
+    const { mountPath } = containers[0].volumeMounts.find((mount: Variable) => mount.name === name);
+    const { data } = objects.find(({ metadata }) => metadata.name === secret.secretName);
+    const read = (path = '') => Buffer.from(data[path.replace(`${mountPath}/`, '')], 'base64');
+    const certificate = new X509Certificate(read(env.ETCD_PEER_CERT_FILE));
+    assert.ok(certificate.verify(new X509Certificate(read(env.ETCD_PEER_TRUSTED_CA_FILE)).publicKey));
+    assert.ok(certificate.checkPrivateKey(createPrivateKey(read(env.ETCD_PEER_KEY_FILE))));
+    assert.deepEqual(certificate.keyUsage, ['1.3.6.1.5.5.7.3.1', '1.3.6.1.5.5.7.3.2'], 'server and client');
+    for (const url of env.ETCD_INITIAL_CLUSTER?.match(/https:[^,]+/g) ?? assert.fail())
+      assert.ok(certificate.checkHost(new URL(url).hostname), url);
+  });
+
+  it('warns of values that let others pass as peers', () => {
+    assert.doesNotMatch(rendered().notes, /WARNING/);
+    for (const set of ['auth.peer.secureTransport=false', 'auth.peer.useAutoTLS=true'])
+      assert.match(rendered(set).notes, /peers are not verified.*\n.*not every network plugin/);
+    const shared = 'auth.client.secureTransport=true,auth.client.existingSecret=a,auth.peer.existingSecret=a';
+    assert.match(rendered(shared).notes, /any client's certificate passes as a peer's/);
+  });
+
   it('tells where the release is reached, and with which password', () => {
     const { notes, resources } = rendered('replicaCount=2');
     const service = resources.find(
@@ -108,7 +163,7 @@ describe('the chart', { skip: helm === '' && 'it takes Go to build Helm' }, () =
       notes,
       new RegExp(`^ +http://${service?.metadata.name}\\.default\\.svc\\.cluster\\.local:2379$`, 'm'),
     );
-    const secret = resources.find(({ kind }) => kind === 'Secret');
+    const secret = resources.find(isPassword);
     assert.match(notes, new RegExp(`get secret --namespace default ${secret?.metadata.name} `));
     assert.match(notes, /consider replicaCount=3/);
   });
@@ -120,7 +175,7 @@ describe('the chart', { skip: helm === '' && 'it takes Go to build Helm' }, () =
     const value = (name: string) => env.find((one) => one.name === name);
     assert.equal(value('MUSTER_ENDPOINTS')?.value, 'http://my-muster.default.svc.cluster.local:2379');
     const reference = value('MUSTER_PASSWORD')?.valueFrom?.secretKeyRef;
-    const secret = resources.find(({ kind }) => kind === 'Secret') as Resource & { readonly data: object };
+    const secret = resources.find(isPassword) as Resource & { readonly data: object };
     assert.equal(reference?.name, secret.metadata.name);
     assert.ok(Object.hasOwn(secret.data, reference?.key ?? ''));
     for (const path of [`${CHART}/README.md`, PROGRAMS]) {
@@ -138,7 +193,7 @@ describe('the chart', { skip: helm === '' && 'it takes Go to build Helm' }, () =
       ['disasterRecovery.enabled=true', /disasterRecovery/],
       ['auth.client.useAutoTLS=true', /useAutoTLS/],
       ['auth.client.secureTransport=true', /auth\.client\.existingSecret/],
-      ['auth.peer.enableAuthentication=true', /auth\.peer\.secureTransport/],
+      ['auth.peer.enableAuthentication=true,auth.peer.secureTransport=false', /auth\.peer\.secureTransport/],
       ['auth.rbac.allowNoneAuthentication=false,auth.rbac.create=false', /one of them has to be true/],
     ] as const;
     for (const [set, expected] of refused) {

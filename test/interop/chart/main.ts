@@ -54,7 +54,7 @@ async function call(method: string, path: string, body?: object, type = 'applica
 
 await server.ready(() => call('GET', '/readyz'), 120_000);
 
-const PLURALS: Readonly<Record<string, string>> = { PodDisruptionBudget: 'poddisruptionbudgets' };
+const PLURALS: Readonly<Record<string, string>> = { NetworkPolicy: 'networkpolicies' };
 const pathOf = ({ apiVersion, kind }: { apiVersion: string; kind: string }) =>
   `${apiVersion.includes('/') ? '/apis' : '/api'}/${apiVersion}/namespaces/default/${PLURALS[kind] ?? `${kind.toLowerCase()}s`}?fieldValidation=Strict`;
 

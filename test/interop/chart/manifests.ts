@@ -15,6 +15,9 @@ const HEAD = `# Three members as a StatefulSet, in the namespace muster. The sec
 # *.muster-headless.muster.svc.cluster.local and muster.muster.svc.cluster.local. When they are renewed, the members take
 # the new files by themselves. This is Muster's Helm chart with some of its values; \`musterd init helm\` writes the chart.
 #
+# muster-peer-tls needs an issuer of its own, which signs for nobody else: whoever has a certificate of its authority can
+# write anything.
+#
 # A container of yours finds the members by MUSTER_ENDPOINTS=https://muster.muster.svc.cluster.local:2379, and by the files that
 # MUSTER_CACERT, MUSTER_CERT and MUSTER_KEY name. It registers the address of its pod (status.podIP), never localhost.
 `;

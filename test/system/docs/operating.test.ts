@@ -57,6 +57,30 @@ async function check(hosts: Hosts, { host, command, expected }: Step): Promise<v
   assert.equal(status !== 0, /^Error: /m.test(said), shown);
 }
 
+/** A service on the third host takes the member's place, with all that the member has but its peer certificate. */
+async function joinAsService(hosts: Hosts): Promise<void> {
+  const run = (host: string, command: string, ...expected: string[]) =>
+    check(hosts, { host, command, expected });
+  const awaitLog = (host: string, pattern: string) =>
+    run(host, `until journalctl -u muster | grep -q '${pattern}'; do sleep 0.1; done`);
+  const restartWith = async (name: string) => {
+    await run('etcd3', 'sudo systemctl stop muster');
+    await run('admin', `scp ${name}.pem etcd3:/etc/ssl/etcd/peer.pem`);
+    await run('admin', `scp ${name}-key.pem etcd3:/etc/ssl/etcd/peer-key.pem`);
+    await run('etcd3', 'sudo systemctl start muster');
+  };
+  await run('etcd1', `journalctl -u muster | grep -c -e 'passes as a peer' -e 'anybody may' || true`, '0');
+  // The service's certificate lists the host's addresses, so only its authority tells it from a member's.
+  await run('admin', 'issue orders IP:10.0.0.13,IP:127.0.0.1');
+  await run('admin', 'ETCDCTL_CERT=orders.pem ETCDCTL_KEY=orders-key.pem musterctl put joined no', 'OK');
+  await restartWith('orders');
+  for (const host of ['etcd1', 'etcd2'])
+    await awaitLog(host, '"at":"peer port".*"subject":"orders".*unknown authority.*rejected connection');
+  await restartWith('etcd3-peer');
+  await run('admin', 'until musterctl endpoint health >/dev/null 2>&1; do sleep 1; done');
+  await run('admin', 'musterctl del joined', '1');
+}
+
 describe('the operator’s guide', { skip: skipWithout('openssl', 'curl') }, () => {
   let hosts: Hosts;
   let broken: string | undefined;
@@ -75,5 +99,6 @@ describe('the operator’s guide', { skip: skipWithout('openssl', 'curl') }, () 
       for (const step of steps) await check(hosts, step);
       broken = undefined;
     });
+    if (page === pages[0]) test('admits only members on the peer port', () => joinAsService(hosts));
   }
 });

@@ -1,14 +1,18 @@
 /** What `musterd init` writes says nothing that a member would not understand. */
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { it } from 'node:test';
+import { connect } from 'node:tls';
 import { fileURLToPath } from 'node:url';
 import { parse } from 'yaml';
 import { temporaryDirectory } from '../../support/at-exit.ts';
+import { Child } from '../../support/child.ts';
 import { readEnvFile } from '../../support/env-file.ts';
 import { startOf } from '../../support/member-config.ts';
+import { freePorts } from '../../support/ports.ts';
 
 const MAIN = fileURLToPath(new URL('../../../apps/musterd/src/main.ts', import.meta.url));
 
@@ -24,13 +28,58 @@ type Service = {
   readonly volumes: readonly string[];
 };
 
+/** Returns the members as `services`, and apart from them the service that makes their certificate. */
+function parseCompose(text: string) {
+  const { services: all, volumes } = parse(text, { merge: true });
+  const { 'peer-tls': maker, ...services } = all;
+  return {
+    maker: maker as { readonly command: readonly string[]; readonly volumes: readonly string[] },
+    services: services as Record<string, Service>,
+    volumes: volumes as Record<string, null>,
+  };
+}
+
+it('writes a compose file whose peer port admits the certificate in its volume, and no other', async (t) => {
+  const { maker, services } = parseCompose(readFileSync(join(written('compose'), 'compose.yaml'), 'utf8'));
+  assert.deepEqual(maker.volumes, ['peer-tls:/var/lib/muster']);
+  const makeCertificate = (volume: string) => {
+    const args = maker.command.map((word) => word.replace('/var/lib/muster', volume));
+    execFileSync(process.execPath, [MAIN, 'container', ...args]);
+    return { cert: readFileSync(join(volume, 'cert.pem')), key: readFileSync(join(volume, 'key.pem')) };
+  };
+  const volume = temporaryDirectory('volume');
+  const own = makeCertificate(volume);
+  assert.deepEqual(makeCertificate(volume), own, 'it is kept at the next start');
+  for (const name of Object.keys(services)) assert.ok(new X509Certificate(own.cert).checkHost(name), name);
+
+  const ports = await freePorts(6);
+  const members = Object.values(services).map(({ environment }, own) => {
+    const localize = (text: string) =>
+      text
+        .replace('/etc/muster/peer', volume)
+        .replace('0.0.0.0', `m${own + 1}`)
+        .replace(/m(\d):2379/g, (_, n) => `127.0.0.1:${ports[n - 1]}`)
+        .replace(/m(\d):2380/g, (_, n) => `localhost:${ports[Number(n) + 2]}`);
+    const env = Object.fromEntries(Object.entries(environment).map(([name, text]) => [name, localize(text)]));
+    return new Child(process.execPath, [MAIN, 'container', '--data-dir', temporaryDirectory('data')], {
+      env,
+    });
+  });
+  t.after(() => Promise.all(members.map((member) => member.stop('SIGKILL'))));
+  const [first] = members as [Child];
+  await first.ready(async () => assert.match(first.output, /ready to serve client requests/), 60_000);
+  assert.doesNotMatch(first.output, /rejected connection|anybody may/);
+  const foreign = makeCertificate(temporaryDirectory('volume'));
+  connect({ host: '127.0.0.1', port: ports[3] as number, ca: own.cert, servername: 'm1', ...foreign })
+    .on('error', () => {})
+    .resume();
+  await first.ready(async () => assert.match(first.output, /"at":"peer port".*rejected connection/));
+});
+
 it('writes a compose file whose members know each other and keep their data', () => {
   const cwd = written('compose');
   const text = readFileSync(join(cwd, 'compose.yaml'), 'utf8');
-  const { services, volumes } = parse(text, { merge: true }) as {
-    services: Record<string, Service>;
-    volumes: Record<string, null>;
-  };
+  const { services, volumes } = parseCompose(text);
   assert.deepEqual(Object.keys(services), ['m1', 'm2', 'm3']);
   const dockerfile = readFileSync(join(cwd, 'Dockerfile'), 'utf8');
   const volume = /^VOLUME (.*)$/m.exec(dockerfile)?.[1];
@@ -40,7 +89,7 @@ it('writes a compose file whose members know each other and keep their data', ()
     assert.deepEqual([...config.initialCluster.keys()], Object.keys(services));
     assert.deepEqual(config.initialCluster.get(name), config.advertisePeerUrls);
     assert.deepEqual(config.autoCompaction, { mode: 'periodic', retentionMs: 8 * 3_600_000 });
-    assert.deepEqual(mounted, [`${name}:${volume}`]);
+    assert.deepEqual(mounted, [`${name}:${volume}`, 'peer-tls:/etc/muster/peer:ro']);
     assert.ok(name in volumes);
     assert.deepEqual(config.pages.hosts, [...Object.keys(services), 'localhost', '127.0.0.1']);
   }

@@ -38,10 +38,13 @@ auth:
     # Default: ca.crt.
     caFilename: ""
   peer:
-    secureTransport: false
+    # Unlike Bitnami's, this is on: whoever is admitted to the peer port can write anything.
+    secureTransport: true
     # Self-signed certificates that are not verified: they protect only against eavesdropping.
     useAutoTLS: false
+    # Its authority must sign only for members. Default: one that the chart makes, kept from one upgrade to the next.
     existingSecret: ""
+    # Peers have to show a certificate even if this is false, unless useAutoTLS is set.
     enableAuthentication: false
     certFilename: cert.pem
     certKeyFilename: key.pem
@@ -88,6 +91,10 @@ service:
   loadBalancerSourceRanges: []
   externalTrafficPolicy: Cluster
   annotations: {}
+
+networkPolicy:
+  # Only members reach the peer port, and everybody reaches the other ports.
+  enabled: true
 
 resources:
   requests:

@@ -21,10 +21,15 @@ export function openTls(config: Config, logger: Logger): TlsIdentities {
     ...config.listenClientHttpUrls,
     ...config.listenMetricsUrls,
   ];
-  return {
-    client: clientTls && open('client', clientTls, clientUrls, config.dataDir, logger),
-    peer: peerTls && open('peer', peerTls, config.listenPeerUrls, config.dataDir, logger),
-  };
+  const client = clientTls && open('client', clientTls, clientUrls, config.dataDir, logger);
+  const peer = peerTls && open('peer', peerTls, config.listenPeerUrls, config.dataDir, logger);
+  if (client && peer?.admitsClientsFrom(client)) {
+    logger.warn(
+      "any client's certificate passes as a peer's, and a peer can write anything: give --peer-trusted-ca-file an " +
+        'authority that signs only for members, or list the members in --peer-cert-allowed-cn',
+    );
+  }
+  return { client, peer };
 }
 
 function open(
@@ -35,17 +40,17 @@ function open(
   log: Logger,
 ): TlsIdentity {
   const { selfSignedYears: years, policy } = tls;
-  const made = years === undefined ? {} : ownFiles(join(dataDir, 'fixtures', port), urls, years);
-  return new TlsIdentity({ name: `${port} port`, files: { ...tls.files, ...made }, policy, log });
-}
-
-/** Generates a self-signed certificate. As in etcd, later starts reuse it, unless it has expired. */
-function ownFiles(directory: string, urls: readonly string[], years: number) {
-  const files = { cert: join(directory, 'cert.pem'), key: join(directory, 'key.pem') };
-  if (isUsable(files.cert) && existsSync(files.key)) return files;
   const hosts = urls
     .filter((url) => url.startsWith('https:'))
     .map((url) => new URL(url).hostname.replace(/^\[(.*)\]$/, '$1'));
+  const made = years === undefined ? {} : ensureCertificate(join(dataDir, 'fixtures', port), hosts, years);
+  return new TlsIdentity({ name: `${port} port`, files: { ...tls.files, ...made }, policy, log });
+}
+
+/** Generates a self-signed certificate, and returns its files. As in etcd, later starts reuse it, unless it has expired. */
+export function ensureCertificate(directory: string, hosts: readonly string[], years: number) {
+  const files = { cert: join(directory, 'cert.pem'), key: join(directory, 'key.pem') };
+  if (isUsable(files.cert) && existsSync(files.key)) return files;
   const { cert, key } = selfSigned([...new Set([...hosts, 'localhost'])], years, Date.now());
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   writeFileSync(files.key, key, { mode: 0o600 });

@@ -1,4 +1,5 @@
 /** Derives the TLS settings of the client port or the peer port from the flags. */
+import { isLoopback } from '@muster/contract';
 import type { TlsIdentityOptions } from '@muster/http-server';
 import { StartRefused } from '@muster/http-server/start-refused';
 import { flagsRefused } from './command-line.ts';
@@ -14,6 +15,9 @@ export type TlsConfig = {
 type Port = 'client' | 'peer';
 
 const isSecure = (url: string): boolean => /^(https|unixs):/.test(url);
+
+/** Whether a listener is meant for more than this machine. One without TLS on the loopback interface is not. */
+const seemsShared = (url: string): boolean => isSecure(url) || (url.startsWith('http:') && !isLoopback(url));
 
 /** Returns `undefined` if the port does not use TLS. Throws `StartRefused`. */
 export function tlsConfigOf(values: FlagValues, port: Port, warnings: string[]): TlsConfig | undefined {
@@ -75,6 +79,11 @@ function warnIfUnchecked(port: Port, settings: Settings, hasTls: boolean, warnin
     warnings.push(`${open}: the allowed names keep others out only with --${prefix}trusted-ca-file`);
   } else if (!requireCertificate && files.crl !== undefined) {
     warnings.push(`${open}: --${port}-crl-file keeps others out only with --${prefix}trusted-ca-file`);
+  } else if (!requireCertificate && port === 'peer' && settings.own.some(seemsShared)) {
+    warnings.push(
+      `${open} and write anything: use https peer URLs with --peer-cert-file, --peer-key-file and a ` +
+        '--peer-trusted-ca-file that signs only for members, or let only members reach the peer port',
+    );
   }
 }
 

@@ -411,6 +411,25 @@ describe('TLS in the flags', () => {
     }
   });
 
+  it('warns of a peer port that admits anybody, unless it is plain and only on this machine', () => {
+    const secure = '--listen-peer-urls=https://127.0.0.1:2';
+    const files = '--peer-cert-file=c --peer-key-file=k';
+    for (const [flags, isOpen] of [
+      [`${secure} ${files}`, true],
+      [`${secure} --peer-auto-tls`, true],
+      ['--listen-peer-urls=http://0.0.0.0:2', true],
+      ['--listen-peer-urls=http://[::]:2', true],
+      ['--listen-peer-urls=http://127.0.0.1:2,http://10.0.0.1:2', true],
+      ['--listen-peer-urls=http://localhost:2,http://[::1]:3,http://127.0.0.2:2', false],
+      [`${secure} ${files} --peer-trusted-ca-file=ca`, false],
+      [`${https} ${pair}`, false],
+    ] as const) {
+      const warnings: string[] = [];
+      configOf(readCommandLine(flags.split(' '), {}), warnings);
+      assert.equal(/anybody may connect and write anything/.test(warnings.join()), isOpen, flags);
+    }
+  });
+
   it('warns of plain URLs beside certificates', () => {
     const warnings: string[] = [];
     configOf(readCommandLine(`${CLIENTS} ${pair}`.split(' '), {}), warnings);

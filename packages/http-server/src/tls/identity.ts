@@ -227,6 +227,18 @@ export class TlsIdentity {
     socket.destroy();
   }
 
+  /**
+   * Whether this port admits the holders of certificates that `other` trusts: no names are required here, and one of the
+   * authorities of `other` has the key of an authority of this port, or is signed by one.
+   */
+  admitsClientsFrom(other: TlsIdentity): boolean {
+    const { allowedNames, allowedHosts } = this.policy;
+    if (allowedNames.length + allowedHosts.length > 0) return false;
+    return this.#loaded.authorities.some(({ publicKey }) =>
+      other.#loaded.authorities.some((each) => each.publicKey.equals(publicKey) || each.verify(publicKey)),
+    );
+  }
+
   /** Increases with every successful reload. */
   get edition(): number {
     return this.#edition;

@@ -89,6 +89,13 @@ and with it the pods that run.
 {{- default (include "muster.fullname" .) .Values.auth.rbac.existingSecret -}}
 {{- end -}}
 
+{{/* The secret with the peers' certificate, or nothing if peers are not verified. */}}
+{{- define "muster.peerSecret" -}}
+{{- if and .Values.auth.peer.secureTransport (not .Values.auth.peer.useAutoTLS) -}}
+{{- default (printf "%s-peer-tls" (include "muster.fullname" .)) .Values.auth.peer.existingSecret -}}
+{{- end -}}
+{{- end -}}
+
 {{- define "muster.passwordKey" -}}
 {{- default "etcd-root-password" .Values.auth.rbac.existingSecretPasswordKey -}}
 {{- end -}}
@@ -110,12 +117,9 @@ and with it the pods that run.
 {{- if and $auth.client.secureTransport (not $auth.client.existingSecret) -}}
 {{- fail "auth.client.secureTransport needs auth.client.existingSecret, with the certificates" -}}
 {{- end -}}
-{{- if and $auth.peer.secureTransport (not $auth.peer.useAutoTLS) (not $auth.peer.existingSecret) -}}
-{{- fail "auth.peer.secureTransport needs auth.peer.existingSecret, with the certificates, or auth.peer.useAutoTLS" -}}
-{{- end -}}
 {{- range $name, $port := pick $auth "client" "peer" -}}
 {{- if and $port.enableAuthentication (or (not $port.secureTransport) $port.useAutoTLS) -}}
-{{- fail (printf "auth.%s.enableAuthentication needs auth.%s.secureTransport and existingSecret" $name $name) -}}
+{{- fail (printf "auth.%s.enableAuthentication needs auth.%s.secureTransport, without useAutoTLS" $name $name) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

@@ -2,6 +2,7 @@
 {{- include "muster.check" . -}}
 {{- $global := default dict .Values.global -}}
 {{- $auth := .Values.auth -}}
+{{- $secrets := dict "client" (ternary $auth.client.existingSecret "" $auth.client.secureTransport) "peer" (include "muster.peerSecret" .) -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -154,10 +155,8 @@ spec:
               value: "true"
             - name: ETCD_PEER_TRUSTED_CA_FILE
               value: /etc/muster/peer/{{ default "ca.crt" $auth.peer.caFilename }}
-            {{- if $auth.peer.enableAuthentication }}
             - name: ETCD_PEER_CLIENT_CERT_AUTH
               value: "true"
-            {{- end }}
             {{- end }}
             # For `musterd ctl` in the pod, and for the member itself when it asks the others to take it.
             - name: MUSTER_ENDPOINTS
@@ -237,20 +236,20 @@ spec:
           volumeMounts:
             - name: data
               mountPath: /var/lib/muster
-            {{- range $name, $port := pick $auth "client" "peer" }}
-            {{- if and $port.secureTransport $port.existingSecret }}
+            {{- range $name, $secret := $secrets }}
+            {{- if $secret }}
             - name: {{ $name }}-tls
               mountPath: /etc/muster/{{ $name }}
               readOnly: true
             {{- end }}
             {{- end }}
-      {{- if or (not .Values.persistence.enabled) $auth.client.secureTransport (and $auth.peer.secureTransport $auth.peer.existingSecret) }}
+      {{- if or (not .Values.persistence.enabled) $secrets.client $secrets.peer }}
       volumes:
-        {{- range $name, $port := pick $auth "client" "peer" }}
-        {{- if and $port.secureTransport $port.existingSecret }}
+        {{- range $name, $secret := $secrets }}
+        {{- if $secret }}
         - name: {{ $name }}-tls
           secret:
-            secretName: {{ $port.existingSecret }}
+            secretName: {{ $secret }}
             defaultMode: 0440
         {{- end }}
         {{- end }}
