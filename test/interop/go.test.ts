@@ -1,6 +1,6 @@
 /**
  * Programs in Go that speak HTTP/2 in their own way: the release of etcd's client with the strangest authority (the others
- * are tried by `test/foreign/go-clients.sh`), and the conformance tests of HTTP/2.
+ * are tried by `test/tools/foreign/go-clients.sh`), and the conformance tests of HTTP/2.
  */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';

@@ -5,7 +5,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { Client, credentials, makeGenericClientConstructor } from '@grpc/grpc-js';
-import { PERMISSIONS } from '../conformance/permissions-table.ts';
+import { PERMISSIONS } from '../suites/conformance/permissions-table.ts';
 import { temporaryDirectory } from '../support/at-exit.ts';
 import { Child } from '../support/child.ts';
 import { debianProgram } from '../support/debian.ts';

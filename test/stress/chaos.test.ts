@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
-import { cannotRun, startWorld } from '../chaos/sandbox.ts';
 import { temporaryDirectory } from '../support/at-exit.ts';
 import { SEED } from '../support/stress.ts';
+import { cannotRun, startWorld } from '../tools/chaos/sandbox.ts';
 
 const seed = String(SEED);
 const refused = cannotRun();

@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { after, before, describe, test } from 'node:test';
-import { type Cluster, startCluster } from '../bench/servers.ts';
-import { SHORT } from '../neighbours/data.ts';
-import { MEASURED, measuredMuster, takeLongestTurn } from '../neighbours/iterations.ts';
-import { SCENARIOS } from '../neighbours/scenarios.ts';
-import { Stage } from '../neighbours/stage.ts';
 import { portsInARow } from '../support/ports.ts';
+import { type Cluster, startCluster } from '../tools/bench/servers.ts';
+import { SHORT } from '../tools/neighbours/data.ts';
+import { MEASURED, measuredMuster, takeLongestTurn } from '../tools/neighbours/iterations.ts';
+import { SCENARIOS } from '../tools/neighbours/scenarios.ts';
+import { Stage } from '../tools/neighbours/stage.ts';
 
 const TURN_MS_MAX = 50;
 const PLAY_MS = 600;

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { runSeeds, type SeedTally } from '../sim/seeds.ts';
+import { runSeeds, type SeedTally } from '../tools/sim/seeds.ts';
 
 test('several threads find what one finds', async () => {
   const all = async (jobs: number) => {
@@ -20,8 +20,8 @@ test('a seed that fails is shrunk to a short story, and the command beside it re
     const flags = [
       '--no-warnings',
       '--import',
-      script('../planted/hooks.ts'),
-      script('../sim/main.ts'),
+      script('../tools/planted/hooks.ts'),
+      script('../tools/sim/main.ts'),
       ...args,
     ];
     const env = { ...process.env, MUSTER_PLANTED: 'vote-without-log-check' };

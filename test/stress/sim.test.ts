@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { runSeeds } from '../sim/seeds.ts';
 import { SEED } from '../support/stress.ts';
+import { runSeeds } from '../tools/sim/seeds.ts';
 
 const SEEDS = 200;
 const THREADS = 2;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { soak } from '../soak/soak.ts';
+import { soak } from '../tools/soak/soak.ts';
 
 test('a small soak in which leadership moves: every watcher sees every event, no registration is lost', async () => {
   const settings = { minutes: 3 / 60, watchers: 60, registrations: 40, pace: 1, seed: 'smoke' };

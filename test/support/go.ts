@@ -13,15 +13,15 @@ const QUICK_BUILD = { CGO_ENABLED: '0', GOFLAGS: '-gcflags=all=-dwarf=false -ldf
 
 /** Shell commands that leave the program at `$1`. */
 const PROGRAMS = {
-  'etcd-3.7.5': 'test/foreign/etcd-newest.sh 3.7.5 "$1"',
-  'etcdctl-3.7.5': 'test/foreign/etcd-newest.sh 3.7.5 "$1" etcdctl',
-  'etcd-client-3.5.0': 'test/foreign/go-clients/build.sh 3.5.0 "$1"',
-  'etcd-resolver-3.7.5': 'test/foreign/go-clients/build.sh 3.7.5 "$1" naming.go',
+  'etcd-3.7.5': 'test/tools/foreign/etcd-newest.sh 3.7.5 "$1"',
+  'etcdctl-3.7.5': 'test/tools/foreign/etcd-newest.sh 3.7.5 "$1" etcdctl',
+  'etcd-client-3.5.0': 'test/tools/foreign/go-clients/build.sh 3.5.0 "$1"',
+  'etcd-resolver-3.7.5': 'test/tools/foreign/go-clients/build.sh 3.7.5 "$1" naming.go',
   // etcd 3.7.5 uses this release too, so Go has compiled a part of it already.
-  'grpc-xds-1.83.2': 'test/foreign/xds-client/build.sh 1.83.2 "$1"',
+  'grpc-xds-1.83.2': 'test/tools/foreign/xds-client/build.sh 1.83.2 "$1"',
   h2spec:
     'GOBIN="$1.bin" go install github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible && mv "$1.bin/h2spec" "$1" && rmdir "$1.bin"',
-  'helm-chart': 'test/foreign/helm-chart/build.sh 3.19.0 "$1"',
+  'helm-chart': 'test/tools/foreign/helm-chart/build.sh 3.19.0 "$1"',
 } as const;
 
 /** Returns the path of a program. If it is not built, this warns and returns `undefined`, or throws in CI. */

@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';
-import { fuzz, MEMBER_FLAGS, replay, TARGETS } from '../fuzz/runner.ts';
 import { type MusterCluster, type MusterMember, startMuster } from '../support/muster.ts';
 import { IS_STRESS, SEED } from '../support/stress.ts';
+import { fuzz, MEMBER_FLAGS, replay, TARGETS } from '../tools/fuzz/runner.ts';
 
 const SHORT_MS = IS_STRESS ? 3000 : 0;
 /** A hunt goes on beyond its time until it has tried this many. */
 const CASES_MIN = 20;
-const seeds = readFileSync(new URL('../fuzz/seeds.txt', import.meta.url), 'utf8')
+const seeds = readFileSync(new URL('../tools/fuzz/seeds.txt', import.meta.url), 'utf8')
   .split('\n')
   .filter((line) => line !== '' && !line.startsWith('#'))
   .map((line) => line.split(' ') as [target: string, seed: string]);

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { cutPower, type PowerCutOptions } from '../power-cut/run.ts';
 import { debianProgram } from '../support/debian.ts';
 import { SEED } from '../support/stress.ts';
+import { cutPower, type PowerCutOptions } from '../tools/power-cut/run.ts';
 
 const skip = debianProgram('strace') === undefined;
 /** What clients do and which states are chosen; the order of system calls is the machine's. */

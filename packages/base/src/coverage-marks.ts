@@ -28,7 +28,7 @@ export function listenToMarks(hear: Listener): () => void {
 
 /**
  * The test must reach each of the marks before it ends. `t` is the context that `node:test` hands to it.
- * `test/coverage/marks.test.ts` looks for these calls: every mark has to be expected by some test.
+ * `test/tools/coverage/marks.test.ts` looks for these calls: every mark has to be expected by some test.
  */
 export function expectMarks(t: { after(run: () => void): void }, ...names: readonly string[]): void {
   const missing = new Set(names);

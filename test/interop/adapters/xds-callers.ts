@@ -16,7 +16,7 @@ import { pythonProgram } from '../../support/python.ts';
 import type { Consumer, Served } from './world.ts';
 
 const MUSTERD = fileURLToPath(new URL('../../../apps/musterd/src/main.ts', import.meta.url));
-const SOURCES = fileURLToPath(new URL('../../foreign/xds-client/', import.meta.url));
+const SOURCES = fileURLToPath(new URL('../../tools/foreign/xds-client/', import.meta.url));
 const [go, python] = [goProgram('grpc-xds-1.83.2'), pythonProgram('python')];
 /** Round robin reaches each of a few instances in this many calls. */
 const SAMPLE_CALLS = 8;

@@ -1,4 +1,4 @@
-/** `test/foreign/kubernetes-chart.sh`: the API server takes the chart's objects, and tells a pod whether it goes for good. */
+/** `test/tools/foreign/kubernetes-chart.sh`: the API server takes the chart's objects, and tells a pod whether it goes for good. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';

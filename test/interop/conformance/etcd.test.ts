@@ -1,7 +1,7 @@
 import { test } from 'node:test';
-import { ALL_CASES } from '../../conformance/cases/index.ts';
-import { runConformance, type Target } from '../../conformance/suite.ts';
-import { JsonApi } from '../../conformance/targets/json-api.ts';
+import { ALL_CASES } from '../../suites/conformance/cases/index.ts';
+import { runConformance, type Target } from '../../suites/conformance/suite.ts';
+import { JsonApi } from '../../suites/conformance/targets/json-api.ts';
 import { debianProgram } from '../../support/debian.ts';
 import { startEtcd } from '../../support/etcd.ts';
 import { goProgram } from '../../support/go.ts';

@@ -1,8 +1,8 @@
 /** The stand-alone gateway before three members of the real etcd, through its JSON. */
 import { test } from 'node:test';
-import { ALL_CASES } from '../../conformance/cases/index.ts';
-import { runConformance, type Target } from '../../conformance/suite.ts';
-import { JsonApi } from '../../conformance/targets/json-api.ts';
+import { ALL_CASES } from '../../suites/conformance/cases/index.ts';
+import { runConformance, type Target } from '../../suites/conformance/suite.ts';
+import { JsonApi } from '../../suites/conformance/targets/json-api.ts';
 import { debianProgram } from '../../support/debian.ts';
 import { startEtcdCluster } from '../../support/etcd-cluster.ts';
 import { makeGateway } from '../../support/gateway.ts';

@@ -5,7 +5,7 @@ import { create, toJson } from '@bufbuild/protobuf';
 import * as grpc from '@grpc/grpc-js';
 import { request as ask } from 'undici';
 import { WebSocket } from 'ws';
-import { CALLERS, PERMISSIONS, type PermissionsRow } from '../../conformance/permissions-table.ts';
+import { CALLERS, PERMISSIONS, type PermissionsRow } from '../../suites/conformance/permissions-table.ts';
 import { startEtcd } from '../../support/etcd.ts';
 import { base64, post } from '../../support/etcd-json.ts';
 import { goProgram } from '../../support/go.ts';

@@ -1,8 +1,8 @@
 /** The client of a remote cluster, on the real etcd. */
 import { test } from 'node:test';
-import { ALL_CASES } from '../../conformance/cases/index.ts';
-import { runConformance } from '../../conformance/suite.ts';
-import { remoteTarget } from '../../conformance/targets/remote.ts';
+import { ALL_CASES } from '../../suites/conformance/cases/index.ts';
+import { runConformance } from '../../suites/conformance/suite.ts';
+import { remoteTarget } from '../../suites/conformance/targets/remote.ts';
 import { debianProgram } from '../../support/debian.ts';
 import { startEtcd } from '../../support/etcd.ts';
 

@@ -5,7 +5,7 @@ import { Prng, prefixEnd, utf8, utf8Text } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { connectEtcd } from '@muster/etcd-client';
 import type { WatchResponse } from '@muster/kv';
-import type { TestCluster } from '../../sdk/cluster.ts';
+import type { TestCluster } from '../../suites/sdk/cluster.ts';
 import { CutProxy } from '../../support/cut-proxy.ts';
 import { debianProgram } from '../../support/debian.ts';
 import { startEtcdCluster } from '../../support/etcd-cluster.ts';

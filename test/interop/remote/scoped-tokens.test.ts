@@ -13,8 +13,8 @@ import {
   type Server,
   tableTests,
   watchTests,
-} from '../../conformance/scoped-tokens/suite.ts';
-import { SCOPE } from '../../conformance/scoped-tokens/table.ts';
+} from '../../suites/conformance/scoped-tokens/suite.ts';
+import { SCOPE } from '../../suites/conformance/scoped-tokens/table.ts';
 import { debianProgram } from '../../support/debian.ts';
 import { type EtcdProcess, startEtcd } from '../../support/etcd.ts';
 import { makeGateway } from '../../support/gateway.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { connect } from '@muster/sdk';
-import { names, startCaller, stopCallers } from '../../sdk/callers.ts';
+import { names, startCaller, stopCallers } from '../../suites/sdk/callers.ts';
 import { skip, startGateways } from './gateways.ts';
 
 after(stopCallers);

@@ -1,4 +1,4 @@
-import type { TestCluster } from '../../sdk/cluster.ts';
+import type { TestCluster } from '../../suites/sdk/cluster.ts';
 import { debianProgram } from '../../support/debian.ts';
 import { startEtcdCluster } from '../../support/etcd-cluster.ts';
 import { makeGateway } from '../../support/gateway.ts';

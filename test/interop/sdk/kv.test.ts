@@ -1,5 +1,5 @@
 import { describe } from 'node:test';
-import { kvSuite } from '../../sdk/kv-suite.ts';
+import { kvSuite } from '../../suites/sdk/kv-suite.ts';
 import { skip, startGateways } from './gateways.ts';
 
 describe('keys on gateways before etcd', { skip }, () => kvSuite(startGateways));

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
 import { test } from 'node:test';
 import { connect } from '@muster/sdk';
-import { callsFailingSuite } from '../../sdk/calls-failing-suite.ts';
-import { callsSuite } from '../../sdk/calls-suite.ts';
-import { assertAllSeen } from '../../sdk/cluster.ts';
-import { grpcNamesSuite } from '../../sdk/grpc-names-suite.ts';
+import { callsFailingSuite } from '../../suites/sdk/calls-failing-suite.ts';
+import { callsSuite } from '../../suites/sdk/calls-suite.ts';
+import { assertAllSeen } from '../../suites/sdk/cluster.ts';
+import { grpcNamesSuite } from '../../suites/sdk/grpc-names-suite.ts';
 import { until } from '../../support/until.ts';
 import { describeOnPackedGateways, skip, startPackedGateways } from './packed-gateways.ts';
 

@@ -1,6 +1,6 @@
-import { drainsSuite } from '../../sdk/drains-suite.ts';
-import { registrationSuite } from '../../sdk/registration-suite.ts';
-import { watchSuite } from '../../sdk/watch-suite.ts';
+import { drainsSuite } from '../../suites/sdk/drains-suite.ts';
+import { registrationSuite } from '../../suites/sdk/registration-suite.ts';
+import { watchSuite } from '../../suites/sdk/watch-suite.ts';
 import { describeOnPackedGateways } from './packed-gateways.ts';
 
 describeOnPackedGateways('registrations', registrationSuite);

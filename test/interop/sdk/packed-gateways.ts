@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { afterEach, describe } from 'node:test';
 import { NAMES } from '../../../apps/dev/src/release/published.ts';
-import type { StartCluster, TestCluster } from '../../sdk/cluster.ts';
+import type { StartCluster, TestCluster } from '../../suites/sdk/cluster.ts';
 import { startEtcdCluster } from '../../support/etcd-cluster.ts';
 import { makeGateway } from '../../support/gateway.ts';
 import { goProgram } from '../../support/go.ts';

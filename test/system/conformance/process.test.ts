@@ -1,6 +1,6 @@
-import { ALL_CASES } from '../../conformance/cases/index.ts';
-import { runConformance, type Target } from '../../conformance/suite.ts';
-import { JsonApi } from '../../conformance/targets/json-api.ts';
+import { ALL_CASES } from '../../suites/conformance/cases/index.ts';
+import { runConformance, type Target } from '../../suites/conformance/suite.ts';
+import { JsonApi } from '../../suites/conformance/targets/json-api.ts';
 import { startMuster } from '../../support/muster.ts';
 
 const LACKS: Target['lacks'] = {

@@ -16,8 +16,8 @@ import {
   type Server,
   tableTests,
   watchTests,
-} from '../../conformance/scoped-tokens/suite.ts';
-import { SCOPE } from '../../conformance/scoped-tokens/table.ts';
+} from '../../suites/conformance/scoped-tokens/suite.ts';
+import { SCOPE } from '../../suites/conformance/scoped-tokens/table.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { makeGateway } from '../../support/gateway.ts';
 import { type MusterCluster, makeMember, startMuster } from '../../support/muster.ts';

@@ -6,7 +6,7 @@ import { createServer } from 'node:net';
 import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { checkLock, type FencedWrite, type Hold } from '../../model/lock-rules.ts';
+import { checkLock, type FencedWrite, type Hold } from '../../suites/model/lock-rules.ts';
 import { atExit } from '../../support/at-exit.ts';
 import { type MusterMember, startMuster } from '../../support/muster.ts';
 

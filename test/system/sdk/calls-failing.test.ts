@@ -1,5 +1,5 @@
 import { describe } from 'node:test';
-import { callsFailingSuite } from '../../sdk/calls-failing-suite.ts';
+import { callsFailingSuite } from '../../suites/sdk/calls-failing-suite.ts';
 import { startMuster } from '../../support/muster.ts';
 
 describe('failing calls by name', () => callsFailingSuite(startMuster));

@@ -1,5 +1,5 @@
 import { describe } from 'node:test';
-import { callsSuite } from '../../sdk/calls-suite.ts';
+import { callsSuite } from '../../suites/sdk/calls-suite.ts';
 import { startMuster } from '../../support/muster.ts';
 
 describe('calls by name', () => callsSuite(startMuster));

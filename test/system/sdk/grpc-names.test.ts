@@ -1,5 +1,5 @@
 import { describe } from 'node:test';
-import { grpcNamesSuite } from '../../sdk/grpc-names-suite.ts';
+import { grpcNamesSuite } from '../../suites/sdk/grpc-names-suite.ts';
 import { startMuster } from '../../support/muster.ts';
 
 describe('gRPC by name', { timeout: 60_000 }, () => grpcNamesSuite(startMuster));

@@ -1,5 +1,5 @@
 import { describe } from 'node:test';
-import { locksSuite } from '../../sdk/locks-suite.ts';
+import { locksSuite } from '../../suites/sdk/locks-suite.ts';
 import { startMuster } from '../../support/muster.ts';
 
 describe('locks on members of Muster', () => locksSuite(startMuster));

@@ -1,5 +1,5 @@
 import { describe } from 'node:test';
-import { registrationSuite } from '../../sdk/registration-suite.ts';
+import { registrationSuite } from '../../suites/sdk/registration-suite.ts';
 import { startMuster } from '../../support/muster.ts';
 
 describe('registrations on members of Muster', () => registrationSuite(startMuster));

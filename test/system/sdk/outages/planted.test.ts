@@ -3,9 +3,9 @@ import { execFile } from 'node:child_process';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { CALL_BUGS } from '../../../planted/calls.ts';
+import { CALL_BUGS } from '../../../tools/planted/calls.ts';
 
-const script = fileURLToPath(new URL('../../../sim/calls/main.ts', import.meta.url));
+const script = fileURLToPath(new URL('../../../tools/sim/calls/main.ts', import.meta.url));
 
 for (const { id, invariant } of CALL_BUGS) {
   test(`the callers' simulator finds the planted bug ${id}`, async () => {

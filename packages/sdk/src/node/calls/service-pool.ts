@@ -39,7 +39,7 @@ export type Connections = {
 
 type Pool = Pick<Dispatcher, 'dispatch'> & { close(): unknown };
 
-/** Time, chance and the network come in here, so that `test/sim/calls` can run the calls on virtual time. */
+/** Time, chance and the network come in here, so that `test/tools/sim/calls` can run the calls on virtual time. */
 export type ServicePoolOptions = {
   readonly clock: Clock;
   readonly prng: Chance;

@@ -1,0 +1,344 @@
+/** The repository polices itself: import arrows, what the core may not touch, dead files and exports, sizes. */
+import assert from 'node:assert/strict';
+import { dirname, join, normalize } from 'node:path';
+import { test } from 'node:test';
+import { files, read } from '../../../apps/dev/src/repository.ts';
+
+type Source = { readonly path: string; readonly text: string; readonly imports: readonly Import[] };
+type Import = { readonly from: string; readonly typeOnly: boolean; readonly names: readonly string[] };
+
+const sources: Source[] = files
+  // Examples are programs of others.
+  .filter((path) => /\.(ts|tsx|mjs)$/.test(path) && !/\.d\.ts$|^apps\/examples\//.test(path))
+  .map((path) => {
+    const text = read(path);
+    return { path, text, imports: importsOf(text) };
+  });
+
+function importsOf(text: string): Import[] {
+  const found: Import[] = [];
+  const statement =
+    /^\s*(import|export)\s+(type\s+)?([^'";]*?)\s*from\s+'([^']+)'|^\s*import\s+'([^']+)'|import\('([^']+)'\)/gm;
+  for (const match of text.matchAll(statement)) {
+    const clause = match[3] ?? '';
+    const inner = /\{([\s\S]*)\}/.exec(clause)?.[1] ?? '';
+    const parts = inner
+      .split(',')
+      .map((part) => part.trim())
+      .filter((part) => part !== '');
+    const typeOnly =
+      match[2] !== undefined || (parts.length > 0 && parts.every((part) => part.startsWith('type ')));
+    found.push({
+      from: (match[4] ?? match[5] ?? match[6]) as string,
+      typeOnly,
+      names: parts.filter((part) => !part.startsWith('type ')).map((part) => part.split(' as ')[0] as string),
+    });
+  }
+  return found;
+}
+
+const isTest = (path: string) =>
+  /(\.test|-suite)\.tsx?$/.test(path) || /^(packages|apps)\/[^/]+\/test\//.test(path);
+const workspace = (path: string) => /^(packages|apps)\/[^/]+/.exec(path)?.[0];
+
+/** What may import what. `types` may be imported as types alone. */
+const ARROWS: Record<string, { readonly values: readonly string[]; readonly types: readonly string[] }> = {
+  'packages/base': { values: [], types: [] },
+  'packages/contract': { values: ['base'], types: [] },
+  'packages/admission': { values: ['base', 'contract'], types: [] },
+  'packages/raft': { values: ['base'], types: [] },
+  'packages/kv': { values: ['base', 'admission', 'contract'], types: [] },
+  'packages/member': { values: ['base', 'admission', 'contract', 'raft', 'kv'], types: [] },
+  'packages/disk': { values: ['base', 'admission', 'contract'], types: ['raft', 'kv', 'member'] },
+  'packages/etcd': { values: ['base', 'admission', 'contract', 'http-server'], types: ['kv'] },
+  'packages/http-server': { values: ['base', 'admission'], types: [] },
+  'packages/daemon': {
+    values: ['base', 'admission', 'http-server', 'gateway', 'adapters'],
+    types: ['registry'],
+  },
+  'packages/etcd-client': { values: ['base', 'admission', 'contract', 'etcd', 'http-server'], types: ['kv'] },
+  'packages/peer': { values: ['base', 'admission', 'http-server'], types: ['raft', 'kv', 'member'] },
+  'packages/registry': { values: ['base', 'admission', 'contract', 'etcd'], types: ['kv'] },
+  'packages/adapters': {
+    values: ['base', 'admission', 'contract', 'etcd', 'http-server', 'registry'],
+    types: [],
+  },
+  'packages/gateway': {
+    values: ['base', 'admission', 'contract', 'etcd', 'registry', 'adapters'],
+    types: ['kv'],
+  },
+  'packages/sdk': { values: ['base', 'admission', 'contract'], types: [] },
+  'packages/grpc-resolver': { values: [], types: ['sdk'] },
+  'apps/server': {
+    values: [
+      'base',
+      'admission',
+      'contract',
+      'raft',
+      'kv',
+      'member',
+      'disk',
+      'etcd',
+      'etcd-client',
+      'peer',
+      'gateway',
+      'http-server',
+      'daemon',
+    ],
+    types: [],
+  },
+  'apps/gateway': {
+    values: [
+      'etcd',
+      'base',
+      'admission',
+      'contract',
+      'kv',
+      'etcd-client',
+      'gateway',
+      'http-server',
+      'daemon',
+    ],
+    types: [],
+  },
+  'apps/musterd': { values: ['base', 'cli', 'contract', 'gateway-app', 'sdk', 'server'], types: [] },
+  'apps/demo': { values: ['base', 'contract', 'sdk'], types: [] },
+  'apps/dev': { values: [], types: [] },
+  // Of disk: what a snapshot file says, and a data directory made of one; both work without a server.
+  'apps/cli': {
+    values: ['base', 'admission', 'contract', 'etcd', 'etcd-client', 'disk', 'registry'],
+    types: ['kv'],
+  },
+  'apps/dashboard': { values: ['sdk', 'base', 'contract'], types: [] },
+};
+
+/** Values that an adapter may take from a core package besides its types, with the reason. */
+const EXCEPTIONS = new Set([
+  'packages/disk member:WalError', // the port's own error class: the member tells it by its field
+  'packages/disk @muster/kv/storage', // the layout of the tables, which the engine stores and backups convert
+  'packages/disk member:RAFT_META_KEY',
+  'packages/disk member:decodeRaftMeta',
+  'packages/disk member:encodeRaftMeta',
+  'apps/cli http-server:NodeClock', // the registry's writer needs a clock
+  // It reads the values of its flags as the servers do.
+  'apps/cli daemon:BadValue',
+  'apps/cli daemon:parseBoolean',
+  'apps/cli daemon:parseNames',
+  'apps/cli @muster/gateway/instance-put', // `service apply` accepts exactly what the REST API accepts
+  // The prober runs the SDK's probes, which import only Node.
+  'packages/daemon @muster/registry/health-checks',
+  'packages/daemon @muster/sdk/health-probes',
+  'packages/daemon @muster/sdk/lookup',
+  'packages/daemon contract:isWildcard',
+  'packages/gateway kv:GrantedPermissions', // a token's scope covers ranges exactly as a role does
+  'packages/gateway kv:watchReason', // a scoped token's watch ends with the same texts as a user's
+  'apps/cli sdk:Balancer', // says which instances the SDK would call, and why
+]);
+
+test('imports follow the arrows of docs/internals/architecture.md', () => {
+  const wrong: string[] = [];
+  for (const { path, imports } of sources) {
+    const own = workspace(path);
+    if (!own || isTest(path)) continue;
+    const allowed = ARROWS[own];
+    assert.ok(allowed, `${own} has no row in the table of arrows`);
+    for (const { from, typeOnly, names } of imports) {
+      const target = /^@muster\/([^/]+)/.exec(from)?.[1];
+      if (!target || `packages/${target}` === own || allowed.values.includes(target)) continue;
+      if (typeOnly && allowed.types.includes(target)) continue;
+      if (EXCEPTIONS.has(`${own} ${from}`)) continue;
+      if (names.length > 0 && names.every((name) => EXCEPTIONS.has(`${own} ${target}:${name}`))) continue;
+      wrong.push(`${path} imports ${from}${typeOnly ? ' (types)' : ''}`);
+    }
+  }
+  assert.deepEqual(wrong, []);
+});
+
+test('relative imports stay inside their workspace, and the SDK has undici in src/node alone', () => {
+  const wrong: string[] = [];
+  for (const { path, imports } of sources) {
+    const own = workspace(path);
+    if (!own) continue;
+    for (const { from } of imports) {
+      if (from.startsWith('.') && !normalize(join(dirname(path), from)).startsWith(`${own}/`)) {
+        if (!isTest(path)) wrong.push(`${path} reaches out to ${from}`);
+      }
+      const nodeOnly = from.startsWith('undici') || from.startsWith('node:');
+      if (nodeOnly && own === 'packages/sdk' && !path.startsWith('packages/sdk/src/node/') && !isTest(path)) {
+        wrong.push(`${path} imports ${from}`);
+      }
+    }
+  }
+  assert.deepEqual(wrong, []);
+});
+
+test('raft, kv and member know no clock, no randomness, no timers and nothing of Node', () => {
+  const banned =
+    /\bDate\b|Math\.random|\bset(Timeout|Interval|Immediate)\b|\bqueueMicrotask\b|\bperformance\b|\bprocess\.|\bBuffer\b|['"]node:/;
+  const wrong: string[] = [];
+  for (const { path, text } of sources) {
+    if (!/^packages\/(base|admission|raft|kv|member)\/src\//.test(path) || isTest(path)) continue;
+    withoutComments(text)
+      .split('\n')
+      .forEach((line, i) => {
+        const allowed = path.endsWith('kv/src/storage/memory-engine.ts') && /queueMicrotask/.test(line);
+        if (banned.test(line) && !allowed) wrong.push(`${path}:${i + 1} ${line.trim()}`);
+      });
+  }
+  assert.deepEqual(wrong, []);
+});
+
+function withoutComments(text: string): string {
+  return text.replace(/\/\*[\s\S]*?\*\//g, (c) => c.replace(/[^\n]/g, ' ')).replace(/(^|\s)\/\/.*$/gm, '$1');
+}
+
+/** Started by a command or a bundler, not by an import. */
+const ENTRY =
+  /(^|\/)(index|main|bootstrap|generate|sample-service|check-gateway-json)\.(ts|tsx|mjs)$|\.test\.tsx?$|vite\.config\.ts$|\.(worker|child|fixture)\.ts$/;
+
+/** What a package's own table of exports names. */
+function exportedFiles(path: string): string[] {
+  if (!/^(packages|apps)\/[^/]+\/package\.json$/.test(path)) return [];
+  const table = JSON.stringify((JSON.parse(read(path)) as { exports?: unknown }).exports ?? {});
+  return [...table.matchAll(/"(\.\/src\/[^"]+)"/g)].map((match) => join(dirname(path), match[1] as string));
+}
+
+test('ids that a client chooses are keys of an IntegerMap, and not of a Map or Set', () => {
+  // The ids of members are hashes that the cluster computes.
+  const allowed = /^packages\/kv\/src\/state-machine\/cluster-table\.ts$/;
+  const wrong = sources
+    .filter(({ path }) => workspace(path) !== undefined && !isTest(path) && !allowed.test(path))
+    .filter(({ text }) => /\b(Map|Set)<bigint\b/.test(withoutComments(text)));
+  assert.deepEqual(
+    wrong.map(({ path }) => path),
+    [],
+  );
+});
+
+test('what a client sent or stored is read with parseUrl, and not checked with URL.canParse', () => {
+  // These read only the settings of their own process.
+  const allowed = /\/(project|transport\/endpoints)\.ts$/;
+  const wrong = sources
+    .filter(({ path }) => workspace(path) !== undefined && !isTest(path) && !allowed.test(path))
+    .filter(({ text }) => withoutComments(text).includes('URL.canParse'));
+  assert.deepEqual(
+    wrong.map(({ path }) => path),
+    [],
+  );
+});
+
+test('a file URL becomes a path with fileURLToPath, because its pathname has %20 for a space', () => {
+  const wrong = sources.filter(({ text }) => /import\.meta\.url,?\s*\)\.pathname/.test(text));
+  assert.deepEqual(
+    wrong.map(({ path }) => path),
+    [],
+  );
+});
+
+test('every source file is reached by an import', () => {
+  const reached = new Set<string>(files.flatMap(exportedFiles));
+  for (const { path, text, imports } of sources) {
+    for (const { from } of imports)
+      if (from.startsWith('.')) reached.add(normalize(join(dirname(path), from)));
+    for (const match of text.matchAll(/new URL\('([^']+)', import\.meta\.url\)/g)) {
+      reached.add(normalize(join(dirname(path), match[1] as string)));
+    }
+  }
+  const dead = sources
+    .map((source) => source.path)
+    .filter((path) => !ENTRY.test(path) && !reached.has(path) && !path.startsWith('.ci/'));
+  assert.deepEqual(dead, []);
+});
+
+test('every export is used outside its file, or is public', () => {
+  const words = new Map<string, Set<string>>();
+  for (const { path, text } of sources) {
+    for (const word of new Set(withoutComments(text).match(/[A-Za-z_$][\w$]*/g))) {
+      let set = words.get(word);
+      if (!set) words.set(word, (set = new Set()));
+      set.add(path);
+    }
+  }
+  const dead: string[] = [];
+  const publicFiles = new Set(
+    sources.flatMap(({ path, text }) =>
+      [...text.matchAll(/^export type \* from '([^']+)'/gm)].map((m) => join(dirname(path), m[1] as string)),
+    ),
+  );
+  for (const { path, text } of sources) {
+    if (/\/gen\//.test(path) || isTest(path) || publicFiles.has(path)) continue;
+    for (const match of withoutComments(text).matchAll(
+      /^export (?:async )?(?:function\*?|const|let|class|interface|type|abstract class) ([A-Za-z_$][\w$]*)/gm,
+    )) {
+      const name = match[1] as string;
+      if ((words.get(name)?.size ?? 0) < 2) dead.push(`${path} exports ${name}`);
+    }
+  }
+  assert.deepEqual(dead, []);
+});
+
+test('no default exports, no star exports of values, no skipped tests', () => {
+  const wrong: string[] = [];
+  for (const { path, text } of sources) {
+    // Vite asks for a default export.
+    if (path.endsWith('vite.config.ts')) continue;
+    if (path === 'test/smoke/tidy/tidy.test.ts') continue;
+    const code = withoutComments(text);
+    if (/^export default/m.test(code)) wrong.push(`${path} has a default export`);
+    if (/^export \* from/m.test(code)) wrong.push(`${path} re-exports everything`);
+    if (/\b(it|test|describe|suite)\.(skip|todo|only)\(/.test(code)) wrong.push(`${path} leaves a test out`);
+  }
+  assert.deepEqual(wrong, []);
+});
+
+test('files stay below 600 lines, tests and generated code aside', () => {
+  const long = sources
+    .filter(({ path }) => !isTest(path) && !/\/gen\//.test(path) && !path.startsWith('test/'))
+    .map(({ path, text }) => ({ path, lines: text.split('\n').length }))
+    .filter(({ lines }) => lines > 600);
+  assert.deepEqual(long, []);
+});
+
+const product = sources.filter(({ path }) => /^(packages|apps)\/[^/]+\/src\//.test(path) && !isTest(path));
+
+test('no folder has more than 25 product files', () => {
+  const folders = [...Map.groupBy(product, ({ path }) => dirname(path))];
+  assert.deepEqual(
+    folders.filter(([, inside]) => inside.length > 25).map(([folder]) => folder),
+    [],
+  );
+});
+
+test('the folders of a package do not import each other in a cycle, not even for types', () => {
+  const edges = new Map<string, Set<string>>();
+  for (const { path, imports } of product) {
+    const targets = edges.get(dirname(path)) ?? new Set();
+    edges.set(dirname(path), targets);
+    for (const { from } of imports) if (from.startsWith('.')) targets.add(dirname(join(dirname(path), from)));
+    targets.delete(dirname(path));
+  }
+  const isInCycle = (folder: string): boolean => {
+    // Iterating over a set also visits what is added meanwhile.
+    const reached = new Set(edges.get(folder));
+    for (const next of reached) for (const further of edges.get(next) ?? []) reached.add(further);
+    return reached.has(folder);
+  };
+  assert.deepEqual([...edges.keys()].filter(isInCycle), []);
+});
+
+test('nothing names a path of one machine', () => {
+  const wrong = files
+    .filter(
+      (path) => !/pnpm-lock|\.(png|ico|woff2|bin)$/.test(path) && path !== 'test/smoke/tidy/tidy.test.ts',
+    )
+    .filter((path) => /(^|[^A-Za-z0-9_.])\/(work|farm|root)\//.test(read(path)));
+  assert.deepEqual(wrong, []);
+});
+
+test('every package has a README', () => {
+  const wrong: string[] = [];
+  for (const name of new Set(files.map((path) => /^packages\/[^/]+/.exec(path)?.[0]))) {
+    if (name && !files.includes(`${name}/README.md`)) wrong.push(`${name} has no README.md`);
+  }
+  assert.deepEqual(wrong, []);
+});

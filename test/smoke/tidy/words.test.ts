@@ -1,0 +1,48 @@
+/** Product code uses the project's vocabulary, and its comments can be read without knowing the answer. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { files, read } from '../../../apps/dev/src/repository.ts';
+
+const RULES: readonly (readonly [pattern: RegExp, advice: string])[] = [
+  [/\bdoors?\b/gi, 'say "handler"'],
+  [/\btall(y|ies)\b/gi, 'say "counters"'],
+  [/\bleader[ -](link|calls)\b/gi, 'say "calls to members"'],
+  [
+    /\b(takes?|taking) turns\b|\bturns? of the event\b/gi,
+    'say "iteration", "time slice", "permit" or "round-robin"',
+  ],
+  [/\brights\b/gi, 'say "permissions"'],
+  [/\bjudg(e[sd]?|ing)\b/gi, 'say "check"'],
+  [/\bstrangers?\b/gi, 'say "unknown client"'],
+  [/\bshort way\b/gi, 'say "fast path"'],
+  [/\bupkeep\b/gi, 'say "maintenance"'],
+  [
+    /(\/\*\*[\s*]+|\/\/ )(Of|Whose|Whom|Who|Whoever|Told|So (many|much|long))\b/g,
+    'start the comment with its subject or with a verb',
+  ],
+];
+
+const isProduct = (path: string) =>
+  /^(packages|apps)\/[^/]+\/src\/.*\.(tsx?|mjs)$/.test(path) && !/\.test\.tsx?$|\/gen\//.test(path);
+
+function problemsIn(source: string): string[] {
+  // Split identifiers into words, so that the rules apply to names too.
+  const text = source.replace(/(?<=[a-z\d])(?=[A-Z])|_/g, ' ');
+  return RULES.flatMap(([pattern, advice]) =>
+    [...text.matchAll(pattern)].map(({ index }) => `${text.slice(0, index).split('\n').length} ${advice}`),
+  );
+}
+
+test('product code has no retired words and no comments without a subject', () => {
+  const checked = files.filter(isProduct);
+  assert.ok(checked.length > 0);
+  const wrong = checked.flatMap((path) => problemsIn(read(path)).map((problem) => `${path}:${problem}`));
+  assert.deepEqual(wrong, []);
+});
+
+test('the rules match names and comments, but not parts of other words', () => {
+  for (const bad of ['GrpcDoor', 'TALLIES_MAX', 'leaderLink', '// Of it', '/** Who asks', '/**\n * Whose']) {
+    assert.equal(problemsIn(bad).length, 1, bad);
+  }
+  assert.deepEqual(problemsIn('/** Offsets are totally ordered. */ // Whole seconds.'), []);
+});

@@ -1,0 +1,91 @@
+/** Sends a request with a token over each protocol, and returns the first thing that the server says. */
+import { once } from 'node:events';
+import { connect } from 'node:http2';
+import { create, type DescMethod, toJson } from '@bufbuild/protobuf';
+import * as grpc from '@grpc/grpc-js';
+import { request } from 'undici';
+import { WebSocket } from 'ws';
+import { ASSIGNMENT } from '../../../../packages/adapters/src/xds/resources.ts';
+import { ADS, REQUEST, RESPONSE } from '../../../../packages/adapters/test/xds-messages.ts';
+import { RawCall } from '../../../../packages/etcd/test/grpc-harness.ts';
+import { firstAnswer } from '../../../support/grpc-call.ts';
+import type { EtcdRequest, HttpRequest } from './table.ts';
+
+const readable = (value: unknown): string =>
+  JSON.stringify(value, (_, one) =>
+    typeof one === 'bigint' ? String(one) : one instanceof Uint8Array ? Buffer.from(one).toString() : one,
+  );
+
+/** A stream is given up after its first frame that has data. */
+export async function overHttp(
+  url: string,
+  asked: HttpRequest,
+  headers: Record<string, string>,
+): Promise<string> {
+  const [line, body] = typeof asked === 'string' ? [asked] : asked;
+  const [method, path] = line.split(' ') as ['GET', string];
+  const answer = await request(url + path, {
+    method,
+    headers: { ...headers, ...(body && { 'content-type': 'application/json' }) },
+    ...(body && { body: JSON.stringify(body) }),
+  });
+  let text = '';
+  for await (const chunk of answer.body) {
+    text += chunk;
+    if (/^\/v(1\/watch|3\/)/.test(path) && text.includes('}\n')) break;
+  }
+  return `${answer.statusCode < 300 ? '' : `failed ${answer.statusCode} `}${text}`;
+}
+
+/** An idle client does not keep the process alive. */
+const clients = new Map<string, grpc.Client>();
+
+export async function overGrpc(
+  url: string,
+  rpc: DescMethod,
+  asked: EtcdRequest,
+  token: string,
+): Promise<string> {
+  const client = clients.get(url) ?? new grpc.Client(new URL(url).host, grpc.credentials.createInsecure());
+  clients.set(url, client);
+  const answer = await firstAnswer(client, rpc, asked, token);
+  return `${'code' in answer ? 'failed ' : ''}${readable(answer)}`;
+}
+
+export const jsonOf = (rpc: DescMethod, asked: EtcdRequest) =>
+  toJson(rpc.input, create(rpc.input, asked)) as object;
+
+/** Sends the frames, and returns the first answer that matches `wanted`, by default any but the welcome. */
+export async function overSocket(
+  url: string,
+  protocols: string[],
+  frames: readonly object[],
+  wanted = /^(?!.*"welcome")/,
+): Promise<string> {
+  const socket = new WebSocket(url.replace('http', 'ws'), protocols);
+  try {
+    await once(socket, 'open');
+    for (const frame of frames) socket.send(JSON.stringify(frame));
+    return await new Promise((resolve) => {
+      socket.on('message', (data) => wanted.test(String(data)) && resolve(String(data)));
+      socket.on('close', (code) => resolve(`failed ${code}`));
+    });
+  } finally {
+    socket.terminate();
+  }
+}
+
+export async function overXds(url: string, target: string, token: string): Promise<string> {
+  const session = connect(url).on('error', () => {});
+  try {
+    const call = new RawCall(session, `${ADS}/StreamAggregatedResources`, {
+      authorization: `Bearer ${token}`,
+    });
+    call.send(REQUEST, { typeUrl: ASSIGNMENT, resourceNames: [target] });
+    const response = await call.next(RESPONSE).catch(() => undefined);
+    const code = response ? response.resourceErrors[0]?.errorDetail?.code : (await call.answer).status;
+    return code === undefined ? readable(response) : `failed ${grpc.status[code]} ${readable(response)}`;
+  } finally {
+    session.destroy();
+  }
+}

@@ -1,0 +1,136 @@
+/**
+ * `node --expose-gc test/tools/bench/calls/main.ts [--write | --speed-only]`
+ *
+ * Measures what a call by name costs compared with undici's `Pool` and Node's `http.Agent`, and what it costs to have many services in view. With `--write`
+ * the result goes into `docs/benchmarks.md`.
+ */
+import { type ChildProcess, fork } from 'node:child_process';
+import { once } from 'node:events';
+import http from 'node:http';
+import { setTimeout as delay } from 'node:timers/promises';
+import { connect } from '@muster/sdk';
+import { type Dispatcher, Pool } from 'undici';
+import { startMuster } from '../../../support/muster.ts';
+import { HEADINGS, writePart } from '../page.ts';
+import { machine } from '../report.ts';
+import { compare, type Send } from './compare.ts';
+
+const CONCURRENT = { inFlight: 50, requests: 400, pairs: 600 };
+const SEQUENTIAL = { inFlight: 1, requests: 10, pairs: 800 };
+const SERVICES = 1_000;
+const INSTANCES_EACH = 10;
+/** For how long the processor is watched while nothing changes. */
+const QUIET_MS = 20_000;
+/** Within this time, kept connections close by themselves and V8 shrinks the heap. */
+const SETTLE_MS = 30_000;
+
+if (!globalThis.gc) throw new Error('memory cannot be measured without node --expose-gc');
+
+const cluster = await startMuster(1);
+const muster = connect({ endpoints: cluster.endpoints });
+const children: ChildProcess[] = [];
+const urls: string[] = [];
+const pools: Pool[] = [];
+for (const id of ['a', 'b']) {
+  const child = fork(new URL('server.child.ts', import.meta.url));
+  children.push(child);
+  const [port] = (await once(child, 'message')) as [number];
+  const url = `http://127.0.0.1:${port}`;
+  urls.push(url);
+  pools.push(new Pool(url));
+  await muster.services.register({ name: 'bench', id, url, shutdown: false });
+}
+
+let turn = 0;
+const get = async (dispatcher: Dispatcher, origin: string) => {
+  const { body } = await dispatcher.request({ origin, path: '/', method: 'GET' });
+  await body.dump();
+};
+const nextPool = () => pools[turn++ % pools.length] as Pool;
+const read = async (response: Promise<Response>) => void (await (await response).arrayBuffer());
+const keepAlive = new http.Agent({ keepAlive: true });
+const getWith = (agent: http.Agent, url: string) =>
+  new Promise<void>((resolve, reject) => {
+    http.get(url, { agent }, (response) => response.resume().on('end', resolve)).on('error', reject);
+  });
+const ways: Record<'request' | 'fetch' | 'http.get', readonly [Send, Send]> = {
+  'http.get': [
+    () => getWith(keepAlive, urls[turn++ % urls.length] as string),
+    () => getWith(muster.agent, 'http://bench.muster'),
+  ],
+  request: [() => get(nextPool(), 'http://127.0.0.1'), () => get(muster.dispatcher, 'http://bench.muster')],
+  fetch: [
+    () => read(fetch('http://127.0.0.1/', { dispatcher: nextPool() } as RequestInit)),
+    () => read(muster.fetch('http://bench.muster/')),
+  ],
+};
+const rows: string[] = [];
+for (const [api, load] of [
+  ['request', CONCURRENT],
+  ['request', SEQUENTIAL],
+  ['fetch', SEQUENTIAL],
+  ['http.get', CONCURRENT],
+  ['http.get', SEQUENTIAL],
+] as const) {
+  rows.push(`| \`${api}\` | ${load.inFlight} | ${(await compare(...ways[api], load)).join(' | ')} |`);
+}
+
+/** Registers them, and resolves with what it costs this process to have them in view. */
+async function inView(): Promise<{ readonly megabytes: number; readonly cpuPercent: number }> {
+  const ids = Array.from({ length: SERVICES * INSTANCES_EACH }, (_, i) => i);
+  const register = async () => {
+    for (let i = ids.pop(); i !== undefined; i = ids.pop()) {
+      const path = `/v1/services/service-${i % SERVICES}/instances/i${i}`;
+      const { status } = await fetch(`${cluster.endpoints[0]}${path}`, {
+        method: 'PUT',
+        headers: { 'content-type': 'application/json' },
+        body: JSON.stringify({ url: urls[i % urls.length], ttl: 3600, zone: `zone-${i % 3}` }),
+      });
+      if (status !== 201) throw new Error(`${path}: ${status}`);
+    }
+  };
+  await Promise.all(Array.from({ length: 32 }, register));
+  const heap = async () => {
+    await delay(500);
+    globalThis.gc?.();
+    return process.memoryUsage().heapUsed;
+  };
+  const before = await heap();
+  for (let i = 0; i < SERVICES; i++) await get(muster.dispatcher, `http://service-${i}.muster`);
+  const megabytes = ((await heap()) - before) / 1e6;
+  await delay(SETTLE_MS);
+  const cpu = process.cpuUsage();
+  await delay(QUIET_MS);
+  const { user, system } = process.cpuUsage(cpu);
+  return { megabytes, cpuPercent: (user + system) / QUIET_MS / 10 };
+}
+
+async function section(): Promise<string> {
+  const { megabytes, cpuPercent } = await inView();
+  return `${HEADINGS.calls}
+
+This compares calls by name with direct calls to the same two instances, through undici's \`Pool\` or, for \`http.get\`, a
+keep-alive \`http.Agent\`. Written by
+\`node --expose-gc test/tools/bench/calls/main.ts --write\` on ${new Date().toISOString().slice(0, 10)}, with Node ${process.versions.node} on
+${machine()}.
+
+| API | in flight | direct, requests/s | by name, requests/s | ratio | added to the median latency, µs |
+| --- | --- | --- | --- | --- | --- |
+${rows.join('\n')}
+
+The two alternate in short rounds: ${CONCURRENT.pairs} pairs of ${CONCURRENT.requests} concurrent requests, and ${SEQUENTIAL.pairs} pairs of ${SEQUENTIAL.requests} sequential ones. The last two
+columns are medians over the pairs, with 95 % confidence intervals. The targets are a ratio of at least 0.95 (0.9 for the agent) and less than 50 µs per
+request. With ${CONCURRENT.inFlight} in flight, the latency also includes the wait behind the other requests.
+
+${SERVICES.toLocaleString('en')} services with ${(SERVICES * INSTANCES_EACH).toLocaleString('en')} instances in view take ${megabytes.toFixed(0)} MB of heap, and ${cpuPercent.toFixed(2)} % of one core while nothing changes.
+`;
+}
+
+if (process.argv.includes('--speed-only')) console.log(rows.join('\n'));
+else if (process.argv.includes('--write')) writePart('calls', await section());
+else console.log(await section());
+for (const child of children) child.kill();
+await Promise.all(pools.map((pool) => pool.close()));
+keepAlive.destroy();
+await muster.close();
+await cluster.close();

@@ -1,0 +1,21 @@
+/** Each benchmark replaces its own section of `docs/benchmarks.md`, and keeps the others. */
+import { readFileSync, writeFileSync } from 'node:fs';
+
+const PAGE = new URL('../../../docs/benchmarks.md', import.meta.url);
+
+export const HEADINGS = {
+  registry: '## The registry',
+  store: '## The store',
+  calls: '## Calls by name',
+  console: '## The console',
+  adapters: "## DNS and Consul's API",
+};
+
+/** `text` begins with the part's heading. */
+export function writePart(part: keyof typeof HEADINGS, text: string, file: string | URL = PAGE): void {
+  const sections = readFileSync(file, 'utf8').split(/^(?=## )/m);
+  const written = sections.map((section) =>
+    (section.startsWith(`${HEADINGS[part]}\n`) ? text : section).trimEnd(),
+  );
+  writeFileSync(file, `${written.join('\n\n')}\n`);
+}

@@ -1,0 +1,33 @@
+/**
+ * `npm run sim:calls -- [--from n] [--seeds n] [--planted id]` runs seeds of the callers' simulator, and prints the timeline
+ * of the first that fails. `--planted` first undoes a fix, as `test/tools/planted/calls.ts` describes, and looks only
+ * for the invariant that this should break.
+ */
+import { parseArgs } from 'node:util';
+import { CALL_BUGS } from '../../planted/calls.ts';
+import { plantWhileLoading } from '../../planted/loading.ts';
+
+const { values } = parseArgs({
+  options: {
+    from: { type: 'string', default: '1' },
+    seeds: { type: 'string', default: '10000' },
+    planted: { type: 'string' },
+  },
+});
+const planted = CALL_BUGS.find(({ id }) => id === values.planted);
+if (values.planted !== undefined) {
+  if (!planted) throw new Error(`--planted: expected one of ${CALL_BUGS.map(({ id }) => id).join(', ')}`);
+  plantWhileLoading(planted);
+}
+const { runCallsSeed } = await import('./run.ts');
+
+const [from, seeds] = [Number(values.from), Number(values.seeds)];
+let total = 0;
+for (let seed = from; seed < from + seeds; seed++) {
+  const { calls, violation, timeline } = await runCallsSeed(seed);
+  total += calls;
+  if (!violation || (planted && violation.invariant !== planted.invariant)) continue;
+  console.log(`${timeline.join('\n')}\nseed ${seed}: ${violation.invariant}: ${violation.text}`);
+  process.exit(1);
+}
+console.log(`${seeds} seeds from ${from} pass, with ${total} calls`);

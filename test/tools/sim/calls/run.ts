@@ -1,0 +1,187 @@
+/** One seed of the callers' simulator: the SDK's view, balancer and retries, on virtual time, against a failing fleet. */
+import { ManualClock, Prng } from '@muster/base';
+import type { Dispatcher } from 'undici';
+import { SILENT_LOGGER } from '../../../../packages/sdk/src/core/events.ts';
+import { ServicePool } from '../../../../packages/sdk/src/node/calls/service-pool.ts';
+import { type Diff, LiveServiceView } from '../../../../packages/sdk/src/services/service-view.ts';
+import { Connection } from '../../../../packages/sdk/src/transport/connection.ts';
+import { Endpoints } from '../../../../packages/sdk/src/transport/endpoints.ts';
+import { Fleet, SERVICE, type SimInstance } from './fleet.ts';
+import { type Server, SimNetwork } from './network.ts';
+import { SimRegistry } from './registry.ts';
+
+/**
+ * - `misdirected`: a call reached another service.
+ * - `unsent`: a call failed without reaching any instance, although the caller knew a healthy one.
+ * - `unbounded`: a bad instance got too many calls, although the caller knew one that had always been healthy.
+ * - `deregistered`: a call went to an instance whose deregistration the caller had seen.
+ * - `duplicate`: a POST reached two instances.
+ * - `unfinished`: a call ended twice, or still counts as in flight.
+ */
+export type Invariant = 'misdirected' | 'unsent' | 'unbounded' | 'deregistered' | 'duplicate' | 'unfinished';
+export type Result = {
+  readonly calls: number;
+  readonly violation: { readonly invariant: Invariant; readonly text: string } | undefined;
+  readonly timeline: readonly string[];
+};
+
+const RUN_MS = 120_000;
+/** This is shorter than the SDK's timeout for connecting. */
+const TIMEOUT_MS = 2_500;
+/** A bad instance may get so many calls in a window, besides those that begin before the first of them can have failed. */
+const BOUND = { windowMs: 30_000, hung: 12, failing: 20, flaky: 40 } as const;
+
+type SimCall = {
+  readonly method: 'GET' | 'POST';
+  readonly beganMs: number;
+  /** The instances that the caller knew when the call began, and that were healthy then. */
+  readonly healthy: readonly SimInstance[];
+  /** The URLs that were registered then, perhaps still by a dead instance. */
+  readonly listed: readonly (string | undefined)[];
+  received: number;
+};
+
+class Run {
+  readonly timeline: string[] = [];
+  readonly calls: SimCall[] = [];
+  violation: Result['violation'];
+  readonly #clock = new ManualClock();
+  readonly #prng: Prng;
+  readonly #fleet: Fleet;
+  readonly #service: ServicePool;
+  readonly #hasAffinity: boolean;
+  readonly #perSecond: number;
+  /** The ids that the caller has seen as up, and the times at which it saw ids deregister. */
+  readonly #known = new Set<string>();
+  readonly #deregistered = new Map<string, number>();
+  /** The times of the recent calls to each instance while it was bad. */
+  readonly #badCalls = new Map<string, number[]>();
+
+  constructor(seed: number) {
+    const clock = this.#clock;
+    const prng = (this.#prng = new Prng(seed));
+    const zones = prng.pick([[undefined], ['a', 'b'], ['a', 'b', 'c']]);
+    this.#hasAffinity = prng.chance(0.3);
+    this.#perSecond = prng.pick([0.2, 2, 5, 20]);
+    this.#note(`${this.#perSecond} calls a second from zone ${zones[0]}, affinity: ${this.#hasAffinity}`);
+    const registry = new SimRegistry(clock);
+    const network = new SimNetwork(clock, prng, (server, path) => this.#onRequest(server, path));
+    this.#fleet = new Fleet({ clock, prng, registry, network, zones, note: (line) => this.#note(line) });
+    const common = { clock, prng, logger: SILENT_LOGGER, namespace: undefined };
+    const endpoints = new Endpoints(['registry:2379'], clock, prng);
+    const connection = new Connection({
+      ...common,
+      endpoints,
+      transport: registry,
+      headers: {},
+      clientName: 'caller',
+    });
+    const view = new LiveServiceView(SERVICE, {}, { ...common, connection });
+    const { openPool, probe } = network;
+    const names = { list: async () => undefined };
+    this.#service = new ServicePool(SERVICE, view, { ...common, openPool, probe, names, zone: zones[0] }, {});
+    view.on('change', (diff) => this.#onChange(diff));
+  }
+
+  async run(): Promise<void> {
+    const clock = this.#clock;
+    for (let i = this.#prng.int(1, 6); i > 0; i--) this.#fleet.start();
+    for (let i = this.#prng.int(1, 8); i > 0; i--)
+      clock.schedule(this.#prng.int(100, RUN_MS * 0.7), () => this.#fleet.disturb());
+    while (clock.nowMs() < RUN_MS && !this.violation) {
+      clock.advance(this.#prng.exponential(1000 / this.#perSecond));
+      this.#call();
+      // `NO_INSTANCE` is the only outcome that waits for a promise.
+      await undefined;
+    }
+    clock.advance(60_000);
+    const busy = this.#service.explain().instances.find(({ inFlight }) => inFlight !== 0);
+    if (busy) this.#fail('unfinished', `${busy.instance.id} has ${busy.inFlight} calls in flight`);
+  }
+
+  #call(): void {
+    const clock = this.#clock;
+    const method = this.#prng.pick(['GET', 'POST'] as const);
+    const healthy = this.#fleet.instances.filter((one) => this.#known.has(one.id) && isHealthy(one));
+    const listed = this.#service.instances.filter(({ suspect }) => !suspect).map(({ url }) => url);
+    const call: SimCall = { method, beganMs: clock.nowMs(), healthy, listed, received: 0 };
+    const path = `/${this.calls.push(call) - 1}`;
+    const late = () => Object.assign(new Error('the call timed out'), { name: 'TimeoutError' });
+    let abort: ((reason: Error) => void) | undefined;
+    let state: 'open' | 'late' | 'ended' = 'open';
+    const timer = clock.schedule(TIMEOUT_MS, () => {
+      state = 'late';
+      this.#onFailure(call, late());
+      abort?.(late());
+    });
+    const end = (error?: Error) => {
+      if (state === 'ended') this.#fail('unfinished', `${path} ended twice`);
+      if (state === 'open' && error) this.#onFailure(call, error);
+      state = 'ended';
+      clock.cancel(timer);
+    };
+    const handler = {
+      onConnect: (given: (reason: Error) => void) => (state === 'late' ? given(late()) : (abort = given)),
+      onHeaders: () => true,
+      onComplete: () => end(),
+      onError: end,
+    };
+    const affinity = this.#hasAffinity ? `key ${this.#prng.int(1, 10)}` : undefined;
+    const options = { origin: `http://${SERVICE}.muster`, method, path, affinity };
+    this.#service.dispatch(options, handler as unknown as Dispatcher.DispatchHandler);
+  }
+
+  #onFailure({ received, healthy, beganMs }: SimCall, error: Error): void {
+    const missed = healthy.find((one) => isHealthy(one) && (one.changedAtMs ?? 0) <= beganMs);
+    if (received === 0 && missed) this.#fail('unsent', `${error.message}, although ${missed.id} is healthy`);
+  }
+
+  #onRequest(server: Server, path: string): void {
+    const call = this.calls[Number(path.slice(1))] as SimCall;
+    const nowMs = this.#clock.nowMs();
+    if (server.service !== SERVICE) this.#fail('misdirected', `${server.service} got ${path}`);
+    if (++call.received > 1 && call.method === 'POST')
+      this.#fail('duplicate', `${server.id} got ${path} too`);
+    if (
+      (this.#deregistered.get(server.id) ?? Number.POSITIVE_INFINITY) < call.beganMs &&
+      !call.listed.includes((server as SimInstance).url)
+    )
+      this.#fail('deregistered', `${server.id} got ${path}`);
+    const { behaviour } = server;
+    const hasChoice = call.healthy.some((one) => isHealthy(one) && one.changedAtMs === undefined);
+    if (behaviour === 'healthy' || !hasChoice) return;
+    const sinceMs = Math.max(nowMs - BOUND.windowMs, (server as SimInstance).changedAtMs ?? 0);
+    const times = [...(this.#badCalls.get(server.id) ?? []).filter((atMs) => atMs >= sinceMs), nowMs];
+    this.#badCalls.set(server.id, times);
+    // A key stays with its instance until that is ejected, whereas other calls avoid one that is stalled.
+    const unnoticedMs = behaviour !== 'hung' ? 0 : this.#hasAffinity ? 2 * TIMEOUT_MS : 1_000;
+    if (times.length > BOUND[behaviour] + (this.#perSecond * unnoticedMs) / 1000)
+      this.#fail('unbounded', `${server.id} is ${behaviour}, and got ${times.length} calls`);
+  }
+
+  #onChange({ added, changed, removed }: Diff): void {
+    // A new registration may be a new process, which gets a fresh start.
+    for (const { id } of [...added, ...changed.map(({ after }) => after)]) this.#badCalls.delete(id);
+    for (const { id, status } of added) if (status === 'up') this.#known.add(id);
+    for (const { instance, reason } of removed)
+      if (reason === 'deregistered') this.#deregistered.set(instance.id, this.#clock.nowMs());
+  }
+
+  #fail(invariant: Invariant, text: string): void {
+    if (this.violation) return;
+    this.violation = { invariant, text };
+    for (const { instance, why } of this.#service.explain().instances) this.#note(`${instance.id}: ${why}`);
+  }
+
+  #note(line: string): void {
+    if (this.timeline.length < 1000) this.timeline.push(`${(this.#clock.nowMs() / 1000).toFixed(3)} ${line}`);
+  }
+}
+
+const isHealthy = ({ state, behaviour }: SimInstance) => state === 'up' && behaviour === 'healthy';
+
+export async function runCallsSeed(seed: number): Promise<Result> {
+  const run = new Run(seed);
+  await run.run();
+  return { calls: run.calls.length, violation: run.violation, timeline: run.timeline };
+}
