@@ -47,11 +47,11 @@ for (const [name, program] of [
     test('an election', async () => {
       const first = run('elect', 'report', 'somebody');
       await first.ready(async () => assert.match(first.output, /somebody/));
-      const leaders = muster.holderOf('report')[Symbol.asyncIterator]();
+      const leaders = muster.getHolder('report')[Symbol.asyncIterator]();
       const leader = async () => (await leaders.next()).value?.value;
       assert.equal(await leader(), 'somebody');
       const ours = muster.leader('report', { value: 'this one' }, async ({ fence }) => {
-        assert.equal((await muster.holderOf('report'))?.fence, fence);
+        assert.equal((await muster.getHolder('report'))?.fence, fence);
         const next = run('elect', 'report', 'another');
         await next.ready(async () => assert.equal((await muster.kv.list('report/')).items.length, 2));
         return next;

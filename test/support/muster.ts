@@ -39,7 +39,7 @@ export async function startMuster(
   options: {
     readonly flags?: readonly string[];
     /** Returns more flags for the member with this index. */
-    readonly flagsOf?: (index: number) => readonly string[];
+    readonly listFlags?: (index: number) => readonly string[];
     readonly env?: Readonly<Record<string, string>>;
     /** Called for each member before any is started. */
     readonly prepare?: (member: MusterMember, initialCluster: string) => Promise<void>;
@@ -57,7 +57,7 @@ export async function startMuster(
       peerUrl: peerUrl(i),
       dataDir: join(dir, name),
       initialCluster,
-      flags: [...(options.flags ?? []), ...(options.flagsOf?.(i) ?? [])],
+      flags: [...(options.flags ?? []), ...(options.listFlags?.(i) ?? [])],
       env: options.env ?? {},
     }),
   );

@@ -56,19 +56,19 @@ export async function run({
     const parsed = parseLine(root, GLOBAL_FLAGS, argv);
     if (parsed.help || isGroup(parsed.command)) {
       const { helpText } = await import('./parser/help.ts');
-      io.out(helpText(root, parsed.path, parsed.command, globalsOf(parsed.command)));
+      io.out(helpText(root, parsed.path, parsed.command, listGlobalFlags(parsed.command)));
       return Exit.SUCCESS;
     }
     const verb: Verb = parsed.command;
     const globals = withEnvironment(parsed.values, parsed.given, io.env, (text) =>
       io.err(`warning: ${text}\n`),
     );
-    const format = checkedFormat(globals, formatsOf(verb));
+    const format = checkedFormat(globals, listFormats(verb));
     const command = await verb.load();
     const dial = async (spec: ConnectSpec) => (connect ?? (await connector()).connectTo)(spec, globals, io);
     const open = async (endpoints: readonly string[] | undefined) =>
       dial({
-        ...(await (await connector()).specOf(globals, io)),
+        ...(await (await connector()).readConnectSpec(globals, io)),
         ...(endpoints && { endpoints }),
         ...(guard && { refusal: guard.refusal }),
         ...(credentials && { credentials }),
@@ -100,12 +100,12 @@ export async function run({
   }
 }
 
-const formatsOf = (verb: Verb) => verb.formats ?? WITHOUT_TABLE;
+const listFormats = (verb: Verb) => verb.formats ?? WITHOUT_TABLE;
 
 /** Returns the global flags, with --write-out limited to the command's formats. */
-function globalsOf(command: Command): Flags {
+function listGlobalFlags(command: Command): Flags {
   if (isGroup(command)) return GLOBAL_FLAGS;
-  return { ...GLOBAL_FLAGS, 'write-out': { ...GLOBAL_FLAGS['write-out'], choices: formatsOf(command) } };
+  return { ...GLOBAL_FLAGS, 'write-out': { ...GLOBAL_FLAGS['write-out'], choices: listFormats(command) } };
 }
 
 function report(error: unknown, io: Io, signal: AbortSignal): number {

@@ -63,7 +63,7 @@ const OPTIONS = {
   help: { type: 'boolean', short: 'h' },
 } as const;
 
-const valuesOf = (args: string[]) => parseArgs({ args, options: OPTIONS }).values;
+const parseValues = (args: string[]) => parseArgs({ args, options: OPTIONS }).values;
 
 /** Parses arguments and environment. Returns the configuration, an error message, or `undefined` if help was requested. */
 export function readConfig(
@@ -74,9 +74,9 @@ export function readConfig(
   const [own, memberFlags] = split(args);
   const taken = memberFlags.find((flag) => SET_HERE.test(flag));
   if (taken !== undefined) return `${taken.split('=')[0]} is set for each member by npm start itself`;
-  let values: ReturnType<typeof valuesOf>;
+  let values: ReturnType<typeof parseValues>;
   try {
-    values = valuesOf(own);
+    values = parseValues(own);
   } catch (error) {
     return (error as Error).message;
   }

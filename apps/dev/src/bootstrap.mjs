@@ -93,8 +93,8 @@ async function prepare() {
 
 /** Installs when there is nothing, or when the lockfile is not the one that was installed from. */
 async function install() {
-  const wanted = hashOf(['pnpm-lock.yaml', 'pnpm-workspace.yaml']);
-  if (existsSync(NODE) && stampOf(INSTALL_STAMP) === wanted) return;
+  const wanted = hashFiles(['pnpm-lock.yaml', 'pnpm-workspace.yaml']);
+  if (existsSync(NODE) && readStamp(INSTALL_STAMP) === wanted) return;
   console.log('Installing dependencies (the first time takes a minute)...');
   // pnpm 10.34 notes the optional packages that it skipped, and goes on skipping one that has become required.
   rmSync(join(ROOT, 'node_modules/.modules.yaml'), { force: true });
@@ -107,8 +107,8 @@ async function install() {
 }
 
 async function buildDashboard() {
-  const wanted = hashOf(DASHBOARD_SOURCES.flatMap(walk).filter((file) => !file.endsWith('.test.ts')));
-  if (stampOf(DASHBOARD_STAMP) === wanted) return;
+  const wanted = hashFiles(DASHBOARD_SOURCES.flatMap(walk).filter((file) => !file.endsWith('.test.ts')));
+  if (readStamp(DASHBOARD_STAMP) === wanted) return;
   console.log('Building the dashboard...');
   rmSync(join(DASHBOARD, 'dist'), { recursive: true, force: true });
   const vite = join(DASHBOARD, 'node_modules/vite/bin/vite.js');
@@ -126,7 +126,7 @@ async function buildDashboard() {
   writeFileSync(DASHBOARD_STAMP, wanted);
 }
 
-function stampOf(path) {
+function readStamp(path) {
   try {
     return readFileSync(path, 'utf8');
   } catch {
@@ -134,7 +134,7 @@ function stampOf(path) {
   }
 }
 
-function hashOf(files) {
+function hashFiles(files) {
   const hash = createHash('sha256');
   for (const file of [...files].sort())
     hash

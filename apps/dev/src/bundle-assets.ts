@@ -21,7 +21,7 @@ export function bundleAssets({ emit }: { readonly emit: boolean }): Rolldown.Plu
       return code.replace(BESIDE, (_, beside: string) => {
         const path = fileURLToPath(new URL(beside, pathToFileURL(id)));
         if (!existsSync(path)) throw new Error(`${id} looks for ${path}, which is not there`);
-        const name = nameOf(beside);
+        const name = getAssetName(beside);
         const url = `new URL('./${name}${beside.endsWith('/') ? '/' : ''}', import.meta.url)`;
         if (!emit || emitted.has(`${name} ${path}`)) return url;
         emitted.add(`${name} ${path}`);
@@ -45,7 +45,7 @@ export function bundleAssets({ emit }: { readonly emit: boolean }): Rolldown.Plu
 }
 
 /** `../../dashboard/dist/` is `dashboard-dist`. */
-function nameOf(beside: string): string {
+function getAssetName(beside: string): string {
   return beside
     .replace(/^(\.\.?\/)+|\/$/g, '')
     .replaceAll('/', '-')

@@ -15,7 +15,7 @@ export function onNpmGone(callback) {
   if (process.env.npm_lifecycle_event === undefined || process.platform === 'win32') return;
   const above = [];
   for (let pid = process.ppid; ; ) {
-    const found = above.length < LEVELS_MAX && pid > 1 ? processOf(pid) : undefined;
+    const found = above.length < LEVELS_MAX && pid > 1 ? readProcess(pid) : undefined;
     // The script has npm's environment but was not started by npm.
     if (found === undefined) return;
     above.push(pid);
@@ -30,7 +30,7 @@ export function onNpmGone(callback) {
   timer.unref();
 }
 
-function processOf(pid) {
+function readProcess(pid) {
   try {
     // The name in parentheses may hold anything, also parentheses.
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');

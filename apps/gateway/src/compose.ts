@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { Clock } from '@muster/base';
 import { misused } from '@muster/daemon/command-line';
-import { clientPolicyOf } from '@muster/daemon/flags';
+import { readClientPolicy } from '@muster/daemon/flags';
 import { createRuntime, openFrontend } from '@muster/daemon/frontend';
 import type { Logger } from '@muster/daemon/logger';
 import { logLoweredLimits } from '@muster/daemon/lowered-limits';
@@ -34,14 +34,14 @@ type RunningGateway = {
 /** Starts serving whether or not the cluster is reachable yet. If it throws, the caller must end the process. */
 export async function startGateway(values: FlagValues, log: Logger): Promise<RunningGateway> {
   const urls = values['listen-urls'];
-  const limits = limitsOf(values);
+  const limits = readLimits(values);
   logLoweredLimits(log, limits, countsFor);
-  const runtime = createRuntime(clientPolicyOf(values, urls), log, new Metrics({ member: false }));
+  const runtime = createRuntime(readClientPolicy(values, urls), log, new Metrics({ member: false }));
   const { clock, metrics, budget } = runtime;
   const upstream = new Upstream(values, clock, log);
   await upstream.start();
   const { remote } = upstream;
-  const { api, concurrency, issuers } = apisOf(upstream, clock);
+  const { api, concurrency, issuers } = createApis(upstream, clock);
   const { gateway, v1, http, connectionLimiter, failReadiness, serveAdapters } = await openFrontend(runtime, {
     role: 'gateway',
     api,
@@ -58,7 +58,7 @@ export async function startGateway(values: FlagValues, log: Logger): Promise<Run
     v1.catalog.reconnected();
     v1.services.reconnected();
   };
-  const tls = identityOf(values, log);
+  const tls = loadIdentity(values, log);
   const port = await ClientPort.open({ urls, http, http1Only: true, tls, limits, connectionLimiter, budget });
   const adapters = await serveAdapters(values, tls);
   metrics.addGauge('muster_gateway_connections', 'Open connections of callers.', () => port.connections);
@@ -84,7 +84,7 @@ export async function startGateway(values: FlagValues, log: Logger): Promise<Run
   };
 }
 
-function apisOf({ remote, tokenRemote, user }: Upstream, clock: Clock) {
+function createApis({ remote, tokenRemote, user }: Upstream, clock: Clock) {
   const clients = withClusterLimits(remote.api, clock);
   const own = tokenRemote === remote ? clients : withClusterLimits(tokenRemote.api, clock);
   const issuers = new EtcdIssuers(own, clients, user, clock);
@@ -95,7 +95,7 @@ function apisOf({ remote, tokenRemote, user }: Upstream, clock: Clock) {
   return { api, issuers, concurrency: withScopedRecipes({ ...remote.concurrency, observe }, recipes) };
 }
 
-function limitsOf(values: FlagValues): GatewayLimits {
+function readLimits(values: FlagValues): GatewayLimits {
   const bodyBytes = values['max-request-bytes'] * 2;
   const valueBytes = values['max-request-bytes'];
   return gatewayLimits({
@@ -109,7 +109,7 @@ function limitsOf(values: FlagValues): GatewayLimits {
   });
 }
 
-function identityOf(values: FlagValues, log: Logger): TlsIdentity | undefined {
+function loadIdentity(values: FlagValues, log: Logger): TlsIdentity | undefined {
   if (!wantsTls(values)) return undefined;
   const { 'cert-file': cert, 'key-file': key, 'trusted-ca-file': ca, 'client-crl-file': crl } = values;
   if (cert === '' || key === '') throw misused('https URLs require --cert-file and --key-file');

@@ -177,7 +177,7 @@ export class EtcdIssuers implements Issuers {
   }
 
   async #issuer(name: string, key: string): Promise<Issuer | undefined> {
-    const roles = await this.#rolesOf(name);
+    const roles = await this.#fetchRoles(name);
     const marks = roles.filter((role) => role.startsWith(ISSUER_ROLE));
     if (key === '' || marks.length === 0) return undefined;
     const secret = JSON.stringify([key, name, marks.sort()]);
@@ -192,7 +192,7 @@ export class EtcdIssuers implements Issuers {
     return (await this.#grants(KEY_ROLE)).map(({ key }) => hex(key)).join();
   }
 
-  async #rolesOf(name: string): Promise<readonly string[]> {
+  async #fetchRoles(name: string): Promise<readonly string[]> {
     return (await unless('USER_NOT_FOUND', this.reader.userGet({ name }, OWN)))?.roles ?? [];
   }
 
@@ -223,7 +223,7 @@ export class EtcdIssuers implements Issuers {
         const permission = { type: 'read', key: utf8(randomBytes(32).toString('base64url')) } as const;
         await this.reader.roleGrantPermission({ name: KEY_ROLE, permission }, OWN);
       }
-      if (!(await this.#rolesOf(name)).some((role) => role.startsWith(ISSUER_ROLE))) {
+      if (!(await this.#fetchRoles(name)).some((role) => role.startsWith(ISSUER_ROLE))) {
         const role = `${ISSUER_ROLE}${randomBytes(8).toString('hex')}`;
         await this.reader.roleAdd({ name: role }, OWN);
         await this.reader.userGrantRole({ user: name, role }, OWN);

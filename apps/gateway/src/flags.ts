@@ -6,16 +6,16 @@ import {
   misused,
   parseValue,
   scanArguments,
+  toVariableName,
   type ValuesOf,
-  variableOf,
 } from '@muster/daemon/command-line';
 import {
   BadValue,
   parseBoolean,
   parseDuration,
+  parseEnum,
   parseListenUrls,
   parseNames,
-  parseOneOf,
   parsePositive,
   parsePositiveDuration,
   parseText,
@@ -30,8 +30,8 @@ function listenUrls(value: string): readonly string[] {
   return urls;
 }
 
-const balance = parseOneOf(['sticky', 'round-robin']);
-const level = parseOneOf(['debug', 'info', 'warn', 'error']);
+const balance = parseEnum(['sticky', 'round-robin']);
+const level = parseEnum(['debug', 'info', 'warn', 'error']);
 
 const FLAGS = {
   endpoints: flag(parseNames, '127.0.0.1:2379', 'Members of the cluster, comma-separated.'),
@@ -92,7 +92,7 @@ export function readCommandLine(args: readonly string[], env: NodeJS.ProcessEnv)
     if (!TABLE.has(name)) throw seeHelp(`flag provided but not defined: --${name}`);
   const values: Record<string, unknown> = {};
   for (const [name, one] of TABLE) {
-    const variable = variableOf(PREFIX, name);
+    const variable = toVariableName(PREFIX, name);
     const source = given.has(name) ? `--${name}` : variable;
     values[name] = parseValue(
       one,
@@ -130,7 +130,7 @@ export function helpText(): string {
   return `Usage: musterd gateway [flags]
 
 Serves Muster's REST, WebSocket and JSON interfaces in front of any etcd v3 cluster.
-Every flag is also read from the environment, such as ${variableOf(PREFIX, 'listen-urls')}.
+Every flag is also read from the environment, such as ${toVariableName(PREFIX, 'listen-urls')}.
 
 ${lines.join('')}  --help, --version
 `;

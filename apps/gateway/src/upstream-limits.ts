@@ -102,7 +102,7 @@ export function memberLimits(clock: Clock) {
     options: O,
     call: Call<T, O>,
   ): Promise<T> => {
-    const kind = readKindOf(method, request);
+    const kind = classifyRead(method, request);
     if (kind === undefined) {
       // A call for a client that has already left cleans up after it, so it must not be dropped from a queue.
       if (method.duration === 'blocking' || options.caller?.aborted) return call(options);
@@ -111,7 +111,7 @@ export function memberLimits(clock: Clock) {
       const isWrite = !method.onlyReads(request) && method.path !== METHODS.authenticate.path;
       return others(isWrite ? 'write' : method.path)(options, call);
     }
-    const key = keyOf(method, request);
+    const key = getKey(method, request);
     const read = async (left: O): Promise<T> => {
       const response = await call(left);
       if (key === undefined) return response;
@@ -129,8 +129,8 @@ export function memberLimits(clock: Clock) {
 }
 
 /** Returns `undefined` if the response has no stored values. */
-function readKindOf(method: Method, request: unknown): string | undefined {
-  const values = valuesOf(method, request);
+function classifyRead(method: Method, request: unknown): string | undefined {
+  const values = countValues(method, request);
   if (values === 0) return undefined;
   const kind = values > NARROW_VALUES_MAX ? 'range' : method.path;
   return isLocal(method, request) ? `local ${kind}` : kind;
@@ -149,13 +149,13 @@ const isLocalOp = (op: RequestOp): boolean =>
   op.type === 'txn' ? isLocalTxn(op.txn) : op.type === 'range' && op.range.serializable === true;
 
 /** The key whose value the call reads, if it is a plain read of one. */
-function keyOf({ path }: Method, request: unknown): string | undefined {
+function getKey({ path }: Method, request: unknown): string | undefined {
   if (path !== METHODS.range.path) return undefined;
   const { key, rangeEnd, keysOnly } = request as RangeRequest;
   return rangeEnd?.length || keysOnly || key.length > KNOWN_NAME_CHARS_MAX ? undefined : binaryString(key);
 }
 
-function valuesOf({ path }: Method, request: unknown): number {
+function countValues({ path }: Method, request: unknown): number {
   switch (path) {
     case METHODS.range.path:
       return valuesOfRange(request as RangeRequest);
@@ -176,13 +176,13 @@ function valuesOf({ path }: Method, request: unknown): number {
 
 /** Whether a write is large, or may visit any number of keys. */
 function isHeavy(method: Method, request: unknown): boolean {
-  const command = commandOf(method, request);
+  const command = toCommand(method, request);
   if (command === undefined) return false;
   const { operations, bytes, reads } = workOf(command);
   return bytes + operations * OPERATION_BYTES >= HEAVY_BYTES || reads.some((read) => !('isCompared' in read));
 }
 
-function commandOf({ path }: Method, request: unknown): Command | undefined {
+function toCommand({ path }: Method, request: unknown): Command | undefined {
   if (path === METHODS.put.path) return { type: 'put', put: request as PutRequest };
   if (path === METHODS.txn.path) return { type: 'txn', txn: request as TxnRequest };
   if (path === METHODS.deleteRange.path)

@@ -66,15 +66,15 @@ export class Upstream {
     this.#clock = clock;
     this.#log = log;
     this.#values = values;
-    this.#pems = pemsOf(values);
+    this.#pems = readPems(values);
     const options = {
       ...connectOptions(values, this.#pems),
       clock,
       log,
       createLimiter: () => memberLimits(clock),
     };
-    const credentials = credentialsOf(values);
-    const tokenCredentials = tokenCredentialsOf(values);
+    const credentials = readCredentials(values);
+    const tokenCredentials = readTokenCredentials(values);
     this.user = credentials?.name;
     const connect = (credentials: Login | undefined) =>
       connectEtcd({
@@ -180,8 +180,8 @@ export class Upstream {
     let broken = '';
     for (const others of [{ cert: '', key: '' }, { cacert: '' }]) {
       try {
-        const pems = { ...this.#pems, ...pemsOf({ ...this.#values, ...others }) };
-        if (printOf(pems) === printOf(this.#pems)) continue;
+        const pems = { ...this.#pems, ...readPems({ ...this.#values, ...others }) };
+        if (fingerprintPems(pems) === fingerprintPems(this.#pems)) continue;
         for (const remote of new Set([this.remote, this.tokenRemote])) remote.renewTls(pems);
         this.#pems = pems;
       } catch (error) {
@@ -197,9 +197,9 @@ export class Upstream {
 
 type Pems = Pick<ClientTls, 'ca' | 'cert' | 'key'>;
 
-const printOf = (pems: Pems): string => [pems.ca, pems.cert, pems.key].map(String).join();
+const fingerprintPems = (pems: Pems): string => [pems.ca, pems.cert, pems.key].map(String).join();
 
-function pemsOf({ cacert, cert, key }: FlagValues): Pems {
+function readPems({ cacert, cert, key }: FlagValues): Pems {
   return {
     ...(cacert === '' ? {} : { ca: pem(cacert) }),
     ...(cert === '' ? {} : { cert: pem(cert) }),
@@ -208,7 +208,7 @@ function pemsOf({ cacert, cert, key }: FlagValues): Pems {
 }
 
 function connectOptions(values: FlagValues, pems: Pems): ConnectOptions {
-  const tls = tlsOf(values, pems);
+  const tls = buildTls(values, pems);
   return {
     endpoints: values.endpoints,
     balance: values.balance,
@@ -222,12 +222,12 @@ function connectOptions(values: FlagValues, pems: Pems): ConnectOptions {
 
 type Login = { readonly name: string; readonly password: string };
 
-function tokenCredentialsOf({ 'token-user': user }: FlagValues): Login | undefined {
+function readTokenCredentials({ 'token-user': user }: FlagValues): Login | undefined {
   if (user !== '' && !user.includes(':')) throw misused('--token-user: expected name:password');
-  return credentialsOf({ user, password: '' });
+  return readCredentials({ user, password: '' });
 }
 
-function credentialsOf({ user, password }: Pick<FlagValues, 'user' | 'password'>): Login | undefined {
+function readCredentials({ user, password }: Pick<FlagValues, 'user' | 'password'>): Login | undefined {
   if (user === '') {
     if (password !== '') throw misused('--password requires --user');
     return undefined;
@@ -237,7 +237,7 @@ function credentialsOf({ user, password }: Pick<FlagValues, 'user' | 'password'>
   return { name: user, password };
 }
 
-function tlsOf(values: FlagValues, pems: Pems): ClientTls {
+function buildTls(values: FlagValues, pems: Pems): ClientTls {
   if ((values.cert === '') !== (values.key === '')) {
     throw misused('--cert and --key must be given together');
   }

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { type CommandLine, readCommandLine } from '@muster/server/command-line';
 import { Failure } from './failure.ts';
 import { freePort } from './ports.ts';
-import { readJson, userOf, writeJson } from './project.ts';
+import { describePortUser, readJson, writeJson } from './project.ts';
 
 export const USUAL_PORT = 2379;
 const PORTS_TRIED = 500;
@@ -59,7 +59,7 @@ const MEMBERS_MAX = 9;
 const PORT_MAX = 65_534;
 
 /** Separates musterd's own flags from those for the members. */
-export function wantedOf(argv: readonly string[]): Wanted {
+export function parseServeOptions(argv: readonly string[]): Wanted {
   const flags: string[] = [];
   const own: { members?: string; port?: string } = {};
   let ephemeral = false;
@@ -80,15 +80,15 @@ export function wantedOf(argv: readonly string[]): Wanted {
   if (port !== undefined && !(/^\d+$/.test(port) && Number(port) > 0 && Number(port) <= PORT_MAX)) {
     throw new Failure(`--port: expected a number from 1 to ${PORT_MAX}, such as 2400, got "${port}"`, 2);
   }
-  const numberOf = (text: string | undefined) => (text === undefined ? undefined : Number(text));
-  return { members: numberOf(members), port: numberOf(port), ephemeral, flags };
+  const toNumber = (text: string | undefined) => (text === undefined ? undefined : Number(text));
+  return { members: toNumber(members), port: toNumber(port), ephemeral, flags };
 }
 
 /**
  * Data and logs go to `directory`, and `lastPort` is the project's previous port. For a cluster, it throws
  * `StartRefused` if the member flags are invalid.
  */
-export async function planOf(
+export async function planCluster(
   wanted: Wanted,
   line: CommandLine,
   directory: string,
@@ -116,8 +116,8 @@ export async function planOf(
   const plans = ports.map(({ client, peer }, i) => memberPlan(i, client, peer, cluster));
   if (size > 1) {
     // Validate the flags once here. Otherwise every member would print the same error.
-    const { configOf } = await import('@muster/server/config');
-    configOf(readCommandLine(plans[0]?.flags ?? [], process.env));
+    const { buildConfig } = await import('@muster/server/config');
+    buildConfig(readCommandLine(plans[0]?.flags ?? [], process.env));
   }
   if (founded === undefined && !line.given.has('data-dir')) {
     mkdirSync(data, { recursive: true });
@@ -170,7 +170,7 @@ async function portsFor(
   for (let port = from; found.length < size; port += 2) {
     if (found.length === 0 && chosen !== undefined && port !== chosen) {
       const mend = 'end that one, or choose another port';
-      throw new Failure(`port ${chosen} or ${chosen + 1} is in use by ${userOf(chosen)}: ${mend}`);
+      throw new Failure(`port ${chosen} or ${chosen + 1} is in use by ${describePortUser(chosen)}: ${mend}`);
     }
     if (port > Math.min(from + PORTS_TRIED, PORT_MAX))
       throw new Failure(`no port from ${from} to ${port} is free`);

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
-import { credentialsFrom, passwordOf, reloading } from '@muster/base';
+import { credentialsFrom, readPassword, reloading } from '@muster/base';
 import { main } from '@muster/cli/main';
-import { type Registry, registryOf } from '@muster/sdk/project';
+import { findRegistry, type Registry } from '@muster/sdk/project';
 import { Failure } from './failure.ts';
 import { endpoints, foreignRegistryText } from './project.ts';
 
@@ -12,7 +12,7 @@ const GROUPS = [['endpoints'], LOGIN, ['cacert'], ['cert', 'key']] as const;
 /** Runs `musterctl`, with defaults from the project's registry and the `MUSTER_*` variables. */
 export async function ctl(args: readonly string[]): Promise<void> {
   const env = { ...process.env };
-  const registry = registryOf(process.env);
+  const registry = findRegistry(process.env);
   const [password, token] = [secret('MUSTER_PASSWORD'), secret('MUSTER_TOKEN')];
   const own: Record<string, string | undefined> = {
     ...env,
@@ -39,7 +39,7 @@ export async function ctl(args: readonly string[]): Promise<void> {
 }
 
 const secret = (name: string) =>
-  reloading(() => passwordOf(process.env, name, readFileSync, (text) => new Failure(text, 2)));
+  reloading(() => readPassword(process.env, name, readFileSync, (text) => new Failure(text, 2)));
 
 /** Refuses to use another project's registry that has taken over this project's port. */
 function checkOwner(registry: Registry): void {

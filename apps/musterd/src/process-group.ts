@@ -19,7 +19,7 @@ export class Program {
 
   constructor([file = '', ...args]: readonly string[], env: NodeJS.ProcessEnv) {
     this.#process = spawn(file, args, { stdio: 'inherit', env, detached: true });
-    this.ended = endOf(this.#process);
+    this.ended = waitForEnd(this.#process);
   }
 
   /** Signals only the program, as `kill` does. The program is responsible for its children until it exits. */
@@ -67,7 +67,7 @@ export class Program {
   }
 }
 
-function endOf(program: ChildProcess): Promise<number | NodeJS.Signals | Failure> {
+function waitForEnd(program: ChildProcess): Promise<number | NodeJS.Signals | Failure> {
   return new Promise((resolve) => {
     program.once('exit', (code, signal) => resolve(signal ?? code ?? 1));
     program.once('error', (error: NodeJS.ErrnoException) => {

@@ -4,15 +4,15 @@ import { lstatSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, wr
 import { dirname, join } from 'node:path';
 import { orElse, withDefaultHost } from '@muster/base';
 import {
+  findHolder,
+  findRegistry,
   type Holder,
   holderFile,
-  holderOf,
   NOTE_FILE,
   type Note,
   projectDirectory,
   type Registry,
   type Running,
-  registryOf,
   runningFor,
 } from '@muster/sdk/project';
 import { Failure } from './failure.ts';
@@ -40,14 +40,14 @@ export class Project {
 
   /** The port that the project had last: its programs look for the registry there. */
   get lastPort(): number | undefined {
-    const [port] = portsOf(readJson<Note>(this.#note) ?? { urls: [] });
+    const [port] = listPorts(readJson<Note>(this.#note) ?? { urls: [] });
     return Number(port) || undefined;
   }
 
   write(note: Note): void {
     this.prepare();
     writeJson(this.#note, note);
-    for (const port of portsOf(note)) this.#claim(port, note);
+    for (const port of listPorts(note)) this.#claim(port, note);
   }
 
   /** Removes this process's pid from the note. The URLs stay, so that the next start reuses the port. */
@@ -65,7 +65,7 @@ export class Project {
     try {
       mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
       if (holder) writeJson(file, holder);
-      else if (holderOf(port)?.directory === this.#project) rmSync(file);
+      else if (findHolder(port)?.directory === this.#project) rmSync(file);
     } catch {
       // This record is optional, and the home directory may be read-only.
     }
@@ -104,19 +104,19 @@ export function writeJson(path: string, value: unknown): void {
   }
 }
 
-function portsOf({ urls }: Note): readonly string[] {
+function listPorts({ urls }: Note): readonly string[] {
   return urls.filter((url) => URL.canParse(url)).map((url) => new URL(url).port);
 }
 
 /** Describes, for a message, who is using this client port or the peer port after it. */
-export function userOf(port: number): string {
+export function describePortUser(port: number): string {
   // Another Muster has the next port as well.
-  const holder = holderOf(port) ?? holderOf(port + 1) ?? holderOf(port - 1);
+  const holder = findHolder(port) ?? findHolder(port + 1) ?? findHolder(port - 1);
   return holder ? `Muster, for the project ${holder.directory}` : 'another program';
 }
 
 /** Returns the members' URLs, the same ones that `connect()` would use. */
-export function endpoints(registry: Registry = registryOf(process.env)): readonly string[] {
+export function endpoints(registry: Registry = findRegistry(process.env)): readonly string[] {
   const named = registry
     .members()
     .split(',')

@@ -2,7 +2,7 @@
 import { resolve } from 'node:path';
 import { DEFAULT_NAMESPACE, servicesPrefix } from '@muster/contract';
 import { type Client, type ConnectOptions, connect, MusterError } from '@muster/sdk';
-import { registryOf } from '@muster/sdk/project';
+import { findRegistry } from '@muster/sdk/project';
 import { Failure } from './failure.ts';
 import { endpoints, foreignRegistryText } from './project.ts';
 
@@ -72,7 +72,7 @@ export async function openRegistry(flags: RegistryFlags, options: ConnectOptions
     const path = flags[name];
     if (path !== undefined) env[`MUSTER_${name.toUpperCase().replace('-', '_')}`] = resolve(path);
   }
-  const found = registryOf(env);
+  const found = findRegistry(env);
   const members = () => endpoints(found);
   const foreign = () => foreignRegistryText(found);
   try {
@@ -95,7 +95,7 @@ export async function checkPermission(
   permission: Permission,
   timeout: number,
 ): Promise<void> {
-  const key = keysOf(service);
+  const key = formatServiceKeys(service);
   if (permission === 'read') {
     await muster.kv.list({ prefix: key }, { keysOnly: true, pageSize: 1, timeout });
     return;
@@ -130,8 +130,8 @@ export async function refusalText(
       return `the registry refuses this token, which may have expired: set MUSTER_TOKEN to a new one, or ${LOGIN}`;
     case 'PERMISSION_DENIED':
       return (
-        `${who} has no role with the permission ${permission} on ${keysOf(service)}, which root can grant: ` +
-        `musterd ctl role grant-permission ROLE ${permission} ${keysOf(service)} --prefix`
+        `${who} has no role with the permission ${permission} on ${formatServiceKeys(service)}, which root can grant: ` +
+        `musterd ctl role grant-permission ROLE ${permission} ${formatServiceKeys(service)} --prefix`
       );
     case 'DEADLINE':
     case 'CONNECTION_LOST':
@@ -168,7 +168,7 @@ async function certificateText(): Promise<string | undefined> {
 /** The key prefix of services in the default namespace, which `connect()` uses. */
 const SERVICES = servicesPrefix(DEFAULT_NAMESPACE);
 
-function keysOf(service: string): string {
+function formatServiceKeys(service: string): string {
   return servicesPrefix(DEFAULT_NAMESPACE, service);
 }
 

@@ -3,7 +3,7 @@ import { constants } from 'node:os';
 import { isatty } from 'node:tty';
 import { parseArgs } from 'node:util';
 import { deferred } from '@muster/base';
-import { isLoopback, portOf } from '@muster/contract';
+import { isLoopback, parseUrlPort } from '@muster/contract';
 import type { Registration } from '@muster/sdk';
 import { probeHttp } from '@muster/sdk/health-probes';
 import { Failure } from './failure.ts';
@@ -59,7 +59,7 @@ const say = (text: string) => void process.stderr.write(`musterd: ${text}\n`);
 const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 export async function run(args: readonly string[]): Promise<void> {
-  const wanted = wantedOf(args);
+  const wanted = parseRunOptions(args);
   const registry = await openRegistry(wanted.registry);
   const { muster } = registry;
   await checkAccess(registry, wanted.name);
@@ -93,7 +93,7 @@ export async function run(args: readonly string[]): Promise<void> {
   leaveAs(how instanceof Failure ? how.exitCode : how);
 }
 
-function wantedOf(args: readonly string[]): Wanted {
+function parseRunOptions(args: readonly string[]): Wanted {
   // `npm exec` takes the dashes away.
   const dashes = args.indexOf('--');
   const [own, command] =
@@ -137,7 +137,7 @@ function withPort(command: readonly string[], port: number): string[] {
 
 /** Fails before the program starts if the registry refuses the login, the permission or the certificate. */
 async function checkAccess(registry: Registry, name: string): Promise<void> {
-  if ((await addressesOf(registry)).length === 0) return;
+  if ((await resolveAddresses(registry)).length === 0) return;
   const { muster } = registry;
   try {
     await checkPermission(muster, name, 'readwrite', LOGIN_TIMEOUT_MS);
@@ -150,7 +150,7 @@ async function checkAccess(registry: Registry, name: string): Promise<void> {
 }
 
 /** Returns this machine's addresses on the routes to the members that answer. Loopback addresses come last. */
-async function addressesOf({ members, foreign }: Registry): Promise<readonly string[]> {
+async function resolveAddresses({ members, foreign }: Registry): Promise<readonly string[]> {
   if (foreign()) return [];
   const found = (await Promise.all(members().map(addressTowards))).filter((one) => one !== undefined);
   return [...new Set(found)].sort((a, b) => Number(isLoopback(a)) - Number(isLoopback(b)));
@@ -185,9 +185,9 @@ function register(
       return until(ask, slowMs, slow, signal);
     };
     const addresses = await wait(
-      () => addressesOf(registry).then((all) => (all.length > 0 ? all : undefined)),
+      () => resolveAddresses(registry).then((all) => (all.length > 0 ? all : undefined)),
       REGISTRY_SLOW_MS,
-      () => silenceOf(registry),
+      () => describeSilence(registry),
     );
     let url = await wait(
       // The second look finds a better address if the program began to listen during the first.
@@ -199,7 +199,7 @@ function register(
     /** A program that stops answering at its URL may have a new address. */
     const move = async () => {
       if (isLoopback(url) || (await answers(url))) return false;
-      const now = await urlAmong(await addressesOf(registry), port);
+      const now = await urlAmong(await resolveAddresses(registry), port);
       if (!registering.current || now === undefined || now === url || isLoopback(now)) return false;
       await registering.current.update({ url: now });
       say(`${name} has moved from ${url} to ${now}, because the address of this host has changed`);
@@ -227,7 +227,7 @@ function register(
   return registering;
 }
 
-function silenceOf({ members, foreign }: Registry): string {
+function describeSilence({ members, foreign }: Registry): string {
   return (
     foreign() ?? `no registry answers at ${members().join(', ')}. Start one with: npx --no-install musterd`
   );
@@ -258,7 +258,7 @@ async function isHealthy(url: string, path: string | undefined): Promise<boolean
   const asked = new URL(path, url);
   const tls = asked.protocol === 'https:' ? {} : undefined;
   const host = asked.hostname.replace(/^\[|\]$/g, '');
-  const target = { host, port: portOf(asked.href) as number, tls, timeoutMs: HEALTH_TIMEOUT_MS };
+  const target = { host, port: parseUrlPort(asked.href) as number, tls, timeoutMs: HEALTH_TIMEOUT_MS };
   return (await probeHttp(target, asked.pathname + asked.search)).health === 'passing';
 }
 

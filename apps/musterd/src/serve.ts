@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { nearest } from '@muster/base';
-import { portOf } from '@muster/contract';
+import { parseUrlPort } from '@muster/contract';
 import {
   type CommandLine,
   readCommandLine,
@@ -13,11 +13,18 @@ import {
 } from '@muster/server/command-line';
 import { codeCache } from '@muster/server/compile-cache';
 import { versionText } from '@muster/server/version';
-import { type MemberPlan, OWN_FLAGS, planOf, USUAL_PORT, type Wanted, wantedOf } from './cluster-plan.ts';
+import {
+  type MemberPlan,
+  OWN_FLAGS,
+  parseServeOptions,
+  planCluster,
+  USUAL_PORT,
+  type Wanted,
+} from './cluster-plan.ts';
 import { Failure } from './failure.ts';
 import { helpText } from './help.ts';
 import { Member } from './member-process.ts';
-import { Project, userOf } from './project.ts';
+import { describePortUser, Project } from './project.ts';
 import { onStop } from './stop-signals.ts';
 
 const SLOW_START_MS = 10_000;
@@ -25,7 +32,7 @@ const SLOW_START_MS = 10_000;
 const say = (text: string) => void process.stdout.write(`${text}\n`);
 
 export async function serve(argv: readonly string[]): Promise<void> {
-  const wanted = wantedOf(argv);
+  const wanted = parseServeOptions(argv);
   try {
     await serveProject(wanted);
   } catch (error) {
@@ -66,7 +73,7 @@ async function serveProject(wanted: Wanted): Promise<void> {
   const { lastPort } = project;
   const directory = ephemeral ? mkdtempSync(join(tmpdir(), 'musterd-')) : project.directory;
   try {
-    const plans = await planOf(wanted, line, directory, lastPort);
+    const plans = await planCluster(wanted, line, directory, lastPort);
     const running = { pid: process.pid, urls: plans.map(({ url }) => url) };
     // Write the note early, so that programs starting now wait for this registry instead of trying port 2379.
     project.write(running);
@@ -114,7 +121,7 @@ async function runUntilSignal(members: readonly Member[], onServing: () => void)
 
 /** `--port` names one port, but each member takes two. */
 function portsText(plans: readonly MemberPlan[]): string {
-  const clients = plans.map(({ url }) => portOf(url));
+  const clients = plans.map(({ url }) => parseUrlPort(url));
   const peers = plans.flatMap(({ peerPort }) => peerPort ?? []);
   const forPeers = peers.length > 0 ? `, and ${peers.join(', ')} for peers` : '';
   return `Ports:          ${clients.join(', ')} for clients${forPeers}`;
@@ -145,7 +152,7 @@ function banner(
     const why =
       port === lastPort
         ? `This project had port ${port} before, and keeps it; musterd --port ${USUAL_PORT} changes that.`
-        : `Port ${USUAL_PORT} is in use by ${userOf(USUAL_PORT)}; this project has ${port}.`;
+        : `Port ${USUAL_PORT} is in use by ${describePortUser(USUAL_PORT)}; this project has ${port}.`;
     lines.unshift(
       ...(wanted.port === undefined ? [why] : []),
       `Programs that are started in this project find it. For others:  export MUSTER_ENDPOINTS=${url}`,

@@ -45,7 +45,7 @@ export async function url(args: readonly string[]): Promise<void> {
     const chosen = pickByWeight(healthy, Math.random());
     if (chosen === undefined) {
       const others = view.all.length === 0 ? await firstServices(muster, TIMEOUT_MS) : [];
-      throw new Failure(noneOf(name, view.all.length, members, others));
+      throw new Failure(describeNoInstance(name, view.all.length, members, others));
     }
     process.stdout.write(`${chosen.url}\n`);
   } catch (error) {
@@ -60,7 +60,12 @@ export async function url(args: readonly string[]): Promise<void> {
   }
 }
 
-function noneOf(name: string, all: number, members: readonly string[], others: readonly string[]): string {
+function describeNoInstance(
+  name: string,
+  all: number,
+  members: readonly string[],
+  others: readonly string[],
+): string {
   if (all === 0) {
     const shown = others.slice(0, NAMES_SHOWN).join(', ') + (others.length > NAMES_SHOWN ? ', …' : '');
     return `no instance of ${name} is registered at ${members.join(', ')}${shown && `; there are: ${shown}`}`;

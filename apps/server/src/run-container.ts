@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { checkReady } from '@muster/daemon/health-check';
 import { readCommandLine } from './config/command-line.ts';
-import { configOf } from './config/config.ts';
+import { buildConfig } from './config/config.ts';
 import { archiveData } from './container/archive-data.ts';
 import { bitnamiDataDir, needsLogin, takeBitnamiVariables } from './container/bitnami.ts';
 import { isUnconfigured, promoteLearners, secure } from './container/housekeeping.ts';
@@ -77,7 +77,7 @@ export function flagsOfProcess(cmdline: string): readonly string[] {
 export async function checkContainer(flags: readonly string[]): Promise<void> {
   takeBitnamiVariables(process.env);
   openToOthers(flags, process.env);
-  const { listenMetricsUrls, listenClientUrls, pages, clientTls } = configOf(
+  const { listenMetricsUrls, listenClientUrls, pages, clientTls } = buildConfig(
     readCommandLine(flags, process.env),
   );
   await checkReady({

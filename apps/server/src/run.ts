@@ -12,7 +12,7 @@ import { LostMember } from './bootstrap/lost-member.ts';
 import type { Server } from './compose/server.ts';
 import type { ServerOptions } from './compose/startup.ts';
 import { readCommandLine, refusalText } from './config/command-line.ts';
-import { type Config, configOf } from './config/config.ts';
+import { buildConfig, type Config } from './config/config.ts';
 import { helpText } from './config/help.ts';
 import { discovered } from './config/srv-discovery.ts';
 import { versionText } from './config/version.ts';
@@ -53,7 +53,7 @@ async function start(argv: readonly string[], options: RunOptions): Promise<void
     return;
   }
   const warnings: string[] = [...line.warnings];
-  const config = await discovered(configOf(line, warnings));
+  const config = await discovered(buildConfig(line, warnings));
   refuseEtcdData(config.dataDir);
   const logger = createLogger({
     level: config.logLevel,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { addressOf, clientAddress, identifyClient, inLane } from './client-id.ts';
+import { clientAddress, getClientAddress, identifyClient, inLane } from './client-id.ts';
 import { FairQueue } from './fair-queue.ts';
 import { MemoryBudget } from './memory-budget.ts';
 
@@ -19,7 +19,7 @@ test('a client is an IPv4 address or an IPv6 /64', () => {
   ] as const) {
     assert.equal(clientAddress(ip), address);
     assert.equal(clientAddress(address), address);
-    assert.equal(addressOf({ source: ip }), ip && address);
+    assert.equal(getClientAddress({ source: ip }), ip && address);
   }
 });
 

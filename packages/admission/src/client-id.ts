@@ -46,7 +46,7 @@ export function inLane({ address, connection }: ClientId, lane: Lane | undefined
 }
 
 /** Returns the address that a call counts against, or `undefined` if it is the server's own. `source` is an IP address. */
-export function addressOf(call: {
+export function getClientAddress(call: {
   readonly caller?: ClientId | undefined;
   readonly source?: string | undefined;
 }): string | undefined {

@@ -72,19 +72,19 @@ class Fifo<T> implements Queue<T> {
 /** Serves its flows, which are addresses or connections, one after another. Each flow has a queue of its own. */
 class RoundRobin<T> implements Queue<T> {
   size = 0;
-  readonly #flowOf: (client: Client) => unknown;
+  readonly #getFlow: (client: Client) => unknown;
   readonly #createQueue: () => Queue<T>;
   readonly #flows = new Map<unknown, Queue<T>>();
   /** Milliseconds by which a flow is ahead of others. */
   #ahead: Map<unknown, number> | undefined;
 
-  constructor(flowOf: (client: Client) => unknown, createQueue: () => Queue<T>) {
-    this.#flowOf = flowOf;
+  constructor(getFlow: (client: Client) => unknown, createQueue: () => Queue<T>) {
+    this.#getFlow = getFlow;
     this.#createQueue = createQueue;
   }
 
   push(client: Client, item: T): void {
-    const flow = this.#flowOf(client);
+    const flow = this.#getFlow(client);
     let queue = this.#flows.get(flow);
     if (queue === undefined) this.#flows.set(flow, (queue = this.#createQueue()));
     queue.push(client, item);
@@ -108,7 +108,7 @@ class RoundRobin<T> implements Queue<T> {
   }
 
   remove(client: Client, item: T): boolean {
-    const flow = this.#flowOf(client);
+    const flow = this.#getFlow(client);
     const queue = this.#flows.get(flow);
     if (!queue?.remove(client, item)) return false;
     this.size--;
@@ -128,7 +128,7 @@ class RoundRobin<T> implements Queue<T> {
 
   /** Records how many milliseconds of CPU time the client's last item took. */
   charge(client: Client, ms: number): void {
-    const flow = this.#flowOf(client);
+    const flow = this.#getFlow(client);
     this.#ahead ??= new Map();
     // Charges matter only while somebody is waiting.
     if (this.#flows.size === 0 || this.#ahead.size >= REMEMBERED_MAX) this.#ahead.clear();

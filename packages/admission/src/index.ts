@@ -1,9 +1,9 @@
 export { headerCharge, keyCharge } from './charges.ts';
 export {
   abortedWhen,
-  addressOf,
   type ClientId,
   clientAddress,
+  getClientAddress,
   identifyClient,
   inLane,
 } from './client-id.ts';
@@ -15,6 +15,6 @@ export { type BudgetShare, MemoryBudget } from './memory-budget.ts';
 export { type Ledger, RateLimiter, type RateVerdict } from './rate-limiter.ts';
 export { type RefusalReason, Refusals } from './refusals.ts';
 export type { RunQueue } from './run-queue.ts';
-export { type Priority, Scheduler, schedulerOf, whileWanted } from './scheduler.ts';
+export { getScheduler, type Priority, Scheduler, whileWanted } from './scheduler.ts';
 export type { Release } from './semaphore.ts';
 export { WaitQueue } from './wait-queue.ts';

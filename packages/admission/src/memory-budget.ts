@@ -109,8 +109,8 @@ export class MemoryBudget {
   /** @internal */
   move(share: BudgetShare, bytes: number): void {
     const { address = '', connection } = share.clientId;
-    const ofAddress = groupOf<AddressGroup>(this.#addresses, address);
-    const ofConnection = groupOf<ConnectionGroup>(ofAddress, connection);
+    const ofAddress = findGroup<AddressGroup>(this.#addresses, address);
+    const ofConnection = findGroup<ConnectionGroup>(ofAddress, connection);
     const more = bytes - share.bytes;
     share.bytes = bytes;
     if (bytes > 0) ofConnection.parts.set(share, share);
@@ -147,7 +147,7 @@ export class MemoryBudget {
   }
 }
 
-function groupOf<T extends { readonly bytes: number }>(of: Group<unknown, T>, key: unknown): T {
+function findGroup<T extends { readonly bytes: number }>(of: Group<unknown, T>, key: unknown): T {
   let group = of.parts.get(key);
   if (group === undefined) of.parts.set(key, (group = new Group() as unknown as T));
   return group;

@@ -56,7 +56,7 @@ export type Priority = keyof typeof PRIORITY_CLASSES;
 const ofClocks = new WeakMap<Clock, Scheduler>();
 
 /** Returns the scheduler shared by all users of this clock, since they run on the same thread. */
-export function schedulerOf(clock: Clock): Scheduler {
+export function getScheduler(clock: Clock): Scheduler {
   const scheduler = ofClocks.get(clock) ?? new Scheduler(clock);
   ofClocks.set(clock, scheduler);
   return scheduler;
@@ -86,11 +86,11 @@ export class Scheduler {
     this.#clock = clock;
     this.#sliceMs = sliceMs ?? SLICE_MS;
     this.#longTasks = new Limiter(LIMITS.longTasks, clock);
-    const queueOf = (name: Priority, aborted?: RunQueue) =>
+    const createQueue = (name: Priority, aborted?: RunQueue) =>
       new RunQueue(clock, { ...PRIORITY_CLASSES[name], ...(sliceMs !== undefined && { sliceMs }) }, aborted);
-    const aborted = queueOf('aborted');
+    const aborted = createQueue('aborted');
     const names = Object.keys(PRIORITY_CLASSES) as Priority[];
-    const queues = names.map((name) => [name, name === 'aborted' ? aborted : queueOf(name, aborted)]);
+    const queues = names.map((name) => [name, name === 'aborted' ? aborted : createQueue(name, aborted)]);
     this.queues = Object.fromEntries(queues);
   }
 

@@ -37,7 +37,7 @@ export function utf8Text(bytes: Uint8Array): string {
 
 /** The text when `bytes` are valid UTF-8, else `undefined`. A byte order mark is kept. */
 export function utf8TextOrUndefined(bytes: Uint8Array): string | undefined {
-  if (bytes.length <= SHORT_CHARS && isAscii(bytes)) return charsOf(bytes);
+  if (bytes.length <= SHORT_CHARS && isAscii(bytes)) return toChars(bytes);
   try {
     return strictDecoder.decode(bytes);
   } catch {
@@ -101,10 +101,10 @@ export function prefixEnd(prefix: Uint8Array): Uint8Array {
  * sorted keys where `Uint8Array` cannot.
  */
 export function binaryString(bytes: Uint8Array): string {
-  if (bytes.length <= CHARS_AT_ONCE) return charsOf(bytes);
+  if (bytes.length <= CHARS_AT_ONCE) return toChars(bytes);
   let out = '';
   for (let at = 0; at < bytes.length; at += CHARS_AT_ONCE) {
-    out += charsOf(bytes.subarray(at, at + CHARS_AT_ONCE));
+    out += toChars(bytes.subarray(at, at + CHARS_AT_ONCE));
   }
   return out;
 }
@@ -112,7 +112,7 @@ export function binaryString(bytes: Uint8Array): string {
 const CHARS_AT_ONCE = 8192;
 
 /** `apply` takes the bytes as they are: six times faster than spreading them, which iterates. */
-function charsOf(bytes: Uint8Array): string {
+function toChars(bytes: Uint8Array): string {
   return String.fromCharCode.apply(undefined, bytes as unknown as number[]);
 }
 

@@ -5,7 +5,7 @@ type Environment = Readonly<Record<string, string | undefined>>;
  * and `echo` add, are removed from the file's text. An empty file is an error, because a registry without a password
  * may be open to everybody. `refusal` builds the errors to throw.
  */
-export function passwordOf(
+export function readPassword(
   env: Environment,
   name: string,
   read: (path: string, encoding: 'utf8') => string,

@@ -14,7 +14,7 @@ const SPARE_BYTES = 1024 * 1024;
 export class Sorter<T> {
   readonly #compare: (a: T, b: T) => number;
   readonly #limit: number;
-  readonly #bytesOf: (item: T) => number;
+  readonly #countBytes: (item: T) => number;
   #bytes = 0;
   #bytesWhenPruned = 0;
   #run: T[] = [];
@@ -23,8 +23,8 @@ export class Sorter<T> {
   /** The number of items in `#runs`. */
   #size = 0;
 
-  constructor(compare: (a: T, b: T) => number, limit: number, bytesOf: (item: T) => number) {
-    this.#bytesOf = bytesOf;
+  constructor(compare: (a: T, b: T) => number, limit: number, countBytes: (item: T) => number) {
+    this.#countBytes = countBytes;
     this.#compare = compare;
     this.#limit = limit;
   }
@@ -35,7 +35,7 @@ export class Sorter<T> {
   }
 
   push(item: T): void {
-    const bytes = this.#bytesOf(item);
+    const bytes = this.#countBytes(item);
     this.#bytes += bytes;
     this.#runBytes += bytes;
     this.#run.push(item);
@@ -83,7 +83,7 @@ export class Sorter<T> {
       this.#size -= last.length;
     }
     run.sort(this.#compare);
-    while (run.length > this.#limit) this.#bytes -= this.#bytesOf(run.pop() as T);
+    while (run.length > this.#limit) this.#bytes -= this.#countBytes(run.pop() as T);
     this.#runs.push(run);
     this.#size += run.length;
   }
@@ -101,7 +101,7 @@ export class Sorter<T> {
         out.push(b);
         k++;
       }
-      stepBytes += this.#bytesOf(out.at(-1) as T);
+      stepBytes += this.#countBytes(out.at(-1) as T);
       if (out.length % RUN !== 0 && stepBytes < RUN_BYTES) continue;
       stepBytes = 0;
       yield;
@@ -113,7 +113,7 @@ export class Sorter<T> {
 
   *#drop(items: readonly T[], from: number): Steps<void> {
     for (let i = from; i < items.length; i++) {
-      this.#bytes -= this.#bytesOf(items[i] as T);
+      this.#bytes -= this.#countBytes(items[i] as T);
       if ((i - from + 1) % RUN === 0) yield;
     }
   }

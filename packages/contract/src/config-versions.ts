@@ -95,29 +95,29 @@ export function planConfigWrite(config: Config, change: ConfigChange, at: string
   const number = (versions.at(-1)?.number ?? 0) + 1;
   const said = { ...(note !== '' && { note }), ...(restores !== undefined && { restores }) };
   const written: ConfigVersion = { number, text, by, at, ...said };
-  const adopted = fitting(unkept, WRITE_BYTES_MAX - 2 * sizeOf(written));
+  const adopted = fitting(unkept, WRITE_BYTES_MAX - 2 * measureVersion(written));
   const added = isSame ? adopted : [...adopted, written];
-  const keyOf = (version: ConfigVersion) => `${configVersionsPrefix(name)}${version.number}`;
+  const toKey = (version: ConfigVersion) => `${configVersionsPrefix(name)}${version.number}`;
   return {
     puts: [
       // Put even an unchanged value: later outside writes are recognised by a revision above the last version's.
       { key: configKey(name), text },
-      ...added.map((version) => ({ key: keyOf(version), text: encodeConfigVersion(version) })),
+      ...added.map((version) => ({ key: toKey(version), text: encodeConfigVersion(version) })),
     ],
-    deletes: forgotten(config, added).map(keyOf),
+    deletes: forgotten(config, added).map(toKey),
     written: isSame ? undefined : written,
     tooLarge: unkept.filter((version) => !adopted.includes(version)).map((version) => version.number),
   };
 }
 
-const sizeOf = (version: ConfigVersion): number => utf8(encodeConfigVersion(version)).length;
+const measureVersion = (version: ConfigVersion): number => utf8(encodeConfigVersion(version)).length;
 
 /** Returns the versions that fit into `room` bytes, preferring the newest. */
 function fitting(versions: readonly ConfigVersion[], room: number): readonly ConfigVersion[] {
   const kept: ConfigVersion[] = [];
   let left = room;
   for (const version of [...versions].reverse()) {
-    const bytes = sizeOf(version);
+    const bytes = measureVersion(version);
     if (bytes > left) continue;
     left -= bytes;
     kept.unshift(version);
@@ -137,7 +137,7 @@ function forgotten({ versions, unkept }: Config, added: readonly ConfigVersion[]
 }
 
 /** The change that makes an earlier version the current one again. */
-export function restoreOf({ text, number }: ConfigVersion, by: string, note: string): ConfigChange {
+export function planRestore({ text, number }: ConfigVersion, by: string, note: string): ConfigChange {
   return { text, by, note: note || `as version ${number}`, restores: number };
 }
 

@@ -5,7 +5,7 @@ import { idToHex } from './json-codec.ts';
  * store, which reuses the same numbers. etcd has no epoch, so its cluster id is used instead, although a cluster that
  * is recreated with the same flags gets the same id.
  */
-export function epochOf({
+export function formatEpoch({
   epoch,
   clusterId,
 }: {
@@ -17,7 +17,7 @@ export function epochOf({
 
 /**
  * Muster's own metadata, which etcd's clients do not send and other servers ignore. A client that sends it gets the
- * store's epoch (`epochOf`) back under the same name. If its value is an epoch, only that store accepts the call.
+ * store's epoch (`formatEpoch`) back under the same name. If its value is an epoch, only that store accepts the call.
  */
 export const EPOCH_METADATA = 'muster-epoch';
 export const ANY_EPOCH = '?';

@@ -29,14 +29,14 @@ export function etcdEndpoint(
   // A registration refuses such a target. A hand-written one could name the key of another instance.
   if (!etcdNaming || etcdNaming.startsWith('/')) return undefined;
   const key = `${etcdNaming}/${id}`;
-  const address = isServing({ ...own, ...applying(own, override) }) ? addressOf(own) : undefined;
+  const address = isServing({ ...own, ...applying(own, override) }) ? formatAddress(own) : undefined;
   // Metadata stays null: an object makes those versions of grpc-go panic that compare addresses.
   return address === undefined
     ? { key }
     : { key, value: JSON.stringify({ Op: 0, Addr: address, Metadata: null }) };
 }
 
-function addressOf({ url, address, port }: StoredInstance): string | undefined {
+function formatAddress({ url, address, port }: StoredInstance): string | undefined {
   const parsed = url === undefined ? undefined : parseUrl(url);
   if (parsed !== undefined) {
     const { hostname, port: own, protocol } = parsed;

@@ -1,4 +1,4 @@
-import { objectOf } from '@muster/base';
+import { createObject } from '@muster/base';
 
 /** Node has `JSON.rawJSON`, but TypeScript has no type for it yet. */
 type ExactJson = { rawJSON(text: string): unknown };
@@ -30,7 +30,9 @@ export function parseAnyNames(text: string, revive?: typeof exact): unknown {
   return JSON.parse(numbered, (name, value, context?: Parameters<typeof exact>[2]) => {
     if (typeof value !== 'object' || value === null) return revive ? revive(name, value, context) : value;
     if (Array.isArray(value)) return value;
-    return objectOf(Object.entries(value).map(([i, member]) => [JSON.parse(names[+i] as string), member]));
+    return createObject(
+      Object.entries(value).map(([i, member]) => [JSON.parse(names[+i] as string), member]),
+    );
   });
 }
 

@@ -14,12 +14,12 @@ export {
   type ConfigReader,
   findRollback,
   planConfigWrite,
+  planRestore,
   readConfig,
-  restoreOf,
   whyNotJson,
 } from './config-versions.ts';
 export { parseDurationMs, parseSeconds } from './durations.ts';
-export { ANY_EPOCH, EPOCH_METADATA, epochOf } from './epoch.ts';
+export { ANY_EPOCH, EPOCH_METADATA, formatEpoch } from './epoch.ts';
 export {
   DISK_FULL_PREFIX,
   ERRORS,
@@ -39,7 +39,7 @@ export {
   isInstanceUrl,
   isLoopback,
   isWildcard,
-  portOf,
+  parseUrlPort,
   socketAddress,
 } from './instance-address.ts';
 export {
@@ -54,7 +54,7 @@ export {
 export { countParts, hasInexactNumber, JSON_PARTS_MAX, LONG_JSON_NAME, passedBound } from './json-bounds.ts';
 export { fromBase64, idFromHex, idToHex, leaseIdFromHex, toBase64, toBase64Url } from './json-codec.ts';
 export { jsonDifferences } from './json-differences.ts';
-export { isQueueEntry, leaseInKey, lockOf, SEMAPHORE_PLACES, SEMAPHORE_QUEUE } from './lock-keys.ts';
+export { isQueueEntry, leaseInKey, parseLockKey, SEMAPHORE_PLACES, SEMAPHORE_QUEUE } from './lock-keys.ts';
 export { parseServerFrame } from './parse-server-frame.ts';
 export { parseUrl } from './parse-url.ts';
 export type * from './resources.ts';

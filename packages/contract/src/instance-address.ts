@@ -57,14 +57,14 @@ function canonicalHost(location: string): string {
 }
 
 /** Returns the port that a URL gives, or the default of a web scheme. */
-export function portOf(url: string): number | undefined {
+export function parseUrlPort(url: string): number | undefined {
   const { port, protocol = '' } = parseUrl(url) ?? {};
   return port ? Number(port) : { 'http:': 80, 'ws:': 80, 'https:': 443, 'wss:': 443 }[protocol];
 }
 
 /** Returns `host:port` of a URL, with `localhost` for 127.0.0.1 and ::1, or `undefined` if it has no port. */
 export function socketAddress(url: string): string | undefined {
-  const port = Number(PLAIN_URL.exec(url)?.[2]) || portOf(url);
+  const port = Number(PLAIN_URL.exec(url)?.[2]) || parseUrlPort(url);
   if (!port) return undefined;
   const host = canonicalHost(url);
   return `${/^(127\.0\.0\.1|\[::1\])$/.test(host) ? 'localhost' : host}:${port}`;
@@ -82,7 +82,7 @@ export function hostAndPort(instance: {
   const { address, port } = instance;
   const url = address !== undefined && port !== undefined ? undefined : instance.url;
   const host = canonicalHost(url ?? address ?? '').replace(/^\[|\]$/g, '');
-  const named = url === undefined ? undefined : Number(PLAIN_URL.exec(url)?.[2]) || portOf(url);
+  const named = url === undefined ? undefined : Number(PLAIN_URL.exec(url)?.[2]) || parseUrlPort(url);
   return host === '' ? undefined : { host, port: named || port };
 }
 

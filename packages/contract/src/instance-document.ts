@@ -1,5 +1,5 @@
 /** The JSON document under an instance's key, and its conversion to an `Instance`. */
-import { HASHED_CHARS_MAX, objectOf, utf8, utf8TextOrUndefined } from '@muster/base';
+import { createObject, HASHED_CHARS_MAX, utf8, utf8TextOrUndefined } from '@muster/base';
 import { KvError } from './errors.ts';
 import { parseAnyNames, parseExactJson } from './exact-json.ts';
 import { NO_VERDICT, parseCheck, parseVerdict, type StoredCheck } from './health-check.ts';
@@ -210,13 +210,13 @@ function isWithin(value: unknown, least: number, most: number): value is number 
   return typeof value === 'number' && value >= least && value <= most;
 }
 
-function statusOf(value: unknown): InstanceStatus | undefined {
+function parseStatus(value: unknown): InstanceStatus | undefined {
   return INSTANCE_STATUSES.find((s) => s === value);
 }
 
 function mutable(from: Record<string, unknown>): InstanceOverride {
   const { weight, tags } = from;
-  const status = statusOf(from.status);
+  const status = parseStatus(from.status);
   const fields: InstanceOverride = {};
   if (status) fields.status = status;
   if (isWithin(weight, 0, WEIGHT_MAX)) fields.weight = weight;
@@ -232,7 +232,7 @@ const isTime = (value: unknown): value is string => isLabel(value) && DATE_TIME.
 
 function textMembers(from: Record<string, unknown>): Record<string, string> {
   if (Object.values(from).every((value) => typeof value === 'string')) return from as Record<string, string>;
-  return objectOf(
+  return createObject(
     Object.entries(from).filter((entry): entry is [string, string] => typeof entry[1] === 'string'),
   );
 }

@@ -12,7 +12,7 @@ export function jsonDifferences(
   before: string | undefined,
   after: string | undefined,
 ): readonly Difference[] {
-  const [old, now] = [leavesOf(before), leavesOf(after)];
+  const [old, now] = [collectLeaves(before), collectLeaves(after)];
   const paths = [...new Set([...old.keys(), ...now.keys()])].filter(
     (path) => old.get(path) !== now.get(path),
   );
@@ -30,7 +30,7 @@ function parseKeepingNumbers(text: string): unknown {
   return JSON.parse(text.replace(STRING_OR_NUMBER, keep));
 }
 
-function leavesOf(text: string | undefined): ReadonlyMap<string, string> {
+function collectLeaves(text: string | undefined): ReadonlyMap<string, string> {
   const leaves = new Map<string, string>();
   if (text === undefined) return leaves;
   let whole: unknown;

@@ -42,7 +42,7 @@ export const isQueueEntry =
   };
 
 /** Returns the lock or semaphore that a key belongs to, and the `place` that it holds. Any other key gives `undefined`. */
-export function lockOf(
+export function parseLockKey(
   entry: Candidate,
 ): { readonly name: string; readonly isSemaphore: boolean; readonly place: number | undefined } | undefined {
   const slash = entry.key.lastIndexOf('/');

@@ -68,5 +68,5 @@ export function parseValue(
 }
 
 /** The environment variable of a flag, such as `ETCD_DATA_DIR`. */
-export const variableOf = (prefix: string, name: string): string =>
+export const toVariableName = (prefix: string, name: string): string =>
   `${prefix}_${name.toUpperCase().replaceAll('-', '_')}`;

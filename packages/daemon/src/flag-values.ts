@@ -77,7 +77,7 @@ export function parsePositiveDuration(text: string): number {
 export const parseDelay = (text: string): number => Math.min(parseDuration(text), TIMER_MS_MAX);
 
 /** Accepts one of `choices`. The error lists them, unless `message` replaces it. */
-export function parseOneOf<const T extends string>(choices: readonly T[], message?: string): Parser<T> {
+export function parseEnum<const T extends string>(choices: readonly T[], message?: string): Parser<T> {
   return (text) => {
     const choice = choices.find((one) => one === text);
     if (choice === undefined) throw new BadValue(message ?? `expected one of ${choices.join(', ')}`);
@@ -114,11 +114,11 @@ export function parseNetworks(text: string): (address: string) => boolean {
     const bits = isIP(address) === 4 ? 32 : 128;
     if (isIP(address) === 0 || Number(prefix ?? bits) > bits)
       throw new BadValue(`${network}: expected an IP address, or a network such as 10.0.1.0/24`);
-    list.addSubnet(address, Number(prefix ?? bits), familyOf(address));
+    list.addSubnet(address, Number(prefix ?? bits), getFamily(address));
   }
-  return (address) => list.check(address, familyOf(address));
+  return (address) => list.check(address, getFamily(address));
 }
 
 const noAddress = (): boolean => false;
 
-const familyOf = (address: string) => (address.includes(':') ? 'ipv6' : 'ipv4');
+const getFamily = (address: string) => (address.includes(':') ? 'ipv6' : 'ipv4');

@@ -75,9 +75,9 @@ export const CLIENT_FLAGS = {
 };
 
 /** Which web pages may call, how often a client may call, and how many bytes all clients may have buffered. */
-export type ClientPolicy = Readonly<ReturnType<typeof clientPolicyOf>>;
+export type ClientPolicy = Readonly<ReturnType<typeof readClientPolicy>>;
 
-export function clientPolicyOf(values: ValuesOf<typeof CLIENT_FLAGS>, listenUrls: readonly string[]) {
+export function readClientPolicy(values: ValuesOf<typeof CLIENT_FLAGS>, listenUrls: readonly string[]) {
   return {
     pages: {
       origins: [...values.cors, ...values['allowed-origins']],

@@ -55,12 +55,12 @@ type FrontendOptions = Omit<
 /** In the result, `http` and `connectionLimiter` are options for `ClientPort`. Closing `gateway` also closes its rate limiter. */
 export async function openFrontend(runtime: Runtime, options: FrontendOptions) {
   const { policy, clock, log, refusals } = runtime;
-  const { role, memberUrls, userOf, authEnabled, limits } = options;
+  const { role, memberUrls, findUser, authEnabled, limits } = options;
   const staticFiles = await openStaticFiles(options.dashboardDir);
   const originPolicy = new OriginPolicy({ ...policy.pages, memberUrls }, refusals);
   const rate = await openRatePolicy({
     ...policy.rate,
-    ...(userOf && { userOf }),
+    ...(findUser && { findUser }),
     authEnabled,
     role,
     clock,

@@ -25,7 +25,7 @@ type CheckedServer = {
 /** Rejects with the reason if the server's `/readyz` does not answer with 200 within 3 s. */
 export async function checkReady(server: CheckedServer): Promise<void> {
   const { env } = process;
-  const url = urlOf(server);
+  const url = chooseUrl(server);
   const isSecure = url.protocol === 'https:';
   const { cert, key } = env.MUSTER_CERT
     ? { cert: env.MUSTER_CERT, key: env.MUSTER_KEY }
@@ -51,7 +51,7 @@ export async function checkReady(server: CheckedServer): Promise<void> {
   if (answer.statusCode !== 200) throw new Error(`${url} answers ${answer.statusCode}: ${body.trim()}`);
 }
 
-function urlOf({ role, urls, urlsFlag }: CheckedServer): URL {
+function chooseUrl({ role, urls, urlsFlag }: CheckedServer): URL {
   const base = urls.find((url) => url.startsWith('http'));
   if (base === undefined) {
     throw new Error(`the ${role} listens only on Unix sockets: add an http URL to ${urlsFlag}`);

@@ -71,9 +71,9 @@ export class Lifecycle {
 }
 
 /** Prints why the start failed, and exits. Only an error other than `StartRefused` gets a stack trace. */
-export function failStart(error: unknown, textOf = ({ message }: StartRefused) => `${message}\n`): never {
+export function failStart(error: unknown, describe = ({ message }: StartRefused) => `${message}\n`): never {
   if (error instanceof StartRefused) {
-    process.stderr.write(textOf(error));
+    process.stderr.write(describe(error));
     process.exit(error.exitCode);
   }
   process.stderr.write(`${error instanceof Error ? (error.stack ?? error.message) : String(error)}\n`);

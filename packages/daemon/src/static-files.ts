@@ -35,20 +35,20 @@ const POLICY =
 
 type Part = {
   /** Maps a file's name in the directory to its path, or to `undefined` if it belongs to another part. */
-  readonly pathOf: (name: string) => string | undefined;
+  readonly toPath: (name: string) => string | undefined;
   readonly policy: string;
   /** A part with a start page has a folder of paths, and the page is also served at these paths outside it. */
   readonly page?: { readonly folder: string; readonly outside: readonly string[] };
 };
 
-const SDK: Part = { pathOf: (name) => (name === 'sdk.js' ? '/sdk.js' : undefined), policy: POLICY };
+const SDK: Part = { toPath: (name) => (name === 'sdk.js' ? '/sdk.js' : undefined), policy: POLICY };
 const DOCS: Part = {
-  pathOf: (name) => (name.startsWith('docs/') ? `/${name}` : undefined),
+  toPath: (name) => (name.startsWith('docs/') ? `/${name}` : undefined),
   policy: `${POLICY}; connect-src 'self'`,
   page: { folder: 'docs', outside: ['/docs'] },
 };
 const CONSOLE: Part = {
-  pathOf: (name) => ((SDK.pathOf(name) ?? DOCS.pathOf(name)) ? undefined : `/ui/${name}`),
+  toPath: (name) => ((SDK.toPath(name) ?? DOCS.toPath(name)) ? undefined : `/ui/${name}`),
   // The console fails over to other members. The policy cannot list them: they change while a page is open, it has no
   // syntax for IPv6 addresses, and it would tell them to somebody without a login.
   policy: `${POLICY}; connect-src 'self' http: https: ws: wss:`,
@@ -74,7 +74,7 @@ export async function openStaticFiles(
   await filesBelow(directory);
   const loaded = new Map<Part, Promise<ReadonlyMap<string, StaticFile>>>();
   return async (path) => {
-    const part = partOf(path);
+    const part = findPart(path);
     if (part === undefined) return undefined;
     let files = loaded.get(part);
     if (files === undefined) {
@@ -87,32 +87,32 @@ export async function openStaticFiles(
   };
 }
 
-function partOf(path: string): Part | undefined {
+function findPart(path: string): Part | undefined {
   if (path === '/sdk.js') return SDK;
   if (/^\/docs(\/|$)/.test(path)) return DOCS;
   return /^\/(ui\/|ui$|$)/.test(path) ? CONSOLE : undefined;
 }
 
 /** Reads a part as a whole, so that its files still fit together after the installation has been upgraded. */
-async function load(directory: string, { pathOf, policy, page }: Part): Promise<Map<string, StaticFile>> {
+async function load(directory: string, { toPath, policy, page }: Part): Promise<Map<string, StaticFile>> {
   const files = new Map<string, StaticFile>();
   let bytes = 0;
   for (const name of await filesBelow(directory)) {
-    const path = pathOf(name);
+    const path = toPath(name);
     if (path === undefined) continue;
     const content = await readFile(join(directory, name));
     bytes += content.length;
     if (bytes > BYTES_MAX)
       throw new Error(`${directory} holds more than ${BYTES_MAX} bytes: not a dashboard`);
-    files.set(path, fileOf(name, content, policy));
+    files.set(path, createFile(name, content, policy));
   }
   if (page === undefined) return files;
-  const pageOf = (text: string) => fileOf('index.html', new TextEncoder().encode(text), policy);
-  const start = files.get(`/${page.folder}/index.html`) ?? pageOf(NOT_BUILT);
+  const createPage = (text: string) => createFile('index.html', new TextEncoder().encode(text), policy);
+  const start = files.get(`/${page.folder}/index.html`) ?? createPage(NOT_BUILT);
   files.set(`/${page.folder}/`, start);
   // Links stay relative, because a proxy may add a path prefix.
   const text = new TextDecoder().decode(start.body);
-  const outside = pageOf(text.replace(/<meta charset="utf-8"[^>]*>/, `$&<base href="${page.folder}/">`));
+  const outside = createPage(text.replace(/<meta charset="utf-8"[^>]*>/, `$&<base href="${page.folder}/">`));
   for (const path of page.outside) files.set(path, outside);
   return files;
 }
@@ -128,7 +128,7 @@ async function filesBelow(directory: string): Promise<string[]> {
   return files.map((entry) => relative(directory, join(entry.parentPath, entry.name)).replaceAll(sep, '/'));
 }
 
-function fileOf(name: string, body: Uint8Array<ArrayBuffer>, policy: string): StaticFile {
+function createFile(name: string, body: Uint8Array<ArrayBuffer>, policy: string): StaticFile {
   const contentType = TYPES[extname(name)] ?? 'application/octet-stream';
   // A file with a content hash in its name never changes.
   const hashed = /^assets\/.*-[\w-]{8,}\.\w+$/.test(name);

@@ -8,7 +8,7 @@ export { BoltDamaged } from './bolt/format.ts';
 export { type CopyDetection, detectCopy } from './data-dir/copy-detection.ts';
 export { type DataDir, openDataDir } from './data-dir/data-dir.ts';
 export { DataDirLocked } from './data-dir/lock.ts';
-export { clusterIdOf, memberIdOf } from './data-dir/member-ids.ts';
+export { computeClusterId, computeMemberId } from './data-dir/member-ids.ts';
 export { openSplitPeers, type SplitPeersFile } from './data-dir/split-peers.ts';
 export type { Done, DoneWith, Fs, FsFile, OpenMode } from './fs/fs.ts';
 export { isFull } from './fs/fs.ts';

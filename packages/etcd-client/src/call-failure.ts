@@ -46,7 +46,7 @@ export class CallFailure extends Error {
   }
 
   toKvError(): KvError {
-    return kvErrorOf(this.code, this.message, this);
+    return fromGrpcStatus(this.code, this.message, this);
   }
 }
 
@@ -61,7 +61,7 @@ const BROKEN =
 const PROPOSAL_DROPPED = 'raft proposal dropped';
 
 /** Classifies an error of grpc-js. */
-export function failureOf(error: ServiceError): CallFailure {
+export function classifyFailure(error: ServiceError): CallFailure {
   const text = error.details ?? error.message;
   if (text === PROPOSAL_DROPPED) return new CallFailure(GrpcCode.UNAVAILABLE, text, true, false);
   const notSent = error.code === GrpcCode.UNAVAILABLE && NOT_SENT.test(text);
@@ -99,7 +99,7 @@ const RESPONSE_LOST = /^(Bandwidth exhausted|Received message)/;
 const NOT_DECODED = 'grpc: error unmarshalling request: ';
 
 /** Returns the known error with this text, or else an error that preserves the server's code and text. */
-export function kvErrorOf(code: number, text: string, cause?: unknown): KvError {
+export function fromGrpcStatus(code: number, text: string, cause?: unknown): KvError {
   const known = KvError.fromText(text);
   if (known && ERRORS[known.code].grpc === code) return known;
   // grpc-js words a missed deadline differently from Go, and callers expect etcd's text.

@@ -9,12 +9,12 @@ import {
   type CallOptions as GrpcCallOptions,
   Metadata,
 } from '@grpc/grpc-js';
-import { schedulerOf, whileWanted } from '@muster/admission';
+import { getScheduler, whileWanted } from '@muster/admission';
 import { type Clock, deferred, type Steps, type Timer } from '@muster/base';
 import { ANY_EPOCH, EPOCH_METADATA, GrpcCode, KvError } from '@muster/contract';
 import { type Codec, encode, METHODS, type Method } from '@muster/etcd';
 import type { Caller, RangeRequest, ResponseHeader, TxnRequest } from '@muster/kv';
-import { CallFailure, failureOf } from './call-failure.ts';
+import { CallFailure, classifyFailure } from './call-failure.ts';
 import type { CertificateProvider } from './certificate-provider.ts';
 import type { Endpoint } from './endpoint.ts';
 import { CLIENT_LIMITS } from './limits.ts';
@@ -301,8 +301,8 @@ export class EndpointChannel {
         (value: Q) => encode(method.request, value),
         (bytes: Buffer) => bytes,
         request,
-        metadataOf(sending),
-        optionsOf(sending),
+        buildMetadata(sending),
+        buildCallOptions(sending),
         (error, bytes) => {
           signal?.removeEventListener('abort', abort);
           this.#calls.delete(open);
@@ -311,7 +311,7 @@ export class EndpointChannel {
             error?.code !== GrpcCode.CANCELLED && error?.code !== GrpcCode.DEADLINE_EXCEEDED;
           this.#hasEpoch ||= answers.hasEpoch;
           if (!error && open.needsLeader) this.#progress++;
-          if (error) reject(signal?.aborted ? canceled() : failureOf(error));
+          if (error) reject(signal?.aborted ? canceled() : classifyFailure(error));
           else resolve(answers.decodeInSlices(bytes as Buffer, this.#clock, sending.caller));
         },
       );
@@ -338,8 +338,8 @@ export class EndpointChannel {
       (value: Q) => encode(method.request, value),
       answers.decode,
       request,
-      metadataOf(sending),
-      optionsOf(sending),
+      buildMetadata(sending),
+      buildCallOptions(sending),
     );
     return answers.of(call);
   }
@@ -350,8 +350,8 @@ export class EndpointChannel {
       method.path,
       (value: Q) => encode(method.request, value),
       answers.decode,
-      metadataOf(sending),
-      optionsOf(sending),
+      buildMetadata(sending),
+      buildCallOptions(sending),
     );
     this.#streams.add(call);
     call.once('status', () => this.#streams.delete(call));
@@ -428,7 +428,7 @@ class ResponseDecoder<A> {
       if (steps === undefined) return this.decode(bytes);
       caller?.hold?.(bytes.length);
       const charged = whileWanted(steps, caller, bytes.length, canceled);
-      return this.#withEpoch(await schedulerOf(clock).run(charged, caller));
+      return this.#withEpoch(await getScheduler(clock).run(charged, caller));
     } catch (thrown) {
       if (thrown instanceof CallFailure) throw thrown;
       throw new CallFailure(
@@ -448,7 +448,7 @@ class ResponseDecoder<A> {
 /** Byte fields are slices of the input, and callers expect plain Uint8Arrays, not Buffers. */
 const plain = (bytes: Buffer) => new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 
-function metadataOf({ token, requireLeader, epoch = ANY_EPOCH }: Sending): Metadata {
+function buildMetadata({ token, requireLeader, epoch = ANY_EPOCH }: Sending): Metadata {
   const metadata = new Metadata();
   metadata.set('client-api-version', CLIENT_API_VERSION);
   metadata.set(EPOCH_METADATA, epoch);
@@ -457,7 +457,7 @@ function metadataOf({ token, requireLeader, epoch = ANY_EPOCH }: Sending): Metad
   return metadata;
 }
 
-function optionsOf({ timeoutMs }: Sending): GrpcCallOptions {
+function buildCallOptions({ timeoutMs }: Sending): GrpcCallOptions {
   return timeoutMs === undefined ? {} : { deadline: Date.now() + Math.min(timeoutMs, TIMEOUT_MS_MAX) };
 }
 

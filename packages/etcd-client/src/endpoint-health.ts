@@ -2,7 +2,7 @@ import type { ServiceError } from '@grpc/grpc-js';
 import type { Clock, Timer } from '@muster/base';
 import { METHODS, type WatchMessage } from '@muster/etcd';
 import type { ResponseHeader } from '@muster/kv';
-import { failureOf } from './call-failure.ts';
+import { classifyFailure } from './call-failure.ts';
 import { asFailure, recordFailure } from './call-sender.ts';
 import { type EndpointChannel, PROBE } from './channel.ts';
 import { CLIENT_LIMITS } from './limits.ts';
@@ -113,18 +113,18 @@ export class EndpointHealthChecker {
     return [...this.#known.keys()].filter((other) => other !== channel && other.ready && this.allows(other));
   }
 
-  #storeOf(channel: EndpointChannel): Store | undefined {
+  #getStore(channel: EndpointChannel): Store | undefined {
     const known = this.#known.get(channel);
     return channel.ready && known?.state === 'answered' ? known.store : undefined;
   }
 
   #servesHome(channel: EndpointChannel): boolean {
-    return isSame(this.#storeOf(channel), this.#home);
+    return isSame(this.#getStore(channel), this.#home);
   }
 
   #choose(): void {
     const channels = [...this.#known.keys()];
-    const stores = channels.flatMap((channel) => this.#storeOf(channel) ?? []);
+    const stores = channels.flatMap((channel) => this.#getStore(channel) ?? []);
     const votes = (store: Store | undefined) => stores.filter((other) => isSame(other, store)).length;
     const most = Math.max(...stores.map(votes));
     const best = stores.filter((store) => votes(store) === most);
@@ -139,13 +139,13 @@ export class EndpointHealthChecker {
     else if (votes(this.#home) === 0) {
       // The cluster has a new epoch, or has been restored or founded anew, perhaps with fewer members.
       const isHeir = ([channel, { belongs, isReported, store }]: [EndpointChannel, Known]) =>
-        this.#storeOf(channel) && (belongs || (!isReported && store?.clusterId === this.#home?.clusterId));
+        this.#getStore(channel) && (belongs || (!isReported && store?.clusterId === this.#home?.clusterId));
       this.#home = [...this.#known].find(isHeir)?.[1].store ?? this.#home;
     }
   }
 
   #compare(channel: EndpointChannel, known: Known): void {
-    const [store, home] = [this.#storeOf(channel), this.#home];
+    const [store, home] = [this.#getStore(channel), this.#home];
     if (store === undefined || home === undefined) return;
     if (isSame(store, home)) {
       Object.assign(known, { belongs: true, foreignAnswers: 0, isReported: false });
@@ -158,8 +158,8 @@ export class EndpointHealthChecker {
     known.isReported = true;
     channel.endStreams();
     this.#report(
-      `the endpoint ${channel.endpoint.url} is not used, because it serves ${nameOf(store)} and not ` +
-        `${nameOf(home)}: list only the members of one cluster in --endpoints`,
+      `the endpoint ${channel.endpoint.url} is not used, because it serves ${describeStore(store)} and not ` +
+        `${describeStore(home)}: list only the members of one cluster in --endpoints`,
     );
   }
 
@@ -172,7 +172,7 @@ export class EndpointHealthChecker {
   #checkAgain(): void {
     this.#again = undefined;
     const channels = [...this.#known.keys()];
-    const differ = channels.some((channel) => this.#storeOf(channel) && !this.#servesHome(channel));
+    const differ = channels.some((channel) => this.#getStore(channel) && !this.#servesHome(channel));
     for (const [channel, known] of this.#known) {
       if (!channel.ready || known.isBusy) continue;
       known.isBusy = true;
@@ -242,7 +242,7 @@ const unknown = (): Known => ({
 const isSame = (a: Store | undefined, b: Store | undefined): boolean =>
   a !== undefined && a.clusterId === b?.clusterId && a.epoch === b.epoch;
 
-const nameOf = ({ clusterId, epoch }: Store): string =>
+const describeStore = ({ clusterId, epoch }: Store): string =>
   `cluster ${clusterId.toString(16)}${epoch === undefined ? '' : ` (epoch ${epoch})`}`;
 
 /** Asks for a watch of an empty range. Its refusal has a header, and unlike a status it needs no login. */
@@ -254,7 +254,7 @@ function askForStore(channel: EndpointChannel): Promise<Store | undefined> {
       call.cancel();
     });
     call.on('error', (error: ServiceError) => {
-      recordFailure(channel, failureOf(error), undefined);
+      recordFailure(channel, classifyFailure(error), undefined);
       resolve(undefined);
     });
     call.on('end', () => resolve(undefined));

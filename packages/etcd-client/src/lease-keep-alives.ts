@@ -3,7 +3,7 @@ import { type Clock, type Deferred, deferred, IntegerMap, type Timer } from '@mu
 import { GrpcCode } from '@muster/contract';
 import { METHODS } from '@muster/etcd';
 import type { CallOptions, WithHeader } from '@muster/kv';
-import { CallFailure, failureOf } from './call-failure.ts';
+import { CallFailure, classifyFailure } from './call-failure.ts';
 import type { CallSender } from './call-sender.ts';
 import type { EndpointChannel, Sending } from './channel.ts';
 import { CLIENT_LIMITS, type ClientCounts } from './limits.ts';
@@ -79,7 +79,7 @@ class KeepAliveStream {
     this.#clock = clock;
     this.#onEnd = onEnd;
     stream.on('data', (answer: Renewal) => this.#take(answer));
-    stream.on('error', (error: ServiceError) => this.#end(failureOf(error)));
+    stream.on('error', (error: ServiceError) => this.#end(classifyFailure(error)));
     stream.on('end', () =>
       this.#end(new CallFailure(GrpcCode.UNAVAILABLE, 'Connection dropped', false, true)),
     );

@@ -11,7 +11,7 @@ import { streamed } from './server-stream.ts';
 import type { WatchClient } from './watch-client.ts';
 
 /** Builds one function per row of the table. Bidirectional streams are left to the caller. */
-function callsOf<Api>(sender: CallSender, servedBy: Method['servedBy']): Api {
+function createCalls<Api>(sender: CallSender, servedBy: Method['servedBy']): Api {
   const calls: Record<string, unknown> = {};
   for (const [name, method] of METHOD_ROWS) {
     if (method.servedBy !== servedBy || method.type === 'bidi_stream') continue;
@@ -26,7 +26,7 @@ function callsOf<Api>(sender: CallSender, servedBy: Method['servedBy']): Api {
 
 /** Calls that concern a single member, such as `status`, go to whichever member the balancer picks. */
 export function remoteApi(sender: CallSender, watches: WatchClient, keepAlives: KeepAlives): EtcdApi {
-  const calls = callsOf<Omit<EtcdApi, 'watch' | 'leaseKeepAlive'>>(sender, 'api');
+  const calls = createCalls<Omit<EtcdApi, 'watch' | 'leaseKeepAlive'>>(sender, 'api');
   return {
     ...calls,
     watch: (request, sink, options) => watches.watch(request, sink, options),
@@ -42,7 +42,7 @@ export function remoteApi(sender: CallSender, watches: WatchClient, keepAlives: 
 }
 
 export function remoteConcurrency(sender: CallSender): ConcurrencyApi {
-  const calls = callsOf<ConcurrencyApi>(sender, 'concurrency');
+  const calls = createCalls<ConcurrencyApi>(sender, 'concurrency');
   return {
     ...calls,
     /** Reconnects when the member is lost, and skips the leaders that it has already yielded. */

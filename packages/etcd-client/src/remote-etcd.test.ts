@@ -11,7 +11,7 @@ import { utf8 } from '@muster/base';
 import { ERRORS, KvError } from '@muster/contract';
 import { encode, METHODS, NO_HEADER } from '@muster/etcd';
 import { stressTimeLimit } from '../../../test/support/stress.ts';
-import { failureOf, kvErrorOf } from './call-failure.ts';
+import { classifyFailure, fromGrpcStatus } from './call-failure.ts';
 import { parseEndpoint } from './endpoint.ts';
 import type { ConnectOptions } from './options.ts';
 import { connectEtcd, type RemoteEtcd } from './remote-etcd.ts';
@@ -53,17 +53,17 @@ test('which servers tell progress truly', () => {
 });
 
 test('statuses become rows of the table, or keep their code and text', () => {
-  assert.equal(kvErrorOf(5, 'etcdserver: requested lease not found').code, 'LEASE_NOT_FOUND');
-  const unknown = kvErrorOf(13, 'something new');
+  assert.equal(fromGrpcStatus(5, 'etcdserver: requested lease not found').code, 'LEASE_NOT_FOUND');
+  const unknown = fromGrpcStatus(13, 'something new');
   assert.deepEqual(
     [unknown.message, unknown.row.grpc, unknown.row.text],
     ['something new', 13, 'something new'],
   );
   // Servers before 3.6 send a known text with a different code.
-  const older = kvErrorOf(14, 'etcdserver: rpc not supported for learner');
+  const older = fromGrpcStatus(14, 'etcdserver: rpc not supported for learner');
   assert.deepEqual([older.code, older.row.grpc], ['LEARNER_UNSUPPORTED', 14]);
-  assert.equal(kvErrorOf(4, 'Deadline exceeded after 0.1s').code, 'DEADLINE');
-  const failure = (code: number, details: string) => failureOf({ code, details } as ServiceError);
+  assert.equal(fromGrpcStatus(4, 'Deadline exceeded after 0.1s').code, 'DEADLINE');
+  const failure = (code: number, details: string) => classifyFailure({ code, details } as ServiceError);
   assert.equal(failure(14, 'No connection established. Last error: x').notSent, true);
   assert.equal(failure(14, 'Connection dropped').notSent, false);
   assert.equal(failure(14, 'etcdserver: request timed out').broken, false);
@@ -72,7 +72,7 @@ test('statuses become rows of the table, or keep their code and text', () => {
 
 test('a request that the server will not decode is a bad request, and no fault of the gateway', () => {
   const text = 'grpc: error unmarshalling request: a request has more than 256 fields and list items';
-  const { row, isFault, message } = kvErrorOf(13, text);
+  const { row, isFault, message } = fromGrpcStatus(13, text);
   assert.deepEqual([row.http, row.grpc, isFault, message], [400, 3, false, text]);
 });
 

@@ -1,6 +1,6 @@
 import type { BudgetShare, MemoryBudget } from '@muster/admission';
 import type { Clock } from '@muster/base';
-import { epochOf } from '@muster/contract';
+import { formatEpoch } from '@muster/contract';
 import type {
   CallOptions,
   Event,
@@ -40,7 +40,7 @@ export type EventsResponse = WatchResponse & { readonly type: 'events' };
 const sizes = new WeakMap<WatchResponse, number>();
 
 /** Estimates the bytes of memory that a response occupies. */
-export function bytesOf(response: WatchResponse): number {
+export function countBytes(response: WatchResponse): number {
   if (response.type !== 'events') return 0;
   const known = sizes.get(response);
   if (known !== undefined) return known;
@@ -166,8 +166,8 @@ export class RemoteWatch implements WatchHandle {
     if (this.#parked) return;
     this.#isProbing = false;
     const revision = header.revision ?? 0;
-    this.#store ??= epochOf(header);
-    if (this.#store !== epochOf(header)) return this.#owner.replaced(this);
+    this.#store ??= formatEpoch(header);
+    if (this.#store !== formatEpoch(header)) return this.#owner.replaced(this);
     if (header.epoch === undefined && revision < this.#newestSeen) this.#owner.doubt(this, this.#newestSeen);
     this.#seen(header);
     this.#partial = [];
@@ -271,7 +271,7 @@ export class RemoteWatch implements WatchHandle {
 
   #hold(response: WatchResponse): void {
     this.#held.push(response);
-    this.#charge(bytesOf(response));
+    this.#charge(countBytes(response));
     const { heldResponses, heldBytes } = CLIENT_LIMITS;
     if (this.#held.length <= heldResponses && this.#heldBytes <= heldBytes) return;
     this.#park();
@@ -315,7 +315,7 @@ export class RemoteWatch implements WatchHandle {
     if (taken !== 'later' || this.#done) return;
     this.#next = before;
     this.#held.unshift(response);
-    this.#charge(bytesOf(response));
+    this.#charge(countBytes(response));
   }
 
   #refill(): void {
@@ -324,7 +324,7 @@ export class RemoteWatch implements WatchHandle {
     while (!this.#full && !this.#done) {
       const response = this.#held.shift();
       if (response === undefined) break;
-      this.#charge(-bytesOf(response));
+      this.#charge(-countBytes(response));
       this.#deliver(response);
     }
     if (this.#full || this.#done || !this.#parked) return;

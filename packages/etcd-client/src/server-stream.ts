@@ -1,7 +1,7 @@
 import type { ClientReadableStream, ServiceError } from '@grpc/grpc-js';
 import type { Method } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
-import { failureOf } from './call-failure.ts';
+import { classifyFailure } from './call-failure.ts';
 import type { CallSender } from './call-sender.ts';
 
 /**
@@ -41,7 +41,7 @@ async function opened<M>(stream: ClientReadableStream<M>, signal: AbortSignal | 
   try {
     return { stream, iterator, first: await iterator.next() };
   } catch (error) {
-    throw failureOf(error as ServiceError);
+    throw classifyFailure(error as ServiceError);
   } finally {
     signal?.removeEventListener('abort', abort);
   }
@@ -49,5 +49,5 @@ async function opened<M>(stream: ClientReadableStream<M>, signal: AbortSignal | 
 
 function asServiceFailure(error: unknown): unknown {
   const isStatus = error instanceof Error && 'code' in error && 'details' in error;
-  return isStatus ? failureOf(error as ServiceError).toKvError() : error;
+  return isStatus ? classifyFailure(error as ServiceError).toKvError() : error;
 }

@@ -1,9 +1,9 @@
 import type { ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
-import { schedulerOf } from '@muster/admission';
+import { getScheduler } from '@muster/admission';
 import type { Clock, Timer } from '@muster/base';
 import { IntegerMap } from '@muster/base';
 import type { WatchMessage, WatchStreamRequest } from '@muster/etcd';
-import { type CallFailure, failureOf } from './call-failure.ts';
+import { type CallFailure, classifyFailure } from './call-failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import type { RemoteWatch } from './remote-watch.ts';
 
@@ -68,7 +68,7 @@ export class SharedWatchStream {
     this.token = token;
     this.#clock = clock;
     this.#hooks = hooks;
-    const { upstream } = schedulerOf(clock).queues;
+    const { upstream } = getScheduler(clock).queues;
     stream.on('data', (answer: WatchMessage) => {
       this.#take(answer);
       // grpc-js would deliver all that has arrived, which can take seconds. Flow control passes the pause on to the server.
@@ -76,8 +76,10 @@ export class SharedWatchStream {
       stream.pause();
       upstream.enqueue({ connection: stream }, () => stream.resume());
     });
-    stream.on('error', (error: ServiceError) => this.#end(failureOf(error)));
-    stream.on('end', () => this.#end(failureOf({ code: 14, details: 'Connection dropped' } as ServiceError)));
+    stream.on('error', (error: ServiceError) => this.#end(classifyFailure(error)));
+    stream.on('end', () =>
+      this.#end(classifyFailure({ code: 14, details: 'Connection dropped' } as ServiceError)),
+    );
   }
 
   get size(): number {

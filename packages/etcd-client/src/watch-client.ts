@@ -193,7 +193,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
   }
 
   detach(watch: RemoteWatch): void {
-    this.#streamOf(watch)?.remove(watch);
+    this.#findStream(watch)?.remove(watch);
     this.#coalescer?.remove(watch);
     if (watch.done) this.#forget(watch);
     this.#waiting.delete(watch);
@@ -201,7 +201,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
   }
 
   wantProgress(watch: RemoteWatch): void {
-    const stream = this.#streamOf(watch);
+    const stream = this.#findStream(watch);
     if (stream?.has(watch)) stream.requestProgress();
     else this.#coalescer?.wantProgress(watch);
   }
@@ -217,21 +217,21 @@ class WatchGroup implements WatchOwner, WatchStreams {
       this.#sender.clock,
     );
     this.#copies.add(copy);
-    const stream = this.#streamOf(watch);
+    const stream = this.#findStream(watch);
     this.#all.set(copy, stream);
     stream?.add(copy, true);
     return copy;
   }
 
   probe(watch: RemoteWatch): void {
-    const stream = this.#streamOf(watch);
+    const stream = this.#findStream(watch);
     void stream?.versionKnown?.then(() => {
-      if (stream.progressTrusted && stream === this.#streamOf(watch)) watch.probe();
+      if (stream.progressTrusted && stream === this.#findStream(watch)) watch.probe();
     });
   }
 
   suspend(watch: RemoteWatch): void {
-    this.#streamOf(watch)?.remove(watch);
+    this.#findStream(watch)?.remove(watch);
     this.#all.set(watch, undefined);
   }
 
@@ -242,7 +242,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
   }
 
   replaced(watch: RemoteWatch): void {
-    this.#streamOf(watch)?.remove(watch);
+    this.#findStream(watch)?.remove(watch);
     this.#finish(watch, ERRORS.FOREIGN_EPOCH.text);
   }
 
@@ -452,7 +452,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
     stream.add(watch);
   }
 
-  #streamOf(watch: RemoteWatch): SharedWatchStream | undefined {
+  #findStream(watch: RemoteWatch): SharedWatchStream | undefined {
     const stream = this.#all.get(watch);
     return stream && this.#streams.has(stream) ? stream : undefined;
   }

@@ -5,7 +5,7 @@ import { EMPTY_BYTES } from '@muster/base';
 import type { ResponseHeader, WatchResponse, WatchSink } from '@muster/kv';
 import type { CallFailure } from './call-failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
-import { bytesOf, type EventsResponse, type RemoteWatch } from './remote-watch.ts';
+import { countBytes, type EventsResponse, type RemoteWatch } from './remote-watch.ts';
 
 /** The streams of one credential. */
 export type WatchStreams = {
@@ -51,7 +51,7 @@ export class WatchCoalescer {
     let equals = this.#byWatch.get(watch);
     if (equals === undefined) {
       if (watch.startRevision > watch.newestSeen + 1) return;
-      equals = this.#add(watch, streams, keyOf(watch, header, token));
+      equals = this.#add(watch, streams, toKey(watch, header, token));
     }
     this.#coalesce(equals, watch);
   }
@@ -79,7 +79,7 @@ export class WatchCoalescer {
       broadcast?.unsubscribe(watch);
     }
     if (separate.size === 0) broadcast?.forgetRecent();
-    if (sizeOf(equals) > 0) return;
+    if (countWatches(equals) > 0) return;
     if (this.#byKey.get(equals.key) === equals) this.#byKey.delete(equals.key);
     equals.broadcast?.source.cancel();
   }
@@ -92,7 +92,7 @@ export class WatchCoalescer {
 
   #add(watch: RemoteWatch, streams: WatchStreams, key: string): EqualWatches {
     const known = this.#byKey.get(key);
-    const hasRoom = known !== undefined && sizeOf(known) < CLIENT_LIMITS.watchesPerBroadcast;
+    const hasRoom = known !== undefined && countWatches(known) < CLIENT_LIMITS.watchesPerBroadcast;
     const equals: EqualWatches = hasRoom ? known : { key, separate: new Map(), broadcast: undefined };
     this.#byKey.set(key, equals);
     this.#byWatch.set(watch, equals);
@@ -170,7 +170,7 @@ class Broadcast {
   /** `keep` says that some watch has yet to subscribe. */
   events(response: EventsResponse, keep: boolean): void {
     this.#recent.push(response);
-    if (keep) this.#share.hold((this.#recentBytes += bytesOf(response)));
+    if (keep) this.#share.hold((this.#recentBytes += countBytes(response)));
     if (!keep || this.#recentBytes > CLIENT_LIMITS.heldBytes) this.forgetRecent();
     for (const watch of this.subscribers.keys()) watch.relay(response);
   }
@@ -194,13 +194,14 @@ class Broadcast {
   }
 }
 
-const sizeOf = ({ separate, broadcast }: EqualWatches) => separate.size + (broadcast?.subscribers.size ?? 0);
+const countWatches = ({ separate, broadcast }: EqualWatches) =>
+  separate.size + (broadcast?.subscribers.size ?? 0);
 
 /**
  * etcd checks a watch only when it creates it, so the token no longer matters. Muster, which reports an epoch, ends a
  * watch when its user loses the permission, so there each token needs its own. The hash keeps long ranges out of memory.
  */
-function keyOf({ request, options }: RemoteWatch, header: ResponseHeader, token: string | undefined): string {
+function toKey({ request, options }: RemoteWatch, header: ResponseHeader, token: string | undefined): string {
   const { key, rangeEnd = EMPTY_BYTES, filters = [], prevKv = false, progressNotify = false } = request;
   const server = `${header.clusterId} ${header.memberId} ${header.epoch}`;
   const access = [options?.requireLeader, header.epoch === undefined ? undefined : token];

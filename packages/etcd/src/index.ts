@@ -7,14 +7,14 @@ export { tokenEnd, tokenStart } from './json/values.ts';
 export { chargeForEvents } from './messages/event-batches.ts';
 export { chained } from './messages/event-chain.ts';
 export { callWhenDecoded, LONG_REQUEST_BYTES } from './messages/incremental-decoding.ts';
-export { bytesOf, ITEM_BYTES, LEASE_ID_BYTES, txnBytes } from './messages/sizes.ts';
+export { countBytes, ITEM_BYTES, LEASE_ID_BYTES, txnBytes } from './messages/sizes.ts';
 export {
   evicted,
   GrpcStatus,
   invalidArgument,
   messageTooLarge,
-  statusOf,
   TIMEOUT_UNIT_MS,
+  toGrpcStatus,
   tooManyRequests,
   transportClosing,
 } from './messages/status.ts';

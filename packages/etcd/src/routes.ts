@@ -14,7 +14,7 @@ import { WatchStreamSession } from './streams/watch-session.ts';
 export type UnaryRoute = {
   readonly type: 'unary';
   readonly method: Method;
-  /** Takes and returns decoded messages. Pass a rejection to `statusOf`. */
+  /** Takes and returns decoded messages. Pass a rejection to `toGrpcStatus`. */
   call(request: unknown, options: CallOptions): Promise<unknown>;
 };
 

@@ -2,7 +2,7 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { inLane, MemoryBudget, schedulerOf } from '@muster/admission';
+import { getScheduler, inLane, MemoryBudget } from '@muster/admission';
 import type { Clock, Log, Prng } from '@muster/base';
 import type { ConcurrencyApi, EtcdApi } from '@muster/kv';
 import { Hono } from 'hono';
@@ -11,13 +11,13 @@ import { etcdCors, NOT_EMBEDDED, preflightHeaders } from './http/cors.ts';
 import { abortOnError, withErrorBoundary } from './http/error-boundary.ts';
 import type { FastPathResponder, RequestHead } from './http/exchange.ts';
 import { honoListener } from './http/invalid-host.ts';
-import { headOf, nodeEnv } from './http/node-bindings.ts';
+import { getRequestHead, nodeEnv } from './http/node-bindings.ts';
 import { OpenRequests } from './http/open-requests.ts';
 import { OriginPolicy } from './http/origin-policy.ts';
 import { serializePipelined } from './http/pipelining.ts';
-import { badRequest, problemOf } from './http/problem-details.ts';
+import { badRequest, toProblem } from './http/problem-details.ts';
 import { setHeaders, textReply, toResponse } from './http/reply.ts';
-import { clientIdOf } from './http/request-body.ts';
+import { getClientId } from './http/request-body.ts';
 import { RequestChecks, RULES } from './http/request-checks.ts';
 import { getPath, normalizeTarget, targetError } from './http/request-target.ts';
 import type { GatewayLimits } from './limits/gateway-limits.ts';
@@ -176,7 +176,7 @@ function otherRoutes(
   const { staticFiles, log, v1 } = options;
   const app = new Hono({ getPath });
   app.use(async (c, next) => {
-    const head = headOf(c.req.raw, nodeEnv(c));
+    const head = getRequestHead(c.req.raw, nodeEnv(c));
     const { refusal } = checks.check(RULES.ops, head, c.req.path);
     if (refusal !== undefined) return toResponse(textReply(refusal.status, refusal.text));
     const isPreflight = c.req.method === 'OPTIONS';
@@ -231,7 +231,7 @@ function makeListener(
 ): Gateway['listener'] {
   const { clock, log, bodyDeadline, requests } = options;
   const rest = honoListener(app);
-  const queue = schedulerOf(clock).queues.request;
+  const queue = getScheduler(clock).queues.request;
   const route: Gateway['listener'] = (req, res) => {
     const target = normalizeTarget(req.url as string);
     if (target !== req.url) req.url = target;
@@ -251,11 +251,11 @@ function makeListener(
         res,
         400,
         ['Content-Type', 'application/problem+json'],
-        JSON.stringify(problemOf(badRequest(invalid))),
+        JSON.stringify(toProblem(badRequest(invalid))),
       );
     requests.add(req, res);
     bodyDeadline.add(req);
-    const client = URGENT.test(req.url as string) ? inLane(clientIdOf(req), 'health') : clientIdOf(req);
+    const client = URGENT.test(req.url as string) ? inLane(getClientId(req), 'health') : getClientId(req);
     const withdraw = queue.submit(client, () =>
       req.destroyed ? undefined : void rest(req, res).catch((error) => abortOnError(log, req, error)),
     );

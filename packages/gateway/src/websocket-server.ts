@@ -6,9 +6,9 @@ import { WATCH_PROTOCOL } from '@muster/contract';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { BEARER_PROTOCOL } from './http/credentials.ts';
 import { probeIfUnanswered } from './http/liveness-probe.ts';
-import { clientIdOf } from './http/request-body.ts';
+import { getClientId } from './http/request-body.ts';
 import { type RequestChecks, RULES } from './http/request-checks.ts';
-import { pathOf } from './http/request-target.ts';
+import { parsePath } from './http/request-target.ts';
 import { UnfinishedMessage } from './http/websocket-memory.ts';
 import type { GatewayLimits } from './limits/gateway-limits.ts';
 import { lineFrames } from './outbox/framing.ts';
@@ -53,7 +53,7 @@ export class UpgradeHandler {
     // A client may disconnect before the handshake completes.
     socket.on('error', () => socket.destroy());
     const etcdPath = this.#deps.etcdJson ? etcdSocketPath(req.url ?? '') : undefined;
-    const path = pathOf(req.url ?? '');
+    const path = parsePath(req.url ?? '');
     const rules = etcdPath === undefined ? RULES.v1Socket : RULES.v3Socket;
     // An upgrade counts as a request, because on etcd's paths each socket is one call.
     const refusal =
@@ -86,13 +86,13 @@ export class UpgradeHandler {
   #unavailable(req: IncomingMessage, isServed: boolean): Refusal | undefined {
     if (!isServed) return { status: 404, text: '404 page not found\n' };
     if (this.#draining) return { status: 503, text: 'the server is stopping\n' };
-    if (this.#limiter.admits(clientIdOf(req).address)) return undefined;
+    if (this.#limiter.admits(getClientId(req).address)) return undefined;
     const text = `too many sockets are open for this address or server (limit ${this.#deps.limits.sockets})\n`;
     return { status: 503, text };
   }
 
   #track(ws: WebSocket, req: IncomingMessage): void {
-    const { address } = clientIdOf(req);
+    const { address } = getClientId(req);
     // `ws` closes a socket after a bad frame, and reports it even if its handler has turned the socket away.
     ws.on('error', () => {});
     this.#sockets.add(ws);
@@ -104,12 +104,12 @@ export class UpgradeHandler {
     const { budget } = this.#deps.json.bodies;
     chargeMessages(ws, req, budget);
     const charge = headerCharge(req.rawHeaders, req.url);
-    if (charge > 0) budget.holdUntilClose(ws, clientIdOf(req), charge, () => ws.terminate());
+    if (charge > 0) budget.holdUntilClose(ws, getClientId(req), charge, () => ws.terminate());
   }
 }
 
 function chargeMessages(ws: WebSocket, req: IncomingMessage, budget: MemoryBudget): void {
-  const share = budget.share(clientIdOf(req), () => ws.terminate());
+  const share = budget.share(getClientId(req), () => ws.terminate());
   const message = new UnfinishedMessage();
   req.socket.on('data', (chunk: Buffer) => {
     const bytes = message.push(chunk);

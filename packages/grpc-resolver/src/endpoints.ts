@@ -9,11 +9,11 @@ export type MusterEndpoint = experimental.Endpoint & {
 };
 
 /** Returns the instances that should get calls. Draining instances are included only if no other is left. */
-export function endpointsOf({ instances }: Explanation): readonly MusterEndpoint[] {
-  return instances.filter(({ called }) => called).map(({ instance }) => endpointOf(instance));
+export function toEndpoints({ instances }: Explanation): readonly MusterEndpoint[] {
+  return instances.filter(({ called }) => called).map(({ instance }) => toEndpoint(instance));
 }
 
-function endpointOf({ id, url, weight, zone }: Instance): MusterEndpoint {
+function toEndpoint({ id, url, weight, zone }: Instance): MusterEndpoint {
   const { hostname, port, protocol } = new URL(url as string);
   // gRPC defaults to port 443.
   const usual = protocol === 'http:' ? 80 : 443;

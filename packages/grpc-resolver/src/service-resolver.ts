@@ -1,6 +1,6 @@
 import { type ChannelOptions, experimental, status } from '@grpc/grpc-js';
 import type { Client, ServiceView } from '@muster/sdk';
-import { endpointsOf } from './endpoints.ts';
+import { toEndpoints } from './endpoints.ts';
 import { holding, picksFirst } from './holding-policy.ts';
 import type { SharedViews } from './shared-views.ts';
 
@@ -126,7 +126,7 @@ export class ServiceResolver implements experimental.Resolver {
   }
 
   #publish(view: ServiceView): void {
-    const endpoints = endpointsOf(view.explain());
+    const endpoints = toEndpoints(view.explain());
     // An empty list from a stale view is not trustworthy, so the channel keeps its endpoints.
     if (endpoints.length === 0 && view.stale && this.#published !== '') return;
     const text = endpoints.length > 0 ? JSON.stringify(endpoints) : whyNoPick(view);

@@ -120,7 +120,7 @@ export class SimCluster {
       membership: {
         strictReconfigCheck: this.strict,
         learnersMax: 1,
-        memberIdOf: () => BigInt(++this.#lastId),
+        computeMemberId: () => BigInt(++this.#lastId),
         unixSeconds: () => Math.floor(this.clock.nowMs() / 1000),
       },
       heartbeatMs: 100,

@@ -5,12 +5,12 @@
 
 import type { MemberInfo } from '@muster/kv';
 import type { PeerEnv } from './env.ts';
-import { detailOf, FramedSocket } from './framed-socket.ts';
-import { FRAME, type Frame, frameOf, MalformedFrame, readerOf, readText } from './frames.ts';
+import { describeEnd, FramedSocket } from './framed-socket.ts';
+import { buildFrame, createReader, FRAME, type Frame, MalformedFrame, readText } from './frames.ts';
 import { MAGIC, PROTOCOL_VERSION, PROTOCOL_VERSION_MIN } from './handshake.ts';
 import { PEER_LIMITS } from './limits.ts';
 import { openSocket } from './open-socket.ts';
-import { peerAddressOf } from './peer-url.ts';
+import { parsePeerAddress } from './peer-url.ts';
 
 /** A cluster as one of its members knows it. */
 export type ClusterInfo = {
@@ -28,13 +28,13 @@ const LEARNER = 1;
 
 /** Throws `MalformedFrame` if the frame is not a valid query. */
 export function checkQuery(frame: Frame): void {
-  if (readerOf(frame).u32le() !== MAGIC) throw new MalformedFrame('a query without magic number');
+  if (createReader(frame).u32le() !== MAGIC) throw new MalformedFrame('a query without magic number');
 }
 
 export function encodeClusterInfo(
   info: Pick<ClusterInfo, 'clusterId' | 'serverVersion' | 'members' | 'removed'>,
 ): Uint8Array {
-  return frameOf(FRAME.clusterInfo, (writer) => {
+  return buildFrame(FRAME.clusterInfo, (writer) => {
     writer.varint(PROTOCOL_VERSION_MIN);
     writer.varint(PROTOCOL_VERSION);
     writer.u64le(info.clusterId);
@@ -56,7 +56,7 @@ export function encodeClusterInfo(
 function decodeClusterInfo(frame: Frame): ClusterInfo {
   if (frame.type !== FRAME.clusterInfo)
     throw new MalformedFrame(`expected cluster info, got frame ${frame.type}`);
-  const reader = readerOf(frame);
+  const reader = createReader(frame);
   const list = <T>(read: () => T): T[] => reader.list(read, PEER_LIMITS.confStateIds);
   const text = () => readText(reader);
   return {
@@ -90,17 +90,17 @@ export function fetchClusterInfo(url: string, env: Pick<PeerEnv, 'clock' | 'tls'
       link.destroy();
       run();
     };
-    const link = new FramedSocket(openSocket(peerAddressOf(url), env), clock, PEER_LIMITS, {
+    const link = new FramedSocket(openSocket(parsePeerAddress(url), env), clock, PEER_LIMITS, {
       onFrame: (frame) => {
         const info = decodeClusterInfo(frame);
         settle(() => resolve(info));
       },
-      onEnd: (end) => settle(() => reject(new Error(`${url}: ${detailOf(end)}`))),
+      onEnd: (end) => settle(() => reject(new Error(`${url}: ${describeEnd(end)}`))),
     });
     const timer = clock.schedule(PEER_LIMITS.queryMs, () =>
       settle(() => reject(new Error(`${url}: no answer within ${PEER_LIMITS.queryMs} ms`))),
     );
     link.trust();
-    link.write(frameOf(FRAME.query, (writer) => writer.u32le(MAGIC)));
+    link.write(buildFrame(FRAME.query, (writer) => writer.u32le(MAGIC)));
   });
 }

@@ -93,13 +93,13 @@ export function peerMessageBytes(message: PeerMessage): number {
       return bytes;
     }
     case 'snapshot':
-      return overhead + 40 + 8 * idsOf(raft.snapshot.confState);
+      return overhead + 40 + 8 * countIds(raft.snapshot.confState);
     default:
       return overhead;
   }
 }
 
-function idsOf(state: ConfState): number {
+function countIds(state: ConfState): number {
   return (
     state.voters.length + state.votersOutgoing.length + state.learners.length + state.learnersNext.length
   );
@@ -215,7 +215,7 @@ export function decodeRaftMessage(reader: ByteReader): Message {
     case 'transferLeader':
       return { type, ...base, target: reader.u64le() };
     case 'proposeRefused':
-      return { type, ...base, context: reader.varint(), reason: refusalOf(reader.u8()) };
+      return { type, ...base, context: reader.varint(), reason: decodeRefusal(reader.u8()) };
     default:
       return assertNever(type, 'raft message');
   }
@@ -254,7 +254,7 @@ function decodeAppend(reader: ByteReader, base: Addressed): Message {
   return { type: 'append', ...base, prevIndex, prevTerm, entries, commit };
 }
 
-function refusalOf(code: number): ProposalRefusal {
+function decodeRefusal(code: number): ProposalRefusal {
   const reason = REFUSALS[code];
   if (reason === undefined) throw new MalformedFrame(`unknown reason of a refused proposal: ${code}`);
   return reason;

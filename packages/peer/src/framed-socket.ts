@@ -15,7 +15,7 @@ export type SocketEnd =
   | { readonly kind: 'lost'; readonly detail: string }
   | { readonly kind: 'malformed'; readonly detail: string };
 
-export function detailOf(end: SocketEnd): string {
+export function describeEnd(end: SocketEnd): string {
   return end.kind === 'goodbye' ? `goodbye: ${end.why}` : end.detail;
 }
 
@@ -55,7 +55,7 @@ export class FramedSocket {
     socket.setKeepAlive(true, limits.silenceMs);
     socket.on('data', (chunk: Uint8Array) => this.#onData(chunk));
     socket.on('end', () => this.#finish({ kind: 'gone', detail: 'closed without a goodbye' }));
-    socket.on('error', (error: NodeJS.ErrnoException) => this.#finish(endOf(error)));
+    socket.on('error', (error: NodeJS.ErrnoException) => this.#finish(classifyError(error)));
     socket.on('close', () => {
       if (this.#lingering) clock.cancel(this.#lingering);
       this.#finish({ kind: 'gone', detail: 'closed without a goodbye' });
@@ -167,7 +167,7 @@ export class FramedSocket {
   }
 }
 
-function endOf(error: NodeJS.ErrnoException): SocketEnd {
+function classifyError(error: NodeJS.ErrnoException): SocketEnd {
   const detail = error.message === '' ? String(error.code) : tlsReason(error);
   return { kind: GONE_CODES.has(error.code ?? '') ? 'gone' : 'lost', detail };
 }

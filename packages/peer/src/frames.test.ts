@@ -4,11 +4,11 @@ import { concatBytes } from '@muster/base';
 import { fc } from '../../../test/support/fast-check.ts';
 import {
   batchMessages,
+  buildFrame,
   FRAME,
   type Frame,
   FrameReader,
   frameHead,
-  frameOf,
   MalformedFrame,
 } from './frames.ts';
 import {
@@ -17,8 +17,8 @@ import {
   encodeHello,
   encodeRefusal,
   encodeWelcome,
+  findRefusal,
   type Hello,
-  refusalOf,
 } from './handshake.ts';
 
 const MAX = 4096;
@@ -57,7 +57,7 @@ describe('frames', () => {
         fc.array(fc.nat(50)),
         (frames, cuts) => {
           const stream = concatBytes(
-            ...frames.map(([type, body]) => frameOf(type, (writer) => writer.raw(body))),
+            ...frames.map(([type, body]) => buildFrame(type, (writer) => writer.raw(body))),
           );
           const back = read(stream, cuts);
           assert.deepEqual(
@@ -72,7 +72,7 @@ describe('frames', () => {
   it('with one flipped bit are refused, or wait for bytes that never come', () => {
     fc.assert(
       fc.property(fc.uint8Array({ minLength: 1, maxLength: 100 }), fc.nat(), fc.nat(7), (body, at, bit) => {
-        const stream = frameOf(FRAME.batch, (writer) => writer.raw(body));
+        const stream = buildFrame(FRAME.batch, (writer) => writer.raw(body));
         const position = at % stream.length;
         stream[position] = (stream[position] as number) ^ (1 << bit);
         try {
@@ -86,7 +86,7 @@ describe('frames', () => {
   });
 
   it('longer than the limit are refused before anything is allocated for them', () => {
-    const stream = frameOf(FRAME.batch, (writer) => writer.raw(new Uint8Array(MAX)));
+    const stream = buildFrame(FRAME.batch, (writer) => writer.raw(new Uint8Array(MAX)));
     assert.throws(() => read(stream.subarray(0, 8), []), /a frame of 4097 bytes; expected 1 to 4096/);
     assert.throws(() => read(new Uint8Array(8), []), /a frame of 0 bytes/);
   });
@@ -107,7 +107,7 @@ describe('the handshake', () => {
   const one = (bytes: Uint8Array): Frame => read(bytes, [])[0] as Frame;
   const self = { clusterId: 5n, id: 2n, serverVersion: '0.1.0', epochs: () => [10n, 9n], processId: 1n };
   const refusal = (change: Partial<Hello>, knows = true) =>
-    refusalOf({ ...hello, ...change }, self, () => (knows ? 'member' : 'unknown'));
+    findRefusal({ ...hello, ...change }, self, () => (knows ? 'member' : 'unknown'));
 
   it('carries who calls whom', () => {
     assert.deepEqual(decodeHello(one(encodeHello(hello))), hello);

@@ -33,7 +33,7 @@ export class MalformedFrame extends Error {
   override readonly name = 'MalformedFrame';
 }
 
-export const readerOf = (frame: Frame): ByteReader => new ByteReader(frame.payload, MalformedFrame);
+export const createReader = (frame: Frame): ByteReader => new ByteReader(frame.payload, MalformedFrame);
 
 export function readText(reader: ByteReader): string {
   const bytes = reader.bytes();
@@ -59,7 +59,7 @@ export function endFrame(writer: ByteWriter): Uint8Array {
   return writer.peek();
 }
 
-export function frameOf(type: number, fill?: (writer: ByteWriter) => void): Uint8Array {
+export function buildFrame(type: number, fill?: (writer: ByteWriter) => void): Uint8Array {
   const writer = beginFrame(type);
   fill?.(writer);
   return endFrame(writer);
@@ -132,7 +132,7 @@ export class FrameReader {
 
 /** The messages of a batch, each a u32 length and its bytes. Throws `MalformedFrame` when one overruns it. */
 export function* batchMessages(frame: Frame): Generator<Uint8Array> {
-  const reader = readerOf(frame);
+  const reader = createReader(frame);
   while (reader.remaining > 0) yield reader.raw(reader.u32le());
 }
 

@@ -23,15 +23,15 @@ export class PeerHosts {
   readonly #hosts = new Set<string>();
 
   add(address: string | undefined): void {
-    if (address !== undefined) addRecent(this.#hosts, hostOf(address), HOSTS_MAX);
+    if (address !== undefined) addRecent(this.#hosts, parseHost(address), HOSTS_MAX);
   }
 
   has(address: string | undefined): boolean {
-    return address !== undefined && this.#hosts.has(hostOf(address));
+    return address !== undefined && this.#hosts.has(parseHost(address));
   }
 }
 
 /** A port that listens on both families reports IPv4 addresses in IPv6's notation. */
-function hostOf(address: string): string {
+function parseHost(address: string): string {
   return address.replace(/^::ffff:(?=\d+\.)/, '');
 }

@@ -2,7 +2,7 @@
 
 import { idText } from '@muster/base';
 import type { NodeId } from '@muster/raft';
-import { FRAME, type Frame, frameOf, MalformedFrame, readerOf, readText } from './frames.ts';
+import { buildFrame, createReader, FRAME, type Frame, MalformedFrame, readText } from './frames.ts';
 import { PEER_LIMITS } from './limits.ts';
 
 /**
@@ -65,7 +65,7 @@ const GOODBYES = ['stopping', 'replaced', 'reconnect', 'silent', 'malformed', 'r
 export type Goodbye = (typeof GOODBYES)[number];
 
 export function encodeHello(hello: Hello): Uint8Array {
-  return frameOf(FRAME.hello, (writer) => {
+  return buildFrame(FRAME.hello, (writer) => {
     writer.u32le(MAGIC);
     writer.varint(hello.versionMin);
     writer.varint(hello.versionMax);
@@ -84,7 +84,7 @@ export function encodeHello(hello: Hello): Uint8Array {
 
 /** Later versions may add fields to the end of a hello; they are ignored. */
 export function decodeHello(frame: Frame): Hello {
-  const reader = readerOf(frame);
+  const reader = createReader(frame);
   if (frame.type !== FRAME.hello || reader.u32le() !== MAGIC) {
     throw new MalformedFrame('not a Muster peer: the handshake does not begin with its magic number');
   }
@@ -107,7 +107,7 @@ export function decodeHello(frame: Frame): Hello {
 }
 
 export function encodeWelcome(welcome: Welcome): Uint8Array {
-  return frameOf(FRAME.welcome, (writer) => {
+  return buildFrame(FRAME.welcome, (writer) => {
     writer.varint(welcome.version);
     writer.u64le(welcome.id);
     writer.text(welcome.serverVersion);
@@ -116,7 +116,7 @@ export function encodeWelcome(welcome: Welcome): Uint8Array {
 }
 
 export function encodeRefusal(refusal: Refusal): Uint8Array {
-  return frameOf(FRAME.refuse, (writer) => {
+  return buildFrame(FRAME.refuse, (writer) => {
     writer.u8(REFUSALS.indexOf(refusal.code));
     writer.text(refusal.reason.slice(0, PEER_LIMITS.textBytes / 4));
   });
@@ -127,7 +127,7 @@ type HandshakeAnswer =
   | { readonly type: 'refused'; readonly refusal: Refusal };
 
 export function decodeAnswer(frame: Frame): HandshakeAnswer {
-  const reader = readerOf(frame);
+  const reader = createReader(frame);
   if (frame.type === FRAME.welcome) {
     const version = reader.varint();
     const id = reader.u64le();
@@ -141,11 +141,11 @@ export function decodeAnswer(frame: Frame): HandshakeAnswer {
 }
 
 export function encodeGoodbye(why: Goodbye): Uint8Array {
-  return frameOf(FRAME.goodbye, (writer) => writer.u8(GOODBYES.indexOf(why)));
+  return buildFrame(FRAME.goodbye, (writer) => writer.u8(GOODBYES.indexOf(why)));
 }
 
 export function decodeGoodbye(frame: Frame): Goodbye {
-  const reader = readerOf(frame);
+  const reader = createReader(frame);
   return GOODBYES[reader.u8()] ?? 'stopping';
 }
 
@@ -180,7 +180,7 @@ export function otherStore(
 }
 
 /** Returns why a hello is refused, or `undefined` to accept it. */
-export function refusalOf(
+export function findRefusal(
   hello: Hello,
   self: Self,
   standing: (sender: NodeId) => 'member' | 'removed' | 'unknown',

@@ -7,16 +7,16 @@ import { checkQuery } from './cluster-info.ts';
 import { decodePeerMessage } from './codec.ts';
 import type { PeerEnv } from './env.ts';
 import { FramedSocket, type SocketEnd } from './framed-socket.ts';
-import { batchMessages, FRAME, type Frame, frameOf, MalformedFrame } from './frames.ts';
+import { batchMessages, buildFrame, FRAME, type Frame, MalformedFrame } from './frames.ts';
 import {
   decodeHello,
   encodeRefusal,
   encodeWelcome,
+  findRefusal,
   type Goodbye,
   type Hello,
   otherStore,
   type Refusal,
-  refusalOf,
   versionSpokenWith,
 } from './handshake.ts';
 import { handshakeLimiter } from './handshake-limiter.ts';
@@ -166,7 +166,7 @@ export class Inbound {
     }
     this.#settle(link);
     const refusal =
-      refusalOf(hello, env.self, () => this.#standing(hello)) ??
+      findRefusal(hello, env.self, () => this.#standing(hello)) ??
       this.#duplicateId(hello) ??
       this.#busy(hello);
     if (refusal) {
@@ -262,7 +262,7 @@ export class Inbound {
       }
     } else if (frame.type === FRAME.ping) {
       if (link.backlog < PONG_BACKLOG_BYTES)
-        link.write(frameOf(FRAME.pong, (writer) => writer.raw(frame.payload)));
+        link.write(buildFrame(FRAME.pong, (writer) => writer.raw(frame.payload)));
     } else {
       throw new MalformedFrame(`a frame of type ${frame.type} among messages`);
     }

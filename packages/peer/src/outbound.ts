@@ -3,8 +3,8 @@ import type { PeerMessage } from '@muster/member';
 import type { NodeId } from '@muster/raft';
 import { encodePeerMessage, peerMessageBytes } from './codec.ts';
 import type { PeerEnv } from './env.ts';
-import { detailOf, FramedSocket, type FramedSocketHandlers, type SocketEnd } from './framed-socket.ts';
-import { beginFrame, endFrame, FRAME, type Frame, frameOf, readerOf } from './frames.ts';
+import { describeEnd, FramedSocket, type FramedSocketHandlers, type SocketEnd } from './framed-socket.ts';
+import { beginFrame, buildFrame, createReader, endFrame, FRAME, type Frame } from './frames.ts';
 import {
   type ConnectionKind,
   decodeAnswer,
@@ -17,7 +17,7 @@ import {
 import { PeerHosts } from './handshake-limiter.ts';
 import { openSocket } from './open-socket.ts';
 import { PeerRoutes } from './peer-routes.ts';
-import { type PeerAddress, peerAddressOf } from './peer-url.ts';
+import { type PeerAddress, parsePeerAddress } from './peer-url.ts';
 
 /** Statistics of the outgoing connection to one peer. */
 export type PeerStats = {
@@ -110,7 +110,7 @@ export class Outbound {
   }
 
   get address(): PeerAddress | string {
-    return addressOf(this.#routes.usable[0]);
+    return toAddress(this.#routes.usable[0]);
   }
 
   /** The process that answers at the peer's URL, if one does. */
@@ -180,7 +180,7 @@ export class Outbound {
     }
     const number = this.#ping.number + 1;
     this.#ping = { number, sentMs: nowMs };
-    link.write(frameOf(FRAME.ping, (writer) => writer.varint(number)));
+    link.write(buildFrame(FRAME.ping, (writer) => writer.varint(number)));
     this.#seekListed();
   }
 
@@ -248,7 +248,7 @@ export class Outbound {
 
   #open(url: string | undefined, handlers: FramedSocketHandlers): Dial {
     const { clock, limits } = this.#env;
-    const socket = openSocket(addressOf(url), this.#env);
+    const socket = openSocket(toAddress(url), this.#env);
     // This learns what the URL's name stands for, even if the peer is too busy for a handshake.
     socket.once('connect', () => this.hosts.add(socket.remoteAddress));
     const link = new FramedSocket(socket, clock, limits, handlers);
@@ -267,7 +267,7 @@ export class Outbound {
     if (!this.#env.mayDial(this.#state.url)) return this.reconnect('its peer URLs changed');
     this.#probe ??= this.#open(routes.next(routes.listed), {
       onFrame: (frame) => this.#onProbeAnswer(frame),
-      onEnd: (end) => this.#onProbeFailed(detailOf(end)),
+      onEnd: (end) => this.#onProbeFailed(describeEnd(end)),
     });
   }
 
@@ -306,7 +306,7 @@ export class Outbound {
     const state = this.#state;
     if (state.at === 'dialing') this.#onAnswer(frame, state);
     if (state.at !== 'up' || frame.type !== FRAME.pong) return;
-    const number = readerOf(frame).varint();
+    const number = createReader(frame).varint();
     if (number !== this.#ping.number) return;
     this.#roundTripMs = this.#env.clock.nowMs() - this.#ping.sentMs;
     this.#env.onRoundTrip(this.peer, this.#roundTripMs);
@@ -366,7 +366,7 @@ export class Outbound {
     const wait = delayMs ?? (isProbed ? limits.dialMs : usualMs);
     this.#attempt++;
     this.#state = { at: 'waiting', timer: clock.schedule(wait, () => this.#dial()) };
-    const detail = detailOf(end);
+    const detail = describeEnd(end);
     // Log the first failure and each new refusal, but not every failed dial.
     const isNews = this.#problem === '' || (detail.startsWith('refused: ') && detail !== this.#problem);
     if (isNews) log.warn({ peer: idText(this.peer), reason: detail }, 'no connection to peer');
@@ -403,6 +403,6 @@ export function helloTo(to: NodeId, kind: ConnectionKind, env: PeerEnv): Uint8Ar
 }
 
 /** An invalid URL becomes an error message, which is reported when it is dialled. */
-function addressOf(url: string | undefined): PeerAddress | string {
-  return url === undefined ? 'the peer has no URL' : peerAddressOf(url);
+function toAddress(url: string | undefined): PeerAddress | string {
+  return url === undefined ? 'the peer has no URL' : parsePeerAddress(url);
 }

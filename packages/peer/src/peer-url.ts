@@ -6,7 +6,7 @@ export type PeerAddress = {
 };
 
 /** Parses `http://host:port` or `https://host:port`. Returns an error message if the URL is invalid. */
-export function peerAddressOf(url: string): PeerAddress | string {
+export function parsePeerAddress(url: string): PeerAddress | string {
   const parsed = URL.parse(url);
   if (parsed === null) {
     return `peer URL ${JSON.stringify(url)} cannot be parsed; expected http://host:port or https://host:port`;

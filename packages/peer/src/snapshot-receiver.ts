@@ -4,8 +4,8 @@ import type { SnapshotMessage, SnapshotSink } from '@muster/member';
 import type { NodeId } from '@muster/raft';
 import { decodeRaftMessage, encodeRaftMessage } from './codec.ts';
 import type { PeerEnv } from './env.ts';
-import { detailOf, type FramedSocket } from './framed-socket.ts';
-import { FRAME, type Frame, frameOf, MalformedFrame, readerOf, readText } from './frames.ts';
+import { describeEnd, type FramedSocket } from './framed-socket.ts';
+import { buildFrame, createReader, FRAME, type Frame, MalformedFrame, readText } from './frames.ts';
 import { PEER_LIMITS } from './limits.ts';
 
 /** The first frame of a snapshot transfer. */
@@ -19,7 +19,7 @@ type SnapshotHead = {
 const SAFE_NAME = /^[0-9A-Za-z_][0-9A-Za-z_.-]{0,199}$/;
 
 export function encodeSnapshotHead(head: SnapshotHead): Uint8Array {
-  return frameOf(FRAME.snapshotHead, (writer) => {
+  return buildFrame(FRAME.snapshotHead, (writer) => {
     writer.text(head.name);
     writer.varint(head.size);
     encodeRaftMessage(writer, head.message);
@@ -29,7 +29,7 @@ export function encodeSnapshotHead(head: SnapshotHead): Uint8Array {
 function decodeSnapshotHead(frame: Frame): SnapshotHead {
   if (frame.type !== FRAME.snapshotHead)
     throw new MalformedFrame(`expected a snapshot, got frame ${frame.type}`);
-  const reader = readerOf(frame);
+  const reader = createReader(frame);
   const name = readText(reader);
   if (!SAFE_NAME.test(name)) throw new MalformedFrame(`unsafe snapshot name ${JSON.stringify(name)}`);
   const size = reader.varint();
@@ -42,13 +42,15 @@ function decodeSnapshotHead(frame: Frame): SnapshotHead {
 
 /** An empty `problem` means success. */
 function encodeSnapshotResult(problem: string): Uint8Array {
-  return frameOf(FRAME.snapshotResult, (writer) => writer.text(problem.slice(0, PEER_LIMITS.textBytes / 4)));
+  return buildFrame(FRAME.snapshotResult, (writer) =>
+    writer.text(problem.slice(0, PEER_LIMITS.textBytes / 4)),
+  );
 }
 
 export function decodeSnapshotResult(frame: Frame): string {
   if (frame.type !== FRAME.snapshotResult)
     throw new MalformedFrame(`expected a result, got frame ${frame.type}`);
-  return readText(readerOf(frame));
+  return readText(createReader(frame));
 }
 
 /**
@@ -76,7 +78,7 @@ export class SnapshotReceiver {
     this.#stall = env.clock.schedule(env.limits.snapshotStallMs, () => this.abort('no progress'));
     link.handleWith({
       onFrame: (frame) => this.#onFrame(frame),
-      onEnd: (end) => this.#end(detailOf(end)),
+      onEnd: (end) => this.#end(describeEnd(end)),
     });
   }
 

@@ -2,8 +2,8 @@ import type { Timer } from '@muster/base';
 import type { SnapshotMessage, SnapshotSource } from '@muster/member';
 import type { NodeId } from '@muster/raft';
 import type { PeerEnv } from './env.ts';
-import { detailOf, FramedSocket } from './framed-socket.ts';
-import { FRAME, type Frame, frameHead, frameOf } from './frames.ts';
+import { describeEnd, FramedSocket } from './framed-socket.ts';
+import { buildFrame, FRAME, type Frame, frameHead } from './frames.ts';
 import { decodeAnswer } from './handshake.ts';
 import { openSocket } from './open-socket.ts';
 import { helloTo } from './outbound.ts';
@@ -55,7 +55,7 @@ export class SnapshotSender {
         this.#frames.push(frame);
         this.#wake();
       },
-      onEnd: (end) => this.abort(`the connection ended: ${detailOf(end)}`),
+      onEnd: (end) => this.abort(`the connection ended: ${describeEnd(end)}`),
     });
     this.#progress();
     this.#link.write(helloTo(this.#to, 'snapshot', env));
@@ -68,7 +68,7 @@ export class SnapshotSender {
       if (chunk.length === 0) break;
       await this.#write(this.#link, chunk);
     }
-    this.#link.write(frameOf(FRAME.snapshotEnd));
+    this.#link.write(buildFrame(FRAME.snapshotEnd));
     const problem = decodeSnapshotResult(await this.#nextFrame());
     if (problem !== '') throw new Error(`the receiver refused the snapshot: ${problem}`);
   }

@@ -4,7 +4,7 @@ import { connect, Socket } from 'node:net';
 import { describe, it, mock } from 'node:test';
 import type { SnapshotMessage } from '@muster/member';
 import { introduce, Station } from '../test/harness.ts';
-import { FRAME, frameHead, frameOf } from './frames.ts';
+import { buildFrame, FRAME, frameHead } from './frames.ts';
 import { encodeHello } from './handshake.ts';
 import { encodeSnapshotHead } from './snapshot-receiver.ts';
 
@@ -138,7 +138,7 @@ describe('snapshot transfer', () => {
       const long = await halfASnapshot(b, 'long.snap', 9, snapshot.subarray(0, 10));
       await once(long, 'end');
       const short = await halfASnapshot(b, 'short.snap', 11, snapshot.subarray(0, 10));
-      short.write(frameOf(FRAME.snapshotEnd));
+      short.write(buildFrame(FRAME.snapshotEnd));
       await once(short, 'end');
       for (const name of ['../x.snap', '/etc/x', '.hidden', 'a/b', '']) {
         await once(await halfASnapshot(b, name, 10, snapshot.subarray(0, 10)), 'end');

@@ -11,7 +11,7 @@ import type { Message } from '@muster/raft';
 import { stressTimeLimit } from '../../../test/support/stress.ts';
 import { crowd, introduce, realClock, Station } from '../test/harness.ts';
 import { fetchClusterInfo, speaksWith } from './cluster-info.ts';
-import { FRAME, frameOf } from './frames.ts';
+import { buildFrame, FRAME } from './frames.ts';
 import { encodeHello } from './handshake.ts';
 
 const heartbeat = (from: bigint, to: bigint, context: number): PeerMessage => ({
@@ -232,7 +232,7 @@ describe('the peer transport', () => {
         const socket = connect(a.port, '127.0.0.1').resume();
         const self = { serverVersion: 'x', urls: ['http://127.0.0.1:1'], epochs: [epoch], from: 2n };
         socket.write(encodeHello({ ...self, versionMin: 1, versionMax: 1, kind, clusterId: 7n, to: 1n }));
-        socket.write(frameOf(FRAME.snapshotEnd));
+        socket.write(buildFrame(FRAME.snapshotEnd));
         await once(socket, 'close');
         assert.deepEqual(a.transport.peerStats(), []);
       });
@@ -479,7 +479,7 @@ describe('the peer transport', () => {
       const socket = connect(a.port, '127.0.0.1');
       const versions = { versionMin: 1, versionMax: 1, serverVersion: 'x', urls: [], epochs: [] };
       socket.write(encodeHello({ ...versions, kind: 'messages', clusterId: 7n, from: 2n, to: 1n }));
-      socket.write(frameOf(FRAME.snapshotEnd));
+      socket.write(buildFrame(FRAME.snapshotEnd));
       socket.resume();
       await once(socket, 'end');
       assert.ok(a.logged.some((line) => /frame of type 10 among messages/.test(String(line.fields.reason))));

@@ -1,5 +1,5 @@
 export { isRefusal, type KnownService } from './cache/cached-service.ts';
-export { type Credentials, idOf } from './cache/login.ts';
+export { type Credentials, identifyLogin } from './cache/login.ts';
 export { ServiceCache, type ServiceQuery, type Subscription } from './cache/service-cache.ts';
 export { CATALOG_LIMITS, Catalog, type CatalogLimits } from './catalog/catalog.ts';
 export type { Listing } from './catalog/listing.ts';
@@ -8,12 +8,12 @@ export type { ServiceState, Snapshot } from './catalog/snapshot.ts';
 export type { RegistryContext } from './store/context.ts';
 export {
   changedInstance,
+  decodeInstance,
   type InstanceFilter,
   type InstanceId,
   instanceKey,
   instanceMatcher,
   instanceName,
-  instanceOf,
   overrideKey,
   serviceSpan,
 } from './store/instances.ts';

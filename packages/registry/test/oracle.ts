@@ -4,7 +4,7 @@ import { concatBytes, runSteps, utf8Text } from '@muster/base';
 import { decodeOverride, type Instance, isServing } from '@muster/contract';
 import type { KeyValue } from '@muster/kv';
 import type { Listing, Snapshot } from '../src/index.ts';
-import { instanceOf, isSameOverride, overrideName } from '../src/store/instances.ts';
+import { decodeInstance, isSameOverride, overrideName } from '../src/store/instances.ts';
 
 export function decoded<T>(listing: Listing<T>): T[] {
   const chunks = Array.from({ length: listing.chunks }, (_, i) => listing.chunk(i));
@@ -21,7 +21,7 @@ export function assertEqualsScan(
   kvs: readonly KeyValue[],
   digests: Map<string, unknown>,
 ): void {
-  const instances = kvs.flatMap((kv) => instanceOf(kv, ns) ?? []);
+  const instances = kvs.flatMap((kv) => decodeInstance(kv, ns) ?? []);
   const same = (what: string, listing: Listing<unknown>, expected: unknown): void => {
     assert.deepEqual(decoded(listing), expected, `the ${what} differ from a scan`);
     const name = `${what} ${listing.digest}`;

@@ -5,7 +5,7 @@ import {
   CALL_OPTIONS,
   type CallOptions,
   JSON_HEADERS,
-  jsonOf,
+  parseJsonBody,
   type RestClient,
 } from './transport/rest-client.ts';
 
@@ -55,7 +55,7 @@ export function createAuth(restClient: RestClient): AuthApi {
         repeat: 'safe',
         lacksRevision: true,
       } as const;
-      return jsonOf(await restClient.call(spec, options));
+      return parseJsonBody(await restClient.call(spec, options));
     },
   };
 }

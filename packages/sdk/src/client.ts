@@ -13,12 +13,12 @@ import { renewOverSocket } from './leases/socket-renewal.ts';
 import { createServices, type InternalServices, type Services } from './services/services.ts';
 import { Connection } from './transport/connection.ts';
 import { diagnose, type Explain, PASS_UPGRADES } from './transport/diagnosis.ts';
-import { DynamicEndpoints, Endpoints, listOf } from './transport/endpoints.ts';
+import { DynamicEndpoints, Endpoints, splitEndpoints } from './transport/endpoints.ts';
 import { type Auth, Login } from './transport/login.ts';
 import { RestClient } from './transport/rest-client.ts';
 import { CONSOLE, SlowCallWarnings } from './transport/slow-call-warnings.ts';
 import { SseFallback } from './transport/sse-fallback.ts';
-import { type Tokens, tokensOf } from './transport/tokens.ts';
+import { createTokens, type Tokens } from './transport/tokens.ts';
 import type { Transport } from './transport/transport.ts';
 import { CLIENT_PARTS } from './watch/client-parts.ts';
 import { type ClusterView, LiveClusterView } from './watch/cluster-view.ts';
@@ -179,7 +179,7 @@ function createChannels(options: ConnectOptions, platform: Platform) {
   const headers: Record<string, string> = namespace === undefined ? {} : { 'x-namespace': namespace };
   const { endpoints: named } = options;
   const found = () =>
-    listOf(named ?? platform.defaultEndpoints()).map((url) => withDefaultHost(String(url).trim()));
+    splitEndpoints(named ?? platform.defaultEndpoints()).map((url) => withDefaultHost(String(url).trim()));
   const urls = platform.shuffle?.([...found()]) ?? found();
   const endpoints =
     named === undefined ? new DynamicEndpoints(urls, clock, prng, found) : new Endpoints(urls, clock, prng);
@@ -187,7 +187,7 @@ function createChannels(options: ConnectOptions, platform: Platform) {
   const loginClient = new RestClient(restOptions);
   const login: Tokens | undefined =
     auth &&
-    ('token' in auth ? tokensOf(auth, { clock, prng, logger: warnings }) : new Login(auth, loginClient));
+    ('token' in auth ? createTokens(auth, { clock, prng, logger: warnings }) : new Login(auth, loginClient));
   const firstReads = new FirstReads();
   const restClient = new RestClient({ ...restOptions, login, firstReads, timeout: options.timeout });
   const clientName = options.clientName ?? 'muster-sdk';

@@ -64,7 +64,7 @@ export class World implements AsyncDisposable {
 
   static async start(options: Options): Promise<World> {
     const ports = await freePorts(3);
-    const cluster = await startMuster(3, { flagsOf: (i) => options.flags(ports[i] as number) });
+    const cluster = await startMuster(3, { listFlags: (i) => options.flags(ports[i] as number) });
     return new World(options, cluster, ports);
   }
 

@@ -3,12 +3,12 @@ import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { importersOf, testFiles } from '../../../apps/dev/src/test-runner/tiers.ts';
+import { findImporters, testFiles } from '../../../apps/dev/src/test-runner/tiers.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 
 test('npm test uses no program that has to be installed or downloaded', () => {
   for (const module of ['missing', 'npm', 'packed']) {
-    const users = importersOf(`test/support/${module}.ts`);
+    const users = findImporters(`test/support/${module}.ts`);
     assert.ok(
       testFiles('system').some((file) => users.has(file)),
       module,

@@ -54,7 +54,7 @@ export function locksSuite(startCluster: StartCluster): void {
     // Proclaim writes the key like this after `ResumeElection` with a new session, or without a lease in its request.
     for (const lease of [campaigned, resumed]) await other.kv.put(key, 'the leader', { lease: lease.id });
     await assert.rejects(muster.lock('moved', { wait: 0 }), { code: 'LOCKED' });
-    assert.equal((await muster.holderOf('moved'))?.value, 'the leader');
+    assert.equal((await muster.getHolder('moved'))?.value, 'the leader');
   });
 
   test('a holder hears that somebody took the lock from it', async () => {
@@ -63,7 +63,7 @@ export function locksSuite(startCluster: StartCluster): void {
       muster.lock('taken/2', { ttl: '3s' }),
     ]);
     await other.kv.delete((await keys('taken/1/'))[0] as string);
-    const leaseId = (await other.holderOf('taken/2'))?.leaseId;
+    const leaseId = (await other.getHolder('taken/2'))?.leaseId;
     await fetch(`${cluster.endpoints[0]}/v1/leases/${leaseId}`, { method: 'DELETE' });
     await Promise.all([lost(byKey), lost(byLease)]);
   });
@@ -74,7 +74,7 @@ export function locksSuite(startCluster: StartCluster): void {
     const nested = (side: string) => Array.from({ length: 40 }, (_, i) => `tied/${side}${i}/${inKey}`);
     const all = [...nested('0'), `tied/${inKey}`, ...nested('z')];
     await other.kv.txn({ then: all.map((key) => ({ put: { key, value: key, lease: lease.id } })) });
-    assert.equal((await muster.holderOf('tied'))?.value, `tied/${inKey}`);
+    assert.equal((await muster.getHolder('tied'))?.value, `tied/${inKey}`);
     await assert.rejects(muster.lock('tied', { wait: 0 }), { code: 'LOCKED' });
     await other.kv.delete(`tied/${inKey}`);
     await (await muster.lock('tied', { wait: 0 })).release();
@@ -116,7 +116,7 @@ export function locksSuite(startCluster: StartCluster): void {
     };
     subscribe('undici:request:create', onRequest);
     await using _below = await muster.lock('quiet/below');
-    const holders = other.holderOf('quiet')[Symbol.asyncIterator]();
+    const holders = other.getHolder('quiet')[Symbol.asyncIterator]();
     assert.equal((await holders.next()).value, null);
     const next = holders.next();
     for (let i = 0; i < 20; i++) await muster.kv.put('noise', i);
@@ -131,7 +131,7 @@ export function locksSuite(startCluster: StartCluster): void {
     const registration = await muster.services.register({ name: 'quotes', ...at, etcdNaming: true });
     await registration.update({ url: 'http://10.0.0.7:9001' });
     assert.equal((await other.kv.get('quotes/c0ffee'))?.version, 2);
-    assert.equal(await other.holderOf('quotes'), null);
+    assert.equal(await other.getHolder('quotes'), null);
     const fence = await muster.leader('quotes', ({ fence }) => fence);
     assert.ok(Number(fence) > 0);
     await registration.drain();

@@ -7,7 +7,7 @@ import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { openEngine, openWal } from '../../../packages/disk/src/index.ts';
-import { unitOf } from '../../../packages/disk/src/testing/units.ts';
+import { createUnit } from '../../../packages/disk/src/testing/units.ts';
 
 const WRITER = fileURLToPath(new URL('./write.child.ts', import.meta.url));
 const KILLS = 6;
@@ -50,10 +50,10 @@ async function checkEngine(root: string, acknowledged: number): Promise<void> {
   const revisions = [...engine.iterate('revisions')];
   assert.equal(revisions.length, tag);
   for (const [i, [key, value]] of revisions.entries()) {
-    const [, expectedKey, expectedValue] = unitOf(i + 1)[0] as ReturnType<typeof unitOf>[0];
+    const [, expectedKey, expectedValue] = createUnit(i + 1)[0] as ReturnType<typeof createUnit>[0];
     assert.ok(Buffer.from(expectedKey).equals(key) && Buffer.from(expectedValue).equals(value));
   }
-  for (const [table, key, value] of unitOf(tag))
+  for (const [table, key, value] of createUnit(tag))
     assert.ok(Buffer.from(value).equals(engine.get(table, key) as Uint8Array));
   await engine.close();
 }

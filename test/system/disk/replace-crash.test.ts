@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { openEngine, openSnapshotStore } from '../../../packages/disk/src/index.ts';
-import { unitOf } from '../../../packages/disk/src/testing/units.ts';
+import { createUnit } from '../../../packages/disk/src/testing/units.ts';
 
 const CHILD = fileURLToPath(new URL('./replace.child.ts', import.meta.url));
 /** More than there are. */
@@ -29,7 +29,7 @@ async function check(root: string, what: string, { tag }: Life): Promise<void> {
   assert.ok(found >= tag, `tag ${tag} was durable, the engine stands at ${found}`);
   const revisions = [...engine.iterate('revisions')];
   assert.equal(revisions.length, found);
-  for (const [table, key, value] of unitOf(found)) {
+  for (const [table, key, value] of createUnit(found)) {
     assert.deepEqual(Buffer.from(engine.get(table, key) as Uint8Array), Buffer.from(value));
   }
   assert.deepEqual(readdirSync(`${root}/kv`).sort(), ['data.mdb', 'data.mdb-lock'], what);

@@ -6,7 +6,7 @@ import { called, type Fs } from '../../../packages/disk/src/fs/fs.ts';
 import { nodeFs } from '../../../packages/disk/src/fs/node-fs.ts';
 import { openEngine } from '../../../packages/disk/src/lmdb/engine.ts';
 import { openSnapshotStore } from '../../../packages/disk/src/snapshot/snapshot-store.ts';
-import { unitOf } from '../../../packages/disk/src/testing/units.ts';
+import { createUnit } from '../../../packages/disk/src/testing/units.ts';
 
 const [root, what, killBefore] = process.argv.slice(2) as [string, 'defragment' | 'install', string];
 const engine = openEngine(`${root}/kv`, { flushDelayMs: 1 });
@@ -17,7 +17,7 @@ function say(line: string): void {
 
 function write(count: number): void {
   for (let tag = engine.flushedTag + 1, end = tag + count; tag < end; tag++) {
-    for (const [table, key, value] of unitOf(tag)) engine.put(table, key, value);
+    for (const [table, key, value] of createUnit(tag)) engine.put(table, key, value);
     engine.commit(tag);
   }
 }

@@ -3,7 +3,7 @@
  * <index>` for the log, `e <tag>` for the engine.
  */
 import { openEngine } from '../../../packages/disk/src/lmdb/engine.ts';
-import { unitOf } from '../../../packages/disk/src/testing/units.ts';
+import { createUnit } from '../../../packages/disk/src/testing/units.ts';
 import { openWal } from '../../../packages/disk/src/wal/open.ts';
 
 const root = process.argv[2] as string;
@@ -39,11 +39,11 @@ let tag = engine.flushedTag;
 function commitMore(): void {
   for (let i = 0; i < 5 && engine.pendingBytes < 20_000; i++) {
     tag++;
-    for (const [table, key, value] of unitOf(tag)) engine.put(table, key, value);
+    for (const [table, key, value] of createUnit(tag)) engine.put(table, key, value);
     engine.commit(tag);
   }
   // Half a unit is always open, so that a kill finds one.
-  const [table, key, value] = unitOf(tag + 1)[0] as ReturnType<typeof unitOf>[0];
+  const [table, key, value] = createUnit(tag + 1)[0] as ReturnType<typeof createUnit>[0];
   engine.put(table, key, value);
   setImmediate(commitMore);
 }

@@ -18,7 +18,7 @@ await inspector.post('Profiler.startPreciseCoverage', { callCount: true });
 const { Server } = await import('../../../apps/server/src/compose/server.ts');
 const { openStorage } = await import('../../../apps/server/src/compose/storage.ts');
 const { readCommandLine } = await import('../../../apps/server/src/config/command-line.ts');
-const { configOf } = await import('../../../apps/server/src/config/config.ts');
+const { buildConfig } = await import('../../../apps/server/src/config/config.ts');
 const { createLogger } = await import('../../../packages/daemon/src/logger.ts');
 
 const url = `http://127.0.0.1:${(await freePorts(1))[0]}`;
@@ -28,7 +28,7 @@ const flags = [
   `--advertise-client-urls=${url}`,
 ];
 const server = await Server.start({
-  config: { ...configOf(readCommandLine(flags, {})), listenPeerUrls: [] },
+  config: { ...buildConfig(readCommandLine(flags, {})), listenPeerUrls: [] },
   logger: createLogger({ level: 'error', format: 'console', outputs: ['stderr'] }),
   openStorage,
   onFatal: assert.ifError,

@@ -58,13 +58,13 @@ export class Fleet {
   }
 
   async promote(learner: MusterMember): Promise<void> {
-    await this.#call('promote', { ID: await this.#idOf(learner) });
+    await this.#call('promote', { ID: await this.#identifyLogin(learner) });
     this.members.push(learner);
   }
 
   /** Resolves once it is removed; its process may still be ending. */
   async remove(member: MusterMember): Promise<void> {
-    const ID = await this.#idOf(member);
+    const ID = await this.#identifyLogin(member);
     this.members.splice(this.members.indexOf(member), 1);
     await this.#call('remove', { ID });
   }
@@ -78,7 +78,7 @@ export class Fleet {
     rmSync(this.#dir, { recursive: true, force: true });
   }
 
-  async #idOf(member: MusterMember): Promise<string> {
+  async #identifyLogin(member: MusterMember): Promise<string> {
     const { members } = await this.#call<{ members: readonly Listed[] }>('list', {});
     const found = members.find((m) => m.peerURLs[0] === member.peerUrl);
     if (!found) throw new Error(`${member.name} is no member`);

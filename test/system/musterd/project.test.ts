@@ -17,7 +17,7 @@ import { beforeEach, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { deferred } from '@muster/base';
 import { connect } from '@muster/sdk';
-import { holderFile, registryOf } from '@muster/sdk/project';
+import { findRegistry, holderFile } from '@muster/sdk/project';
 import { endpoints, Project } from '../../../apps/musterd/src/project.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
@@ -93,7 +93,7 @@ it('a note cannot disguise another machine as this one', () => {
     'other.example://localhost',
   ]) {
     writeFileSync(join(project, '.muster/registry.json'), JSON.stringify({ pid: process.pid, urls: [url] }));
-    assert.equal(registryOf({}).members(), USUAL);
+    assert.equal(findRegistry({}).members(), USUAL);
   }
 });
 

@@ -131,7 +131,7 @@ test('everything that lasts comes back if the password file is rewritten late', 
   );
   let holder: string | undefined;
   const follow = async () => {
-    for await (const now of client.holderOf('waits')) holder = now?.value;
+    for await (const now of client.getHolder('waits')) holder = now?.value;
   };
   const ended = Promise.all([...leaders, follow()]);
   const reach = (probe: () => boolean | Promise<boolean>) => Promise.race([ended, until(probe)]);
@@ -139,7 +139,7 @@ test('everything that lasts comes back if the password file is rewritten late', 
 
   await setPassword('late', 'new');
   await held.release();
-  const refused = () => warnings.filter((line) => /(leader|holderOf) .*authentication failed/.test(line));
+  const refused = () => warnings.filter((line) => /(leader|getHolder) .*authentication failed/.test(line));
   await reach(() => registration.state === 'lost' && refused().length === 3);
   writeFileSync(file, 'new');
   await root.kv.put('config/late', '7');

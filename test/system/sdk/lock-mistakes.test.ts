@@ -122,7 +122,7 @@ test('a lock that an etcd client holds with a negative lease id is taken', async
   await using muster = connect({ endpoints: `127.0.0.1:${registry.port}` });
   await registry.api.leaseGrant({ id: -26n, ttlSeconds: 60 });
   await muster.kv.put('job/-1a', 'other', { lease: 'ffffffffffffffe6' });
-  assert.equal((await muster.holderOf('job'))?.value, 'other');
+  assert.equal((await muster.getHolder('job'))?.value, 'other');
   await assert.rejects(muster.lock('job', { wait: '200ms' }), { code: 'LOCKED' });
 });
 
@@ -166,5 +166,5 @@ test('locks and semaphores whose names look like the keys of each other stay apa
     await until(async () => (await muster.kv.list('s/')).items.length === 0);
   }
   await semaphore('s');
-  for (const name of names) assert.equal(await muster.holderOf(name), null);
+  for (const name of names) assert.equal(await muster.getHolder(name), null);
 });

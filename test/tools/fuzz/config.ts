@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Prng } from '@muster/base';
 import { stringify } from 'yaml';
 import { readCommandLine, refusalText, StartRefused } from '../../../apps/server/src/config/command-line.ts';
-import { configOf } from '../../../apps/server/src/config/config.ts';
+import { buildConfig } from '../../../apps/server/src/config/config.ts';
 import { FLAGS } from '../../../apps/server/src/config/flag-table.ts';
 import { IGNORED, REFUSED } from '../../../apps/server/src/config/unsupported-flags.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
@@ -77,7 +77,7 @@ export function configOutcome(prng: Prng): string {
     ? [flags(prng), variables(prng)]
     : [[`--config-file=${file(prng)}`], {}];
   try {
-    configOf(readCommandLine(argv, env), []);
+    buildConfig(readCommandLine(argv, env), []);
     return 'ok';
   } catch (error) {
     if (!(error instanceof StartRefused)) throw error;

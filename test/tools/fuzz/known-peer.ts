@@ -5,7 +5,7 @@ import type { Prng } from '@muster/base';
 import { ByteWriter } from '@muster/base';
 import type { PeerMessage } from '@muster/member';
 import { encodePeerMessage } from '../../../packages/peer/src/codec.ts';
-import { FRAME, FrameReader, frameOf } from '../../../packages/peer/src/frames.ts';
+import { buildFrame, FRAME, FrameReader } from '../../../packages/peer/src/frames.ts';
 import { encodeHello } from '../../../packages/peer/src/handshake.ts';
 import { encodeSnapshotHead } from '../../../packages/peer/src/snapshot-receiver.ts';
 import { Station } from '../../../packages/peer/test/harness.ts';
@@ -87,8 +87,8 @@ export class KnownPeer {
     const said = message.type === 'raft' && prng.chance(0.3) ? message.message : snapshot;
     const size = prng.chance(0.8) ? bytes.length : prng.pick([0, 1, 2 ** 40, bytes.length + 1]);
     const head = encodeSnapshotHead({ name, size, message: said as never });
-    const chunk = frameOf(FRAME.snapshotChunk, (writer) => writer.raw(bytes));
-    const frames = [head, chunk, frameOf(FRAME.snapshotEnd)];
+    const chunk = buildFrame(FRAME.snapshotChunk, (writer) => writer.raw(bytes));
+    const frames = [head, chunk, buildFrame(FRAME.snapshotEnd)];
     let broken = false;
     for (const frame of frames) {
       const odd = prng.chance(0.15);
@@ -106,7 +106,7 @@ export class KnownPeer {
   async #stillServes(prng: Prng): Promise<void> {
     const link = await this.#dial('messages');
     const nonce = randomBytes(prng, 30);
-    link.socket.write(frameOf(FRAME.ping, (writer) => writer.raw(nonce)));
+    link.socket.write(buildFrame(FRAME.ping, (writer) => writer.raw(nonce)));
     const { payload } = await link.frame(FRAME.pong);
     if (Buffer.compare(payload, nonce) !== 0) throw new Violation('the pong is not that of the ping');
     link.socket.destroy();
@@ -173,7 +173,7 @@ class Link {
 }
 
 function batch(messages: readonly PeerMessage[]): Uint8Array {
-  return frameOf(FRAME.batch, (writer) => {
+  return buildFrame(FRAME.batch, (writer) => {
     for (const message of messages) {
       const bytes = encodedMessage(message);
       writer.u32le(bytes.length);
@@ -196,10 +196,10 @@ function oddFrame(prng: Prng): Uint8Array {
   if (kind < 0.2) return mutateBytes(prng, whole);
   if (kind < 0.4) {
     const type = prng.pick(Object.values(FRAME));
-    return frameOf(type, (writer) => writer.raw(randomBytes(prng, 200)));
+    return buildFrame(type, (writer) => writer.raw(randomBytes(prng, 200)));
   }
   const payload = mutateBytes(prng, whole.subarray(9));
-  return frameOf(FRAME.batch, (writer) => writer.raw(joined(payload)));
+  return buildFrame(FRAME.batch, (writer) => writer.raw(joined(payload)));
 }
 
 /** Bytes and 64-bit numbers in hex, to be compared and shown. */

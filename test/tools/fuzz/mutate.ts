@@ -15,7 +15,7 @@ const ODD_TEXTS = [
   '1e3',
   '٣',
   '\ud800',
-  '../../..',
+  '../..',
   '__proto__',
   'constructor',
   'x'.repeat(5000),

@@ -6,10 +6,10 @@ import { ByteReader, ByteWriter } from '@muster/base';
 import { decodePeerMessage, encodePeerMessage } from '../../../packages/peer/src/codec.ts';
 import {
   batchMessages,
+  buildFrame,
   FRAME,
   type Frame,
   FrameReader,
-  frameOf,
   MalformedFrame,
 } from '../../../packages/peer/src/frames.ts';
 import { decodeHello, encodeHello, PROTOCOL_VERSION } from '../../../packages/peer/src/handshake.ts';
@@ -78,7 +78,7 @@ function helloBytes(prng: Prng, self: Identity): Uint8Array {
 
 function frameBytes(prng: Prng): Uint8Array {
   const type = prng.pick(Object.values(FRAME));
-  return frameOf(type, (writer) => writer.raw(payload(prng)));
+  return buildFrame(type, (writer) => writer.raw(payload(prng)));
 }
 
 function payload(prng: Prng): Uint8Array {

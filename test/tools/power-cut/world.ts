@@ -2,7 +2,7 @@
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Prng } from '@muster/base';
-import { memberIdOf } from '@muster/disk';
+import { computeMemberId } from '@muster/disk';
 import { post } from '../../support/etcd-json.ts';
 import { type MusterMember, makeMember, statusOf } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
@@ -54,7 +54,7 @@ export async function record({ directory, prng, steps, extent, planted }: WorldO
   } finally {
     await Promise.all([founder.kill(), learner.kill()]);
   }
-  const id = memberIdOf([founderUrl], 'etcd-cluster').toString(16);
+  const id = computeMemberId([founderUrl], 'etcd-cluster').toString(16);
   const identity = { id, name: 'founder', peerUrls: [founderUrl] };
   const recording = founder.recording();
   const { keysAt, revoked } = new StoreModel(workload.written, workload.revoked);

@@ -244,7 +244,7 @@ export class SimCluster {
       membership: {
         strictReconfigCheck: settings.strictReconfigCheck,
         learnersMax: 1,
-        memberIdOf: () => this.nextId(),
+        computeMemberId: () => this.nextId(),
         unixSeconds: () => Math.floor(process.wallMs() / 1000),
       },
       heartbeatMs: HEARTBEAT_MS,

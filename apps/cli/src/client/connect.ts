@@ -31,7 +31,7 @@ export type ConnectSpec = {
 };
 
 /** Builds the connection settings from the global flags. Prompts for a password if only a user is given. */
-export async function specOf(globals: Globals, io: Io): Promise<ConnectSpec> {
+export async function readConnectSpec(globals: Globals, io: Io): Promise<ConnectSpec> {
   if (globals['discovery-srv'] !== '' || globals['discovery-srv-name'] !== '') {
     throw new Failure(
       '--discovery-srv is not supported: name the cluster with --endpoints host:port,host:port',
@@ -47,16 +47,16 @@ export async function specOf(globals: Globals, io: Io): Promise<ConnectSpec> {
     key: globals.key,
     skipVerify: globals['insecure-skip-tls-verify'],
     insecureTransport: globals['insecure-transport'],
-    credentials: await credentialsOf(globals, io),
+    credentials: await readCredentials(globals, io),
   };
 }
 
 export async function connectTo(spec: ConnectSpec, globals: Globals, io: Io): Promise<EtcdClient> {
-  const [{ connectEtcd }, tls] = await Promise.all([import('@muster/etcd-client'), tlsOf(spec)]);
+  const [{ connectEtcd }, tls] = await Promise.all([import('@muster/etcd-client'), loadTls(spec)]);
   let remote: ReturnType<typeof connectEtcd>;
   try {
     remote = connectEtcd({
-      endpoints: spec.endpoints.map((endpoint) => addressOf(endpoint, spec)),
+      endpoints: spec.endpoints.map((endpoint) => parseAddress(endpoint, spec)),
       ...(tls && { tls }),
       ...(spec.credentials && { credentials: spec.credentials }),
       ...(spec.refusal && { refusal: spec.refusal }),
@@ -87,13 +87,13 @@ export async function connectTo(spec: ConnectSpec, globals: Globals, io: Io): Pr
 const KEEPALIVE_MIN_MS = 10_000;
 
 /** An endpoint without a scheme uses TLS if any TLS flag is given. */
-function addressOf(endpoint: string, spec: ConnectSpec): string {
+function parseAddress(endpoint: string, spec: ConnectSpec): string {
   if (/^(https?:\/\/|unixs?:)/.test(endpoint)) return endpoint;
   const secure = !spec.insecureTransport || spec.cacert !== '' || spec.cert !== '' || spec.skipVerify;
   return `${secure ? 'https' : 'http'}://${endpoint}`;
 }
 
-async function tlsOf(spec: ConnectSpec) {
+async function loadTls(spec: ConnectSpec) {
   if ((spec.cert === '') !== (spec.key === '')) {
     throw badArgs(`KeyFile and CertFile must both be present[key: ${spec.key}, cert: ${spec.cert}]`);
   }
@@ -135,7 +135,7 @@ const FILE_ERRORS: Readonly<Record<string, string>> = {
   EEXIST: 'file exists',
 };
 
-async function credentialsOf(globals: Globals, io: Io): Promise<ConnectSpec['credentials']> {
+async function readCredentials(globals: Globals, io: Io): Promise<ConnectSpec['credentials']> {
   const { user, password, token } = globals;
   if (token !== '') {
     if (user !== '') throw badArgs('--token and --user cannot be combined: give only one of them');

@@ -6,7 +6,7 @@ const FROM_HERE = Uint8Array.of(0);
 export type KeyRange = { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array };
 
 /** Builds a range from the arguments as etcdctl does. With --prefix or --from-key, an empty key means all keys. */
-export function rangeOf(
+export function parseKeyRange(
   args: readonly string[],
   flags: { readonly prefix: boolean; readonly 'from-key': boolean },
 ): KeyRange {

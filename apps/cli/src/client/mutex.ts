@@ -5,7 +5,7 @@
  * position lasts as long as the lease.
  */
 import { concatBytes, prefixEnd, utf8 } from '@muster/base';
-import { epochOf, ifAbsent } from '@muster/contract';
+import { formatEpoch, ifAbsent } from '@muster/contract';
 import type { KeyValue, RangeRequest, RequestOp, ResponseHeader, TxnResult } from '@muster/kv';
 import { Failure } from '../process/failure.ts';
 import { pause } from '../process/pause.ts';
@@ -45,7 +45,7 @@ export async function acquire(
   }
 }
 
-function kvOf({ responses }: TxnResult, index: number): KeyValue | undefined {
+function getFirstKv({ responses }: TxnResult, index: number): KeyValue | undefined {
   const response = responses.at(index);
   return response?.type === 'range' ? response.range.kvs[0] : undefined;
 }
@@ -55,7 +55,7 @@ async function enter(client: EtcdClient, session: Session, key: Uint8Array, valu
   const read: RequestOp = { type: 'range', range: { key } };
   const request = { compare: [ifAbsent(key)], success: [put, read], failure: [read] };
   const { ended } = session;
-  return kvOf(
+  return getFirstKv(
     await persistently(() => client.api.txn(request, client.options(ended)), ended),
     -1,
   ) as KeyValue;
@@ -82,9 +82,9 @@ async function waitUntilFirst(client: EtcdClient, session: Session, prefix: Uint
   const request = { compare: [], success: [itself, older], failure: [] };
   for (;;) {
     const result = await persistently(() => client.api.txn(request, client.options(ended)), ended);
-    if (kvOf(result, 0)?.createRevision !== own.createRevision) session.lose();
+    if (getFirstKv(result, 0)?.createRevision !== own.createRevision) session.lose();
     ended.throwIfAborted();
-    const ahead = kvOf(result, 1);
+    const ahead = getFirstKv(result, 1);
     if (ahead === undefined) return result.header;
     await isDeleted(client, ahead.key, result.header, ended);
   }
@@ -119,7 +119,7 @@ export async function guard(
 async function isDeleted(client: EtcdClient, key: Uint8Array, after: ResponseHeader, signal: AbortSignal) {
   const request = { key, startRevision: (after.revision ?? 0) + 1, filters: ['noput'] } as const;
   for await (const message of watchMessages(client.api, request, signal, { requireLeader: true })) {
-    if (message.type === 'created' && epochOf(message.header) !== epochOf(after)) break;
+    if (message.type === 'created' && formatEpoch(message.header) !== formatEpoch(after)) break;
     if (message.type === 'events' && message.batch.events.length > 0) return true;
   }
   await pause(LOOK_AGAIN_MS, signal);

@@ -9,7 +9,7 @@ type Shell = 'bash' | 'fish' | 'zsh';
 export function completionFor(shell: Shell): Run<typeof COMPLETION_FLAGS> {
   return async (call) => {
     const name = call.io.env.MUSTERCTL_NAME || 'musterctl';
-    const nodes = nodesOf(name);
+    const nodes = listNodes(name);
     const describe = !call.flags['no-descriptions'];
     const script = { bash, fish, zsh }[shell];
     call.io.out(script(name, nodes, describe));
@@ -23,7 +23,7 @@ type Node = {
   readonly flags: Flags;
 };
 
-function nodesOf(name: string): Node[] {
+function listNodes(name: string): Node[] {
   const walk = (command: Command, path: readonly string[]): Node[] =>
     isGroup(command)
       ? [

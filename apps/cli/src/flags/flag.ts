@@ -1,6 +1,6 @@
 import { BadValue, parseBoolean, parseNames } from '@muster/daemon/flag-values';
 import { type Duration, parseDuration } from './duration.ts';
-import { decimalOf } from './numbers.ts';
+import { parseDecimal } from './numbers.ts';
 
 /** A flag's definition. `fallback` is its default value. */
 export type Flag<T = unknown> = {
@@ -36,7 +36,12 @@ export function string(help: string, fallback = '', extra: Extra = {}): Flag<str
 
 /** A decimal number that is a safe integer. */
 export function int(help: string, fallback = 0): Flag<number> {
-  return { kind: 'int', fallback, help, parse: (text) => decimalOf(text, (reason) => new BadValue(reason)) };
+  return {
+    kind: 'int',
+    fallback,
+    help,
+    parse: (text) => parseDecimal(text, (reason) => new BadValue(reason)),
+  };
 }
 
 export function duration(help: string, fallback: string): Flag<Duration> {

@@ -7,17 +7,24 @@ const UINT64_MAX = 2n ** 64n - 1n;
 type Refuse = (reason: string) => Error;
 
 /** A lease id in hexadecimal, signed 64 bits; `what` names the argument in the error. */
-export function leaseIdOf(text: string, what: string): bigint {
-  return hexOf(text, 'ParseInt', (reason) => badArgs(`${what} (${reason}), expecting ID in Hex`), INT64_MAX);
+export function parseLeaseId(text: string, what: string): bigint {
+  return parseHex(
+    text,
+    'ParseInt',
+    (reason) => badArgs(`${what} (${reason}), expecting ID in Hex`),
+    INT64_MAX,
+  );
 }
 
 /** A member id in hexadecimal, unsigned 64 bits. */
-export function memberIdOf(text: string): bigint {
-  return hexOf(text, 'ParseUint', (reason) => badArgs(`bad member ID arg (${reason}), expecting ID in Hex`));
+export function parseMemberId(text: string): bigint {
+  return parseHex(text, 'ParseUint', (reason) =>
+    badArgs(`bad member ID arg (${reason}), expecting ID in Hex`),
+  );
 }
 
 /** As Go's ParseInt or ParseUint in base 16. */
-export function hexOf(
+export function parseHex(
   text: string,
   parser: 'ParseInt' | 'ParseUint',
   refuse: Refuse,
@@ -32,7 +39,7 @@ export function hexOf(
 }
 
 /** As Go's ParseInt(text, 10, 64), narrowed to what a revision or a count can be. */
-export function decimalOf(text: string, refuse: Refuse): number {
+export function parseDecimal(text: string, refuse: Refuse): number {
   const shown = `strconv.ParseInt: parsing ${JSON.stringify(text)}`;
   if (!/^[+-]?[0-9]+$/.test(text)) throw refuse(`${shown}: invalid syntax`);
   if (!Number.isSafeInteger(Number(text))) throw refuse(`${shown}: value out of range`);

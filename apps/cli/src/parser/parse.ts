@@ -54,7 +54,7 @@ class LineParser {
       else if (word.startsWith('-') && word.length > 1) this.#short(word.slice(1));
       else this.#word(word);
     }
-    const flags: Flags = { ...this.#globals, ...flagsOf(this.#command) };
+    const flags: Flags = { ...this.#globals, ...listFlags(this.#command) };
     const values: Record<string, unknown> = {};
     for (const [name, flag] of Object.entries(flags)) {
       values[name] = this.#texts.has(name) ? this.#texts.get(name) : flag.fallback;
@@ -111,7 +111,7 @@ class LineParser {
     const name = equals < 0 ? body : body.slice(0, equals);
     const flag = this.#flag(name);
     if (!flag) {
-      const near = nearest(name, Object.keys({ ...this.#globals, ...flagsOf(this.#command) }));
+      const near = nearest(name, Object.keys({ ...this.#globals, ...listFlags(this.#command) }));
       throw this.#refused(`unknown flag: --${name}${near ? `, did you mean --${near}?` : ''}`);
     }
     if (equals >= 0) this.#set(name, flag, body.slice(equals + 1), `--${name}`);
@@ -155,13 +155,13 @@ class LineParser {
   }
 
   #flag(name: string): Flag | undefined {
-    const flags = flagsOf(this.#command);
+    const flags = listFlags(this.#command);
     for (const table of [flags, this.#globals, HELP]) if (Object.hasOwn(table, name)) return table[name];
     return undefined;
   }
 
   #byLetter(letter: string): readonly [string, Flag] | undefined {
-    const all = { ...HELP, ...this.#globals, ...flagsOf(this.#command) };
+    const all = { ...HELP, ...this.#globals, ...listFlags(this.#command) };
     return Object.entries(all).find(([, flag]) => flag.short === letter);
   }
 
@@ -171,6 +171,6 @@ class LineParser {
   }
 }
 
-function flagsOf(command: Command): Flags {
+function listFlags(command: Command): Flags {
   return isGroup(command) ? {} : (command as Verb).flags;
 }

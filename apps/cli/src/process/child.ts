@@ -43,7 +43,7 @@ export async function runProgram(
   const child = spawn(file, args, { stdio: 'inherit', env: { ...process.env, ...variables } });
   for (const signal of signals) process.on(signal, onSignal);
   try {
-    const ended = failureOf(child);
+    const ended = waitForFailure(child);
     await Promise.race([ended, ...(permit ? [aborted(permit.lost)] : [])]);
     if (stoppedBy || child.signalCode || permit?.lost.aborted) {
       const isCleaningUp = OF_TERMINAL.some((one) => one === (stoppedBy ?? child.signalCode));
@@ -84,7 +84,7 @@ function hasTerminal(): boolean {
 }
 
 /** Resolves when the program has ended, with `undefined` if it succeeded. */
-function failureOf(child: ChildProcess): Promise<Failure | undefined> {
+function waitForFailure(child: ChildProcess): Promise<Failure | undefined> {
   return new Promise((resolve) => {
     child.on('error', (error: NodeJS.ErrnoException) => {
       // A signal that could not be sent is reported here too, and the program runs on.

@@ -52,10 +52,10 @@ function camel(name: string): string {
  * (docs/internals/etcd-behaviour.md#32-untranslated-errors).
  */
 export function errorText(thrown: unknown): string {
-  return printableLines(textOf(thrown));
+  return printableLines(describeThrown(thrown));
 }
 
-function textOf(thrown: unknown): string {
+function describeThrown(thrown: unknown): string {
   if (!(thrown instanceof KvError)) return thrown instanceof Error ? thrown.message : String(thrown);
   const known = thrown.message === ERRORS[thrown.code].text && !/^(auth|election): /.test(thrown.message);
   if (known && thrown.code !== 'INTERNAL') return thrown.message;

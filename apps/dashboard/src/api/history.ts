@@ -7,7 +7,7 @@ import {
   type StreamFrame,
   shownInstance,
 } from '@muster/contract';
-import { codeOf } from './errors.ts';
+import { getErrorCode } from './errors.ts';
 import type { Query } from './http.ts';
 import { keyRange, rangeParams } from './key-ranges.ts';
 import { call, json } from './session.ts';
@@ -29,7 +29,7 @@ export async function retainedSince(key: string, signal: AbortSignal, revisions 
       await read(at);
       retained = at;
     } catch (error) {
-      if (codeOf(error) !== 'COMPACTED') throw error;
+      if (getErrorCode(error) !== 'COMPACTED') throw error;
       compacted = at;
     }
   }
@@ -37,7 +37,7 @@ export async function retainedSince(key: string, signal: AbortSignal, revisions 
 }
 
 /** Yields the frames of `GET /v1/watch`. It rejects when the stream ends or skips a part of the history. */
-export async function* framesOf(
+export async function* readFrames(
   query: Query,
   signal: AbortSignal,
   timeoutMs = NO_TIMEOUT_MS,

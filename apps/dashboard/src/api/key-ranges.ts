@@ -7,14 +7,14 @@ export type KeyRange = { readonly start: string; readonly end: string };
 /** It sorts after every key. */
 export const INFINITY = '\u0100';
 
-export const boundOf = (key: string): string => binaryString(rawBytes(key));
+export const toBound = (key: string): string => binaryString(rawBytes(key));
 export const keyOfBound = (bound: string): string => rawText(fromBinaryString(bound));
 
-export const keyRange = (key: string): KeyRange => ({ start: boundOf(key), end: `${boundOf(key)}\0` });
+export const keyRange = (key: string): KeyRange => ({ start: toBound(key), end: `${toBound(key)}\0` });
 
 export function prefixRange(prefix: string): KeyRange {
   const end = binaryString(prefixEnd(rawBytes(prefix)));
-  return { start: boundOf(prefix), end: end === '\0' ? INFINITY : end };
+  return { start: toBound(prefix), end: end === '\0' ? INFINITY : end };
 }
 
 /** Returns the parts of `ranges` that lie in `outer`, in order, and joined where they touch. */
@@ -40,7 +40,7 @@ export function rangeParams({ start, end }: KeyRange): Record<string, string> {
 }
 
 /** Returns the key or prefix up to and including its last slash. */
-export const folderOf = (key: string): string => key.slice(0, key.lastIndexOf('/') + 1);
+export const getFolder = (key: string): string => key.slice(0, key.lastIndexOf('/') + 1);
 
 /** Returns the longest prefix of both keys that ends with a whole character. */
 export function commonPrefix(a: string, b: string): string {

@@ -1,6 +1,6 @@
 /** What the user may do. This only decides what the page offers: the server checks every request itself. */
 import { signal } from '@preact/signals';
-import { statusOf } from './errors.ts';
+import { getErrorStatus } from './errors.ts';
 import { INFINITY, type KeyRange, keyRange, prefixRange, within } from './key-ranges.ts';
 import { forgetSession, json, session } from './session.ts';
 
@@ -51,16 +51,16 @@ async function permissionsOfUser(name: string, signal?: AbortSignal): Promise<re
   const { roles = [] } = await ask<{ roles?: string[] }>('user/get', { name });
   if (roles.includes('root')) return EVERYTHING;
   const found = await Promise.all(roles.map((role) => ask<Role>('role/get', { role })));
-  return found.flatMap(permissionsOf).sort((a, b) => (a.start < b.start ? -1 : 1));
+  return found.flatMap(decodePermissions).sort((a, b) => (a.start < b.start ? -1 : 1));
 }
 
 /** `/v3` can be closed to a browser that may use `/v1`, for example by a proxy or because of its client certificate. */
 function offerEverything(error: unknown): readonly Permission[] {
-  if ([400, 403, 404].includes(statusOf(error) ?? 0)) return EVERYTHING;
+  if ([400, 403, 404].includes(getErrorStatus(error) ?? 0)) return EVERYTHING;
   throw error;
 }
 
-function permissionsOf({ perm = [] }: Role): Permission[] {
+function decodePermissions({ perm = [] }: Role): Permission[] {
   return perm.map(({ permType = 'READ', key = '', range_end = '' }) => {
     const [start, end] = [atob(key), atob(range_end)];
     if (end === '\0') return { start: start === '\0' ? '' : start, end: INFINITY, access: ACCESS[permType] };

@@ -36,7 +36,7 @@ export type KeyEntry = {
   readonly leaseId?: string | undefined;
 };
 
-export function entryOf(wire: EntryResource): KeyEntry {
+export function toKeyEntry(wire: EntryResource): KeyEntry {
   const { createRevision, modRevision, version, lease } = wire;
   const key = wire.key ?? rawOfBase64(wire.keyBase64 ?? '') ?? '';
   const value = wire.value ?? rawOfBase64(wire.valueBase64 ?? '') ?? '';

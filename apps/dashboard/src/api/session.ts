@@ -1,7 +1,7 @@
 /** The login. The token is stored for the tab, so that it survives a reload. The password stays in memory. */
 import type { LoginRequest, LoginResult } from '@muster/contract';
 import { signal } from '@preact/signals';
-import { statusOf } from './errors.ts';
+import { getErrorStatus } from './errors.ts';
 import { type ApiRequest, baseUrl, send } from './http.ts';
 
 type Session = { readonly name: string; readonly token: string };
@@ -65,7 +65,7 @@ async function logInAgain(): Promise<void> {
   try {
     if (credentials) return await logIn(credentials);
   } catch (error) {
-    if (statusOf(error) !== 401) throw error;
+    if (getErrorStatus(error) !== 401) throw error;
     credentials = undefined;
   }
   return new Promise((resolve) => {
@@ -80,8 +80,8 @@ export async function call(request: ApiRequest, signal?: AbortSignal): Promise<R
     try {
       return await send(request, token, signal);
     } catch (error) {
-      if (statusOf(error) === 403 && token === undefined) wasRefusedWithoutLogin.value = true;
-      if (statusOf(error) !== 401 || attempt === 3) throw error;
+      if (getErrorStatus(error) === 403 && token === undefined) wasRefusedWithoutLogin.value = true;
+      if (getErrorStatus(error) !== 401 || attempt === 3) throw error;
       await renew(token);
     }
   }

@@ -1,7 +1,7 @@
 import type { ComponentType } from 'preact';
 import { useEffect, useErrorBoundary, useState } from 'preact/hooks';
 import { clientFor, failOver, otherMembers } from '../api/connection.ts';
-import { messageOf } from '../api/errors.ts';
+import { getErrorMessage } from '../api/errors.ts';
 import { baseUrl, endpoint } from '../api/http.ts';
 import { loadPermissions } from '../api/permissions.ts';
 import { usePolled } from '../api/resource.ts';
@@ -75,7 +75,9 @@ function Page({ path }: { readonly path: string | undefined }) {
   }, [loading]);
   const error = crash ?? loaded.error;
   if (error)
-    return <Notice tone="bad">This view failed: {messageOf(error)}. Reload the page to try again.</Notice>;
+    return (
+      <Notice tone="bad">This view failed: {getErrorMessage(error)}. Reload the page to try again.</Notice>
+    );
   if (loading === undefined)
     return (
       <Empty title="There is no such view">

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import { messageOf } from '../api/errors.ts';
+import { getErrorMessage } from '../api/errors.ts';
 import { logIn, loginPrompt, session } from '../api/session.ts';
 import { Dialog } from '../ui/dialog.tsx';
 import { Notice } from '../ui/states.tsx';
@@ -30,7 +30,7 @@ export function Login() {
         Password
         <input name="password" type="password" autocomplete="current-password" required />
       </label>
-      {error !== undefined && <Notice tone="bad">{messageOf(error)}</Notice>}
+      {error !== undefined && <Notice tone="bad">{getErrorMessage(error)}</Notice>}
       <footer>
         <button type="submit" class="primary">
           Log in

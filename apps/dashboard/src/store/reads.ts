@@ -1,17 +1,17 @@
 /** Reads keys over HTTP. The SDK's own calls take no prefix that is not text, and know no folders. */
 import type { KeyPage, TxnResultResource } from '@muster/contract';
-import { codeOf } from '../api/errors.ts';
+import { getErrorCode } from '../api/errors.ts';
 import {
-  boundOf,
   INFINITY,
   type KeyRange,
   keyRange,
   prefixRange,
   rangeParams,
+  toBound,
   within,
 } from '../api/key-ranges.ts';
 import { permitted } from '../api/permissions.ts';
-import { entryOf, type KeyEntry, rawOfBase64, rawParam } from '../api/raw-names.ts';
+import { type KeyEntry, rawOfBase64, rawParam, toKeyEntry } from '../api/raw-names.ts';
 import { type Resource, usePolled } from '../api/resource.ts';
 import { call, json } from '../api/session.ts';
 
@@ -29,7 +29,7 @@ export function readableRanges(prefix: string): readonly KeyRange[] {
 export async function readKey(key: string, signal: AbortSignal, at?: number): Promise<KeyEntry | undefined> {
   // A range of one key, because browsers log every 404 as an error.
   const query = { ...rangeParams(keyRange(key)), at };
-  return (await json<KeyPage>({ path: '/v1/kv', query }, signal)).items.map(entryOf)[0];
+  return (await json<KeyPage>({ path: '/v1/kv', query }, signal)).items.map(toKeyEntry)[0];
 }
 
 /** Runs the `get`s of `POST /v1/txn` at one revision, and resolves with the entries of each. */
@@ -37,7 +37,7 @@ export async function readAtOnce(gets: readonly object[], signal: AbortSignal): 
   if (gets.length === 0) return [];
   const body = { then: gets.map((get) => ({ get })) };
   const { results } = await json<TxnResultResource>({ method: 'POST', path: '/v1/txn', body }, signal);
-  return results.map(({ get }) => (get?.items ?? []).map(entryOf));
+  return results.map(({ get }) => (get?.items ?? []).map(toKeyEntry));
 }
 
 /** A key without its value, or without `entry` a folder, whose `key` ends with the delimiter. */
@@ -59,14 +59,14 @@ export async function listFolder(
   signal: AbortSignal,
 ): Promise<{ readonly children: readonly Child[]; readonly next: string | undefined }> {
   const children: Child[] = [];
-  let from = boundOf(start);
+  let from = toBound(start);
   while (children.length <= limit) {
     const [range] = within(ranges, { start: from, end: INFINITY });
     if (!range) break;
     const selection = { ...rawParam('prefix', prefix), ...rangeParams(range) };
     const query = { ...selection, delimiter, keysOnly: true, limit: limit + 1 - children.length };
     const page = await json<KeyPage>({ path: '/v1/kv', query }, signal);
-    const found = childrenOf(page);
+    const found = listChildren(page);
     children.push(...found);
     const last = found.at(-1);
     const after = last ? (last.entry ? keyRange : prefixRange)(last.key).end : range.end;
@@ -75,13 +75,13 @@ export async function listFolder(
   return { children: children.slice(0, limit), next: children[limit]?.key };
 }
 
-function childrenOf({ items, prefixes = [], prefixesBase64 = [] }: KeyPage): Child[] {
+function listChildren({ items, prefixes = [], prefixesBase64 = [] }: KeyPage): Child[] {
   const folders = [...prefixes, ...prefixesBase64.map((base64) => rawOfBase64(base64) ?? '')];
   const children = [
     ...folders.map((key) => ({ key })),
-    ...items.map(entryOf).map((entry) => ({ key: entry.key, entry })),
+    ...items.map(toKeyEntry).map((entry) => ({ key: entry.key, entry })),
   ];
-  return children.sort((a, b) => (boundOf(a.key) < boundOf(b.key) ? -1 : 1));
+  return children.sort((a, b) => (toBound(a.key) < toBound(b.key) ? -1 : 1));
 }
 
 /** `epoch` identifies the store, whose revisions mean nothing after it was wiped or restored. */
@@ -113,7 +113,7 @@ export function useKeys<T>(
       const found = previous && response.status === 304 ? previous.found : await load(signal);
       return { found, epoch: epoch ?? '', cursor: cursor ?? '' };
     } catch (error) {
-      if (!wait || !['COMPACTED', 'FOREIGN_EPOCH'].includes(codeOf(error) ?? '')) throw error;
+      if (!wait || !['COMPACTED', 'FOREIGN_EPOCH'].includes(getErrorCode(error) ?? '')) throw error;
       return next(signal, undefined);
     }
   };

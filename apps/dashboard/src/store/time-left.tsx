@@ -1,5 +1,5 @@
 import type { LeaseResource } from '@muster/contract';
-import { codeOf, messageOf } from '../api/errors.ts';
+import { getErrorCode, getErrorMessage } from '../api/errors.ts';
 import { usePolled } from '../api/resource.ts';
 import { json } from '../api/session.ts';
 import { duration } from '../ui/format.ts';
@@ -10,10 +10,10 @@ const EVERY_MS = 3_000;
 export function TimeLeft({ leaseId }: { readonly leaseId: string }) {
   const load = (signal: AbortSignal) => json<LeaseResource>({ path: `/v1/leases/${leaseId}` }, signal);
   const { data, error } = usePolled(load, [leaseId], EVERY_MS);
-  if (codeOf(error) === 'LEASE_NOT_FOUND') return <span class="muted">expired</span>;
+  if (getErrorCode(error) === 'LEASE_NOT_FOUND') return <span class="muted">expired</span>;
   if (error !== undefined || !data)
     return (
-      <span class="muted" title={error === undefined ? undefined : messageOf(error)}>
+      <span class="muted" title={error === undefined ? undefined : getErrorMessage(error)}>
         {error === undefined ? '…' : 'unknown'}
       </span>
     );

@@ -2,7 +2,7 @@
 import type { ComponentChildren } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { curlCommand } from '../api/curl.ts';
-import { messageOf } from '../api/errors.ts';
+import { getErrorMessage } from '../api/errors.ts';
 import { type ApiRequest, encode } from '../api/http.ts';
 import { refresh } from '../api/resource.ts';
 import { call, session } from '../api/session.ts';
@@ -48,7 +48,7 @@ export function ActionDialog(props: ActionProps) {
   return (
     <Dialog title={title} onSubmit={submit} onClose={onClose}>
       {children}
-      {error !== undefined && <Notice tone="bad">{messageOf(error)}</Notice>}
+      {error !== undefined && <Notice tone="bad">{getErrorMessage(error)}</Notice>}
       <footer>
         <button type="submit" class={isDangerous ? 'danger' : 'primary'} aria-disabled={isBusy}>
           {isBusy ? 'Sending…' : verb}

@@ -1,6 +1,6 @@
 /** What a view shows instead of its data, or above it. */
 import type { ComponentChildren } from 'preact';
-import { messageOf, statusOf } from '../api/errors.ts';
+import { getErrorMessage, getErrorStatus } from '../api/errors.ts';
 import type { Resource } from '../api/resource.ts';
 import { loginPrompt } from '../api/session.ts';
 import type { Tone } from './badge.tsx';
@@ -37,14 +37,15 @@ type LoadedProps<T> = {
 
 /** Shows a resource's data, or that it is loading, not permitted, failed or out of date. */
 export function Loaded<T>({ resource: { data, error }, what, children }: LoadedProps<T>) {
-  if (statusOf(error) === 403) return <Empty title={`You may not read ${what}`}>{messageOf(error)}</Empty>;
+  if (getErrorStatus(error) === 403)
+    return <Empty title={`You may not read ${what}`}>{getErrorMessage(error)}</Empty>;
   if (data === undefined && error === undefined) return <p class="loading">Loading {what}…</p>;
   return (
     <>
       {error !== undefined && !loginPrompt.value && (
         <Notice tone={data === undefined ? 'bad' : 'warn'}>
           <strong>{data === undefined ? `Could not read ${what}.` : 'This may be out of date.'}</strong>{' '}
-          {messageOf(error)}
+          {getErrorMessage(error)}
         </Notice>
       )}
       {data !== undefined && children(data)}

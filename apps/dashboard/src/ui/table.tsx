@@ -15,12 +15,12 @@ type TableProps<T> = {
   /** The first column names the row. */
   readonly columns: readonly Column<T>[];
   readonly rows: readonly T[];
-  readonly keyOf: (row: T) => string;
+  readonly getKey: (row: T) => string;
   readonly pageSize?: number;
 };
 
 /** Shows one page of the rows, so that its cost does not grow with them. */
-export function Table<T>({ label, columns, rows, keyOf, pageSize = 25 }: TableProps<T>) {
+export function Table<T>({ label, columns, rows, getKey, pageSize = 25 }: TableProps<T>) {
   const [wanted, setPage] = useState(0);
   const last = Math.max(0, Math.ceil(rows.length / pageSize) - 1);
   const page = Math.min(wanted, last);
@@ -39,7 +39,7 @@ export function Table<T>({ label, columns, rows, keyOf, pageSize = 25 }: TablePr
         </thead>
         <tbody>
           {shown.map((row) => (
-            <tr key={keyOf(row)}>
+            <tr key={getKey(row)}>
               {columns.map((column, index) => {
                 const Cell = index === 0 ? 'th' : 'td';
                 return (

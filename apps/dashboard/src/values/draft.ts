@@ -11,7 +11,10 @@ export const CHANGED_LINES_MAX = 2000;
 /** Bytes that are not UTF-8, and controls that a text area does not show, are edited in hex. */
 export const isText = (value: string): boolean => !/[\p{Cs}\p{Cc}]/u.test(value.replace(/[\t\n\r]/g, ''));
 
-export function draftOf(value: string, encoding: Draft['encoding'] = isText(value) ? 'text' : 'hex'): Draft {
+export function createDraft(
+  value: string,
+  encoding: Draft['encoding'] = isText(value) ? 'text' : 'hex',
+): Draft {
   // A text area makes every line end a line feed.
   if (encoding === 'text') return { encoding, typed: value.replace(LINE_END, '\n') };
   const rows = hex(rawBytes(value)).match(/.{1,32}/g) ?? [];
@@ -51,6 +54,6 @@ function withLineEnds(typed: string, original: string): string {
     if (!added) next += count;
     replaced = removed ? count : 0;
   }
-  const endOf = (i: number) => ends[Math.min(Math.max(origins[i] as number, 0), ends.length - 1)];
-  return lines.map((line, i) => (i === lines.length - 1 ? line : line + endOf(i))).join('');
+  const findEnd = (i: number) => ends[Math.min(Math.max(origins[i] as number, 0), ends.length - 1)];
+  return lines.map((line, i) => (i === lines.length - 1 ? line : line + findEnd(i))).join('');
 }

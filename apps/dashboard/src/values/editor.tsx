@@ -3,7 +3,7 @@ import type { TxnResultResource } from '@muster/contract';
 import type { ComponentChildren } from 'preact';
 import { useId, useMemo, useState } from 'preact/hooks';
 import { Notice } from '../ui/states.tsx';
-import { type Draft, draftOf, isText, valueOfDraft } from './draft.ts';
+import { createDraft, type Draft, isText, valueOfDraft } from './draft.ts';
 import { indentedJson } from './json-text.ts';
 import { Differences } from './value.tsx';
 
@@ -32,7 +32,7 @@ export function Editor({ draft, original, onChange, offersHex }: EditorProps) {
   // A text area would lose carriage returns that only the hex has.
   const canConvert =
     typeof value === 'string' &&
-    (!isHex || (isText(value) && typedValue(draftOf(value), original) === value));
+    (!isHex || (isText(value) && typedValue(createDraft(value), original) === value));
   return (
     <div class="editor">
       <div class="controls">
@@ -47,7 +47,7 @@ export function Editor({ draft, original, onChange, offersHex }: EditorProps) {
             type="button"
             class="small"
             disabled={!canConvert}
-            onClick={() => onChange(draftOf(value as string, isHex ? 'text' : 'hex'))}
+            onClick={() => onChange(createDraft(value as string, isHex ? 'text' : 'hex'))}
           >
             {isHex ? 'Edit as text' : 'Edit as hex'}
           </button>
@@ -75,14 +75,14 @@ type Stored = { readonly epoch: string; readonly found: { readonly modRevision: 
 export function useSeen<State extends Stored>(
   now: State,
   verb: string,
-  textOf: (state: State) => string | undefined,
+  getText: (state: State) => string | undefined,
   whoDid: (seen: State) => string,
 ): readonly [seen: State, conflict: ComponentChildren] {
   const [seen, setSeen] = useState(now);
   // A configuration that was created and deleted again has the same revision, 0, but may have gained versions.
   if (seen.epoch === now.epoch && seen.found?.modRevision === now.found?.modRevision) return [now, undefined];
   const conflict = (
-    <Conflict verb={verb} before={textOf(seen)} after={textOf(now)} onAccept={() => setSeen(now)}>
+    <Conflict verb={verb} before={getText(seen)} after={getText(now)} onAccept={() => setSeen(now)}>
       {seen.epoch === now.epoch ? whoDid(seen) : 'The store was wiped or restored'} in the meantime.
     </Conflict>
   );

@@ -28,10 +28,11 @@ function Block(props: { readonly class: string; readonly children: ComponentChil
 }
 
 function highlighted(json: string): ComponentChildren {
-  const classOf = (part: string) => (part.endsWith('":') ? 'member' : part[0] === '"' ? 'string' : 'literal');
+  const classifyToken = (part: string) =>
+    part.endsWith('":') ? 'member' : part[0] === '"' ? 'string' : 'literal';
   return json
     .split(JSON_PART)
-    .map((part, i) => (i % 2 === 0 ? part : <span class={classOf(part)}>{part}</span>));
+    .map((part, i) => (i % 2 === 0 ? part : <span class={classifyToken(part)}>{part}</span>));
 }
 
 export function Value({ value, isRaw }: { readonly value: string; readonly isRaw?: boolean }) {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { rawText } from '@muster/base';
 import { rawOfParams, rawParam, visible } from '../api/raw-names.ts';
-import { draftOf, valueOfDraft } from './draft.ts';
+import { createDraft, valueOfDraft } from './draft.ts';
 import { indentedJson, jsonMistake } from './json-text.ts';
 import { lineDifferences } from './line-differences.ts';
 
@@ -19,8 +19,8 @@ test('a key of any bytes survives a query string, and shows what cannot be seen'
 
 test('a draft that was not touched gives the same bytes', () => {
   for (const value of ['', '\ufeffa', 'a\r\nb\r\n', 'a\rb\nc\r\n\r\n\n', '\0', ALL_BYTES]) {
-    assert.equal(valueOfDraft(draftOf(value), value), value);
-    assert.equal(valueOfDraft(draftOf(value, 'hex'), value), value);
+    assert.equal(valueOfDraft(createDraft(value), value), value);
+    assert.equal(valueOfDraft(createDraft(value, 'hex'), value), value);
   }
 });
 

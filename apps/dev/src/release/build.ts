@@ -17,7 +17,7 @@ type Manifest = {
   readonly peerDependenciesMeta?: Readonly<Record<string, { readonly optional: boolean }>>;
 };
 
-export const manifestOf = (directory: string): Manifest =>
+export const readManifest = (directory: string): Manifest =>
   JSON.parse(readFileSync(join(ROOT, directory, 'package.json'), 'utf8')) as Manifest;
 
 /** Resolves with the folder. */
@@ -74,8 +74,8 @@ function fieldsWithoutExports({ exports }: Published): object {
 }
 
 function publishedManifest(what: Published, compiled: Readonly<Record<string, string>>): object {
-  const source = manifestOf(what.from);
-  const versionsOf = (names: readonly string[], from: Manifest['dependencies']) =>
+  const source = readManifest(what.from);
+  const pickVersions = (names: readonly string[], from: Manifest['dependencies']) =>
     Object.fromEntries(
       names.map((name) => {
         const version = from?.[name];
@@ -90,7 +90,7 @@ function publishedManifest(what: Published, compiled: Readonly<Record<string, st
     version: source.version,
     description: what.description,
     keywords: what.keywords,
-    license: manifestOf('.').license,
+    license: readManifest('.').license,
     type: 'module',
     engines: { node: what.node },
     sideEffects: what.sideEffects ?? false,
@@ -98,8 +98,8 @@ function publishedManifest(what: Published, compiled: Readonly<Record<string, st
     ...(isLibrary(what) && fieldsWithoutExports(what)),
     ...(what.bin && { bin: what.bin }),
     files: ['dist', ...REPOSITORY_FILES],
-    dependencies: versionsOf(what.dependencies, source.dependencies),
-    ...(what.peers && { peerDependencies: versionsOf(what.peers, source.peerDependencies) }),
+    dependencies: pickVersions(what.dependencies, source.dependencies),
+    ...(what.peers && { peerDependencies: pickVersions(what.peers, source.peerDependencies) }),
     ...(what.peers && source.peerDependenciesMeta && { peerDependenciesMeta: source.peerDependenciesMeta }),
     ...(Object.keys(compiled).length > 0 && { optionalDependencies: compiled }),
   };

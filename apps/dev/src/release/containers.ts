@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { manifestOf } from './build.ts';
+import { readManifest } from './build.ts';
 
 const DEPLOY = fileURLToPath(new URL('../../../musterd/deploy', import.meta.url));
 const PLATFORMS = 'linux/amd64,linux/arm64';
@@ -16,13 +16,13 @@ export function imageFolder(musterd: string, into: string): string {
   mkdirSync(folder, { recursive: true });
   cpSync(join(DEPLOY, 'Dockerfile'), join(folder, 'Dockerfile'));
   cpSync(musterd, join(folder, basename(musterd)));
-  const { version } = manifestOf('apps/musterd');
+  const { version } = readManifest('apps/musterd');
   return `docker buildx build --platform ${PLATFORMS} --tag ${REGISTRY}/muster:${version} --push "${folder}"`;
 }
 
 /** Packs the chart as `helm package` would. Returns the command that pushes it. */
 export function packChart(into: string): string {
-  const { version } = manifestOf('apps/musterd');
+  const { version } = readManifest('apps/musterd');
   const folder = join(into, 'muster');
   const file = join(into, `muster-${version}.tgz`);
   rmSync(folder, { recursive: true, force: true });

@@ -32,13 +32,16 @@ export type Published = {
   readonly platform: 'node' | 'neutral';
 };
 
-const typesOf = (entry: string) => ({ require: `./dist/${entry}.d.cts`, default: `./dist/${entry}.d.ts` });
+const exportTypes = (entry: string) => ({
+  require: `./dist/${entry}.d.cts`,
+  default: `./dist/${entry}.d.ts`,
+});
 
 /**
  * Whatever can `require` an ES module gets that, so that a program has one copy of each class: Node by `module-sync`,
  * bundlers by `module`, and Bun. CommonJS is for the rest, such as Jest.
  */
-const codeOf = (entry: string) => ({
+const exportCode = (entry: string) => ({
   'module-sync': `./dist/${entry}.js`,
   module: `./dist/${entry}.js`,
   bun: `./dist/${entry}.js`,
@@ -46,7 +49,7 @@ const codeOf = (entry: string) => ({
   default: `./dist/${entry}.js`,
 });
 
-const built = (entry: string) => ({ types: typesOf(entry), ...codeOf(entry) });
+const built = (entry: string) => ({ types: exportTypes(entry), ...exportCode(entry) });
 export type Conditions = ReturnType<typeof built>;
 
 export const PUBLISHED: readonly Published[] = [
@@ -66,7 +69,7 @@ export const PUBLISHED: readonly Published[] = [
     },
     exports: {
       // Browsers use the same types as Node.
-      '.': { types: typesOf('node'), browser: codeOf('browser'), ...codeOf('node') },
+      '.': { types: exportTypes('node'), browser: exportCode('browser'), ...exportCode('node') },
       './browser': built('browser'),
       './modular': built('modular'),
       './react': built('react'),

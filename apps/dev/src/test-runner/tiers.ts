@@ -5,16 +5,16 @@ import { files, read } from '../repository.ts';
 const TIERS = ['unit', 'system', 'interop', 'stress'] as const;
 export type Tier = (typeof TIERS)[number];
 
-const tierOf = (file: string): Tier => TIERS.find((tier) => file.startsWith(`test/${tier}/`)) ?? 'unit';
+const getTier = (file: string): Tier => TIERS.find((tier) => file.startsWith(`test/${tier}/`)) ?? 'unit';
 
 /** Returns the test files of a tier. The stress tier also repeats those that have a seed or a time limit. */
 export function testFiles(tier: Tier): string[] {
-  const repeated = tier === 'stress' ? importersOf('test/support/stress.ts') : undefined;
-  return files.filter((file) => file.endsWith('.test.ts') && (tierOf(file) === tier || repeated?.has(file)));
+  const repeated = tier === 'stress' ? findImporters('test/support/stress.ts') : undefined;
+  return files.filter((file) => file.endsWith('.test.ts') && (getTier(file) === tier || repeated?.has(file)));
 }
 
 /** Returns `module` and all files that reach it through relative imports of values. */
-export function importersOf(module: string): ReadonlySet<string> {
+export function findImporters(module: string): ReadonlySet<string> {
   const imports = files
     .filter((file) => file.endsWith('.ts'))
     .flatMap((from) =>

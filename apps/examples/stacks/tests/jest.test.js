@@ -1,5 +1,5 @@
 const { startMuster } = require('@muster/test');
-const { totalOf } = require('./shop.js');
+const { sumCounts } = require('./shop.js');
 
 let muster;
 beforeAll(async () => {
@@ -10,10 +10,10 @@ afterAll(() => muster.close());
 
 test('shows the total of an order', async () => {
   await muster.standIn('orders', () => Response.json({ total: 42 }));
-  expect(await totalOf(7)).toBe(42);
+  expect(await sumCounts(7)).toBe(42);
 });
 
 test('reports a failure of the service', async () => {
   await muster.standIn('orders', () => new Response(null, { status: 500 }));
-  await expect(totalOf(7)).rejects.toThrow('orders answered 500');
+  await expect(sumCounts(7)).rejects.toThrow('orders answered 500');
 });

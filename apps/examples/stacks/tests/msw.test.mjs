@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { connect } from '@muster/sdk';
 import { HttpResponse, http } from 'msw';
 import { setupServer } from 'msw/node';
-import { totalOf } from './shop.js';
+import { sumCounts } from './shop.js';
 
 test('a mock answers, and no registry is needed', async (t) => {
   const muster = connect();
@@ -15,5 +15,5 @@ test('a mock answers, and no registry is needed', async (t) => {
   t.after(() => server.close());
   t.after(() => muster.close());
 
-  assert.equal(await totalOf(7), 42);
+  assert.equal(await sumCounts(7), 42);
 });

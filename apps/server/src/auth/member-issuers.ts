@@ -1,4 +1,4 @@
-import { epochOf, KvError } from '@muster/contract';
+import { formatEpoch, KvError } from '@muster/contract';
 import type { FoundIssuer, Issuer, Issuers } from '@muster/gateway';
 import { type AuthStore, ROOT } from '@muster/kv';
 import type { LocalApi, Member } from '@muster/member';
@@ -34,7 +34,7 @@ export function memberIssuers(member: Member, api: LocalApi): Issuers {
     const [user, permissions] = [auth.user(name), auth.permissionsOf(name)];
     const hash = (user?.noPassword ? auth.user(ROOT) : user)?.hashedPassword;
     if (!user || !permissions || !hash) return undefined;
-    const secret = JSON.stringify([hash, epochOf(member.header(undefined)), user.addedAt, name]);
+    const secret = JSON.stringify([hash, formatEpoch(member.header(undefined)), user.addedAt, name]);
     return issuers.set(name, { secret, permissions }).get(name);
   }
 

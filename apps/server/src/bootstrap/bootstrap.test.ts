@@ -3,14 +3,14 @@ import { describe, it } from 'node:test';
 import { StartRefused } from '@muster/http-server/start-refused';
 import type { MemberInfo } from '@muster/kv';
 import { readCommandLine } from '../config/command-line.ts';
-import { type Config, configOf } from '../config/config.ts';
+import { buildConfig, type Config } from '../config/config.ts';
 import { foundedCluster, identify, join } from './bootstrap.ts';
 import type { AskMember } from './join.ts';
 
 const P = 'http://127.0.0.1:';
 
 function config(...args: string[]): Config {
-  return configOf(readCommandLine(args, {}));
+  return buildConfig(readCommandLine(args, {}));
 }
 
 function three(name: string, port: number, ...more: string[]): Config {

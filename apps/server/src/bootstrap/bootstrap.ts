@@ -2,10 +2,10 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { idText } from '@muster/base';
-import { clusterIdOf, memberIdOf } from '@muster/disk/member-ids';
+import { computeClusterId, computeMemberId } from '@muster/disk/member-ids';
 import { StartRefused } from '@muster/http-server/start-refused';
 import type { MemberInfo } from '@muster/kv';
-import { peerAddressOf } from '@muster/peer';
+import { parsePeerAddress } from '@muster/peer';
 import type { Config } from '../config/config.ts';
 import { type AskMember, joinedCluster } from './join.ts';
 import { resolved } from './peer-urls.ts';
@@ -20,15 +20,15 @@ type FoundedCluster = Identity & { readonly members: readonly MemberInfo[] };
 export async function foundedCluster(config: Config): Promise<FoundedCluster> {
   const own = await checkedCluster(config);
   const members = [...config.initialCluster].map(([name, peerUrls]) => ({
-    id: memberIdOf(peerUrls, config.initialClusterToken),
+    id: computeMemberId(peerUrls, config.initialClusterToken),
     name,
     peerUrls,
     // All founders must agree on this record, so each publishes its client URLs later.
     clientUrls: [],
     isLearner: false,
   }));
-  const clusterId = clusterIdOf(members.map((member) => member.id));
-  const memberId = memberIdOf(own, config.initialClusterToken);
+  const clusterId = computeClusterId(members.map((member) => member.id));
+  const memberId = computeMemberId(own, config.initialClusterToken);
   return { memberId, clusterId, members };
 }
 
@@ -41,7 +41,7 @@ async function checkedCluster(config: Config): Promise<readonly string[]> {
   await checkAdvertised(config, own);
   checkDuplicates(config.initialCluster);
   for (const url of [...config.initialCluster.values()].flat()) {
-    const address = peerAddressOf(url);
+    const address = parsePeerAddress(url);
     if (typeof address === 'string') throw new StartRefused(`error setting up initial cluster: ${address}`);
   }
   return own;

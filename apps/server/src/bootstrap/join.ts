@@ -50,7 +50,7 @@ async function matched(config: Config, info: ClusterInfo): Promise<JoinedCluster
   if (info.members.length !== config.initialCluster.size) return invalid('member count is unequal');
   let self: MemberInfo | undefined;
   for (const member of info.members) {
-    const name = await nameOf(config, member);
+    const name = await findName(config, member);
     if (name === undefined) {
       const urls = member.peerUrls.join(' ');
       return invalid(`PeerURLs: no match found for existing member (${idText(member.id)}, [${urls}])`);
@@ -68,7 +68,7 @@ async function matched(config: Config, info: ClusterInfo): Promise<JoinedCluster
 }
 
 /** Finds the name that `--initial-cluster` gives to these peer URLs. */
-async function nameOf(config: Config, { peerUrls }: MemberInfo): Promise<string | undefined> {
+async function findName(config: Config, { peerUrls }: MemberInfo): Promise<string | undefined> {
   for (const [name, urls] of config.initialCluster) if (await sameUrls(urls, peerUrls)) return name;
   return undefined;
 }

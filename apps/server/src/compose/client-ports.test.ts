@@ -7,7 +7,7 @@ import { describe, it } from 'node:test';
 import type { GrpcHandler, HttpHandler } from '@muster/http-server';
 import { ConnectionLimiter, encodeFields } from '@muster/http-server';
 import { readCommandLine } from '../config/command-line.ts';
-import { type Config, configOf } from '../config/config.ts';
+import { buildConfig, type Config } from '../config/config.ts';
 import { ClientPorts } from './client-ports.ts';
 
 const http: HttpHandler = {
@@ -33,7 +33,7 @@ async function withPorts(
   changes: Partial<Config> = {},
 ): Promise<void> {
   const advertise = '--advertise-client-urls=http://127.0.0.1:1';
-  const config = configOf(readCommandLine([...flags, advertise], {}));
+  const config = buildConfig(readCommandLine([...flags, advertise], {}));
   const ports = await ClientPorts.open({
     config: { ...config, ...changes },
     http,

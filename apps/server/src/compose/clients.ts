@@ -6,7 +6,7 @@ import { withScopedTokens } from '@muster/gateway';
 import type { TlsIdentity } from '@muster/http-server';
 import { createConcurrency, txnItemsMax } from '@muster/kv';
 import { memberIssuers } from '../auth/member-issuers.ts';
-import { dashboardDirOf } from '../config/config.ts';
+import { findDashboardDir } from '../config/config.ts';
 import { ETCD_CLUSTER_VERSION, ETCD_STORAGE_VERSION, ETCD_VERSION } from '../config/version.ts';
 import { ClientPorts } from './client-ports.ts';
 import { COUNTS } from './count-limits.ts';
@@ -34,13 +34,13 @@ export async function serveClients(
     authEnabled: () => api.authEnabled,
     isEnablingAuth: () => api.isEnablingAuth,
     epoch: () => member.machine.epoch,
-    userOf: (token) => api.userOf(token),
+    findUser: (token) => api.findUser(token),
     memberUrls: () => member.machine.members().flatMap(({ clientUrls }) => clientUrls),
     memberHealth: (id) => id === member.id || member.isConnected(id),
     askOthers: askOthers(member),
     ownMetrics: () => ownMetrics(metrics, member),
     version: () => ({ server: ETCD_VERSION, cluster: ETCD_CLUSTER_VERSION, storage: ETCD_STORAGE_VERSION }),
-    dashboardDir: dashboardDirOf(config),
+    dashboardDir: findDashboardDir(config),
   });
   const { gateway, v1, http, connectionLimiter } = frontend;
   undo.push(async () => gateway.close());

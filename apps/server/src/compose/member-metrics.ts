@@ -18,7 +18,7 @@ export const OBSERVED = {
 } as const satisfies Readonly<Record<Observation, HistogramName>>;
 
 /** Reports the effective state of etcd's feature gates. */
-function featuresOf({ initialCorruptCheck, compactHashCheckMs }: Config): MetricsIdentity['features'] {
+function listFeatures({ initialCorruptCheck, compactHashCheckMs }: Config): MetricsIdentity['features'] {
   const own = new Map([
     ['InitialCorruptCheck', initialCorruptCheck],
     ['CompactHashCheck', compactHashCheckMs > 0],
@@ -38,7 +38,7 @@ export function addMemberMetrics({ config, runtime }: Startup, data: MemberData,
     serverVersion: ETCD_VERSION,
     clusterVersion: ETCD_CLUSTER_VERSION.replace(/\.\d+$/, ''),
     runtimeVersion: process.version,
-    features: featuresOf(config),
+    features: listFeatures(config),
   });
 }
 

@@ -2,7 +2,7 @@ import { idText } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Logger } from '@muster/daemon/logger';
 import type { SplitPeersFile } from '@muster/disk';
-import { memberIdOf } from '@muster/disk/member-ids';
+import { computeMemberId } from '@muster/disk/member-ids';
 import { bindRefusal, tcpAddress } from '@muster/http-server';
 import { StartRefused } from '@muster/http-server/start-refused';
 import { CorruptionMonitor, localApi, Member, type MemberLog, type MemberOptions } from '@muster/member';
@@ -77,7 +77,7 @@ function createMember(
       learnersMax: config.membership.maxLearners,
       onlyTls: transport.onlyTls,
       // etcd leaves the cluster's token out of ids that are given at run time.
-      memberIdOf: (peerUrls, unixSeconds) => memberIdOf(peerUrls, String(unixSeconds)),
+      computeMemberId: (peerUrls, unixSeconds) => computeMemberId(peerUrls, String(unixSeconds)),
       unixSeconds: () => Math.floor(Date.now() / 1000),
     },
     tokenTtlSeconds: config.auth.tokenTtlSeconds,

@@ -5,7 +5,14 @@ import { misused, parseValue, scanArguments } from '@muster/daemon/command-line'
 import { BadBoolean, parseBoolean } from '@muster/daemon/flag-values';
 import { StartRefused } from '@muster/http-server/start-refused';
 import { readConfigFile } from './config-file.ts';
-import { envOf, FLAGS, type FlagName, type FlagValues, FORMER_NAMES, type MemberFlag } from './flag-table.ts';
+import {
+  FLAGS,
+  type FlagName,
+  type FlagValues,
+  FORMER_NAMES,
+  type MemberFlag,
+  toEnvName,
+} from './flag-table.ts';
 import { helpText, PROGRAM } from './help.ts';
 import { IGNORED, IGNORED_BOOLEANS, REFUSED } from './unsupported-flags.ts';
 
@@ -40,7 +47,7 @@ export function readCommandLine(argv: readonly string[], env: Environment): Comm
         : misused(`invalid value "${shown}" for flag -${name}: ${error.message}`),
     );
   }
-  for (const [variable, name] of variablesOf()) {
+  for (const [variable, name] of listVariables()) {
     const text = env[variable];
     if (text === undefined || text === '' || name === 'version' || name === 'help') continue;
     if (Object.hasOwn(values, name)) {
@@ -94,12 +101,12 @@ function tableName(name: string): FlagName | undefined {
 }
 
 /** Lists the variable of every flag. Former names come last, so that current names win. */
-function variablesOf(): readonly (readonly [string, FlagName])[] {
+function listVariables(): readonly (readonly [string, FlagName])[] {
   return [
     ...Object.entries<MemberFlag<unknown>>(FLAGS).map(
-      ([name, one]) => [envOf(name, one.own), name as FlagName] as const,
+      ([name, one]) => [toEnvName(name, one.own), name as FlagName] as const,
     ),
-    ...Object.entries(FORMER_NAMES).map(([former, name]) => [envOf(former), name] as const),
+    ...Object.entries(FORMER_NAMES).map(([former, name]) => [toEnvName(former), name] as const),
   ];
 }
 
@@ -145,9 +152,9 @@ const SECRET = /PASSWORD|SECRET|TOKEN|KEY/;
 
 /** Warns about unknown variables, as etcd does, and refuses those of unsupported flags. */
 function checkVariables(env: Environment, warnings: string[]): void {
-  const known = new Set(variablesOf().map(([variable]) => variable));
-  const refused = new Map(Object.entries(REFUSED).map(([name, why]) => [envOf(name), why]));
-  const idle = new Map(Object.entries(IGNORED).map(([name, why]) => [envOf(name), why]));
+  const known = new Set(listVariables().map(([variable]) => variable));
+  const refused = new Map(Object.entries(REFUSED).map(([name, why]) => [toEnvName(name), why]));
+  const idle = new Map(Object.entries(IGNORED).map(([name, why]) => [toEnvName(name), why]));
   for (const [name, text] of Object.entries(env)) {
     if (!/^(ETCD|MUSTER)_/.test(name) || text === undefined || text === '') continue;
     if (known.has(name) || FOREIGN_VARIABLES.has(name)) continue;

@@ -90,14 +90,14 @@ function set(texts: Map<string, string>, path: string, key: string, name: string
   if (scalars.some((one) => !['string', 'number', 'boolean'].includes(typeof one))) {
     throw badFile(path, `${key} must be a text, a number, true or false, or a list of these`);
   }
-  const text = scalars.map((one) => textOf(name, one as string | number | boolean)).join(',');
+  const text = scalars.map((one) => toFlagText(name, one as string | number | boolean)).join(',');
   if (texts.has(name)) throw badFile(path, `${key} is given twice`);
   // etcd's sample file leaves some values empty to mean the default.
   if (text !== '') texts.set(name, text);
 }
 
 /** A duration without a unit is in nanoseconds, as in Go. */
-function textOf(name: string, value: string | number | boolean): string {
+function toFlagText(name: string, value: string | number | boolean): string {
   const parse: unknown = Object.hasOwn(FLAGS, name) ? FLAGS[name as FlagName].parse : undefined;
   const isTime = parse === parseDuration || parse === parsePositiveDuration;
   return typeof value === 'number' && isTime && value !== 0 ? `${value}ns` : String(value);

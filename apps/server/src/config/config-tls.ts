@@ -20,9 +20,9 @@ const isSecure = (url: string): boolean => /^(https|unixs):/.test(url);
 const seemsShared = (url: string): boolean => isSecure(url) || (url.startsWith('http:') && !isLoopback(url));
 
 /** Returns `undefined` if the port does not use TLS. Throws `StartRefused`. */
-export function tlsConfigOf(values: FlagValues, port: Port, warnings: string[]): TlsConfig | undefined {
-  const versions = versionsOf(values);
-  const settings = settingsOf(values, port);
+export function readTlsConfig(values: FlagValues, port: Port, warnings: string[]): TlsConfig | undefined {
+  const versions = readVersions(values);
+  const settings = readSettings(values, port);
   const urls = settings.urls.filter(isSecure);
   const hasFiles = settings.files.cert !== undefined && settings.files.key !== undefined;
   const { prefix } = settings;
@@ -87,10 +87,10 @@ function warnIfUnchecked(port: Port, settings: Settings, hasTls: boolean, warnin
   }
 }
 
-type Settings = ReturnType<typeof settingsOf>;
+type Settings = ReturnType<typeof readSettings>;
 
 /** Reads the flags of one port. Most of the peer port's are those of the client port after `peer-`. */
-function settingsOf(values: FlagValues, port: Port) {
+function readSettings(values: FlagValues, port: Port) {
   const isPeer = port === 'peer';
   const prefix = isPeer ? 'peer-' : '';
   const own = isPeer ? values['listen-peer-urls'] : CLIENT_URL_FLAGS.flatMap((name) => values[name]);
@@ -136,7 +136,7 @@ function refuseHttps(port: Port, own: readonly string[], metricsUrls: readonly s
   );
 }
 
-function versionsOf(values: FlagValues) {
+function readVersions(values: FlagValues) {
   const minVersion = values['tls-min-version'] ?? 'TLSv1.2';
   const maxVersion = values['tls-max-version'];
   const cipherSuites = values['cipher-suites'];

@@ -5,15 +5,15 @@ import { describe, it } from 'node:test';
 import { StartRefused } from '@muster/http-server/start-refused';
 import { temporaryDirectory } from '../../../../test/support/at-exit.ts';
 import { readCommandLine, refusalText } from './command-line.ts';
-import { type Config, configOf } from './config.ts';
-import { envOf, FLAGS, FORMER_NAMES, type MemberFlag } from './flag-table.ts';
+import { buildConfig, type Config } from './config.ts';
+import { FLAGS, FORMER_NAMES, type MemberFlag, toEnvName } from './flag-table.ts';
 import { helpText } from './help.ts';
 import { IGNORED, IGNORED_BOOLEANS, REFUSED as REFUSED_NAMES } from './unsupported-flags.ts';
 
 const CLIENTS = '--listen-client-urls=http://127.0.0.1:21410 --advertise-client-urls=http://127.0.0.1:21410';
 
 function read(args: string, env: Record<string, string> = {}): Config {
-  return configOf(readCommandLine(args.split(' ').filter(Boolean), env));
+  return buildConfig(readCommandLine(args.split(' ').filter(Boolean), env));
 }
 
 function refusal(args: string, env: Record<string, string> = {}): StartRefused {
@@ -293,7 +293,7 @@ describe('flags', () => {
   it('know no quota, the default one, and large ones with a warning', () => {
     assert.equal(read('--quota-backend-bytes=-1').quotaBytes, 0);
     const warnings: string[] = [];
-    configOf(readCommandLine(['--quota-backend-bytes=9000000000'], {}), warnings);
+    buildConfig(readCommandLine(['--quota-backend-bytes=9000000000'], {}), warnings);
     assert.deepEqual(warnings, [
       '--quota-backend-bytes 9000000000 is above the recommended maximum of 8589934592',
     ]);
@@ -320,7 +320,7 @@ describe('flags', () => {
       const text = { 1: '2', false: 'true' }[fallback] ?? (/^\d+$/.test(fallback) ? '77' : '77s');
       const expected = FLAGS[name].parse(text);
       assert.deepEqual(readCommandLine([`--${former}=${text}`], {}).values[name], expected);
-      assert.deepEqual(readCommandLine([], { [envOf(former, false)]: text }).values[name], expected);
+      assert.deepEqual(readCommandLine([], { [toEnvName(former, false)]: text }).values[name], expected);
     }
   });
 
@@ -406,7 +406,7 @@ describe('TLS in the flags', () => {
       ['--client-crl-file=l', /^no client is asked.*--client-crl-file .*--trusted-ca-file/],
     ] as const) {
       const warnings: string[] = [];
-      configOf(readCommandLine(flags.split(' '), {}), warnings);
+      buildConfig(readCommandLine(flags.split(' '), {}), warnings);
       assert.match(warnings.join(), expected);
     }
   });
@@ -432,7 +432,7 @@ describe('TLS in the flags', () => {
 
   it('warns of plain URLs beside certificates', () => {
     const warnings: string[] = [];
-    configOf(readCommandLine(`${CLIENTS} ${pair}`.split(' '), {}), warnings);
+    buildConfig(readCommandLine(`${CLIENTS} ${pair}`.split(' '), {}), warnings);
     assert.match(warnings[0] ?? '', /^the scheme of http:\/\/127\.0\.0\.1:21410 is plain/);
   });
 });
@@ -489,7 +489,7 @@ max-wals: 3
 heartbeat-intervall: 3
 `);
     const line = readCommandLine([`--config-file=${path}`, '--name=other'], { ETCD_ELECTION_TIMEOUT: '900' });
-    const config = configOf(line);
+    const config = buildConfig(line);
     assert.equal(config.name, 'n1');
     assert.equal(config.electionMs, 500);
     assert.deepEqual(config.listenClientUrls, ['https://127.0.0.1:2', 'https://127.0.0.1:3']);
@@ -553,7 +553,7 @@ describe('the environment', () => {
 
   it('gives way to a flag', () => {
     const line = readCommandLine(['--heartbeat-interval=70'], { ETCD_HEARTBEAT_INTERVAL: '50' });
-    assert.equal(configOf(line).heartbeatMs, 70);
+    assert.equal(buildConfig(line).heartbeatMs, 70);
     assert.deepEqual(line.warnings, [
       'environment variable ETCD_HEARTBEAT_INTERVAL is shadowed by flag --heartbeat-interval',
     ]);
@@ -594,7 +594,7 @@ describe('the table', () => {
       assert.doesNotThrow(() => flag.parse(flag.fallback), name);
       assert.ok(help.includes(`--${name} '${flag.fallback}'`), name);
       assert.ok(![IGNORED, REFUSED_NAMES, FORMER_NAMES].some((table) => Object.hasOwn(table, name)), name);
-      assert.match(envOf(name, flag.own), flag.own ? /^MUSTER_[A-Z_]+$/ : /^ETCD_[A-Z_]+$/);
+      assert.match(toEnvName(name, flag.own), flag.own ? /^MUSTER_[A-Z_]+$/ : /^ETCD_[A-Z_]+$/);
     }
   });
 
@@ -602,6 +602,6 @@ describe('the table', () => {
     const args = Object.entries<MemberFlag<unknown>>(FLAGS)
       .filter(([name]) => name !== 'config-file')
       .map(([name, flag]) => `--${name}=${flag.fallback}`);
-    assert.doesNotThrow(() => configOf(readCommandLine([...args, ...CLIENTS.split(' ')], {})));
+    assert.doesNotThrow(() => buildConfig(readCommandLine([...args, ...CLIENTS.split(' ')], {})));
   });
 });

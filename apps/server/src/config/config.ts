@@ -2,17 +2,17 @@ import { fileURLToPath } from 'node:url';
 import { goDurationMs, orElse } from '@muster/base';
 import type { AdapterValues } from '@muster/daemon/adapters';
 import { BadValue, parseUnsigned } from '@muster/daemon/flag-values';
-import { clientPolicyOf } from '@muster/daemon/flags';
+import { readClientPolicy } from '@muster/daemon/flags';
 import { DEFAULT_LIMITS, type GatewayLimits, gatewayLimits } from '@muster/gateway';
 import { fitHeapEvenly } from '@muster/http-server/heap';
 import { StartRefused } from '@muster/http-server/start-refused';
 import { type CommandLine, flagsRefused } from './command-line.ts';
-import { tlsConfigOf } from './config-tls.ts';
+import { readTlsConfig } from './config-tls.ts';
 import { CLIENT_URL_FLAGS, FLAGS } from './flag-table.ts';
 import { parseUrls } from './flag-values.ts';
 
 /** A member's validated configuration. Times are in milliseconds and sizes in bytes. */
-export type Config = Readonly<ReturnType<typeof configOf>>;
+export type Config = Readonly<ReturnType<typeof buildConfig>>;
 
 export type AutoCompaction =
   | { readonly mode: 'off' }
@@ -31,7 +31,7 @@ const REQUEST_BYTES_HIGH = 10 * 2 ** 20;
 const REQUEST_BYTES_MAX = 32 * 2 ** 20;
 
 /** Checks the flags against each other, in etcd's order and wording. Throws `StartRefused`; adds to `warnings`. */
-export function configOf(line: CommandLine, warnings: string[] = []) {
+export function buildConfig(line: CommandLine, warnings: string[] = []) {
   const { values } = line;
   checkUrls(line);
   checkBootstrap(line);
@@ -49,14 +49,14 @@ export function configOf(line: CommandLine, warnings: string[] = []) {
     listenMetricsUrls: values['listen-metrics-urls'],
     socketReusePort: values['socket-reuse-port'],
     /** `undefined` where no URL needs it. */
-    clientTls: tlsConfigOf(values, 'client', warnings),
-    peerTls: tlsConfigOf(values, 'peer', warnings),
+    clientTls: readTlsConfig(values, 'client', warnings),
+    peerTls: readTlsConfig(values, 'peer', warnings),
     advertiseClientUrls: values['advertise-client-urls'],
     advertisePeerUrls: values['initial-advertise-peer-urls'],
     /** Maps each member's name to its sorted peer URLs. */
-    initialCluster: initialClusterOf(line),
+    initialCluster: parseInitialCluster(line),
     /** If set, DNS records replace `initialCluster`. */
-    discoverySrv: discoveryOf(line),
+    discoverySrv: readDiscovery(line),
     initialClusterState: values['initial-cluster-state'],
     initialClusterToken: values['initial-cluster-token'],
     membership: {
@@ -70,36 +70,36 @@ export function configOf(line: CommandLine, warnings: string[] = []) {
     snapshotCount: values['snapshot-count'],
     snapshotCatchUpEntries: Math.min(values['snapshot-catchup-entries'], values['snapshot-count']),
     /** 0 disables the quota. */
-    quotaBytes: quotaOf(values['quota-backend-bytes'], warnings),
+    quotaBytes: checkQuota(values['quota-backend-bytes'], warnings),
     /** The data file is defragmented at the start if this many bytes are free. 0 disables that. */
     bootDefragBytes: values['bootstrap-defrag-threshold-megabytes'] * MIB,
     maxTxnOps: values['max-txn-ops'],
     maxRequestBytes: values['max-request-bytes'],
     watchProgressMs: values['watch-progress-notify-interval'],
-    autoCompaction: autoCompactionOf(values['auto-compaction-mode'], values['auto-compaction-retention']),
+    autoCompaction: parseAutoCompaction(values['auto-compaction-mode'], values['auto-compaction-retention']),
     /** `token` is the unparsed value of `--auth-token`. */
     auth: {
       token: values['auth-token'],
       tokenTtlSeconds: values['auth-token-ttl'],
-      bcryptCost: bcryptCostOf(values['bcrypt-cost']),
+      bcryptCost: checkBcryptCost(values['bcrypt-cost']),
       legacy: values['legacy-auth'],
     },
-    grpc: grpcOf(line),
-    ...checksOf(line, warnings),
+    grpc: readGrpcSettings(line),
+    ...readCorruptionChecks(line, warnings),
     metrics: values.metrics,
-    ...clientPolicyOf(values, [...values['listen-client-urls'], ...values['listen-client-http-urls']]),
+    ...readClientPolicy(values, [...values['listen-client-urls'], ...values['listen-client-http-urls']]),
     /** Whether etcd's JSON is served. */
     etcdJson: values['enable-grpc-gateway'],
-    gateway: gatewayOf(line),
+    gateway: readGatewayLimits(line),
     adapters: values as AdapterValues,
     dashboardDir: values['dashboard-dir'] === '' ? undefined : values['dashboard-dir'],
-    ...loggingOf(line),
+    ...readLogging(line),
     shutdownMs: values['shutdown-timeout'],
     shutdownDelayMs: values['shutdown-delay'],
   };
 }
 
-function gatewayOf({ values, given }: CommandLine): GatewayLimits {
+function readGatewayLimits({ values, given }: CommandLine): GatewayLimits {
   // A JSON body is larger than its request, because base64 adds a third.
   const bodyBytes = given.has('max-body-bytes')
     ? values['max-body-bytes']
@@ -125,12 +125,12 @@ function gatewayOf({ values, given }: CommandLine): GatewayLimits {
   });
 }
 
-function discoveryOf({ values }: CommandLine) {
+function readDiscovery({ values }: CommandLine) {
   const domain = values['discovery-srv'];
   return domain === '' ? undefined : { domain, name: values['discovery-srv-name'] };
 }
 
-function grpcOf({ values }: CommandLine) {
+function readGrpcSettings({ values }: CommandLine) {
   return {
     isTrustedGateway: values['trusted-gateways'],
     maxConcurrentStreams: Math.min(values['max-concurrent-streams'], STREAMS_MAX),
@@ -143,7 +143,7 @@ function grpcOf({ values }: CommandLine) {
 }
 
 /** Reads the two feature gates that have an effect, and warns about the others. */
-function checksOf({ values, given }: CommandLine, warnings: string[]) {
+function readCorruptionChecks({ values, given }: CommandLine, warnings: string[]) {
   const gates = values['feature-gates'];
   const pairs = [
     ['InitialCorruptCheck', 'experimental-initial-corrupt-check'],
@@ -169,19 +169,19 @@ function checksOf({ values, given }: CommandLine, warnings: string[]) {
   };
 }
 
-function loggingOf({ values }: CommandLine) {
+function readLogging({ values }: CommandLine) {
   return {
     logLevel: values['log-level'] === 'panic' ? 'fatal' : values['log-level'],
     logFormat: values['log-format'],
     /** `stderr`, `stdout`, or paths of files. */
-    logOutputs: logOutputsOf(values['log-outputs']),
+    logOutputs: parseLogOutputs(values['log-outputs']),
     stallWarningMs: values['stall-warning'],
     slowApplyMs: values['warning-apply-duration'],
     slowRequestMs: values['warning-unary-request-duration'],
   } as const;
 }
 
-function logOutputsOf(names: readonly string[]): readonly string[] {
+function parseLogOutputs(names: readonly string[]): readonly string[] {
   const outputs = names.map((name) => (name === 'default' ? 'stderr' : name));
   if (names.includes('default') && names.length > 1) {
     throw flagsRefused(`multi logoutput for "default" is not supported yet`);
@@ -224,12 +224,12 @@ function checkBootstrap({ values, given }: CommandLine): void {
 
 function checkBindUrl(url: string): void {
   if (url.startsWith('unix')) return;
-  const host = hostOf(url);
+  const host = parseHost(url);
   const isIp = host.startsWith('[') || /^\d{1,3}(\.\d{1,3}){3}$/.test(host);
   if (host !== 'localhost' && !isIp) throw flagsRefused(`expected IP in URL for binding (${url})`);
 }
 
-function hostOf(url: string): string {
+function parseHost(url: string): string {
   return url.replace(/^[^:]*:\/\//, '').replace(/:\d+$/, '');
 }
 
@@ -271,11 +271,11 @@ function checkSizes({ values }: CommandLine, warnings: string[]): void {
 }
 
 /** An invalid cost falls back to the default, as in etcd. */
-function bcryptCostOf(cost: number): number {
+function checkBcryptCost(cost: number): number {
   return cost >= 4 && cost <= 31 ? cost : 10;
 }
 
-function quotaOf(bytes: number, warnings: string[]): number {
+function checkQuota(bytes: number, warnings: string[]): number {
   if (bytes > QUOTA_HIGH) {
     warnings.push(`--quota-backend-bytes ${bytes} is above the recommended maximum of ${QUOTA_HIGH}`);
   }
@@ -284,7 +284,7 @@ function quotaOf(bytes: number, warnings: string[]): number {
 }
 
 /** As in etcd, a member with a name of its own takes the default `--initial-cluster` to mean itself alone. */
-function initialClusterOf({ values }: CommandLine): ReadonlyMap<string, readonly string[]> {
+function parseInitialCluster({ values }: CommandLine): ReadonlyMap<string, readonly string[]> {
   const text = values['initial-cluster'];
   if (text === FLAGS['initial-cluster'].fallback && values.name !== FLAGS.name.fallback) {
     return new Map([[values.name, values['initial-advertise-peer-urls']]]);
@@ -305,7 +305,7 @@ function initialClusterOf({ values }: CommandLine): ReadonlyMap<string, readonly
   return cluster;
 }
 
-function autoCompactionOf(mode: string, retention: string): AutoCompaction {
+function parseAutoCompaction(mode: string, retention: string): AutoCompaction {
   if (mode !== 'periodic' && mode !== 'revision') {
     throw flagsRefused(`unknown auto-compaction-mode "${mode}"`);
   }
@@ -330,6 +330,6 @@ function wholeNumber(text: string): number | undefined {
 }
 
 /** Defaults to the dashboard that was built with this installation. */
-export function dashboardDirOf(config: Config): string {
+export function findDashboardDir(config: Config): string {
   return config.dashboardDir ?? fileURLToPath(new URL('../../../dashboard/dist/', import.meta.url));
 }

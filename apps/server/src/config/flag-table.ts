@@ -1,16 +1,16 @@
 /** One table of flags drives parsing, environment variables and `--help`. */
 
 import { ADAPTER_FLAGS, ADAPTER_URL_FLAGS } from '@muster/daemon/adapters';
-import { type Flag, flag, type ValuesOf, variableOf } from '@muster/daemon/command-line';
+import { type Flag, flag, toVariableName, type ValuesOf } from '@muster/daemon/command-line';
 import {
   type Parser,
   parseBoolean,
   parseDelay,
   parseDuration,
+  parseEnum,
   parseInteger,
   parseNames,
   parseNetworks,
-  parseOneOf,
   parsePositive,
   parsePositiveDuration,
   parseText,
@@ -29,7 +29,8 @@ import {
 export type MemberFlag<T> = Flag<T> & { readonly own?: true };
 
 /** The environment variable of a flag. */
-export const envOf = (name: string, isOwn = false): string => variableOf(isOwn ? 'MUSTER' : 'ETCD', name);
+export const toEnvName = (name: string, isOwn = false): string =>
+  toVariableName(isOwn ? 'MUSTER' : 'ETCD', name);
 
 const asOwn = <T>(shared: Flag<T>): MemberFlag<T> => ({ ...shared, own: true });
 const own = <T>(parse: Parser<T>, fallback: string, help: string) => asOwn(flag(parse, fallback, help));
@@ -316,7 +317,7 @@ const ADAPTERS = Object.fromEntries(
 ) as typeof ADAPTER_FLAGS;
 
 const LOGGING = {
-  'log-level': flag(parseOneOf(LEVELS), 'info', `One of ${LEVELS.join(', ')}.`),
+  'log-level': flag(parseEnum(LEVELS), 'info', `One of ${LEVELS.join(', ')}.`),
   'log-outputs': flag(parseNames, 'default', 'Where the log goes: stderr (the default), stdout, or files.'),
   'log-format': flag(parseChoice(['json', 'console']), 'json', 'json or console.'),
   'warning-apply-duration': flag(

@@ -1,5 +1,5 @@
 /** Parses the values of flags that only a member has. Error messages follow etcd and Go's flag package. */
-import { BadValue, type Parser, parseBoolean, parseNames, parseOneOf } from '@muster/daemon/flag-values';
+import { BadValue, type Parser, parseBoolean, parseEnum, parseNames } from '@muster/daemon/flag-values';
 
 /** Parses comma-separated listen or advertise URLs and sorts them, as etcd does. */
 export function parseUrls(text: string): string[] {
@@ -36,9 +36,9 @@ function checkedUrl(url: string): string {
   return url;
 }
 
-/** Like `parseOneOf`, but fails with etcd's message. */
+/** Like `parseEnum`, but fails with etcd's message. */
 export function parseChoice<const T extends string>(choices: readonly T[]): Parser<T> {
-  return parseOneOf(choices, 'invalid value');
+  return parseEnum(choices, 'invalid value');
 }
 
 /** Translates etcd's name of a TLS version to Node's. Empty text means no preference. */

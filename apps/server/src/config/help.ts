@@ -1,4 +1,4 @@
-import { envOf, FLAG_GROUPS, type MemberFlag } from './flag-table.ts';
+import { FLAG_GROUPS, type MemberFlag, toEnvName } from './flag-table.ts';
 
 /** The program's name, unless another program embeds it. */
 export const PROGRAM = 'muster-server';
@@ -23,7 +23,7 @@ export function helpText(program = PROGRAM): string {
     lines.push('', `${group}:`);
     for (const [name, one] of Object.entries<MemberFlag<unknown>>(flags)) {
       lines.push(
-        `  --${name} '${one.fallback}'${one.own ? `  (${envOf(name, true)})` : ''}`,
+        `  --${name} '${one.fallback}'${one.own ? `  (${toEnvName(name, true)})` : ''}`,
         `    ${one.help}`,
       );
     }

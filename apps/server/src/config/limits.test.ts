@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { readCommandLine } from './command-line.ts';
-import { configOf } from './config.ts';
+import { buildConfig } from './config.ts';
 
 describe("the gateway's limits", () => {
-  const of = (...args: string[]) => configOf(readCommandLine(args, {})).gateway;
+  const of = (...args: string[]) => buildConfig(readCommandLine(args, {})).gateway;
 
   it('follow the flags, and fit each other whatever these say', () => {
     assert.equal(of('--max-request-bytes=8388608').bodyBytes, 16777216);

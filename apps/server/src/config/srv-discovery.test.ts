@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { readCommandLine } from './command-line.ts';
-import { configOf } from './config.ts';
+import { buildConfig } from './config.ts';
 import { discovered, type Resolver } from './srv-discovery.ts';
 
 const RECORDS: Readonly<Record<string, readonly { name: string; port: number }[]>> = {
@@ -17,7 +17,7 @@ const dns: Resolver = {
 };
 
 function config(flags: string) {
-  return configOf(readCommandLine(flags.split(' '), {}));
+  return buildConfig(readCommandLine(flags.split(' '), {}));
 }
 
 describe('discovery by SRV records', () => {

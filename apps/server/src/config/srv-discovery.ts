@@ -22,7 +22,7 @@ export async function discovered(config: Config, dns: Resolver = DNS): Promise<C
   const { discoverySrv } = config;
   if (discoverySrv === undefined) return config;
   const suffix = discoverySrv.name === '' ? '' : `-${discoverySrv.name}`;
-  const own = new Set(await Promise.all(config.advertisePeerUrls.map((url) => whereOf(url, dns))));
+  const own = new Set(await Promise.all(config.advertisePeerUrls.map((url) => resolveLocation(url, dns))));
   const initialCluster = new Map<string, readonly string[]>();
   const problems: string[] = [];
   let number = 0;
@@ -34,7 +34,7 @@ export async function discovered(config: Config, dns: Resolver = DNS): Promise<C
     try {
       for (const { name, port } of await dns.srv(record)) {
         const url = `${scheme}://${name.replace(/\.$/, '')}:${port}`;
-        const member = own.has(await whereOf(url, dns)) ? config.name : String(number++);
+        const member = own.has(await resolveLocation(url, dns)) ? config.name : String(number++);
         initialCluster.set(member, [...(initialCluster.get(member) ?? []), url].sort());
       }
     } catch (error) {
@@ -48,7 +48,7 @@ export async function discovered(config: Config, dns: Resolver = DNS): Promise<C
 }
 
 /** Resolves a URL to scheme, address and port. A host that does not resolve is kept. */
-async function whereOf(url: string, dns: Resolver): Promise<string> {
+async function resolveLocation(url: string, dns: Resolver): Promise<string> {
   const { protocol, hostname, port } = new URL(url);
   const address = await dns.address(hostname.replace(/^\[(.*)\]$/, '$1')).catch(() => hostname);
   return `${protocol}${address}:${port}`;

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { Logger } from '@muster/daemon/logger';
 import type { ClusterInfo } from '@muster/peer';
 import { readCommandLine } from '../config/command-line.ts';
-import { configOf } from '../config/config.ts';
+import { buildConfig } from '../config/config.ts';
 import { autoJoin } from './auto-join.ts';
 import type { ClusterAdmin } from './cluster-admin.ts';
 
@@ -38,7 +38,7 @@ async function arrive(state: 'new' | 'existing', duplicateAnswers = 0): Promise<
     addLearner: async () => MEMBERS,
   };
   const log = { info: (_: unknown, text: string) => done.push(text), warn() {} } as unknown as Logger;
-  const config = configOf(readCommandLine(flags, {}));
+  const config = buildConfig(readCommandLine(flags, {}));
   const { initialClusterState } = await autoJoin({ config, isKnown: false, ask, log }, admin);
   return [...done, initialClusterState];
 }

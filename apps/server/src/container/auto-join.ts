@@ -34,7 +34,7 @@ export async function autoJoin(context: JoinContext, admin: ClusterAdmin): Promi
   };
   for (;;) {
     const found = await runningCluster(context);
-    if (isKnown) return found ? memberOf(config, found.members) : config;
+    if (isKnown) return found ? configureMember(config, found.members) : config;
     if (found === undefined) {
       // A first start and a cluster whose other members are away look the same. Only the operator can tell.
       const mayFound = config.initialClusterState === 'new';
@@ -46,7 +46,7 @@ export async function autoJoin(context: JoinContext, admin: ClusterAdmin): Promi
     } else {
       const self = await ownEntry(config, found.members);
       // This member was added earlier, or the other founders started without it.
-      if (self && self.clientUrls.length === 0) return memberOf(config, found.members);
+      if (self && self.clientUrls.length === 0) return configureMember(config, found.members);
       try {
         if (self) {
           await requireSilence(context, found.clusterId);
@@ -56,7 +56,7 @@ export async function autoJoin(context: JoinContext, admin: ClusterAdmin): Promi
           );
           await admin.remove(self.id);
         }
-        return memberOf(config, await admin.addLearner(config.advertisePeerUrls));
+        return configureMember(config, await admin.addLearner(config.advertisePeerUrls));
       } catch (error) {
         tell(`cannot join the cluster yet: ${(error as Error).message}`);
       }
@@ -97,7 +97,7 @@ async function ownEntry(config: Config, members: readonly MemberInfo[]): Promise
 }
 
 /** Describes the running cluster as flags would. A member that never started has no name, so its id is used. */
-async function memberOf(config: Config, members: readonly MemberInfo[]): Promise<Config> {
+async function configureMember(config: Config, members: readonly MemberInfo[]): Promise<Config> {
   const self = await ownEntry(config, members);
   // This member was removed, and its peers will tell it so.
   if (self === undefined) return config;

@@ -1,6 +1,6 @@
 /** Supports the variables and the volume of Bitnami's etcd image, so that existing deployments work. */
 import { readFileSync } from 'node:fs';
-import { PASSWORD_BYTES_MAX, passwordOf } from '@muster/base';
+import { PASSWORD_BYTES_MAX, readPassword } from '@muster/base';
 import { StartRefused } from '@muster/http-server/start-refused';
 
 type Environment = Record<string, string | undefined>;
@@ -26,7 +26,7 @@ export function takeBitnamiVariables(env: Environment): string | undefined {
     if (isYes(env[name])) throw new StartRefused(`environment variable ${name} is not supported: ${instead}`);
     delete env[name];
   }
-  const password = passwordOf(env, 'ETCD_ROOT_PASSWORD', readFileSync, (text) => new StartRefused(text));
+  const password = readPassword(env, 'ETCD_ROOT_PASSWORD', readFileSync, (text) => new StartRefused(text));
   const bytes = Buffer.byteLength(password ?? '');
   if (bytes > PASSWORD_BYTES_MAX) {
     throw new StartRefused(

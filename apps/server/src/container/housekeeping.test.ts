@@ -5,7 +5,7 @@ import type { EtcdApi } from '@muster/kv';
 import { freePorts } from '../../../../test/support/ports.ts';
 import { Server } from '../compose/server.ts';
 import { readCommandLine } from '../config/command-line.ts';
-import { configOf } from '../config/config.ts';
+import { buildConfig } from '../config/config.ts';
 import { memoryStorage } from '../testing/memory-storage.ts';
 import { secure } from './housekeeping.ts';
 
@@ -20,7 +20,7 @@ async function start(t: TestContext): Promise<EtcdApi> {
   const url = `http://127.0.0.1:${await freePorts(1)}`;
   const flags = [`--listen-client-urls=${url}`, `--advertise-client-urls=${url}`, '--bcrypt-cost=4'];
   const server = await Server.start({
-    config: { ...configOf(readCommandLine(flags, {})), listenPeerUrls: [] },
+    config: { ...buildConfig(readCommandLine(flags, {})), listenPeerUrls: [] },
     logger: createLogger({ level: 'error', format: 'console', outputs: ['stderr'] }),
     openStorage: memoryStorage(),
     onFatal: assert.ifError,

@@ -15,14 +15,14 @@ let anchor: Server | undefined;
 export async function holdPort(wanted?: number): Promise<HeldPort> {
   anchor ??= await listening();
   const port = wanted ?? (await freePort());
-  const socket = connect({ host: HOST, port: portOf(anchor), localAddress: HOST, localPort: port });
+  const socket = connect({ host: HOST, port: getPort(anchor), localAddress: HOST, localPort: port });
   await once(socket, 'connect');
   return { port, release: () => void socket.resetAndDestroy() };
 }
 
 async function freePort(): Promise<number> {
   const server = await listening();
-  const port = portOf(server);
+  const port = getPort(server);
   server.close();
   return port;
 }
@@ -33,4 +33,4 @@ async function listening(): Promise<Server> {
   return server;
 }
 
-const portOf = (server: Server): number => (server.address() as AddressInfo).port;
+const getPort = (server: Server): number => (server.address() as AddressInfo).port;

@@ -11,7 +11,7 @@ import { createLogger } from '@muster/daemon/logger';
 import type { LocalApi } from '@muster/member';
 import { Server } from '../compose/server.ts';
 import { readCommandLine } from '../config/command-line.ts';
-import { configOf } from '../config/config.ts';
+import { buildConfig } from '../config/config.ts';
 import { type HeldPort, holdPort } from './held-port.ts';
 import { memoryStorage } from './memory-storage.ts';
 
@@ -47,12 +47,12 @@ export class TestMember {
 
   async register(instance: string, { ttl = '1h', ...description }: Description): Promise<void> {
     const { api } = this.#running.inside;
-    const key = instanceKeyOf(instance);
+    const key = toInstanceKey(instance);
     const { url, address, port } = description;
     if (url === undefined && (address === undefined || port === undefined)) {
       throw new Error(`register: ${instance} needs a url, or an address and a port, where it is called`);
     }
-    const ttlSeconds = Math.ceil(millisecondsOf('ttl', ttl) / 1000);
+    const ttlSeconds = Math.ceil(toMilliseconds('ttl', ttl) / 1000);
     const { id: lease } = await api.leaseGrant({ id: 0n, ttlSeconds }, INTERNAL);
     const value = utf8(JSON.stringify({ status: 'up', ...description, ttl: ttlSeconds }));
     await api.put({ key: utf8(key), value, lease }, INTERNAL);
@@ -78,7 +78,7 @@ export class TestMember {
     const { kvs } = await api.range(REGISTRATIONS, INTERNAL);
     const leases = new Map<string, bigint>();
     for (const { key, lease } of kvs) {
-      const name = instanceNameOf(utf8Text(key));
+      const name = parseInstanceName(utf8Text(key));
       if (name !== undefined) leases.set(name, lease);
     }
     const id = leases.get(instance);
@@ -90,7 +90,7 @@ export class TestMember {
 
   async advance(time: number | string): Promise<void> {
     const { api, member } = this.#running.inside;
-    const over = member.lessor.skip(millisecondsOf('advance', time));
+    const over = member.lessor.skip(toMilliseconds('advance', time));
     // The member may have revoked some of them already.
     await Promise.allSettled(over.map((id) => api.leaseRevoke({ id }, INTERNAL)));
   }
@@ -134,7 +134,7 @@ export class TestMember {
     const flags = [`--listen-client-urls=${this.url}`, `--advertise-client-urls=${this.url}`];
     this.#server = await Server.start({
       // There are no other members to listen to.
-      config: { ...configOf(readCommandLine(flags, {})), listenPeerUrls: [] },
+      config: { ...buildConfig(readCommandLine(flags, {})), listenPeerUrls: [] },
       logger: createLogger({ level: 'error', format: 'console', outputs: ['stderr'] }),
       openStorage: this.#storage,
       // Throwing ends the worker thread, which the test notices.
@@ -154,7 +154,7 @@ export class TestMember {
     const txn = api.txn.bind(api);
     api.txn = async (request, options) => {
       for (const op of options?.internal ? [] : request.success) {
-        const name = op.type === 'put' ? instanceNameOf(utf8Text(op.put.key)) : undefined;
+        const name = op.type === 'put' ? parseInstanceName(utf8Text(op.put.key)) : undefined;
         if (name === undefined || !this.#crashed.has(name)) continue;
         throw new KvError('CONFLICT', {
           detail: `the test had ${name} crash: it is out until muster.heal()`,
@@ -174,14 +174,14 @@ export class TestMember {
   }
 }
 
-function instanceNameOf(key: string): string | undefined {
+function parseInstanceName(key: string): string | undefined {
   const instance = instanceOfKey(key);
   if (instance === undefined) return undefined;
   const { namespace, service, id } = instance;
   return `${namespace === DEFAULT_NAMESPACE ? '' : `${namespace}/`}${service}/${id}`;
 }
 
-function instanceKeyOf(instance: string): string {
+function toInstanceKey(instance: string): string {
   const [id, service, namespace = DEFAULT_NAMESPACE, ...more] = instance.split('/').reverse();
   if (id && service && namespace && more.length === 0) return `${servicesPrefix(namespace, service)}${id}`;
   throw new Error(
@@ -195,7 +195,7 @@ function listed(instances: readonly string[]): string {
   return `registered are ${instances.slice(0, SHOWN_MAX).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 }
 
-function millisecondsOf(what: string, time: number | string): number {
+function toMilliseconds(what: string, time: number | string): number {
   const ms = typeof time === 'number' ? time : goDurationMs(time);
   if (ms !== undefined && ms >= 0) return ms;
   throw new Error(

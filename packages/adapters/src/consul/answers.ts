@@ -3,7 +3,7 @@ import type { ClientId } from '@muster/admission';
 import { setRecent } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { isRefusal, type KnownService, type ServiceCache } from '@muster/registry';
-import { spellingsOf } from '../shared/any-case.ts';
+import { findSpellings } from '../shared/any-case.ts';
 import type { AdapterContext } from '../shared/context.ts';
 import { Bodies, type Body } from './bodies.ts';
 import type { Question } from './question.ts';
@@ -52,17 +52,17 @@ export class Answers {
   }
 
   #read(question: Question, client: ClientId | undefined): Answer | Promise<Answer> {
-    return then(this.#namesOf(question), (names) => {
+    return then(this.#findNames(question), (names) => {
       const reads = names.map((name) => this.#readOne(question, name));
       const all = reads.some((read) => read instanceof Promise) ? Promise.all(reads) : (reads as Read[]);
       return then(all, (settled) => this.#merge(question, names, settled, client));
     });
   }
 
-  #namesOf(question: Question): readonly string[] | Promise<readonly string[]> {
+  #findNames(question: Question): readonly string[] | Promise<readonly string[]> {
     const { ns, service } = question;
     if (service === '*') return [service];
-    return then(spellingsOf(this.#services, question), (current) => {
+    return then(findSpellings(this.#services, question), (current) => {
       const key = `${ns}/${current[0]}`;
       const earlier = this.#spellings.get(key) ?? [];
       if (current.length === 1 && earlier.length === 0 && current[0] === service) return current;
@@ -92,13 +92,13 @@ export class Answers {
     const changedAt = Math.max(1, ...known.map((one) => one.changedAt));
     const names = asked.filter((_, i) => isKnown(reads[i] as Read));
     return then(this.#bodies.of(question.view, snapshots, client), (body): Answer => {
-      const index = question.service === '*' ? this.#indexOf(question, body, changedAt) : changedAt;
+      const index = question.service === '*' ? this.#computeIndex(question, body, changedAt) : changedAt;
       return { body, index, isCurrent, names, exists };
     });
   }
 
   /** Most changes in a namespace leave its list of services as it is, so the index stays while the body does. */
-  #indexOf({ ns, view, index: held }: Question, { checksum }: Body, changedAt: number): number {
+  #computeIndex({ ns, view, index: held }: Question, { checksum }: Body, changedAt: number): number {
     const key = `${ns}/${view.key}`;
     const latest = this.#latest.get(key);
     const kept = latest?.checksum === checksum ? Math.min(latest.index, changedAt) : changedAt;

@@ -1,9 +1,9 @@
 /** Holds blocking queries until their answer changes. Those with the same question share one watch and its reads. */
-import { type ClientId, type Release, schedulerOf } from '@muster/admission';
+import { type ClientId, getScheduler, type Release } from '@muster/admission';
 import { deferred } from '@muster/base';
 import { KvError } from '@muster/contract';
-import { idOf, type Subscription } from '@muster/registry';
-import { spellingsOf } from '../shared/any-case.ts';
+import { identifyLogin, type Subscription } from '@muster/registry';
+import { findSpellings } from '../shared/any-case.ts';
 import type { AdapterContext } from '../shared/context.ts';
 import { type Answer, type Answers, unconfirmed } from './answers.ts';
 import type { Question } from './question.ts';
@@ -71,7 +71,7 @@ export class BlockingQueries {
   async #wait(question: Question, { body }: Answer, res: Waiting): Promise<Answer | KvError | undefined> {
     const { clock, prng, longPolls } = this.#context;
     const { ns, service, view, credentials } = question;
-    const key = JSON.stringify([ns, service, view.key, idOf(credentials)]);
+    const key = JSON.stringify([ns, service, view.key, identifyLogin(credentials)]);
     const watch = this.#watches.get(key) ?? new Watch(this.#context, this.#answers, question);
     this.#watches.set(key, watch);
     const woken = deferred<Answer | KvError | undefined>();
@@ -87,7 +87,7 @@ export class BlockingQueries {
     res.off('close', end);
     if (watch.remove(waiter)) this.#watches.delete(key);
     // Thousands wake together.
-    await schedulerOf(clock).yield();
+    await getScheduler(clock).yield();
     return outcome;
   }
 }
@@ -125,7 +125,7 @@ class Watch {
     if (this.#isReading) return;
     this.#isReading = true;
     while (this.#isDue && this.#waiters.size > 0) {
-      await schedulerOf(this.#context.clock).yield();
+      await getScheduler(this.#context.clock).yield();
       this.#isDue = false;
       // Those who come during the read may have a newer answer.
       const waiters = [...this.#waiters];
@@ -151,7 +151,7 @@ class Watch {
     // A service without instances may appear in any spelling, which only a user who may list the namespace can learn.
     if (exists || !services.peek({ ...this.#question, service: '*' }, Number.POSITIVE_INFINITY)) return;
     subscribe('*', () => {
-      const spellings = spellingsOf(services, this.#question);
+      const spellings = findSpellings(services, this.#question);
       if (Array.isArray(spellings) && spellings.some((name) => !this.#subscriptions.has(name)))
         void this.#check();
     });

@@ -1,6 +1,6 @@
 /** Encodes views in time slices, and keeps the bytes for as long as their services do not change. */
 import { crc32 } from 'node:zlib';
-import { type ClientId, type MemoryBudget, type Scheduler, schedulerOf } from '@muster/admission';
+import { type ClientId, getScheduler, type MemoryBudget, type Scheduler } from '@muster/admission';
 import { type Clock, type Steps, utf8 } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { ServiceState, Snapshot } from '@muster/registry';
@@ -34,7 +34,7 @@ export class Bodies {
   #youngBytes = 0;
 
   constructor(clock: Clock, budget: MemoryBudget) {
-    this.#scheduler = schedulerOf(clock);
+    this.#scheduler = getScheduler(clock);
     this.#budget = budget;
   }
 
@@ -62,7 +62,7 @@ export class Bodies {
       for (const [i, service] of states.entries()) {
         const part = view.usesSeen
           ? yield* encode(view.texts(service, seen))
-          : yield* this.#partOf(view, service);
+          : yield* this.#encodePart(view, service);
         for (const chunk of part.chunks)
           chunks.push(chunks.length === 1 ? chunk.subarray(','.length) : chunk);
         bytes += part.bytes;
@@ -75,7 +75,7 @@ export class Bodies {
     return { chunks: bytes > ONE_WRITE_BYTES ? chunks : [Buffer.concat(chunks)], bytes, checksum };
   }
 
-  *#partOf(view: View, service: ServiceState): Steps<Body> {
+  *#encodePart(view: View, service: ServiceState): Steps<Body> {
     const young = this.#young.get(service)?.get(view.key);
     if (young !== undefined) return young as Body;
     const old = this.#old.get(service)?.get(view.key) as Body | undefined;

@@ -1,6 +1,6 @@
 /** Serves the read side of Consul's HTTP API. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { type BudgetShare, identifyClient, schedulerOf } from '@muster/admission';
+import { type BudgetShare, getScheduler, identifyClient } from '@muster/admission';
 import { LogThrottle } from '@muster/base';
 import { KvError, servicesPrefix } from '@muster/contract';
 import { ClientPort, type HttpHandler } from '@muster/http-server';
@@ -10,7 +10,7 @@ import { SendBatch } from '../shared/send-batch.ts';
 import { type Answer, Answers } from './answers.ts';
 import { BlockingQueries, type LongPolls } from './blocking.ts';
 import { type Body, ONE_WRITE_BYTES, textBody } from './bodies.ts';
-import { adviceOn, credentialsOf, isDecidedByUrl, type Question, questionOf } from './question.ts';
+import { adviceOn, isDecidedByUrl, parseQuestion, type Question, readCredentials } from './question.ts';
 import { DATACENTER } from './views.ts';
 
 type Request = Pick<IncomingMessage, 'method' | 'url' | 'headers' | 'socket'>;
@@ -113,7 +113,7 @@ class Handler {
     if (known !== undefined) return this.#passes(req, res, undefined, false) ? known : undefined;
     const [, path = '', search] = /^([^?]*)\??(.*)$/s.exec(url) ?? [];
     const query = new URLSearchParams(search);
-    const own = credentialsOf(headers, query);
+    const own = readCredentials(headers, query);
     if (!this.#passes(req, res, own && 'token' in own ? own.token : undefined, query.has('index')))
       return undefined;
     if (method !== 'GET' && method !== 'HEAD')
@@ -121,7 +121,7 @@ class Handler {
     const about = ABOUT_SERVER.get(path);
     if (about === undefined) {
       const reader = { credentials: own ?? this.#options.user, source: socket.remoteAddress };
-      const question = questionOf(path, query, headers, reader);
+      const question = parseQuestion(path, query, headers, reader);
       if (this.#questions.size >= QUESTIONS_MAX) this.#questions.clear();
       if (isPlain && own === undefined && !query.has('index')) this.#questions.set(url, question);
       return question;
@@ -164,7 +164,7 @@ class Handler {
       for (const chunk of joined(body.chunks)) {
         if (res.destroyed || socket.destroyed) return;
         if (!res.write(chunk)) await drainedOrClosed(res);
-        await schedulerOf(clock).yield(client);
+        await getScheduler(clock).yield(client);
       }
       res.end();
     } finally {

@@ -47,7 +47,10 @@ const bad = (detail: string): KvError => new KvError('BAD_REQUEST', { detail });
 const quoted = (text: string): string => JSON.stringify(abridged(text, 160));
 
 /** Returns what the request's token stands for. An empty token is none, and so is one that Consul has issued. */
-export function credentialsOf(headers: IncomingHttpHeaders, query: URLSearchParams): Credentials | undefined {
+export function readCredentials(
+  headers: IncomingHttpHeaders,
+  query: URLSearchParams,
+): Credentials | undefined {
   const header = headers['x-consul-token'] || /^bearer +(\S.*)/i.exec(headers.authorization ?? '')?.[1];
   const token = query.get('token') || (header && Buffer.from(String(header), 'latin1').toString());
   if (!token || UUID.test(token)) return undefined;
@@ -55,7 +58,7 @@ export function credentialsOf(headers: IncomingHttpHeaders, query: URLSearchPara
   return colon < 0 ? { token } : { user: token.slice(0, colon), password: token.slice(colon + 1) };
 }
 
-/** Whether this is a GET with a short URL, and without any header that `credentialsOf` or `questionOf` reads. */
+/** Whether this is a GET with a short URL, and without any header that `readCredentials` or `parseQuestion` reads. */
 export function isDecidedByUrl({
   method,
   url = '',
@@ -68,13 +71,13 @@ export function isDecidedByUrl({
 }
 
 /** Throws BAD_REQUEST for anything that is not served exactly as it was asked. */
-export function questionOf(
+export function parseQuestion(
   path: string,
   query: URLSearchParams,
   headers: IncomingHttpHeaders,
   reader: Pick<ServiceQuery, 'credentials' | 'source'>,
 ): Question {
-  const { service, view } = routeOf(path, query);
+  const { service, view } = matchRoute(path, query);
   for (const [name, value] of query)
     if (value !== '' && Object.hasOwn(UNSUPPORTED, name)) throw bad(UNSUPPORTED[name] as string);
   const partition = query.get('partition') || headers['x-consul-partition'] || 'default';
@@ -90,7 +93,7 @@ export function questionOf(
   const { credentials, source } = reader;
   if (credentials !== undefined) checkToken(credentials);
   return {
-    ns: namespaceOf(query, headers),
+    ns: readNamespace(query, headers),
     service,
     credentials,
     source,
@@ -108,7 +111,7 @@ function checkToken(credentials: Credentials): void {
 }
 
 /** Clients that know no namespaces can ask for the datacenter `NAMESPACE.dc1`. */
-function namespaceOf(query: URLSearchParams, headers: IncomingHttpHeaders): string {
+function readNamespace(query: URLSearchParams, headers: IncomingHttpHeaders): string {
   const dc = query.get('dc') || query.get('datacenter') || DATACENTER;
   if (dc !== DATACENTER && !dc.endsWith(`.${DATACENTER}`))
     throw bad(
@@ -134,25 +137,25 @@ const OF_NAMESPACE = new Map([
   ['agent/checks', AGENT_CHECKS],
 ]);
 
-function routeOf(path: string, query: URLSearchParams): Pick<Question, 'service' | 'view'> {
+function matchRoute(path: string, query: URLSearchParams): Pick<Question, 'service' | 'view'> {
   const [, endpoint = '', escaped = ''] = /^\/v1\/([^/]*\/?[^/]*)\/?(.*)$/.exec(path) ?? [];
   const name = decoded(escaped);
   const tags = query.getAll('tag').flatMap((tag) => tag.toLowerCase() || []);
   if (tags.length > TAGS_MAX) throw bad(`expected at most ${TAGS_MAX} tags`);
   const status = isPassing(query) ? 'passing' : undefined;
-  const viewOf = OF_SERVICE.get(endpoint);
-  if (viewOf !== undefined) {
-    if (isServiceName(name)) return { service: name, view: viewOf({ tags, status }) };
+  const createView = OF_SERVICE.get(endpoint);
+  if (createView !== undefined) {
+    if (isServiceName(name)) return { service: name, view: createView({ tags, status }) };
     throw bad(`service ${quoted(name)}: expected a letter or a digit, and up to 127 more of those and '._-'`);
   }
-  const view = namespaceViewOf(endpoint, name);
+  const view = findNamespaceView(endpoint, name);
   if (view === undefined) throw bad(adviceOn(path));
   if (tags.length > 0 || status)
     throw bad('tag and passing apply to one service: use /v1/health/service/NAME');
   return { service: '*', view };
 }
 
-function namespaceViewOf(endpoint: string, name: string): View | undefined {
+function findNamespaceView(endpoint: string, name: string): View | undefined {
   if (name === '') return OF_NAMESPACE.get(endpoint);
   if (endpoint === 'health/node') return checks({ node: name.toLowerCase() });
   if (endpoint === 'catalog/node') return nodeServices(name.toLowerCase());

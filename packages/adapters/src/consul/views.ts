@@ -43,7 +43,7 @@ const WEIGHT_SCALE = 1000;
 function* mapShown(
   { instances }: ServiceState,
   { tags = [], status: wanted, node }: Selection,
-  textOf: (shown: Shown) => string,
+  toText: (shown: Shown) => string,
 ): Generator<string> {
   const scale = instances.every(({ value }) => Number.isInteger(value.weight)) ? 1 : WEIGHT_SCALE;
   for (const { value: instance } of instances) {
@@ -57,17 +57,17 @@ function* mapShown(
       );
     const { host, port } = (isListed && hostAndPort(instance)) || {};
     const weight = Math.max(1, Math.round(instance.weight * scale));
-    yield host && port && host === (node ?? host) ? textOf({ instance, host, port, weight, status }) : '';
+    yield host && port && host === (node ?? host) ? toText({ instance, host, port, weight, status }) : '';
   }
 }
 
 /** Traefik 3.7.1 tells instances apart by the node's id and their own, written together, so the id has a fixed length. */
-function nodeOf(host: string) {
+function toNode(host: string) {
   const ID = hash('sha256', host).replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*/, '$1-$2-$3-$4-$5');
   return { ID, Node: host, Address: host, Datacenter: DATACENTER, TaggedAddresses: {}, Meta: {} };
 }
 
-function serviceOf({ instance, host, port, weight }: Shown) {
+function toService({ instance, host, port, weight }: Shown) {
   const { url, version, zone } = instance;
   return {
     ID: instance.id,
@@ -90,7 +90,7 @@ function serviceOf({ instance, host, port, weight }: Shown) {
 }
 
 /** A watching Traefik 3.7.1 reacts only to names and checks, so `ModifyIndex` rises with every change of the instance. */
-function checkOf({ instance, host, status }: Shown) {
+function toCheck({ instance, host, status }: Shown) {
   return {
     Node: host,
     CheckID: `service:${instance.id}`,
@@ -106,9 +106,9 @@ function checkOf({ instance, host, status }: Shown) {
   };
 }
 
-function catalogEntryOf(shown: Shown) {
-  const { Meta: NodeMeta, ...node } = nodeOf(shown.host);
-  const { ID, Service, Tags, Address, Meta, Port, Weights, ...indexes } = serviceOf(shown);
+function toCatalogEntry(shown: Shown) {
+  const { Meta: NodeMeta, ...node } = toNode(shown.host);
+  const { ID, Service, Tags, Address, Meta, Port, Weights, ...indexes } = toService(shown);
   return {
     ...node,
     NodeMeta,
@@ -123,27 +123,27 @@ function catalogEntryOf(shown: Shown) {
   };
 }
 
-const listOf =
-  (name: string, itemOf: (shown: Shown) => object) =>
+const createListView =
+  (name: string, toItem: (shown: Shown) => object) =>
   (selection: Selection): View => ({
     key: name + JSON.stringify(selection),
     frame: LIST,
-    texts: (service) => mapShown(service, selection, (shown) => `,${JSON.stringify(itemOf(shown))}`),
+    texts: (service) => mapShown(service, selection, (shown) => `,${JSON.stringify(toItem(shown))}`),
   });
 
-export const healthEntries = listOf('health', (shown) => ({
-  Node: nodeOf(shown.host),
-  Service: serviceOf(shown),
-  Checks: [checkOf(shown)],
+export const healthEntries = createListView('health', (shown) => ({
+  Node: toNode(shown.host),
+  Service: toService(shown),
+  Checks: [toCheck(shown)],
 }));
-export const catalogEntries = listOf('catalog', catalogEntryOf);
-export const checks = listOf('checks', checkOf);
+export const catalogEntries = createListView('catalog', toCatalogEntry);
+export const checks = createListView('checks', toCheck);
 
 /** An id is unique only in its service. In a map of all services, its later uses begin with the service's name. */
 function mapById(
   key: string,
   prefix: string,
-  itemOf: (shown: Shown) => object,
+  toItem: (shown: Shown) => object,
   selection: Selection = {},
 ): View {
   return {
@@ -155,17 +155,17 @@ function mapById(
         const { id, service: name } = shown.instance;
         const unique = seen.has(id) ? `${name}/${id}` : id;
         seen.add(id);
-        return `,"${prefix}${unique}":${JSON.stringify(itemOf(shown))}`;
+        return `,"${prefix}${unique}":${JSON.stringify(toItem(shown))}`;
       }),
   };
 }
 
-export const AGENT_SERVICES = mapById('agent services', '', serviceOf);
-export const AGENT_CHECKS = mapById('agent checks', 'service:', checkOf);
+export const AGENT_SERVICES = mapById('agent services', '', toService);
+export const AGENT_CHECKS = mapById('agent checks', 'service:', toCheck);
 
 export const nodeServices = (node: string): View => ({
-  ...mapById(`node ${node}`, '', serviceOf, { node }),
-  frame: [`{"Node":${JSON.stringify(nodeOf(node))},"Services":{`, '}}', 'null'],
+  ...mapById(`node ${node}`, '', toService, { node }),
+  frame: [`{"Node":${JSON.stringify(toNode(node))},"Services":{`, '}}', 'null'],
 });
 
 export const NODES: View = {
@@ -176,7 +176,7 @@ export const NODES: View = {
     mapShown(service, {}, ({ host }) => {
       if (seen.has(host)) return '';
       seen.add(host);
-      return `,${JSON.stringify(nodeOf(host))}`;
+      return `,${JSON.stringify(toNode(host))}`;
     }),
 };
 

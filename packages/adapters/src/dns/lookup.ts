@@ -1,5 +1,5 @@
 /** Finds the records of the service that a name stands for. */
-import { type ClientId, schedulerOf } from '@muster/admission';
+import { type ClientId, getScheduler } from '@muster/admission';
 import { KvError } from '@muster/contract';
 import {
   type Credentials,
@@ -10,8 +10,8 @@ import {
 } from '@muster/registry';
 import { NAMES_MAX_AGE_MS, otherSpellings } from '../shared/any-case.ts';
 import type { AdapterContext } from '../shared/context.ts';
-import { parentsOf, type ServiceName } from './names.ts';
-import { recordsOf, type ServiceRecords } from './records.ts';
+import { listParents, type ServiceName } from './names.ts';
+import { buildRecords, type ServiceRecords } from './records.ts';
 
 /** A name without serving instances is a `parent` if there are services below it. */
 type Absence = 'parent' | 'absent';
@@ -33,7 +33,7 @@ const hasInstances = (state: KnownService | KvError): state is KnownService =>
 const isDoubt = (state: KnownService | KvError): state is KvError =>
   state instanceof KvError && !isRefusal(state);
 
-const maxAgeOf = ({ service }: ServiceQuery) => (service === '*' ? NAMES_MAX_AGE_MS : undefined);
+const getMaxAge = ({ service }: ServiceQuery) => (service === '*' ? NAMES_MAX_AGE_MS : undefined);
 
 export class Lookup {
   readonly #context: Pick<AdapterContext, 'services' | 'clock'>;
@@ -61,14 +61,14 @@ export class Lookup {
   async find(name: ServiceName, client: ClientId): Promise<Found> {
     const match = await this.#waiting(this.#search(name));
     if (typeof match === 'string') return match;
-    const records = await this.#recordsOf(match, name, client);
+    const records = await this.#getRecords(match, name, client);
     return records.exists ? records : this.#waiting(this.#absence(name));
   }
 
   #atOnce<T>(search: Search<T>, maxAgeMs: number | undefined): T | undefined {
     let step = search.next();
     while (!step.done) {
-      const known = this.#context.services.peek(step.value, maxAgeMs ?? maxAgeOf(step.value));
+      const known = this.#context.services.peek(step.value, maxAgeMs ?? getMaxAge(step.value));
       if (known === undefined) return undefined;
       step = search.next(known);
     }
@@ -78,13 +78,17 @@ export class Lookup {
   async #waiting<T>(search: Search<T>): Promise<T> {
     let step = search.next();
     while (!step.done) {
-      const read = Promise.resolve(this.#context.services.read(step.value, maxAgeOf(step.value)));
+      const read = Promise.resolve(this.#context.services.read(step.value, getMaxAge(step.value)));
       step = search.next(await read.catch((error) => KvError.from(error)));
     }
     return step.value;
   }
 
-  async #recordsOf({ query, snapshot }: Match, name: ServiceName, client: ClientId): Promise<ServiceRecords> {
+  async #getRecords(
+    { query, snapshot }: Match,
+    name: ServiceName,
+    client: ClientId,
+  ): Promise<ServiceRecords> {
     const { services } = this.#context;
     const key = `${query.ns}/${query.service}/${name.tagsKey}`;
     // A large service may change faster than it is encoded. All who wait meanwhile then share the next result.
@@ -92,7 +96,7 @@ export class Lookup {
       await this.#encoding.get(key);
       snapshot = services.peek(query, Number.POSITIVE_INFINITY)?.snapshot ?? snapshot;
     }
-    const scheduler = schedulerOf(this.#context.clock);
+    const scheduler = getScheduler(this.#context.clock);
     if (scheduler.shouldYield) await scheduler.yield(client);
     return (
       this.#keptFor(snapshot, name) ?? this.#encoding.get(key) ?? this.#encode(key, snapshot, name, client)
@@ -141,7 +145,7 @@ export class Lookup {
   #parentsIn(snapshot: Snapshot): Set<string> {
     let parents = this.#parents.get(snapshot);
     if (parents === undefined) {
-      parents = new Set(snapshot.services.entries.flatMap(({ value }) => parentsOf(value.name)));
+      parents = new Set(snapshot.services.entries.flatMap(({ value }) => listParents(value.name)));
       this.#parents.set(snapshot, parents);
     }
     return parents;
@@ -153,7 +157,7 @@ export class Lookup {
 
   #encode(key: string, snapshot: Snapshot, name: ServiceName, client: ClientId) {
     const refusal = () => new KvError('TOO_MANY_REQUESTS');
-    const records = schedulerOf(this.#context.clock).run(recordsOf(snapshot, name.tags), client, refusal);
+    const records = getScheduler(this.#context.clock).run(buildRecords(snapshot, name.tags), client, refusal);
     if (!(records instanceof Promise)) return this.#keep(snapshot, name, records);
     const kept = records
       .then((done) => this.#keep(snapshot, name, done))

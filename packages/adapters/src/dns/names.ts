@@ -84,14 +84,14 @@ function readings(labels: readonly string[]): string[] {
 }
 
 /** Returns the names above that of a service, in lowercase and without the zone: `b.c` and `c` for `a.b.c`. */
-export function parentsOf(service: string): string[] {
+export function listParents(service: string): string[] {
   if (service.length <= LABEL_CHARS && !service.includes('.')) return [];
   const labels = service.toLowerCase().match(/[^.]{1,63}/g) ?? [];
   return labels.slice(1).map((_, i) => labels.slice(i + 1).join('.'));
 }
 
 /** Returns the SRV target for a port at an IP address. It is a valid host name, and contains the address. */
-export function targetOf(address: string, port: number): string {
+export function formatTarget(address: string, port: number): string {
   if (isIPv4(address)) return `${address.replaceAll('.', '-')}-${port}.${TARGETS}.${ZONE}`;
   const [head = '', tail = ''] = address
     .split('::')

@@ -3,9 +3,9 @@ import { isIPv4 } from 'node:net';
 import type { Steps } from '@muster/base';
 import type { Instance } from '@muster/contract';
 import type { Snapshot } from '@muster/registry';
-import { type Endpoint, endpointOf } from '../shared/endpoints.ts';
+import { type Endpoint, findEndpoint } from '../shared/endpoints.ts';
 import { encodeRecord, MESSAGE_BYTES_MAX, type Response, type Section } from './message.ts';
-import { isTag, targetOf } from './names.ts';
+import { formatTarget, isTag } from './names.ts';
 
 /** Resolvers must not keep an instance that has begun to drain. */
 export const TTL = 0;
@@ -49,7 +49,7 @@ class RecordSet {
    */
   rotated(room: number, client: string): Section {
     const count = Math.min(this.count, Math.floor(room / (this.#offsets[1] as number)));
-    const start = count < this.count ? hashOf(client) : 0;
+    const start = count < this.count ? hashText(client) : 0;
     const turn = this.#turn++ % count;
     return { count, parts: this.#range(start, turn, this.#range(start + turn, count - turn)) };
   }
@@ -70,7 +70,7 @@ class RecordSet {
 }
 
 /** FNV-1a. */
-function hashOf(text: string): number {
+function hashText(text: string): number {
   let hash = 0x811c9dc5;
   for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x1000193);
   return hash >>> 0;
@@ -93,12 +93,12 @@ export const addressRecord = (name: string, data: string): Buffer =>
   encodeRecord({ name, type: isIPv4(data) ? 'A' : 'AAAA', ttl: TTL, data });
 
 /** Encodes the serving instances that have all of the tags, which are labels in lowercase. */
-export function* recordsOf(snapshot: Snapshot, tags: readonly string[]): Steps<ServiceRecords> {
+export function* buildRecords(snapshot: Snapshot, tags: readonly string[]): Steps<ServiceRecords> {
   const endpoints = yield* endpointsWith(snapshot, tags);
   const byFamily: Record<Endpoint['family'], Buffer[]> = { 0: [], 4: [], 6: [] };
   const [srv, targets]: [Buffer[], Buffer[]] = [[], []];
   const hosts = new Set<string>();
-  const weightOf = scaleOf(endpoints);
+  const scale = createScale(endpoints);
   let srvBytes = 0;
   for (const [i, { host, family, port, weight }] of endpoints.entries()) {
     if (i % STEP === STEP - 1) yield;
@@ -112,9 +112,9 @@ export function* recordsOf(snapshot: Snapshot, tags: readonly string[]): Steps<S
     if (port === undefined || srvBytes > MESSAGE_BYTES_MAX) continue;
     const data = {
       priority: 1,
-      weight: weightOf(weight),
+      weight: scale(weight),
       port,
-      target: family === 0 ? name : targetOf(name, port),
+      target: family === 0 ? name : formatTarget(name, port),
     };
     const record = encodeRecord({ name: '@', type: 'SRV', ttl: TTL, data });
     srvBytes += record.length;
@@ -123,16 +123,16 @@ export function* recordsOf(snapshot: Snapshot, tags: readonly string[]): Steps<S
   }
   return {
     exists: endpoints.length > 0,
-    a: setOf(byFamily[4]),
-    aaaa: setOf(byFamily[6]),
-    cname: setOf(hosts.size === byFamily[0].length ? byFamily[0] : []),
-    srv: setOf(srv),
-    targets: setOf(targets),
+    a: toRecordSet(byFamily[4]),
+    aaaa: toRecordSet(byFamily[6]),
+    cname: toRecordSet(hosts.size === byFamily[0].length ? byFamily[0] : []),
+    srv: toRecordSet(srv),
+    targets: toRecordSet(targets),
   };
 }
 
 const NONE = new RecordSet([]);
-const setOf = (records: readonly Buffer[]): RecordSet =>
+const toRecordSet = (records: readonly Buffer[]): RecordSet =>
   records.length === 0 ? NONE : new RecordSet(records);
 
 function* endpointsWith(snapshot: Snapshot, tags: readonly string[]): Steps<Endpoint[]> {
@@ -141,7 +141,7 @@ function* endpointsWith(snapshot: Snapshot, tags: readonly string[]): Steps<Endp
   const merged = new Map<string, Endpoint>();
   for (const [i, { value }] of entries.entries()) {
     if (i % STEP === STEP - 1) yield;
-    const endpoint = hasTags(value) ? endpointOf(value) : undefined;
+    const endpoint = hasTags(value) ? findEndpoint(value) : undefined;
     if (endpoint === undefined) continue;
     const key = `${endpoint.port} ${endpoint.host}`;
     if (endpoint.weight > (merged.get(key)?.weight ?? 0)) merged.set(key, endpoint);
@@ -150,7 +150,7 @@ function* endpointsWith(snapshot: Snapshot, tags: readonly string[]): Steps<Endp
 }
 
 /** Small whole weights keep their exact ratios. Others are scaled so that the largest becomes the largest possible. */
-function scaleOf(endpoints: readonly Endpoint[]): (weight: number) => number {
+function createScale(endpoints: readonly Endpoint[]): (weight: number) => number {
   const most = endpoints.reduce((max, { weight }) => Math.max(max, weight), 0);
   const isExact = most <= WEIGHT_UNITS_MAX && endpoints.every(({ weight }) => Number.isInteger(weight));
   return (weight) =>

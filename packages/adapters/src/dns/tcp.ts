@@ -1,6 +1,6 @@
 /** DNS over TCP: each message follows its length, and responses may overtake each other (RFC 7766). */
 import type { Socket } from 'node:net';
-import { type BudgetShare, type ClientId, identifyClient, schedulerOf } from '@muster/admission';
+import { type BudgetShare, type ClientId, getScheduler, identifyClient } from '@muster/admission';
 import type { Timer } from '@muster/base';
 import type { AdapterContext } from '../shared/context.ts';
 import type { Asker, Zone } from './zone.ts';
@@ -75,7 +75,7 @@ export class TcpConnection implements Asker {
     this.#charge();
     if (this.#isQueued) return;
     this.#isQueued = true;
-    schedulerOf(this.#context.clock).queues.input.submit(this.#client, () => {
+    getScheduler(this.#context.clock).queues.input.submit(this.#client, () => {
       this.#isQueued = false;
       this.#answerSome();
     });
@@ -83,7 +83,7 @@ export class TcpConnection implements Asker {
 
   #answerSome(): void {
     const socket = this.#socket;
-    const { input } = schedulerOf(this.#context.clock).queues;
+    const { input } = getScheduler(this.#context.clock).queues;
     for (let i = 0; this.#input.length >= LENGTH_BYTES; i++) {
       if (!socket.writable || socket.writableNeedDrain || this.#waiting >= WAITING_MAX) return;
       const end = LENGTH_BYTES + this.#input.readUInt16BE();

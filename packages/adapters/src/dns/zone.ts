@@ -1,6 +1,6 @@
 /** Answers queries as the authority for the zone `muster`, whatever transport they came by. */
 import { isIPv4 } from 'node:net';
-import { type ClientId, clientAddress, LIMITS, Limiter, schedulerOf } from '@muster/admission';
+import { type ClientId, clientAddress, getScheduler, LIMITS, Limiter } from '@muster/admission';
 import { LogThrottle } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { type Credentials, isRefusal } from '@muster/registry';
@@ -99,7 +99,7 @@ export class Zone {
 
   async #answerLater(name: ServiceName, query: Query, asker: Asker, client: ClientId): Promise<void> {
     const found = await this.#lookup.find(name, client).catch((error) => KvError.from(error));
-    const scheduler = schedulerOf(this.#options.clock);
+    const scheduler = getScheduler(this.#options.clock);
     if (scheduler.shouldYield) await scheduler.yield(client);
     this.#conclude(name, found, query, asker);
   }

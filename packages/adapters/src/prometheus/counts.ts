@@ -33,15 +33,15 @@ export function countsText(
   isAll: boolean,
   servicesMax = SERVICES_MAX,
 ): Uint8Array[] {
-  const sizeOf = ({ known }: NamespaceState) => known.snapshot.services.entries.length;
+  const countServices = ({ known }: NamespaceState) => known.snapshot.services.entries.length;
   let left = servicesMax;
   // The small namespaces choose first, so that a large one displaces only its own services.
   const shown = namespaces
-    .toSorted((a, b) => sizeOf(a) - sizeOf(b))
+    .toSorted((a, b) => countServices(a) - countServices(b))
     .map((one, i, { length }) => {
-      const room = Math.min(sizeOf(one), Math.floor(left / (length - i)));
+      const room = Math.min(countServices(one), Math.floor(left / (length - i)));
       left -= room;
-      return { ...one, ...linesOf(one, room), omitted: sizeOf(one) - room };
+      return { ...one, ...formatLines(one, room), omitted: countServices(one) - room };
     });
   const each = (name: keyof typeof HELP, value: (one: (typeof shown)[number]) => number) =>
     head(name) + shown.map((one) => `${name}{ns="${one.ns}"} ${value(one)}\n`).join('');
@@ -59,19 +59,19 @@ export function countsText(
 
 const head = (name: keyof typeof HELP): string => `# HELP ${name} ${HELP[name]}\n# TYPE ${name} gauge\n`;
 
-function linesOf({ ns, known: { snapshot } }: NamespaceState, room: number): Lines {
+function formatLines({ ns, known: { snapshot } }: NamespaceState, room: number): Lines {
   let lines = ofNamespace.get(snapshot);
   if (lines?.room === room) return lines;
   const texts = snapshot.states
     .filter(({ instances }) => instances.length > 0)
     .slice(0, room)
-    .map((state) => textsOf(ns, state));
+    .map((state) => formatTexts(ns, state));
   const joined = (i: 0 | 1) => utf8(texts.map((pair) => pair[i]).join(''));
   ofNamespace.set(snapshot, (lines = { room, byHealth: joined(0), healthy: joined(1) }));
   return lines;
 }
 
-function textsOf(ns: string, state: ServiceState) {
+function formatTexts(ns: string, state: ServiceState) {
   let texts = ofService.get(state);
   if (texts) return texts;
   const { name, health } = state.summary.value;

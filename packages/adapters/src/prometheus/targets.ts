@@ -19,7 +19,7 @@ export function* targetGroups(ns: string, listings: readonly Listing<Instance>[]
   for (const { entries } of listings) {
     for (const { value, bytes } of entries) {
       let text = encoded.get(value);
-      if (text === undefined) encoded.set(value, (text = JSON.stringify(groupOf(ns, value)) ?? ''));
+      if (text === undefined) encoded.set(value, (text = JSON.stringify(toTargetGroup(ns, value)) ?? ''));
       if (text !== '') [chunk, before] = [chunk + before + text, ','];
       if ((covered += bytes) < CHUNK_BYTES) continue;
       yield chunk;
@@ -29,7 +29,7 @@ export function* targetGroups(ns: string, listings: readonly Listing<Instance>[]
   yield `${chunk}]`;
 }
 
-function groupOf(ns: string, instance: Instance) {
+function toTargetGroup(ns: string, instance: Instance) {
   const { host, port } = hostAndPort(instance) ?? {};
   if (host === undefined || port === undefined) return undefined;
   const { tags, url, metadata } = instance;

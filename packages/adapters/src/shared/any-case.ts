@@ -11,7 +11,7 @@ const spellings = new WeakMap<Snapshot, Map<string, string[]>>();
  * Returns the names that `query.service` may stand for, beginning with its lowercase form. A user who may not list the
  * namespace gets only that and the name as given. It never rejects.
  */
-export function spellingsOf(services: ServiceCache, query: ServiceQuery): string[] | Promise<string[]> {
+export function findSpellings(services: ServiceCache, query: ServiceQuery): string[] | Promise<string[]> {
   const lower = query.service.toLowerCase();
   const among = ({ snapshot }: KnownService) => [lower, ...(otherSpellings(snapshot).get(lower) ?? [])];
   const all = services.read({ ...query, service: '*' }, NAMES_MAX_AGE_MS);

@@ -14,7 +14,7 @@ export type Endpoint = {
 };
 
 /** Returns where an instance gets calls, or `undefined` if it gets none. Several instances may have the same host and port. */
-export function endpointOf(instance: Instance): Endpoint | undefined {
+export function findEndpoint(instance: Instance): Endpoint | undefined {
   const location = isServing(instance) ? hostAndPort(instance) : undefined;
   if (location === undefined) return undefined;
   const host = location.host === 'localhost' ? '127.0.0.1' : location.host;

@@ -43,10 +43,10 @@ export async function serveXds(options: XdsOptions, context: AdapterContext): Pr
   const routes: GrpcRoute[] = [
     {
       type: 'stream',
-      method: methodOf('StreamAggregatedResources'),
+      method: describeMethod('StreamAggregatedResources'),
       open: (call) => new AdsSession(host, call),
     },
-    { type: 'stream', method: methodOf('DeltaAggregatedResources'), open: refuseDelta },
+    { type: 'stream', method: describeMethod('DeltaAggregatedResources'), open: refuseDelta },
   ];
   const grpcLimits = { ...options.grpc.limits, messageBytes: REQUEST_BYTES };
   const grpc = new GrpcServer({ ...options.grpc, routes, clock, budget, log, limits: grpcLimits });
@@ -54,7 +54,7 @@ export async function serveXds(options: XdsOptions, context: AdapterContext): Pr
   return { addresses: port.addresses, stats, close: (graceMs) => port.close(graceMs) };
 }
 
-const methodOf = (method: string) =>
+const describeMethod = (method: string) =>
   ({
     type: 'bidi_stream',
     service: SERVICE,

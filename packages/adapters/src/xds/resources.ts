@@ -6,7 +6,7 @@ import type { Steps } from '@muster/base';
 import type { Instance } from '@muster/contract';
 import { encodeFramed, type GrpcStatus } from '@muster/etcd';
 import type { Snapshot } from '@muster/registry';
-import { endpointOf } from '../shared/endpoints.ts';
+import { findEndpoint } from '../shared/endpoints.ts';
 import { groupBy } from '../shared/group-by.ts';
 import {
   ClusterLoadAssignmentSchema,
@@ -34,7 +34,7 @@ const encoded = <Schema extends DescMessage>(schema: Schema, fields: MessageInit
   toBinary(schema, create(schema, fields));
 
 /** Returns a listener that routes every call to the cluster of the same name. */
-export function listenerOf(name: string): Uint8Array {
+export function encodeListener(name: string): Uint8Array {
   const routes = [{ match: { prefix: '' }, route: { cluster: name } }];
   const value = encoded(HttpConnectionManagerSchema, {
     routeConfig: { name, virtualHosts: [{ name, domains: ['*'], routes }] },
@@ -44,7 +44,7 @@ export function listenerOf(name: string): Uint8Array {
 }
 
 /** Returns a cluster that takes its endpoints from the same stream. */
-export function clusterOf(name: string): Uint8Array {
+export function encodeCluster(name: string): Uint8Array {
   const edsConfig = { ads: {}, resourceApiVersion: V3 };
   return encoded(ClusterSchema, { name, type: EDS, edsClusterConfig: { edsConfig } });
 }
@@ -57,7 +57,7 @@ type Verdict = Encoded | 'not serving' | 'no address';
 const verdicts = new WeakMap<Instance, Verdict>();
 
 function verdictOn(instance: Instance): Verdict {
-  const found = endpointOf(instance);
+  const found = findEndpoint(instance);
   if (found === undefined) return 'not serving';
   const { host: address, port: portValue = 0, family, weight } = found;
   if (family === 0 || portValue < 1 || portValue > 65_535) return 'no address';
@@ -77,7 +77,7 @@ type Assignment = {
  * Returns the serving instances as a `ClusterLoadAssignment`. gRPC's round robin ignores the weights of endpoints but
  * honours those of localities, so the instances of each weight form a locality.
  */
-export function* assignmentOf(name: string, snapshot: Snapshot): Steps<Assignment> {
+export function* encodeAssignment(name: string, snapshot: Snapshot): Steps<Assignment> {
   const merged = new Map<string, Encoded>();
   const leftOut: string[] = [];
   let steps = 0;
@@ -106,16 +106,16 @@ export function* assignmentOf(name: string, snapshot: Snapshot): Steps<Assignmen
 /** A `DiscoveryResponse` with gRPC's prefix. Its nonce and version are a digest, so any stream can be sent the same frame. */
 export type Response = { readonly nonce: string; readonly frame: Buffer };
 
-export function responseOf(typeUrl: string, values: readonly Uint8Array[]): Response {
+export function buildResponse(typeUrl: string, values: readonly Uint8Array[]): Response {
   return framed({ typeUrl, resources: values.map((value) => ({ typeUrl, value })) });
 }
 
 /** An assignment without endpoints fails calls at once. */
-export const emptyResponseOf = (name: string): Response =>
-  responseOf(ASSIGNMENT, [encoded(ClusterLoadAssignmentSchema, { clusterName: name })]);
+export const buildEmptyResponse = (name: string): Response =>
+  buildResponse(ASSIGNMENT, [encoded(ClusterLoadAssignmentSchema, { clusterName: name })]);
 
 /** Says why an assignment is missing, as in gRPC's proposal A88. Clients that do not know it see an empty response. */
-export function errorResponseOf(name: string, { code, message }: GrpcStatus): Response {
+export function buildErrorResponse(name: string, { code, message }: GrpcStatus): Response {
   const resourceErrors = [{ resourceName: { name }, errorDetail: { code, message } }];
   return framed({ typeUrl: ASSIGNMENT, resourceErrors });
 }

@@ -7,14 +7,14 @@ import { test } from 'node:test';
 import { Limiter } from '@muster/admission';
 import { Prng, utf8 } from '@muster/base';
 import { GrpcCode, servicesPrefix } from '@muster/contract';
-import { type GrpcStatus, statusOf } from '@muster/etcd';
+import { type GrpcStatus, toGrpcStatus } from '@muster/etcd';
 import { Catalog, type Credentials, instanceKey, ServiceCache } from '@muster/registry';
 import { login, permissionOf, withUsers } from '../../../member/test/auth-harness.ts';
 import { SimCluster } from '../../../member/test/sim-cluster.ts';
 import { localitiesIn, RESPONSE, type Request, requestBytes, summaryOf } from '../../test/xds-messages.ts';
 import { ASSIGNMENT, CLUSTER, LISTENER } from './resources.ts';
 import { AdsSession, NAMES_MAX, type SessionHost } from './session.ts';
-import { serviceOf } from './target.ts';
+import { parseTarget } from './target.ts';
 
 const ORDERS = [servicesPrefix('default', 'orders'), `${servicesPrefix('default')}orders0`] as const;
 
@@ -56,7 +56,7 @@ class Client {
     try {
       this.session.message(requestBytes(request));
     } catch (error) {
-      this.#end(statusOf(error));
+      this.#end(toGrpcStatus(error));
     }
   }
 
@@ -131,7 +131,7 @@ test('a target is a service, with or without a namespace, the suffix of DNS and 
     muster: 'default muster',
   };
   for (const [target, service] of Object.entries(expected))
-    assert.equal(Object.values(serviceOf(target) ?? {}).join(' '), service, target);
+    assert.equal(Object.values(parseTarget(target) ?? {}).join(' '), service, target);
   const wrong = [
     '',
     '*',
@@ -146,7 +146,7 @@ test('a target is a service, with or without a namespace, the suffix of DNS and 
     'a'.repeat(129),
     'a.b._tag.muster',
   ];
-  for (const target of wrong) assert.equal(serviceOf(target), undefined, target);
+  for (const target of wrong) assert.equal(parseTarget(target), undefined, target);
 });
 
 test('every response of listeners or clusters has all names, and an unknown service has no endpoints', async () => {

@@ -1,12 +1,12 @@
 /** One stream of the aggregated discovery service, in its state-of-the-world form. */
 import { fromBinary } from '@bufbuild/protobuf';
-import { type ClientId, type RunQueue, schedulerOf } from '@muster/admission';
+import { type ClientId, getScheduler, type RunQueue } from '@muster/admission';
 import { abridged, type Steps, type Timer } from '@muster/base';
 import { GrpcCode, isScopedToken } from '@muster/contract';
-import { type CallStream, GrpcStatus, invalidArgument, type StreamSession, statusOf } from '@muster/etcd';
+import { type CallStream, GrpcStatus, invalidArgument, type StreamSession, toGrpcStatus } from '@muster/etcd';
 import type { Credentials } from '@muster/registry';
 import { type DiscoveryRequest, DiscoveryRequestSchema } from './gen/xds_pb.js';
-import { ASSIGNMENT, CLUSTER, emptyResponseOf, LISTENER, responseOf } from './resources.ts';
+import { ASSIGNMENT, buildEmptyResponse, buildResponse, CLUSTER, LISTENER } from './resources.ts';
 import { type Service, Target, type TargetHost, type Version } from './target.ts';
 
 /** Makes drains wait for a caller until `seen` has reached them. The result ends that; `isLost` if it may go on calling. */
@@ -72,7 +72,7 @@ export class AdsSession implements StreamSession<Uint8Array> {
     this.#host = host;
     this.#stream = stream;
     this.#clientId = stream.options.caller ?? { connection: stream };
-    this.#queue = schedulerOf(host.clock).queues.feed;
+    this.#queue = getScheduler(host.clock).queues.feed;
     this.#observer = { client: '', address: stream.options.source ?? '' };
     host.stats.streams++;
   }
@@ -93,7 +93,7 @@ export class AdsSession implements StreamSession<Uint8Array> {
       this.ready = true;
       this.#stream.resumeInput();
     };
-    pending.then(resume, (error) => this.#stream.end(statusOf(error)));
+    pending.then(resume, (error) => this.#stream.end(toGrpcStatus(error)));
   }
 
   /** Nothing can be acknowledged any more. */
@@ -169,14 +169,14 @@ export class AdsSession implements StreamSession<Uint8Array> {
     }
   }
 
-  #keyOf(name: string): string {
+  #toKey(name: string): string {
     return JSON.stringify([this.#stream.options.token, name]);
   }
 
   #watch(name: string): Watch {
     const { targets, user } = this.#host;
     const { token, source } = this.#stream.options;
-    const key = this.#keyOf(name);
+    const key = this.#toKey(name);
     const target = targets.get(key) ?? new Target(this.#host, name, token ? { token } : user);
     targets.set(key, target);
     target.listeners.add(this.#wake);
@@ -201,7 +201,7 @@ export class AdsSession implements StreamSession<Uint8Array> {
     target.listeners.delete(this.#wake);
     if (target.listeners.size > 0) return;
     target.close();
-    this.#host.targets.delete(this.#keyOf(name));
+    this.#host.targets.delete(this.#toKey(name));
   }
 
   readonly #wake = (): void => {
@@ -226,15 +226,15 @@ export class AdsSession implements StreamSession<Uint8Array> {
     ] as const) {
       if (this.#isFull || !this.#owed.delete(typeUrl)) continue;
       // A response that lacks a name would withdraw it.
-      const watches = this.#watchesOf(typeUrl);
+      const watches = this.#listWatches(typeUrl);
       const values = watches.map(({ target }) => target[kind]);
       if (typeUrl === CLUSTER) for (const watch of watches) watch.hasCluster = true;
-      this.#send(responseOf(typeUrl, values).frame);
+      this.#send(buildResponse(typeUrl, values).frame);
     }
-    for (const watch of this.#watchesOf(ASSIGNMENT)) if (!this.#isClosed) this.#offer(watch);
+    for (const watch of this.#listWatches(ASSIGNMENT)) if (!this.#isClosed) this.#offer(watch);
   }
 
-  #watchesOf(typeUrl: string): Watch[] {
+  #listWatches(typeUrl: string): Watch[] {
     return [...(this.#names.get(typeUrl) ?? [])].flatMap((name) => this.#watches.get(name) ?? []);
   }
 
@@ -257,7 +257,7 @@ export class AdsSession implements StreamSession<Uint8Array> {
     watch.isBlank &&= version.revision === undefined;
     // Without an assignment, the calls of a forbidden target would wait for 15 s, or in grpc-js until their deadline.
     const isDenied = watch.isBlank && target.failure?.code === GrpcCode.PERMISSION_DENIED;
-    const { nonce, frame } = isDenied ? emptyResponseOf(target.name) : target.latest;
+    const { nonce, frame } = isDenied ? buildEmptyResponse(target.name) : target.latest;
     this.#unanswered.set(nonce, { watch, version });
     this.#send(frame);
   }

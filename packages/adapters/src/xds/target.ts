@@ -1,5 +1,5 @@
 /** What follows `xds:///`, and the assignment that all streams which ask for it share. */
-import { type ClientId, type Limiter, schedulerOf } from '@muster/admission';
+import { type ClientId, getScheduler, type Limiter } from '@muster/admission';
 import { abridged, type Clock } from '@muster/base';
 import { DEFAULT_NAMESPACE, GrpcCode, isNamespace, isServiceName, KvError } from '@muster/contract';
 import { GrpcStatus } from '@muster/etcd';
@@ -12,13 +12,13 @@ import {
 } from '@muster/registry';
 import {
   ASSIGNMENT,
-  assignmentOf,
-  clusterOf,
-  emptyResponseOf,
-  errorResponseOf,
-  listenerOf,
+  buildEmptyResponse,
+  buildErrorResponse,
+  buildResponse,
+  encodeAssignment,
+  encodeCluster,
+  encodeListener,
   type Response,
-  responseOf,
 } from './resources.ts';
 
 export type Service = { readonly ns: string; readonly name: string };
@@ -27,7 +27,7 @@ export type Service = { readonly ns: string; readonly name: string };
  * Parses a service's name, or its name in DNS, and ignores a port. Returns `undefined` for anything else. No form has a slash,
  * because grpc-js sends the target to the instances as the authority of its calls.
  */
-export function serviceOf(target: string): Service | undefined {
+export function parseTarget(target: string): Service | undefined {
   const plain = target.replace(/:\d{1,5}$/, '');
   const isInZone = /\.muster\.?$/.test(plain);
   const labels = plain.replace(/\.muster\.?$/, '').split('.');
@@ -80,9 +80,9 @@ export class Target {
     this.#host = host;
     this.name = name;
     this.#credentials = credentials;
-    this.service = serviceOf(name);
-    this.listener = listenerOf(name);
-    this.cluster = clusterOf(name);
+    this.service = parseTarget(name);
+    this.listener = encodeListener(name);
+    this.cluster = encodeCluster(name);
   }
 
   /** The response to send. It is absent while there is none yet, or while an empty one may be out of date. */
@@ -92,15 +92,15 @@ export class Target {
 
   /** Why the target has no assignment, unless it is still being read. */
   get failure(): GrpcStatus | undefined {
-    if (this.#source instanceof KvError) return this.#statusOf(this.#source);
-    return this.#isInDoubt ? this.#statusOf(NO_QUORUM) : undefined;
+    if (this.#source instanceof KvError) return this.#toStatus(this.#source);
+    return this.#isInDoubt ? this.#toStatus(NO_QUORUM) : undefined;
   }
 
   /** Returns the revision up to which a client that has accepted this version knows every change of the endpoints. */
   seenWith(version: Version | undefined): number {
     const { state, revision = 0 } = this.#subscription ?? {};
     if (version?.revision === undefined) return 0;
-    const isNewest = version === this.#latest?.version && sourceOf(state) === this.#source;
+    const isNewest = version === this.#latest?.version && getSource(state) === this.#source;
     if (isNewest) version.revision = revision;
     // A restored store starts again at a lower revision.
     return version.revision <= revision ? version.revision : 0;
@@ -147,7 +147,7 @@ export class Target {
     this.#isBusy = true;
     for (;;) {
       const { state, revision = 0 } = this.#subscription ?? {};
-      const source = sourceOf(state);
+      const source = getSource(state);
       if (source === undefined || source === this.#source) break;
       if (source instanceof KvError) this.#fail(source);
       else await this.#assign(source, revision);
@@ -156,29 +156,29 @@ export class Target {
   }
 
   async #assign(snapshot: Snapshot, revision: number): Promise<void> {
-    const steps = assignmentOf(this.name, snapshot);
-    const { bytes, isEmpty, leftOut } = await schedulerOf(this.#host.clock).run(steps, { connection: this });
+    const steps = encodeAssignment(this.name, snapshot);
+    const { bytes, isEmpty, leftOut } = await getScheduler(this.#host.clock).run(steps, { connection: this });
     if (leftOut.length > this.#leftOut) {
       const fields = { target: this.name, count: leftOut.length, instances: leftOut.slice(0, 5) };
       this.#host.warn(fields, 'xDS leaves out instances: register them with an IP address and a port');
     }
     [this.#source, this.#isEmpty, this.#leftOut] = [snapshot, isEmpty, leftOut.length];
-    this.#publish(responseOf(ASSIGNMENT, [bytes]), revision);
+    this.#publish(buildResponse(ASSIGNMENT, [bytes]), revision);
   }
 
   /** No client can have endpoints under an invalid name, so an empty assignment is true, and fails its calls at once. */
   #refuseName(): void {
     const text = 'an xDS target names no service: write xds:///orders or xds:///orders.NAMESPACE._ns.muster';
     this.#host.warn({ target: abridged(this.name, 256) }, text);
-    this.#publish(emptyResponseOf(this.name), 0);
+    this.#publish(buildEmptyResponse(this.name), 0);
   }
 
   #fail(error: KvError): void {
-    const status = this.#statusOf(error);
+    const status = this.#toStatus(error);
     [this.#source, this.#isEmpty] = [error, false];
     const text = isRefusal(error) ? 'an xDS client may not read a service' : 'xDS cannot read a service';
     this.#host.warn({ error: status.message }, text);
-    this.#publish(errorResponseOf(this.name, status), undefined);
+    this.#publish(buildErrorResponse(this.name, status), undefined);
   }
 
   #publish({ nonce, frame }: Response, revision: number | undefined): void {
@@ -187,7 +187,7 @@ export class Target {
     for (const listener of this.listeners) listener();
   }
 
-  #statusOf(error: KvError): GrpcStatus {
+  #toStatus(error: KvError): GrpcStatus {
     const text = `Muster cannot read ${this.name}: ${error.detail ?? error.message}`;
     if (!isRefusal(error)) return new GrpcStatus(GrpcCode.UNAVAILABLE, text);
     const isToken = this.#credentials !== undefined && 'token' in this.#credentials;
@@ -197,4 +197,4 @@ export class Target {
   }
 }
 
-const sourceOf = (state: Subscription['state']) => (state instanceof KvError ? state : state?.snapshot);
+const getSource = (state: Subscription['state']) => (state instanceof KvError ? state : state?.snapshot);

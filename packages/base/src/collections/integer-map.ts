@@ -2,8 +2,8 @@ const asBigint = new BigInt64Array(1);
 const asNumber = new Float64Array(asBigint.buffer);
 const units = new Uint16Array(asBigint.buffer);
 
-/** The text of a number has one more unit than that of a bigint, so that `keyOf` can tell them apart. */
-function textOf(key: number | bigint): string {
+/** The text of a number has one more unit than that of a bigint, so that `decodeKey` can tell them apart. */
+function encodeKey(key: number | bigint): string {
   if (typeof key === 'bigint') asBigint[0] = key;
   else asNumber[0] = key;
   const a = units[0] as number;
@@ -13,7 +13,7 @@ function textOf(key: number | bigint): string {
   return typeof key === 'bigint' ? String.fromCharCode(a, b, c, d) : String.fromCharCode(a, b, c, d, 0);
 }
 
-function keyOf(text: string): number | bigint {
+function decodeKey(text: string): number | bigint {
   for (let i = 0; i < units.length; i++) units[i] = text.charCodeAt(i);
   return (text.length === units.length ? asBigint[0] : asNumber[0]) as number | bigint;
 }
@@ -31,20 +31,20 @@ export class IntegerMap<K extends number | bigint, V> {
   }
 
   get(key: K): V | undefined {
-    return this.#values.get(textOf(key));
+    return this.#values.get(encodeKey(key));
   }
 
   has(key: K): boolean {
-    return this.#values.has(textOf(key));
+    return this.#values.has(encodeKey(key));
   }
 
   set(key: K, value: V): this {
-    this.#values.set(textOf(key), value);
+    this.#values.set(encodeKey(key), value);
     return this;
   }
 
   delete(key: K): boolean {
-    return this.#values.delete(textOf(key));
+    return this.#values.delete(encodeKey(key));
   }
 
   clear(): void {
@@ -56,6 +56,6 @@ export class IntegerMap<K extends number | bigint, V> {
   }
 
   *[Symbol.iterator](): IterableIterator<[K, V]> {
-    for (const [text, value] of this.#values) yield [keyOf(text) as K, value];
+    for (const [text, value] of this.#values) yield [decodeKey(text) as K, value];
   }
 }

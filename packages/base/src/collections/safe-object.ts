@@ -21,7 +21,7 @@ export function setMember<T>(object: Record<string, T>, name: string, value: NoI
 }
 
 /** Works like `Object.fromEntries`, but through `setMember`. */
-export function objectOf<T>(entries: Iterable<readonly [string, T]>): Record<string, T> {
+export function createObject<T>(entries: Iterable<readonly [string, T]>): Record<string, T> {
   const object: Record<string, T> = {};
   for (const [name, value] of entries) setMember(object, name, value);
   return object;

@@ -47,7 +47,7 @@ export class TextMap<V> {
     const id = this.#find(key);
     if (id === undefined || !this.#values.delete(id) || typeof id === 'string') return;
     let piece = this.#root;
-    for (const text of piecesOf(key)) {
+    for (const text of splitKey(key)) {
       const next = piece.next.get(text) as Piece;
       if (--next.keys === 0) return void piece.next.delete(text);
       piece = next;
@@ -57,7 +57,7 @@ export class TextMap<V> {
   #find(key: string): string | Piece | undefined {
     if (key.length <= HASHED_CHARS_MAX) return key;
     let piece: Piece | undefined = this.#root;
-    for (const text of piecesOf(key)) {
+    for (const text of splitKey(key)) {
       piece = piece.next.get(text);
       if (piece === undefined) break;
     }
@@ -66,7 +66,7 @@ export class TextMap<V> {
 
   #add(key: string): Piece {
     let piece = this.#root;
-    for (const text of piecesOf(key)) {
+    for (const text of splitKey(key)) {
       const next = piece.next.get(text) ?? { next: new Map(), keys: 0 };
       piece.next.set(text, next);
       next.keys++;
@@ -77,6 +77,6 @@ export class TextMap<V> {
   }
 }
 
-function* piecesOf(key: string): Generator<string> {
+function* splitKey(key: string): Generator<string> {
   for (let at = 0; at < key.length; at += HASHED_CHARS_MAX) yield key.slice(at, at + HASHED_CHARS_MAX);
 }

@@ -6,7 +6,7 @@ import { BoltDamaged } from '../bolt/format.ts';
 import type { BoltFile } from '../bolt/reader.ts';
 import { fileSource } from '../bolt/source.ts';
 import { openDataDir, RESTORING_FILE } from '../data-dir/data-dir.ts';
-import { clusterIdOf, memberIdOf } from '../data-dir/member-ids.ts';
+import { computeClusterId, computeMemberId } from '../data-dir/member-ids.ts';
 import { called, type Fs, writeFileAtomic } from '../fs/fs.ts';
 import { nodeFs } from '../fs/node-fs.ts';
 import { type LmdbEngine, openEngine } from '../lmdb/engine.ts';
@@ -55,9 +55,9 @@ type RestoredMember = {
  * and leaves nothing behind.
  */
 export async function restoreBackup(options: RestoreOptions): Promise<RestoredMember> {
-  const members = membersOf(options);
+  const members = listMembers(options);
   const memberId = (members.find(({ name }) => name === options.name) as MemberInfo).id;
-  const clusterId = clusterIdOf(members.map(({ id }) => id));
+  const clusterId = computeClusterId(members.map(({ id }) => id));
   const path = resolve(options.dataDir);
   const undo = [claim('data-dir', options.dataDir)];
   if (options.walDir !== undefined) undo.unshift(claim('wal-dir', options.walDir));
@@ -79,7 +79,7 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredMe
 }
 
 /** The members that the options describe, with their ids. */
-function membersOf(options: RestoreOptions): MemberInfo[] {
+function listMembers(options: RestoreOptions): MemberInfo[] {
   const { initialCluster, initialClusterToken, name } = options;
   const own = initialCluster.get(name);
   if (own === undefined) {
@@ -99,7 +99,7 @@ function membersOf(options: RestoreOptions): MemberInfo[] {
   const urls = [...initialCluster.values()].flat();
   if (new Set(urls).size !== urls.length) throw new BackupRefused('initial cluster has duplicate url');
   return [...initialCluster].map(([each, peerUrls]) => ({
-    id: memberIdOf(peerUrls, initialClusterToken),
+    id: computeMemberId(peerUrls, initialClusterToken),
     name: each,
     peerUrls: [...peerUrls].sort(),
     clientUrls: [],

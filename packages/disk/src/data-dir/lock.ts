@@ -43,9 +43,9 @@ export async function lockFile(path: string): Promise<FileLock> {
       // Network file systems cannot lock directories, so an error there is ignored.
       if (outcome === 'held' || (await flockByProgram(directory).catch(() => 'unknown')) === 'held')
         throw locked(path);
-      if (outcome === 'noProgram') server = await lockBySocket(path, `\0muster-${nameOf(fd)}`);
+      if (outcome === 'noProgram') server = await lockBySocket(path, `\0muster-${getLockName(fd)}`);
     } else if (process.platform === 'win32') {
-      server = await lockBySocket(path, `\\\\.\\pipe\\muster-${nameOf(fd)}`);
+      server = await lockBySocket(path, `\\\\.\\pipe\\muster-${getLockName(fd)}`);
     }
     writeHolder(fd);
   } catch (error) {
@@ -105,7 +105,7 @@ function holder(path: string): string | undefined {
 }
 
 /** Derives a name from device and inode, so that it does not depend on the path. */
-function nameOf(fd: number): string {
+function getLockName(fd: number): string {
   const { dev, ino } = fs.fstatSync(fd, { bigint: true });
   return createHash('sha256').update(`${dev}:${ino}`).digest('hex').slice(0, 32);
 }

@@ -4,12 +4,12 @@
 import { createHash } from 'node:crypto';
 
 /** The first 8 bytes (big-endian) of SHA-1 over the sorted peer URLs and `token`: the cluster token, or a time. */
-export function memberIdOf(peerUrls: readonly string[], token: string): bigint {
+export function computeMemberId(peerUrls: readonly string[], token: string): bigint {
   return sha1Prefix([...peerUrls].sort().join('') + token);
 }
 
 /** First 8 bytes of SHA-1 over the sorted member ids, 8 bytes big-endian each. */
-export function clusterIdOf(memberIds: readonly bigint[]): bigint {
+export function computeClusterId(memberIds: readonly bigint[]): bigint {
   const bytes = Buffer.alloc(8 * memberIds.length);
   const sorted = [...memberIds].sort((a, b) => (a < b ? -1 : a > b ? 1 : 0));
   for (const [i, id] of sorted.entries()) bytes.writeBigUInt64BE(id, 8 * i);

@@ -53,12 +53,12 @@ function tableRoom(table: number): Uint8Array {
 }
 
 /** The marker of a long key, or of a long rest. */
-function markerOf(key: Uint8Array): Uint8Array {
+function toMarker(key: Uint8Array): Uint8Array {
   return concatBytes(key.subarray(0, CHUNK_BYTES), ZERO);
 }
 
 /** Decodes the value of the marker for `chunk` in the room `outer`. In format version 1 it was always empty. */
-function linkOf(value: Uint8Array, outer: Uint8Array, chunk: Uint8Array): Link {
+function decodeLink(value: Uint8Array, outer: Uint8Array, chunk: Uint8Array): Link {
   if (value.length === 0) return { room: roomOf(outer, chunk), shared: EMPTY_BYTES };
   return { room: value.subarray(0, ROOM_BYTES), shared: value.subarray(ROOM_BYTES) };
 }
@@ -69,20 +69,20 @@ function putLink(store: Store, { table, key }: StoredKey, { room, shared }: Link
 
 /** Where the marker of a long rest is: in the key's own table for a whole key, or else in `room`. */
 function markerKey(table: number, key: Uint8Array, room: Uint8Array, rest: Uint8Array): StoredKey {
-  if (rest.length === key.length) return { table, key: markerOf(rest) };
-  return { table: OVERFLOW, key: concatBytes(room, markerOf(rest)) };
+  if (rest.length === key.length) return { table, key: toMarker(rest) };
+  return { table: OVERFLOW, key: concatBytes(room, toMarker(rest)) };
 }
 
-function pathOf(store: StoreReader, table: number, key: Uint8Array): Path {
+function findPath(store: StoreReader, table: number, key: Uint8Array): Path {
   const markers: Path['markers'][number][] = [];
   let room = tableRoom(table);
   let rest = key;
   while (isLong(rest)) {
     const stored = markerKey(table, key, room, rest);
     const value = store.get(stored.table, stored.key);
-    const link = value && linkOf(value, room, rest.subarray(0, CHUNK_BYTES));
+    const link = value && decodeLink(value, room, rest.subarray(0, CHUNK_BYTES));
     const behind = rest.subarray(CHUNK_BYTES);
-    if (link === undefined || sideOf(behind, link.shared) !== 0)
+    if (link === undefined || compareToPrefix(behind, link.shared) !== 0)
       return { markers, room, rest, diverging: link };
     markers.push({ ...stored, ...link });
     room = link.room;
@@ -92,18 +92,18 @@ function pathOf(store: StoreReader, table: number, key: Uint8Array): Path {
 }
 
 /** Whether `key` sorts before (-1), among (0) or after (1) the keys that start with `prefix` and go on behind it. */
-function sideOf(key: Uint8Array, prefix: Uint8Array): number {
+function compareToPrefix(key: Uint8Array, prefix: Uint8Array): number {
   const order = Buffer.compare(key.subarray(0, prefix.length), prefix);
   return order === 0 && key.length === prefix.length ? -1 : order;
 }
 
 export function getLong(store: StoreReader, table: number, key: Uint8Array): Uint8Array | undefined {
-  const { room, rest } = pathOf(store, table, key);
+  const { room, rest } = findPath(store, table, key);
   return isLong(rest) ? undefined : store.get(OVERFLOW, concatBytes(room, rest));
 }
 
 export function putLong(store: Store, table: number, key: Uint8Array, value: Uint8Array): void {
-  let { room, rest, diverging } = pathOf(store, table, key);
+  let { room, rest, diverging } = findPath(store, table, key);
   while (isLong(rest)) {
     const end = CHUNK_BYTES + shareable(rest.subarray(CHUNK_BYTES), diverging?.shared);
     const link = { room: roomOf(room, rest.subarray(0, end)), shared: rest.subarray(CHUNK_BYTES, end) };
@@ -111,7 +111,7 @@ export function putLong(store: Store, table: number, key: Uint8Array, value: Uin
     if (diverging) {
       mark('disk: link-of-long-keys-split');
       const left = diverging.shared.subarray(link.shared.length);
-      const stored = { table: OVERFLOW, key: concatBytes(link.room, markerOf(left)) };
+      const stored = { table: OVERFLOW, key: concatBytes(link.room, toMarker(left)) };
       putLink(store, stored, { room: diverging.room, shared: left.subarray(CHUNK_BYTES) });
     }
     room = link.room;
@@ -134,7 +134,7 @@ function shareable(rest: Uint8Array, other?: Uint8Array): number {
 
 /** Deletes the key, and every marker whose room that empties. */
 export function deleteLong(store: Store, table: number, key: Uint8Array): void {
-  const path = pathOf(store, table, key);
+  const path = findPath(store, table, key);
   if (isLong(path.rest)) return;
   let removed = concatBytes(path.room, path.rest);
   store.delete(OVERFLOW, removed);
@@ -177,17 +177,17 @@ export function* iterateWithLong(store: StoreReader, table: number, bounds: Boun
       const [stored, value] = next.value;
       const skip = levels.length === 1 ? 0 : ROOM_BYTES;
       if (stored.length - skip <= CHUNK_BYTES) {
-        yield skip === 0 ? next.value : [keyOf(levels, stored.subarray(skip)), value];
+        yield skip === 0 ? next.value : [joinKey(levels, stored.subarray(skip)), value];
         continue;
       }
       const chunk = stored.subarray(skip, skip + CHUNK_BYTES);
-      const { room, shared } = linkOf(value, level.room, chunk);
+      const { room, shared } = decodeLink(value, level.room, chunk);
       const behindChunk = boundsBehind(chunk, level.bounds);
       const rest = behindChunk && boundsBehind(shared, behindChunk);
       if (rest === undefined) continue;
       const prefixBytes = level.prefixBytes + CHUNK_BYTES + shared.length;
       if (bounds.keyBytes !== undefined && prefixBytes >= bounds.keyBytes) {
-        yield [keyOf(levels, concatBytes(chunk, shared)), EMPTY_BYTES];
+        yield [joinKey(levels, concatBytes(chunk, shared)), EMPTY_BYTES];
         continue;
       }
       levels.push({
@@ -212,7 +212,7 @@ function* entriesIn(store: StoreReader, room: Uint8Array, bounds: Bounds): Gener
   yield* store.iterate(OVERFLOW, link ? { ...stored, from: concatBytes(stored.from, ZERO) } : stored);
 }
 
-function keyOf(levels: readonly Level[], rest: Uint8Array): Uint8Array {
+function joinKey(levels: readonly Level[], rest: Uint8Array): Uint8Array {
   const key = new Uint8Array((levels[levels.length - 1] as Level).prefixBytes + rest.length);
   let at = 0;
   for (const { lead } of levels) {
@@ -230,16 +230,16 @@ function outerBounds(bounds: Bounds): Bounds {
   const { from, to } = bounds;
   if ((from?.length ?? 0) <= CHUNK_BYTES && (to?.length ?? 0) <= CHUNK_BYTES) return bounds;
   const outer: { -readonly [K in keyof Bounds]: Bounds[K] } = { ...bounds };
-  if (from && isLong(from)) outer.from = markerOf(from);
+  if (from && isLong(from)) outer.from = toMarker(from);
   // One past the marker.
-  if (to && isLong(to)) outer.to = concatBytes(markerOf(to), ZERO);
+  if (to && isLong(to)) outer.to = concatBytes(toMarker(to), ZERO);
   return outer;
 }
 
 /** Translates the bounds for the rests of keys behind `prefix`. Returns `undefined` if they exclude all those keys. */
 function boundsBehind(prefix: Uint8Array, { from, to, reverse }: Bounds): Bounds | undefined {
-  const fromSide = from ? sideOf(from, prefix) : -1;
-  const toSide = to ? sideOf(to, prefix) : 1;
+  const fromSide = from ? compareToPrefix(from, prefix) : -1;
+  const toSide = to ? compareToPrefix(to, prefix) : 1;
   if (fromSide > 0 || toSide < 0) return undefined;
   return {
     ...(reverse && { reverse }),

@@ -6,7 +6,7 @@ import type { Table } from '@muster/kv';
 import { TABLES } from '@muster/kv/storage';
 import { type Database, open, type RootDatabase } from 'lmdb';
 import { isTruncated } from './truncation-check.ts';
-import { copyOf, ValueCodec } from './value-codec.ts';
+import { copyBytes, ValueCodec } from './value-codec.ts';
 
 /** The engine's tables and two internal ones: `overflow` for long keys (see long-keys.ts), `system` for the tag. */
 export const STORE_TABLES = [...TABLES, 'overflow', 'system'] as const;
@@ -47,7 +47,7 @@ const keyEncoder = {
     return position + key.length;
   },
   readKey(source: Buffer, start: number, end: number): Uint8Array {
-    return copyOf(source, start, end);
+    return copyBytes(source, start, end);
   },
 };
 

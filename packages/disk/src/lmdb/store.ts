@@ -63,7 +63,7 @@ export function isTransient(error: unknown): boolean {
 }
 
 /** What an operator can do about an error that `isTransient`. */
-export function remedyOf(error: unknown): string {
+export function suggestRemedy(error: unknown): string {
   const { code } = KvError.from(error);
   if (code === 'TOO_MANY_OPEN_FILES') return 'raise ulimit -n';
   return code === 'DISK_FULL' ? 'make room' : 'check the disk for faults, and make room if it is full';
@@ -137,7 +137,7 @@ export class Store {
   }
 
   get(table: number, key: Uint8Array): Uint8Array | undefined {
-    const change = this.#changeOf(table, key);
+    const change = this.#findChange(table, key);
     if (change !== undefined) return change ?? undefined;
     return this.#database(table).get(key, this.#before as never);
   }
@@ -196,7 +196,7 @@ export class Store {
     const { reverse = false } = bounds;
     const from = bounds.from ? keyText(bounds.from) : '';
     const to = bounds.to ? keyText(bounds.to) : undefined;
-    let merged = entriesOf(stored);
+    let merged = iterateEntries(stored);
     for (const layer of [...this.#sealed, this.#current]) {
       const changes = layer.table(table);
       if (!changes) continue;
@@ -309,7 +309,7 @@ export class Store {
     await this.#environment.root.close();
   }
 
-  #changeOf(table: number, key: Uint8Array): Uint8Array | null | undefined {
+  #findChange(table: number, key: Uint8Array): Uint8Array | null | undefined {
     if (this.#current.changes === 0 && this.#sealed.length === 0) return undefined;
     const text = keyText(key);
     const change = this.#current.table(table)?.get(text);
@@ -409,7 +409,7 @@ export class Store {
     const { path } = this.#environment;
     const error = new StoreError(
       retryable
-        ? `cannot write ${path} at the moment (${reason}): ${remedyOf(cause)}; a running member then writes it from its log, and a restore must be repeated`
+        ? `cannot write ${path} at the moment (${reason}): ${suggestRemedy(cause)}; a running member then writes it from its log, and a restore must be repeated`
         : `writing ${path} failed: ${reason}. The changes since the last commit are only in the log: stop this member and check the disk`,
       { retryable, cause },
     );
@@ -458,6 +458,6 @@ type TableStats = {
   readonly overflowPages: number;
 };
 
-function* entriesOf(range: Iterable<{ key: unknown; value: Uint8Array }>): Generator<Entry> {
+function* iterateEntries(range: Iterable<{ key: unknown; value: Uint8Array }>): Generator<Entry> {
   for (const { key, value } of range) yield [key as Uint8Array, value];
 }

@@ -7,7 +7,7 @@ const SLAB_FROM_BYTES = 64;
 const SLAB_TO_BYTES = 4096;
 
 /** Copies a part of `source` to memory of its own. For a few bytes a loop is faster than the runtime's calls. */
-export function copyOf(source: Uint8Array, start: number, end: number): Uint8Array {
+export function copyBytes(source: Uint8Array, start: number, end: number): Uint8Array {
   if (end - start >= SLAB_FROM_BYTES) return new Uint8Array(source.subarray(start, end));
   const copy = new Uint8Array(end - start);
   for (let i = 0; i < copy.length; i++) copy[i] = source[start + i] as number;
@@ -50,7 +50,7 @@ export class ValueCodec {
   /** lmdb reuses one large buffer and overrides its `length`, so the value has to be copied out. */
   decode(bytes: Uint8Array): Uint8Array {
     const { length } = bytes;
-    if (length < SLAB_FROM_BYTES) return copyOf(bytes, 0, length);
+    if (length < SLAB_FROM_BYTES) return copyBytes(bytes, 0, length);
     if (bytes.buffer !== this.#source) {
       this.#source = bytes.buffer;
       this.#sourceBytes = new Uint8Array(bytes.buffer);

@@ -24,7 +24,7 @@ import {
   TAG_KEY,
   tableNumber,
 } from '../lmdb/schema.ts';
-import { isTransient, NameNotDurable, remedyOf, StoreError } from '../lmdb/store.ts';
+import { isTransient, NameNotDurable, StoreError, suggestRemedy } from '../lmdb/store.ts';
 import {
   BlockWriter,
   encodeSnapshotHeader,
@@ -223,7 +223,7 @@ export class DiskSnapshotStore implements SnapshotStore, SnapshotFiles {
   /** The error of an installation that has changed nothing. */
   #notInstalled(name: string, error: unknown): unknown {
     if (!isTransient(error)) return error;
-    const reason = `cannot install snapshot ${name} in ${this.#engine.directory} (${(error as Error).message}): ${remedyOf(error)}`;
+    const reason = `cannot install snapshot ${name} in ${this.#engine.directory} (${(error as Error).message}): ${suggestRemedy(error)}`;
     return new StoreError(reason, { retryable: true, cause: error });
   }
 

@@ -27,5 +27,5 @@ export const entry = (index: number, term: number, bytes = 20, fill = index): En
 export const state = (term: number, commit: number): HardState => ({ term, vote: 2n ** 63n + 5n, commit });
 export const names = (fs: MemoryFs): string[] =>
   [...fs.files.keys()].filter((n) => n.endsWith('.wal')).sort();
-export const fileOf = (fs: MemoryFs, name: string): { path: string; bytes: Buffer } =>
+export const findFile = (fs: MemoryFs, name: string): { path: string; bytes: Buffer } =>
   fs.files.get(name) as { path: string; bytes: Buffer };

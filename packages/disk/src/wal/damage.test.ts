@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { deferred, expectMarks } from '@muster/base';
-import { append, close, entry, fileOf, names, open, state } from '../testing/logs.ts';
+import { append, close, entry, findFile, names, open, state } from '../testing/logs.ts';
 import { MemoryFs } from '../testing/memory-fs.ts';
 import { openWal } from './open.ts';
 import { WalDamaged } from './reader.ts';
@@ -29,7 +29,7 @@ test('a segment that lost its last write is refused, for the next one continues 
   const [first, second] = names(fs) as [string, string];
   assert.ok(second, 'it went on in a second one');
   const written = ROUND_FRAME_BYTES + HARD_STATE_FRAME_BYTES + entryFrameBytes(entry(1, 1, 3000));
-  fileOf(fs, first).bytes.fill(0, SEGMENT_HEADER_BYTES + written);
+  findFile(fs, first).bytes.fill(0, SEGMENT_HEADER_BYTES + written);
   await assert.rejects(open(fs), refused(/does not continue the segment before/));
 });
 
@@ -37,7 +37,7 @@ test('a record that is whole and cannot stand where it does is refused', async (
   expectMarks(t, 'disk: record-at-the-wrong-offset');
   const fs = new MemoryFs();
   await close((await open(fs)).wal);
-  const { bytes } = fileOf(fs, names(fs)[0] as string);
+  const { bytes } = findFile(fs, names(fs)[0] as string);
   const header = decodeSegmentHeader(bytes);
   assert.ok(typeof header !== 'string');
   const frames = new FrameEncoder();
@@ -54,7 +54,7 @@ test('the newest write is missed when the disk put it elsewhere, and not taken f
     const fs = new MemoryFs();
     const { wal } = await open(fs);
     await append(wal, { hardState: state(1, 0), entries: [entry(1, 1, 300)] });
-    const { bytes } = fileOf(fs, names(fs)[0] as string);
+    const { bytes } = findFile(fs, names(fs)[0] as string);
     const before = Buffer.from(bytes);
     await append(wal, { entries: [entry(2, 1, 300)] });
     await close(wal);

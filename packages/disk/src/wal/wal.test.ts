@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { expectMarks, Prng } from '@muster/base';
 import type { WalContents, WalError } from '@muster/member';
 import type { Entry, HardState } from '@muster/raft';
-import { append, close, entry, fileOf, names, open, reset, SEGMENT_BYTES, state } from '../testing/logs.ts';
+import { append, close, entry, findFile, names, open, reset, SEGMENT_BYTES, state } from '../testing/logs.ts';
 import { MemoryFs } from '../testing/memory-fs.ts';
 import { openWal } from './open.ts';
 import { WalDamaged } from './reader.ts';
@@ -234,7 +234,7 @@ test('a missing segment is refused, one left over from an interrupted removal is
   await close(wal);
   const oldest = names(whole)[0] as string;
   assert.ok(!fs.files.has(oldest));
-  fs.files.set(oldest, fileOf(whole, oldest));
+  fs.files.set(oldest, findFile(whole, oldest));
   assert.deepEqual(
     (await open(fs)).contents.entries.map((e) => e.index),
     [200, 201],
@@ -249,7 +249,7 @@ test('damage says file, offset, what was found and what to do', async (t) => {
   for (let i = 1; i <= 10; i++) await append(wal, { entries: [entry(i, 1)] });
   await close(wal);
   const name = names(fs)[0] as string;
-  const bytes = fileOf(fs, name).bytes;
+  const bytes = findFile(fs, name).bytes;
   bytes[300] = (bytes[300] as number) ^ 1;
   await assert.rejects(
     open(fs),
@@ -325,7 +325,7 @@ test('flip any byte, or cut the file anywhere: refused, or only what the last wr
     const history = await randomLog(fs, prng, 40);
     for (let round = 0; round < 150; round++) {
       const hurt = fs.copy();
-      const file = fileOf(hurt, prng.chance(0.6) ? (names(hurt).at(-1) as string) : prng.pick(names(hurt)));
+      const file = findFile(hurt, prng.chance(0.6) ? (names(hurt).at(-1) as string) : prng.pick(names(hurt)));
       const at = prng.int(0, file.bytes.length - 1);
       if (prng.chance(0.2)) file.bytes = file.bytes.subarray(0, at);
       else file.bytes[at] = (file.bytes[at] as number) ^ (1 << prng.int(0, 7));

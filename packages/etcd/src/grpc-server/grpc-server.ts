@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net';
-import { headerCharge, LIMITS, Limiter, MemoryBudget, schedulerOf } from '@muster/admission';
+import { getScheduler, headerCharge, LIMITS, Limiter, MemoryBudget } from '@muster/admission';
 import type { Clock } from '@muster/base';
 import { EPOCH_METADATA, GrpcCode } from '@muster/contract';
 import type { GrpcHandler, Http2Connection, RequestHeaders, ServerStream } from '@muster/http-server';
 import type { CallOptions, ConcurrencyApi, EtcdApi } from '@muster/kv';
-import { GrpcStatus, statusOf, tooManyRequests } from '../messages/status.ts';
+import { GrpcStatus, toGrpcStatus, tooManyRequests } from '../messages/status.ts';
 import { createRoutes, type StreamRoute, type UnaryRoute } from '../routes.ts';
 import { PROTOBUF_FRAMES } from '../rpc/encoding.ts';
 import type { StreamMethod } from '../rpc/methods.ts';
@@ -13,7 +13,7 @@ import { GrpcConnection } from './connection.ts';
 import { GRPC_LIMITS, type GrpcLimits } from './grpc-limits.ts';
 import { Gunzipper } from './gunzipper.ts';
 import { type HealthSource, healthRoutes } from './health.ts';
-import { callOptionsOf, takesGzip } from './metadata.ts';
+import { readCallOptions, takesGzip } from './metadata.ts';
 import { refuse } from './reply.ts';
 import type { CallHost } from './server-call.ts';
 import { StreamCall } from './stream-call.ts';
@@ -75,8 +75,8 @@ export class GrpcServer implements GrpcHandler {
       epoch: options.epoch ?? (() => undefined),
       calls: new Set(),
       limiter: new Limiter({ ...LIMITS.grpcCalls, capacity: all.calls }, clock),
-      expiries: schedulerOf(clock).queues.request,
-      onFault: (error, call) => log?.warn({ call, error: reasonOf(error) }, 'a gRPC call failed'),
+      expiries: getScheduler(clock).queues.request,
+      onFault: (error, call) => log?.warn({ call, error: describeError(error) }, 'a gRPC call failed'),
     };
     const watchLimits = { watchesPerStream: WATCHES_MAX, fragmentBytes: all.messageBytes };
     const own =
@@ -115,7 +115,7 @@ export class GrpcServer implements GrpcHandler {
       const text = `invalid gRPC request content-type ${JSON.stringify(type)}`;
       return refuse(stream, new GrpcStatus(GrpcCode.INVALID_ARGUMENT, text), 415);
     }
-    const connection = this.#connectionOf(stream.connection);
+    const connection = this.#getConnection(stream.connection);
     const charge = headerCharge(stream.rawHeaders);
     if (charge > 0) stream.charge(charge);
     if (stream.closed) return;
@@ -125,8 +125,8 @@ export class GrpcServer implements GrpcHandler {
       }
       const refusal = this.#refuse?.(headers, stream.connection.socket);
       if (refusal !== undefined) throw new GrpcStatus(GrpcCode.PERMISSION_DENIED, refusal);
-      const named = this.#routeOf(headers[':path'] ?? '');
-      const options = callOptionsOf(headers, connection.certificateName, connection.source);
+      const named = this.#findRoute(headers[':path'] ?? '');
+      const options = readCallOptions(headers, connection.certificateName, connection.source);
       const route = this.#admitted(named, options);
       const clientVersion = headers['client-api-version'];
       const wantsEpoch = headers[EPOCH_METADATA] !== undefined;
@@ -137,7 +137,7 @@ export class GrpcServer implements GrpcHandler {
           : new StreamCall(this.#host, route, start);
       if (this.#closing) call.stop();
     } catch (thrown) {
-      refuse(stream, statusOf(thrown));
+      refuse(stream, toGrpcStatus(thrown));
     }
   }
 
@@ -152,7 +152,7 @@ export class GrpcServer implements GrpcHandler {
     };
   }
 
-  #connectionOf(http2: Http2Connection): GrpcConnection {
+  #getConnection(http2: Http2Connection): GrpcConnection {
     const known = this.#connections.get(http2);
     if (known !== undefined) return known;
     const connection = new GrpcConnection(http2, this.#host.clock, this.#host.limits);
@@ -160,7 +160,7 @@ export class GrpcServer implements GrpcHandler {
     return connection;
   }
 
-  #routeOf(path: string): GrpcRoute {
+  #findRoute(path: string): GrpcRoute {
     const route = this.#routes.get(path);
     if (route !== undefined) return route;
     const slash = path.lastIndexOf('/');
@@ -178,7 +178,7 @@ export class GrpcServer implements GrpcHandler {
 /** As in etcd, any subtype is read as protobuf. gRPC-Web is another protocol, which expects its status in the body. */
 const GRPC_TYPE = /^application\/grpc(?:$|[+;])/;
 
-const reasonOf = (error: unknown): string => {
+const describeError = (error: unknown): string => {
   const cause = error instanceof Error ? error.cause : undefined;
   if (cause instanceof Error) return cause.message;
   return error instanceof Error ? error.message : String(error);

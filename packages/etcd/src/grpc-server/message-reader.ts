@@ -1,7 +1,7 @@
 import type { BudgetShare, ClientId } from '@muster/admission';
 import { concatBytes, EMPTY_BYTES } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
-import { GrpcStatus, messageTooLarge, statusOf } from '../messages/status.ts';
+import { GrpcStatus, messageTooLarge, toGrpcStatus } from '../messages/status.ts';
 import { ProtoError } from '../protobuf/reader.ts';
 import { FRAME_BYTES } from '../protobuf/writer.ts';
 import type { Gunzipper } from './gunzipper.ts';
@@ -162,7 +162,7 @@ export class MessageReader {
       this.#message = message;
       this.#unzipping = 'done';
     } catch (thrown) {
-      this.#unzipping = statusOf(thrown);
+      this.#unzipping = toGrpcStatus(thrown);
     }
     onReady();
   }
@@ -184,7 +184,7 @@ export class MessageReader {
 
 /** The status for what a request decoder threw. gRPC words it differently for calls with a single request. */
 export function decodeFailure(thrown: unknown, single: boolean): GrpcStatus {
-  if (!(thrown instanceof ProtoError)) return statusOf(thrown);
+  if (!(thrown instanceof ProtoError)) return toGrpcStatus(thrown);
   const what = single ? 'error unmarshalling request' : 'failed to unmarshal the received message';
   return new GrpcStatus(GrpcCode.INTERNAL, `grpc: ${what}: ${thrown.message}`);
 }

@@ -14,15 +14,15 @@ export function takesGzip(headers: RequestHeaders): boolean {
 }
 
 /** Throws `GrpcStatus` for malformed metadata. */
-export function callOptionsOf(
+export function readCallOptions(
   headers: RequestHeaders,
   certificateName: string | undefined,
   source: string | undefined,
 ): { -readonly [K in keyof CallOptions]: CallOptions[K] } {
   const options: { -readonly [K in keyof CallOptions]: CallOptions[K] } = {};
   const timeout = headers['grpc-timeout'];
-  if (timeout !== undefined) options.timeoutMs = timeoutMsOf(timeout);
-  const token = tokenOf(headers);
+  if (timeout !== undefined) options.timeoutMs = parseTimeoutMs(timeout);
+  const token = readToken(headers);
   if (token !== undefined) options.token = token;
   if (headers.hasleader === 'true') options.requireLeader = true;
   const epoch = headers[EPOCH_METADATA];
@@ -37,11 +37,11 @@ export function callOptionsOf(
 }
 
 /** Clients of etcd send the token bare, under either name; web clients put a scheme before it. */
-function tokenOf(headers: RequestHeaders): string | undefined {
+function readToken(headers: RequestHeaders): string | undefined {
   return (headers.token ?? headers.authorization)?.replace(/^Bearer +/i, '');
 }
 
-function timeoutMsOf(text: string): number {
+function parseTimeoutMs(text: string): number {
   const match = /^(\d{1,8})([HMSmun])$/.exec(text);
   if (match === null)
     throw new GrpcStatus(GrpcCode.INTERNAL, `malformed grpc-timeout: ${JSON.stringify(text)}`);

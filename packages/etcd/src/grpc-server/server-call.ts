@@ -3,7 +3,7 @@ import type { Clock, Timer } from '@muster/base';
 import { GrpcCode, KvError } from '@muster/contract';
 import { Http2Code, type ServerStream, type StreamListener } from '@muster/http-server';
 import type { Caller, CallOptions } from '@muster/kv';
-import { evicted, GrpcStatus, statusOf } from '../messages/status.ts';
+import { evicted, GrpcStatus, toGrpcStatus } from '../messages/status.ts';
 import { FRAME_BYTES } from '../protobuf/writer.ts';
 import type { StreamMethod } from '../rpc/methods.ts';
 import type { GrpcObserver } from '../rpc/observer.ts';
@@ -150,7 +150,7 @@ export abstract class ServerCall implements Caller, StreamListener {
 
   fail(thrown: unknown): void {
     if (this.#over) return;
-    const status = statusOf(thrown);
+    const status = toGrpcStatus(thrown);
     if (status.fault !== undefined) this.host.onFault(status.fault, this.#method.path);
     this.conclude(status.code);
     this.sendError(status);

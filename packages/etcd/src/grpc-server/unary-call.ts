@@ -1,4 +1,4 @@
-import { schedulerOf, whileWanted } from '@muster/admission';
+import { getScheduler, whileWanted } from '@muster/admission';
 import type { Steps } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
 import { chargedRoute } from '../charged-route.ts';
@@ -73,7 +73,7 @@ export class UnaryCall extends ServerCall {
     let answer: Promise<unknown>;
     if (steps !== undefined) {
       answer = callWhenDecoded(
-        schedulerOf(this.host.clock),
+        getScheduler(this.host.clock),
         { steps: withStatus(steps), length },
         this,
         call,
@@ -105,7 +105,7 @@ export class UnaryCall extends ServerCall {
     try {
       const steps = codec.inSteps?.(response);
       if (steps === undefined) return this.#send([encodeFramed(codec, response)]);
-      const parts = schedulerOf(this.host.clock).run(whileWanted(framed(steps), this), this);
+      const parts = getScheduler(this.host.clock).run(whileWanted(framed(steps), this), this);
       if (!(parts instanceof Promise)) return this.#send(parts);
       parts.then(
         (all) => this.#send(all),

@@ -2,7 +2,7 @@
 import type { DeleteRangeResult, KeyValue, RangeResult, ResponseOp, TxnResult, WithHeader } from '@muster/kv';
 import {
   areFewKeys,
-  bytesOf,
+  countBytes,
   ITEM_BYTES,
   isShortTxn,
   LEASE_ID_BYTES,
@@ -34,12 +34,15 @@ const POINTER_BYTES = 8;
 
 export function longRangeJson(result: WithHeader<RangeResult>): TextParts | undefined {
   if (isShort(result.kvs)) return undefined;
-  return inParts(enclose(openWithHeader(result.header), rangeMembers(result)), bytesOf(result.kvs));
+  return inParts(enclose(openWithHeader(result.header), rangeMembers(result)), countBytes(result.kvs));
 }
 
 export function longDeleteRangeJson(result: WithHeader<DeleteRangeResult>): TextParts | undefined {
   if (isShort(result.prevKvs)) return undefined;
-  return inParts(enclose(openWithHeader(result.header), deleteRangeMembers(result)), bytesOf(result.prevKvs));
+  return inParts(
+    enclose(openWithHeader(result.header), deleteRangeMembers(result)),
+    countBytes(result.prevKvs),
+  );
 }
 
 export function longTxnJson(result: WithHeader<TxnResult>): TextParts | undefined {
@@ -78,7 +81,7 @@ export function longListJson<T>(
 }
 
 function isShort(kvs: readonly KeyValue[]): boolean {
-  return kvs.length <= SHORT_ITEMS && bytesOf(kvs) <= SHORT_BYTES + SHORT_ITEMS * ITEM_BYTES;
+  return kvs.length <= SHORT_ITEMS && countBytes(kvs) <= SHORT_BYTES + SHORT_ITEMS * ITEM_BYTES;
 }
 
 function inParts(texts: Iterable<string>, heldBytes: number): TextParts {

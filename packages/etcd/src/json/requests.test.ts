@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { httpStatusOfGrpc } from '@muster/contract';
 import { fc } from '../../../../test/support/fast-check.ts';
-import { statusOf } from '../messages/status.ts';
+import { toGrpcStatus } from '../messages/status.ts';
 import { METHODS } from '../rpc/methods.ts';
 import { decodeBase64, encodeBase64 } from './base64.ts';
 import {
@@ -21,7 +21,7 @@ const textOf = (body: string, decode: (body: string) => unknown = range): string
   try {
     decode(body);
   } catch (error) {
-    const status = statusOf(error);
+    const status = toGrpcStatus(error);
     assert.equal(status.code, 3, body);
     assert.equal(httpStatusOfGrpc(status.code), 400, body);
     return status.message;

@@ -15,13 +15,19 @@ import type {
   WatchRequest,
 } from '@muster/kv';
 import * as rpc from '../gen/rpc_pb.js';
-import { COMPARE_RESULTS, COMPARE_TARGETS, filtersOf, SORT_ORDERS, SORT_TARGETS } from '../messages/enums.ts';
+import {
+  COMPARE_RESULTS,
+  COMPARE_TARGETS,
+  decodeFilters,
+  SORT_ORDERS,
+  SORT_TARGETS,
+} from '../messages/enums.ts';
 import {
   type EnumLayout,
   type Field,
   type FieldType,
+  getLayout,
   type Layout,
-  layoutOf,
   nearestSafe,
 } from '../messages/field-layout.ts';
 import { ITEM_STEP_BYTES, ItemCount } from '../messages/incremental-decoding.ts';
@@ -129,7 +135,7 @@ function parseWhole(text: string): JsonValue {
 }
 
 /** Returns the name that Go's error messages use for a value's type. */
-function kindOf(value: JsonValue): string {
+function describeKind(value: JsonValue): string {
   if (value === null) return 'null';
   if (typeof value === 'boolean') return 'bool';
   if (typeof value === 'number' || value instanceof RawNumber) return 'number';
@@ -151,7 +157,7 @@ export function decodeMessage(layout: Layout, value: JsonValue | undefined, dept
   if (value === undefined || value === null) return out;
   const object = asMessage(value, depth);
   for (const field of layout) {
-    const raw = memberOf(object, field);
+    const raw = findMember(object, field);
     if (raw === undefined) continue;
     out[field.camel] = field.repeated
       ? asList(raw).map((item) => decodeField(field.type, asItem(field, item), depth))
@@ -171,7 +177,7 @@ function asMessage(value: JsonValue, depth: number): JsonObject {
 }
 
 /** A member that is null counts as absent. */
-function memberOf(object: JsonObject, { camel, name }: Field): JsonValue | undefined {
+function findMember(object: JsonObject, { camel, name }: Field): JsonValue | undefined {
   const raw = object[camel];
   return (raw === undefined && camel !== name ? object[name] : raw) ?? undefined;
 }
@@ -271,20 +277,20 @@ function decodeEnum({ goType, protoNames }: EnumLayout, value: JsonValue): numbe
 }
 
 function cannot(value: JsonValue, type: string): Error {
-  return invalidArgument(`json: cannot unmarshal ${kindOf(value)} into Go value of type ${type}`);
+  return invalidArgument(`json: cannot unmarshal ${describeKind(value)} into Go value of type ${type}`);
 }
 
 // ---- From fields to the requests of the frequent calls ----
 
-const RANGE = layoutOf(rpc.RangeRequestSchema);
-const PUT = layoutOf(rpc.PutRequestSchema);
-const DELETE_RANGE = layoutOf(rpc.DeleteRangeRequestSchema);
-const TXN = layoutOf(rpc.TxnRequestSchema);
-const COMPARE = layoutOf(rpc.CompareSchema);
-const OP = layoutOf(rpc.RequestOpSchema);
+const RANGE = getLayout(rpc.RangeRequestSchema);
+const PUT = getLayout(rpc.PutRequestSchema);
+const DELETE_RANGE = getLayout(rpc.DeleteRangeRequestSchema);
+const TXN = getLayout(rpc.TxnRequestSchema);
+const COMPARE = getLayout(rpc.CompareSchema);
+const OP = getLayout(rpc.RequestOpSchema);
 const NESTED_TXN = OP.find(({ camel }) => camel === 'requestTxn') as Field;
 const FLAT_OP = OP.filter((field) => field !== NESTED_TXN);
-const WATCH = layoutOf(rpc.WatchRequestSchema);
+const WATCH = getLayout(rpc.WatchRequestSchema);
 
 export function rangeFromJson(value: JsonValue | undefined): RangeRequest {
   return toRange(decodeMessage(RANGE, value));
@@ -316,7 +322,10 @@ export function watchFromJson(value: JsonValue | undefined): WatchStreamRequest 
   const { watchId, fragment, filters, ...watch } = createRequest as Decoded;
   return {
     type: 'create',
-    watch: { ...withKey(watch), filters: filtersOf((filters as number[] | undefined) ?? []) } as WatchRequest,
+    watch: {
+      ...withKey(watch),
+      filters: decodeFilters((filters as number[] | undefined) ?? []),
+    } as WatchRequest,
     watchId: (watchId as bigint | undefined) ?? 0n,
     fragment: fragment === true,
   };
@@ -343,11 +352,11 @@ function* decodeTxn(value: JsonValue, depth: number, count: ItemCount): Steps<Tx
   const txn = { compare: [] as Compare[], success: [] as RequestOp[], failure: [] as RequestOp[] };
   for (const field of TXN) {
     const list = field.camel as keyof TxnRequest;
-    for (const raw of asList(memberOf(object, field) ?? [])) {
+    for (const raw of asList(findMember(object, field) ?? [])) {
       if (count.endsStep()) yield ITEM_STEP_BYTES;
       const item = asItem(field, raw);
       const decoded = decodeMessage(list === 'compare' ? COMPARE : FLAT_OP, item, depth + 1);
-      const nested = memberOf(item as JsonObject, NESTED_TXN);
+      const nested = findMember(item as JsonObject, NESTED_TXN);
       if (list === 'compare') txn.compare.push(toCompare(decoded));
       else if (nested === undefined) txn[list].push(toOp(decoded));
       else txn[list].push({ type: 'txn', txn: yield* decodeTxn(nested, depth + 2, count) });

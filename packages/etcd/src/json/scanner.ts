@@ -57,7 +57,7 @@ function between(context: string): number {
   return added;
 }
 
-function copyOf(original: number): number {
+function copyState(original: number): number {
   const added = state(CONTEXTS[original] as string);
   TABLE.copyWithin(added << 8, original << 8, (original + 1) << 8);
   return added;
@@ -108,10 +108,10 @@ function addNumbers(starts: readonly number[], after: number): void {
   const letter = state('in exponent of numeric literal');
   const sign = state('in exponent of numeric literal');
   // In these states the number is complete, so whatever may follow a value may follow.
-  const zero = copyOf(after);
-  const whole = copyOf(after);
-  const fraction = copyOf(after);
-  const exponent = copyOf(after);
+  const zero = copyState(after);
+  const whole = copyState(after);
+  const fraction = copyState(after);
+  const exponent = copyState(after);
   on(starts, '-', minus);
   on([...starts, minus, whole], DIGITS, whole);
   on([...starts, minus], '0', zero);

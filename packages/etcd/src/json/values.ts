@@ -51,7 +51,7 @@ export function* buildValue(text: string): Steps<JsonValue> {
       continue;
     }
     const opened: Parent | undefined = first === '[' ? [] : first === '{' ? {} : undefined;
-    const value = opened ?? scalarOf(text.slice(from, at));
+    const value = opened ?? parseScalar(text.slice(from, at));
     if (Array.isArray(parent)) parent.push(value);
     else if (name === undefined) name = value as string;
     else {
@@ -67,7 +67,7 @@ export function* buildValue(text: string): Steps<JsonValue> {
 }
 
 /** Returns the offset of the next bracket, string, number or literal in valid JSON. */
-export const tokenStart = (text: string, from: number): number => endOf(BETWEEN, text, from);
+export const tokenStart = (text: string, from: number): number => findEnd(BETWEEN, text, from);
 
 /** Returns the offset after the token that starts at `from`. */
 export function tokenEnd(text: string, from: number): number {
@@ -75,10 +75,10 @@ export function tokenEnd(text: string, from: number): number {
   if (first === '"') return endOfString(text, from);
   return first === '{' || first === '}' || first === '[' || first === ']'
     ? from + 1
-    : endOf(WORD, text, from);
+    : findEnd(WORD, text, from);
 }
 
-function endOf(pattern: RegExp, text: string, from: number): number {
+function findEnd(pattern: RegExp, text: string, from: number): number {
   pattern.lastIndex = from;
   pattern.test(text);
   return pattern.lastIndex;
@@ -93,7 +93,7 @@ function endOfString(text: string, from: number): number {
   return at + 1;
 }
 
-function scalarOf(token: string): JsonValue {
+function parseScalar(token: string): JsonValue {
   // This also copies the string. A slice of the text would keep the whole request alive.
   if (token[0] === '"') return JSON.parse(token) as string;
   const literal = LITERALS.get(token);

@@ -8,7 +8,7 @@ export const COMPARE_TARGETS = ['version', 'create', 'mod', 'value', 'lease'] as
 export const WATCH_FILTERS: readonly WatchFilter[] = ['noput', 'nodelete'];
 
 /** Unknown filter numbers filter nothing, as in etcd. */
-export function filtersOf(numbers: readonly number[]): WatchFilter[] {
+export function decodeFilters(numbers: readonly number[]): WatchFilter[] {
   return numbers.map((number) => WATCH_FILTERS[number]).filter((name) => name !== undefined);
 }
 

@@ -69,23 +69,30 @@ export type Layout = readonly Field[];
 
 const layouts = new Map<DescMessage, Layout>();
 
-export function layoutOf(schema: DescMessage): Layout {
+export function getLayout(schema: DescMessage): Layout {
   const known = layouts.get(schema);
   if (known !== undefined) return known;
   const layout: Field[] = [];
   // Transactions contain transactions, so the layout is registered before its fields are resolved.
   layouts.set(schema, layout);
   const plain = schema.fields.filter(({ name, oneof }) => name !== 'header' && oneof === undefined);
-  layout.push(...[...plain, ...schema.oneofs.flatMap(({ fields }) => fields)].map(fieldOf));
+  layout.push(...[...plain, ...schema.oneofs.flatMap(({ fields }) => fields)].map(describeField));
   return layout;
 }
 
-function fieldOf(field: DescField): Field {
+function describeField(field: DescField): Field {
   const { name, localName: camel, parent } = field;
   const renamed: Readonly<Record<string, string>> = RENAMED;
   const property = renamed[`${parent.typeName}.${camel}`] ?? renamed[camel] ?? camel;
   const repeated = field.fieldKind === 'list';
-  return { name, camel, property, type: typeOf(field, property), repeated, optional: OPTIONAL.has(property) };
+  return {
+    name,
+    camel,
+    property,
+    type: getFieldType(field, property),
+    repeated,
+    optional: OPTIONAL.has(property),
+  };
 }
 
 const SCALARS = new Map<ScalarType, ScalarKind>([
@@ -97,16 +104,16 @@ const SCALARS = new Map<ScalarType, ScalarKind>([
   [ScalarType.UINT64, 'uint64'],
 ]);
 
-function typeOf(field: DescField, property: string): FieldType {
-  if (field.message !== undefined) return { kind: 'message', layout: layoutOf(field.message) };
-  if (field.enum !== undefined) return { kind: 'enum', enum: enumOf(field.enum) };
+function getFieldType(field: DescField, property: string): FieldType {
+  if (field.message !== undefined) return { kind: 'message', layout: getLayout(field.message) };
+  if (field.enum !== undefined) return { kind: 'enum', enum: describeEnum(field.enum) };
   const kind = SCALARS.get(field.scalar);
   assert(kind !== undefined, () => `${field} has a scalar type that is missing from SCALARS`);
   const isCount = kind.endsWith('int64') && !IDS.some((id) => id === property);
   return { kind: isCount ? 'count' : kind };
 }
 
-function enumOf({ typeName, name, parent, values }: DescEnum): EnumLayout {
+function describeEnum({ typeName, name, parent, values }: DescEnum): EnumLayout {
   assert(
     values.every(({ number }, i) => number === i),
     `${typeName} must be numbered from 0 without gaps`,

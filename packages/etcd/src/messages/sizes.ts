@@ -24,11 +24,11 @@ export const areFewKeys = (keys: readonly Uint8Array[]): boolean =>
   keys.length <= SHORT_ITEMS && sum(keys, (key) => key.length) <= SHORT_BYTES;
 
 /** Estimates the memory that the pairs occupy. */
-export const bytesOf = (kvs: readonly KeyValue[]): number =>
+export const countBytes = (kvs: readonly KeyValue[]): number =>
   kvs.length * ITEM_BYTES + (notedPayloadBytes(kvs) ?? sum(kvs, payloadBytes));
 
 export const txnBytes = ({ responses }: TxnResult): number =>
-  sum(responses, (op) => ITEM_BYTES + (op.type === 'txn' ? txnBytes(op.txn) : bytesOf(pairsOf(op))));
+  sum(responses, (op) => ITEM_BYTES + (op.type === 'txn' ? txnBytes(op.txn) : countBytes(listPairs(op))));
 
 /** Estimates the memory of a decoded transaction, besides its keys and values. */
 export function txnRequestBytes({ compare, success, failure }: TxnRequest): number {
@@ -39,7 +39,7 @@ const operationBytes = (op: RequestOp): number =>
   OPERATION_BYTES + (op.type === 'txn' ? txnRequestBytes(op.txn) : 0);
 
 /** Returns the pairs in the response to one operation, without those of a nested transaction. */
-function pairsOf(op: ResponseOp): readonly KeyValue[] {
+function listPairs(op: ResponseOp): readonly KeyValue[] {
   if (op.type === 'range') return op.range.kvs;
   if (op.type === 'deleteRange') return op.deleteRange.prevKvs;
   return op.type === 'put' && op.put.prevKv ? [op.put.prevKv] : [];
@@ -50,7 +50,7 @@ export function isShortTxn(result: TxnResult, isShort: (kvs: readonly KeyValue[]
   let items = 0;
   const all: KeyValue[] = [];
   const fits = (op: ResponseOp): boolean => {
-    const kvs = pairsOf(op);
+    const kvs = listPairs(op);
     items += Math.max(1, kvs.length);
     if (items > SHORT_ITEMS) return false;
     all.push(...kvs);

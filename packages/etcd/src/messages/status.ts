@@ -15,7 +15,7 @@ export class GrpcStatus extends Error {
 }
 
 /** Converts any thrown value to the status that the client sees. */
-export function statusOf(thrown: unknown): GrpcStatus {
+export function toGrpcStatus(thrown: unknown): GrpcStatus {
   if (thrown instanceof GrpcStatus) return thrown;
   const error = KvError.from(thrown);
   const { code, detail, row } = error;
@@ -37,7 +37,7 @@ export function tooManyRequests(): GrpcStatus {
  * happened, so only a call that can be repeated gets that.
  */
 export function evicted(isRepeatable: boolean): GrpcStatus {
-  return isRepeatable ? tooManyRequests() : statusOf(new KvError('RESPONSE_DROPPED'));
+  return isRepeatable ? tooManyRequests() : toGrpcStatus(new KvError('RESPONSE_DROPPED'));
 }
 
 /** The status of a call that the server's shutdown interrupts. */

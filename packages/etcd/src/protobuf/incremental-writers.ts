@@ -98,7 +98,7 @@ function isSentUncopied({ length, buffer }: Uint8Array): boolean {
 /** `alone` can return the parts of an item that fills a buffer by itself. */
 function* listParts<T>(
   items: readonly T[],
-  bytesOf: (item: T) => number,
+  countBytes: (item: T) => number,
   write: (writer: ProtoWriter, item: T) => void,
   alone?: (item: T) => Buffer[] | undefined,
 ): Steps<Buffer[]> {
@@ -107,7 +107,7 @@ function* listParts<T>(
     let to = from;
     let bytes = 0;
     while (to < items.length && to - from < GROUP_ITEMS && bytes < GROUP_BYTES) {
-      bytes += bytesOf(items[to++] as T);
+      bytes += countBytes(items[to++] as T);
     }
     // Such an item always ends its group.
     const last = alone?.(items[to - 1] as T);

@@ -1,7 +1,7 @@
 /** Messages of a watch stream. */
 import { EMPTY_BYTES, runSteps, type Steps } from '@muster/base';
 import type { Event, ResponseHeader, WatchBatch, WatchRequest } from '@muster/kv';
-import { filtersOf, WATCH_FILTERS } from '../messages/enums.ts';
+import { decodeFilters, WATCH_FILTERS } from '../messages/enums.ts';
 import { partEncoder } from '../messages/event-batches.ts';
 import { encode, encodeFramed, encodeWith, handCodec, handRequestCodec } from './codec.ts';
 import { NO_HEADER, readHeader, writeHeader } from './header.ts';
@@ -56,7 +56,7 @@ function readCreate(reader: ProtoReader, end: number): Create {
     else if (tag === 0x40) fragment = reader.flag();
     else reader.unknown(tag, 8);
   }
-  const named = filtersOf(filters);
+  const named = decodeFilters(filters);
   if (named.length > 0) watch.filters = named;
   return { type: 'create', watch, watchId, fragment };
 }
@@ -174,7 +174,7 @@ type Encoded = {
 const encodedByBatch = new WeakMap<WatchBatch, Encoded>();
 const scratch = new ProtoWriter();
 
-function encodedOf(batch: WatchBatch): Encoded {
+function getEncoded(batch: WatchBatch): Encoded {
   let encoded = encodedByBatch.get(batch);
   if (encoded === undefined) {
     writeEvents(scratch, batch.events);
@@ -186,7 +186,7 @@ function encodedOf(batch: WatchBatch): Encoded {
 
 /** Encodes a batch. Consecutive streams with the same watch id and header get the same buffer. */
 export function batchFrame(batch: WatchBatch, header: ResponseHeader, watchId: bigint): Buffer {
-  const encoded = encodedOf(batch);
+  const encoded = getEncoded(batch);
   if (encoded.frame === undefined || encoded.watchId !== watchId || !sameHeader(encoded.header, header)) {
     scratch.raw(encoded.events);
     scratch.id(2, watchId);
@@ -261,7 +261,7 @@ export function splitBatch(
 ): WatchMessage[] | undefined {
   if (batch.events.length < 2) return undefined;
   const base = encode(watchResponse, { header, watchId, fragment: true }).length;
-  if (base + encodedOf(batch).events.length < maxBytes) return undefined;
+  if (base + getEncoded(batch).events.length < maxBytes) return undefined;
   return runSteps(splitInSteps(batch, header, watchId, maxBytes));
 }
 

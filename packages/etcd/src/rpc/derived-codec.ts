@@ -9,7 +9,7 @@ import { longListJson, type TextParts } from '../json/incremental-responses.ts';
 import { decodeMessage, type JsonValue } from '../json/requests.ts';
 import { openWithHeader } from '../json/responses.ts';
 import { numberOfName } from '../messages/enums.ts';
-import { type Field, type FieldType, type Layout, layoutOf, nearestSafe } from '../messages/field-layout.ts';
+import { type Field, type FieldType, getLayout, type Layout, nearestSafe } from '../messages/field-layout.ts';
 import { SHORT_BYTES, SHORT_ITEMS, sum } from '../messages/sizes.ts';
 import { type Codec, encode } from '../protobuf/codec.ts';
 import { NO_HEADER, writeHeader } from '../protobuf/header.ts';
@@ -42,7 +42,7 @@ export function derivedCodec<T, Derived = T>(
   schema: DescMessage,
   reshape?: Reshape<T, Derived>,
 ): RequestCodec<T> & ResponseCodec<T> {
-  const layout = layoutOf(schema);
+  const layout = getLayout(schema);
   const isResponse = 'header' in schema.field;
   const toApi = (fields: Fields) => (reshape?.toApi(fields as Derived) ?? fields) as T;
   const fromApi = (value: T) => (reshape?.fromApi(value) ?? value) as Fields & { header?: ResponseHeader };
@@ -56,7 +56,7 @@ export function derivedCodec<T, Derived = T>(
       if (!isResponse) checkFieldCount(schema, bytes);
       const message = parseBinary(schema, bytes);
       const fields = fromMessage(layout, message, isResponse);
-      return toApi(isResponse ? { header: headerOf(message.header as HeaderMessage), ...fields } : fields);
+      return toApi(isResponse ? { header: toHeader(message.header as HeaderMessage), ...fields } : fields);
     },
     fromJson: (json) => toApi(fromMessage(layout, decodeMessage(layout, json), false)),
     toJson(value) {
@@ -73,15 +73,15 @@ export function derivedCodec<T, Derived = T>(
 
 /** Encodes a response in parts if the list in its last field is long, such as the permissions of a role. */
 function inParts<T>(codec: ResponseCodec<T>, { name, property, type }: Field): Partial<ResponseCodec<T>> {
-  const itemsOf = (value: T) => (value as Fields)[property] as readonly unknown[];
+  const getItems = (value: T) => (value as Fields)[property] as readonly unknown[];
   const isShort = (items: readonly unknown[]) =>
-    items.length <= SHORT_ITEMS && sum(items, lengthOf) <= SHORT_BYTES;
+    items.length <= SHORT_ITEMS && sum(items, measureItem) <= SHORT_BYTES;
   function* buffers(value: T): Steps<Buffer[]> {
     const parts = [encode(codec, { ...value, [property]: [] })];
-    const items = itemsOf(value);
+    const items = getItems(value);
     for (let from = 0, to = 0; from < items.length; from = to) {
       for (let bytes = 0; to < items.length && to - from < STEP_ITEMS && bytes < SHORT_BYTES; to++)
-        bytes += lengthOf(items[to]);
+        bytes += measureItem(items[to]);
       // Hundreds of responses can start in one event-loop iteration, and each has its first step at once.
       yield;
       const part = encode(codec, { [property]: items.slice(from, to) } as T);
@@ -91,19 +91,19 @@ function inParts<T>(codec: ResponseCodec<T>, { name, property, type }: Field): P
     return parts;
   }
   return {
-    inSteps: (value) => (isShort(itemsOf(value)) ? undefined : buffers(value)),
+    inSteps: (value) => (isShort(getItems(value)) ? undefined : buffers(value)),
     toJsonParts(value) {
-      if (isShort(itemsOf(value))) return undefined;
+      if (isShort(getItems(value))) return undefined;
       const before = codec.toJson({ ...value, [property]: [] });
-      return longListJson(before, name, itemsOf(value), (item) => jsonItem(type, item));
+      return longListJson(before, name, getItems(value), (item) => jsonItem(type, item));
     },
   };
 }
 
 /** Roughly the length of an item's encoding. */
-function lengthOf(item: unknown): number {
+function measureItem(item: unknown): number {
   if (typeof item === 'string' || item instanceof Uint8Array) return item.length;
-  return typeof item === 'object' && item !== null ? sum(Object.values(item), lengthOf) : 1;
+  return typeof item === 'object' && item !== null ? sum(Object.values(item), measureItem) : 1;
 }
 
 /** The generated decoder has no limit on fields, so they are counted first. No derived request has a packed list. */
@@ -130,7 +130,7 @@ function parseBinary(schema: DescMessage, bytes: Uint8Array): Fields {
 }
 
 /** etcd 3.4 leaves the header out of some responses; they get zeros. */
-function headerOf(message: HeaderMessage | undefined): ResponseHeader {
+function toHeader(message: HeaderMessage | undefined): ResponseHeader {
   if (message === undefined) return NO_HEADER;
   const { clusterId, memberId, revision, raftTerm } = message;
   const ids = { clusterId, memberId, raftTerm: nearestSafe(raftTerm) };

@@ -11,7 +11,7 @@ import {
   watchBatchLine,
   watchFragmentLines,
 } from '../json/responses.ts';
-import { GrpcStatus, statusOf } from '../messages/status.ts';
+import { GrpcStatus, toGrpcStatus } from '../messages/status.ts';
 import { encodeFramed } from '../protobuf/codec.ts';
 import { batchFrame, fragmentFrames, longWatchFrame, type WatchMessage } from '../protobuf/watch.ts';
 import type { RequestCodec, ResponseCodec } from './derived-codec.ts';
@@ -52,7 +52,8 @@ export const PROTOBUF_FRAMES: Encoding<Uint8Array, Buffer> = {
   encodeBatch: batchFrame,
   encodeFragments: fragmentFrames,
   encodeLong: longWatchFrame,
-  concurrencyStatus: (error) => new GrpcStatus(grpcCodeOfRecipe(error), error.message, statusOf(error).fault),
+  concurrencyStatus: (error) =>
+    new GrpcStatus(grpcCodeOfRecipe(error), error.message, toGrpcStatus(error).fault),
   firstRefusal: 'duplicate',
   asksAsClient: false,
 };
@@ -65,7 +66,7 @@ export const JSON_LINES: Encoding<JsonValue, JsonLine> = {
   encodeFragments: watchFragmentLines,
   encodeLong: longWatchLine,
   concurrencyStatus(error, { type }) {
-    const status = statusOf(error);
+    const status = toGrpcStatus(error);
     if (error.code === 'INTERNAL' && type === 'unary') return status;
     return new GrpcStatus(grpcCodeOfRecipe(error), status.message, status.fault);
   },

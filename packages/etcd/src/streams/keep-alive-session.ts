@@ -1,6 +1,6 @@
 import type { Limiter, Release } from '@muster/admission';
 import type { EtcdApi } from '@muster/kv';
-import { type GrpcStatus, statusOf } from '../messages/status.ts';
+import { type GrpcStatus, toGrpcStatus } from '../messages/status.ts';
 import type { Encoding } from '../rpc/encoding.ts';
 import { METHODS } from '../rpc/methods.ts';
 import type { CallStream, StreamSession } from './session.ts';
@@ -57,7 +57,7 @@ export class KeepAliveSession<In, Out> implements StreamSession<In> {
         }),
       (error) => {
         this.#failed = true;
-        this.#settle(renewal, () => this.#stream.end(statusOf(error)));
+        this.#settle(renewal, () => this.#stream.end(toGrpcStatus(error)));
       },
     );
   }

@@ -1,8 +1,8 @@
-import { abortedWhen, addressOf, schedulerOf } from '@muster/admission';
+import { abortedWhen, getClientAddress, getScheduler } from '@muster/admission';
 import { type Clock, type Deferred, deferred } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Caller, CallOptions } from '@muster/kv';
-import { invalidArgument, statusOf } from '../messages/status.ts';
+import { invalidArgument, toGrpcStatus } from '../messages/status.ts';
 import type { Encoding } from '../rpc/encoding.ts';
 import type { Method } from '../rpc/methods.ts';
 import type { CallStream, StreamSession } from './session.ts';
@@ -72,7 +72,7 @@ export class ServerStreamSession<In, Out> implements StreamSession<In> {
       if (!signal.aborted) this.#stream.end();
     } catch (thrown) {
       if (signal.aborted) return;
-      if (method.servedBy !== 'concurrency') this.#stream.end(statusOf(thrown));
+      if (method.servedBy !== 'concurrency') this.#stream.end(toGrpcStatus(thrown));
       else this.#stream.end(this.#encoding.concurrencyStatus(KvError.from(thrown), method));
     }
   }
@@ -82,7 +82,7 @@ export class ServerStreamSession<In, Out> implements StreamSession<In> {
     const { signal } = this.#abort;
     const stream = this.#stream;
     const client = {
-      address: addressOf(stream.options),
+      address: getClientAddress(stream.options),
       connection: stream.options.caller?.connection ?? stream,
     };
     const hold = (bytes: number) => void (signal.aborted || stream.retain(bytes));
@@ -99,7 +99,7 @@ export class ServerStreamSession<In, Out> implements StreamSession<In> {
     const next = await responses.next();
     if (next.done) return false;
     // One write can wake thousands of streams, and each encodes its own response.
-    const scheduler = schedulerOf(this.#clock);
+    const scheduler = getScheduler(this.#clock);
     if (scheduler.shouldYield) await scheduler.yield(caller);
     if (signal.aborted) return false;
     // This comes first because sending can close the session, when the client is over its memory budget.

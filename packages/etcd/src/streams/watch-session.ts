@@ -1,9 +1,9 @@
-import { addressOf, keyCharge, schedulerOf, WaitQueue } from '@muster/admission';
+import { getClientAddress, getScheduler, keyCharge, WaitQueue } from '@muster/admission';
 import { IntegerMap, runSteps, type Steps } from '@muster/base';
 import { ERRORS, KvError } from '@muster/contract';
 import type { CallOptions, ResponseHeader, WatchHandle, WatchRequest, WatchResponse } from '@muster/kv';
 import { areLong, chargeForEvents } from '../messages/event-batches.ts';
-import { statusOf, tooManyRequests } from '../messages/status.ts';
+import { toGrpcStatus, tooManyRequests } from '../messages/status.ts';
 import { splitInSteps, type WatchMessage, type WatchStreamRequest } from '../protobuf/watch.ts';
 import type { Encoding } from '../rpc/encoding.ts';
 import { METHODS } from '../rpc/methods.ts';
@@ -138,8 +138,8 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
     const watchers = [...this.#watchers.values()];
     if (watchers.length <= CANCELS_PER_STEP) runSteps(cancelAll(watchers));
     else {
-      const owner = { address: addressOf(this.#options), connection: this };
-      void schedulerOf(this.#backend.clock).run(cancelAll(watchers), owner);
+      const owner = { address: getClientAddress(this.#options), connection: this };
+      void getScheduler(this.#backend.clock).run(cancelAll(watchers), owner);
     }
     this.#watchers.clear();
     this.#unasked.clear();
@@ -260,7 +260,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
   #takeEvents(watcher: Watcher, offered: Events): boolean {
     const { revision } = this.#hold;
     if (this.#hasRoom && revision !== undefined && offered.batch.lastRevision > revision) {
-      const start = partOf(offered, watcher.sentUpTo, revision);
+      const start = sliceEvents(offered, watcher.sentUpTo, revision);
       if (start) this.#sendEvents(watcher, start);
       watcher.sentUpTo = start?.batch.lastRevision ?? watcher.sentUpTo;
       this.#reachedHold(watcher);
@@ -275,7 +275,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
       return false;
     }
     const rest =
-      watcher.sentUpTo === 0 ? offered : partOf(offered, watcher.sentUpTo, offered.batch.lastRevision);
+      watcher.sentUpTo === 0 ? offered : sliceEvents(offered, watcher.sentUpTo, offered.batch.lastRevision);
     if (offered.batch.lastRevision >= watcher.sentUpTo) watcher.sentUpTo = 0;
     if (rest) this.#sendEvents(watcher, rest);
     return true;
@@ -292,7 +292,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
 
   /** The watch is paused until its batch has been sent, so that nothing overtakes the batch. */
   async #sendLong(watcher: Watcher, response: Events): Promise<void> {
-    const scheduler = schedulerOf(this.#backend.clock);
+    const scheduler = getScheduler(this.#backend.clock);
     const charge = chargeForEvents(response.batch.events);
     this.#isEncoding = true;
     if (!this.#charge(charge)) return;
@@ -303,7 +303,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
       if (!this.#closed) this.#charge(-charge);
       if (this.#isOpen(watcher)) for (const message of messages) this.#sendEncoded(message);
     } catch (thrown) {
-      if (!this.#closed) this.#stream.end(statusOf(thrown));
+      if (!this.#closed) this.#stream.end(toGrpcStatus(thrown));
     }
     this.#isEncoding = false;
     if (this.#closed) return;
@@ -397,10 +397,10 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
   #canceled(watcher: Watcher, response: WatchResponse & { readonly type: 'canceled' }): void {
     const { compactRevision, reason, header } = response;
     const elsewhere = TRY_ELSEWHERE.find((code) => reason === ERRORS[code].text);
-    if (elsewhere !== undefined) return this.#stream.end(statusOf(new KvError(elsewhere)));
+    if (elsewhere !== undefined) return this.#stream.end(toGrpcStatus(new KvError(elsewhere)));
     // As in etcd, the whole stream ends. The Go client drops the reason for which a running watch is canceled.
     if (this.#options.requireLeader && reason === ERRORS.NO_LEADER.text)
-      return this.#stream.end(statusOf(new KvError('NO_LEADER')));
+      return this.#stream.end(toGrpcStatus(new KvError('NO_LEADER')));
     if (!watcher.created) {
       this.#forgetRefused(watcher);
       const cancelReason = reason || ERRORS.COMPACTED.text;
@@ -455,7 +455,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
       (status) => this.#answerWith(status.header, answer),
       (thrown) => {
         if (asksAsClient && this.#lastHeader !== undefined) this.#answerWith(this.#lastHeader, answer);
-        else if (!this.#closed) this.#stream.end(statusOf(thrown));
+        else if (!this.#closed) this.#stream.end(toGrpcStatus(thrown));
       },
     );
   }
@@ -468,7 +468,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
 }
 
 /** Returns the events after revision `after` and up to `upTo`, or `undefined` if there are none. */
-function partOf(response: Events, after: number, upTo: number): Events | undefined {
+function sliceEvents(response: Events, after: number, upTo: number): Events | undefined {
   const events = response.batch.events.filter(({ kv }) => kv.modRevision > after && kv.modRevision <= upTo);
   const lastRevision = events.at(-1)?.kv.modRevision;
   if (lastRevision === undefined) return undefined;

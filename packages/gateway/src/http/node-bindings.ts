@@ -23,7 +23,7 @@ export const firstValue = (header: string | string[] | undefined) =>
   Array.isArray(header) ? header[0] : header;
 
 /** Returns what `RequestChecks` needs of a request, with or without Node's. */
-export function headOf(
+export function getRequestHead(
   request: Request,
   { incoming }: NodeEnv,
 ): Partial<RequestHead> & Pick<RequestHead, 'headers'> {

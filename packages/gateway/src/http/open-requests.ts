@@ -4,7 +4,7 @@ import { type Clock, InFlightMap } from '@muster/base';
 import type { Context } from 'hono';
 import type { RequestHead } from './exchange.ts';
 import { nodeEnv } from './node-bindings.ts';
-import { clientIdOf } from './request-body.ts';
+import { getClientId } from './request-body.ts';
 
 /** The polling interval. The server can write only a small part of its budget in this time. */
 const POLL_MS = 100;
@@ -83,7 +83,7 @@ export class OpenRequests {
     // `readBody` leaves the body of a request under /v1 here.
     const { rawBody } = req as { readonly rawBody?: Buffer };
     const bytes = (open.stream ? 0 : res.writableLength) + req.readableLength + (rawBody?.length ?? 0);
-    if (bytes > SHORT_BYTES) open.share ??= this.#budget.share(clientIdOf(req), () => abortResponse(req));
+    if (bytes > SHORT_BYTES) open.share ??= this.#budget.share(getClientId(req), () => abortResponse(req));
     open.share?.hold(bytes > SHORT_BYTES ? bytes : 0);
   }
 

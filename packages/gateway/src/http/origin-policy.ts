@@ -52,7 +52,7 @@ export class OriginPolicy {
     this.#refusals = refusals;
     this.everyone = rules.origins.includes('*');
     this.#origins = new Set(rules.origins);
-    this.#hosts = new Set(rules.hosts.map((host) => nameOf(host.toLowerCase())));
+    this.#hosts = new Set(rules.hosts.map((host) => parseHostName(host.toLowerCase())));
     this.#everyHost = rules.hosts.includes('*') || (rules.hosts.length === 0 && !rules.loopbackOnly);
   }
 
@@ -131,7 +131,7 @@ export class OriginPolicy {
 
   #checkOrigin(headers: IncomingHttpHeaders, socket: Socket | undefined): OriginRefusal | undefined {
     if (this.everyone) return undefined;
-    const origin = headers.origin ?? embedderOf(headers);
+    const origin = headers.origin ?? findEmbedder(headers);
     if (origin === undefined) return undefined;
     const url = originUrl(origin);
     if (url !== undefined && this.#isOriginKnown(url, headers, socket)) return undefined;
@@ -147,18 +147,18 @@ export class OriginPolicy {
   #isHostKnown(host: string | undefined): boolean {
     // Health checks may omit the host; browsers never do.
     if (host === undefined || host === '') return true;
-    const name = nameOf(host.toLowerCase());
+    const name = parseHostName(host.toLowerCase());
     if (this.#hosts.has(name)) return true;
     if (!this.#rules.loopbackOnly) return false;
     if (isIP(name) !== 0 || isLoopback(name)) return true;
-    return this.#members().some(({ hostname }) => nameOf(hostname) === name);
+    return this.#members().some(({ hostname }) => parseHostName(hostname) === name);
   }
 
   #isOriginKnown(origin: URL, headers: IncomingHttpHeaders, socket: Socket | undefined): boolean {
     return (
       this.#origins.has(origin.origin) ||
       isOwnOrigin(origin, headers, socket) ||
-      (this.#rules.loopbackOnly && isLoopback(nameOf(origin.hostname))) ||
+      (this.#rules.loopbackOnly && isLoopback(parseHostName(origin.hostname))) ||
       this.#members().some((member) => member.origin === origin.origin)
     );
   }
@@ -171,7 +171,7 @@ export class OriginPolicy {
 export function listensOnLoopback(urls: readonly string[]): boolean {
   return urls.every((url) => {
     if (url.startsWith('unix')) return true;
-    return isLoopback(nameOf(parseUrl(url)?.hostname ?? ''));
+    return isLoopback(parseHostName(parseUrl(url)?.hostname ?? ''));
   });
 }
 
@@ -189,7 +189,7 @@ function originUrl(text: string): URL | undefined {
  * Returns the foreign page that embeds this resource, if any. Images, scripts and frames are fetched without `Origin`,
  * but with `Sec-Fetch-Site`. Following a link is allowed, since the linking page cannot see the response.
  */
-function embedderOf(headers: IncomingHttpHeaders): string | undefined {
+function findEmbedder(headers: IncomingHttpHeaders): string | undefined {
   const site = headers['sec-fetch-site'];
   if (site === undefined || site === 'same-origin' || isLink(headers)) return undefined;
   return headers.referer ?? 'null';
@@ -216,7 +216,7 @@ function isBrowser(headers: IncomingHttpHeaders): boolean {
  * Unix sockets and other addresses are exempt, because a metrics port may be reached remotely under unlisted names.
  */
 function mayBePage(socket: Socket | undefined): boolean {
-  return isLoopback(nameOf(socket?.localAddress ?? ''));
+  return isLoopback(parseHostName(socket?.localAddress ?? ''));
 }
 
 /**
@@ -265,7 +265,7 @@ function isSameHost(origin: URL, host: string, mayLackPort: boolean): boolean {
 }
 
 /** Strips the port, brackets and trailing dot: `[::1]:80` becomes `::1`, `localhost.:80` becomes `localhost`. */
-function nameOf(host: string): string {
+function parseHostName(host: string): string {
   if (host.startsWith('[')) return host.slice(1, host.indexOf(']'));
   const colon = host.indexOf(':');
   // A bare IPv6 address has several colons.

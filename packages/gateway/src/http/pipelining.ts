@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { type BudgetShare, headerCharge, type MemoryBudget } from '@muster/admission';
 import type { Clock } from '@muster/base';
-import { clientIdOf } from './request-body.ts';
+import { getClientId } from './request-body.ts';
 import { coalesceUnread } from './unread-body.ts';
 
 type Listener = (req: IncomingMessage, res: ServerResponse) => void;
@@ -39,7 +39,7 @@ export function serializePipelined(listener: Listener, options: PipelineOptions)
   const pipelines = new WeakMap<Socket, Pipeline>();
   const account = (pipeline: Pipeline, req: IncomingMessage): boolean => {
     const bytes = pipeline.startedBytes + pipeline.waitingBytes;
-    if (bytes > 0) pipeline.share ??= shareOf(req, budget);
+    if (bytes > 0) pipeline.share ??= getShare(req, budget);
     return pipeline.share?.hold(bytes) ?? true;
   };
   const start = (pipeline: Pipeline, req: IncomingMessage, res: ServerResponse, charge: number): void => {
@@ -107,9 +107,9 @@ function closeIfStalled(pipeline: Pipeline, socket: Socket, { clock, stalledMs }
 }
 
 /** Accounts for a connection's requests until it closes. */
-function shareOf(req: IncomingMessage, budget: MemoryBudget): BudgetShare {
+function getShare(req: IncomingMessage, budget: MemoryBudget): BudgetShare {
   const { socket } = req;
-  const share = budget.share(clientIdOf(req), () => socket.destroy());
+  const share = budget.share(getClientId(req), () => socket.destroy());
   socket.once('close', () => share.hold(0));
   return share;
 }

@@ -10,7 +10,7 @@ const VIOLATION_CHARS_MAX = 200;
 const INSTANCE_CHARS_MAX = 1024;
 
 /** `instance` is the request's path. Texts may quote the client's input, so long ones are abridged. */
-export function problemOf(
+export function toProblem(
   thrown: unknown,
   about: { readonly instance?: string; readonly requestId?: string } = {},
 ): Problem {
@@ -37,7 +37,7 @@ export function problemResponse(
   about: { readonly instance?: string; readonly requestId?: string },
   headers: Readonly<Record<string, string>> = {},
 ): Reply {
-  const problem = problemOf(thrown, about);
+  const problem = toProblem(thrown, about);
   const retry = problem.status === 429 || problem.status === 503;
   return {
     body: [JSON.stringify(problem)],

@@ -10,17 +10,17 @@ export class ReplyHeaders {
   }
 
   get(name: string): string | undefined {
-    return this.fields[this.#indexOf(name) + 1];
+    return this.fields[this.#findHeader(name) + 1];
   }
 
   set(name: string, value: string): this {
-    const at = this.#indexOf(name);
+    const at = this.#findHeader(name);
     if (at < this.fields.length) this.fields[at + 1] = value;
     else this.fields.push(name, value);
     return this;
   }
 
-  #indexOf(name: string): number {
+  #findHeader(name: string): number {
     let at = 0;
     while (at < this.fields.length && this.fields[at] !== name) at += 2;
     return at;

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import { type ClientId, identifyClient, type MemoryBudget, schedulerOf } from '@muster/admission';
+import { type ClientId, getScheduler, identifyClient, type MemoryBudget } from '@muster/admission';
 import { type Clock, Collector, EMPTY_BYTES } from '@muster/base';
 import type { Context } from 'hono';
 import type { RequestHead } from './exchange.ts';
@@ -17,19 +17,19 @@ export type BodyOptions = { readonly maxBytes: number; readonly budget: MemoryBu
 const LARGE_BYTES = 128 * 1024;
 
 /** Identifies the connection. Under HTTP/2, each request has a socket object of its own, with the connection as `parent`. */
-function connectionOf(req: RequestHead): object {
+function getConnection(req: RequestHead): object {
   return (req.socket as { readonly parent?: object }).parent ?? req.socket;
 }
 
 /** Identifies the client whose budget a request is charged to. */
-export function clientIdOf(req: RequestHead): ClientId {
-  return identifyClient(req.socket, connectionOf(req));
+export function getClientId(req: RequestHead): ClientId {
+  return identifyClient(req.socket, getConnection(req));
 }
 
 /** A request that did not come through Node's HTTP server counts as a client of its own. */
 export function clientIdIn(c: Context): ClientId {
   const { incoming } = nodeEnv(c);
-  return incoming === undefined ? { address: '', connection: c } : clientIdOf(incoming);
+  return incoming === undefined ? { address: '', connection: c } : getClientId(incoming);
 }
 
 /**
@@ -60,7 +60,7 @@ export function readRequestBody(
     }
     collector ??= new Collector(
       Math.min(announced || maxBytes, maxBytes),
-      budget.share(clientIdOf(req), () => finish({ why: 'crowded' })),
+      budget.share(getClientId(req), () => finish({ why: 'crowded' })),
     );
     if (collector.length + chunk.length > maxBytes) {
       finish({ why: 'tooLarge', length: collector.length + chunk.length });
@@ -76,7 +76,9 @@ export function readRequestBody(
     const { socket } = req;
     // Uploads that share the thread fairly also end together. While they wait, they still count against the budget.
     // A client that left in the meantime is not served: its address, which the limits need, may be gone too.
-    schedulerOf(clock).queues.parse.submit(clientIdOf(req), () => (socket.destroyed ? abandon() : deliver()));
+    getScheduler(clock).queues.parse.submit(getClientId(req), () =>
+      socket.destroyed ? abandon() : deliver(),
+    );
   });
   req.on('close', () => {
     if (!req.readableEnded) abandon();

@@ -10,7 +10,7 @@ const hex32 = (n: number): string =>
   `${HEX[n >>> 24]}${HEX[(n >>> 16) & 255]}${HEX[(n >>> 8) & 255]}${HEX[n & 255]}`;
 
 /** Returns the client's `X-Request-Id` if that is acceptable, or else 16 random hex digits. */
-export function requestIdOf(headers: IncomingHttpHeaders, prng: Prng): string {
+export function chooseRequestId(headers: IncomingHttpHeaders, prng: Prng): string {
   const given = headers['x-request-id'];
   return typeof given === 'string' && ACCEPTABLE.test(given)
     ? given

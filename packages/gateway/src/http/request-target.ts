@@ -25,7 +25,7 @@ export function targetError(target: string): string | undefined {
 }
 
 /** Drops the query of a request target. */
-export function pathOf(target: string): string {
+export function parsePath(target: string): string {
   const query = target.indexOf('?');
   return query < 0 ? target : target.slice(0, query);
 }
@@ -42,5 +42,5 @@ export function splitUrl(url: string): { readonly path: string; readonly query: 
 
 /** Returns the path undecoded, because the handlers decode the keys in it themselves. */
 export function getPath({ url }: Request): string {
-  return pathOf(url.slice(url.indexOf('/', url.indexOf('//') + 2)));
+  return parsePath(url.slice(url.indexOf('/', url.indexOf('//') + 2)));
 }

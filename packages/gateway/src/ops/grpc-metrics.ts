@@ -58,7 +58,7 @@ export class GrpcMetrics {
   /** `extensive` also records durations (etcd's `--metrics extensive`). */
   constructor(extensive: boolean) {
     // etcd's methods are listed before their first call, as in etcd. Muster's own appear once they are used.
-    for (const [, method] of METHOD_ROWS) if (!method.service.startsWith('muster.')) this.#countOf(method);
+    for (const [, method] of METHOD_ROWS) if (!method.service.startsWith('muster.')) this.#getCount(method);
     const counts = this.#byName;
     const counter = (name: string, help: string, value: (count: MethodCount) => number): void =>
       this.addCounter(name, help, LABELS, () =>
@@ -105,7 +105,7 @@ export class GrpcMetrics {
   }
 
   grpcStarted(method: GrpcMethod, clientVersion?: string): void {
-    const count = this.#countOf(method);
+    const count = this.#getCount(method);
     count.started++;
     const type = method.type === 'unary' ? 'unary' : 'stream';
     const version = this.#knownVersion(type, clientVersion);
@@ -116,17 +116,17 @@ export class GrpcMetrics {
 
   /** Counts one message. `bytes` includes gRPC's length prefix, and is 0 for JSON. */
   grpcReceived(method: GrpcMethod, bytes: number): void {
-    this.#countOf(method).received++;
+    this.#getCount(method).received++;
     this.receivedBytes += bytes;
   }
 
   grpcSent(method: GrpcMethod, bytes: number): void {
-    this.#countOf(method).sent++;
+    this.#getCount(method).sent++;
     this.sentBytes += bytes;
   }
 
   grpcHandled(method: GrpcMethod, code: number, seconds: number): void {
-    const count = this.#countOf(method);
+    const count = this.#getCount(method);
     const known = code in GRPC_CODES ? code : GrpcCode.UNKNOWN;
     count.handled[known] = (count.handled[known] as number) + 1;
     count.handledTotal++;
@@ -134,7 +134,7 @@ export class GrpcMetrics {
   }
 
   protected callsInFlight(method: GrpcMethod): number {
-    const { started, handledTotal } = this.#countOf(method);
+    const { started, handledTotal } = this.#getCount(method);
     return started - handledTotal;
   }
 
@@ -147,7 +147,7 @@ export class GrpcMetrics {
     return text;
   }
 
-  #countOf(method: GrpcMethod): MethodCount {
+  #getCount(method: GrpcMethod): MethodCount {
     let count = this.#byMethod.get(method);
     if (count === undefined) {
       const name = `${method.service}/${method.method}`;

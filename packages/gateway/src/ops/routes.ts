@@ -5,7 +5,7 @@ import type { EtcdApi } from '@muster/kv';
 import type { ServiceCache } from '@muster/registry';
 import { type Context, Hono } from 'hono';
 import { staticCredentials } from '../http/credentials.ts';
-import { headOf, nodeEnv } from '../http/node-bindings.ts';
+import { getRequestHead, nodeEnv } from '../http/node-bindings.ts';
 import type { OriginPolicy } from '../http/origin-policy.ts';
 import {
   ALARMS,
@@ -99,14 +99,14 @@ function metricsHandler(deps: OpsDeps, probes: SharedProbes): (c: Context) => Pr
   const counts = new ServiceCounts(deps.api, deps.clock, deps.services);
   const encoded = new WeakMap<Promise<string>, Promise<Uint8Array>>();
   return async (c) => {
-    const { headers, socket } = headOf(c.req.raw, nodeEnv(c));
+    const { headers, socket } = getRequestHead(c.req.raw, nodeEnv(c));
     const named = c.req.queries('ns')?.flatMap((list) => list.split(',').filter((ns) => ns !== ''));
     if (named?.every(isNamespace) === false)
       return plain(400, 'ns: names of namespaces expected, such as ns=default,staging\n');
     const counted = counts.text({
       namespaces: originPolicy.mayBeForeign(headers, socket) ? [] : named && [...new Set(named)],
       // Without users, made-up credentials would all be accepted, and each would get its own watches.
-      credentials: deps.authEnabled?.() === false ? undefined : scraperOf(headers.authorization),
+      credentials: deps.authEnabled?.() === false ? undefined : identifyScraper(headers.authorization),
       source: socket?.remoteAddress,
     });
     const text = metrics.scrape();
@@ -129,7 +129,7 @@ function metricsHandler(deps: OpsDeps, probes: SharedProbes): (c: Context) => Pr
 }
 
 /** Credentials never fail a scrape, since the server's own metrics need none. Malformed ones are refused like a wrong token. */
-function scraperOf(authorization: string | undefined) {
+function identifyScraper(authorization: string | undefined) {
   try {
     return staticCredentials(authorization);
   } catch {

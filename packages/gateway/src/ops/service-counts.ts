@@ -40,13 +40,13 @@ export class ServiceCounts {
   /** Returns what these credentials may read, as parts of Prometheus text. It never rejects. */
   async text({ namespaces, ...reader }: Scrape): Promise<Uint8Array[]> {
     if (namespaces?.length === 0) return countsText([], false);
-    const queryOf = (ns: string) => ({ ...reader, ns, service: '*' });
+    const toQuery = (ns: string) => ({ ...reader, ns, service: '*' });
     const wanted = () =>
       namespaces?.filter((ns) => !this.#isAll || this.#names.includes(ns)).slice(0, NAMESPACES_MAX) ??
       this.#names;
     let isConfirmed = false;
     const ask = (names: readonly string[]) =>
-      Promise.allSettled(names.map((ns) => this.#services.readConsistent(queryOf(ns))));
+      Promise.allSettled(names.map((ns) => this.#services.readConsistent(toQuery(ns))));
     const confirm = async () => {
       const listed = wanted();
       const asked = ask(listed);
@@ -58,10 +58,10 @@ export class ServiceCounts {
     else await waitAtMost(this.#clock, PATIENCE_MS, confirm());
     const shown: NamespaceState[] = [];
     for (const ns of wanted()) {
-      const read = this.#services.read(queryOf(ns), PAUSE_MS);
+      const read = this.#services.read(toQuery(ns), PAUSE_MS);
       const isLate = read instanceof Promise;
       if (isLate) read.catch(() => {});
-      const known = isLate ? this.#services.peek(queryOf(ns), Number.POSITIVE_INFINITY) : read;
+      const known = isLate ? this.#services.peek(toQuery(ns), Number.POSITIVE_INFINITY) : read;
       if (known) shown.push({ ns, known: this.#isAway || isLate ? { ...known, isCurrent: false } : known });
     }
     // For named namespaces, this would tell any client whether they exist.

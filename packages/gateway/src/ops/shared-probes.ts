@@ -1,4 +1,4 @@
-import { type RunQueue, schedulerOf } from '@muster/admission';
+import { getScheduler, type RunQueue } from '@muster/admission';
 import type { Clock } from '@muster/base';
 import type { Context } from 'hono';
 import { clientIdIn } from '../http/request-body.ts';
@@ -12,7 +12,7 @@ export class SharedProbes {
   readonly #running = new Map<string, Promise<unknown>>();
 
   constructor(clock: Clock) {
-    this.#queue = schedulerOf(clock).queues.request;
+    this.#queue = getScheduler(clock).queues.request;
   }
 
   /** `name` must cover all that the result depends on, and have few possible values. */

@@ -7,9 +7,9 @@ export type Framing = (pieces: readonly Piece[], size: number) => readonly Buffe
 /** Buffers of this size or more are never copied just to save a write. */
 const LARGE_BYTES = 64 * 1024;
 
-const partsOf = (piece: Piece): readonly Buffer[] => (Buffer.isBuffer(piece) ? [piece] : piece);
+const listParts = (piece: Piece): readonly Buffer[] => (Buffer.isBuffer(piece) ? [piece] : piece);
 
-export function sizeOf(piece: Piece): number {
+export function measurePiece(piece: Piece): number {
   return Buffer.isBuffer(piece) ? piece.length : piece.reduce((size, part) => size + part.length, 0);
 }
 
@@ -35,15 +35,15 @@ function gathered(buffers: Iterable<Buffer>): readonly Buffer[] {
 
 /** Adds no framing. */
 export function joined(pieces: readonly Piece[]): readonly Buffer[] {
-  return gathered(pieces.every(Buffer.isBuffer) ? pieces : pieces.flatMap(partsOf));
+  return gathered(pieces.every(Buffer.isBuffer) ? pieces : pieces.flatMap(listParts));
 }
 
 /** Writes each piece separately, so that Node makes it one chunk (HTTP/1.1) or frame (HTTP/2). */
 export function apart(pieces: readonly Piece[]): readonly Buffer[] {
-  return pieces.map(wholeOf);
+  return pieces.map(joinPiece);
 }
 
-function wholeOf(piece: Piece): Buffer {
+function joinPiece(piece: Piece): Buffer {
   return Buffer.isBuffer(piece) ? piece : Buffer.concat(piece);
 }
 
@@ -52,11 +52,11 @@ function wholeOf(piece: Piece): Buffer {
  * lose any others in it.
  */
 export function httpChunks(pieces: readonly Piece[], size: number): readonly Buffer[] {
-  if (size < LARGE_BYTES) return smallChunks(pieces.map(wholeOf), size);
+  if (size < LARGE_BYTES) return smallChunks(pieces.map(joinPiece), size);
   return gathered(
     pieces.flatMap((piece) => [
-      Buffer.from(`${sizeOf(piece).toString(16)}\r\n`, 'latin1'),
-      ...partsOf(piece),
+      Buffer.from(`${measurePiece(piece).toString(16)}\r\n`, 'latin1'),
+      ...listParts(piece),
       CRLF,
     ]),
   );
@@ -80,13 +80,13 @@ const CHUNK_BYTES_MAX = 8 + 2 + 2;
 
 /** Makes each line one WebSocket text frame, without its newline. */
 export function lineFrames(lines: readonly Piece[], size: number): readonly Buffer[] {
-  if (size < LARGE_BYTES) return smallFrames(lines.map(wholeOf), size);
+  if (size < LARGE_BYTES) return smallFrames(lines.map(joinPiece), size);
   return gathered(
     lines.flatMap((line) => {
-      const length = sizeOf(line) - 1;
+      const length = measurePiece(line) - 1;
       const head = Buffer.allocUnsafe(headBytes(length));
       writeHead(head, 0, length);
-      const parts = partsOf(line);
+      const parts = listParts(line);
       return [head, ...parts.slice(0, -1), (parts.at(-1) as Buffer).subarray(0, -1)];
     }),
   );

@@ -6,7 +6,7 @@ import { Socket } from 'node:net';
 import type { Writable } from 'node:stream';
 import type { BudgetShare, ClientId, MemoryBudget } from '@muster/admission';
 import type { Clock } from '@muster/base';
-import { type Framing, joined, type Piece, sizeOf } from './framing.ts';
+import { type Framing, joined, measurePiece, type Piece } from './framing.ts';
 
 /** A sequence of pieces, stored as a node in a prefix tree. */
 class Run {
@@ -24,7 +24,7 @@ class Run {
   constructor(before?: Run, piece?: Piece) {
     this.#before = before;
     this.#piece = piece;
-    this.size = (before?.size ?? 0) + (piece === undefined ? 0 : sizeOf(piece));
+    this.size = (before?.size ?? 0) + (piece === undefined ? 0 : measurePiece(piece));
   }
 
   with(piece: Piece): Run {

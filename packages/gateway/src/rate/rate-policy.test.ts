@@ -84,7 +84,7 @@ test('address, token and user have a budget each; renewals count and pass; other
     ledger: countingLedger(clock, 10, 1000),
     max: 10,
     windowMs: 1000,
-    userOf: (token) => (token.startsWith('ann') ? 'ann' : undefined),
+    findUser: (token) => (token.startsWith('ann') ? 'ann' : undefined),
     refusals: { add: (reason, _, fields) => refused.push([reason, fields]) },
   });
   const take = (address: string, token?: string, path = '/v3/kv/put') => rate.take({ address, token }, path);
@@ -166,7 +166,7 @@ test('a user who logs in by certificate does not escape the limit by using sever
     max: 2,
     windowMs: 1000,
     authEnabled: () => isOn,
-    userOf: (token) => token,
+    findUser: (token) => token,
   });
   let host = 0;
   const put = (more = {}) =>

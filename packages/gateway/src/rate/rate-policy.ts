@@ -28,7 +28,7 @@ type RatePolicyOptions = {
   readonly max: number;
   readonly windowMs: number;
   /** Returns the token's user if it is known locally. */
-  readonly userOf?: (token: string) => string | undefined;
+  readonly findUser?: (token: string) => string | undefined;
   /** A client certificate names a user only while this returns true. */
   readonly authEnabled?: (() => boolean) | undefined;
   readonly refusals?: Pick<Refusals, 'add'>;
@@ -60,17 +60,17 @@ export class RatePolicy {
   readonly windowMs: number;
   readonly #limiter: RateLimiter;
   readonly close: () => void;
-  readonly #userOf: (token: string) => string | undefined;
+  readonly #findUser: (token: string) => string | undefined;
   readonly #authEnabled: (() => boolean) | undefined;
   readonly #refusals: Pick<Refusals, 'add'> | undefined;
 
-  constructor({ clock, ledger, max, windowMs, userOf, authEnabled, refusals, close }: RatePolicyOptions) {
+  constructor({ clock, ledger, max, windowMs, findUser, authEnabled, refusals, close }: RatePolicyOptions) {
     this.windowMs = windowMs;
     this.close = close ?? (() => {});
-    this.#userOf = userOf ?? (() => undefined);
+    this.#findUser = findUser ?? (() => undefined);
     this.#limiter = new RateLimiter(
       clock,
-      { consume: (key, points) => ledger.consume(digestOf(key), points) },
+      { consume: (key, points) => ledger.consume(digestKey(key), points) },
       max,
       windowMs,
     );
@@ -80,7 +80,7 @@ export class RatePolicy {
 
   /** Charges an HTTP request. */
   take({ address, token }: RateCaller, path: string): TightestVerdict {
-    const caller = { address, token, user: token === undefined ? undefined : this.#userOf(token) };
+    const caller = { address, token, user: token === undefined ? undefined : this.#findUser(token) };
     const verdict = this.#charge(caller, path);
     if (!verdict.ok) this.#report(caller, verdict);
     return verdict;
@@ -92,7 +92,7 @@ export class RatePolicy {
     path: string,
   ): boolean | ((request: unknown) => boolean) {
     const certified = this.#authEnabled?.() ? certificateName : undefined;
-    const caller = { address, token, user: token === undefined ? certified : this.#userOf(token) };
+    const caller = { address, token, user: token === undefined ? certified : this.#findUser(token) };
     const verdict = this.#charge(caller, path);
     if (verdict.ok) return true;
     const refuse = (): false => {
@@ -145,8 +145,8 @@ function tighter(a: TightestVerdict, b: TightestVerdict): TightestVerdict {
 }
 
 /** Keys are hashed because they may be long or contain credentials. */
-const digestOf = (key: string): string => createHash('sha256').update(key).digest('base64url');
+const digestKey = (key: string): string => createHash('sha256').update(key).digest('base64url');
 
 function shortened(token: string): string {
-  return token.length <= TOKEN_CHARS_MAX ? token : digestOf(token);
+  return token.length <= TOKEN_CHARS_MAX ? token : digestKey(token);
 }

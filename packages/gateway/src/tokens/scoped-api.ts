@@ -6,7 +6,7 @@ import type { CallOptions, ConcurrencyApi, CreateTokenRequest, EtcdApi, TxnReque
 import type { Issuers } from './issuers.ts';
 import { described, explained, ONLY_READS } from './refusals.ts';
 import { ScopedWatches } from './scoped-watches.ts';
-import { IGNORED, type Span, spanOf, TokenChecker, withoutCredentials } from './token-checker.ts';
+import { IGNORED, type Span, TokenChecker, toSpan, withoutCredentials } from './token-checker.ts';
 import { signToken, TOKEN_LIMITS } from './token-format.ts';
 
 type Call = (...args: unknown[]) => Promise<unknown>;
@@ -77,7 +77,7 @@ async function scoped(
   passOn: Call,
 ): Promise<unknown> {
   const token = options.token as string;
-  const claims = checker.claimsOf(token);
+  const claims = checker.readClaims(token);
   const spans = READS[name]?.(request[0] as never);
   const verified = await checker.admit(token, claims, spans ?? [], options);
   if (verified === undefined)
@@ -87,7 +87,7 @@ async function scoped(
   const read = issuers.reader[name as keyof Issuers['reader']] as Call;
   return read(...request, issuers.readAs(verified.name, withoutCredentials(options))).finally(() => {
     // A member catches up for a read, and may learn only then that the issuer has changed.
-    const refusal = checker.refusalOf(verified, spans);
+    const refusal = checker.findRefusal(verified, spans);
     if (refusal) throw refusal;
   });
 }
@@ -157,7 +157,7 @@ function checked({ prefixes, ttlSeconds }: CreateTokenRequest): CreateTokenReque
 /** Reads each prefix as the caller, without getting any keys. Resolves with the header of a response. */
 async function requireReadable(api: EtcdApi, prefixes: readonly string[], options: CallOptions) {
   const reads = await Promise.allSettled(
-    prefixes.map((prefix) => api.range({ ...spanOf(prefix), countOnly: true, uncounted: true }, options)),
+    prefixes.map((prefix) => api.range({ ...toSpan(prefix), countOnly: true, uncounted: true }, options)),
   );
   const denied = prefixes.filter((_, i) => {
     const read = reads[i];

@@ -41,7 +41,7 @@ export class ScopedWatches {
   }
 
   open(token: string, request: WatchRequest, sink: WatchSink, options: CallOptions): WatchHandle {
-    const watch = new ScopedWatch(this, this.checker.claimsOf(token), request, sink);
+    const watch = new ScopedWatch(this, this.checker.readClaims(token), request, sink);
     // A sink gets its first response in a later iteration of the event loop.
     watch.start(token, options).catch((error) => this.#clock.defer(() => watch.end(KvError.from(error))));
     return watch;
@@ -134,7 +134,7 @@ class ScopedWatch implements WatchHandle {
     this.verified = await checker.admit(token, this.claims, [this.#request], { ...options, caller });
     if (this.#isOver) return;
     // The users may have changed, and been reviewed, since the token was admitted.
-    const refusal = this.verified && checker.refusalOf(this.verified, [this.#request]);
+    const refusal = this.verified && checker.findRefusal(this.verified, [this.#request]);
     if (refusal) throw refusal;
     const deliver: WatchSink = (response) => this.#take(response);
     const resume = () => this.#handle?.resume();
@@ -156,7 +156,7 @@ class ScopedWatch implements WatchHandle {
     const { issuers, checker } = this.#all;
     if (this.verified === undefined || this.#checkedVersion === issuers.version) return;
     this.#checkedVersion = issuers.version;
-    const refusal = checker.refusalOf(this.verified, [this.#request]);
+    const refusal = checker.findRefusal(this.verified, [this.#request]);
     if (refusal) this.end(refusal);
   }
 
@@ -214,6 +214,6 @@ class ScopedWatch implements WatchHandle {
     if (checker.hasExpired(this.claims)) return EXPIRED;
     if (this.verified === undefined)
       return explained(KvError.fromText(reason), this.claims) as KvError | undefined;
-    return checker.refusalOf(this.verified, [this.#request]);
+    return checker.findRefusal(this.verified, [this.#request]);
   }
 }

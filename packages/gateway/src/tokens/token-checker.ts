@@ -1,10 +1,10 @@
-import { abortedWhen, addressOf, LIMITS, Limiter } from '@muster/admission';
+import { abortedWhen, getClientAddress, LIMITS, Limiter } from '@muster/admission';
 import { type Clock, prefixEnd, utf8 } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { type CallOptions, GrantedPermissions, type KeyPermissions } from '@muster/kv';
 import type { Issuer, Issuers } from './issuers.ts';
 import { EXPIRED, NO_LONGER_PERMITTED, outsideScope, REVOKED, WITHOUT_ISSUER } from './refusals.ts';
-import { type Claims, claimsOf, verifyToken } from './token-format.ts';
+import { type Claims, readClaims, verifyToken } from './token-format.ts';
 
 /** The verified tokens that are remembered have this many characters together. A usual one has 300. */
 const REMEMBERED_CHARS_MAX = 8 * 1024 * 1024;
@@ -34,7 +34,7 @@ export const IGNORED: Verified = {
 const timeoutError = () =>
   new KvError('TIMEOUT', { detail: "a token's signature had to wait too long: this server is overloaded" });
 
-export const spanOf = (prefix: string): Required<Span> => {
+export const toSpan = (prefix: string): Required<Span> => {
   const key = utf8(prefix);
   return { key, rangeEnd: prefixEnd(key) };
 };
@@ -55,8 +55,8 @@ export class TokenChecker {
   }
 
   /** What a token claims, whether or not that is true. */
-  claimsOf(token: string): Claims | undefined {
-    return this.#verified.get(token)?.claims ?? claimsOf(token);
+  readClaims(token: string): Claims | undefined {
+    return this.#verified.get(token)?.claims ?? readClaims(token);
   }
 
   /** A token without an issuer does not expire, because tokens are ignored while authentication is off. */
@@ -65,7 +65,7 @@ export class TokenChecker {
   }
 
   /** Returns why a verified token may not read all of `spans`, by the last known state of its issuer. */
-  refusalOf(token: Verified, spans: readonly Span[]): KvError | undefined {
+  findRefusal(token: Verified, spans: readonly Span[]): KvError | undefined {
     const issuer = this.#issuers.find(token.name);
     if (issuer === 'off') return undefined;
     if (issuer?.secret !== token.secret) return token === IGNORED ? WITHOUT_ISSUER : REVOKED;
@@ -99,7 +99,7 @@ export class TokenChecker {
       const issuer = issuers.find(claims.sub);
       const verified = typeof issuer === 'object' && (await this.#verify(token, claims, issuer, options));
       if (this.hasExpired(claims)) throw EXPIRED;
-      const refusal = verified ? this.refusalOf(verified, spans) : REVOKED;
+      const refusal = verified ? this.findRefusal(verified, spans) : REVOKED;
       if (verified && refusal === undefined) return verified;
       if (isCurrent && issuer === 'off') return undefined;
       if (isCurrent) throw refusal;
@@ -111,7 +111,7 @@ export class TokenChecker {
   queued<T>(options: CallOptions, job: () => Promise<T>): Promise<T> {
     const { caller, signal, timeoutMs = CHECK_TIMEOUT_MS } = options;
     const client = abortedWhen(
-      { address: addressOf(options) ?? '', connection: caller?.connection },
+      { address: getClientAddress(options) ?? '', connection: caller?.connection },
       () => caller?.aborted || signal?.aborted || false,
     );
     return this.#signatures.run(client, job, { timeoutMs, timeoutError });
@@ -124,7 +124,7 @@ export class TokenChecker {
         // An earlier call with the same token may have had its turn meanwhile.
         const known = this.#verified.get(token);
         if (known || !(await verifyToken(token, secret, this.#clock.wallMs()))) return known;
-        const granted = claims.prefixes.map((prefix) => ({ type: 'read' as const, ...spanOf(prefix) }));
+        const granted = claims.prefixes.map((prefix) => ({ type: 'read' as const, ...toSpan(prefix) }));
         const verified = {
           claims,
           name: claims.sub as string,

@@ -40,7 +40,7 @@ export async function signToken(claims: Claims, secret: string | undefined): Pro
 }
 
 /** Returns what a token claims, which is not to be trusted yet, or `undefined` if it is malformed. */
-export function claimsOf(token: string): Claims | undefined {
+export function readClaims(token: string): Claims | undefined {
   if (token.length > TOKEN_LIMITS.chars || !COMPACT_FORM.test(token)) return undefined;
   try {
     const claims = decodeJwt(token);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { MemoryBudget, schedulerOf } from '@muster/admission';
+import { getScheduler, MemoryBudget } from '@muster/admission';
 import { deferred, ManualClock, utf8 } from '@muster/base';
 import { KvError, servicesPrefix } from '@muster/contract';
 import type { CallOptions, RangeRequest } from '@muster/kv';
@@ -248,8 +248,8 @@ test("a small batch of renewals does not wait behind its address's other work", 
   const clock = new ManualClock();
   const { api, ask } = testV1({ clock });
   await api.leaseGrant({ id: 1n, ttlSeconds: 5 });
-  t.mock.getter(schedulerOf(clock), 'shouldYield', () => true);
-  const turn = t.mock.method(schedulerOf(clock), 'yield', async () => {});
+  t.mock.getter(getScheduler(clock), 'shouldYield', () => true);
+  const turn = t.mock.method(getScheduler(clock), 'yield', async () => {});
   const response = await ask('/v1/leases/keepalive', putJson({ ids: ['0000000000000001'] }, 'POST'));
   assert.match(await response.text(), /"ttl":5/);
   assert.equal(turn.mock.callCount(), 0);

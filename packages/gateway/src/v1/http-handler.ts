@@ -7,11 +7,11 @@ import type { Prng } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Hono } from 'hono';
 import { addRestCors, NOT_EMBEDDED } from '../http/cors.ts';
-import { headOf, type NodeEnv } from '../http/node-bindings.ts';
+import { getRequestHead, type NodeEnv } from '../http/node-bindings.ts';
 import { problemResponse } from '../http/problem-details.ts';
 import { emptyReply, type Reply, ReplyHeaders, setHeaders, textReply } from '../http/reply.ts';
 import { type Refusal, type RequestChecks, RULES } from '../http/request-checks.ts';
-import { requestIdOf } from '../http/request-id.ts';
+import { chooseRequestId } from '../http/request-id.ts';
 import { splitUrl } from '../http/request-target.ts';
 import type { V1Env } from './routing/router.ts';
 
@@ -25,7 +25,7 @@ export type V1Handler = (
 export function v1Handler(app: Hono, checks: RequestChecks, prng: Prng): V1Handler {
   const { originPolicy } = checks;
   return (request, env, send) => {
-    const head = headOf(request, env);
+    const head = getRequestHead(request, env);
     const { headers, socket } = head;
     const url = splitUrl(request.url);
     const isPreflight = request.method === 'OPTIONS';
@@ -34,7 +34,7 @@ export function v1Handler(app: Hono, checks: RequestChecks, prng: Prng): V1Handl
     // A page that is not allowed gets no CORS headers.
     if (refusal?.reason === 'host' || refusal?.reason === 'origin')
       return send(textReply(refusal.status, refusal.text));
-    const requestId = requestIdOf(headers, prng);
+    const requestId = chooseRequestId(headers, prng);
     const respond = (reply: Reply): Response => {
       reply.headers.set('x-request-id', requestId);
       if (verdict.headers !== undefined) setHeaders(reply.headers, verdict.headers);

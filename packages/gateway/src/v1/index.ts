@@ -68,7 +68,7 @@ export function createV1(deps: V1Deps): V1 {
   const watch = new WatchGateway(context, cluster, observers, new RenewalBatcher(context, deps.rate));
   const others = deps.askOthers && new PeerObservers('observers', deps.askOthers);
   const othersCalls = deps.askOthers && new PeerObservers('calls', deps.askOthers);
-  const observersRoute = new ObserversRoute(context, observers, others, deps.userOf);
+  const observersRoute = new ObserversRoute(context, observers, others, deps.findUser);
   const answerObservers = peerQueryHandler(observers, context.scheduler);
   const documentHeaders = { 'content-type': 'application/json', 'cache-control': 'no-cache' };
   const router = new V1Router(context, document, {

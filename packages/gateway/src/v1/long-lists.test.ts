@@ -1,7 +1,7 @@
 /** However much a client has stored, a small request takes no long step and ends when the client leaves. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { schedulerOf } from '@muster/admission';
+import { getScheduler } from '@muster/admission';
 import { ManualClock, Prng, utf8 } from '@muster/base';
 import { idToHex, type KeyPage } from '@muster/contract';
 import type { EtcdApi } from '@muster/kv';
@@ -96,7 +96,7 @@ test('others are served while very long keys are looked at', async (t) => {
   const { api, ask } = testV1({ clock });
   const prefix = '/muster/default/services/';
   for (let i = 0; i < 4; i++) await api.put({ key: utf8(`${prefix}${i}`.padEnd(300_000, 'x')) });
-  const { mock } = t.mock.method(schedulerOf(clock), 'yield', async () => {});
+  const { mock } = t.mock.method(getScheduler(clock), 'yield', async () => {});
   assert.equal((await ask('/v1/kv?delimiter=/&keysOnly=true')).status, 200);
   assert.ok(mock.callCount() >= 4, `${mock.callCount()} turns`);
 });

@@ -1,4 +1,4 @@
-import { addressOf, LIMITS, Limiter } from '@muster/admission';
+import { getClientAddress, LIMITS, Limiter } from '@muster/admission';
 import type { Clock } from '@muster/base';
 import { onAbort } from '@muster/base';
 import { KvError } from '@muster/contract';
@@ -21,7 +21,7 @@ export class BlockedCalls {
   /** Runs `call` with a signal that fires in each of those cases. */
   async run<T>(options: CallOptions, call: (options: CallOptions) => Promise<T>): Promise<T> {
     if (this.#draining) throw transportClosing();
-    const release = this.#limiter.tryAcquire(addressOf(options));
+    const release = this.#limiter.tryAcquire(getClientAddress(options));
     if (release === undefined) throw tooManyRequests();
     const own = new AbortController();
     const stopListening = onAbort(options.signal, () => own.abort());

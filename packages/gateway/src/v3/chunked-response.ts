@@ -4,7 +4,7 @@ import type { Steps } from '@muster/base';
 import type { TextParts } from '@muster/etcd';
 import { drainedOrClosed, type RequestHead, type Responder } from '../http/exchange.ts';
 import { abortResponse } from '../http/open-requests.ts';
-import { clientIdOf } from '../http/request-body.ts';
+import { getClientId } from '../http/request-body.ts';
 
 /**
  * Writes the body of a long response in time slices, no faster than the client reads. Only one part of the text exists
@@ -16,7 +16,7 @@ export async function sendParts(
   { texts, heldBytes }: TextParts,
   shared: { readonly scheduler: Scheduler; readonly budget: MemoryBudget },
 ): Promise<void> {
-  const clientId = clientIdOf(req);
+  const clientId = getClientId(req);
   const share = shared.budget.share(clientId, () => abortResponse(req));
   const caller = abortedWhen(clientId, () => res.destroyed);
   share.hold(heldBytes);

@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { type MemoryBudget, type Scheduler, schedulerOf } from '@muster/admission';
+import { getScheduler, type MemoryBudget, type Scheduler } from '@muster/admission';
 import type { Clock, Steps } from '@muster/base';
 import { GrpcCode, httpStatusOfGrpc, type KvError } from '@muster/contract';
 import {
@@ -16,9 +16,9 @@ import {
   parseFirst,
   parseFirstInSteps,
   type Route,
-  statusOf,
   type TextParts,
   TIMEOUT_UNIT_MS,
+  toGrpcStatus,
   type UnaryRoute,
 } from '@muster/etcd';
 import type { CallOptions, ConcurrencyApi, EtcdApi } from '@muster/kv';
@@ -86,7 +86,7 @@ export class EtcdJson {
   constructor(deps: EtcdJsonDeps) {
     this.routes = routesByPath(deps);
     this.streams = new JsonStreams(deps);
-    this.scheduler = schedulerOf(deps.clock);
+    this.scheduler = getScheduler(deps.clock);
     this.bodies = { maxBytes: deps.limits.bodyBytes, clock: deps.clock, budget: deps.budget };
     this.#deps = deps;
     this.#blocked = new BlockedCalls(deps.clock, deps.limits.streams);
@@ -120,7 +120,7 @@ export class EtcdJson {
       observer.grpcSent(method, 0);
       return { status: 200, body: text };
     } catch (thrown) {
-      const error = statusOf(thrown);
+      const error = toGrpcStatus(thrown);
       code = error.code;
       return this.failure(error);
     } finally {
@@ -142,7 +142,7 @@ export class EtcdJson {
   }
 
   failure(thrown: unknown): Reply {
-    const error = statusOf(thrown);
+    const error = toGrpcStatus(thrown);
     if (error.fault !== undefined) this.#deps.onFault(error.fault);
     return { status: httpStatusOfGrpc(error.code), body: errorBody(error) };
   }

@@ -10,7 +10,7 @@ import {
   type JsonValue,
   messageTooLarge,
   type StreamRoute,
-  statusOf,
+  toGrpcStatus,
   tooManyRequests,
   type UnaryRoute,
 } from '@muster/etcd';
@@ -20,9 +20,9 @@ import type { RequestHead, Responder } from '../http/exchange.ts';
 import { probeIfUnanswered } from '../http/liveness-probe.ts';
 import type { OpenRequests } from '../http/open-requests.ts';
 import { TEXT_TYPE } from '../http/reply.ts';
-import { type BodyFailure, clientIdOf, readRequestBody } from '../http/request-body.ts';
+import { type BodyFailure, getClientId, readRequestBody } from '../http/request-body.ts';
 import { type RequestChecks, RULES } from '../http/request-checks.ts';
-import { pathOf } from '../http/request-target.ts';
+import { parsePath } from '../http/request-target.ts';
 import { apart, httpChunks } from '../outbox/framing.ts';
 import { Outbox, Outboxes } from '../outbox/outbox.ts';
 import { errorBody, streamErrorBody } from './error-bodies.ts';
@@ -92,7 +92,7 @@ export class EtcdHttpHandler {
 
   /** Returns the CORS headers of the response, or `undefined` if it has sent a refusal. */
   #admit(req: RequestHead, res: Responder): RawHeaders | undefined {
-    const { refusal } = this.#options.checks.check(RULES.v3, req, pathOf(req.url as string));
+    const { refusal } = this.#options.checks.check(RULES.v3, req, parsePath(req.url as string));
     if (refusal && refusal.reason !== 'rate') return void send(res, refusal.status, TEXT_TYPE, refusal.text);
     const cors = this.#options.cors(req.headers.origin);
     if (refusal === undefined) return cors;
@@ -109,7 +109,7 @@ export class EtcdHttpHandler {
       if ('why' in body) return exchange.reply(bodyError(body, bodies.maxBytes));
       exchange.run(
         route,
-        bufferOf(body),
+        toBuffer(body),
         route.method.duration === 'blocking' ? goneSignal(req, res) : undefined,
       );
     });
@@ -126,9 +126,9 @@ export class EtcdHttpHandler {
     let call: JsonStream | undefined;
     try {
       const options = callOptions(req.headers);
-      call = this.#json.streams.open({ route, output, options, clientId: clientIdOf(req) });
+      call = this.#json.streams.open({ route, output, options, clientId: getClientId(req) });
     } catch (thrown) {
-      output.refuse(statusOf(thrown));
+      output.refuse(toGrpcStatus(thrown));
     }
     if (call === undefined) return;
     const open = call;
@@ -149,7 +149,7 @@ export class EtcdHttpHandler {
   }
 }
 
-function bufferOf(bytes: Uint8Array): Buffer {
+function toBuffer(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
@@ -243,7 +243,7 @@ class HttpOutput implements LineOutput {
     res.writeHead(200, [...this.#cors, ...GRPC_TYPE]);
     res.flushHeaders();
     const { budget, bufferedBytes } = this.#options;
-    const client = { budget, clientId: clientIdOf(this.#req) };
+    const client = { budget, clientId: getClientId(this.#req) };
     const options = { limitBytes: bufferedBytes, onRoom: () => this.onRoom(), client };
     // HTTP/1.0 and HTTP/2 have no chunks, and a departed client has no socket. Those cases go through Node.
     const socket = res.chunkedEncoding ? res.socket : null;

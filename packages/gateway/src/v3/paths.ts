@@ -2,7 +2,7 @@
 
 import { GrpcCode } from '@muster/contract';
 import { GrpcStatus } from '@muster/etcd';
-import { pathOf } from '../http/request-target.ts';
+import { parsePath } from '../http/request-target.ts';
 import { ROUTE_PREFIXES } from './etcd-json.ts';
 
 export const NO_SUCH_CALL = new GrpcStatus(GrpcCode.NOT_FOUND, 'Not Found');
@@ -25,7 +25,7 @@ export function etcdTarget(target: string): string | undefined {
 /** Drops the query and resolves percent escapes. Returns `undefined` for a malformed escape. */
 export function decodePath(url: string): string | undefined {
   try {
-    return decodeURIComponent(pathOf(url));
+    return decodeURIComponent(parsePath(url));
   } catch {
     return undefined;
   }

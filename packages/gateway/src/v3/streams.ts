@@ -16,7 +16,7 @@ import {
   parseMessage,
   type StreamRoute,
   type StreamSession,
-  statusOf,
+  toGrpcStatus,
   tooManyRequests,
   transportClosing,
 } from '@muster/etcd';
@@ -115,7 +115,7 @@ export class JsonStream implements CallStream<JsonLine> {
     this.#session = route.open(this);
     if (options.timeoutMs !== undefined)
       this.#deadline = deps.clock.schedule(options.timeoutMs, () =>
-        this.end(statusOf(new KvError('DEADLINE'))),
+        this.end(toGrpcStatus(new KvError('DEADLINE'))),
       );
   }
 
@@ -232,7 +232,7 @@ export class JsonStream implements CallStream<JsonLine> {
         this.#input.clear();
       }
     } catch (thrown) {
-      this.#unreadable(statusOf(thrown).message);
+      this.#unreadable(toGrpcStatus(thrown).message);
     }
   }
 

@@ -2,7 +2,7 @@ import { chargedRoute, evicted, type UnaryRoute } from '@muster/etcd';
 import type { RawHeaders } from '../http/cors.ts';
 import type { RequestHead, Responder } from '../http/exchange.ts';
 import { HttpCaller } from '../http/http-caller.ts';
-import { clientIdOf } from '../http/request-body.ts';
+import { getClientId } from '../http/request-body.ts';
 import { sendParts } from './chunked-response.ts';
 import { callOptions, type EtcdJson, type Reply, withSource } from './etcd-json.ts';
 import { ResponseBatch } from './response-batch.ts';
@@ -30,7 +30,7 @@ export class HttpUnaryCall {
     const json = this.#json;
     const { budget } = json.bodies;
     try {
-      const clientId = clientIdOf(this.#req);
+      const clientId = getClientId(this.#req);
       const known = withSource(route, callOptions(this.#req.headers), this.#req.socket.remoteAddress);
       let isRepeatable = true;
       const share = budget.share(clientId, () => {

@@ -20,7 +20,7 @@ import type { CallOptions } from '@muster/kv';
 import type { WebSocket } from 'ws';
 import { etcdSocketToken } from '../http/credentials.ts';
 import { HttpCaller } from '../http/http-caller.ts';
-import { clientIdOf } from '../http/request-body.ts';
+import { getClientId } from '../http/request-body.ts';
 import { Outbox, type Outboxes } from '../outbox/outbox.ts';
 import { errorBody, streamErrorBody } from './error-bodies.ts';
 import { type EtcdJson, withSource } from './etcd-json.ts';
@@ -54,10 +54,10 @@ export function serveEtcdSocket(
   if (route === undefined) return sendLast(ws, Buffer.from(errorBody(NO_SUCH_CALL)));
   if (route.type === 'unary') {
     const known = withSource(route, options, request.socket.remoteAddress);
-    return serveUnary(json, ws, route, known, clientIdOf(request));
+    return serveUnary(json, ws, route, known, getClientId(request));
   }
   const output = new SocketOutput(ws, request, deps);
-  const call = json.streams.open({ route, output, options, clientId: clientIdOf(request) });
+  const call = json.streams.open({ route, output, options, clientId: getClientId(request) });
   if (call === undefined) return;
   output.call = call;
   ws.on('message', (data: Buffer) => {
@@ -167,7 +167,7 @@ class SocketOutput implements LineOutput {
       limitBytes: bufferedBytes,
       onRoom: () => this.call?.room(),
       isOpen: () => ws.readyState === ws.OPEN,
-      client: { budget: json.bodies.budget, clientId: clientIdOf(request) },
+      client: { budget: json.bodies.budget, clientId: getClientId(request) },
     });
   }
 

@@ -85,7 +85,7 @@ export class ConnectionLimiter {
     // Look the address up again, because making room may have removed it.
     const client = this.#clients.get(from) ?? { size: 0, idle: new Set() };
     this.#clients.set(from, client);
-    const key = keyOf(socket);
+    const key = getKey(socket);
     const slot: Slot = new Slot(
       client,
       () => socket.destroy(),
@@ -106,7 +106,7 @@ export class ConnectionLimiter {
   of(socket: Socket): Slot | undefined {
     const known = this.#known.get(socket);
     if (known !== undefined) return known;
-    const slot = this.#slots.get(keyOf(socket));
+    const slot = this.#slots.get(getKey(socket));
     if (slot !== undefined) this.#known.set(socket, slot);
     return slot;
   }
@@ -162,7 +162,7 @@ export class ConnectionLimiter {
   }
 }
 
-function keyOf(socket: Socket): unknown {
+function getKey(socket: Socket): unknown {
   const { remoteAddress, remotePort, localAddress, localPort } = socket;
   return remotePort === undefined ? socket : `${remoteAddress}:${remotePort}>${localAddress}:${localPort}`;
 }

@@ -55,7 +55,7 @@ export function detectProtocol(
     if (bytes !== null) held = held.length === 0 ? bytes : Buffer.concat([held, bytes]);
     else if (isDecided) hasEnded = true;
     else submit(() => socket.destroy());
-    decide(protocolOf(held));
+    decide(sniffProtocol(held));
     return held.length < HELD_BYTES_MAX;
   };
   const cancelDeadline = (): void => {
@@ -66,7 +66,7 @@ export function detectProtocol(
 }
 
 /** Returns `undefined` if more bytes are needed. */
-function protocolOf(first: Buffer): Sniffed | undefined {
+function sniffProtocol(first: Buffer): Sniffed | undefined {
   if (first[0] === TLS_HANDSHAKE) return 'tls';
   for (let i = 0; i < PREFACE.length; i++) {
     if (i === first.length) return undefined;

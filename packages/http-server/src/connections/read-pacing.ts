@@ -2,12 +2,12 @@ import type { Socket } from 'node:net';
 import {
   type BudgetShare,
   type ClientId,
+  getScheduler,
   identifyClient,
   inLane,
   type MemoryBudget,
   type Priority,
   type RunQueue,
-  schedulerOf,
 } from '@muster/admission';
 import type { Clock } from '@muster/base';
 import { fitHeap } from '../process/heap-limits.ts';
@@ -53,7 +53,7 @@ export class ReadPacer {
   constructor(priority: Priority, budget?: MemoryBudget, clock: Clock = nodeClock) {
     this.clock = clock;
     this.#budget = budget;
-    this.#queue = schedulerOf(clock).queues[priority];
+    this.#queue = getScheduler(clock).queues[priority];
   }
 
   /** Whether a connection that has ended should wait to be cleaned up. */

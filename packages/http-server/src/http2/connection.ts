@@ -20,7 +20,7 @@ import {
   uint32s,
   WINDOW_DEFAULT,
 } from './protocol.ts';
-import { isRegularField, requestHeadOf } from './request-head.ts';
+import { isRegularField, parseRequestHead } from './request-head.ts';
 import { Sender } from './sender.ts';
 import { readSettings, windowOverflow, writeSettings } from './settings.ts';
 import { Http2Stream, STREAM_WINDOW, type StreamHost } from './stream.ts';
@@ -292,7 +292,7 @@ export class Http2Connection extends EventEmitter<Events> implements StreamHost 
         if ((frame.payload.readInt32BE(0) & UINT31_MAX) !== frame.streamId) return;
         throw protocolError('a stream cannot depend on itself');
       case FrameType.RST_STREAM:
-        return this.#streamOf(frame)?.close();
+        return this.#findStream(frame)?.close();
       case FrameType.SETTINGS:
         return this.#onSettings(frame);
       case FrameType.PING:
@@ -303,7 +303,7 @@ export class Http2Connection extends EventEmitter<Events> implements StreamHost 
   }
 
   /** Returns `undefined` if the frame's stream has closed. Throws `ConnectionError` if it was never opened. */
-  #streamOf({ streamId }: Frame): ServerStream | undefined {
+  #findStream({ streamId }: Frame): ServerStream | undefined {
     if (streamId > this.#lastStreamId) throw protocolError(`stream ${streamId} has not been opened`);
     return this.#streams.get(streamId);
   }
@@ -315,7 +315,7 @@ export class Http2Connection extends EventEmitter<Events> implements StreamHost 
 
   #onData(frame: Frame): void {
     const { streamId, flags, payload } = frame;
-    const stream = this.#streamOf(frame);
+    const stream = this.#findStream(frame);
     const data = unpadded(frame);
     this.#receivedBytes += payload.length;
     if (this.#receivedBytes >= CONNECTION_WINDOW / 4) {
@@ -350,7 +350,7 @@ export class Http2Connection extends EventEmitter<Events> implements StreamHost 
       this.#writer.writeFields(streamId, HEADERS_TOO_LARGE, true);
       return endsStream ? this.#control.countMistake() : this.failStream(streamId, Http2Code.NO_ERROR);
     }
-    const head = requestHeadOf(fields);
+    const head = parseRequestHead(fields);
     if (head === undefined || dependsOnItself || (endsStream && (head.contentLength ?? 0) > 0)) {
       // nginx counts a reset that no status precedes as a failure of the server.
       this.#writer.writeFields(streamId, BAD_REQUEST, !endsStream);
@@ -398,7 +398,7 @@ export class Http2Connection extends EventEmitter<Events> implements StreamHost 
       if (this.sender.window > UINT31_MAX) throw windowOverflow();
       return this.sender.wake();
     }
-    const stream = this.#streamOf(frame);
+    const stream = this.#findStream(frame);
     if (stream === undefined) return;
     if (bytes === 0) this.failStream(frame.streamId, Http2Code.PROTOCOL_ERROR);
     else if (!stream.widen(bytes)) this.failStream(frame.streamId, Http2Code.FLOW_CONTROL_ERROR);

@@ -42,7 +42,7 @@ export class FieldBlockReader {
   take(frame: Frame): FieldBlock | undefined {
     const isLast = (frame.flags & Flag.END_HEADERS) !== 0;
     if (this.#open === undefined) {
-      const first = beginningOf(frame);
+      const first = beginFieldBlock(frame);
       if (isLast) return first;
       const collector = new Collector(HEADER_LIST_BYTES_MAX);
       // A view would keep the whole read buffer alive.
@@ -61,7 +61,7 @@ export class FieldBlockReader {
   }
 }
 
-function beginningOf(frame: Frame): FieldBlock {
+function beginFieldBlock(frame: Frame): FieldBlock {
   const { streamId, flags } = frame;
   const endsStream = (flags & Flag.END_STREAM) !== 0;
   const payload = unpadded(frame);

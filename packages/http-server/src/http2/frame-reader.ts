@@ -47,7 +47,7 @@ export class FrameReader {
       const end = start + frameBytes(chunk, start);
       if (end <= chunk.length) {
         this.#at = end;
-        return frameOf(chunk, start, end);
+        return parseFrame(chunk, start, end);
       }
     }
     return this.#collect();
@@ -65,7 +65,7 @@ export class FrameReader {
       if (length === partial.length) {
         this.#partial = NO_BYTES;
         this.#filled = 0;
-        return frameOf(partial, 0, length);
+        return parseFrame(partial, 0, length);
       }
       this.#partial = Buffer.allocUnsafe(length);
       partial.copy(this.#partial);
@@ -83,7 +83,7 @@ function frameBytes(bytes: Buffer, at: number): number {
   throw new ConnectionError(Http2Code.FRAME_SIZE_ERROR, text);
 }
 
-function frameOf(bytes: Buffer, start: number, end: number): Frame {
+function parseFrame(bytes: Buffer, start: number, end: number): Frame {
   const frame = {
     type: bytes[start + 3] as number,
     flags: bytes[start + 4] as number,

@@ -21,11 +21,11 @@ const INTEGER_BITS_MAX = 28;
 const NAME = /^:?[a-z0-9!#$%&'*+\-.^_`|~]+$/;
 const VALUE = /^[\t\x20-\x7e\x80-\xff]*$/;
 
-function fieldOf(name: string, value: string, isNameValid = NAME.test(name)): Field {
+function createField(name: string, value: string, isNameValid = NAME.test(name)): Field {
   return { name, value, isNameValid, isValueValid: VALUE.test(value) };
 }
 
-const sizeOf = ({ name, value }: Field): number => name.length + value.length + FIELD_OVERHEAD;
+const measureField = ({ name, value }: Field): number => name.length + value.length + FIELD_OVERHEAD;
 const invalid = (what: string) => new ConnectionError(Http2Code.COMPRESSION_ERROR, `HPACK: ${what}`);
 
 /** Appendix A. The first entry has the index 1. */
@@ -40,7 +40,7 @@ const STATIC_TABLE: readonly Field[] = `
   .trim()
   .split(/\s+/)
   .map((entry) => entry.split('='))
-  .map(([name = '', value = '']) => fieldOf(name, value.replace('+', ' ')));
+  .map(([name = '', value = '']) => createField(name, value.replace('+', ' ')));
 
 /** Decodes the field blocks of one connection, which must all pass through it in order. */
 export class HpackDecoder {
@@ -66,7 +66,7 @@ export class HpackDecoder {
       }
       const field =
         first >= 0x80 ? this.#entry(this.#integer(block, 7)) : this.#literal(block, first >= 0x40);
-      listBytes += sizeOf(field);
+      listBytes += measureField(field);
       if (listBytes <= listBytesMax) fields.push(field);
     }
     return listBytes <= listBytesMax ? fields : undefined;
@@ -83,10 +83,11 @@ export class HpackDecoder {
 
   #literal(block: Buffer, isIndexed: boolean): Field {
     const index = this.#integer(block, isIndexed ? 6 : 4);
-    const field = index === 0 ? fieldOf(this.#string(block), this.#string(block)) : this.#named(index, block);
+    const field =
+      index === 0 ? createField(this.#string(block), this.#string(block)) : this.#named(index, block);
     if (isIndexed) {
       this.#table.push(field);
-      this.#tableBytes += sizeOf(field);
+      this.#tableBytes += measureField(field);
       this.#evict();
     }
     return field;
@@ -95,7 +96,7 @@ export class HpackDecoder {
   /** A name from the table is not scanned again, because two bytes of input can refer to 4 KiB. */
   #named(index: number, block: Buffer): Field {
     const { name, isNameValid } = this.#entry(index);
-    return fieldOf(name, this.#string(block), isNameValid);
+    return createField(name, this.#string(block), isNameValid);
   }
 
   #resize(capacity: number): void {
@@ -105,7 +106,7 @@ export class HpackDecoder {
   }
 
   #evict(): void {
-    while (this.#tableBytes > this.#capacity) this.#tableBytes -= sizeOf(this.#table.shift() as Field);
+    while (this.#tableBytes > this.#capacity) this.#tableBytes -= measureField(this.#table.shift() as Field);
   }
 
   #integer(block: Buffer, prefixBits: number): number {

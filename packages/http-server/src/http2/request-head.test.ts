@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { bytesOfEach } from '../../../../test/support/garbage.ts';
-import { requestHeadOf } from './request-head.ts';
+import { parseRequestHead } from './request-head.ts';
 
 test('a header whose name is a number takes no more memory than another', () => {
   const headers = [
@@ -11,6 +11,6 @@ test('a header whose name is a number takes no more memory than another', () => 
     ['1000', 'a'],
   ] as const;
   const fields = headers.map(([name, value]) => ({ name, value, isNameValid: true, isValueValid: true }));
-  assert.equal(requestHeadOf(fields)?.headers[1000], 'a');
-  assert.ok(bytesOfEach(() => requestHeadOf(fields)) < 4000);
+  assert.equal(parseRequestHead(fields)?.headers[1000], 'a');
+  assert.ok(bytesOfEach(() => parseRequestHead(fields)) < 4000);
 });

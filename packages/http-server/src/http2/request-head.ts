@@ -37,7 +37,7 @@ const NO_PROPERTIES: object = Object.freeze(Object.create(null));
  * Returns `undefined` if the request is malformed. Any authority is accepted, as by Go's gRPC server: etcd's client 3.4
  * sends `http://10.0.0.1:2379`, and 3.5.0 sends `#initially=[10.0.0.1:2379]`.
  */
-export function requestHeadOf(fields: readonly Field[]): RequestHead | undefined {
+export function parseRequestHead(fields: readonly Field[]): RequestHead | undefined {
   const headers: RequestHeaders = Object.create(NO_PROPERTIES);
   const rawHeaders: string[] = [];
   let isPseudoAllowed = true;

@@ -3,8 +3,8 @@ import type { X509Certificate } from 'node:crypto';
 import { lookup, Resolver } from 'node:dns/promises';
 
 type Dns = {
-  addressesOf(name: string): Promise<readonly string[]>;
-  namesOf(address: string): Promise<readonly string[]>;
+  resolveAddresses(name: string): Promise<readonly string[]>;
+  resolveNames(address: string): Promise<readonly string[]>;
 };
 
 /** A connecting peer does not wait longer than this for its handshake. */
@@ -15,8 +15,8 @@ const SEARCHES_MAX = 16;
 const NAMES_MAX = 64;
 
 const SYSTEM_DNS: Dns = {
-  addressesOf: async (name) => (await lookup(name, { all: true })).map(({ address }) => address),
-  namesOf: (address) => new Resolver({ timeout: DEADLINE_MS / 2, tries: 1 }).reverse(address),
+  resolveAddresses: async (name) => (await lookup(name, { all: true })).map(({ address }) => address),
+  resolveNames: (address) => new Resolver({ timeout: DEADLINE_MS / 2, tries: 1 }).reverse(address),
 };
 
 export class AddressCheck {
@@ -29,7 +29,7 @@ export class AddressCheck {
   }
 
   /** Resolves with the reason to refuse the peer, or with `undefined` to admit it. */
-  async refusalOf(certificate: X509Certificate, remoteAddress: string): Promise<string | undefined> {
+  async findRefusal(certificate: X509Certificate, remoteAddress: string): Promise<string | undefined> {
     // A socket may report an IPv4-mapped address or a zone, which certificates do not contain.
     const address = remoteAddress.replace(/^::ffff:(?=\d+\.)|%.*/g, '');
     // Node escapes commas inside a name.
@@ -64,12 +64,12 @@ export class AddressCheck {
       const forward = async () => {
         for (const name of names.filter((one) => !one.startsWith('*.')).slice(0, NAMES_MAX)) {
           if (isDecided) return;
-          const found = await this.#dns.addressesOf(name).catch(() => undefined);
+          const found = await this.#dns.resolveAddresses(name).catch(() => undefined);
           if (found?.includes(address)) decide();
         }
       };
       const reverse = async () => {
-        const found = await this.#dns.namesOf(address);
+        const found = await this.#dns.resolveNames(address);
         if (found.some((host) => names.some((name) => covers(name, host.toLowerCase())))) decide();
       };
       // The system's lookups cannot be cancelled, so they count against the limit until they end.

@@ -47,10 +47,10 @@ export class ExpiryMonitor {
   constructor(files: readonly CertificateFile[], lists: readonly Dated[], name: string, log: Log) {
     this.#name = name;
     this.#log = log;
-    const all = files.flatMap(certificatesOf);
+    const all = files.flatMap(parseCertificates);
     const own = all.filter(({ kind }) => kind === 'own');
     const authorities = all.filter(({ kind }) => kind === 'authority');
-    this.#watched = [...[...own, ...thatMatter(authorities, own)].map(datesOf), ...lists].map((dated) => ({
+    this.#watched = [...[...own, ...thatMatter(authorities, own)].map(readDates), ...lists].map((dated) => ({
       ...dated,
       said: 'valid',
       saidMs: -Infinity,
@@ -60,7 +60,7 @@ export class ExpiryMonitor {
   /** Logs new problems at once and repeats lasting ones daily. It is cheap enough to call on new connections. */
   look(nowMs: number): void {
     for (const watched of this.#watched) {
-      const state = stateOf(watched, nowMs);
+      const state = getState(watched, nowMs);
       if (state === watched.said && nowMs - watched.saidMs < DAY_MS) continue;
       watched.said = state;
       watched.saidMs = nowMs;
@@ -78,7 +78,7 @@ export class ExpiryMonitor {
   }
 }
 
-function datesOf({ file, kind, certificate: { subject, validFrom, validTo } }: Found): Dated {
+function readDates({ file, kind, certificate: { subject, validFrom, validTo } }: Found): Dated {
   return {
     file,
     kind,
@@ -88,13 +88,13 @@ function datesOf({ file, kind, certificate: { subject, validFrom, validTo } }: F
   };
 }
 
-function stateOf({ fromMs: from, toMs: to }: Dated, nowMs: number): State {
+function getState({ fromMs: from, toMs: to }: Dated, nowMs: number): State {
   if (nowMs < from) return 'is not valid yet';
   if (nowMs > to) return 'has expired';
   return to - nowMs < Math.min(SOON_MS, SOON_SHARE * (to - from)) ? 'expires soon' : 'valid';
 }
 
-function certificatesOf({ file, kind, bytes }: CertificateFile): Found[] {
+function parseCertificates({ file, kind, bytes }: CertificateFile): Found[] {
   const found = bytes.toString('latin1').match(PEM) ?? [];
   return found.flatMap((pem) => {
     const certificate = parsed(pem);

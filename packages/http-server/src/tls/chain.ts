@@ -3,7 +3,7 @@
  * chain even if its root is unknown, with keys that the client chose. Here only trusted keys are used.
  */
 import { X509Certificate } from 'node:crypto';
-import { pemOf } from './pem.ts';
+import { encodePem } from './pem.ts';
 
 /** Real chains have up to four. */
 export const CERTIFICATES_MAX = 10;
@@ -25,8 +25,8 @@ export const VERIFY_REASONS = {
 } as const;
 
 /** Parses DER. Node would prefer PEM text inside the bytes, which is not what OpenSSL reads in a handshake. */
-export function certificateOf(der: Buffer): X509Certificate {
-  return new X509Certificate(pemOf('CERTIFICATE', der));
+export function parseCertificate(der: Buffer): X509Certificate {
+  return new X509Certificate(encodePem('CERTIFICATE', der));
 }
 
 /**

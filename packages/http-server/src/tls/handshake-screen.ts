@@ -4,7 +4,7 @@
  */
 import type { X509Certificate } from 'node:crypto';
 import zlib from 'node:zlib';
-import { CERTIFICATES_MAX, certificateOf } from './chain.ts';
+import { CERTIFICATES_MAX, parseCertificate } from './chain.ts';
 import { RecordDecryptor } from './record-decryptor.ts';
 
 const Content = { changeCipherSpec: 20, alert: 21, handshake: 22, encrypted: 23 } as const;
@@ -136,7 +136,7 @@ export class HandshakeScreen {
     let reason: string | undefined;
     try {
       const plain = type === Message.certificate ? body : decompress(body);
-      chain = certificatesIn(plain, this.#opener !== undefined).map(certificateOf);
+      chain = certificatesIn(plain, this.#opener !== undefined).map(parseCertificate);
       reason = this.#check?.(chain);
     } catch (error) {
       if (error instanceof HandshakeRefused) throw error;

@@ -21,7 +21,7 @@ import { chainRefusal, VERIFY_REASONS } from './chain.ts';
 import { cipherList, opensslCipher } from './cipher-suites.ts';
 import { type ChainCheck, HandshakeRefused } from './handshake-screen.ts';
 import { checkHost } from './host-check.ts';
-import { chainOf, type Issued, Revocations, revocationLists, shownBy } from './revocations.ts';
+import { buildChain, type Issued, Revocations, revocationLists, shownBy } from './revocations.ts';
 
 type TlsFiles = {
   /** PEM, the leaf first. */
@@ -149,7 +149,7 @@ export class TlsIdentity {
       rejectUnauthorized: !this.policy.trustAnyServer,
       minVersion: this.policy.minVersion,
       checkServerIdentity: (host, certificate) => {
-        const reason = nameRefusalOf(certificate, this.policy);
+        const reason = findNameRefusal(certificate, this.policy);
         return reason === undefined ? checkHost(host, certificate) : new Error(reason);
       },
     };
@@ -207,7 +207,7 @@ export class TlsIdentity {
     const { authorities, revocations } = this.#loaded;
     // An authority may have two certificates. If OpenSSL knew that one is revoked, it has relied on the other.
     const counts = (each: Issued) => edition !== this.#edition || !revocations.has(each);
-    const chain = chainOf(shown ?? shownBy(socket), authorities).filter(counts);
+    const chain = buildChain(shown ?? shownBy(socket), authorities).filter(counts);
     if (chain.length === 0) return;
     this.#followed.set(socket, chain);
     this.#following ??= setInterval(() => this.refresh(), FOLLOW_MS).unref();
@@ -223,7 +223,7 @@ export class TlsIdentity {
   #closeIfRevoked(socket: TLSSocket, chain: readonly Issued[]): void {
     if (socket.destroyed || !chain.some((each) => this.#loaded.revocations.has(each))) return;
     const reason = VERIFY_REASONS.CERT_REVOKED;
-    this.#refuse({ ...remoteOf(socket), ...subjectOf(socket.getPeerCertificate()), reason });
+    this.#refuse({ ...describeRemote(socket), ...describeSubject(socket.getPeerCertificate()), reason });
     socket.destroy();
   }
 
@@ -248,13 +248,13 @@ export class TlsIdentity {
   admits(socket: TLSSocket): boolean {
     if (!this.policy.requireCertificate) return true;
     const certificate = socket.getPeerCertificate();
-    const reason = refusalOf(socket, certificate) ?? nameRefusalOf(certificate, this.policy);
+    const reason = findRefusal(socket, certificate) ?? findNameRefusal(certificate, this.policy);
     if (reason === undefined) {
       // Handlers use the common name as a user only if this flag is set.
       if (!this.policy.certificateNames) socket.authorized = false;
       return true;
     }
-    this.#refuse({ ...remoteOf(socket), ...subjectOf(certificate), reason });
+    this.#refuse({ ...describeRemote(socket), ...describeSubject(certificate), reason });
     return false;
   }
 
@@ -264,8 +264,8 @@ export class TlsIdentity {
     // The client has already disconnected.
     if (remoteAddress === undefined) return false;
     const certificate = socket.getPeerCertificate();
-    const fields = { ...remoteOf(socket), ...subjectOf(certificate) };
-    const reason = await this.#addresses.refusalOf(new X509Certificate(certificate.raw), remoteAddress);
+    const fields = { ...describeRemote(socket), ...describeSubject(certificate) };
+    const reason = await this.#addresses.findRefusal(new X509Certificate(certificate.raw), remoteAddress);
     if (reason !== undefined) this.#refuse({ ...fields, reason });
     return reason === undefined;
   }
@@ -276,7 +276,11 @@ export class TlsIdentity {
     if (error.code === 'ECONNRESET') return;
     const certificate = error instanceof HandshakeRefused ? error.certificate : undefined;
     const reason = HANDSHAKE_REASONS[error.code ?? ''] ?? tlsReason(error);
-    this.#refuse({ ...remoteOf(socket), ...(certificate && unverifiedSubjectOf(certificate)), reason });
+    this.#refuse({
+      ...describeRemote(socket),
+      ...(certificate && describeUnverifiedSubject(certificate)),
+      reason,
+    });
   }
 
   #refuse(fields: Readonly<Record<string, unknown>>): void {
@@ -355,18 +359,18 @@ function checkedAuthorities(file: string, bytes: Buffer): Buffer {
   );
 }
 
-function refusalOf(socket: TLSSocket, certificate: PeerCertificate): string | undefined {
+function findRefusal(socket: TLSSocket, certificate: PeerCertificate): string | undefined {
   if (!hasSubject(certificate)) return 'no certificate was shown';
   if (socket.authorized) return undefined;
   const code = String(socket.authorizationError ?? 'not authorized');
   return VERIFY_REASONS[code as keyof typeof VERIFY_REASONS] ?? code;
 }
 
-function nameRefusalOf(
+function findNameRefusal(
   certificate: PeerCertificate,
   { allowedNames, allowedHosts }: TlsPolicy,
 ): string | undefined {
-  const name = commonNameOf(certificate);
+  const name = getCommonName(certificate);
   if (allowedNames.length > 0 && (name === undefined || !allowedNames.includes(name))) {
     return `the common name is none of ${allowedNames.join(', ')}`;
   }
@@ -389,23 +393,23 @@ function hasSubject(certificate: PeerCertificate): boolean {
   return (certificate as Partial<PeerCertificate>).raw !== undefined;
 }
 
-function commonNameOf(certificate: Partial<PeerCertificate>): string | undefined {
+function getCommonName(certificate: Partial<PeerCertificate>): string | undefined {
   const name: string | string[] | undefined = certificate.subject?.CN;
   return Array.isArray(name) ? name.at(-1) : name;
 }
 
-function subjectOf(certificate: PeerCertificate): Readonly<Record<string, unknown>> {
+function describeSubject(certificate: PeerCertificate): Readonly<Record<string, unknown>> {
   if (!hasSubject(certificate)) return {};
   return {
-    subject: commonNameOf(certificate) ?? '',
+    subject: getCommonName(certificate) ?? '',
     serial: certificate.serialNumber,
-    issuer: commonNameOf({ subject: certificate.issuer }) ?? '',
+    issuer: getCommonName({ subject: certificate.issuer }) ?? '',
     validTo: certificate.valid_to,
   };
 }
 
 /** Reads only the names, because an unknown client's key may be costly even to print. */
-function unverifiedSubjectOf(certificate: X509Certificate): Readonly<Record<string, unknown>> {
+function describeUnverifiedSubject(certificate: X509Certificate): Readonly<Record<string, unknown>> {
   const commonName = (name = '') => [...name.matchAll(/^CN=(.{0,256})/gm)].at(-1)?.[1] ?? '';
   return {
     subject: commonName(certificate.subject),
@@ -415,7 +419,7 @@ function unverifiedSubjectOf(certificate: X509Certificate): Readonly<Record<stri
   };
 }
 
-function remoteOf(socket: Remote): Readonly<Record<string, unknown>> {
+function describeRemote(socket: Remote): Readonly<Record<string, unknown>> {
   return { remote: `${socket.remoteAddress ?? 'unknown'}:${socket.remotePort ?? 0}` };
 }
 

@@ -2,8 +2,8 @@
 import type { X509Certificate } from 'node:crypto';
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
 import { StartRefused } from '../process/start-refused.ts';
-import { certificateOf } from './chain.ts';
-import { pemOf } from './pem.ts';
+import { parseCertificate } from './chain.ts';
+import { encodePem } from './pem.ts';
 
 type Element = { readonly tag: number; readonly body: Buffer; readonly end: number };
 
@@ -31,15 +31,15 @@ export class Revocations {
       const fields = fieldsOfList(pem);
       // RFC 5280, section 5.1. The version before these, the next update and the entries are all optional.
       const [, name, thisUpdate, ...rest] = fields.slice(fields[0]?.tag === INTEGER ? 1 : 0);
-      const issuer = hexOf(name);
-      const fromMs = timeOf(thisUpdate) ?? 0;
+      const issuer = toHex(name);
+      const fromMs = parseTime(thisUpdate) ?? 0;
       if (fromMs <= (this.#byIssuer.get(issuer)?.fromMs ?? -Infinity)) continue;
-      const entries = elementsOf(rest.find(({ tag }) => tag === SEQUENCE)?.body);
-      const serials = new Set(entries.map(({ body }) => hexOf(elementsOf(body)[0])));
+      const entries = parseElements(rest.find(({ tag }) => tag === SEQUENCE)?.body);
+      const serials = new Set(entries.map(({ body }) => toHex(parseElements(body)[0])));
       this.#byIssuer.set(issuer, {
-        subject: commonNameOf(name),
+        subject: parseCommonName(name),
         fromMs,
-        toMs: timeOf(rest[0]) ?? Infinity,
+        toMs: parseTime(rest[0]) ?? Infinity,
         serials,
       });
     }
@@ -65,17 +65,17 @@ export function revocationLists(file: string, bytes: Buffer): string[] {
   const text = bytes.toString('latin1');
   const pem = /-----BEGIN X509 CRL-----[^-]*-----END X509 CRL-----/y;
   const comment = /(?:(?!-----BEGIN X509 CRL)[\t\r -\xff])*(?:\n|$|(?=-----BEGIN X509 CRL))/y;
-  const lengthOf = (pattern: RegExp, at: number) => {
+  const measureMatch = (pattern: RegExp, at: number) => {
     pattern.lastIndex = at;
     return pattern.exec(text)?.[0].length ?? 0;
   };
   const lists: string[] = [];
   let at = 0;
   while (at < bytes.length) {
-    const [ofDer, ofPem] = [signedLength(bytes.subarray(at)), lengthOf(pem, at)];
-    if (ofDer > 0) lists.push(pemOf('X509 CRL', bytes.subarray(at, at + ofDer)));
+    const [ofDer, ofPem] = [signedLength(bytes.subarray(at)), measureMatch(pem, at)];
+    if (ofDer > 0) lists.push(encodePem('X509 CRL', bytes.subarray(at, at + ofDer)));
     else if (ofPem > 0) lists.push(text.slice(at, at + ofPem));
-    const length = ofDer || ofPem || lengthOf(comment, at);
+    const length = ofDer || ofPem || measureMatch(comment, at);
     if (length === 0) break;
     at += length;
   }
@@ -89,7 +89,7 @@ function signedLength(bytes: Buffer): number {
   if (bytes[0] !== SEQUENCE || bytes.length < 2) return 0;
   const { body, end } = elementAt(bytes, 0);
   if (end > bytes.length) return 0;
-  const tags = elementsOf(body).map(({ tag }) => tag);
+  const tags = parseElements(body).map(({ tag }) => tag);
   return tags.join() === [SEQUENCE, SEQUENCE, BIT_STRING].join() ? end : 0;
 }
 
@@ -99,17 +99,19 @@ function signedLength(bytes: Buffer): number {
  */
 function newestFirst(lists: readonly string[]): string[] {
   return lists
-    .map((pem, index) => ({ pem, index, number: numberOf(pem) }))
+    .map((pem, index) => ({ pem, index, number: readListNumber(pem) }))
     .sort((a, b) => Number(b.number - a.number) || b.index - a.index)
     .map(({ pem }) => pem);
 }
 
 /** RFC 5280, section 5.2.3. A list without a number has 0. */
-function numberOf(pem: string): bigint {
+function readListNumber(pem: string): bigint {
   const wrapped = fieldsOfList(pem).find(({ tag }) => tag === LIST_EXTENSIONS);
-  const extensions = elementsOf(elementsOf(wrapped?.body)[0]?.body).map(({ body }) => elementsOf(body));
-  const value = extensions.find(([id]) => hexOf(id) === LIST_NUMBER)?.at(-1);
-  return BigInt(`0x0${hexOf(elementsOf(value?.body)[0])}`);
+  const extensions = parseElements(parseElements(wrapped?.body)[0]?.body).map(({ body }) =>
+    parseElements(body),
+  );
+  const value = extensions.find(([id]) => toHex(id) === LIST_NUMBER)?.at(-1);
+  return BigInt(`0x0${toHex(parseElements(value?.body)[0])}`);
 }
 
 function fieldsOfList(pem: string): Element[] {
@@ -126,11 +128,11 @@ export function shownBy(socket: TLSSocket): X509Certificate[] {
     each = each.issuerCertificate
   )
     chain.add(each);
-  return [...chain].map(({ raw }) => certificateOf(raw));
+  return [...chain].map(({ raw }) => parseCertificate(raw));
 }
 
 /** Names the first certificate that was shown, and every shown or trusted authority above it. */
-export function chainOf(
+export function buildChain(
   shown: readonly X509Certificate[],
   authorities: readonly X509Certificate[],
 ): Issued[] {
@@ -140,17 +142,17 @@ export function chainOf(
   return [...chain].map(({ raw }) => {
     const fields = signedFields(raw);
     const [serial, , issuer] = fields.slice(fields[0]?.tag === INTEGER ? 0 : 1);
-    return { issuer: hexOf(issuer), serial: hexOf(serial) };
+    return { issuer: toHex(issuer), serial: toHex(serial) };
   });
 }
 
 /** Certificates and lists both begin with the sequence that their signature covers. */
 function signedFields(der: Buffer): Element[] {
-  return elementsOf(elementsOf(elementsOf(der)[0]?.body)[0]?.body);
+  return parseElements(parseElements(parseElements(der)[0]?.body)[0]?.body);
 }
 
 /** Splits DER into its elements. It never throws, whatever the bytes are. */
-function elementsOf(der: Buffer = Buffer.alloc(0)): Element[] {
+function parseElements(der: Buffer = Buffer.alloc(0)): Element[] {
   const elements: Element[] = [];
   for (let at = 0; at + 2 <= der.length; ) {
     const element = elementAt(der, at);
@@ -170,7 +172,7 @@ function elementAt(der: Buffer, at: number): Element {
 }
 
 /** Returns `undefined` for anything but a time. RFC 5280 lets years of two digits begin with 1950. */
-function timeOf(element: Element | undefined): number | undefined {
+function parseTime(element: Element | undefined): number | undefined {
   if (element?.tag !== UTC_TIME && element?.tag !== GENERALIZED_TIME) return undefined;
   const text = element.body.toString('latin1');
   const century = element.tag === GENERALIZED_TIME ? '' : text < '50' ? '20' : '19';
@@ -178,11 +180,11 @@ function timeOf(element: Element | undefined): number | undefined {
   return Number.isNaN(ms) ? undefined : ms;
 }
 
-function commonNameOf(name: Element | undefined): string {
-  const pairs = elementsOf(name?.body).map(({ body }) => elementsOf(elementsOf(body)[0]?.body));
-  return pairs.findLast(([type]) => hexOf(type) === COMMON_NAME)?.[1]?.body.toString() ?? '';
+function parseCommonName(name: Element | undefined): string {
+  const pairs = parseElements(name?.body).map(({ body }) => parseElements(parseElements(body)[0]?.body));
+  return pairs.findLast(([type]) => toHex(type) === COMMON_NAME)?.[1]?.body.toString() ?? '';
 }
 
-function hexOf(element: Element | undefined): string {
+function toHex(element: Element | undefined): string {
   return element?.body.toString('hex') ?? '';
 }

@@ -2,7 +2,7 @@
 import { generateKeyPairSync, randomBytes, sign } from 'node:crypto';
 import { isIP } from 'node:net';
 import { assert, concatBytes } from '@muster/base';
-import { pemOf } from './pem.ts';
+import { encodePem } from './pem.ts';
 
 type SelfSigned = {
   /** The certificate and the key are both PEM. */
@@ -69,7 +69,7 @@ export function selfSigned(hosts: readonly string[], years: number, nowMs: numbe
   const signature = sign('sha256', toBeSigned, privateKey);
   const certificate = der(TAG.sequence, toBeSigned, algorithm, der(TAG.bits, Uint8Array.of(0), signature));
   const key = privateKey.export({ type: 'pkcs8', format: 'pem' });
-  return { cert: pemOf('CERTIFICATE', certificate), key: key.toString() };
+  return { cert: encodePem('CERTIFICATE', certificate), key: key.toString() };
 }
 
 function extensions(hosts: readonly string[]): Uint8Array[] {
@@ -93,10 +93,10 @@ function extension(id: readonly number[], critical: boolean, value: Uint8Array):
 
 function der(tag: number, ...parts: readonly Uint8Array[]): Uint8Array {
   const content = concatBytes(...parts);
-  return concatBytes(Uint8Array.of(tag, ...lengthOf(content.length)), content);
+  return concatBytes(Uint8Array.of(tag, ...encodeLength(content.length)), content);
 }
 
-function lengthOf(length: number): number[] {
+function encodeLength(length: number): number[] {
   if (length < 0x80) return [length];
   assert(length < 0x10000, 'certificates are short');
   return length < 0x100 ? [0x81, length] : [0x82, length >> 8, length & 0xff];

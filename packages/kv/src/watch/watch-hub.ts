@@ -1,10 +1,10 @@
 import {
   type ClientId,
+  getScheduler,
   LIMITS,
   Limiter,
   type RunQueue,
   type Scheduler,
-  schedulerOf,
 } from '@muster/admission';
 import { assert, type Clock, mark, Prng } from '@muster/base';
 import { ERRORS, type ErrorCode } from '@muster/contract';
@@ -102,7 +102,7 @@ export class WatchHub implements WatcherOwner, ChangeListener {
     this.#header = options.header;
     this.#limits = { ...DEFAULT_WATCH_LIMITS, ...options.limits };
     this.#limiter = new Limiter({ ...LIMITS.watches, capacity: this.#limits.watchers }, options.clock);
-    this.#publishQueue = (options.scheduler ?? schedulerOf(options.clock)).queues.publish;
+    this.#publishQueue = (options.scheduler ?? getScheduler(options.clock)).queues.publish;
     this.#groups = new WatchGroups(this.#limits.overlaps);
     const prng = options.prng ?? new Prng('watch progress');
     this.#periodic = new PeriodicProgress(options.clock, prng, this.#limits);

@@ -1,5 +1,5 @@
 import { mark } from '@muster/base';
-import { epochOf, KvError } from '@muster/contract';
+import { formatEpoch, KvError } from '@muster/contract';
 import { type CallOptions, changesPermissions, type Origin } from '@muster/kv';
 import type { Member } from '../main-loop/member.ts';
 import { entriesAfter } from '../replication/recovery.ts';
@@ -121,7 +121,7 @@ export class Authenticator {
     const finish = (claims: TokenClaims | undefined): Origin | Promise<Origin> => {
       if (claims === undefined) return invalidToken();
       const isOfThisStore = () =>
-        claims.epoch === undefined || claims.epoch === epochOf(this.#member.header(undefined));
+        claims.epoch === undefined || claims.epoch === formatEpoch(this.#member.header(undefined));
       const settle = (): Origin => {
         if (!isOfThisStore()) return invalidToken();
         if (claims.revision !== this.#member.machine.auth.revision) throw new KvError('AUTH_OLD_REVISION');

@@ -1,6 +1,6 @@
-import { addressOf, LIMITS, Limiter, type Release } from '@muster/admission';
+import { getClientAddress, LIMITS, Limiter, type Release } from '@muster/admission';
 import { mark, onAbort, type Steps } from '@muster/base';
-import { epochOf, KvError } from '@muster/contract';
+import { formatEpoch, KvError } from '@muster/contract';
 import {
   type ApplyOutcome,
   type ApplyResult,
@@ -135,7 +135,7 @@ export class Calls {
 
   /** Waits for a later iteration of the event loop, so that many reads released together do not block it. */
   #yield(options: CallOptions): Promise<void> {
-    const leave = acquire(this.#reads, addressOf(options));
+    const leave = acquire(this.#reads, getClientAddress(options));
     const resumed = this.member.scheduler.yield(options.caller);
     void resumed.then(leave);
     return resumed;
@@ -217,7 +217,7 @@ export class Calls {
   }
 
   #requireEpoch(asked: string): void {
-    const epoch = epochOf(this.member.header(undefined));
+    const epoch = formatEpoch(this.member.header(undefined));
     if (asked === epoch) return;
     throw new KvError('FOREIGN_EPOCH', { detail: `the request is for store ${asked}, this is ${epoch}` });
   }
@@ -230,7 +230,7 @@ export class Calls {
   async barrier(options: CallOptions, forLearners = false): Promise<void> {
     this.admit(options, forLearners);
     return new Promise((resolve, reject) => {
-      const leave = acquire(this.#reads, addressOf(options));
+      const leave = acquire(this.#reads, getClientAddress(options));
       const stop = onAbort(options.signal, () => reject(new KvError('CANCELED')));
       const done = (error: KvError | undefined) => {
         leave();
@@ -338,7 +338,7 @@ export class Calls {
   /** Resolves with the function that releases the permit, which does nothing if the time is up or the client is gone. */
   #permitToRetry(options: CallOptions, endMs: number): Promise<() => void> {
     const { clock } = this.member;
-    const leave = acquire(this.#writes, addressOf(options));
+    const leave = acquire(this.#writes, getClientAddress(options));
     return new Promise<() => void>((resolve) => {
       const hold = () => new Promise<void>((release) => resolve(release));
       this.#writeRetries
@@ -380,7 +380,7 @@ export class Calls {
   ): Promise<Result<T>> {
     return new Promise((resolve, reject) => {
       // The member's own writes have no address, and are bounded by the proposer.
-      const address = addressOf(options);
+      const address = getClientAddress(options);
       const leave = address === undefined ? () => {} : acquire(this.#writes, address);
       const stop = onAbort(options.signal, () => reject(new KvError('CANCELED')));
       let over = false;
@@ -446,7 +446,10 @@ export class Calls {
       this.member.machine.auth.enabled && scheduler.shouldYield
         ? scheduler.yield(options.caller).then(() => call(deadlineMs))
         : call(deadlineMs);
-    return this.#forwardedCalls.run(options.caller, begin, { timeoutMs, key: addressOf(options) ?? '' });
+    return this.#forwardedCalls.run(options.caller, begin, {
+      timeoutMs,
+      key: getClientAddress(options) ?? '',
+    });
   }
 
   /** Call this inside `forward`, which bounds how many such calls wait. */

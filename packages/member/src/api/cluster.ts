@@ -96,9 +96,9 @@ export function clusterService(calls: Calls) {
 
 /** An id depends on the URLs and the second, and that of a member which was just removed cannot come back. */
 function newMemberId(member: Member, peerUrls: readonly string[]): bigint {
-  const { memberIdOf, unixSeconds } = member.options.membership;
+  const { computeMemberId, unixSeconds } = member.options.membership;
   for (let seconds = unixSeconds(); ; seconds++) {
-    const id = memberIdOf(peerUrls, seconds);
+    const id = computeMemberId(peerUrls, seconds);
     if (!member.machine.cluster.isRemoved(id)) return id;
   }
 }

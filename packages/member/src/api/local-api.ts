@@ -16,7 +16,7 @@ export interface LocalApi extends EtcdApi {
   /** Whether clients are refused because authentication is about to be enabled. */
   readonly isEnablingAuth: boolean;
   /** The user of a simple token, which may have expired. It does not extend the token's life. */
-  userOf(token: string): string | undefined;
+  findUser(token: string): string | undefined;
   /** Identifies the client, and runs `read` before users or roles can change. There is no name while authentication is off. */
   asUser<T>(options: CallOptions, read: (name: string | undefined) => T): Promise<T>;
 }
@@ -34,7 +34,7 @@ export function localApi(
     ...clusterService(calls),
     ...maintenanceService(calls, options),
     ...authService(calls),
-    userOf: (token) => member.tokens.whose(token),
+    findUser: (token) => member.tokens.whose(token),
     asUser: (options, read) =>
       calls.permitRead(options, true, checkUser, (origin) =>
         read(typeof origin === 'object' ? origin.username : undefined),

@@ -1,5 +1,5 @@
 import { mark, PASSWORD_BYTES_MAX, utf8 } from '@muster/base';
-import { epochOf, KvError } from '@muster/contract';
+import { formatEpoch, KvError } from '@muster/contract';
 import type { AuthStore, CallOptions } from '@muster/kv';
 import type { Calls } from './calls.ts';
 import { PasswordVerifier } from './password-verifier.ts';
@@ -134,7 +134,7 @@ export class Logins {
   async #issue(name: string, revision: number): Promise<string | undefined> {
     const { signed } = this.#calls.gate;
     if (signed) {
-      const epoch = epochOf(this.#calls.member.header(undefined));
+      const epoch = formatEpoch(this.#calls.member.header(undefined));
       return signed.sign({ username: name, revision, epoch });
     }
     const token = this.#calls.ports.randomText(TOKEN_LETTERS);

@@ -325,7 +325,7 @@ for (const [others, fate] of [
   [WAITING_PER_SOURCE_MAX, 'are refused'],
   [10, 'still wait'],
 ] as const) {
-  for (const [guesses, sourceOf] of [
+  for (const [guesses, getSource] of [
     [3, () => 'a'],
     [30, (i: number) => `b${i}`],
   ] as const) {
@@ -333,10 +333,10 @@ for (const [others, fate] of [
       const { ask, finish } = await crowded(others);
       const more = others === WAITING_PER_SOURCE_MAX && guesses === 30 ? WAITING_MAX - others : 0;
       for (let i = 0; i < more; i++) void ask(`name ${i}`, 'y', undefined, 'c');
-      for (let i = 0; i < guesses; i++) void ask('ann', `guess ${i}`, '#x', sourceOf(i));
+      for (let i = 0; i < guesses; i++) void ask('ann', `guess ${i}`, '#x', getSource(i));
       const unanswered = () => new Promise((resolve) => setImmediate(resolve, 'waits'));
       await unanswered();
-      assert.notEqual(await Promise.race([ask('ann', 'x', '#x', sourceOf(guesses)), unanswered()]), true);
+      assert.notEqual(await Promise.race([ask('ann', 'x', '#x', getSource(guesses)), unanswered()]), true);
       assert.equal(await ask('ann', 'x', '#x', 'home'), true);
       await finish();
     });

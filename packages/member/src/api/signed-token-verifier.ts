@@ -1,4 +1,4 @@
-import { abortedWhen, addressOf, LIMITS, Limiter } from '@muster/admission';
+import { abortedWhen, getClientAddress, LIMITS, Limiter } from '@muster/admission';
 import { type Clock, TextMap } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
@@ -65,7 +65,7 @@ export class SignedTokenVerifier {
   #queued<T>(options: CallOptions, job: () => Promise<T>, isAnswered = () => false): Promise<T> {
     const { caller, signal } = options;
     const client = abortedWhen(
-      { address: addressOf(options) ?? '', connection: caller?.connection },
+      { address: getClientAddress(options) ?? '', connection: caller?.connection },
       () => caller?.aborted || signal?.aborted || isAnswered(),
     );
     const timeoutMs = this.#host.timeoutMs(options.timeoutMs);

@@ -1,4 +1,4 @@
-import { addressOf } from '@muster/admission';
+import { getClientAddress } from '@muster/admission';
 import { EMPTY_BYTES, mark, onAbort } from '@muster/base';
 import { ERRORS, KvError } from '@muster/contract';
 import {
@@ -83,7 +83,7 @@ function start(
   // A token takes precedence over the certificate, so a watch that came with one ends instead.
   const isNamed = origin === 'anonymous' && token === undefined && certificateName !== undefined;
   const holder: Origin = isNamed ? { username: certificateName, authRevision: ANY_USER_OF_THE_NAME } : origin;
-  const client = { address: addressOf(options), connection: options.caller?.connection ?? member };
+  const client = { address: getClientAddress(options), connection: options.caller?.connection ?? member };
   const watch = (into: WatchSink) => member.hub.watch(request, into, holder, client);
   return options.requireLeader ? new LeaderBoundWatch(member, watch, sink) : watch(sink);
 }

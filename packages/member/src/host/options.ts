@@ -68,7 +68,7 @@ type MembershipPolicy = {
   /** Refuse peer URLs without TLS. */
   readonly onlyTls?: boolean;
   /** The id of a member added at this wall-clock time, in whole seconds since 1970. */
-  readonly memberIdOf: (peerUrls: readonly string[], unixSeconds: number) => bigint;
+  readonly computeMemberId: (peerUrls: readonly string[], unixSeconds: number) => bigint;
   readonly unixSeconds: () => number;
 };
 

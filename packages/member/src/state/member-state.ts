@@ -1,4 +1,4 @@
-import { type Scheduler, schedulerOf } from '@muster/admission';
+import { getScheduler, type Scheduler } from '@muster/admission';
 import type { Clock } from '@muster/base';
 import { type Engine, type ResponseHeader, type StateMachine, WatchHub } from '@muster/kv';
 import {
@@ -69,7 +69,7 @@ export abstract class MemberState {
     this.id = options.id;
     this.clock = options.clock;
     this.engine = options.engine;
-    this.scheduler = options.scheduler ?? schedulerOf(options.clock);
+    this.scheduler = options.scheduler ?? getScheduler(options.clock);
     this.memoryLog = log;
     this.soft = { role: 'follower', leader: NONE, term: hardState.term };
     this.hardState = hardState;

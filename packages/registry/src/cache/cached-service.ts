@@ -1,6 +1,6 @@
 /** One service as one user may see it, which a watch keeps current and an outage does not take away. */
 import { type Timer, waitAtMost } from '@muster/base';
-import { epochOf, KvError } from '@muster/contract';
+import { formatEpoch, KvError } from '@muster/contract';
 import type { CallOptions, WatchHandle } from '@muster/kv';
 import type { Catalog } from '../catalog/catalog.ts';
 import type { Snapshot } from '../catalog/snapshot.ts';
@@ -197,7 +197,7 @@ export class CachedService {
   }
 
   #take({ header, snapshot, changedAt, isCurrent, call }: Reading): void {
-    const [known, epoch, revision] = [this.#known, epochOf(header), header.revision ?? 0];
+    const [known, epoch, revision] = [this.#known, formatEpoch(header), header.revision ?? 0];
     const isReplaced = known !== undefined && (epoch !== this.#epoch || revision < this.#revision);
     if (isReplaced) {
       this.unwatch();
@@ -235,7 +235,7 @@ export class CachedService {
     this.#watch = this.#context.api.watch(
       request,
       (response) => {
-        if (response.type === 'canceled' || epochOf(response.header) !== this.#epoch) this.unwatch();
+        if (response.type === 'canceled' || formatEpoch(response.header) !== this.#epoch) this.unwatch();
         else if (response.type === 'events') this.#reported = response.batch.lastRevision;
         this.follow();
         return true;

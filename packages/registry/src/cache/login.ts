@@ -9,7 +9,7 @@ import type { RegistryContext } from '../store/context.ts';
 export type Credentials = { readonly token: string } | { readonly user: string; readonly password?: string };
 
 /** Returns a text that differs for different credentials. */
-export function idOf(credentials: Credentials | undefined): string {
+export function identifyLogin(credentials: Credentials | undefined): string {
   if (credentials === undefined) return '';
   if ('token' in credentials) return `t${credentials.token}`;
   const { user, password } = credentials;

@@ -3,7 +3,7 @@ import { KvError } from '@muster/contract';
 import type { Catalog } from '../catalog/catalog.ts';
 import type { RegistryContext } from '../store/context.ts';
 import { CachedService, type KnownService, type ServiceListener } from './cached-service.ts';
-import { type Credentials, idOf, Login } from './login.ts';
+import { type Credentials, identifyLogin, Login } from './login.ts';
 
 export type ServiceQuery = {
   /** Neither this nor `service` may contain a slash. */
@@ -57,7 +57,7 @@ export class ServiceCache {
    * has instances. It never throws.
    */
   read(query: ServiceQuery, maxAgeMs?: number): KnownService | Promise<KnownService> {
-    return this.#serviceOf(query)?.read(maxAgeMs, query.source) ?? Promise.reject(full());
+    return this.#findService(query)?.read(maxAgeMs, query.source) ?? Promise.reject(full());
   }
 
   /** Returns what `read` would return at once, and otherwise `undefined`. It never begins to follow a service. */
@@ -65,14 +65,14 @@ export class ServiceCache {
     { ns, service: name, credentials, source }: ServiceQuery,
     maxAgeMs?: number,
   ): KnownService | undefined {
-    const service = this.#services.get(`${ns}/${name}/${idOf(credentials)}`);
+    const service = this.#services.get(`${ns}/${name}/${identifyLogin(credentials)}`);
     if (service !== undefined) service.usedAtMs = this.#context.clock.nowMs();
     return service?.peek(maxAgeMs, source);
   }
 
   /** Like `read`, but asks the store first. The result includes all acknowledged writes if it `isCurrent`. */
   readConsistent(query: ServiceQuery): Promise<KnownService> {
-    return this.#serviceOf(query)?.readConsistent(query.source) ?? Promise.reject(full());
+    return this.#findService(query)?.readConsistent(query.source) ?? Promise.reject(full());
   }
 
   /**
@@ -80,7 +80,7 @@ export class ServiceCache {
    * Throws TOO_MANY_REQUESTS if too many different services have subscribers.
    */
   subscribe(query: ServiceQuery, listener: ServiceListener): Subscription {
-    const service = this.#serviceOf(query);
+    const service = this.#findService(query);
     if (service === undefined) throw full();
     const own: ServiceListener = (state) => listener(state);
     service.listeners.add(own);
@@ -110,8 +110,8 @@ export class ServiceCache {
     this.#services.clear();
   }
 
-  #serviceOf({ ns, service: name, credentials }: ServiceQuery): CachedService | undefined {
-    const id = idOf(credentials);
+  #findService({ ns, service: name, credentials }: ServiceQuery): CachedService | undefined {
+    const id = identifyLogin(credentials);
     const key = `${ns}/${name}/${id}`;
     const nowMs = this.#context.clock.nowMs();
     let service = this.#services.get(key);

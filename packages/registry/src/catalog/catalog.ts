@@ -1,4 +1,4 @@
-import { epochOf, KvError } from '@muster/contract';
+import { formatEpoch, KvError } from '@muster/contract';
 import { SCAN_LIMITS, type ScanLimits } from '@muster/etcd';
 import type { CallOptions, ResponseHeader } from '@muster/kv';
 import type { RegistryContext } from '../store/context.ts';
@@ -70,7 +70,7 @@ export class Catalog {
       this.#hasEpoch = header.epoch !== undefined;
       // etcd has no epoch. A revision that has gone back shows that it was wiped or restored.
       if (least < known && !serializable) this.clear();
-      const view = this.#viewFor(ns, service, epochOf(header), call.token);
+      const view = this.#viewFor(ns, service, formatEpoch(header), call.token);
       const reading =
         view.read(service, least) ?? (await view.reach(service, least, { serializable, deadlineMs }, call));
       if (reading) {
@@ -180,8 +180,8 @@ export class Catalog {
   }
 
   /** Returns the view with the highest rank. */
-  #first(rankOf: (view: View) => number): View {
-    return [...this.#views.values()].reduce((a, b) => (rankOf(b) > rankOf(a) ? b : a));
+  #first(rank: (view: View) => number): View {
+    return [...this.#views.values()].reduce((a, b) => (rank(b) > rank(a) ? b : a));
   }
 }
 

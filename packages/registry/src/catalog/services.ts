@@ -9,7 +9,7 @@ import {
   servicesPrefix,
 } from '@muster/contract';
 import type { Event, KeyValue } from '@muster/kv';
-import { changedInstance, instanceName, instanceOf, overrideName } from '../store/instances.ts';
+import { changedInstance, decodeInstance, instanceName, overrideName } from '../store/instances.ts';
 import { AddressIndex, INDEX_BYTES } from './address-index.ts';
 import type { Entry } from './listing.ts';
 import { ANSWERS_FACTOR, type KeptOverride, type ServiceState, Snapshot } from './snapshot.ts';
@@ -69,7 +69,7 @@ export class Services {
 
   /** Adds a key of the initial list. */
   add(kv: KeyValue): void {
-    this.#change(kv, 1, instanceOf(kv, this.#ns));
+    this.#change(kv, 1, decodeInstance(kv, this.#ns));
   }
 
   apply({ type, kv }: Event): void {
@@ -81,13 +81,13 @@ export class Services {
     this.#keys += addedKeys;
     this.#changedAt = Math.max(this.#changedAt, kv.modRevision);
     this.#snapshot = undefined;
-    const service = this.#serviceOf(kv.key);
+    const service = this.#findService(kv.key);
     if (service === undefined) return;
     this.bytes -= service.bytes;
     service.touch(kv.modRevision, addedKeys);
     const id = (instance ?? instanceName(kv.key, this.#ns))?.id;
     if (id !== undefined) {
-      const entry = instance && entryOf(instance, kv);
+      const entry = instance && toEntry(instance, kv);
       const former = service.setInstance(id, entry);
       if (former) this.#addresses.delete(former);
       if (entry) this.#addresses.add(entry);
@@ -96,14 +96,14 @@ export class Services {
       if (id !== undefined)
         service.setOverride(
           id,
-          addedKeys < 0 ? undefined : entryOf({ id, override: decodeOverride(kv.value) }, kv),
+          addedKeys < 0 ? undefined : toEntry({ id, override: decodeOverride(kv.value) }, kv),
         );
     }
     if (service.keys > 0) this.bytes += service.bytes;
     else this.#services.set(service.name, undefined);
   }
 
-  #serviceOf(key: Uint8Array): Service | undefined {
+  #findService(key: Uint8Array): Service | undefined {
     const end = key.indexOf(SLASH, this.#prefixBytes);
     if (end < 0 || end - this.#prefixBytes > NAME_BYTES_MAX) return undefined;
     const name = binaryString(key.subarray(this.#prefixBytes, end));
@@ -116,13 +116,13 @@ export class Services {
   }
 }
 
-function entryOf<T>(value: T, { key, value: stored, modRevision }: KeyValue): Entry<T> {
+function toEntry<T>(value: T, { key, value: stored, modRevision }: KeyValue): Entry<T> {
   // The value counts too, because an etcd that was wiped uses its revisions again.
   const checksum = crc32c(stored, crc32c(key, modRevision >>> 0)) | 0;
   return { value, bytes: ADDED_BYTES + key.length + stored.length, checksum, modRevision };
 }
 
-function memoryOf(
+function estimateMemory(
   entry: Entry<Pick<Partial<Instance>, 'tags' | 'metadata' | 'override'>> | undefined,
 ): number {
   if (entry === undefined) return 0;
@@ -192,7 +192,7 @@ class Service {
   }
 
   setOverride(id: string, entry: Entry<KeptOverride> | undefined): void {
-    this.bytes += memoryOf(entry) - memoryOf(this.#overrides.set(id, entry));
+    this.bytes += estimateMemory(entry) - estimateMemory(this.#overrides.set(id, entry));
   }
 
   #count(entry: Entry<Instance>, sign: 1 | -1): void {
@@ -203,7 +203,7 @@ class Service {
     if (isServing(entry.value)) this.#serving += sign;
     this.#checksum = (this.#checksum + sign * entry.checksum) | 0;
     this.#instanceBytes += sign * entry.bytes;
-    this.bytes += sign * (memoryOf(entry) + INDEX_BYTES);
+    this.bytes += sign * (estimateMemory(entry) + INDEX_BYTES);
   }
 
   #counted(words: readonly string[]): Record<string, number> {

@@ -1,8 +1,8 @@
 /** A copy of one service or of a whole namespace, which lists its keys once and then watches them. */
 
-import { schedulerOf } from '@muster/admission';
+import { getScheduler } from '@muster/admission';
 import type { Steps } from '@muster/base';
-import { epochOf, KvError } from '@muster/contract';
+import { formatEpoch, KvError } from '@muster/contract';
 import { type Sample, type ScanLimits, scan, startingOver } from '@muster/etcd';
 import type { CallOptions, WatchBatch, WatchHandle, WatchResponse } from '@muster/kv';
 import type { RegistryContext } from '../store/context.ts';
@@ -173,7 +173,7 @@ export class View {
     try {
       const request = { ...span, ...newest, minModRevision: this.revision + 1, serializable };
       const { header, kvs, count } = await this.#context.api.range(request, call);
-      if (epochOf(header) !== this.options.epoch) return this.close();
+      if (formatEpoch(header) !== this.options.epoch) return this.close();
       if (this.#fingerprints.size >= FINGERPRINTS_MAX) this.#fingerprints.clear();
       const modRevision = kvs[0]?.modRevision ?? 0;
       this.#fingerprints.set(service, { revision: header.revision ?? 0, keys: count, modRevision });
@@ -243,8 +243,8 @@ export class View {
       ...this.#call,
       caller: this.#caller,
     })) {
-      if (epochOf(slice.header) !== epoch) this.close();
-      await schedulerOf(this.#context.clock).run(this.#each(slice.kvs, (kv) => this.#services.add(kv)));
+      if (formatEpoch(slice.header) !== epoch) this.close();
+      await getScheduler(this.#context.clock).run(this.#each(slice.kvs, (kv) => this.#services.add(kv)));
       if (this.#isClosed) break;
       revision = slice.revision;
     }
@@ -253,7 +253,7 @@ export class View {
 
   /** Whatever ends the watch, such as a compaction or a restore, ends the view. The next reader loads a new one. */
   #take(response: WatchResponse): boolean {
-    if (response.type === 'canceled' || epochOf(response.header) !== this.options.epoch) this.close();
+    if (response.type === 'canceled' || formatEpoch(response.header) !== this.options.epoch) this.close();
     else if (response.type === 'events') return this.#apply(response.batch);
     else if (response.type === 'progress') this.#reached(response.header.revision ?? 0);
     else this.hasWatched = true;
@@ -263,7 +263,7 @@ export class View {
   /** Returns false if the batch takes several slices. Nobody reads meanwhile, so that no revision is seen in part. */
   #apply({ events, lastRevision }: WatchBatch): boolean {
     this.#isApplying = true;
-    const rest = schedulerOf(this.#context.clock).run(
+    const rest = getScheduler(this.#context.clock).run(
       this.#each(events, (event) => this.#services.apply(event)),
     );
     const finish = (): void => {

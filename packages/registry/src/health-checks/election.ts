@@ -1,6 +1,6 @@
 /** Elects one prober: whoever creates `PROBER_KEY` holds the office until its lease ends. Renewals take no revision. */
 import { onAbort, sleep, utf8 } from '@muster/base';
-import { epochOf, ifAbsent, ifLease, ifModRevision } from '@muster/contract';
+import { formatEpoch, ifAbsent, ifLease, ifModRevision } from '@muster/contract';
 import type { Compare, RequestOp } from '@muster/kv';
 import { PROBER_KEY } from '../store/check-keys.ts';
 import type { Session } from './session.ts';
@@ -42,7 +42,7 @@ export async function campaign(
       api.txn({ compare, success, failure: [] }, call),
     );
     const fence = [ifLease(PROBER_KEY, lease)];
-    if (succeeded) term = { lease, epoch: epochOf(header), fence };
+    if (succeeded) term = { lease, epoch: formatEpoch(header), fence };
     return term;
   } finally {
     if (!term) await resign(session, lease);
@@ -85,7 +85,7 @@ export async function hold(
       const least = reached();
       const { header, kvs } = await session.call((call) => api.range({ key: PROBER_KEY }, call));
       // A restored store may have the key, but not what the prober has seen since.
-      const isRestored = epochOf(header) !== term.epoch || (header.revision ?? 0) < least;
+      const isRestored = formatEpoch(header) !== term.epoch || (header.revision ?? 0) < least;
       if (kvs[0]?.lease !== term.lease || isRestored) return;
     } catch (error) {
       session.failed('the prober of health checks cannot renew its lease', error);

@@ -1,5 +1,5 @@
 /** Finds the instances that have checks, in all namespaces. It reads the index and those instances, and then watches. */
-import { schedulerOf } from '@muster/admission';
+import { getScheduler } from '@muster/admission';
 import { deferred, onAbort, prefixEnd, type Steps, utf8, utf8Text } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { SCAN_LIMITS, scan } from '@muster/etcd';
@@ -45,7 +45,7 @@ export class Follower {
       applying = this.#apply(response.batch.events, signal).then(() => watch.resume(), ended.reject);
       return false;
     };
-    const request = { ...spanOf(REGISTRY_PREFIX), startRevision: this.revision + 1 };
+    const request = { ...toSpan(REGISTRY_PREFIX), startRevision: this.revision + 1 };
     const watch = this.#session.context.api.watch(request, take, options);
     try {
       await ended.promise;
@@ -60,7 +60,7 @@ export class Follower {
     const { api } = this.#session.context;
     const found = new Map<string, Indexed>();
     await this.#session.call(async (call) => {
-      const options = { span: spanOf(CHECK_INDEX_PREFIX), keysOnly: true };
+      const options = { span: toSpan(CHECK_INDEX_PREFIX), keysOnly: true };
       for await (const { kvs, revision } of scan(api, options, SCAN_LIMITS, call)) {
         this.revision = revision;
         for (const name of kvs.flatMap(({ key }) => indexedInstance(key) ?? []))
@@ -88,7 +88,7 @@ export class Follower {
 
   async #apply(events: readonly Event[], signal: AbortSignal): Promise<void> {
     const added: Indexed[] = [];
-    await schedulerOf(this.#session.context.clock).run(this.#each(events, added));
+    await getScheduler(this.#session.context.clock).run(this.#each(events, added));
     const isUnknown = (one: Indexed) =>
       one.revision === 0 && this.#indexed.get(utf8Text(instanceKey(one.name))) === one;
     await this.#read(added.filter(isUnknown), signal);
@@ -125,7 +125,7 @@ export class Follower {
   }
 }
 
-function spanOf(prefix: string): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } {
+function toSpan(prefix: string): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } {
   const key = utf8(prefix);
   return { key, rangeEnd: prefixEnd(key) };
 }

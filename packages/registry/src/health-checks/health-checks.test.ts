@@ -7,7 +7,7 @@ import type { EtcdApi } from '@muster/kv';
 import { StoreApi } from '../../../gateway/test/store-api.ts';
 import { Catalog } from '../catalog/catalog.ts';
 import { PROBER_KEY } from '../store/check-keys.ts';
-import { instanceKey, instanceOf } from '../store/instances.ts';
+import { decodeInstance, instanceKey } from '../store/instances.ts';
 import { RegistryWriter } from '../writer/writer.ts';
 import { HealthChecks, type Probe, type ProbeResult } from './health-checks.ts';
 
@@ -46,7 +46,7 @@ function setup(t: TestContext) {
   };
   const shown = async (id: string, ns = 'default') => {
     const [kv] = (await store.range({ key: instanceKey(nameOf(id, ns)) })).kvs;
-    return instanceOf(kv ?? assert.fail('not registered'), ns) ?? assert.fail();
+    return decodeInstance(kv ?? assert.fail('not registered'), ns) ?? assert.fail();
   };
   const start = (name: string, probe: Probe, changes: Partial<EtcdApi> = {}) => {
     const get = (_: unknown, method: keyof EtcdApi) => changes[method] ?? store[method].bind(store);

@@ -33,14 +33,14 @@ export class Results {
     const result: ProbeResult = { health: staysCritical ? 'critical' : found.health, reason: found.reason };
     if (!verdict || (!verdict.hasPassed && result.health !== 'critical'))
       return { ...result, hasPassed: result.health !== 'critical' };
-    const changeOf = ({ health }: ProbeResult) => SEVERITY[health] - SEVERITY[verdict.health];
-    const [change, last] = [changeOf(result), this.#nearest];
+    const compareSeverity = ({ health }: ProbeResult) => SEVERITY[health] - SEVERITY[verdict.health];
+    const [change, last] = [compareSeverity(result), this.#nearest];
     const continues =
       last !== undefined &&
-      Math.sign(changeOf(last)) === Math.sign(change) &&
+      Math.sign(compareSeverity(last)) === Math.sign(change) &&
       (change !== 0 || last.reason === result.reason);
     this.#count = continues ? this.#count + 1 : 1;
-    this.#nearest = continues && Math.abs(changeOf(last)) < Math.abs(change) ? last : result;
+    this.#nearest = continues && Math.abs(compareSeverity(last)) < Math.abs(change) ? last : result;
     if (this.#count < (change < 0 ? check.passes : check.failures)) return undefined;
     const isNews = result.reason !== verdict.reason && nowMs - this.#rewordedAtMs >= NEW_REASON_EVERY_MS;
     return change !== 0 || isNews ? { ...this.#nearest, hasPassed: verdict.hasPassed } : undefined;

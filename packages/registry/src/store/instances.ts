@@ -123,7 +123,7 @@ export function overrideName(key: Uint8Array, ns: string): Omit<InstanceId, 'ns'
 }
 
 /** Parses an instance as clients see it. Returns `undefined` unless the key is that of an instance in `ns`. */
-export function instanceOf(kv: KeyValue, ns: string): Instance | undefined {
+export function decodeInstance(kv: KeyValue, ns: string): Instance | undefined {
   const name = instanceName(kv.key, ns);
   return name && shownInstance(name, kv);
 }
@@ -131,9 +131,9 @@ export function instanceOf(kv: KeyValue, ns: string): Instance | undefined {
 /** The store hands the same objects to all watches. */
 const changes = new WeakMap<KeyValue, Instance | undefined>();
 
-/** Like `instanceOf`, for the key of a watch's event. The catalog and all subscribers share the result. */
+/** Like `decodeInstance`, for the key of a watch's event. The catalog and all subscribers share the result. */
 export function changedInstance(kv: KeyValue, ns: string): Instance | undefined {
-  if (!changes.has(kv)) changes.set(kv, instanceOf(kv, ns));
+  if (!changes.has(kv)) changes.set(kv, decodeInstance(kv, ns));
   return changes.get(kv);
 }
 

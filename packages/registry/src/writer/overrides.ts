@@ -1,5 +1,5 @@
 /** Overrides are an operator's settings for an instance. Their keys have no lease and outlive the registration. */
-import { schedulerOf } from '@muster/admission';
+import { getScheduler } from '@muster/admission';
 import { sortInSteps, utf8Text } from '@muster/base';
 import { decodeOverride, type InstanceOverride, ifAbsent, ifModRevision, KvError } from '@muster/contract';
 import type { CallOptions, Compare, RequestOp, ResponseHeader } from '@muster/kv';
@@ -83,7 +83,7 @@ export async function pruneOverrides(
   { ns, service }: InstanceId,
   call: CallOptions,
 ): Promise<void> {
-  const scheduler = schedulerOf(context.clock);
+  const scheduler = getScheduler(context.clock);
   try {
     const { snapshot } = await catalog.read({ ns, service }, call);
     const { entries } = await scheduler.run(snapshot.overrides(), call.caller);

@@ -68,7 +68,7 @@ export class Balancer {
     nowMs = this.#options.clock.nowMs(),
   ): Target | undefined {
     this.#scheme = scheme;
-    const priorities = this.#prioritiesOf(instances, nowMs, scheme);
+    const priorities = this.#getPriorities(instances, nowMs, scheme);
     const among = not ? candidatesForRetry(priorities, not, nowMs) : priorities.first;
     if (!among) return undefined;
     const { priority, candidates } = among;
@@ -77,7 +77,7 @@ export class Balancer {
     const usual = priority === 'serving' && !not ? this.#chooseLocality(priorities) : candidates;
     const target = this.#leastLoaded(usual, remarkOn(priority), nowMs);
     if (not || target.errorRate(nowMs) <= ERROR_RATE.tolerated) return target;
-    const better = reliableOf(
+    const better = selectReliable(
       [usual, priorities.groups.get('serving'), priorities.groups.get('suspect')],
       target,
       nowMs,
@@ -100,7 +100,7 @@ export class Balancer {
 
   explain(instances: readonly Candidate[]): Explanation {
     const nowMs = this.#options.clock.nowMs();
-    const priorities = this.#prioritiesOf(instances, nowMs, this.#scheme);
+    const priorities = this.#getPriorities(instances, nowMs, this.#scheme);
     const groups = new Map<Target, Priority>();
     for (const [priority, { targets }] of priorities.groups)
       for (const target of targets) groups.set(target, priority);
@@ -119,7 +119,7 @@ export class Balancer {
     };
   }
 
-  #prioritiesOf(instances: readonly Candidate[], nowMs: number, scheme: Scheme | undefined): PrioritySet {
+  #getPriorities(instances: readonly Candidate[], nowMs: number, scheme: Scheme | undefined): PrioritySet {
     if (instances !== this.#instances) this.#updateTargets(instances);
     const known = this.#prioritySets.get(scheme);
     if (known && nowMs < known.untilMs) return known;
@@ -159,7 +159,7 @@ export class Balancer {
   ): Target {
     const first = pickByHash(affinity, candidates.targets) as Target;
     const better = first.isEjected(nowMs)
-      ? reliableOf([candidates, priorities.groups.get('suspect')], first, nowMs)
+      ? selectReliable([candidates, priorities.groups.get('suspect')], first, nowMs)
       : undefined;
     const target = better ? (pickByHash(affinity, better.targets) as Target) : first;
     this.#last = { target, why: () => `affinity ${JSON.stringify(affinity)}${remarkOn(priority)}` };
@@ -222,7 +222,7 @@ function candidatesForRetry(
 }
 
 /** Returns the instances that have clearly fewer errors than `target`, from the first set that has any. */
-function reliableOf(
+function selectReliable(
   sets: readonly (WeightedSet | undefined)[],
   target: Target,
   nowMs: number,

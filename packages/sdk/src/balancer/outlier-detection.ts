@@ -9,7 +9,7 @@ import {
   TIMED_ABORT,
 } from '../core/limits.ts';
 import { instanceIdentity } from '../watch/item-shapes.ts';
-import { hashOf } from './rendezvous-hash.ts';
+import { hashText } from './rendezvous-hash.ts';
 import type { Candidate } from './retained-view.ts';
 
 /** What a request has shown about an instance. */
@@ -79,7 +79,7 @@ export class Target {
   constructor(instance: Candidate) {
     this.instance = instance;
     this.identity = instanceIdentity(instance);
-    this.hash = hashOf(this.identity);
+    this.hash = hashText(this.identity);
   }
 
   /** A new registration or URL may be a new process, so earlier failures are forgotten. */

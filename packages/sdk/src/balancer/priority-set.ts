@@ -37,10 +37,10 @@ export function buildPrioritySet(
   nowMs: number,
 ): PrioritySet {
   const callable = targets.filter(({ instance }) => exclusion(instance) === undefined);
-  const failing = ejectedOf(callable, nowMs);
+  const failing = selectEjected(callable, nowMs);
   const members = new Map<Priority, Target[]>();
   for (const target of callable) {
-    const priority = failing.has(target) ? 'failing' : priorityOf(target.instance);
+    const priority = failing.has(target) ? 'failing' : getPriority(target.instance);
     const others = members.get(priority);
     if (others) others.push(target);
     else members.set(priority, [target]);
@@ -53,12 +53,12 @@ export function buildPrioritySet(
   return {
     groups,
     first: priority && { priority, candidates: groups.get(priority) as WeightedSet },
-    ...zonesOf(serving, callable, heedsZone ? zone : undefined),
+    ...selectZones(serving, callable, heedsZone ? zone : undefined),
     untilMs: Math.min(...callable.filter((t) => t.isEjected(nowMs)).map((t) => t.ejectedUntilMs)),
   };
 }
 
-function priorityOf(instance: Candidate): Priority {
+function getPriority(instance: Candidate): Priority {
   if (instance.status === 'draining') return 'draining';
   if (!isServing(instance)) return 'critical';
   return instance.suspect && !instance.trusted ? 'suspect' : 'serving';
@@ -68,7 +68,7 @@ function priorityOf(instance: Candidate): Priority {
  * Returns the ejected instances, preferring those whose ejection ends last. At most half are ejected: when more fail,
  * the cause is probably this client or a shared dependency.
  */
-function ejectedOf(callable: readonly Target[], nowMs: number): ReadonlySet<Target> {
+function selectEjected(callable: readonly Target[], nowMs: number): ReadonlySet<Target> {
   const up = callable.filter(({ instance }) => instance.status === 'up');
   const failing = up.filter((target) => target.isEjected(nowMs));
   failing.sort((a, b) => b.ejectedUntilMs - a.ejectedUntilMs);
@@ -79,7 +79,7 @@ function ejectedOf(callable: readonly Target[], nowMs: number): ReadonlySet<Targ
  * Assumes that clients are spread evenly over the zones. The client's zone gets all requests if it has its share of the
  * service's weight. Otherwise the excess spills over to the other zones.
  */
-function zonesOf(
+function selectZones(
   serving: readonly Target[],
   callable: readonly Target[],
   zone: string | undefined,

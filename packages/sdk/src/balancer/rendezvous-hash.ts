@@ -6,7 +6,7 @@ import type { Target } from './outlier-detection.ts';
  * leaves only its own keys move.
  */
 export function pickByHash(key: string, targets: readonly Target[]): Target | undefined {
-  const hash = hashOf(key);
+  const hash = hashText(key);
   let owner: Target | undefined;
   let lowest = Number.POSITIVE_INFINITY;
   for (const target of targets) {
@@ -20,7 +20,7 @@ export function pickByHash(key: string, targets: readonly Target[]): Target | un
 }
 
 /** Returns a 32-bit hash. FNV-1a alone spreads similar strings poorly, so its result is mixed. */
-export function hashOf(text: string): number {
+export function hashText(text: string): number {
   let hash = 0x811c9dc5;
   for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);
   return mixed(hash);

@@ -1,4 +1,4 @@
-import { errorOf } from '../core/errors.ts';
+import { toMusterError } from '../core/errors.ts';
 import { RESPONSE_BYTES_MAX } from '../core/limits.ts';
 import { randomId } from '../core/random-id.ts';
 import {
@@ -40,7 +40,7 @@ async function send(what: HttpRequest): Promise<HttpResponse> {
     if (body.length > RESPONSE_BYTES_MAX) throw new Error(`response too large: ${body.length} bytes`);
     return { status: response.status, body, header: (name) => response.headers.get(name) ?? undefined };
   } catch (error) {
-    throw new TransportError(errorOf(error).message, true, error);
+    throw new TransportError(toMusterError(error).message, true, error);
   }
 }
 

@@ -101,7 +101,7 @@ export class MusterError extends Error {
 }
 
 /** Parses a body that should be a JSON object, such as a problem document. Any other body has no members. */
-export function objectOf(body: string): ProblemLike {
+export function parseProblem(body: string): ProblemLike {
   try {
     return Object(JSON.parse(body));
   } catch {
@@ -110,7 +110,7 @@ export function objectOf(body: string): ProblemLike {
 }
 
 /** Converts any thrown value to a `MusterError`. */
-export function errorOf(thrown: unknown): MusterError {
+export function toMusterError(thrown: unknown): MusterError {
   if (thrown instanceof MusterError) return thrown;
   const message = thrown instanceof Error ? thrown.message : String(thrown);
   return new MusterError('BAD_RESPONSE', message, { cause: thrown });

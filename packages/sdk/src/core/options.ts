@@ -22,7 +22,7 @@ function checkName(lacks: string, name: string, known: readonly string[]): void 
 }
 
 /** Leaves out the members that are `undefined`, which would otherwise override defaults and show up in comparisons. */
-export function definedOf<T extends object>(members: T): Defined<T> {
+export function omitUndefined<T extends object>(members: T): Defined<T> {
   return Object.fromEntries(Object.entries(members).filter(([, value]) => value !== undefined)) as Defined<T>;
 }
 

@@ -40,17 +40,17 @@ function keyOfWire(wire: { readonly key?: string | undefined; readonly keyBase64
   keyBytes?: Uint8Array;
 } {
   if (wire.keyBase64 === undefined) return { key: wire.key ?? '' };
-  const keyBytes = bytesOf(wire.keyBase64);
+  const keyBytes = decodeBase64(wire.keyBase64);
   return { key: new TextDecoder().decode(keyBytes), keyBytes };
 }
 
 /** `epoch` identifies the store that the entry was read from. */
-export function entryOf<T>(wire: EntryResource, codec: Codec<T>, epoch?: string): Entry<T> {
+export function toEntry<T>(wire: EntryResource, codec: Codec<T>, epoch?: string): Entry<T> {
   const { createRevision, modRevision, version, lease } = wire;
   const key = keyOfWire(wire);
   return {
     ...key,
-    value: codec.decode(rawValueOf(wire), key.key),
+    value: codec.decode(toRawValue(wire), key.key),
     createRevision,
     modRevision,
     version,
@@ -59,11 +59,11 @@ export function entryOf<T>(wire: EntryResource, codec: Codec<T>, epoch?: string)
   };
 }
 
-function rawValueOf(wire: EntryResource): RawValue {
-  return wire.valueBase64 === undefined ? (wire.value ?? '') : bytesOf(wire.valueBase64);
+function toRawValue(wire: EntryResource): RawValue {
+  return wire.valueBase64 === undefined ? (wire.value ?? '') : decodeBase64(wire.valueBase64);
 }
 
-function bytesOf(base64: string): Uint8Array {
+function decodeBase64(base64: string): Uint8Array {
   try {
     return fromBinaryString(atob(base64));
   } catch {

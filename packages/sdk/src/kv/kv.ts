@@ -6,20 +6,20 @@ import {
   toBase64,
 } from '@muster/contract';
 import { type Duration, durationMs } from '../core/duration.ts';
-import { errorOf, MusterError } from '../core/errors.ts';
-import { checkOptions, definedOf } from '../core/options.ts';
+import { MusterError, toMusterError } from '../core/errors.ts';
+import { checkOptions, omitUndefined } from '../core/options.ts';
 import {
   ACCEPT_JSON,
   CALL_OPTIONS,
   type CallOptions,
   type CallResult,
   JSON_HEADERS,
-  jsonOf,
+  parseJsonBody,
   type RestClient,
 } from '../transport/rest-client.ts';
 import type { RetryPolicy } from '../transport/retry.ts';
 import { type Codec, type RawValue, rawCodec, textCodec } from './codec.ts';
-import { type Entry, entryOf, type Key } from './entry.ts';
+import { type Entry, type Key, toEntry } from './entry.ts';
 
 export type GetOptions<T> = CallOptions & {
   readonly codec?: Codec<T>;
@@ -185,7 +185,7 @@ async function get<T>(restClient: RestClient, key: Key, options: GetOptions<T>):
     options,
   );
   if (response.status === 404) return null;
-  return entryOf(jsonOf<EntryResource>(response), codecOf(options.codec), epochIn(response));
+  return toEntry(parseJsonBody<EntryResource>(response), chooseCodec(options.codec), epochIn(response));
 }
 
 const epochIn = (response: CallResult): string | undefined => response.header('x-store-epoch');
@@ -218,15 +218,15 @@ async function put<T>(
         'content-type': 'application/octet-stream',
         ...conditionHeaders(options),
       },
-      body: rawOf(value, options.codec),
-      repeat: repeatOf(options),
+      body: encodeValue(value, options.codec),
+      repeat: chooseRetryPolicy(options),
     },
     options,
   );
-  const result = jsonOf<PutResource>(response);
+  const result = parseJsonBody<PutResource>(response);
   const { lease: leaseId, created, revision, createRevision, modRevision, version } = result;
   const epoch = epochIn(response);
-  return { revision, modRevision, ...definedOf({ created, createRevision, version, leaseId, epoch }) };
+  return { revision, modRevision, ...omitUndefined({ created, createRevision, version, leaseId, epoch }) };
 }
 
 async function remove(restClient: RestClient, key: Key, options: ConditionOptions): Promise<boolean> {
@@ -236,7 +236,7 @@ async function remove(restClient: RestClient, key: Key, options: ConditionOption
       method: 'POST',
       path: `/v1/delete?${keyQuery(key)}`,
       headers: { ...ACCEPT_JSON, ...conditionHeaders(options) },
-      repeat: repeatOf(options),
+      repeat: chooseRetryPolicy(options),
       accept: ['KEY_NOT_FOUND'],
     },
     options,
@@ -264,9 +264,9 @@ function list<T>(restClient: RestClient, selection: Selection, options: ListOpti
       { method: 'GET', path: `/v1/kv?${query}`, headers: ACCEPT_JSON, repeat: 'safe' },
       options,
     );
-    const wire = jsonOf<KeyPage>(response);
-    const codec = options.keysOnly ? undecoded<T>() : codecOf(options.codec);
-    const items = wire.items.map((item) => entryOf(item, codec, epochIn(response)));
+    const wire = parseJsonBody<KeyPage>(response);
+    const codec = options.keysOnly ? undecoded<T>() : chooseCodec(options.codec);
+    const items = wire.items.map((item) => toEntry(item, codec, epochIn(response)));
     const { revision } = wire;
     return { revision, cursor: wire.cursor, items, ...(wire.nextCursor && { nextCursor: wire.nextCursor }) };
   };
@@ -312,10 +312,10 @@ async function update<T>(
         createRevision,
         modRevision,
         version,
-        ...definedOf({ leaseId, epoch }),
+        ...omitUndefined({ leaseId, epoch }),
       };
     } catch (thrown) {
-      const error = errorOf(thrown);
+      const error = toMusterError(thrown);
       const changed = ['PRECONDITION_FAILED', 'FOREIGN_EPOCH', 'LEASE_NOT_FOUND'].includes(error.code);
       if (!changed || error.ambiguous || isOver()) throw error;
     }
@@ -338,9 +338,9 @@ async function commit(restClient: RestClient, txn: Txn, options: TxnOptions): Pr
     },
     options,
   );
-  const wire = jsonOf<TxnResultResource>(response);
-  const raw = (entry: EntryResource) => entryOf(entry, rawCodec, epochIn(response));
-  const outcomeOf = ({ succeeded, revision, results }: TxnResultResource): TxnResult => ({
+  const wire = parseJsonBody<TxnResultResource>(response);
+  const raw = (entry: EntryResource) => toEntry(entry, rawCodec, epochIn(response));
+  const toTxnResult = ({ succeeded, revision, results }: TxnResultResource): TxnResult => ({
     succeeded,
     revision,
     results: results.map((result) => ({
@@ -352,21 +352,21 @@ async function commit(restClient: RestClient, txn: Txn, options: TxnOptions): Pr
           ...(result.delete.prev && { prev: result.delete.prev.map(raw) }),
         },
       }),
-      ...(result.txn && { txn: outcomeOf(result.txn as TxnResultResource) }),
+      ...(result.txn && { txn: toTxnResult(result.txn as TxnResultResource) }),
     })),
   });
-  return outcomeOf(wire);
+  return toTxnResult(wire);
 }
 
 function undecoded<T>(): Codec<T> {
   return { encode: () => '', decode: () => undefined as T };
 }
 
-function codecOf<T>(codec: Codec<T> | undefined): Codec<T> {
+function chooseCodec<T>(codec: Codec<T> | undefined): Codec<T> {
   return codec ?? (textCodec as Codec<unknown> as Codec<T>);
 }
 
-function rawOf<T>(value: T, codec: Codec<T> | undefined): RawValue {
+function encodeValue<T>(value: T, codec: Codec<T> | undefined): RawValue {
   const isRaw = typeof value === 'string' || value instanceof Uint8Array;
   const raw = codec ? codec.encode(value) : isRaw ? value : JSON.stringify(value);
   // JSON turns a promise, a map or a buffer into `{}`.
@@ -387,17 +387,17 @@ function readQuery<T>(query: URLSearchParams, { at, consistency }: GetOptions<T>
 }
 
 function keyQuery(key: Key): URLSearchParams {
-  return queryOf(ArrayBuffer.isView(key) ? { keyB64: toBase64(key) } : { key });
+  return toQuery(ArrayBuffer.isView(key) ? { keyB64: toBase64(key) } : { key });
 }
 
 function selectionQuery(selection: Selection): URLSearchParams {
   const names = typeof selection === 'string' ? { prefix: selection } : { ...selection };
   if (!('prefix' in names || 'start' in names || 'end' in names))
     throw new MusterError('BAD_REQUEST', 'kv.list: expected a prefix, { prefix } or { start, end }');
-  return queryOf(names);
+  return toQuery(names);
 }
 
-function queryOf(names: Record<string, string>): URLSearchParams {
+function toQuery(names: Record<string, string>): URLSearchParams {
   const query = new URLSearchParams();
   for (const [name, text] of Object.entries(names)) {
     requireCharacters(text, name);
@@ -418,7 +418,7 @@ function requireCharacters(text: RawValue, name: string): void {
 }
 
 /** Revisions never repeat, so `ifRevision` succeeds at most once. `ifAbsent` can succeed again after a delete. */
-function repeatOf({ ifAbsent, ifRevision }: PutOptions): RetryPolicy {
+function chooseRetryPolicy({ ifAbsent, ifRevision }: PutOptions): RetryPolicy {
   return ifAbsent !== true && ifRevision ? 'conditional' : 'once';
 }
 

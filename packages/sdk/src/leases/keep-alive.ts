@@ -2,7 +2,7 @@ import { backoffDelayMs, type Chance, type Clock, type Timer } from '@muster/bas
 import type { KeepAliveResult, KeptAlive } from '@muster/contract';
 import type { Logger } from '../core/events.ts';
 import { HEDGE_DELAY_MS, KEEPALIVE_BACKOFF, KEEPALIVE_IDS_MAX, RENEW_AFTER } from '../core/limits.ts';
-import { JSON_HEADERS, jsonOf, type RestClient } from '../transport/rest-client.ts';
+import { JSON_HEADERS, parseJsonBody, type RestClient } from '../transport/rest-client.ts';
 import type { LeaseSession, LossReason } from './lease-session.ts';
 import type { RenewalRoute } from './socket-renewal.ts';
 
@@ -141,7 +141,7 @@ export class KeepAliveManager {
         // A later response would not prove that the lease is still alive.
         { timeout: shortestMs },
       );
-      return jsonOf<KeepAliveResult>(response).results;
+      return parseJsonBody<KeepAliveResult>(response).results;
     };
     try {
       const results = await (route?.(ids, { hedgeDelayMs, lingerMs }, overHttp) ?? overHttp());

@@ -8,7 +8,7 @@ import {
   CALL_OPTIONS,
   type CallOptions,
   JSON_HEADERS,
-  jsonOf,
+  parseJsonBody,
   type RestClient,
 } from '../transport/rest-client.ts';
 import type { KeepAliveManager } from './keep-alive.ts';
@@ -90,7 +90,7 @@ export async function requestLease(
   if (response.status === 409 && !response.repeated) {
     throw new MusterError('LEASE_EXISTS', `lease ${id} already exists`, { status: 409, retryable: true });
   }
-  const granted = response.status === 409 ? seconds : jsonOf<LeaseResource>(response).grantedTtl;
+  const granted = response.status === 409 ? seconds : parseJsonBody<LeaseResource>(response).grantedTtl;
   return { id, ttlMs: granted * 1000, sentAtMs };
 }
 

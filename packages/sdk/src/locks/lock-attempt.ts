@@ -1,5 +1,5 @@
 import { type Clock, type Deferred, deferred, type Timer, waitAtMost } from '@muster/base';
-import { errorOf, MusterError } from '../core/errors.ts';
+import { MusterError, toMusterError } from '../core/errors.ts';
 import type { Logger } from '../core/events.ts';
 import { CALL_TIMEOUT_MS, LOCK_CALL_MS, LOCK_RELEASE_MS, LOCK_WATCH_AFTER_MS } from '../core/limits.ts';
 import type { KeepAliveManager } from '../leases/keep-alive.ts';
@@ -152,7 +152,7 @@ export class LockAttempt implements Lock {
       (known) => this.#handle(known),
       (error) => {
         // The registry can report the end of the lease before a timer or a renewal notices it.
-        if (errorOf(error).code === 'LEASE_NOT_FOUND') this.#handle({ type: 'deleted' });
+        if (toMusterError(error).code === 'LEASE_NOT_FOUND') this.#handle({ type: 'deleted' });
         else this.#outcome.reject(error);
       },
     );
@@ -220,7 +220,7 @@ export class LockAttempt implements Lock {
     // The process may exit when the wait below ends, so other members must be asked well before that.
     const revoked = revokeLease(restClient, this.#contender.leaseId, { timeout }, LOCK_RELEASE_MS / 3).then(
       () => (failure = undefined),
-      (error) => (failure = errorOf(error).message),
+      (error) => (failure = toMusterError(error).message),
     );
     await waitAtMost(clock, LOCK_RELEASE_MS, revoked);
     this.#ended.resolve();

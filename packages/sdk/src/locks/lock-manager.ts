@@ -25,7 +25,7 @@ import { requestLease } from '../leases/leases.ts';
 import type { RestClient } from '../transport/rest-client.ts';
 import { LocalQueue } from './local-queue.ts';
 import { type Lock, LockAttempt, type LockAttemptOptions } from './lock-attempt.ts';
-import { LockStore, textOf } from './lock-store.ts';
+import { LockStore, toText } from './lock-store.ts';
 import { suspendAwareClock } from './suspend-aware-clock.ts';
 
 export type LockManagerOptions = {
@@ -121,7 +121,7 @@ export class LockManager {
     }
     const waitMs = wait === undefined ? Number.POSITIVE_INFINITY : durationMs(wait, 'wait');
     const deadlineMs = sinceMs + waitMs;
-    const queue = queueOf(request);
+    const queue = getQueueName(request);
     const over = new AbortController();
     this.#waiting.set(over, { queue, sinceMs });
     const off = onAbort(signal, () => over.abort(abortedError(signal as AbortSignal)));
@@ -261,7 +261,7 @@ export class LockManager {
     const taken = new Map<string, number>();
     for (const { name, places, fence } of this.#attempts) {
       if (fence === 0) continue;
-      const queue = queueOf({ name, places });
+      const queue = getQueueName({ name, places });
       const count = (taken.get(queue) ?? 0) + 1;
       taken.set(queue, count);
       if (count === (places ?? 1))
@@ -284,7 +284,7 @@ export class LockManager {
   async #lockedError({ name, places, wait = 0 }: LockRequest): Promise<MusterError> {
     const calls = { timeout: LOCK_CALL_MS };
     const holder = await this.store.holder({ name, places }, calls).catch(() => undefined);
-    const who = holder && (textOf(holder.value) || `the holder of lease ${holder.leaseId}`);
+    const who = holder && (toText(holder.value) || `the holder of lease ${holder.leaseId}`);
     const what =
       places === undefined ? `the lock ${name} is taken` : `all ${places} places of ${name} are taken`;
     const by = who ? `, by ${who}` : '';
@@ -294,5 +294,7 @@ export class LockManager {
 }
 
 /** Returns the key of the local queue that a call waits in. */
-const queueOf = ({ name, places }: Pick<LockRequest, 'name'> & { readonly places?: number | undefined }) =>
-  JSON.stringify([name, places]);
+const getQueueName = ({
+  name,
+  places,
+}: Pick<LockRequest, 'name'> & { readonly places?: number | undefined }) => JSON.stringify([name, places]);

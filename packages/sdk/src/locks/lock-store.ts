@@ -3,7 +3,7 @@ import { isQueueEntry, type KeyPage, leaseInKey, SEMAPHORE_PLACES, SEMAPHORE_QUE
 import type { Client } from '../client.ts';
 import { LOCK_PAGE_SIZE } from '../core/limits.ts';
 import { type RawValue, rawCodec } from '../kv/codec.ts';
-import { type Entry, entryOf } from '../kv/entry.ts';
+import { type Entry, toEntry } from '../kv/entry.ts';
 import type { Kv } from '../kv/kv.ts';
 import { type CallOptions, getJson, type RestClient } from '../transport/rest-client.ts';
 import type { WatchSelector } from '../watch/kv-watch.ts';
@@ -15,7 +15,7 @@ export type Contender = {
   /** The size of the semaphore, or `undefined` for a lock. */
   readonly places: number | undefined;
   readonly leaseId: string;
-  /** The value that `holderOf` reports. */
+  /** The value that `getHolder` reports. */
   readonly value: string;
 };
 
@@ -42,11 +42,11 @@ export class LockStore {
     contender: Contender,
     options: CallOptions,
   ): Promise<{ readonly createRevision: number; readonly isAlone: boolean }> {
-    const { key, queue } = queueKeyOf(contender);
+    const { key, queue } = buildQueueKey(contender);
     const { leaseId: lease, value } = contender;
     const { results } = await this.#kv.txn(
       {
-        if: contender.places === undefined ? [] : [{ prefix: placesOf(contender), op: '!=', lease }],
+        if: contender.places === undefined ? [] : [{ prefix: getPlacesKey(contender), op: '!=', lease }],
         then: [{ put: { key, value, lease } }, { get: { key } }, { get: { prefix: queue, limit: 1 } }],
       },
       { ...options, idempotent: true },
@@ -63,7 +63,7 @@ export class LockStore {
     createRevision: number,
     options: CallOptions,
   ): Promise<{ readonly isThere: boolean; readonly before: QueueEntry | undefined }> {
-    const { key, queue } = queueKeyOf(contender);
+    const { key, queue } = buildQueueKey(contender);
     let isThere = false;
     for await (const found of this.#queueEntries(queue, 'desc', options, createRevision)) {
       if (found.key !== key) return { isThere, before: found };
@@ -79,14 +79,14 @@ export class LockStore {
     options: CallOptions,
   ): Promise<{ readonly fence: number; readonly place: number } | undefined> {
     const { places = 0, leaseId: lease, value } = contender;
-    const prefix = placesOf(contender);
+    const prefix = getPlacesKey(contender);
     const { results } = await this.#kv.txn({ then: [{ get: { prefix } }] }, options);
     const taken = new TextMap<true>();
     for (const { key } of results[0]?.get?.items ?? []) taken.set(key, true);
     const place = freePlace(contender, taken);
     if (place === places) return undefined;
     const key = prefix + place;
-    const queued = queueKeyOf(contender).key;
+    const queued = buildQueueKey(contender).key;
     const answer = await this.#kv.txn(
       {
         if: [
@@ -115,13 +115,14 @@ export class LockStore {
 
   /** Resolves when the holder's key is deleted. */
   untilDeleted(contender: Contender, fence: number, place: number, signal: AbortSignal): Promise<void> {
-    const key = contender.places === undefined ? queueKeyOf(contender).key : placesOf(contender) + place;
+    const key =
+      contender.places === undefined ? buildQueueKey(contender).key : getPlacesKey(contender) + place;
     return this.untilGone({ key, createRevision: fence }, signal);
   }
 
   untilPlace(contender: Contender, signal: AbortSignal): Promise<void> {
     const isFree = (present: Present) => freePlace(contender, present) !== contender.places;
-    return this.#until({ prefix: placesOf(contender) }, isFree, signal);
+    return this.#until({ prefix: getPlacesKey(contender) }, isFree, signal);
   }
 
   /** Returns the holder of a lock, or the oldest holder of a semaphore. */
@@ -129,7 +130,7 @@ export class LockStore {
     { name, places }: Pick<Contender, 'name' | 'places'>,
     options: CallOptions,
   ): Promise<Entry<RawValue> | undefined> {
-    const prefix = places === undefined ? `${name}/` : placesOf({ name });
+    const prefix = places === undefined ? `${name}/` : getPlacesKey({ name });
     for await (const found of this.#queueEntries(prefix, 'asc', options)) return found;
     return undefined;
   }
@@ -175,7 +176,7 @@ export class LockStore {
     const query = new URLSearchParams({ prefix, sort: 'create', order, limit: String(LOCK_PAGE_SIZE) });
     if (order === 'desc') query.set('maxCreateRevision', String(newest));
     const { items, more } = await getJson<KeyPage>(this.#restClient, `/v1/kv?${query}`, options);
-    yield* items.map((item) => entryOf(item, rawCodec)).filter(isQueueEntry(prefix));
+    yield* items.map((item) => toEntry(item, rawCodec)).filter(isQueueEntry(prefix));
     if (!more) return;
     const all: Entry<RawValue>[] = [];
     for await (const entry of this.#kv.list(prefix, { ...options, codec: rawCodec })) {
@@ -186,7 +187,7 @@ export class LockStore {
   }
 }
 
-function queueKeyOf({ name, places, leaseId }: Contender): {
+function buildQueueKey({ name, places, leaseId }: Contender): {
   readonly queue: string;
   readonly key: string;
 } {
@@ -194,16 +195,16 @@ function queueKeyOf({ name, places, leaseId }: Contender): {
   return { queue, key: queue + leaseInKey(leaseId) };
 }
 
-const placesOf = ({ name }: Pick<Contender, 'name'>) => name + SEMAPHORE_PLACES;
+const getPlacesKey = ({ name }: Pick<Contender, 'name'>) => name + SEMAPHORE_PLACES;
 
 /** Returns the first free place, or `places` if all are taken. */
 function freePlace(contender: Contender, taken: TextMap<unknown>): number {
   const { places = 0 } = contender;
   let place = 0;
-  while (place < places && taken.has(placesOf(contender) + place)) place++;
+  while (place < places && taken.has(getPlacesKey(contender) + place)) place++;
   return place;
 }
 
-export function textOf(value: RawValue): string {
+export function toText(value: RawValue): string {
   return typeof value === 'string' ? value : utf8Text(value);
 }

@@ -1,18 +1,18 @@
 import { backoffDelayMs, onAbort, sleep } from '@muster/base';
 import type { Duration } from '../core/duration.ts';
-import { errorOf, MusterError } from '../core/errors.ts';
+import { MusterError, toMusterError } from '../core/errors.ts';
 import { QUEUE_BACKOFF } from '../core/limits.ts';
 import { checkOptions } from '../core/options.ts';
 import type { RawValue } from '../kv/codec.ts';
 import type { Entry } from '../kv/entry.ts';
 import type { Lock, LockAttempt } from './lock-attempt.ts';
 import type { LockManager } from './lock-manager.ts';
-import { textOf } from './lock-store.ts';
+import { toText } from './lock-store.ts';
 
 type CommonOptions = {
   /** How long others must wait if this process dies, in whole seconds and at least 1 s. Default: 15 s. */
   readonly ttl?: Duration;
-  /** Describes this holder to `holderOf`. Default: the host, process and time. */
+  /** Describes this holder to `getHolder`. Default: the host, process and time. */
   readonly value?: string;
 };
 
@@ -65,7 +65,7 @@ export interface Locks {
    * Await it to get the current leader or lock holder, or iterate over it to follow changes. `null` means that there is
    * none.
    */
-  holderOf(name: string): PromiseLike<Holder | null> & AsyncIterable<Holder | null>;
+  getHolder(name: string): PromiseLike<Holder | null> & AsyncIterable<Holder | null>;
 }
 
 const LOCK_OPTIONS = { ttl: 1, value: 1, wait: 1, signal: 1 } as const;
@@ -104,7 +104,7 @@ export function createLocks(manager: LockManager): Locks {
       if (run) return lead(manager, { ...what, name }, run);
       throw new MusterError('BAD_REQUEST', `leader ${name}: expected a function to run while it leads`);
     },
-    holderOf: (name) => {
+    getHolder: (name) => {
       const now = async () => holderIn(await manager.store.holder({ name, places: undefined }, {}));
       return {
         then: (onHolder, onError) => now().then(onHolder, onError),
@@ -164,7 +164,7 @@ async function campaign(
     try {
       return await manager.acquire({ ...who, onQueued });
     } catch (thrown) {
-      const error = errorOf(thrown);
+      const error = toMusterError(thrown);
       if (manager.isClosed || who.signal?.aborted) return undefined;
       if (!isTemporary(error, history.wasAccepted)) throw error;
       if (failures === 0)
@@ -196,10 +196,11 @@ async function* holders(manager: LockManager, name: string): AsyncGenerator<Hold
       told = found;
       await store.untilOther(name, found);
     } catch (thrown) {
-      const error = errorOf(thrown);
+      const error = toMusterError(thrown);
       if (manager.isClosed) return;
       if (!isTemporary(error, told !== null)) throw error;
-      if (!error.retryable && !hasWarned) options.logger.warn(`Muster: holderOf ${name}: retrying: ${error}`);
+      if (!error.retryable && !hasWarned)
+        options.logger.warn(`Muster: getHolder ${name}: retrying: ${error}`);
       hasWarned ||= !error.retryable;
       await sleep(options.clock, backoffDelayMs(QUEUE_BACKOFF, failures, options.prng));
     }
@@ -209,7 +210,7 @@ async function* holders(manager: LockManager, name: string): AsyncGenerator<Hold
 function holderIn(found: Entry<RawValue> | undefined): Holder | null {
   if (!found) return null;
   const { value, createRevision: fence, leaseId } = found;
-  return { value: textOf(value), fence, leaseId };
+  return { value: toText(value), fence, leaseId };
 }
 
 function checkPlaces(name: string, places: number): void {

@@ -13,9 +13,9 @@ import {
   type ServiceView,
 } from '../services/service-view.ts';
 import { Connection } from '../transport/connection.ts';
-import { Endpoints, listOf } from '../transport/endpoints.ts';
+import { Endpoints, splitEndpoints } from '../transport/endpoints.ts';
 import { SseFallback } from '../transport/sse-fallback.ts';
-import { type TokenAuth, type TokenFunction, tokensOf } from '../transport/tokens.ts';
+import { createTokens, type TokenAuth, type TokenFunction } from '../transport/tokens.ts';
 import type { Transport } from '../transport/transport.ts';
 import { CLIENT_PARTS, type ClientParts } from '../watch/client-parts.ts';
 import { KvWatch, type Watch, type WatchOptions, type WatchSelector } from '../watch/kv-watch.ts';
@@ -42,7 +42,7 @@ export interface WatchClient extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-function partsOf(client: WatchClient): ClientParts {
+function getParts(client: WatchClient): ClientParts {
   const found = CLIENT_PARTS.get(client);
   if (found && !('kv' in client)) return found;
   throw new MusterError('BAD_REQUEST', 'expected a client from createWatchClient()');
@@ -61,9 +61,13 @@ export function createWatchClient(options: WatchClientOptions = {}): WatchClient
   if (auth) checkOptions('auth', auth, { token: 1 });
   const clock = browserClock;
   const prng = { float: Math.random };
-  const login = auth && tokensOf(auth, { clock, prng, logger });
+  const login = auth && createTokens(auth, { clock, prng, logger });
   const connection = new Connection({
-    endpoints: new Endpoints(listOf(options.endpoints ?? globalThis.location?.origin ?? ''), clock, prng),
+    endpoints: new Endpoints(
+      splitEndpoints(options.endpoints ?? globalThis.location?.origin ?? ''),
+      clock,
+      prng,
+    ),
     transport: options.fallback?.(logger) ?? { openSocket },
     clock,
     prng,
@@ -113,7 +117,7 @@ export function watch<T = string>(
   selector: WatchSelector,
   options: WatchOptions<T> = {},
 ): Watch<T> {
-  return new KvWatch(selector, options, partsOf(client));
+  return new KvWatch(selector, options, getParts(client));
 }
 
 /** Returns a live view of a service, like `services.discover` of the full client. */
@@ -122,7 +126,7 @@ export function discover(
   name: string,
   filter: DiscoverOptions = {},
 ): Promise<ServiceView> {
-  const parts = partsOf(client);
+  const parts = getParts(client);
   return parts.firstReads.guard(discoverOver(name, filter, parts));
 }
 

@@ -9,7 +9,7 @@ import { HASHED_CHARS_MAX, utf8 } from '@muster/base';
 import { temporaryDirectory } from '../../../../test/support/at-exit.ts';
 import { serveV1 } from '../../../gateway/test/v1-harness.ts';
 import { connect } from './connect.ts';
-import { authOf, tlsOf } from './process/environment.ts';
+import { createTlsReader, readAuth } from './process/environment.ts';
 
 test('without endpoints the environment names them, or this machine is meant', async (t) => {
   const before = process.env.MUSTER_ENDPOINTS;
@@ -36,23 +36,29 @@ test('without endpoints the environment names them, or this machine is meant', a
 });
 
 test('the environment says who asks, and whom to trust', () => {
-  assert.deepEqual(authOf({ MUSTER_USER: 'ann:a:b' }), { name: 'ann', password: 'a:b' });
-  assert.deepEqual(authOf({ MUSTER_USER: 'ann', MUSTER_PASSWORD: 'x' }), { name: 'ann', password: 'x' });
-  assert.deepEqual(authOf({ MUSTER_TOKEN: 't' }), { token: 't' });
-  assert.equal(authOf({ MUSTER_USER: '', MUSTER_PASSWORD: '' }), undefined);
-  assert.throws(() => authOf({ MUSTER_USER: 'ann' }), /user ann has no password: set MUSTER_PASSWORD/);
-  assert.throws(() => authOf({ MUSTER_USER: 'ann:x', MUSTER_TOKEN: 't' }), /both set: expected one of them/);
+  assert.deepEqual(readAuth({ MUSTER_USER: 'ann:a:b' }), { name: 'ann', password: 'a:b' });
+  assert.deepEqual(readAuth({ MUSTER_USER: 'ann', MUSTER_PASSWORD: 'x' }), { name: 'ann', password: 'x' });
+  assert.deepEqual(readAuth({ MUSTER_TOKEN: 't' }), { token: 't' });
+  assert.equal(readAuth({ MUSTER_USER: '', MUSTER_PASSWORD: '' }), undefined);
+  assert.throws(() => readAuth({ MUSTER_USER: 'ann' }), /user ann has no password: set MUSTER_PASSWORD/);
   assert.throws(
-    () => authOf({ MUSTER_USER: 'ann', MUSTER_PASSWORD_FILE: '/none' }),
+    () => readAuth({ MUSTER_USER: 'ann:x', MUSTER_TOKEN: 't' }),
+    /both set: expected one of them/,
+  );
+  assert.throws(
+    () => readAuth({ MUSTER_USER: 'ann', MUSTER_PASSWORD_FILE: '/none' }),
     /^MusterError: MUSTER_PASSWORD_FILE: ENOENT/,
   );
   const file = join(temporaryDirectory('password'), 'ann');
-  const fromFile = () => authOf({ MUSTER_USER: 'ann', MUSTER_PASSWORD_FILE: file });
+  const fromFile = () => readAuth({ MUSTER_USER: 'ann', MUSTER_PASSWORD_FILE: file });
   writeFileSync(file, ' x y\r\n\n');
   assert.deepEqual(fromFile(), { name: 'ann', password: ' x y' });
   writeFileSync(file, '\n');
   assert.throws(fromFile, /^MusterError: MUSTER_PASSWORD_FILE: .*ann is empty: expected a password$/);
-  assert.throws(() => tlsOf({ MUSTER_CERT: process.execPath }), /set both MUSTER_CERT and MUSTER_KEY/);
+  assert.throws(
+    () => createTlsReader({ MUSTER_CERT: process.execPath }),
+    /set both MUSTER_CERT and MUSTER_KEY/,
+  );
 });
 
 test('a login of the environment is for its members alone', async (t) => {

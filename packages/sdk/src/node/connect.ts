@@ -11,9 +11,9 @@ import { type InstanceTls, tlsOfInstances } from './calls/instance-tls.ts';
 import { CacheFile } from './discovery/cache-file.ts';
 import { withListRetry } from './list-retry.ts';
 import { type Client, withLocks } from './lock-client.ts';
-import { authOf, type Tls, tlsOf } from './process/environment.ts';
+import { createTlsReader, readAuth, type Tls } from './process/environment.ts';
 import { nodeClock } from './process/node-clock.ts';
-import { registryOf } from './process/project.ts';
+import { findRegistry } from './process/project.ts';
 import { intervalMs } from './registration/validation.ts';
 import { withServiceCalls } from './service-client.ts';
 import { explainFailure } from './transport/network-errors.ts';
@@ -52,15 +52,15 @@ export function connect(options: ConnectOptions = {}): Client {
   checkConnectOptions(options, { zone: 1, instanceTls: 1, cacheFile: 1 });
   const { logger = CONSOLE, clientName: self = programName(), namespace } = options;
   const cache = cacheFile === undefined ? undefined : new CacheFile(cacheFile, namespace, logger);
-  const calls = { zone, namespace, cache, tlsOf: tlsOfInstances(instanceTls) };
+  const calls = { zone, namespace, cache, getTls: tlsOfInstances(instanceTls) };
   if (options.tls) checkOptions('tls', options.tls, { ca: 1, cert: 1, key: 1 });
   if (options.timeout !== undefined) intervalMs(options.timeout, 'timeout');
   const isNamed = options.endpoints !== undefined;
   const env = isNamed ? {} : process.env;
-  const registry = isNamed ? undefined : registryOf(env);
+  const registry = isNamed ? undefined : findRegistry(env);
   if (registry?.notice) logger.warn(`Muster: ${registry.notice}`);
-  const auth = options.auth ?? authOf(env);
-  const tls = options.tls ?? tlsOf(env);
+  const auth = options.auth ?? readAuth(env);
+  const tls = options.tls ?? createTlsReader(env);
   const prng = new Prng(String(randomId()));
   const { client, restClient, watchOnAnySocket } = createClient(
     { clientName: programName(), ...common, ...(auth && { auth }) },

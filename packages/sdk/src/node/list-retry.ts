@@ -1,6 +1,6 @@
 /** Listings of the current state that outlast a compaction between their pages. Browser bundles have no room for this. */
 
-import { errorOf, MusterError } from '../core/errors.ts';
+import { MusterError, toMusterError } from '../core/errors.ts';
 import type { Entry } from '../kv/entry.ts';
 import type { Kv } from '../kv/kv.ts';
 
@@ -35,7 +35,7 @@ async function* listWithRetry<T>(list: () => AsyncIterable<Entry<T>>): AsyncGene
     try {
       for await (const entry of list()) {
         if (toSkip > 0) {
-          if (entry.modRevision > newest || (toSkip === 1 && identityOf(entry) !== identityOf(last)))
+          if (entry.modRevision > newest || (toSkip === 1 && identifyEntry(entry) !== identifyEntry(last)))
             break attempts;
           toSkip--;
           continue;
@@ -49,7 +49,7 @@ async function* listWithRetry<T>(list: () => AsyncIterable<Entry<T>>): AsyncGene
       if (toSkip === 0) return;
       break;
     } catch (thrown) {
-      if (errorOf(thrown).code !== 'COMPACTED') throw thrown;
+      if (toMusterError(thrown).code !== 'COMPACTED') throw thrown;
       cause = thrown;
     }
   }
@@ -59,5 +59,5 @@ async function* listWithRetry<T>(list: () => AsyncIterable<Entry<T>>): AsyncGene
   throw new MusterError('READ_OVERTAKEN', message, { retryable: true, cause });
 }
 
-const identityOf = (entry: Entry<unknown> | undefined): string =>
+const identifyEntry = (entry: Entry<unknown> | undefined): string =>
   JSON.stringify([entry?.epoch, entry?.key, entry?.keyBytes]);

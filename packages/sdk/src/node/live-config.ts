@@ -7,7 +7,7 @@ import {
   parseAnyNames,
 } from '@muster/contract';
 import type { Client } from '../client.ts';
-import { closedError, errorOf, MusterError } from '../core/errors.ts';
+import { closedError, MusterError, toMusterError } from '../core/errors.ts';
 import { Listeners, type Logger, type Off } from '../core/events.ts';
 import { CONFIG_RETRY_MS } from '../core/limits.ts';
 import { checkEvent } from '../core/options.ts';
@@ -167,7 +167,7 @@ class FollowedConfig<T> implements LiveConfig<T> {
         for await (const written of current) await this.#take(written);
         return;
       } catch (thrown) {
-        const error = errorOf(thrown);
+        const error = toMusterError(thrown);
         if (error.code === 'CLOSED') return;
         this.#logger.warn(`Muster: ${this.#key} cannot be watched; keeping its last value: ${error.message}`);
         await sleep(nodeClock, CONFIG_RETRY_MS, this.#closed.signal);

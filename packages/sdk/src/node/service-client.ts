@@ -15,7 +15,7 @@ import { createAgent, installRoute, routeByName } from './agent/name-agent.ts';
 import { DECODING, type Decoded, isCorrupt } from './calls/decompression-errors.ts';
 import { installDispatch } from './calls/global-dispatcher.ts';
 import type { TlsOfInstance } from './calls/instance-tls.ts';
-import { keepErrorsFor, originalOf } from './calls/main-context.ts';
+import { keepErrorsFor, unwrapError } from './calls/main-context.ts';
 import { areSocketsMocked, dispatchPastMocks } from './calls/mock-relay.ts';
 import { NameDispatcher, serviceIn } from './calls/name-dispatcher.ts';
 import { ServiceNames } from './calls/no-instance-error.ts';
@@ -109,7 +109,7 @@ type Options = {
   readonly restClient: RestClient;
   readonly prng: Chance;
   readonly zone: string | undefined;
-  readonly tlsOf: TlsOfInstance;
+  readonly getTls: TlsOfInstance;
   readonly namespace: string | undefined;
   readonly cache: CacheFile | undefined;
   readonly logger: Logger;
@@ -117,21 +117,21 @@ type Options = {
 
 /** Extends a client and its views with calls to services. */
 export function withServiceCalls(client: InternalClient, options: Options): Client {
-  const { restClient, tlsOf, namespace, logger } = options;
+  const { restClient, getTls, namespace, logger } = options;
   const names = new ServiceNames(restClient);
   const { discover } = client.services;
   const followed = new ViewManager(
     { ...options, discover: (...what) => detached(() => discover(...what)) },
-    { ...options, clock: nodeClock, openPool: poolsWith(tlsOf), probe: tcpProbe(), names },
+    { ...options, clock: nodeClock, openPool: poolsWith(getTls), probe: tcpProbe(), names },
   );
   const open = async (name: string, signal: AbortSignal) =>
     (await followed.open(name, { signal, calls: true })).calls;
   const openShared = (name: string, signal: AbortSignal) => followed.openShared(name, signal);
-  const trouble = () => troubleOf(client);
+  const trouble = () => describeTrouble(client);
   let made: NameDispatcher | undefined;
   const byName = () =>
     (made ??= new NameDispatcher({ open, openShared, trouble, timeoutMs: restClient.timeoutMs({}) }));
-  const route = routeByName((name, call) => byName().start(name, call), tlsOf);
+  const route = routeByName((name, call) => byName().start(name, call), getTls);
   const reloadable = {
     release: () => made?.forgetAll(),
     isConnected: () => client.status().state !== 'idle',
@@ -188,14 +188,14 @@ export function withServiceCalls(client: InternalClient, options: Options): Clie
 }
 
 /** Returns the end of a message that says why the registry is unreachable, if that is known. */
-function troubleOf(client: InternalClient): string {
+function describeTrouble(client: InternalClient): string {
   const status = client.status();
   return ('cause' in status ? `: ${status.cause}` : '') + prerenderAdvice();
 }
 
-function poolsWith(tlsOf: TlsOfInstance) {
+function poolsWith(getTls: TlsOfInstance) {
   return (origin: string, instance: Instance) => {
-    const tls: object | undefined = origin.startsWith('https:') ? tlsOf(instance) : undefined;
+    const tls: object | undefined = origin.startsWith('https:') ? getTls(instance) : undefined;
     return new Pool(origin, { connect: { ...tls, timeout: INSTANCE_CONNECT_TIMEOUT_MS } });
   };
 }
@@ -268,7 +268,7 @@ function fetchThrough(
       return await responded;
     } catch (error) {
       // `fetch` hides the useful error behind "fetch failed".
-      const cause = originalOf((error as Error | null | undefined)?.cause);
+      const cause = unwrapError((error as Error | null | undefined)?.cause);
       throw cause instanceof MusterError ? cause : error;
     }
   };

@@ -11,8 +11,8 @@ import {
 } from 'react';
 import { connect } from '../browser/connect.ts';
 import { type Client, type ConnectOptions, checkConnectOptions } from '../client.ts';
-import { errorOf, MusterError } from '../core/errors.ts';
-import { checkOptions, definedOf } from '../core/options.ts';
+import { MusterError, toMusterError } from '../core/errors.ts';
+import { checkOptions, omitUndefined } from '../core/options.ts';
 import { type Codec, type RawValue, textCodec } from '../kv/codec.ts';
 import type { Entry } from '../kv/entry.ts';
 import type { WatchClient } from '../modular/watch-client.ts';
@@ -103,7 +103,7 @@ export type ServiceResult = LiveResult<readonly Instance[]> & {
 export function useService(name: string | null | undefined, options: ServiceOptions = {}): ServiceResult {
   checkOptions('useService', options, { status: 1, zone: 1, tag: 1, version: 1, calls: 1 });
   const { status, zone, tag, version, calls } = options;
-  const filter = definedOf({ status, zone, tag, version, calls });
+  const filter = omitUndefined({ status, zone, tag, version, calls });
   const id = name === null || name === undefined ? undefined : JSON.stringify([name, filter]);
   const result = useLive(id, serviceSource(name as string, filter));
   return useMemo(() => ({ ...result, data: result.data?.instances, all: result.data?.all }), [result]);
@@ -147,14 +147,14 @@ function decode<T>(raw: Entry<RawValue> | null | undefined, codec: Codec<T>): De
   if (!raw) return { entry: raw };
   try {
     const value = codec.decode(raw.value, raw.key);
-    return { entry: { ...raw, value }, text: textOf(value) };
+    return { entry: { ...raw, value }, text: toText(value) };
   } catch (thrown) {
-    const error = errorOf(thrown);
+    const error = toMusterError(thrown);
     return { error, text: error.message };
   }
 }
 
-function textOf(value: unknown): string {
+function toText(value: unknown): string {
   try {
     return value instanceof Uint8Array ? 'bytes' : JSON.stringify(value);
   } catch {

@@ -1,5 +1,5 @@
 import type { Timer } from '@muster/base';
-import { errorOf, MusterError } from '../core/errors.ts';
+import { MusterError, toMusterError } from '../core/errors.ts';
 import { Listeners, type Off } from '../core/events.ts';
 import { WAIT_WARN_MS } from '../core/limits.ts';
 import { CLIENT_PARTS, type ClientParts } from '../watch/client-parts.ts';
@@ -87,14 +87,14 @@ class Query<T> {
   #timer: Timer | undefined;
   #isOverdue = false;
 
-  constructor(partsOf: () => ClientParts, open: Open<T>) {
+  constructor(getParts: () => ClientParts, open: Open<T>) {
     const changed = () => this.#update();
     try {
-      const parts = partsOf();
+      const parts = getParts();
       this.#live = { parts, source: open(parts, changed), off: parts.connection.onStatus(changed) };
       changed();
     } catch (thrown) {
-      this.result = { ...LOADING, isLoading: false, error: errorOf(thrown) };
+      this.result = { ...LOADING, isLoading: false, error: toMusterError(thrown) };
     }
   }
 

@@ -4,7 +4,7 @@ import type { KvEvent, KvItem } from '@muster/contract';
 import { closedError, MusterError } from '../core/errors.ts';
 import { checkWatchable } from '../core/options.ts';
 import { type RawValue, rawCodec } from '../kv/codec.ts';
-import { type Entry, entryOf } from '../kv/entry.ts';
+import { type Entry, toEntry } from '../kv/entry.ts';
 import { checkName, type DiscoverOptions, type Instance, LiveServiceView } from '../services/service-view.ts';
 import { KV_SHAPE } from '../watch/item-shapes.ts';
 import { Subscription } from '../watch/subscription.ts';
@@ -60,7 +60,7 @@ export function keySource(key: string): Open<Entry<RawValue> | null> {
           const last = batch.changes.at(-1);
           data = last
             ? last.type === 'put'
-              ? entryOf(last.item, rawCodec, batch.at.epoch)
+              ? toEntry(last.item, rawCodec, batch.at.epoch)
               : null
             : (data ?? null);
           if (batch.synced) cause = error = undefined;

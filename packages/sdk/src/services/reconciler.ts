@@ -9,7 +9,7 @@ import {
   type RegistrationResult,
   servicesPrefix,
 } from '@muster/contract';
-import { closedError, errorOf, type MusterError } from '../core/errors.ts';
+import { closedError, type MusterError, toMusterError } from '../core/errors.ts';
 import { Listeners, type Logger, type Off } from '../core/events.ts';
 import {
   CALL_TIMEOUT_MS,
@@ -22,7 +22,7 @@ import {
 import type { KeepAliveManager, KeptLease } from '../leases/keep-alive.ts';
 import { LeaseSession } from '../leases/lease-session.ts';
 import type { Connection } from '../transport/connection.ts';
-import { JSON_HEADERS, jsonOf, type RestClient } from '../transport/rest-client.ts';
+import { JSON_HEADERS, parseJsonBody, type RestClient } from '../transport/rest-client.ts';
 import { CONSOLE } from '../transport/slow-call-warnings.ts';
 import { KV_SHAPE } from '../watch/item-shapes.ts';
 import { Subscription } from '../watch/subscription.ts';
@@ -200,7 +200,7 @@ export class Reconciler {
         },
         { signal: this.#noMorePuts.signal, timeout: CALL_TIMEOUT_MS },
       );
-      const { modRevision, ttl, warning } = jsonOf<RegistrationResult & { ttl: number }>(response);
+      const { modRevision, ttl, warning } = parseJsonBody<RegistrationResult & { ttl: number }>(response);
       if (warning && warning !== this.#warning)
         (this.#options.warnings ?? CONSOLE).warn(`Muster: ${this.name}: ${warning}`);
       this.#warning = warning;
@@ -209,7 +209,7 @@ export class Reconciler {
       this.lastError = undefined;
       outcome = { type: 'put-done', rev: modRevision, ttlMs: ttl * 1000, repeated: response.repeated };
     } catch (thrown) {
-      const error = errorOf(thrown);
+      const error = toMusterError(thrown);
       if (!this.#left) {
         if (error.problem?.removed) (this.#options.warnings ?? CONSOLE).warn(`Muster: ${error.message}`);
         else if (!this.lastError) this.#warn('registering failed; retrying', error);
@@ -237,7 +237,7 @@ export class Reconciler {
         { timeout: timeoutMs },
       );
     } catch (thrown) {
-      return this.#handle({ type: 'delete-done', error: errorOf(thrown) });
+      return this.#handle({ type: 'delete-done', error: toMusterError(thrown) });
     }
     this.#handle({ type: 'delete-done' });
   }

@@ -6,7 +6,7 @@ import { MusterError } from '../core/errors.ts';
 import type { Off } from '../core/events.ts';
 import type { FirstReads } from '../core/first-reads.ts';
 import { DEREGISTER_TIMEOUT_MS, LEAVE_WAIT_MS, REGISTRATION_TTL_MS, WAIT_WARN_MS } from '../core/limits.ts';
-import { checkEvent, checkOptions, checkWatchable, definedOf } from '../core/options.ts';
+import { checkEvent, checkOptions, checkWatchable, omitUndefined } from '../core/options.ts';
 import { ttlSeconds } from '../leases/leases.ts';
 import type { Connection } from '../transport/connection.ts';
 import { CONSOLE, type SlowCallWarnings } from '../transport/slow-call-warnings.ts';
@@ -210,7 +210,7 @@ async function register(
       // An id, like a name, has at most 128 characters.
       id: id ?? `${name.slice(0, 119)}-${idToHex(options.randomId()).slice(-8)}`,
       ttlSeconds: ttlSeconds(ttl),
-      document: { status: 'up', ...documentOf(description) },
+      document: { status: 'up', ...toDocument(description) },
       ...(health && { health }),
       ...(healthEvery && { healthEveryMs: durationMs(healthEvery, 'healthEvery') }),
     },
@@ -231,10 +231,10 @@ async function register(
   return registration;
 }
 
-function documentOf(what: InstanceDescription): Omit<InstancePut, 'ttl' | 'leaseId'> {
+function toDocument(what: InstanceDescription): Omit<InstancePut, 'ttl' | 'leaseId'> {
   const { url, address, port, version, zone, weight, tags, metadata, etcdNaming, status } = what;
   return {
-    ...definedOf({ url, address, port, version, zone, weight, etcdNaming, status }),
+    ...omitUndefined({ url, address, port, version, zone, weight, etcdNaming, status }),
     ...(tags !== undefined && { tags: [...tags] }),
     ...(metadata !== undefined && { metadata: { ...metadata } }),
   };
@@ -260,7 +260,7 @@ class ReconciledRegistration extends Reconciler implements InternalRegistration 
 
   async update(part: InstanceDescription): Promise<void> {
     checkOptions('update', part, DESCRIPTION);
-    const changed = this.change(documentOf(part));
+    const changed = this.change(toDocument(part));
     const call = `update of ${this.name}/${this.id}`;
     return this.#options.slowCalls.track(call, changed, () => this.lastError);
   }

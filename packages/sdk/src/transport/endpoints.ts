@@ -93,7 +93,7 @@ export class DynamicEndpoints extends Endpoints {
 }
 
 /** Accepts an array of URLs or a comma-separated string. */
-export function listOf(urls: string | readonly string[]): readonly string[] {
+export function splitEndpoints(urls: string | readonly string[]): readonly string[] {
   return typeof urls === 'string' ? urls.split(',').filter((url) => url.trim() !== '') : urls;
 }
 

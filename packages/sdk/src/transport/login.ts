@@ -1,6 +1,6 @@
 import type { LoginRequest, LoginResult } from '@muster/contract';
-import { errorOf } from '../core/errors.ts';
-import { jsonOf, type RestClient } from './rest-client.ts';
+import { toMusterError } from '../core/errors.ts';
+import { parseJsonBody, type RestClient } from './rest-client.ts';
 import { needsLogin, type TokenAuth, type Tokens } from './tokens.ts';
 
 /**
@@ -52,10 +52,10 @@ export class Login implements Tokens {
         repeat: 'safe',
         lacksRevision: true,
       });
-      this.#token = jsonOf<LoginResult>(response).token;
+      this.#token = parseJsonBody<LoginResult>(response).token;
       this.#accepted = password;
     } catch (error) {
-      const { code } = errorOf(error);
+      const { code } = toMusterError(error);
       // A new password may reach the client before it reaches the registry.
       if (code === 'AUTH_FAILED' && this.#accepted && this.#accepted !== password)
         return this.#login({ name, password: this.#accepted });

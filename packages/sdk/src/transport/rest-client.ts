@@ -2,11 +2,11 @@ import { backoffDelayMs, type Chance, type Clock, sleep, utf8Text } from '@muste
 import { type Duration, durationMs } from '../core/duration.ts';
 import {
   abortedError,
-  errorOf,
   MusterError,
   type MusterErrorCode,
-  objectOf,
+  parseProblem,
   REQUEST_TIMEOUT,
+  toMusterError,
 } from '../core/errors.ts';
 import type { FirstReads } from '../core/first-reads.ts';
 import {
@@ -264,7 +264,7 @@ export class RestClient {
       return await this.#send(state, endpoint, await login.token(), urgent);
     } catch (thrown) {
       // The login failed, so the request had no effect.
-      return { ok: false, endpoint, error: errorOf(thrown), maybeSent: false, pauseMs: 0 };
+      return { ok: false, endpoint, error: toMusterError(thrown), maybeSent: false, pauseMs: 0 };
     }
   }
 
@@ -301,7 +301,7 @@ export class RestClient {
     const { endpoints } = this.#options;
     const { status } = response;
     const isOk = status >= 200 && status < 300;
-    const problem = isOk ? undefined : objectOf(utf8Text(response.body));
+    const problem = isOk ? undefined : parseProblem(utf8Text(response.body));
     // A stale endpoint or a wrong route may lead to a server that agrees to everything.
     const isNotMember = isOk
       ? !spec.lacksRevision && !response.header('x-store-revision')
@@ -374,7 +374,7 @@ function startRound(tried: Set<string>, inFlight: ReadonlyMap<PendingAttempt, st
 }
 
 /** Parses the body as JSON. Its shape is checked by the contract's tests, not at run time. */
-export function jsonOf<T>(response: HttpResponse): T {
+export function parseJsonBody<T>(response: HttpResponse): T {
   try {
     return JSON.parse(utf8Text(response.body)) as T;
   } catch (cause) {
@@ -384,7 +384,9 @@ export function jsonOf<T>(response: HttpResponse): T {
 
 /** Reads a JSON resource, with retries. */
 export async function getJson<T>(client: RestClient, path: string, options?: CallOptions): Promise<T> {
-  return jsonOf<T>(await client.call({ method: 'GET', path, headers: ACCEPT_JSON, repeat: 'safe' }, options));
+  return parseJsonBody<T>(
+    await client.call({ method: 'GET', path, headers: ACCEPT_JSON, repeat: 'safe' }, options),
+  );
 }
 
 /** Derives an error code for a response that has none, such as one from a proxy. */
@@ -400,7 +402,7 @@ function codeOfStatus(status: number): MusterErrorCode {
 
 function failedAttempt(thrown: unknown, endpoint: string): Attempt {
   const sent = thrown instanceof TransportError ? thrown.sent : true;
-  const reason = errorOf(thrown).message;
+  const reason = toMusterError(thrown).message;
   const text = sent ? `the connection to ${endpoint} broke` : `cannot connect to ${endpoint}`;
   const error = new MusterError(sent ? 'CONNECTION_LOST' : 'CONNECT_FAILED', `${text}: ${reason}`, {
     retryable: true,

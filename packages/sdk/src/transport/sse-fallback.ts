@@ -4,7 +4,7 @@
  */
 import { type Clock, sleep, utf8Text } from '@muster/base';
 import { type ClientFrame, type ServerFrame, type SubFrame, WATCH_VERSION } from '@muster/contract';
-import { errorOf, objectOf } from '../core/errors.ts';
+import { parseProblem, toMusterError } from '../core/errors.ts';
 import {
   RESPONSE_BYTES_MAX,
   SOCKET_RETRY,
@@ -146,7 +146,7 @@ async function isServing(
     const get = (path: string) =>
       transport.request({ method: 'GET', url: `${endpoint}${path}`, headers, signal });
     const { status, body } = await get('/v1/status');
-    const parsed = objectOf(utf8Text(body));
+    const parsed = parseProblem(utf8Text(body));
     const isMember = status === 200 ? 'epoch' in parsed : status === 401 && 'code' in parsed;
     return isMember && (await get('/readyz')).status === 200;
   } catch {
@@ -172,7 +172,7 @@ const PARAMETERS: Readonly<Record<string, string>> = {
   name: 'service',
 };
 
-function queryOf({ sel, from, snapshot }: SubFrame): URLSearchParams {
+function toQuery({ sel, from, snapshot }: SubFrame): URLSearchParams {
   const query = new URLSearchParams();
   const members = 'kv' in sel ? sel.kv : 'service' in sel ? sel.service : { cluster: true };
   for (const [name, value] of Object.entries(members)) {
@@ -240,7 +240,7 @@ class EventStreams implements Socket {
   readonly #fail = (reason: unknown): void => {
     if (this.#options.closed.signal.aborted) return;
     this.close();
-    this.#options.handlers.onClose(LOST, errorOf(reason).message);
+    this.#options.handlers.onClose(LOST, toMusterError(reason).message);
   };
 
   #end(id: string): void {
@@ -256,7 +256,7 @@ class EventStreams implements Socket {
     const url = `${endpoint}/v1/status`;
     const { status, body } = await transport.request({ method: 'GET', url, headers: this.#headers, signal });
     if (signal.aborted) return;
-    const parsed = objectOf(utf8Text(body)) as { readonly epoch?: string; readonly revision?: number };
+    const parsed = parseProblem(utf8Text(body)) as { readonly epoch?: string; readonly revision?: number };
     if (parsed.epoch === undefined || parsed.revision === undefined) {
       this.#emit({ t: 'err', problem: parsed } as ServerFrame);
       return this.#fail(`answered ${status}`);
@@ -282,7 +282,7 @@ class EventStreams implements Socket {
     try {
       const response = await this.#options.transport.stream({
         method: 'GET',
-        url: `${this.#options.endpoint}/v1/watch?${queryOf(frame)}`,
+        url: `${this.#options.endpoint}/v1/watch?${toQuery(frame)}`,
         headers: { ...this.#headers, accept: 'text/event-stream' },
         signal,
       });
@@ -303,7 +303,7 @@ class EventStreams implements Socket {
       body += decoder.decode(piece, { stream: true });
       if (body.length > PROBLEM_CHARS_MAX) break;
     }
-    const problem = objectOf(body);
+    const problem = parseProblem(body);
     if (!('code' in problem)) return this.#fail(`answered ${response.status}`);
     if (!this.#streams.delete(id)) return;
     this.#emit({ t: 'end', id, problem } as ServerFrame);

@@ -1,5 +1,5 @@
 import { backoffDelayMs, type Chance, type Clock, type Deferred, deferred, type Timer } from '@muster/base';
-import { errorOf, MusterError, type MusterErrorCode } from '../core/errors.ts';
+import { MusterError, type MusterErrorCode, toMusterError } from '../core/errors.ts';
 import { Listeners, type Logger, type Off } from '../core/events.ts';
 import { TOKEN_BACKOFF, TOKEN_PATIENCE, TOKEN_WAIT_MS, TOKEN_YOUNG_MS } from '../core/limits.ts';
 
@@ -29,7 +29,7 @@ export interface Tokens {
 type Parts = { readonly clock: Clock; readonly prng: Chance; readonly logger: Logger };
 
 /** Throws `BAD_REQUEST` unless `auth.token` is a string or a function. */
-export function tokensOf(auth: TokenAuth, parts: Parts): Tokens {
+export function createTokens(auth: TokenAuth, parts: Parts): Tokens {
   const { token: given } = auth;
   if (typeof given === 'function') return new TokenRenewer(() => (auth.token as TokenFunction)(), parts);
   if (given && typeof given !== 'string')
@@ -153,11 +153,11 @@ class TokenRenewer implements Tokens {
         const token = typeof answer === 'string' ? answer.trim() : '';
         if (before !== this.latest && !this.#isRefused) return;
         if (!BEARER_TOKEN.test(token))
-          fail(`must return the token as a string, but returned ${kindOf(answer)}`);
+          fail(`must return the token as a string, but returned ${describeKind(answer)}`);
         else if (!this.#accept(token))
           fail('must renew the token: expected a new one, got the refused one', 'INVALID_AUTH_TOKEN');
       },
-      (thrown) => fail(`failed: ${errorOf(thrown).message}`, undefined, thrown),
+      (thrown) => fail(`failed: ${toMusterError(thrown).message}`, undefined, thrown),
     );
   }
 
@@ -210,7 +210,7 @@ class TokenRenewer implements Tokens {
 }
 
 /** Describes a value without quoting it, because it may contain a token. */
-function kindOf(value: unknown): string {
+function describeKind(value: unknown): string {
   if (typeof value === 'string') return value ? 'other text' : 'an empty one';
   return value && typeof value === 'object' ? 'an object' : value === null ? 'null' : typeof value;
 }

@@ -5,9 +5,9 @@ import type { Off } from '../core/events.ts';
 import type { FirstReads } from '../core/first-reads.ts';
 import { checkOptions } from '../core/options.ts';
 import { type Codec, textCodec } from '../kv/codec.ts';
-import { type Entry, entryOf, keyOfIdentity } from '../kv/entry.ts';
+import { type Entry, keyOfIdentity, toEntry } from '../kv/entry.ts';
 import type { Connection } from '../transport/connection.ts';
-import { type Cursor, cursorOf, type Position, positionOf } from './cursor.ts';
+import { type Cursor, type Position, parseCursor, toCursor } from './cursor.ts';
 import { KV_SHAPE } from './item-shapes.ts';
 import { Subscription } from './subscription.ts';
 import type { KeyMapClass, SessionBatch, SessionChange, SessionStatus } from './watch-session.ts';
@@ -129,7 +129,7 @@ export class KvWatch<T> implements Watch<T> {
     if (typeof selector !== 'string') {
       checkOptions<object>('watch', selector, { key: 1, prefix: 1, start: 1, end: 1 });
     }
-    const from = options.from === undefined ? undefined : positionOf(options.from);
+    const from = options.from === undefined ? undefined : parseCursor(options.from);
     this.#codec = options.codec ?? (textCodec as Codec<unknown> as Codec<T>);
     this.#cursor = from;
     this.ready = parts.firstReads?.guard(this.#ready.promise) ?? this.#ready.promise;
@@ -165,7 +165,7 @@ export class KvWatch<T> implements Watch<T> {
   }
 
   get cursor(): Cursor | undefined {
-    return this.#cursor && cursorOf(this.#cursor);
+    return this.#cursor && toCursor(this.#cursor);
   }
 
   get status(): WatchStatus {
@@ -216,7 +216,7 @@ export class KvWatch<T> implements Watch<T> {
 
   /** The session's flow control bounds this queue. */
   #push(batch: SessionBatch<KvItem>): void {
-    if (batch.synced) this.#ready.resolve(cursorOf(batch.at));
+    if (batch.synced) this.#ready.resolve(toCursor(batch.at));
     this.#queue.push({ ...batch, revision: batch.at.rev });
     this.#wake?.resolve();
   }
@@ -237,7 +237,7 @@ export class KvWatch<T> implements Watch<T> {
   }
 
   #decode(batch: WaitingBatch): ChangeBatch<T> {
-    const cursor = cursorOf(batch.at);
+    const cursor = toCursor(batch.at);
     const changes: Change<T>[] = batch.changes.map((change) => this.#change(change, batch.at.epoch));
     const keys = batch.keys?.map((identity) => keyOfIdentity(identity).key);
     if (batch.synced) changes.push({ type: 'synced', cursor, ...(keys && { keys }) });
@@ -245,9 +245,9 @@ export class KvWatch<T> implements Watch<T> {
   }
 
   #change(change: SessionChange<KvItem>, epoch: string): Change<T> {
-    const prev = change.prev && { prev: entryOf(change.prev, this.#codec) };
+    const prev = change.prev && { prev: toEntry(change.prev, this.#codec) };
     if (change.type === 'put') {
-      return { type: 'put', entry: entryOf(change.item, this.#codec, epoch), cause: change.cause, ...prev };
+      return { type: 'put', entry: toEntry(change.item, this.#codec, epoch), cause: change.cause, ...prev };
     }
     return { type: 'delete', ...keyOfIdentity(change.identity), cause: change.cause, ...prev };
   }

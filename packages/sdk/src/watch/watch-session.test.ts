@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '@muster/base';
 import type { EntryResource, KvEvent, SubFrame } from '@muster/contract';
-import { positionOf } from './cursor.ts';
+import { parseCursor } from './cursor.ts';
 import { KV_SHAPE } from './item-shapes.ts';
 import {
   type SessionBatch,
@@ -95,7 +95,7 @@ class ModelStream {
     this.#epoch = store.epoch;
     this.credit = sub.credit ?? 256;
     this.#acked = 0;
-    const from = sub.from === undefined ? undefined : positionOf(sub.from);
+    const from = sub.from === undefined ? undefined : parseCursor(sub.from);
     const { id } = this;
     if (from && (from.epoch !== store.epoch || from.rev < store.compacted)) {
       this.#pending.push({ t: 'subd', id, mode: 'resume', rev: store.rev });
@@ -216,7 +216,7 @@ function newSession(options: {
     credit: options.credit ?? 4,
     keepItems: false,
     repair: options.repair ?? true,
-    ...(options.from !== undefined && { from: positionOf(options.from) }),
+    ...(options.from !== undefined && { from: parseCursor(options.from) }),
   });
 }
 

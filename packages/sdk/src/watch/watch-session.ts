@@ -8,7 +8,7 @@ import type {
   WatchSelection,
 } from '@muster/contract';
 import { MusterError } from '../core/errors.ts';
-import { type Cursor, cursorOf, type Position } from './cursor.ts';
+import { type Cursor, type Position, toCursor } from './cursor.ts';
 
 /** The frames that concern one subscription. */
 export type SubscriptionFrame = Extract<
@@ -169,7 +169,7 @@ export class WatchSession<I extends Item, E> {
 
   /** The last completely received position. The consumer may not have reached it yet. */
   get received(): Cursor | undefined {
-    return this.#received && cursorOf(this.#received);
+    return this.#received && toCursor(this.#received);
   }
 
   /** Whether the consumer's buffer is full. `subscribe` must not be called while it is. */
@@ -353,7 +353,7 @@ export class WatchSession<I extends Item, E> {
     for (const [identity, known] of this.#known) {
       if (items.has(identity)) continue;
       this.#known.delete(identity);
-      changes.push({ type: 'delete', identity, cause: 'repair', ...prevOf(known) });
+      changes.push({ type: 'delete', identity, cause: 'repair', ...includePrev(known) });
     }
     for (const [identity, item] of items) {
       const { modRevision } = item;
@@ -364,7 +364,7 @@ export class WatchSession<I extends Item, E> {
         ? known.modRevision === modRevision
         : !this.#complete && modRevision <= (this.#received?.rev ?? -1);
       if (seen && sameStore) continue;
-      changes.push({ type: 'put', item, cause, ...prevOf(known) });
+      changes.push({ type: 'put', item, cause, ...includePrev(known) });
     }
     return changes;
   }
@@ -439,7 +439,7 @@ export class WatchSession<I extends Item, E> {
         type: 'put',
         item: event.item,
         cause: 'live',
-        ...prevOf(known, event.prev),
+        ...includePrev(known, event.prev),
       };
     }
     if (known && known.modRevision > rev) return undefined;
@@ -448,7 +448,7 @@ export class WatchSession<I extends Item, E> {
       type: 'delete',
       identity: event.identity,
       cause: 'live',
-      ...prevOf(known, event.prev),
+      ...includePrev(known, event.prev),
       ...(event.filtered && { filtered: true }),
     };
   }
@@ -478,6 +478,6 @@ function violation<I>({ kind }: Attached<I>, what: string): [{ type: 'violation'
   return [{ type: 'violation', detail: `sent ${what} while ${kind}` }];
 }
 
-function prevOf<I>(known: Known<I> | undefined, prev = known?.item): { prev?: I } {
+function includePrev<I>(known: Known<I> | undefined, prev = known?.item): { prev?: I } {
   return prev === undefined ? {} : { prev };
 }

@@ -1,6 +1,6 @@
 import { rawBytes } from '@muster/base';
 import type { PermissionType } from '@muster/kv';
-import { type KeyRange, rangeOf } from '../../client/key-range.ts';
+import { type KeyRange, parseKeyRange } from '../../client/key-range.ts';
 import type { Run } from '../../parser/command.ts';
 import { doneView } from '../../print/header.ts';
 import type { Text } from '../../print/printer.ts';
@@ -80,5 +80,5 @@ function permissionRange(
   if (end !== undefined && flags.prefix) throw badArgs('unexpected endkey argument with --prefix flag');
   if (end !== undefined && flags['from-key'])
     throw badArgs('unexpected endkey argument with --from-key flag');
-  return rangeOf(args, flags);
+  return parseKeyRange(args, flags);
 }

@@ -14,7 +14,7 @@ import { Exit, errorText, Failure } from '../../process/failure.ts';
 import type { CLUSTER_FLAGS, HASHKV_FLAGS } from './definitions.ts';
 
 /** Returns --endpoints, or with --cluster the client URLs of all members. */
-async function endpointsOf(
+async function listEndpoints(
   call: Pick<Call, 'connect' | 'signal' | 'globals'> & { readonly flags: { readonly cluster: boolean } },
 ): Promise<readonly string[]> {
   if (!call.flags.cluster) return call.globals.endpoints;
@@ -58,7 +58,7 @@ export async function eachEndpoint(
   act: (endpoint: string, client: EtcdClient) => Promise<void>,
 ): Promise<string | undefined> {
   let failed: string | undefined;
-  for (const endpoint of await endpointsOf(call)) {
+  for (const endpoint of await listEndpoints(call)) {
     try {
       await act(endpoint, await call.connect([endpoint]));
     } catch (error) {
@@ -72,8 +72,8 @@ export async function eachEndpoint(
 
 /** Checks all endpoints in parallel. A healthy one answers a linearizable read and has no active alarm. */
 export const endpointHealth: Run<typeof CLUSTER_FLAGS> = async (call) => {
-  const endpoints = await endpointsOf(call);
-  const list = await Promise.all(endpoints.map((endpoint) => healthOf(endpoint, call)));
+  const endpoints = await listEndpoints(call);
+  const list = await Promise.all(endpoints.map((endpoint) => checkEndpointHealth(endpoint, call)));
   if (call.printer.format === 'simple') {
     for (const one of list) call.io.err(healthLine(one));
   } else {
@@ -90,7 +90,10 @@ function healthLine({ endpoint, health, took, error }: EndpointHealth): string {
 
 const HEALTH_KEY = rawBytes('health');
 
-async function healthOf(endpoint: string, call: Call<typeof CLUSTER_FLAGS>): Promise<EndpointHealth> {
+async function checkEndpointHealth(
+  endpoint: string,
+  call: Call<typeof CLUSTER_FLAGS>,
+): Promise<EndpointHealth> {
   const client = await call.connect([endpoint]);
   const startedAt = process.hrtime.bigint();
   const took = () => formatDuration(Number(process.hrtime.bigint() - startedAt));

@@ -1,6 +1,6 @@
 import { idText } from '@muster/base';
 import type { Alarm } from '@muster/kv';
-import { hexOf } from '../../flags/numbers.ts';
+import { parseHex } from '../../flags/numbers.ts';
 import type { Run } from '../../parser/command.ts';
 import { alarmView } from '../../print/cluster-views.ts';
 import { doneView } from '../../print/header.ts';
@@ -45,7 +45,7 @@ export const defrag: Run<typeof CLUSTER_FLAGS> = async (call) => {
 /** Asks the leader, which must be among the endpoints. */
 export const moveLeader: Run = async (call) => {
   const text = onlyArg(call.args, 'move-leader command needs 1 argument');
-  const targetId = hexOf(text, 'ParseUint', badArgs);
+  const targetId = parseHex(text, 'ParseUint', badArgs);
   for (const endpoint of call.globals.endpoints) {
     const { api, options } = await call.connect([endpoint]);
     const { leader, header } = await api.status(options(call.signal));

@@ -1,5 +1,5 @@
 import { idText } from '@muster/base';
-import { memberIdOf } from '../../flags/numbers.ts';
+import { parseMemberId } from '../../flags/numbers.ts';
 import type { Call, Run } from '../../parser/command.ts';
 import { type Members, memberAddView, memberListView, membersView } from '../../print/cluster-views.ts';
 import { badArgs, Failure, onlyArg } from '../../process/failure.ts';
@@ -9,7 +9,7 @@ export const memberAdd: Run<typeof MEMBER_ADD_FLAGS> = async (call) => {
   const [name] = call.args;
   if (name === undefined) throw badArgs('member name not provided');
   if (call.args.length > 1) throw badArgs('too many arguments');
-  const peerUrls = peerUrlsOf(call.flags['peer-urls']);
+  const peerUrls = parsePeerUrls(call.flags['peer-urls']);
   const { api, options } = await call.connect();
   const request = { peerUrls, ...(call.flags.learner && { isLearner: true }) };
   await call.printer.print(memberAddView(await api.memberAdd(request, options(call.signal)), name));
@@ -37,7 +37,7 @@ export const memberPromote: Run = (call) =>
 
 export const memberUpdate: Run<typeof MEMBER_UPDATE_FLAGS> = (call) =>
   change(call, 'updated in', 'MemberUpdateResponse', (id) => {
-    const peerUrls = peerUrlsOf(call.flags['peer-urls']);
+    const peerUrls = parsePeerUrls(call.flags['peer-urls']);
     return call.send((api, options) => api.memberUpdate({ id, peerUrls }, options));
   });
 
@@ -48,7 +48,7 @@ async function change(
   act: (id: bigint) => Promise<Members>,
 ): Promise<void> {
   const text = onlyArg(call.args, 'member ID is not provided');
-  const id = memberIdOf(text);
+  const id = parseMemberId(text);
   const result = await act(id);
   const line = `Member ${padded(id)} ${done} cluster ${padded(result.header.clusterId)}\n`;
   await call.printer.print(membersView(line, message, result));
@@ -59,7 +59,7 @@ function padded(id: bigint): string {
 }
 
 /** Checks only the scheme, with the message of etcd's client. The server validates the rest. */
-function peerUrlsOf(urls: readonly string[]): readonly string[] {
+function parsePeerUrls(urls: readonly string[]): readonly string[] {
   if (urls.length === 0) throw badArgs('member peer urls not provided');
   for (const url of urls) {
     if (!/^(https?|unixs?):\/\//.test(url)) {

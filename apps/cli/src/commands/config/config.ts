@@ -8,7 +8,7 @@ import {
   findRollback,
   isConfigName,
   jsonDifferences,
-  restoreOf,
+  planRestore,
   whyNotJson,
 } from '@muster/contract';
 import type { Call, Run } from '../../parser/command.ts';
@@ -41,11 +41,11 @@ export const configRollback: Run<typeof WRITE_CONFIG_FLAGS> = async (call) => {
   let passedOver: readonly number[] = [];
   const written = await writeConfig(call, name, async (config) => {
     const earlier = version === undefined ? await earlierThan(call, config) : undefined;
-    const to = earlier?.version ?? (await versionOf(call, config, version as string));
+    const to = earlier?.version ?? (await findVersion(call, config, version as string));
     passedOver = earlier?.passedOver ?? [];
     const wrong = whyNotJson(to.text);
     if (wrong) throw new Failure(`version ${to.number} of ${name} is not JSON: ${wrong}`, Exit.INVALID_INPUT);
-    return restoreOf(to, author(call), call.flags.note);
+    return planRestore(to, author(call), call.flags.note);
   });
   await say(call, name, written, passedOver);
 };
@@ -70,7 +70,7 @@ async function say(
 export const configGet: Run<None> = async (call) => {
   const [name, version] = atMost(call, 2, 'get');
   const config = await loadConfig(call, name);
-  const text = version === undefined ? config.text : (await versionOf(call, config, version)).text;
+  const text = version === undefined ? config.text : (await findVersion(call, config, version)).text;
   if (text === undefined) throw await missing(call, name);
   await call.printer.print({
     simple: () => [text.endsWith('\n') ? text : `${text}\n`],
@@ -101,8 +101,9 @@ function changesIn(former: ConfigVersion | undefined, { text }: ConfigVersion): 
 export const configDiff: Run<None> = async (call) => {
   const [name, from, to] = atMost(call, 3, 'diff');
   const config = await loadConfig(call, name);
-  const before = from === undefined ? await formerOf(call, config) : await versionOf(call, config, from);
-  const after = to === undefined ? config.text : (await versionOf(call, config, to)).text;
+  const before =
+    from === undefined ? await findFormerVersion(call, config) : await findVersion(call, config, from);
+  const after = to === undefined ? config.text : (await findVersion(call, config, to)).text;
   const found = jsonDifferences(before.text, after);
   const line = (sign: string, path: string, json: string | undefined) =>
     json === undefined ? [] : [`${sign} ${printable(path === '' ? json : `${path}: ${json}`)}\n`];
@@ -114,7 +115,7 @@ export const configDiff: Run<None> = async (call) => {
 };
 
 /** Returns the version before the last change, or the last version if the key was deleted. */
-async function formerOf(call: Call<None>, { name, text, versions }: Config): Promise<ConfigVersion> {
+async function findFormerVersion(call: Call<None>, { name, text, versions }: Config): Promise<ConfigVersion> {
   const former = versions.at(text === undefined ? -1 : -2);
   if (former) return former;
   if (versions.length === 0) throw await missing(call, name);
@@ -134,7 +135,7 @@ async function earlierThan(
   throw new Failure(`${name} has no version before ${current} that can be restored: see config history`);
 }
 
-async function versionOf(
+async function findVersion(
   call: Call<None>,
   { name, versions }: Config,
   wanted: string,

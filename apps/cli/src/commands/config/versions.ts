@@ -20,7 +20,7 @@ import { Failure } from '../../process/failure.ts';
 /** A write is retried if another writer got in first. */
 const WRITE_TRIES = 10;
 
-function entryOf({ key, value, modRevision }: KeyValue): ConfigEntry {
+function toConfigEntry({ key, value, modRevision }: KeyValue): ConfigEntry {
   return { key: rawText(key), text: rawText(value), modRevision };
 }
 
@@ -34,13 +34,15 @@ export async function loadConfig(call: Call, name: string): Promise<Config> {
       ];
       const { responses } = await api.txn({ compare: [], success, failure: [] }, options(call.signal));
       const [found, records] = responses.map((one) =>
-        one.type === 'range' ? one.range.kvs.map(entryOf) : [],
+        one.type === 'range' ? one.range.kvs.map(toConfigEntry) : [],
       );
       return [found?.[0], records ?? []];
     },
     async readAt(key, revision) {
       try {
-        return (await api.range({ key: rawBytes(key), revision }, options(call.signal))).kvs.map(entryOf)[0];
+        return (await api.range({ key: rawBytes(key), revision }, options(call.signal))).kvs.map(
+          toConfigEntry,
+        )[0];
       } catch (error) {
         if (KvError.from(error).code !== 'COMPACTED') throw error;
         return undefined;

@@ -27,12 +27,12 @@ export function connectDestination(
     key: flags['dest-key'],
     skipVerify: call.globals['insecure-skip-tls-verify'],
     insecureTransport: flags['dest-insecure-transport'],
-    credentials: credentialsOf(flags),
+    credentials: readCredentials(flags),
   };
   return call.dial(spec);
 }
 
-function credentialsOf(flags: DestinationFlags): ConnectSpec['credentials'] {
+function readCredentials(flags: DestinationFlags): ConnectSpec['credentials'] {
   const user = flags['dest-user'];
   if (user === '') return undefined;
   const colon = user.indexOf(':');

@@ -17,7 +17,7 @@ import { byKey, byRevision } from './replay.ts';
 import { withRetries } from './retries.ts';
 import { type KeyRange, pagesByCreation, pagesByKey, type SourceState, sourceState } from './source.ts';
 import { ImportTarget } from './target.ts';
-import { compareClusters, type Pair, pairsOf } from './verify.ts';
+import { compareClusters, type Pair, pairKeys } from './verify.ts';
 import { ImportWriter } from './writer.ts';
 
 type ImportCall = Call<typeof IMPORT_FLAGS>;
@@ -280,7 +280,7 @@ class Importer {
     const { key } = this.#markerKey;
     const { header } = await this.#target.api.range({ key }, this.#target.options(signal));
     const theirs = pagesByKey(this.#source, this.#range, revision, signal);
-    yield* pairsOf(theirs, pagesByKey(this.#target, this.#range, header.revision ?? 0, signal), key);
+    yield* pairKeys(theirs, pagesByKey(this.#target, this.#range, header.revision ?? 0, signal), key);
   }
 
   /** Differences do not end an import that follows, because clients that have switched cause them. */

@@ -53,7 +53,7 @@ export class ImportedLeases {
   }
 
   /** Returns undefined for a lease that neither cluster has, or that the import has not met. */
-  stateOf(id: bigint): Lease['state'] | undefined {
+  getState(id: bigint): Lease['state'] | undefined {
     return this.#known.get(id)?.state;
   }
 

@@ -7,7 +7,7 @@ import { canceledWatchText } from '../../print/kv-views.ts';
 import { badArgs, explainedForCopy, Failure, onlyArg } from '../../process/failure.ts';
 import type { MIRROR_FLAGS } from './definitions.ts';
 import { connectDestination } from './destination.ts';
-import { byKey, byRevision, operationOf } from './replay.ts';
+import { byKey, byRevision, toOperation } from './replay.ts';
 import { withRetries } from './retries.ts';
 
 const PAGE_KEYS = 1_000;
@@ -89,7 +89,7 @@ async function follow(mirror: Mirror, prefix: string, startRevision: number): Pr
       const events = byKey(revision.events).map(({ last }) => last);
       for (let i = 0; i < events.length; i += mirror.opsMax) {
         const part = events.slice(i, i + mirror.opsMax);
-        const success = part.map((event) => operationOf(event, mirror.rename(event.kv.key)));
+        const success = part.map((event) => toOperation(event, mirror.rename(event.kv.key)));
         await target.api.txn({ compare: [], success, failure: [] }, target.options(signal));
         mirror.count += part.length;
       }

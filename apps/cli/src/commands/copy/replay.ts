@@ -27,7 +27,7 @@ export function byKey(events: readonly Event[]): KeyEvents[] {
 }
 
 /** The request that does to `key` what the event did, without its lease. */
-export function operationOf(event: Event, key: Uint8Array): RequestOp {
+export function toOperation(event: Event, key: Uint8Array): RequestOp {
   if (event.type === 'delete') return { type: 'deleteRange', deleteRange: { key } };
   return { type: 'put', put: { key, value: event.kv.value } };
 }

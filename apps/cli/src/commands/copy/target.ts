@@ -90,7 +90,7 @@ export class ImportTarget {
   }
 
   #request(changes: readonly Change[], compares: readonly Compare[], marker: Marker | undefined): TxnRequest {
-    const success = changes.map(operationOf);
+    const success = changes.map(toOperation);
     if (marker)
       success.push({ type: 'put', put: { key: this.#marker.key, value: this.#marker.encode(marker) } });
     return { compare: [this.#marker.guard(), ...compares], success, failure: [] };
@@ -136,7 +136,7 @@ export class ImportTarget {
   }
 }
 
-function operationOf({ key, after }: Change): RequestOp {
+function toOperation({ key, after }: Change): RequestOp {
   if (!after) return { type: 'deleteRange', deleteRange: { key } };
   return { type: 'put', put: { key, value: after.value, lease: after.lease } };
 }

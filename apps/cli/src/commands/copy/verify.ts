@@ -29,8 +29,8 @@ type Comparison = {
 };
 
 /** Merges two lists that are sorted by key, and leaves out the key `without`. */
-export async function* pairsOf(source: Pages, target: Pages, without: Uint8Array): AsyncGenerator<Pair> {
-  const [left, right] = [keysOf(source, without), keysOf(target, without)];
+export async function* pairKeys(source: Pages, target: Pages, without: Uint8Array): AsyncGenerator<Pair> {
+  const [left, right] = [iterateKeys(source, without), iterateKeys(target, without)];
   let [theirs, ours] = [(await left.next()).value, (await right.next()).value];
   for (let first = theirs ?? ours; first; first = theirs ?? ours) {
     const order = theirs && ours ? Buffer.compare(theirs.key, ours.key) : 0;
@@ -41,7 +41,7 @@ export async function* pairsOf(source: Pages, target: Pages, without: Uint8Array
   }
 }
 
-async function* keysOf(pages: Pages, without: Uint8Array): AsyncGenerator<KeyValue, undefined> {
+async function* iterateKeys(pages: Pages, without: Uint8Array): AsyncGenerator<KeyValue, undefined> {
   for await (const kvs of pages) for (const kv of kvs) if (!equalBytes(kv.key, without)) yield kv;
 }
 

@@ -116,8 +116,8 @@ export class ImportWriter {
   /** Lists the leases with skipped deletions that the source has granted again, and forgets those that are gone. */
   #revived(): bigint[] {
     const ids = [...this.#skipped].map(([id]) => id);
-    for (const id of ids) if (this.#leases.stateOf(id) === undefined) this.#skipped.delete(id);
-    return ids.filter((id) => this.#leases.stateOf(id) === 'live');
+    for (const id of ids) if (this.#leases.getState(id) === undefined) this.#skipped.delete(id);
+    return ids.filter((id) => this.#leases.getState(id) === 'live');
   }
 
   /**
@@ -143,7 +143,7 @@ export class ImportWriter {
   }
 
   #freedKeys(): string[] {
-    return [...this.#waiting].filter(([, id]) => this.#leases.stateOf(id) !== 'ended').map(([key]) => key);
+    return [...this.#waiting].filter(([, id]) => this.#leases.getState(id) !== 'ended').map(([key]) => key);
   }
 
   #markerAt(revision: number, copying: number | undefined): Marker {

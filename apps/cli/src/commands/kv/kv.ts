@@ -11,9 +11,9 @@ import type {
   WithHeader,
 } from '@muster/kv';
 import type { EtcdClient } from '../../client/connect.ts';
-import { rangeOf } from '../../client/key-range.ts';
+import { parseKeyRange } from '../../client/key-range.ts';
 import type { FlagValues } from '../../flags/flag.ts';
-import { decimalOf, leaseIdOf } from '../../flags/numbers.ts';
+import { parseDecimal, parseLeaseId } from '../../flags/numbers.ts';
 import type { Call, Run } from '../../parser/command.ts';
 import { deleteView, getView, putView } from '../../print/kv-views.ts';
 import { badArgs, Exit, Failure, onlyArg } from '../../process/failure.ts';
@@ -43,7 +43,7 @@ export function putRequest(
 ): PutRequest {
   const [key, value] = args;
   if (key === undefined) throw badArgs(PUT_ARGS);
-  const lease = leaseIdOf(flags.lease, 'bad lease ID');
+  const lease = parseLeaseId(flags.lease, 'bad lease ID');
   if (flags['ignore-value'] && args.length > 1) {
     throw badArgs("put command needs only 1 argument when 'ignore-value' is set");
   }
@@ -103,10 +103,10 @@ export function getRequest(args: readonly string[], flags: FlagValues<typeof GET
   if (flags['keys-only'] && flags['count-only']) {
     throw badArgs('`--keys-only` and `--count-only` cannot be set at the same time, choose one');
   }
-  const range = rangeOf(args, flags);
+  const range = parseKeyRange(args, flags);
   return {
     ...range,
-    ...sortOf(flags.order, flags['sort-by']),
+    ...parseSort(flags.order, flags['sort-by']),
     ...(flags.limit !== 0 && { limit: flags.limit }),
     ...(flags.rev > 0 && { revision: flags.rev }),
     ...(isSerializable(flags.consistency) && { serializable: true }),
@@ -140,7 +140,7 @@ const TARGETS: ReadonlyMap<string, SortTarget> = new Map([
 ]);
 
 /** A target without an order sorts ascending; keys ascending is how they come anyway. */
-function sortOf(order: string, by: string): Pick<RangeRequest, 'sortOrder' | 'sortTarget'> {
+function parseSort(order: string, by: string): Pick<RangeRequest, 'sortOrder' | 'sortTarget'> {
   const sortOrder = ORDERS.get(order.toUpperCase());
   if (!sortOrder) throw new Failure(`bad sort order ${order}`, Exit.BAD_FEATURE);
   const sortTarget = TARGETS.get(by.toUpperCase());
@@ -162,12 +162,12 @@ export function deleteRequest(
     throw badArgs('del command needs one argument as key and an optional argument as range_end');
   }
   if (flags.range && args.length < 2) throw badArgs('`--range` needs two arguments: key and range_end');
-  return { ...rangeOf(args, flags), ...(flags['prev-kv'] && { prevKv: true }) };
+  return { ...parseKeyRange(args, flags), ...(flags['prev-kv'] && { prevKv: true }) };
 }
 
 export const compaction: Run<typeof COMPACTION_FLAGS> = async (call) => {
   const text = onlyArg(call.args, 'compaction command needs 1 argument');
-  const revision = decimalOf(text, (reason) => new Failure(reason));
+  const revision = parseDecimal(text, (reason) => new Failure(reason));
   const { api, options } = await call.connect();
   // A physical compaction can take long, so it has no timeout.
   const bounds = call.flags.physical ? { signal: call.signal } : options(call.signal);

@@ -1,7 +1,7 @@
 import { rawBytes, rawText } from '@muster/base';
 import type { Compare, CompareResult, RequestOp } from '@muster/kv';
 import type { FlagValues } from '../../flags/flag.ts';
-import { decimalOf, hexOf } from '../../flags/numbers.ts';
+import { parseDecimal, parseHex } from '../../flags/numbers.ts';
 import type { Group } from '../../parser/command.ts';
 import { parseLine } from '../../parser/parse.ts';
 import { Exit, Failure } from '../../process/failure.ts';
@@ -46,10 +46,10 @@ export function parseCompare(line: string): Compare {
   const key = unquote(quotedKey);
   const operand = unquote(quotedOperand);
   if (!key || !operand) throw malformed(' (bad escape in a quoted text)');
-  return { key, target, result, operand: operandOf(target, operand, line) };
+  return { key, target, result, operand: parseOperand(target, operand, line) };
 }
 
-function operandOf(
+function parseOperand(
   target: 'version' | 'create' | 'mod' | 'value' | 'lease',
   operand: Uint8Array,
   line: string,
@@ -57,8 +57,8 @@ function operandOf(
   if (target === 'value') return { kind: 'value', bytes: operand };
   const text = Buffer.from(operand).toString();
   const invalid = () => new Failure(`invalid txn compare request: ${line}`, Exit.INVALID_INPUT);
-  if (target === 'lease') return { kind: 'lease', id: hexOf(text, 'ParseInt', invalid) };
-  return { kind: target, number: decimalOf(text, invalid) };
+  if (target === 'lease') return { kind: 'lease', id: parseHex(text, 'ParseInt', invalid) };
+  return { kind: target, number: parseDecimal(text, invalid) };
 }
 
 const OPERATIONS: Group = { name: 'txn', summary: '', children: KV_COMMANDS };

@@ -1,6 +1,6 @@
 import type { Event, WatchHandle, WatchRequest } from '@muster/kv';
 import type { EtcdClient } from '../../client/connect.ts';
-import { rangeOf } from '../../client/key-range.ts';
+import { parseKeyRange } from '../../client/key-range.ts';
 import { watchMessages } from '../../client/watch-iterator.ts';
 import type { FlagValues } from '../../flags/flag.ts';
 import type { Call, Run } from '../../parser/command.ts';
@@ -20,12 +20,12 @@ type Wanted = { readonly request: WatchRequest; readonly program: Program };
 
 export const watch: Run<typeof WATCH_FLAGS> = async (call) => {
   if (call.flags.interactive) return interactive(call);
-  const wanted = wantedOf(call.args, call.dashAt, call.flags, call.io.env);
+  const wanted = parseWatchArguments(call.args, call.dashAt, call.flags, call.io.env);
   await follow(call, await call.connect(), wanted);
 };
 
 /** Takes key and range end from the arguments before `--` or from the environment, and the program from the rest. */
-function wantedOf(
+function parseWatchArguments(
   args: readonly string[],
   dashAt: number | undefined,
   flags: WatchFlags,
@@ -40,7 +40,7 @@ function wantedOf(
     throw badArgs('empty command: expected the program to run after --');
   }
   const request: WatchRequest = {
-    ...rangeOf(words, { prefix: flags.prefix, 'from-key': false }),
+    ...parseKeyRange(words, { prefix: flags.prefix, 'from-key': false }),
     ...(flags.rev > 0 && { startRevision: flags.rev }),
     ...(flags['prev-kv'] && { prevKv: true }),
     ...(flags['progress-notify'] && { progressNotify: true }),
@@ -130,7 +130,7 @@ function parseWatchLine(call: WatchCall, words: readonly string[]): Wanted | und
   }
   try {
     const { args, dashAt, values } = parseLine(COMMANDS, {}, words);
-    return wantedOf(args, dashAt, values as WatchFlags, call.io.env);
+    return parseWatchArguments(args, dashAt, values as WatchFlags, call.io.env);
   } catch (error) {
     call.io.err(`Invalid command ${shown} (${errorText(error).split('\n')[0] as string})\n`);
     return undefined;

@@ -1,6 +1,6 @@
 import { ERRORS, idToHex } from '@muster/contract';
 import { mayPass, renewals } from '../../client/session.ts';
-import { decimalOf, leaseIdOf } from '../../flags/numbers.ts';
+import { parseDecimal, parseLeaseId } from '../../flags/numbers.ts';
 import type { Run } from '../../parser/command.ts';
 import { doneView } from '../../print/header.ts';
 import { grantView, keepAliveView, leasesView, timeToLiveView } from '../../print/lease-views.ts';
@@ -11,7 +11,7 @@ const BAD_ID = 'bad lease ID arg';
 
 export const leaseGrant: Run = async (call) => {
   const text = onlyArg(call.args, 'lease grant command needs TTL argument');
-  const ttlSeconds = decimalOf(text, (reason) => badArgs(`bad TTL (${reason})`));
+  const ttlSeconds = parseDecimal(text, (reason) => badArgs(`bad TTL (${reason})`));
   const { api, options } = await call.connect();
   const granted = api.leaseGrant({ id: 0n, ttlSeconds }, options(call.signal));
   await call.printer.print(grantView(await granted.catch(explained('grant'))));
@@ -19,7 +19,7 @@ export const leaseGrant: Run = async (call) => {
 
 export const leaseRevoke: Run = async (call) => {
   const text = onlyArg(call.args, 'lease revoke command needs 1 argument');
-  const id = leaseIdOf(text, BAD_ID);
+  const id = parseLeaseId(text, BAD_ID);
   const { api, options } = await call.connect();
   const result = await api.leaseRevoke({ id }, options(call.signal)).catch(explained('revoke'));
   await call.printer.print(doneView(`lease ${idToHex(id)} revoked\n`, 'LeaseRevokeResponse', result));
@@ -33,7 +33,7 @@ function explained(what: string): (error: unknown) => never {
 
 export const leaseTimeToLive: Run<typeof TIME_TO_LIVE_FLAGS> = async (call) => {
   const text = onlyArg(call.args, 'lease timetolive command needs lease ID as argument');
-  const id = leaseIdOf(text, BAD_ID);
+  const id = parseLeaseId(text, BAD_ID);
   const { keys } = call.flags;
   await call.printer.print(
     timeToLiveView(await call.send((api, options) => api.leaseTimeToLive({ id, keys }, options)), keys),
@@ -47,7 +47,7 @@ export const leaseList: Run = async (call) => {
 /** Renews three times per TTL until the lease is gone or the command is stopped. */
 export const leaseKeepAlive: Run<typeof KEEP_ALIVE_FLAGS> = async (call) => {
   const text = onlyArg(call.args, 'lease keep-alive command needs lease ID as argument');
-  const id = leaseIdOf(text, BAD_ID);
+  const id = parseLeaseId(text, BAD_ID);
   const { api, options } = await call.connect();
   const first = await api.leaseKeepAlive({ id }, options(call.signal));
   if (first.ttlSeconds > 0) {

@@ -10,7 +10,7 @@ import { inParallel } from '../../process/parallel.ts';
 import { pause } from '../../process/pause.ts';
 import { type Declarations, parseDeclarations } from './declarations.ts';
 import type { APPLY_FLAGS } from './definitions.ts';
-import { type InstanceDocument, instanceOf } from './documents.ts';
+import { decodeInstanceDocument, type InstanceDocument } from './documents.ts';
 import { checkNamespace } from './names.ts';
 import { write } from './register.ts';
 import { read, warnWithoutProber } from './service.ts';
@@ -110,9 +110,9 @@ const getsCalls = (one: InstanceDocument | undefined): boolean =>
 
 /** Keeps the working instances of a service whose declared ones get no calls because of their checks, and then throws. */
 async function prune(call: ApplyCall, steps: readonly Step[]): Promise<void> {
-  const servicesOf = (some: readonly Step[]) => new Set(some.map(({ name }) => name.service));
-  const working = servicesOf(steps.filter(({ stored }) => getsCalls(stored)));
-  const failing = servicesOf(
+  const collectServices = (some: readonly Step[]) => new Set(some.map(({ name }) => name.service));
+  const working = collectServices(steps.filter(({ stored }) => getsCalls(stored)));
+  const failing = collectServices(
     steps.filter(
       ({ stored }) =>
         stored?.check &&
@@ -125,7 +125,7 @@ async function prune(call: ApplyCall, steps: readonly Step[]): Promise<void> {
     steps.filter((step) => !isKept(step)),
     (step) => remove(call, step),
   );
-  const kept = [...servicesOf(steps.filter(isKept))].join(', ');
+  const kept = [...collectServices(steps.filter(isKept))].join(', ');
   if (kept !== '')
     throw new Failure(
       `${kept}: no instance of the file has passed its check, so the working ones stay. Apply again when one passes, or remove them with service deregister`,
@@ -150,7 +150,7 @@ async function readBack(call: ApplyCall, steps: readonly Step[]): Promise<void> 
     await each(waiting, async (step) => {
       const [kv] = (await call.send((api, options) => api.range({ key: instanceKey(step.name) }, options)))
         .kvs;
-      step.stored = kv && instanceOf(kv, step.name.ns);
+      step.stored = kv && decodeInstanceDocument(kv, step.name.ns);
     });
     waiting = waiting.filter((step) => step.stored?.verdict === NO_VERDICT);
     if (waiting.length === 0 || performance.now() >= deadlineMs || call.signal.aborted) return;

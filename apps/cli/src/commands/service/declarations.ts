@@ -44,7 +44,7 @@ export function parseDeclarations(text: string, file: string): Declarations {
     if (!isMap(instances))
       problems.push(`${service}: expected instances by their ids, such as ${EXAMPLE}, or {}`);
     for (const [id, fields] of Object.entries(isMap(instances) ? instances : {})) {
-      const parsed = INSTANCE.test(id) ? registrationOf(fields) : INSTANCE_RULE;
+      const parsed = INSTANCE.test(id) ? parseDeclaredFields(fields) : INSTANCE_RULE;
       if (typeof parsed === 'string') problems.push(`${service}/${id}: ${parsed}`);
       else own.set(id, parsed);
     }
@@ -54,7 +54,7 @@ export function parseDeclarations(text: string, file: string): Declarations {
 }
 
 /** Returns what is wrong if the fields are no registration. */
-function registrationOf(fields: unknown): Registration | string {
+function parseDeclaredFields(fields: unknown): Registration | string {
   if (!isMap(fields)) return `expected the fields of an instance under its id, as in ${EXAMPLE}`;
   if (fields.permanent === false) return 'permanent: a file declares only permanent instances';
   try {

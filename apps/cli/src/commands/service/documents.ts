@@ -21,7 +21,7 @@ export type InstanceDocument = {
 };
 
 /** Returns `undefined` if the key is not that of an instance in this namespace. */
-export function instanceOf(kv: KeyValue, namespace: string): InstanceDocument | undefined {
+export function decodeInstanceDocument(kv: KeyValue, namespace: string): InstanceDocument | undefined {
   const name = instanceOfKey(Buffer.from(kv.key).toString());
   if (name === undefined || name.namespace !== namespace) return undefined;
   const { service, id } = name;
@@ -59,8 +59,11 @@ export type InstanceChange = {
   readonly instance: InstanceDocument;
 };
 
-export function changeOf(event: Event, namespace: string): InstanceChange | undefined {
-  const instance = instanceOf(event.type === 'delete' && event.prevKv ? event.prevKv : event.kv, namespace);
+export function toInstanceChange(event: Event, namespace: string): InstanceChange | undefined {
+  const instance = decodeInstanceDocument(
+    event.type === 'delete' && event.prevKv ? event.prevKv : event.kv,
+    namespace,
+  );
   if (!instance) return undefined;
   if (event.type === 'delete') return { change: 'removed', instance };
   return { change: event.kv.version === 1 ? 'added' : 'changed', instance };

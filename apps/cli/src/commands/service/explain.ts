@@ -5,7 +5,7 @@ import { listView } from '../../print/printer.ts';
 import { Failure } from '../../process/failure.ts';
 import type { EXPLAIN_FLAGS } from './definitions.ts';
 import type { InstanceDocument } from './documents.ts';
-import { jsonOf, onlyService, read } from './service.ts';
+import { onlyService, read, toJson } from './service.ts';
 
 /** Uses a fresh instance of the SDK's balancer, so that the wording matches `explain()`. */
 export const serviceExplain: Run<typeof EXPLAIN_FLAGS> = async (call: Call<typeof EXPLAIN_FLAGS>) => {
@@ -27,7 +27,7 @@ export const serviceExplain: Run<typeof EXPLAIN_FLAGS> = async (call: Call<typeo
     );
   const json = () => ({
     instances: instances.map(({ called, why }, i) => ({
-      instance: jsonOf(documents[i] as InstanceDocument),
+      instance: toJson(documents[i] as InstanceDocument),
       called,
       why,
     })),

@@ -36,7 +36,7 @@ export const serviceRegister: Run<typeof REGISTER_FLAGS> = async (call) => {
   checkNamespace(name.ns);
   if (!SERVICE.test(service)) throw badArgs(`${service}: ${SERVICE_RULE}`);
   if (!INSTANCE.test(name.id)) throw badArgs(`--id ${id}: ${INSTANCE_RULE}`);
-  const { put, ttlSeconds } = registrationOf(call.flags);
+  const { put, ttlSeconds } = parseRegistrationFlags(call.flags);
   const client = await call.connect();
   const shown = `Instance ${name.id} of ${service}`;
   let isKnown = false;
@@ -68,7 +68,7 @@ export const serviceRegister: Run<typeof REGISTER_FLAGS> = async (call) => {
   }
 };
 
-function registrationOf(flags: RegisterCall['flags']): Registration {
+function parseRegistrationFlags(flags: RegisterCall['flags']): Registration {
   const { address, port } = flags;
   if (address === '')
     throw badArgs('--address is missing: expected the host at which the instance is reached');

@@ -10,12 +10,12 @@ import { listView, rowText } from '../../print/printer.ts';
 import { badArgs, Failure } from '../../process/failure.ts';
 import type { SERVICE_FLAGS } from './definitions.ts';
 import {
-  changeOf,
+  decodeInstanceDocument,
   differences,
   type InstanceChange,
   type InstanceDocument,
-  instanceOf,
   type Snapshot,
+  toInstanceChange,
 } from './documents.ts';
 
 type ServiceCall = Call<typeof SERVICE_FLAGS>;
@@ -24,7 +24,7 @@ export async function read(call: ServiceCall, service: string): Promise<Snapshot
   const { namespace } = call.flags;
   const range = prefixRange(servicesPrefix(namespace, service));
   const { header, kvs } = await call.send((api, options) => api.range(range, options));
-  return { header, instances: kvs.flatMap((kv) => instanceOf(kv, namespace) ?? []) };
+  return { header, instances: kvs.flatMap((kv) => decodeInstanceDocument(kv, namespace) ?? []) };
 }
 
 export const serviceList: Run<typeof SERVICE_FLAGS> = async (call) => {
@@ -59,8 +59,8 @@ export const serviceShow: Run<typeof SERVICE_FLAGS> = async (call) => {
     throw new Failure(`no instances of service ${service} in namespace ${call.flags.namespace}`);
   }
   const hasChecks = instances.some((one) => one.check);
-  const rows = instances.map((one) => cellsOf(one, hasChecks));
-  const json = () => instances.map(jsonOf);
+  const rows = instances.map((one) => toCells(one, hasChecks));
+  const json = () => instances.map(toJson);
   await call.printer.print(listView(hasChecks ? [...COLUMNS, 'CHECK'] : COLUMNS, rows, json));
   if (hasChecks) await warnWithoutProber(call);
 };
@@ -79,10 +79,10 @@ export const servicePick: Run<typeof SERVICE_FLAGS> = async (call) => {
       `no instance of ${service} is up, not critical and has a URL or an address with a port`,
     );
   }
-  await call.printer.print({ simple: () => [rowText([picked.address])], json: () => jsonOf(picked) });
+  await call.printer.print({ simple: () => [rowText([picked.address])], json: () => toJson(picked) });
 };
 
-function cellsOf(one: InstanceDocument, withCheck = one.check !== undefined): string[] {
+function toCells(one: InstanceDocument, withCheck = one.check !== undefined): string[] {
   const status = one.override?.status === undefined ? one.status : `${one.status} (override)`;
   const lease = one.isPermanent ? 'permanent' : one.kv.lease === 0n ? 'none' : idToHex(one.kv.lease);
   return [
@@ -97,7 +97,7 @@ function cellsOf(one: InstanceDocument, withCheck = one.check !== undefined): st
   ];
 }
 
-export function jsonOf(one: InstanceDocument): GoValue {
+export function toJson(one: InstanceDocument): GoValue {
   const { service, id, address, status, health, zone, version, override, kv } = one;
   return {
     service,
@@ -154,17 +154,17 @@ async function* changesAfter(
       throw new Failure(`watch was canceled (${message.reason})`);
     if (message.type !== 'events') continue;
     for (const event of chained(message.batch.events)) {
-      const change = changeOf(event, namespace);
+      const change = toInstanceChange(event, namespace);
       if (change) yield change;
     }
   }
 }
 
 async function print(call: ServiceCall, { change, instance }: InstanceChange): Promise<void> {
-  const row = [change, ...cellsOf(instance)];
+  const row = [change, ...toCells(instance)];
   await call.printer.print({
     simple: () => [rowText(row)],
-    json: () => ({ change, instance: jsonOf(instance) }),
+    json: () => ({ change, instance: toJson(instance) }),
   });
 }
 

@@ -50,7 +50,7 @@ export const SNAPSHOT: Group = {
       usage: '<filename>',
       description: 'The items in the simple list are hash, revision, total keys, total size.',
       formats: ['simple', 'fields', 'json', 'table'],
-      load: async () => (await import('./snapshot.ts')).snapshotStatusOf,
+      load: async () => (await import('./snapshot.ts')).showSnapshotStatus,
     }),
   ],
 };

@@ -85,10 +85,10 @@ async function syncFolder(path: string): Promise<void> {
   }
 }
 
-export const snapshotStatusOf: Run = async (call) => {
+export const showSnapshotStatus: Run = async (call) => {
   const path = onlyArg(call.args, 'snapshot status requires exactly one argument');
   const { backupStatus } = await import('@muster/disk');
-  const { hash, revision, totalKeys, totalSize } = statusOf(backupStatus, path);
+  const { hash, revision, totalKeys, totalSize } = readStatus(backupStatus, path);
   const row = [hash.toString(16), String(revision), String(totalKeys), humanBytes(totalSize)];
   await call.printer.print({
     simple: () => [`${row.join(', ')}\n`],
@@ -100,7 +100,7 @@ export const snapshotStatusOf: Run = async (call) => {
   });
 };
 
-function statusOf<T>(read: (path: string) => T, path: string): T {
+function readStatus<T>(read: (path: string) => T, path: string): T {
   try {
     return read(path);
   } catch (error) {

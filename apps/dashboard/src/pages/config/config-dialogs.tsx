@@ -1,10 +1,10 @@
-import { type Config, type ConfigVersion, restoreOf } from '@muster/contract';
+import { type Config, type ConfigVersion, planRestore } from '@muster/contract';
 import { useState } from 'preact/hooks';
 import { label } from '../../api/raw-names.ts';
 import { session } from '../../api/session.ts';
 import type { Read } from '../../store/reads.ts';
 import { ActionDialog } from '../../ui/action.tsx';
-import { draftOf } from '../../values/draft.ts';
+import { createDraft } from '../../values/draft.ts';
 import { Editor, requireSucceeded, typedValue, useSeen } from '../../values/editor.tsx';
 import { jsonMistake } from '../../values/json-text.ts';
 import { Differences } from '../../values/value.tsx';
@@ -60,7 +60,7 @@ function useChange(now: Read<Config>, verb: string) {
 export function EditConfig({ now, onClose }: Props) {
   const { seen, by, note, fields } = useChange(now, 'Save');
   const [original] = useState(now.found.text ?? '{}');
-  const [draft, setDraft] = useState(() => draftOf(original));
+  const [draft, setDraft] = useState(() => createDraft(original));
   const request = () => {
     const text = typedValue(draft, original);
     if (text instanceof Error) return text;
@@ -89,7 +89,7 @@ export function RollBack({ now, version, onClose }: Props & { readonly version: 
     <ActionDialog
       title={`Roll ${label(now.found.name)} back to version ${version.number}`}
       verb="Roll back"
-      request={() => writeRequest(seen, restoreOf(version, by, note))}
+      request={() => writeRequest(seen, planRestore(version, by, note))}
       onDone={requireSucceeded}
       onClose={onClose}
     >

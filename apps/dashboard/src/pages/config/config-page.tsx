@@ -128,7 +128,7 @@ function History(props: {
   // A link to a version shows it, on whichever page it is.
   const index = newestFirst.findIndex(({ number }) => (wanted ? number === wanted : number <= at));
   const first = Math.max(0, index - (index % PAGE_VERSIONS));
-  const versionOf = (version: ConfigVersion, i: number): Version => ({
+  const toVersion = (version: ConfigVersion, i: number): Version => ({
     id: version.number,
     title: `Version ${version.number}`,
     about: (
@@ -162,7 +162,7 @@ function History(props: {
   );
   return (
     <Card title="Versions">
-      <Versions versions={shown.map(versionOf)} current={text} param="version" />
+      <Versions versions={shown.map(toVersion)} current={text} param="version" />
       {versions.length > PAGE_VERSIONS && (
         <div class="pager">
           <span class="muted">

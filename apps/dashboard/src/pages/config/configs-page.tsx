@@ -66,7 +66,7 @@ function ListPage() {
         {({ found: { summaries, next } }) => (
           <div class="card">
             {summaries.length > 0 ? (
-              <Table label="Configurations" columns={COLUMNS} rows={summaries} keyOf={({ name }) => name} />
+              <Table label="Configurations" columns={COLUMNS} rows={summaries} getKey={({ name }) => name} />
             ) : (
               <Empty title={typed ? `No name begins with “${typed}”` : 'There are no configurations here'}>
                 A configuration is JSON with a history, which programs follow with muster.config().

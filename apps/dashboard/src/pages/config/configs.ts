@@ -12,7 +12,7 @@ import {
   planConfigWrite,
   readConfig,
 } from '@muster/contract';
-import { codeOf } from '../../api/errors.ts';
+import { getErrorCode } from '../../api/errors.ts';
 import type { ApiRequest } from '../../api/http.ts';
 import type { KeyRange } from '../../api/key-ranges.ts';
 import { may } from '../../api/permissions.ts';
@@ -48,7 +48,7 @@ export async function loadConfig(name: string, signal: AbortSignal): Promise<Con
         const entry = await readKey(key, signal, revision);
         return entry && configEntry(entry);
       } catch (error) {
-        if (codeOf(error) !== 'COMPACTED') throw error;
+        if (getErrorCode(error) !== 'COMPACTED') throw error;
         return undefined;
       }
     },
@@ -94,7 +94,7 @@ export async function listConfigs(page: Page, signal: AbortSignal) {
     gets.map((get) => ({ ...get, keysOnly: true })),
     signal,
   );
-  const newest = names.flatMap((_, i) => newestOf(found[2 * i + 1] ?? []) ?? []);
+  const newest = names.flatMap((_, i) => findNewest(found[2 * i + 1] ?? []) ?? []);
   const records = (
     await readAtOnce(
       newest.map(({ key }) => ({ key })),
@@ -113,7 +113,9 @@ export async function listConfigs(page: Page, signal: AbortSignal) {
   return { summaries, next };
 }
 
-function newestOf(entries: readonly KeyEntry[]): KeyEntry | undefined {
-  const numberOf = ({ key }: KeyEntry) => Number(/@([1-9]\d{0,14})$/.exec(key)?.[1] ?? 0);
-  return entries.filter((entry) => numberOf(entry) > 0).sort((a, b) => numberOf(b) - numberOf(a))[0];
+function findNewest(entries: readonly KeyEntry[]): KeyEntry | undefined {
+  const parseVersionNumber = ({ key }: KeyEntry) => Number(/@([1-9]\d{0,14})$/.exec(key)?.[1] ?? 0);
+  return entries
+    .filter((entry) => parseVersionNumber(entry) > 0)
+    .sort((a, b) => parseVersionNumber(b) - parseVersionNumber(a))[0];
 }

@@ -5,9 +5,9 @@ import { Card } from '../../ui/layout.tsx';
 import { href, hrefWith, namespace, route } from '../../ui/location.ts';
 import { Empty, Loaded } from '../../ui/states.tsx';
 import { type Column, Table } from '../../ui/table.tsx';
-import { addressOf } from '../services/condition.ts';
+import { formatAddress } from '../services/condition.ts';
 import { InstanceBadges } from '../services/parts.tsx';
-import { CountBadges, totalOf } from './changes.tsx';
+import { CountBadges, sumCounts } from './changes.tsx';
 import { usePastInstances } from './data.ts';
 
 const serving = ({ instances, serving }: ServiceDiff['before']) =>
@@ -20,14 +20,14 @@ const SERVICE_COLUMNS: readonly Column<ServiceDiff>[] = [
   {
     title: 'Since then',
     class: 'wide-only since',
-    cell: (one) => (totalOf(one) > 0 ? <CountBadges counts={one} /> : <span class="muted">unchanged</span>),
+    cell: (one) => (sumCounts(one) > 0 ? <CountBadges counts={one} /> : <span class="muted">unchanged</span>),
   },
 ];
 
 const INSTANCE_COLUMNS: readonly Column<Instance>[] = [
   { title: 'Instance', cell: ({ service, id }) => <a href={href(['services', service, id])}>{id}</a> },
   { title: 'State', cell: (instance) => <InstanceBadges instance={instance} /> },
-  { title: 'Address', class: 'mono', cell: addressOf },
+  { title: 'Address', class: 'mono', cell: formatAddress },
   { title: 'Version', class: 'wide-only', cell: ({ version }) => version },
   { title: 'Zone', class: 'wide-only', cell: ({ zone }) => zone },
   { title: 'Weight', class: 'number wide-only', cell: ({ weight }) => number(weight) },
@@ -43,7 +43,7 @@ export function ServicesAsTheyWere({ diff: { services, more } }: { readonly diff
           label="Services as they were"
           columns={SERVICE_COLUMNS}
           rows={services}
-          keyOf={({ name }) => name}
+          getKey={({ name }) => name}
           pageSize={20}
         />
       )}
@@ -75,7 +75,7 @@ export function InstancesAsTheyWere({ service, history, diff }: Props) {
                 label="Instances as they were"
                 columns={INSTANCE_COLUMNS}
                 rows={instances}
-                keyOf={({ id }) => id}
+                getKey={({ id }) => id}
               />
             )}
             {instances.length === 0 && (

@@ -5,7 +5,7 @@ import { Badge } from '../../ui/badge.tsx';
 import { count, number } from '../../ui/format.ts';
 import { href } from '../../ui/location.ts';
 import { Table } from '../../ui/table.tsx';
-import { addressOf, conditionOf } from '../services/condition.ts';
+import { formatAddress, getCondition } from '../services/condition.ts';
 import { fieldChanges } from './fields.ts';
 
 type Counts = Pick<HistoryStep, 'added' | 'removed' | 'changed'>;
@@ -14,9 +14,9 @@ const FIELDS_MAX = 8;
 const TONES = { added: 'good', removed: 'bad', changed: 'warn' } as const;
 const KINDS = ['added', 'removed', 'changed'] as const;
 
-export const totalOf = ({ added, removed, changed }: Counts): number => added + removed + changed;
+export const sumCounts = ({ added, removed, changed }: Counts): number => added + removed + changed;
 
-const kindOf = ({ before, after }: InstanceChange) =>
+const classifyChange = ({ before, after }: InstanceChange) =>
   before && after ? 'changed' : after ? 'added' : 'removed';
 
 export function CountBadges({ counts }: { readonly counts: Counts }) {
@@ -32,7 +32,7 @@ export function CountBadges({ counts }: { readonly counts: Counts }) {
 }
 
 /** Says in a few words what a step did. */
-export function headlineOf(step: HistoryStep): {
+export function describeStep(step: HistoryStep): {
   readonly tone: string;
   readonly subject: string;
   readonly text: string;
@@ -40,14 +40,14 @@ export function headlineOf(step: HistoryStep): {
   const kinds = KINDS.filter((kind) => step[kind] > 0);
   const tone = TONES[kinds.length === 1 ? (kinds[0] ?? 'changed') : 'changed'];
   const [change] = step.changes;
-  if (change === undefined || totalOf(step) > 1)
-    return { tone, subject: count(totalOf(step), 'instance'), text: kinds.join(', ') };
+  if (change === undefined || sumCounts(step) > 1)
+    return { tone, subject: count(sumCounts(step), 'instance'), text: kinds.join(', ') };
   const { service, id, before, after } = change;
   const [field] = before && after ? fieldChanges(before, after) : [];
   const isPlain = field && ['status', 'health', 'weight'].includes(field.name);
   const text = isPlain
     ? `${field.name} ${field.after}`
-    : `${field?.name.slice(0, 40) ?? ''} ${kindOf(change)}`;
+    : `${field?.name.slice(0, 40) ?? ''} ${classifyChange(change)}`;
   return { tone, subject: `${service}/${id}`, text };
 }
 
@@ -57,13 +57,13 @@ type TableProps = {
 };
 
 export function ChangeTable({ label, of }: TableProps) {
-  const unlisted = totalOf(of) - of.changes.length;
+  const unlisted = sumCounts(of) - of.changes.length;
   return (
     <div class="changes">
       <Table
         label={label}
         rows={of.changes}
-        keyOf={(one) => `${one.service}/${one.id} ${kindOf(one)}`}
+        getKey={(one) => `${one.service}/${one.id} ${classifyChange(one)}`}
         pageSize={10}
         columns={[
           {
@@ -75,7 +75,10 @@ export function ChangeTable({ label, of }: TableProps) {
               </>
             ),
           },
-          { title: 'Change', cell: (one) => <Badge tone={TONES[kindOf(one)]}>{kindOf(one)}</Badge> },
+          {
+            title: 'Change',
+            cell: (one) => <Badge tone={TONES[classifyChange(one)]}>{classifyChange(one)}</Badge>,
+          },
           { title: 'Details', cell: (one) => <Details change={one} /> },
         ]}
       />
@@ -87,10 +90,10 @@ export function ChangeTable({ label, of }: TableProps) {
 function Details({ change: { before, after } }: { readonly change: InstanceChange }) {
   if (!before || !after) {
     const one = (before ?? after) as Instance;
-    const state = `${before ? 'was ' : ''}${conditionOf(one).word}`;
+    const state = `${before ? 'was ' : ''}${getCondition(one).word}`;
     return (
       <span class="muted">
-        {[state, addressOf(one), one.version, one.zone]
+        {[state, formatAddress(one), one.version, one.zone]
           .filter(Boolean)
           .map((text) => shown(text ?? ''))
           .join(' · ')}

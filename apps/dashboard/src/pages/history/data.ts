@@ -6,7 +6,7 @@ import {
   type KeyPage,
   servicesPrefix,
 } from '@muster/contract';
-import { statusOf } from '../../api/errors.ts';
+import { getErrorStatus } from '../../api/errors.ts';
 import { instanceOfEntry } from '../../api/history.ts';
 import { permissions } from '../../api/permissions.ts';
 import { pause, type Resource, useLive } from '../../api/resource.ts';
@@ -67,7 +67,7 @@ async function outdated(prefix: string, { history, diff }: Past, signal: AbortSi
       await call({ ...page, query: { prefix: `${prefix}!`, at: history.oldest } }, signal);
     }
   } catch (error) {
-    if (statusOf(error) !== 410) throw error;
+    if (getErrorStatus(error) !== 410) throw error;
   }
 }
 

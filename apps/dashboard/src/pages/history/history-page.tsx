@@ -8,7 +8,7 @@ import { ServiceChoice } from '../../ui/service-choice.tsx';
 import { Empty, Loaded } from '../../ui/states.tsx';
 import { useServices } from '../services/data.ts';
 import { InstancesAsTheyWere, ServicesAsTheyWere } from './as-it-was.tsx';
-import { ChangeTable, CountBadges, totalOf } from './changes.tsx';
+import { ChangeTable, CountBadges, sumCounts } from './changes.tsx';
 import { type Past, type Selection, usePast } from './data.ts';
 import { queryFor, Stepper, Timeline } from './stepper.tsx';
 import './history.css';
@@ -138,7 +138,7 @@ function Shown({
           {step ? (
             <Card
               title={`What changed at revision ${number(step.revision)}`}
-              aside={totalOf(step) > 1 && <CountBadges counts={step} />}
+              aside={sumCounts(step) > 1 && <CountBadges counts={step} />}
             >
               <ChangeTable key={step.revision} label="What changed" of={step} />
             </Card>
@@ -150,7 +150,7 @@ function Shown({
           {then}
           {at !== undefined && (
             <Card title="Compared with now" aside={<CountBadges counts={diff} />}>
-              {totalOf(diff) === 0 ? (
+              {sumCounts(diff) === 0 ? (
                 <Empty title="Nothing differs" />
               ) : (
                 <ChangeTable key={diff.revision} label="Compared with now" of={diff} />

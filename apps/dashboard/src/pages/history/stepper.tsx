@@ -4,7 +4,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { number } from '../../ui/format.ts';
 import { Card } from '../../ui/layout.tsx';
 import { hrefWith, route, setQuery } from '../../ui/location.ts';
-import { headlineOf } from './changes.tsx';
+import { describeStep } from './changes.tsx';
 import { earlier, later } from './position.ts';
 
 /** The URL names the store, because the same revision of another store is unrelated. Without a revision it is now. */
@@ -84,7 +84,7 @@ export function Timeline({
     <Card title="Nearby changes">
       <ol class="timeline">
         {steps.toReversed().map((step) => {
-          const { tone, subject, text } = headlineOf(step);
+          const { tone, subject, text } = describeStep(step);
           return (
             <li key={step.revision} data-tone={tone}>
               <a

@@ -38,7 +38,7 @@ export function HistoryCard({ name, epoch, current, onRestore }: Props) {
     LOOK_MS,
     [passesDeletions],
   );
-  const versionOf = ({ revision, entry }: Write, i: number, writes: readonly Write[]): Version => ({
+  const toVersion = ({ revision, entry }: Write, i: number, writes: readonly Write[]): Version => ({
     id: revision,
     title: `Revision ${revision}`,
     about: (
@@ -65,7 +65,7 @@ export function HistoryCard({ name, epoch, current, onRestore }: Props) {
         {({ writes, end }) => (
           <>
             <Versions
-              versions={writes.map(versionOf).slice(0, PAGE_VERSIONS)}
+              versions={writes.map(toVersion).slice(0, PAGE_VERSIONS)}
               current={current?.value}
               param="revision"
             />

@@ -1,6 +1,6 @@
 /** Reads the versions of a key from the revisions that the store retains. */
-import { codeOf, messageOf } from '../../api/errors.ts';
-import { framesOf, retainedSince } from '../../api/history.ts';
+import { getErrorCode, getErrorMessage } from '../../api/errors.ts';
+import { readFrames, retainedSince } from '../../api/history.ts';
 import { type KeyEntry, rawParam } from '../../api/raw-names.ts';
 import { readKey } from '../../store/reads.ts';
 
@@ -35,14 +35,14 @@ export async function readHistory(wanted: Wanted, signal: AbortSignal): Promise<
       const entry = isCreation ? undefined : await readKey(wanted.key, signal, at);
       if (!entry && isCreation && !wanted.passesDeletions && !deletions) return { writes, end: 'created' };
       isReplaying = !entry;
-      if (!entry) deletions ??= await deletionsOf(wanted.key, at ?? Infinity, signal);
+      if (!entry) deletions ??= await findDeletions(wanted.key, at ?? Infinity, signal);
       const revision = entry?.modRevision ?? deletions?.findLast((one) => one <= (at ?? Infinity));
       if (revision === undefined) return { writes, end: 'complete' };
       writes.push({ revision, ...(entry && { entry }) });
     } catch (error) {
-      if (codeOf(error) === 'COMPACTED') return { writes, end: 'compacted' };
+      if (getErrorCode(error) === 'COMPACTED') return { writes, end: 'compacted' };
       // The page repeats a read that fails, but a replay costs the server too much for that.
-      if (isReplaying) return { writes, end: { failure: messageOf(error) } };
+      if (isReplaying) return { writes, end: { failure: getErrorMessage(error) } };
       throw error;
     }
   }
@@ -50,10 +50,10 @@ export async function readHistory(wanted: Wanted, signal: AbortSignal): Promise<
 }
 
 /** No read shows when a key was deleted, so this has the server replay its history. Returns the last page up to `until`. */
-async function deletionsOf(key: string, until: number, signal: AbortSignal): Promise<readonly number[]> {
+async function findDeletions(key: string, until: number, signal: AbortSignal): Promise<readonly number[]> {
   const query = { ...rawParam('key', key), since: await retainedSince(key, signal), only: 'delete' };
   let [revisions, last] = [[] as number[], until];
-  for await (const frame of framesOf(query, signal, 30_000)) {
+  for await (const frame of readFrames(query, signal, 30_000)) {
     if (frame.t === 'subd') last = Math.min(until, frame.newest ?? frame.rev);
     if (frame.t === 'ev' && frame.rev <= until) revisions = [...revisions.slice(-PAGE_VERSIONS), frame.rev];
     if ('rev' in frame && frame.rev >= last) break;

@@ -1,13 +1,13 @@
 /** Every write of a key is conditional, so that none undoes what somebody else has written unseen. */
 import { parseSeconds } from '@muster/contract';
 import { useState } from 'preact/hooks';
-import { codeOf } from '../../api/errors.ts';
+import { getErrorCode } from '../../api/errors.ts';
 import type { ApiRequest } from '../../api/http.ts';
 import { type KeyEntry, label, rawMember, rawParam } from '../../api/raw-names.ts';
 import { keyHref } from '../../store/links.ts';
 import type { Read } from '../../store/reads.ts';
 import { ActionDialog } from '../../ui/action.tsx';
-import { draftOf } from '../../values/draft.ts';
+import { createDraft } from '../../values/draft.ts';
 import { Editor, requireSucceeded, typedValue, useSeen } from '../../values/editor.tsx';
 
 type State = Read<KeyEntry | undefined>;
@@ -33,7 +33,7 @@ function ifUnchanged(name: string, { found, epoch }: State, operation: object): 
 
 export function EditKey({ name, now, value: first, onClose }: Props & { readonly value: string }) {
   const [seen, conflict] = useSeenKey(now, 'Save');
-  const [draft, setDraft] = useState(() => draftOf(first));
+  const [draft, setDraft] = useState(() => createDraft(first));
   const value = typedValue(draft, first);
   const lease = seen.found?.leaseId !== undefined && { keepLease: true };
   const put = (raw: string) => ({ put: { ...rawMember('key', name), ...rawMember('value', raw), ...lease } });
@@ -79,7 +79,7 @@ export function DeleteKey({ name, now, onClose }: Props) {
 export function NewKey({ prefix, onClose }: { readonly prefix: string; readonly onClose: () => void }) {
   const [key, setKey] = useState(prefix);
   const [ttl, setTtl] = useState('');
-  const [draft, setDraft] = useState(draftOf(''));
+  const [draft, setDraft] = useState(createDraft(''));
   const [taken, setTaken] = useState<string>();
   const request = (): ApiRequest | Error => {
     const value = typedValue(draft, '');
@@ -102,7 +102,7 @@ export function NewKey({ prefix, onClose }: { readonly prefix: string; readonly 
       verb="Create"
       request={request()}
       onDone={() => location.assign(keyHref(key))}
-      onFailed={(error) => setTaken(codeOf(error) === 'PRECONDITION_FAILED' ? key : undefined)}
+      onFailed={(error) => setTaken(getErrorCode(error) === 'PRECONDITION_FAILED' ? key : undefined)}
       onClose={onClose}
     >
       <label class="field">

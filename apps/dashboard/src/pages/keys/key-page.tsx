@@ -1,4 +1,4 @@
-import { instanceOfKey, isConfigName, lockOf } from '@muster/contract';
+import { instanceOfKey, isConfigName, parseLockKey } from '@muster/contract';
 import { useState } from 'preact/hooks';
 import { keyRange } from '../../api/key-ranges.ts';
 import { may, maySome } from '../../api/permissions.ts';
@@ -13,7 +13,7 @@ import { Empty, Loaded } from '../../ui/states.tsx';
 import { ValueCard } from '../../values/value.tsx';
 import { HistoryCard } from './history-card.tsx';
 import { DeleteKey, EditKey } from './key-dialogs.tsx';
-import { trailOf } from './trail.ts';
+import { buildTrail } from './trail.ts';
 
 type Open = { readonly dialog: 'edit'; readonly value: string } | { readonly dialog: 'delete' };
 
@@ -26,7 +26,7 @@ export function KeyPage({ name }: { readonly name: string }) {
   const close = () => setOpen(undefined);
   return (
     <>
-      <PageTitle title={label(name)} trail={trailOf(`${name}/`)}>
+      <PageTitle title={label(name)} trail={buildTrail(`${name}/`)}>
         {now && mayWrite && (
           <button type="button" class="primary" onClick={() => edit(now.found?.value ?? '')}>
             {now.found ? 'Edit' : 'Create'}
@@ -73,7 +73,7 @@ export function KeyPage({ name }: { readonly name: string }) {
 function Details({ entry }: { readonly entry: KeyEntry }) {
   const { key, leaseId } = entry;
   const config = /^config\/([^@]+)(@\d+)?$/.exec(key.isWellFormed() ? key : '')?.[1];
-  const lock = lockOf(entry)?.name;
+  const lock = parseLockKey(entry)?.name;
   const instance = instanceOfKey(key);
   return (
     <Card title="Details">

@@ -4,7 +4,7 @@ import { prefixHref } from '../../store/links.ts';
 const FOLDERS_MAX = 12;
 
 /** Links to the nearest folders above a key or prefix. */
-export function trailOf(path: string): (readonly [string, string])[] {
+export function buildTrail(path: string): (readonly [string, string])[] {
   const names = path.slice(0, -1).split('/').slice(0, -1);
   const from = Math.max(0, names.length - FOLDERS_MAX);
   const folders = names.slice(from).map((name, i) => {

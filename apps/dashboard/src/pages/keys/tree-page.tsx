@@ -2,7 +2,7 @@ import { useState } from 'preact/hooks';
 import { baseUrl } from '../../api/http.ts';
 import {
   commonPrefix,
-  folderOf,
+  getFolder,
   type KeyRange,
   keyOfBound,
   keyRange,
@@ -20,7 +20,7 @@ import { href, route, setQuery } from '../../ui/location.ts';
 import { Empty, Loaded, Notice } from '../../ui/states.tsx';
 import { type Column, Table } from '../../ui/table.tsx';
 import { NewKey } from './key-dialogs.tsx';
-import { trailOf } from './trail.ts';
+import { buildTrail } from './trail.ts';
 import { OPEN_MAX, parseOpen, type Row, readTree } from './tree.ts';
 
 const READABLE_SHOWN = 12;
@@ -29,7 +29,7 @@ const INDENTS_MAX = 8;
 /** Returns the folder that holds all of the ranges. */
 function folderAround(ranges: readonly KeyRange[]): string {
   const last = ranges.at(-1) as KeyRange;
-  const folder = folderOf(commonPrefix(keyOfBound((ranges[0] as KeyRange).start), keyOfBound(last.start)));
+  const folder = getFolder(commonPrefix(keyOfBound((ranges[0] as KeyRange).start), keyOfBound(last.start)));
   return last.end <= prefixRange(folder).end ? folder : '';
 }
 
@@ -49,8 +49,8 @@ export function TreePage(props: { readonly prefix: string | undefined }) {
     <>
       <PageTitle
         title={label(prefix) || 'Keys'}
-        trail={prefix ? trailOf(prefix) : []}
-        note={prefix !== folderOf(prefix) && 'Keys that begin with this'}
+        trail={prefix ? buildTrail(prefix) : []}
+        note={prefix !== getFolder(prefix) && 'Keys that begin with this'}
       >
         <Jump key={prefix} prefix={prefix} />
         {maySome('write', prefix) && (
@@ -73,7 +73,7 @@ export function TreePage(props: { readonly prefix: string | undefined }) {
                 label="Keys"
                 rows={rows}
                 pageSize={rows.length}
-                keyOf={(row) => row.kind + row.key}
+                getKey={(row) => row.kind + row.key}
                 columns={columns(open)}
               />
             )}
@@ -129,7 +129,7 @@ function Jump({ prefix }: { readonly prefix: string }) {
   const [typed, setTyped] = useState(prefix);
   const go = async (event: Event) => {
     event.preventDefault();
-    const isFolder = typed === folderOf(typed);
+    const isFolder = typed === getFolder(typed);
     // The listing reports whatever went wrong here.
     const entry = isFolder
       ? undefined

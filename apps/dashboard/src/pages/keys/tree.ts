@@ -1,5 +1,5 @@
 /** Reads the rows of the tree: one page of a prefix, and the beginning of each folder that is open. */
-import { folderOf, type KeyRange, prefixRange, within } from '../../api/key-ranges.ts';
+import { getFolder, type KeyRange, prefixRange, within } from '../../api/key-ranges.ts';
 import type { KeyEntry } from '../../api/raw-names.ts';
 import { listFolder } from '../../store/reads.ts';
 
@@ -35,7 +35,7 @@ export function readTree({ prefix, start, ranges, open }: Tree, signal: AbortSig
       const row: Row = {
         kind: entry ? 'key' : 'folder',
         key,
-        name: key.slice(folderOf(folder).length),
+        name: key.slice(getFolder(folder).length),
         depth,
         entry,
       };

@@ -2,7 +2,7 @@ import { rawText } from '@muster/base';
 import type { KeyPage } from '@muster/contract';
 import { type Change, rawCodec, type WatchSelector } from '@muster/sdk/browser';
 import { clientFor } from '../../api/connection.ts';
-import { boundOf, INFINITY, type KeyRange, keyOfBound, prefixRange } from '../../api/key-ranges.ts';
+import { INFINITY, type KeyRange, keyOfBound, prefixRange, toBound } from '../../api/key-ranges.ts';
 import { type KeyEntry, rawMember } from '../../api/raw-names.ts';
 import { pause, type Resource } from '../../api/resource.ts';
 import { json } from '../../api/session.ts';
@@ -18,7 +18,7 @@ const WATCHES_MAX = 20;
 const READS_AT_ONCE = 100;
 
 /** Returns `undefined` for a range that the SDK cannot name, because a bound is not UTF-8. */
-function selectorOf({ start, end }: KeyRange): WatchSelector | undefined {
+function toSelector({ start, end }: KeyRange): WatchSelector | undefined {
   const [first, last] = [keyOfBound(start), keyOfBound(end)];
   if (!first.isWellFormed()) return undefined;
   if (end === prefixRange(first).end) return { prefix: first };
@@ -35,7 +35,7 @@ async function withValues(entries: readonly KeyEntry[], signal: AbortSignal): Pr
   return present;
 }
 
-const textOf = (raw: string | Uint8Array): string => (typeof raw === 'string' ? raw : rawText(raw));
+const toText = (raw: string | Uint8Array): string => (typeof raw === 'string' ? raw : rawText(raw));
 
 /** Reports the keys of locks until the signal fires. Rejects if a read or a watch fails. */
 export async function followLocks(
@@ -65,14 +65,14 @@ async function searchAndWatch(wanted: Search, report: (next: Resource<Found>) =>
   const present = await withValues(found.entries, signal);
   const show = () => report({ data: { ...found, entries: [...present.values()] } });
   show();
-  const selectors = wanted.ranges.map(selectorOf);
+  const selectors = wanted.ranges.map(toSelector);
   if (from === undefined || selectors.length > WATCHES_MAX || selectors.includes(undefined)) return;
   const apply = (change: Change<string | Uint8Array>): boolean => {
     if (change.type === 'synced') return false;
-    if (change.type === 'delete') return present.delete(textOf(change.keyBytes ?? change.key));
+    if (change.type === 'delete') return present.delete(toText(change.keyBytes ?? change.key));
     const { key, keyBytes = key, value } = change.entry;
-    const entry = { ...change.entry, key: textOf(keyBytes), value: textOf(value) };
-    if (found.next !== undefined && boundOf(entry.key) >= boundOf(found.next)) return false;
+    const entry = { ...change.entry, key: toText(keyBytes), value: toText(value) };
+    if (found.next !== undefined && toBound(entry.key) >= toBound(found.next)) return false;
     return isWanted(entry, wanted.prefix) ? !!present.set(entry.key, entry) : present.delete(entry.key);
   };
   let isDue = false;

@@ -1,6 +1,6 @@
 import { useMemo, useState } from 'preact/hooks';
 import { status } from '../../api/connection.ts';
-import { boundOf, INFINITY, prefixRange, within } from '../../api/key-ranges.ts';
+import { INFINITY, prefixRange, toBound, within } from '../../api/key-ranges.ts';
 import { may } from '../../api/permissions.ts';
 import { type KeyEntry, label, rawOfParams, rawParam } from '../../api/raw-names.ts';
 import { useLive } from '../../api/resource.ts';
@@ -14,14 +14,14 @@ import { Empty, Loaded, Notice } from '../../ui/states.tsx';
 import { Filter } from '../../ui/table.tsx';
 import { followLocks } from './follow.ts';
 import { LocksTable, OtherKeys } from './locks-table.tsx';
-import { locksOf } from './queues.ts';
+import { groupLocks } from './queues.ts';
 import type { Found } from './search.ts';
 
 /** The instances are most of the keys with a lease, and none is a lock. */
 const REGISTRY = prefixRange('/muster/');
 
-function rangesOf(prefix: string, start = '') {
-  const readable = within(readableRanges(prefix), { start: boundOf(start), end: INFINITY });
+function buildRanges(prefix: string, start = '') {
+  const readable = within(readableRanges(prefix), { start: toBound(start), end: INFINITY });
   if (prefix.startsWith('/muster/')) return readable;
   return [
     ...within(readable, { start: '', end: REGISTRY.start }),
@@ -34,7 +34,7 @@ export function LocksPage() {
   const { query } = route.value;
   const name = rawOfParams(query, 'name');
   const prefix = name === undefined ? (rawOfParams(query, 'q') ?? '') : `${name}/`;
-  const ranges = rangesOf(prefix, pageStart());
+  const ranges = buildRanges(prefix, pageStart());
   const live = useLive<Found>(
     (report, signal) => followLocks({ prefix, ranges }, report, signal),
     [name],
@@ -82,7 +82,7 @@ type ResultsProps = {
 };
 
 function Results({ found, name, onRevoke }: ResultsProps) {
-  const all = useMemo(() => locksOf(found.entries), [found]);
+  const all = useMemo(() => groupLocks(found.entries), [found]);
   const locks = all.locks.filter((lock) => name === undefined || lock.name === name);
   const searchIn = (folder: string) => <a href={href(['locks'], rawParam('q', folder))}>{label(folder)}</a>;
   return (

@@ -100,7 +100,7 @@ export function LocksTable(props: {
         label="Locks"
         columns={columns}
         rows={rows}
-        keyOf={({ entry }) => entry.key}
+        getKey={({ entry }) => entry.key}
         pageSize={PAGE_ROWS}
       />
     </div>
@@ -126,7 +126,7 @@ export function OtherKeys({
         label="Other keys with a lease"
         columns={columns}
         rows={rows}
-        keyOf={({ entry }) => entry.key}
+        getKey={({ entry }) => entry.key}
         pageSize={PAGE_ROWS}
       />
     </div>

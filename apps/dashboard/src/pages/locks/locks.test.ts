@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { binarySearch } from '@muster/base';
 import { prefixRange } from '../../api/key-ranges.ts';
-import { locksOf } from './queues.ts';
+import { groupLocks } from './queues.ts';
 import { search } from './search.ts';
 
 const REVISIONS = { createRevision: 1, modRevision: 1, version: 1 };
@@ -14,7 +14,7 @@ test('holders come first, and waiters in the order of their arrival', () => {
     const leaseId = (/\d$/.exec(key)?.[0] ?? '7').padStart(16, '0');
     return { ...REVISIONS, key, value: '', createRevision: i, leaseId };
   });
-  const { locks, others } = locksOf(entries.toReversed());
+  const { locks, others } = groupLocks(entries.toReversed());
   assert.deepEqual(
     locks.map(({ name, nested, contenders }) => [
       name,
@@ -47,8 +47,8 @@ async function searchAmong(keys: readonly string[], prefix = '') {
   return { ...found, entries: found.entries.map(({ key }) => key) };
 }
 
-const many = (keyOf: (digits: string) => string) =>
-  Array.from({ length: 200_000 }, (_, i) => keyOf(String(i).padStart(6, '0')));
+const many = (getKey: (digits: string) => string) =>
+  Array.from({ length: 200_000 }, (_, i) => getKey(String(i).padStart(6, '0')));
 
 test('the search passes very many other keys, however they are arranged, and says what it skipped', async () => {
   for (const folderDigits of [0, 2, 3, 6]) {

@@ -1,5 +1,5 @@
 /** Turns the keys of locks into rows: each lock with its holders, and then its waiters in order. */
-import { lockOf } from '@muster/contract';
+import { parseLockKey } from '@muster/contract';
 import type { KeyEntry } from '../../api/raw-names.ts';
 
 export type Contender = {
@@ -21,12 +21,12 @@ export type Lock = {
 const byAge = (a: KeyEntry, b: KeyEntry) => a.createRevision - b.createRevision;
 
 /** Returns the locks by name, and the keys that belong to none, oldest first. */
-export function locksOf(entries: readonly KeyEntry[]): { locks: Lock[]; others: KeyEntry[] } {
+export function groupLocks(entries: readonly KeyEntry[]): { locks: Lock[]; others: KeyEntry[] } {
   const locks = new Map<string, Lock & { contenders: Contender[]; waiters: number }>();
   const others: KeyEntry[] = [];
   const oldestBelow = new Map<string, string>();
   for (const entry of entries.toSorted(byAge)) {
-    const found = lockOf(entry);
+    const found = parseLockKey(entry);
     if (!found) {
       others.push(entry);
       continue;

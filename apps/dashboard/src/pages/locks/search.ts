@@ -1,15 +1,15 @@
 /** Finds the keys of locks. The store has no index of them, so this reads keys, within limits, and then watches. */
-import { type KeyPage, lockOf } from '@muster/contract';
+import { type KeyPage, parseLockKey } from '@muster/contract';
 import {
   commonPrefix,
-  folderOf,
+  getFolder,
   type KeyRange,
   keyOfBound,
   keyRange,
   prefixRange,
   rangeParams,
 } from '../../api/key-ranges.ts';
-import { entryOf, type KeyEntry } from '../../api/raw-names.ts';
+import { type KeyEntry, toKeyEntry } from '../../api/raw-names.ts';
 
 const PAGES_MAX = 40;
 const PAGE_KEYS = 1000;
@@ -33,7 +33,7 @@ export type Found = {
 };
 
 export const isWanted = (entry: KeyEntry, prefix: string): boolean =>
-  lockOf(entry) !== undefined || (prefix !== '' && entry.leaseId !== undefined);
+  parseLockKey(entry) !== undefined || (prefix !== '' && entry.leaseId !== undefined);
 
 /** Reads the ranges page by page, and skips the rest of a prefix that has thousands of other keys. */
 export async function search(
@@ -47,7 +47,7 @@ export async function search(
   /** Returns the folder, or else the prefix, that reaches from a few `earlier` keys to `last`, unless it is the whole search. */
   const around = (earlier: readonly string[], last: string) => {
     const common = commonPrefix(earlier.at(-PATIENCE) ?? '', last);
-    return [folderOf(common), common].find((one) => one.length > prefix.length);
+    return [getFolder(common), common].find((one) => one.length > prefix.length);
   };
   const skipFrom = (last: string): KeyRange => {
     const inner = around(fruitless, last);
@@ -63,7 +63,7 @@ export async function search(
     if (from < start) from = start;
     while (from < end) {
       const page = await list({ ...rangeParams({ start: from, end }), keysOnly: true, limit: PAGE_KEYS });
-      const keys = page.items.map(entryOf);
+      const keys = page.items.map(toKeyEntry);
       const wanted = keys.filter((entry) => isWanted(entry, prefix));
       entries.push(...wanted);
       const [first, last] = [keys[0], keys.at(-1)];

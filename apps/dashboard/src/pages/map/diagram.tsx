@@ -8,7 +8,7 @@ import type { Edge, Graph, Node } from './graph.ts';
 import { type Box, type Line, layOut, NODE_HEIGHT } from './layout.ts';
 
 /** Returns a service's summary, or `undefined` if it has no instance. */
-export type SummaryOf = (name: string) => ServiceSummary | undefined;
+export type FindSummary = (name: string) => ServiceSummary | undefined;
 
 const NAME_CHARS_MAX = 26;
 const WIDTH_MIN = 164;
@@ -24,20 +24,20 @@ const SCROLL_BAR = 16;
 const shortened = (name: string): string =>
   name.length > NAME_CHARS_MAX ? `${name.slice(0, 15)}…${name.slice(-10)}` : name;
 
-function widthOf({ name }: Node): number {
+function measureNode({ name }: Node): number {
   const context = new OffscreenCanvas(1, 1).getContext('2d') as OffscreenCanvasRenderingContext2D;
   context.font = `600 14px ${getComputedStyle(document.body).fontFamily}`;
   return Math.max(WIDTH_MIN, Math.ceil(context.measureText(shortened(name)).width) + PADDING);
 }
 
-export function stateOf(
+export function describeState(
   { kind, name }: Node,
-  summaryOf: SummaryOf,
+  findSummary: FindSummary,
 ): { readonly tone: Tone; readonly text: string } {
   if (kind === 'program') return { tone: 'neutral', text: 'program' };
   if (kind === 'unnamed') return { tone: 'neutral', text: 'no name is known' };
   if (kind === 'any') return { tone: 'neutral', text: 'all are followed' };
-  const summary = summaryOf(name);
+  const summary = findSummary(name);
   if (summary === undefined) return { tone: 'bad', text: 'no instance' };
   const warnings = summary.serving === summary.instances && summary.health.warning;
   if (warnings) return { tone: 'warn', text: `${number(warnings)} of ${number(summary.instances)} warning` };
@@ -62,9 +62,9 @@ function useRoom() {
   return [frame, room] as const;
 }
 
-type Props = { readonly graph: Graph; readonly summaryOf: SummaryOf; readonly focus: string | undefined };
+type Props = { readonly graph: Graph; readonly findSummary: FindSummary; readonly focus: string | undefined };
 
-export function Diagram({ graph, summaryOf, focus }: Props) {
+export function Diagram({ graph, findSummary, focus }: Props) {
   const [frame, room] = useRoom();
   const [active, setActive] = useState<string>();
   const shape = JSON.stringify([graph.nodes, graph.edges.map(({ id }) => id)]);
@@ -107,7 +107,7 @@ export function Diagram({ graph, summaryOf, focus }: Props) {
               key={edge.id}
               edge={edge}
               line={layout.lines.get(edge.id) as Line}
-              summaryOf={summaryOf}
+              findSummary={findSummary}
               isFaint={isFaint(edge.id)}
             />
           ))}
@@ -116,7 +116,7 @@ export function Diagram({ graph, summaryOf, focus }: Props) {
               key={node.id}
               node={node}
               box={layout.boxes.get(node.id) as Box}
-              summaryOf={summaryOf}
+              findSummary={findSummary}
               isFocus={node.kind === 'service' && node.name === focus}
               isFaint={isFaint(node.id)}
               onActive={setActive}
@@ -130,21 +130,21 @@ export function Diagram({ graph, summaryOf, focus }: Props) {
 
 /** In a narrow frame it takes the direction that needs less width. */
 function fitting(graph: Graph, room: number) {
-  const horizontal = layOut(graph, widthOf, false);
+  const horizontal = layOut(graph, measureNode, false);
   if (room >= NARROW) return horizontal;
-  const vertical = layOut(graph, widthOf, true);
+  const vertical = layOut(graph, measureNode, true);
   return vertical.width < horizontal.width ? vertical : horizontal;
 }
 
 type ArrowProps = {
   readonly edge: Edge;
   readonly line: Line;
-  readonly summaryOf: SummaryOf;
+  readonly findSummary: FindSummary;
   readonly isFaint: boolean;
 };
 
-function Arrow({ edge: { from, to, clients }, line, summaryOf, isFaint }: ArrowProps) {
-  const isBroken = to.kind === 'service' && !summaryOf(to.name)?.serving;
+function Arrow({ edge: { from, to, clients }, line, findSummary, isFaint }: ArrowProps) {
+  const isBroken = to.kind === 'service' && !findSummary(to.name)?.serving;
   const width = 12 + 7 * number(clients).length;
   return (
     <g class="edge" data-broken={isBroken || undefined} data-faint={isFaint || undefined}>
@@ -161,14 +161,14 @@ function Arrow({ edge: { from, to, clients }, line, summaryOf, isFaint }: ArrowP
 type TileProps = {
   readonly node: Node;
   readonly box: Box;
-  readonly summaryOf: SummaryOf;
+  readonly findSummary: FindSummary;
   readonly isFocus: boolean;
   readonly isFaint: boolean;
   onActive(id: string | undefined): void;
 };
 
-function Tile({ node, box: { x, y, width }, summaryOf, isFocus, isFaint, onActive }: TileProps) {
-  const { tone, text } = stateOf(node, summaryOf);
+function Tile({ node, box: { x, y, width }, findSummary, isFocus, isFaint, onActive }: TileProps) {
+  const { tone, text } = describeState(node, findSummary);
   const [enter, leave] = [() => onActive(node.id), () => onActive(undefined)];
   const isService = node.kind === 'service';
   const left = isService ? 28 : 14;

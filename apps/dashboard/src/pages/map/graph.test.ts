@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Call } from '@muster/contract';
-import { DRAWN_MAX, drawnGraph, edgeOf } from './graph.ts';
+import { DRAWN_MAX, drawnGraph, toEdge } from './graph.ts';
 import { layOut, NODE_HEIGHT } from './layout.ts';
 
 const call = (from: string, to: string, clients = 1): Call => ({ from, to, clients });
-const graphOf = (calls: readonly Call[], focus?: string) => drawnGraph(calls.map(edgeOf), focus);
+const graphOf = (calls: readonly Call[], focus?: string) => drawnGraph(calls.map(toEdge), focus);
 const many = (length: number, make: (i: number) => Call) => Array.from({ length }, (_, i) => make(i));
 
 test('a program is not mistaken for the service of the same name', () => {

@@ -15,7 +15,7 @@ export const DRAWN_MAX = { nodes: 36, edges: 64 };
 
 const node = (kind: Node['kind'], name: string): Node => ({ id: `${kind} ${name}`, kind, name });
 
-export function edgeOf({ from: service, program, to: called, clients }: Call): Edge {
+export function toEdge({ from: service, program, to: called, clients }: Call): Edge {
   const caller = program === undefined ? node('unnamed', 'Unknown clients') : node('program', program);
   const from = service === undefined ? caller : node('service', service);
   const to = called === '*' ? node('any', 'Any service') : node('service', called);

@@ -23,7 +23,7 @@ const GAP = 3;
 /** Callers come to the left of what they call, or above it if `isVertical`. */
 export function layOut(
   { nodes, edges }: Graph,
-  widthOf: (node: Node) => number,
+  measureNode: (node: Node) => number,
   isVertical: boolean,
 ): Layout {
   const isSmall = nodes.length <= 4;
@@ -39,19 +39,19 @@ export function layOut(
   const loops = new Set(edges.filter(({ from, to }) => from.id === to.id).map(({ to }) => to.id));
   // Dagre keeps nodes in plain objects, and callers choose their names.
   const keys = new Map(nodes.map(({ id }, index) => [id, `n${index}`]));
-  const keyOf = ({ id }: Node) => keys.get(id) as string;
+  const getKey = ({ id }: Node) => keys.get(id) as string;
   for (const node of nodes)
-    graph.setNode(keyOf(node), {
-      width: widthOf(node),
+    graph.setNode(getKey(node), {
+      width: measureNode(node),
       height: NODE_HEIGHT + (loops.has(node.id) ? 2 * LOOP_HEIGHT : 0),
     });
   for (const { from, to } of edges)
-    if (from.id !== to.id) graph.setEdge(keyOf(from), keyOf(to), { width: 18, height: 12, labelpos: 'c' });
+    if (from.id !== to.id) graph.setEdge(getKey(from), getKey(to), { width: 18, height: 12, labelpos: 'c' });
   layout(graph);
 
   const boxes = new Map<string, Box>();
   for (const node of nodes) {
-    const { x, y, width } = graph.node(keyOf(node));
+    const { x, y, width } = graph.node(getKey(node));
     boxes.set(node.id, { x: x - width / 2, y: y - NODE_HEIGHT / 2, width });
   }
   const lines = new Map<string, Line>();
@@ -61,10 +61,10 @@ export function layOut(
       lines.set(id, loopAbove(source));
       continue;
     }
-    const { x, y, points } = graph.edge(keyOf(from), keyOf(to));
+    const { x, y, points } = graph.edge(getKey(from), getKey(to));
     const bends: Point[] = points.slice(1, -1);
-    const start = portOf(source, bends[0] as Point, isVertical, 0);
-    const end = portOf(target, bends.at(-1) as Point, isVertical, GAP);
+    const start = placePort(source, bends[0] as Point, isVertical, 0);
+    const end = placePort(target, bends.at(-1) as Point, isVertical, GAP);
     lines.set(id, { path: curveThrough([start, ...bends, end], isVertical), label: { x, y } });
   }
   const { width = 0, height = 0 } = graph.graph();
@@ -72,7 +72,7 @@ export function layOut(
 }
 
 /** Returns a point on the side that faces `bend`. It leans towards the bend, so that edges fan out in their order. */
-function portOf({ x, y, width }: Box, bend: Point, isVertical: boolean, gap: number): Point {
+function placePort({ x, y, width }: Box, bend: Point, isVertical: boolean, gap: number): Point {
   const center = { x: x + width / 2, y: y + NODE_HEIGHT / 2 };
   const [dx, dy] = [bend.x - center.x, bend.y - center.y];
   const lean = (offset: number, side: number) => 0.4 * side * Math.tanh(offset / side);

@@ -11,8 +11,8 @@ import { ServiceChoice } from '../../ui/service-choice.tsx';
 import { Empty, Loaded, Notice } from '../../ui/states.tsx';
 import { type Column, Filter, Table } from '../../ui/table.tsx';
 import { useServices } from '../services/data.ts';
-import { Diagram, type SummaryOf, stateOf } from './diagram.tsx';
-import { drawnGraph, type Edge, edgeOf, type Node } from './graph.ts';
+import { Diagram, describeState, type FindSummary } from './diagram.tsx';
+import { drawnGraph, type Edge, type Node, toEdge } from './graph.ts';
 import './map.css';
 
 const CALLS_EVERY_MS = 3_000;
@@ -56,7 +56,7 @@ function Calls({ services, isPart, focus }: CallsProps) {
     names?.length === 0 ? { calls: [], unknown: [] } : json({ path }, signal);
   const resource = usePolled(load, [path], CALLS_EVERY_MS);
   const summaries = useMemo(() => new Map(services.map((one) => [one.name, one])), [services]);
-  const summaryOf: SummaryOf = (name) => summaries.get(name);
+  const findSummary: FindSummary = (name) => summaries.get(name);
   return (
     <Loaded resource={resource} what="the calls">
       {(list) => (
@@ -72,7 +72,7 @@ function Calls({ services, isPart, focus }: CallsProps) {
             </Notice>
           )}
           {isPart && <Notice tone="neutral">Only the services that you may read are named.</Notice>}
-          <MapAndTable list={list} summaryOf={summaryOf} focus={focus} />
+          <MapAndTable list={list} findSummary={findSummary} focus={focus} />
         </>
       )}
     </Loaded>
@@ -81,14 +81,14 @@ function Calls({ services, isPart, focus }: CallsProps) {
 
 function MapAndTable({
   list,
-  summaryOf,
+  findSummary,
   focus,
 }: {
   readonly list: CallList;
-  readonly summaryOf: SummaryOf;
+  readonly findSummary: FindSummary;
   readonly focus: string | undefined;
 }) {
-  const edges = useMemo(() => list.calls.map(edgeOf), [list]);
+  const edges = useMemo(() => list.calls.map(toEdge), [list]);
   const graph = useMemo(() => drawnGraph(edges, focus), [edges, focus]);
   if (edges.length === 0) return <NoCalls focus={focus} />;
   const search = route.value.query.get('q')?.trim().toLowerCase() ?? '';
@@ -96,7 +96,7 @@ function MapAndTable({
   return (
     <>
       <figure class="card map">
-        <Diagram graph={graph} summaryOf={summaryOf} focus={focus} />
+        <Diagram graph={graph} findSummary={findSummary} focus={focus} />
         <figcaption class="muted">
           {graph.edges.length < edges.length && (
             <strong>
@@ -115,9 +115,9 @@ function MapAndTable({
           <Table
             key={search}
             label="Calls"
-            columns={columnsOf(summaryOf)}
+            columns={buildColumns(findSummary)}
             rows={rows}
-            keyOf={({ id }) => id}
+            getKey={({ id }) => id}
           />
         )}
       </Card>
@@ -125,9 +125,9 @@ function MapAndTable({
   );
 }
 
-function columnsOf(summaryOf: SummaryOf): Column<Edge>[] {
+function buildColumns(findSummary: FindSummary): Column<Edge>[] {
   const state = ({ to }: Edge) => {
-    const { tone, text } = stateOf(to, summaryOf);
+    const { tone, text } = describeState(to, findSummary);
     return <Badge tone={tone}>{text}</Badge>;
   };
   return [

@@ -2,7 +2,7 @@
 import type { ClusterStatus } from '@muster/contract';
 import { href } from '../../ui/location.ts';
 import { Notice } from '../../ui/states.tsx';
-import { errorsOf, type Row } from './rows.ts';
+import { listErrors, type Row } from './rows.ts';
 
 type AlarmsProps = {
   readonly alarms: ClusterStatus['alarms'];
@@ -12,7 +12,7 @@ type AlarmsProps = {
 
 export function Alarms({ alarms, rows, revision }: AlarmsProps) {
   // A member whose own disk fails reports NOSPACE too, but no command mends that.
-  const failing = rows.filter((row) => errorsOf(row).length > 0);
+  const failing = rows.filter((row) => listErrors(row).length > 0);
   const raised = alarms.filter(
     ({ memberId, alarm }) => alarm !== 'NOSPACE' || !failing.some(({ id }) => id === memberId),
   );
@@ -34,7 +34,7 @@ export function Alarms({ alarms, rows, revision }: AlarmsProps) {
       {failing.map((row) => (
         <Notice key={row.id} tone="bad">
           <strong>
-            {link(row.id)} reports: {errorsOf(row).join('; ')}.
+            {link(row.id)} reports: {listErrors(row).join('; ')}.
           </strong>{' '}
           Check its disk and its log. A full disk needs no restart: the member recovers once there is room.
         </Notice>

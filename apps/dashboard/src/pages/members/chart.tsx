@@ -48,7 +48,7 @@ function isolated(plot: uPlot, series: number): number[] {
 
 /** A canvas knows no CSS variables, so each drawing reads its colours from elements. */
 function optionsFor({ lines, format, steps }: ChartProps, box: HTMLElement): uPlot.Options {
-  const colourOf = (index: number) => () =>
+  const pickColour = (index: number) => () =>
     getComputedStyle(box.parentElement?.querySelectorAll('.swatch')[index] ?? box).color;
   const axis = { font: FONT, stroke: () => getComputedStyle(box).color, ticks: { show: false } };
   const grid = { width: 1, stroke: () => getComputedStyle(box).borderTopColor };
@@ -61,7 +61,7 @@ function optionsFor({ lines, format, steps }: ChartProps, box: HTMLElement): uPl
     legend: { show: false },
     cursor: { y: false, drag: { x: false, y: false }, points: { show: false } },
     scales: {
-      x: { range: ({ data: [times] }) => spanOf(times[0] ?? 0, times[times.length - 1] ?? 0) },
+      x: { range: ({ data: [times] }) => computeSpan(times[0] ?? 0, times[times.length - 1] ?? 0) },
       y: { range: (_, _min, max) => [0, top(max)] },
     },
     axes: [
@@ -77,15 +77,15 @@ function optionsFor({ lines, format, steps }: ChartProps, box: HTMLElement): uPl
     series: [
       {},
       ...lines.map((_, index) => ({
-        stroke: colourOf(index),
+        stroke: pickColour(index),
         width: 1.75,
-        points: { show: false, filter: isolated, size: 4, fill: colourOf(index) },
+        points: { show: false, filter: isolated, size: 4, fill: pickColour(index) },
       })),
     ],
   };
 }
 
-const spanOf = (first: number, last: number): [number, number] => [
+const computeSpan = (first: number, last: number): [number, number] => [
   Math.min(first, last - SPAN_MIN_SECONDS),
   last,
 ];

@@ -11,7 +11,7 @@ import { type Column, Table } from '../../ui/table.tsx';
 import { Alarms } from './alarms.tsx';
 import { Swatch } from './chart.tsx';
 import { Charts } from './charts.tsx';
-import { healthOf, type Row, roleOf, rowsOf, troubleOf } from './rows.ts';
+import { buildRows, describeHealth, describeRole, describeTrouble, type Row } from './rows.ts';
 import { countedBytes, type Sample, withSample } from './samples.ts';
 import { bytes } from './units.ts';
 import './members.css';
@@ -27,7 +27,7 @@ async function load(signal: AbortSignal) {
       return sample;
     }),
   ]);
-  return { state, status, rows: rowsOf(state, status), samples: collected };
+  return { state, status, rows: buildRows(state, status), samples: collected };
 }
 
 export function MembersPage() {
@@ -53,7 +53,7 @@ export function MembersPage() {
         {({ state, status, samples }) => {
           if (wanted !== undefined && chosen === undefined)
             return <Empty title="There is no such member">It may have been removed from the cluster.</Empty>;
-          const trouble = troubleOf(rows, status.readLatencyMs !== null);
+          const trouble = describeTrouble(rows, status.readLatencyMs !== null);
           return (
             <div class="stack members-page">
               {trouble && (
@@ -66,7 +66,7 @@ export function MembersPage() {
                 <Details row={chosen} />
               ) : (
                 <div class="card">
-                  <Table label="Members" columns={COLUMNS} rows={rows} keyOf={({ id }) => id} />
+                  <Table label="Members" columns={COLUMNS} rows={rows} getKey={({ id }) => id} />
                 </div>
               )}
               <Charts samples={samples} rows={chosen ? [chosen] : rows} />
@@ -79,7 +79,7 @@ export function MembersPage() {
 }
 
 function Health({ row }: { readonly row: Row }) {
-  const [tone, text] = healthOf(row);
+  const [tone, text] = describeHealth(row);
   return <Badge tone={tone}>{text}</Badge>;
 }
 
@@ -101,7 +101,7 @@ function Size({ row }: { readonly row: Row }) {
   );
 }
 
-const versionOf = ({ status, metrics }: Row): string | undefined =>
+const getVersion = ({ status, metrics }: Row): string | undefined =>
   metrics?.musterVersion === undefined
     ? status && `etcd ${status.version}`
     : `Muster ${metrics.musterVersion}`;
@@ -119,12 +119,12 @@ const COLUMNS: readonly Column<Row>[] = [
     cell: (row) => (
       <>
         <Swatch colour={row.colour} /> <a href={href(['members', row.id])}>{row.name}</a>
-        <div class="role muted">{roleOf(row)}</div>
+        <div class="role muted">{describeRole(row)}</div>
       </>
     ),
   },
   { title: 'Health', cell: (row) => <Health row={row} /> },
-  { title: 'Version', class: 'wide-only', cell: (row) => versionOf(row) ?? '–' },
+  { title: 'Version', class: 'wide-only', cell: (row) => getVersion(row) ?? '–' },
   { title: 'Client URLs', class: 'wide-only', cell: ({ clientUrls }) => lines(clientUrls) },
   { title: 'Lag', class: 'number', cell: ({ lag }) => (lag === undefined ? '–' : number(lag)) },
   { title: 'Size', class: 'number', cell: (row) => <Size row={row} /> },
@@ -137,9 +137,9 @@ function Details({ row }: { readonly row: Row }) {
       <Card title="Membership">
         <Facts
           facts={[
-            ['Role', roleOf(row)],
+            ['Role', describeRole(row)],
             ['Id', <code key="id">{row.id}</code>],
-            ['Version', versionOf(row)],
+            ['Version', getVersion(row)],
             ['Client URLs', row.clientUrls.length > 0 && lines(row.clientUrls)],
             ['Peer URLs', lines(row.peerUrls)],
           ]}

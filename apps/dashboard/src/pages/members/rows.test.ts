@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { healthOf, type Row, troubleOf } from './rows.ts';
+import { describeHealth, describeTrouble, type Row } from './rows.ts';
 
 const row = (name: string, fields: object = {}) =>
   ({
@@ -27,11 +27,11 @@ test('a member that answers is judged by its status, and any other by whether it
     [{ status: { leader: '1', errors: ['memberID:7 alarm:NOSPACE '] } }, 'up'],
     [{ status: { leader: '1', errors: ['the disk is full'] } }, 'error'],
   ] as const)
-    assert.equal(healthOf(row('a', fields))[1], text, JSON.stringify(fields));
+    assert.equal(describeHealth(row('a', fields))[1], text, JSON.stringify(fields));
 });
 
 test('the quorum counts voters only, and a cluster that answers has not lost it', () => {
-  const said = (rows: Row[], canRead = true) => troubleOf(rows, canRead)?.slice(1).join(' ') ?? '';
+  const said = (rows: Row[], canRead = true) => describeTrouble(rows, canRead)?.slice(1).join(' ') ?? '';
   assert.equal(said([LEADER, row('b', { ...DOWN, learner: true })]), '');
   assert.match(said([LEADER, row('b'), row('c', DOWN)]), /^c is down.*stops if one more fails/);
   assert.match(said([LEADER, row('b'), row('c'), row('d'), row('e', DOWN)]), /can lose 1 more/);

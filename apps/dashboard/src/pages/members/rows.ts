@@ -13,7 +13,7 @@ const LAG_MAX = 1000;
 /** The members' ids in the order of their first appearance, so that none changes its colour when another joins. */
 const seen = new Set<string>();
 
-export function rowsOf({ members }: ClusterState, sample: ClusterStatus): Row[] {
+export function buildRows({ members }: ClusterState, sample: ClusterStatus): Row[] {
   return members.map((member) => ({
     ...sample.members.find(({ id }) => id === member.id),
     ...member,
@@ -23,16 +23,16 @@ export function rowsOf({ members }: ClusterState, sample: ClusterStatus): Row[] 
   }));
 }
 
-export function roleOf({ leader, learner, health, status }: Row): string {
+export function describeRole({ leader, learner, health, status }: Row): string {
   if (leader || learner) return leader ? 'leader' : 'learner';
   return (status ? status.leader !== null : health === 'up') ? 'follower' : 'voter';
 }
 
 /** The errors that are neither an alarm nor the lack of a leader, such as a full disk. */
-export const errorsOf = ({ status }: Row): string[] =>
+export const listErrors = ({ status }: Row): string[] =>
   status?.errors.filter((error) => !/^memberID:|no leader$/.test(error)) ?? [];
 
-export function healthOf(row: Row): readonly [Tone, string] {
+export function describeHealth(row: Row): readonly [Tone, string] {
   const { status, lag = 0, alarms } = row;
   if (status === undefined) {
     if (row.clientUrls.length === 0) return ['warn', 'not started'];
@@ -40,12 +40,12 @@ export function healthOf(row: Row): readonly [Tone, string] {
   }
   if (alarms.length > 0) return ['bad', alarms.join(', ')];
   if (status.leader === null) return ['bad', 'no leader'];
-  if (errorsOf(row).length > 0) return ['bad', 'error'];
+  if (listErrors(row).length > 0) return ['bad', 'error'];
   return lag > LAG_MAX ? ['warn', 'behind'] : ['good', 'up'];
 }
 
 /** Returns a heading and an explanation, or `undefined` if all voters answer and have a leader. */
-export function troubleOf(
+export function describeTrouble(
   rows: readonly Row[],
   canRead: boolean,
 ): readonly [Tone, string, string] | undefined {

@@ -46,7 +46,7 @@ export function DrainProgress({
     <Card title={`Drain of ${instance.id}`}>
       <Loaded resource={resource} what="the callers">
         {(report) => {
-          const [tone, headline, detail] = verdictOf(report, instance.id, serving);
+          const [tone, headline, detail] = describeVerdict(report, instance.id, serving);
           return (
             <>
               <Notice tone={tone}>
@@ -61,7 +61,7 @@ export function DrainProgress({
   );
 }
 
-function verdictOf(
+function describeVerdict(
   { seen, waiting, unknown }: ObserverList,
   id: string,
   serving: number,
@@ -115,7 +115,7 @@ function ObserverTable({ report, isDrain }: { readonly report: ObserverList; rea
         label="Callers"
         columns={columns}
         rows={observers}
-        keyOf={(one) => String(observers.indexOf(one))}
+        getKey={(one) => String(observers.indexOf(one))}
         pageSize={PAGE_SIZE}
       />
       {unlisted > 0 && <p class="body muted">{number(unlisted)} more are counted, but not listed.</p>}

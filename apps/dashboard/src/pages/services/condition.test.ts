@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Instance } from '@muster/contract';
-import { causeOfDeparture, matcher, sortedServices, summaryOf } from './condition.ts';
+import { causeOfDeparture, matcher, sortedServices, summarizeService } from './condition.ts';
 
 const instance = (fields: Partial<Instance> = {}): Instance => ({
   service: 'orders',
@@ -19,7 +19,7 @@ const instance = (fields: Partial<Instance> = {}): Instance => ({
 
 test('services are ordered by their worst trouble, and then by the share that is left', () => {
   const service = (name: string, odd: Partial<Instance>, count: number) =>
-    summaryOf(
+    summarizeService(
       name,
       Array.from({ length: 10 }, (_, i) => instance(i < count ? odd : {})),
     );

@@ -7,7 +7,7 @@ type Condition = { readonly tone: Tone; readonly word: string };
 const SEVERITY: Readonly<Record<Tone, number>> = { bad: 0, warn: 1, neutral: 2, good: 3 };
 
 /** The one word that matters most. An instance that gets no calls is never `good`. */
-export function conditionOf(instance: Instance): Condition {
+export function getCondition(instance: Instance): Condition {
   const { status, health, weight, malformed } = instance;
   if (malformed) return { tone: 'bad', word: 'malformed' };
   if (status === 'down') return { tone: 'bad', word: status };
@@ -26,12 +26,12 @@ export function healthReason({ health, verdict, malformed }: Instance): string {
 
 export function sortedInstances(instances: readonly Instance[]): Instance[] {
   // An instance that is sick stays at the top while it is drained.
-  const rank = (one: Instance) => (one.health === 'critical' ? 0 : SEVERITY[conditionOf(one).tone]);
+  const rank = (one: Instance) => (one.health === 'critical' ? 0 : SEVERITY[getCondition(one).tone]);
   return instances.toSorted((a, b) => rank(a) - rank(b));
 }
 
 /** What is unusual about a service, the worst first, each with the number of instances. */
-export function findingsOf({ status, health }: ServiceSummary): (Condition & { readonly count: number })[] {
+export function listFindings({ status, health }: ServiceSummary): (Condition & { readonly count: number })[] {
   const all = [
     ['bad', 'critical', health.critical],
     ['bad', 'down', status.down],
@@ -46,7 +46,7 @@ export function findingsOf({ status, health }: ServiceSummary): (Condition & { r
 
 export function toneOfService(service: ServiceSummary): Tone {
   if (service.serving === 0) return 'bad';
-  return findingsOf(service)[0]?.tone ?? (service.serving < service.instances ? 'neutral' : 'good');
+  return listFindings(service)[0]?.tone ?? (service.serving < service.instances ? 'neutral' : 'good');
 }
 
 /** Among services with the same kind of trouble, the one with the smallest serving share comes first. */
@@ -61,7 +61,7 @@ export function sortedServices(services: readonly ServiceSummary[]): ServiceSumm
 }
 
 /** Counts as `GET /v1/services` does. */
-export function summaryOf(name: string, instances: readonly Instance[]): ServiceSummary {
+export function summarizeService(name: string, instances: readonly Instance[]): ServiceSummary {
   return {
     name,
     instances: instances.length,
@@ -74,15 +74,15 @@ export function summaryOf(name: string, instances: readonly Instance[]): Service
 /** Counts the instances by a property, the most frequent value first. */
 export function countBy(
   instances: readonly Instance[],
-  propertyOf: (instance: Instance) => string | undefined,
+  getProperty: (instance: Instance) => string | undefined,
 ): [string, number][] {
   const counts = new Map<string, number>();
-  for (const value of instances.map(propertyOf)) if (value) counts.set(value, (counts.get(value) ?? 0) + 1);
+  for (const value of instances.map(getProperty)) if (value) counts.set(value, (counts.get(value) ?? 0) + 1);
   return [...counts].sort((a, b) => b[1] - a[1]);
 }
 
 /** The instance's address in its shortest form. */
-export const addressOf = ({ url, address }: Instance): string =>
+export const formatAddress = ({ url, address }: Instance): string =>
   url?.replace(/^http:\/\/|\/$/g, '') ?? address ?? '';
 
 /** Returns a test for a search, whose words must all occur in what is known of the instance. `zone=a` is exact. */
@@ -99,7 +99,7 @@ export function matcher(search: string): (instance: Instance) => boolean {
       url,
       status,
       health,
-      conditionOf(one).word,
+      getCondition(one).word,
       ...tags,
       ...pairs.map((pair) => pair.join('=')),
     ];

@@ -10,11 +10,11 @@ import {
   servicesPrefix,
 } from '@muster/contract';
 import { clientFor } from '../../api/connection.ts';
-import { statusOf } from '../../api/errors.ts';
+import { getErrorStatus } from '../../api/errors.ts';
 import { may, permissions, UNKNOWN } from '../../api/permissions.ts';
 import { pause, type Resource, useLive, usePolled } from '../../api/resource.ts';
 import { call, json } from '../../api/session.ts';
-import { summaryOf } from './condition.ts';
+import { summarizeService } from './condition.ts';
 
 /** A view that changes all the time is drawn at most this often. */
 const REDRAW_MS = 300;
@@ -45,12 +45,12 @@ export function useServices(ns: string): Resource<Services> {
       const { services }: ServiceList = await response.json();
       return { services, etag: response.headers.get('etag') ?? '' };
     } catch (error) {
-      const names = statusOf(error) === 403 ? await readableServices(ns, signal) : undefined;
+      const names = getErrorStatus(error) === 403 ? await readableServices(ns, signal) : undefined;
       if (names === undefined) throw error;
       const read = (name: string) =>
         json<InstanceList>({ path: `${servicePath(name)}/instances`, query: { ns } }, signal);
       const lists = (await Promise.all(names.map(read))).filter(({ instances }) => instances.length > 0);
-      return { services: lists.map(({ service, instances }) => summaryOf(service, instances)) };
+      return { services: lists.map(({ service, instances }) => summarizeService(service, instances)) };
     }
   };
   const resource = usePolled(load, [ns], POLL_MS, [permissions.value]);

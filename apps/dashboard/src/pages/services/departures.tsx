@@ -1,5 +1,5 @@
 import { type Instance, type KvEvent, type StreamFrame, servicesPrefix } from '@muster/contract';
-import { framesOf, instanceOfEntry, retainedSince } from '../../api/history.ts';
+import { instanceOfEntry, readFrames, retainedSince } from '../../api/history.ts';
 import { type Resource, useLive } from '../../api/resource.ts';
 import { number } from '../../ui/format.ts';
 import { Card } from '../../ui/layout.tsx';
@@ -21,7 +21,7 @@ function useDepartures(ns: string, service: string, id: string | undefined): Res
       const since = await retainedSince(prefix, signal, REVISIONS);
       let data: readonly Departure[] = [];
       let newest = 0;
-      for await (const frame of framesOf({ prefix, since, only: 'delete', prevKv: true }, signal)) {
+      for await (const frame of readFrames({ prefix, since, only: 'delete', prevKv: true }, signal)) {
         if (frame.t === 'subd') newest = frame.newest ?? 0;
         const found = departuresIn(frame).filter(({ instance }) => id === undefined || instance.id === id);
         if (found.length > 0) data = [...found, ...data].slice(0, SHOWN);

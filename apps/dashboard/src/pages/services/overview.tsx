@@ -1,6 +1,6 @@
 import { type InstancesAtUrls, isNamespace, type NamespaceList, type ServiceSummary } from '@muster/contract';
 import { useEffect, useMemo } from 'preact/hooks';
-import { statusOf } from '../../api/errors.ts';
+import { getErrorStatus } from '../../api/errors.ts';
 import { endpoint, queryString } from '../../api/http.ts';
 import { permissions } from '../../api/permissions.ts';
 import { usePolled } from '../../api/resource.ts';
@@ -36,7 +36,8 @@ const COLUMNS: readonly Column<ServiceSummary>[] = [
 export function Overview() {
   const resource = useServices(namespace.value);
   // A user who may read nothing of the default namespace starts in one that the permissions name.
-  const start = statusOf(resource.error) === 403 && !route.value.query.has('ns') && permittedNamespaces()[0];
+  const start =
+    getErrorStatus(resource.error) === 403 && !route.value.query.has('ns') && permittedNamespaces()[0];
   useEffect(() => void (start && setQuery({ ns: start })), [start]);
   return (
     <>
@@ -68,7 +69,7 @@ function Services({ services }: { readonly services: readonly ServiceSummary[] }
       <Totals services={services} />
       <div class="card">
         {rows.length > 0 && (
-          <Table key={search} label="Services" columns={COLUMNS} rows={rows} keyOf={({ name }) => name} />
+          <Table key={search} label="Services" columns={COLUMNS} rows={rows} getKey={({ name }) => name} />
         )}
         {rows.length === 0 &&
           (ADDRESS.test(search) ? (
@@ -131,7 +132,7 @@ function AtAddress({ address }: { readonly address: string }) {
           <Table
             label="Instances at this address"
             rows={instances}
-            keyOf={({ service, id }) => `${service}/${id}`}
+            getKey={({ service, id }) => `${service}/${id}`}
             columns={[
               {
                 title: 'Instance',

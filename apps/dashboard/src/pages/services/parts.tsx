@@ -3,11 +3,11 @@ import { DEFAULT_NAMESPACE, type Instance, type ServiceSummary } from '@muster/c
 import { Badge } from '../../ui/badge.tsx';
 import { number } from '../../ui/format.ts';
 import { href, namespace } from '../../ui/location.ts';
-import { conditionOf, findingsOf, toneOfService } from './condition.ts';
+import { getCondition, listFindings, toneOfService } from './condition.ts';
 
 /** An instance that is out of service and also sick gets both words. */
 export function InstanceBadges({ instance }: { readonly instance: Instance }) {
-  const { tone, word } = conditionOf(instance);
+  const { tone, word } = getCondition(instance);
   return (
     <span class="badges">
       <Badge tone={tone}>{word}</Badge>
@@ -17,7 +17,7 @@ export function InstanceBadges({ instance }: { readonly instance: Instance }) {
 }
 
 export function ServiceBadges({ service }: { readonly service: ServiceSummary }) {
-  const findings = findingsOf(service);
+  const findings = listFindings(service);
   const idle = service.instances - service.serving;
   return (
     <span class="badges">

@@ -7,7 +7,14 @@ import { Empty, Loaded } from '../../ui/states.tsx';
 import { type Column, Filter, Table } from '../../ui/table.tsx';
 import { ActionButtons, mayChange, PendingAction } from './actions.tsx';
 import { Callers, DrainProgress } from './callers.tsx';
-import { addressOf, countBy, healthReason, matcher, sortedInstances, summaryOf } from './condition.ts';
+import {
+  countBy,
+  formatAddress,
+  healthReason,
+  matcher,
+  sortedInstances,
+  summarizeService,
+} from './condition.ts';
 import { useInstances } from './data.ts';
 import { Departures } from './departures.tsx';
 import { InstanceBadges, ServiceBadges, trailTo } from './parts.tsx';
@@ -23,7 +30,7 @@ const COLUMNS: readonly Column<Instance>[] = [
     cell: (one) => (
       <>
         <a href={href(['services', one.service, one.id])}>{one.id}</a>
-        <span class="detail mono">{addressOf(one)}</span>
+        <span class="detail mono">{formatAddress(one)}</span>
       </>
     ),
   },
@@ -49,7 +56,7 @@ const ACTION: Column<Instance> = {
 
 export function ServicePage({ service }: { readonly service: string }) {
   const resource = useInstances(namespace.value, service);
-  const summary = useMemo(() => resource.data && summaryOf(service, resource.data), [resource.data]);
+  const summary = useMemo(() => resource.data && summarizeService(service, resource.data), [resource.data]);
   const serving = summary?.serving ?? 0;
   const note = summary && (
     <>
@@ -110,7 +117,7 @@ function Instances({
           label="Instances"
           columns={columns}
           rows={rows}
-          keyOf={({ id }) => id}
+          getKey={({ id }) => id}
           pageSize={20}
         />
       ) : (
@@ -124,7 +131,7 @@ function Instances({
 
 /** Counts the instances by version and by zone. Each value is a link that filters them. */
 function Spread({ instances }: { readonly instances: readonly Instance[] }) {
-  const valuesOf = (field: 'version' | 'zone') => {
+  const listValues = (field: 'version' | 'zone') => {
     const counts = countBy(instances, (one) => one[field]);
     if (counts.length === 0) return <span class="muted">none given</span>;
     return (
@@ -142,8 +149,8 @@ function Spread({ instances }: { readonly instances: readonly Instance[] }) {
     <Card title="Deployment">
       <Facts
         facts={[
-          ['Versions', valuesOf('version')],
-          ['Zones', valuesOf('zone')],
+          ['Versions', listValues('version')],
+          ['Zones', listValues('zone')],
         ]}
       />
     </Card>

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { schedulerOf } from '@muster/admission';
+import { getScheduler } from '@muster/admission';
 import { ManualClock } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
@@ -23,7 +23,7 @@ test('a change of the cluster reaches a crowd of listeners a few at a time', asy
   const context = {
     api,
     clock,
-    scheduler: schedulerOf(clock),
+    scheduler: getScheduler(clock),
     limits: { clusterPollMs: 1000 },
     ...calls,
   } as unknown as V1Context;
@@ -66,7 +66,7 @@ test('a listener whose permission cannot be checked now holds up no other', asyn
   const context = {
     api,
     clock,
-    scheduler: schedulerOf(clock),
+    scheduler: getScheduler(clock),
     limits: { clusterPollMs: 1000 },
     ...calls,
   } as unknown as V1Context;
@@ -111,7 +111,7 @@ test('listeners learn that their token has ended, or that the cluster no longer 
   const context = {
     api,
     clock,
-    scheduler: schedulerOf(clock),
+    scheduler: getScheduler(clock),
     limits: { clusterPollMs: 1000 },
     ...calls,
   } as unknown as V1Context;
@@ -163,7 +163,7 @@ test('polls do not keep alive the token of a caller or of a listener that has le
   const context = {
     api,
     clock,
-    scheduler: schedulerOf(clock),
+    scheduler: getScheduler(clock),
     limits: { clusterPollMs: 1000 },
     ...calls,
   } as unknown as V1Context;

@@ -1,7 +1,7 @@
 import { type Timer, waitAtMost } from '@muster/base';
 import { type ClusterState, idToHex, isAuthError, KvError, type MemberResource } from '@muster/contract';
 import type { CallOptions, MemberInfo } from '@muster/kv';
-import { revisionOf, type V1Context, type V1Deps } from './context.ts';
+import { getRevision, type V1Context, type V1Deps } from './context.ts';
 
 export type ClusterListener = {
   /** Returns call options with the listener's current token. */
@@ -189,7 +189,7 @@ export class ClusterWatch {
       members,
       leader: status.leader === 0n ? null : idToHex(status.leader),
       term: status.raftTerm,
-      revision: revisionOf(status.header),
+      revision: getRevision(status.header),
     };
     this.#publish(state);
     return state;

@@ -2,14 +2,14 @@
 import { utf8, utf8Text } from '@muster/base';
 import {
   type ClusterStatus,
-  epochOf,
+  formatEpoch,
   idToHex,
   type MemberMetrics,
   type StatusResource,
 } from '@muster/contract';
 import type { CallOptions, MemberInfo, StatusResult, WithHeader } from '@muster/kv';
 import { linearizableRead } from '../../ops/health.ts';
-import { revisionOf, type V1Context, type V1Deps } from './context.ts';
+import { getRevision, type V1Context, type V1Deps } from './context.ts';
 
 type Report = { readonly status: StatusResource; readonly metrics?: MemberMetrics | undefined };
 type Sample = { readonly atMs: number; readonly reports: readonly Report[]; readonly readMs: number | null };
@@ -29,7 +29,7 @@ export function statusResource(status: WithHeader<StatusResult>, epoch: string):
     memberId: idToHex(header.memberId),
     epoch,
     version: status.version,
-    revision: revisionOf(header),
+    revision: getRevision(header),
     leader: status.leader === 0n ? null : idToHex(status.leader),
     term: status.raftTerm,
     raftIndex: status.raftIndex,
@@ -65,11 +65,11 @@ export class StatusSampler {
       });
     }
     const { atMs, reports, readMs } = await this.#sample;
-    const leader = leaderOf(reports);
+    const leader = findLeader(reports);
     return {
       ageMs: Math.round(clock.nowMs() - atMs),
       readLatencyMs: readMs,
-      alarms: alarmsOf(reports),
+      alarms: collectAlarms(reports),
       members: members.map(({ id, name }) => {
         const report = reports.find(({ status }) => status.memberId === idToHex(id));
         const lag = leader && report && Math.max(0, leader.raftIndex - report.status.appliedIndex);
@@ -97,7 +97,7 @@ export class StatusSampler {
     const others = inspect
       ? members.map(async ({ clientUrls }) => {
           const { status, metrics } = await inspect(clientUrls, call);
-          return [{ status: statusResource(status, epochOf(status.header)), metrics }];
+          return [{ status: statusResource(status, formatEpoch(status.header)), metrics }];
         })
       : [this.#others()];
     // A gateway asks its own endpoint too, because it may be unable to reach the URLs that the members advertise.
@@ -112,7 +112,7 @@ export class StatusSampler {
       this.#context.api.status(call),
       this.#sources.ownMetrics?.(),
     ]);
-    return { status: statusResource(status, epochOf(status.header)), metrics };
+    return { status: statusResource(status, formatEpoch(status.header)), metrics };
   }
 
   async #others(): Promise<Report[]> {
@@ -135,13 +135,13 @@ export class StatusSampler {
 }
 
 /** A leader that is cut off believes for a moment that it still leads, so only the newest term counts. */
-function leaderOf(reports: readonly Report[]): StatusResource | undefined {
+function findLeader(reports: readonly Report[]): StatusResource | undefined {
   const term = Math.max(...reports.map(({ status }) => status.term));
   return reports.find(({ status }) => status.term === term && status.leader === status.memberId)?.status;
 }
 
 /** Every member lists the cluster's alarms, but only its own full disk. */
-function alarmsOf(reports: readonly Report[]): ClusterStatus['alarms'] {
+function collectAlarms(reports: readonly Report[]): ClusterStatus['alarms'] {
   const alarms = new Map<string, ClusterStatus['alarms'][number]>();
   for (const error of reports.flatMap(({ status }) => status.errors)) {
     const [, id = '0', alarm] = ALARM.exec(error) ?? [];

@@ -1,15 +1,15 @@
 import {
-  addressOf,
+  getClientAddress,
+  getScheduler,
   LIMITS,
   Limiter,
   MemoryBudget,
   type Release,
   type Scheduler,
-  schedulerOf,
   whileWanted,
 } from '@muster/admission';
 import type { Clock, Log, Prng, Steps } from '@muster/base';
-import { epochOf, isScopedToken, KvError, type MemberMetrics, permitted } from '@muster/contract';
+import { formatEpoch, isScopedToken, KvError, type MemberMetrics, permitted } from '@muster/contract';
 import type {
   Caller,
   CallOptions,
@@ -35,7 +35,7 @@ export type V1Deps = {
   /** Absent in a standalone gateway, which does not know the cluster's other gateways. */
   readonly askOthers?: AskOthers;
   /** Lets limits count all tokens of a user together. A standalone gateway cannot tell whose a token is. */
-  readonly userOf?: (token: string) => string | undefined;
+  readonly findUser?: (token: string) => string | undefined;
   /** Counts the renewals on sockets, which pass no middleware. */
   readonly rate?: Pick<RatePolicy, 'take'> | undefined;
   /** Reports whether a member is up. If it returns `undefined`, `probe` decides. */
@@ -84,7 +84,7 @@ export class V1Context {
     this.catalog = new Catalog(deps, deps.limits);
     this.services = new ServiceCache(deps, this.catalog);
     this.registry = new RegistryWriter(this, this.catalog);
-    this.scheduler = schedulerOf(deps.clock);
+    this.scheduler = getScheduler(deps.clock);
     this.prng = deps.prng;
     this.limits = deps.limits;
     this.#streams = new Limiter({ ...LIMITS.streams, capacity: deps.limits.streams }, deps.clock);
@@ -95,10 +95,10 @@ export class V1Context {
   }
 
   /** Returns the epoch of the store that produced `header`, and remembers it. */
-  epochOf(header: ResponseHeader): string {
+  getEpoch(header: ResponseHeader): string {
     const { epoch, clusterId } = this.#last;
     if (header.clusterId !== clusterId || header.epoch !== epoch) {
-      this.#epochText = epochOf(header);
+      this.#epochText = formatEpoch(header);
       this.#last = header;
     }
     return this.#epochText;
@@ -113,7 +113,7 @@ export class V1Context {
     const asked = { ...this.leaderlessCall(call), internal: true };
     // Some versions of etcd tell their status to root only.
     const status = await permitted(this.api.status(asked));
-    return this.epochOf((status ?? (await this.api.memberList({ linearizable: false }, asked))).header);
+    return this.getEpoch((status ?? (await this.api.memberList({ linearizable: false }, asked))).header);
   }
 
   /**
@@ -210,7 +210,7 @@ export class V1Context {
 
   /** Reserves a slot for a stream or long poll, or throws RATE_LIMITED. Returns an idempotent release function. */
   takeStream(call: CallOptions): Release {
-    const release = this.#streams.tryAcquire(addressOf(call));
+    const release = this.#streams.tryAcquire(getClientAddress(call));
     if (release !== undefined) return release;
     const detail = `too many streams are open for this address or server (limit ${this.limits.streams})`;
     throw new KvError('RATE_LIMITED', { detail });
@@ -270,6 +270,6 @@ export class V1Context {
   }
 }
 
-export function revisionOf(header: ResponseHeader): number {
+export function getRevision(header: ResponseHeader): number {
   return header.revision ?? 0;
 }

@@ -9,7 +9,7 @@ import {
   type ServiceDiff,
 } from '@muster/contract';
 import type { KeyValue } from '@muster/kv';
-import { instanceName, instanceOf, type ServiceState, type Snapshot } from '@muster/registry';
+import { decodeInstance, instanceName, type ServiceState, type Snapshot } from '@muster/registry';
 import { CHANGES_MAX } from './steps.ts';
 
 const SERVICES_MAX = 1000;
@@ -48,7 +48,7 @@ export class Comparison {
       const near = now[binarySearch(now.length, (i) => (now[i] as Entry).value.id < name.id)];
       const entry = near?.value.id === name.id ? near : undefined;
       if (entry && entry.value.modRevision <= this.#at) continue;
-      const before = instanceOf(kv, this.#ns) as Instance;
+      const before = decodeInstance(kv, this.#ns) as Instance;
       count(diff.before, before);
       if (entry) this.#rewritten.add(entry);
       // A change that was undone is no difference.

@@ -14,7 +14,7 @@ import {
   servicesPrefix,
 } from '@muster/contract';
 import type { EtcdApi } from '@muster/kv';
-import { instanceOf, serviceSpan } from '@muster/registry';
+import { decodeInstance, serviceSpan } from '@muster/registry';
 import { json, putJson, testV1 } from '../../../test/v1-harness.ts';
 
 function store() {
@@ -64,7 +64,7 @@ test('steps and differences agree with the store at each revision of a random hi
     const { header, kvs } = await api.range(serviceSpan('default', '*'));
     states.set(
       header.revision as number,
-      kvs.flatMap((kv) => instanceOf(kv, 'default') ?? []),
+      kvs.flatMap((kv) => decodeInstance(kv, 'default') ?? []),
     );
   }
   const all = [...states];

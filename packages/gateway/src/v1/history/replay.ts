@@ -44,7 +44,7 @@ export function replay(
       request,
       (response) => {
         if (response.type === 'canceled') end(cancelReason(response, epoch));
-        else if (context.epochOf(response.header) !== epoch) end(new KvError('FOREIGN_EPOCH'));
+        else if (context.getEpoch(response.header) !== epoch) end(new KvError('FOREIGN_EPOCH'));
         // The answer comes when the watch has caught up.
         else if (response.type === 'created') handle.requestProgress();
         else if (response.type === 'progress') end();

@@ -2,7 +2,7 @@
 import type { Steps } from '@muster/base';
 import { type HistoryStep, type InstanceChange, KvError } from '@muster/contract';
 import type { Event } from '@muster/kv';
-import { instanceName, instanceOf, serviceSpan } from '@muster/registry';
+import { decodeInstance, instanceName, serviceSpan } from '@muster/registry';
 import type { V1Context } from '../context/context.ts';
 import { type ReplayOptions, replay } from './replay.ts';
 
@@ -95,23 +95,23 @@ function* collect(
     step[event.type === 'delete' ? 'removed' : version === 1 ? 'added' : 'changed']++;
     if (step.events.length === CHANGES_MAX.count || step.bytes >= CHANGES_MAX.bytes) continue;
     step.events.push(event);
-    step.bytes += bytesOf(event);
+    step.bytes += countBytes(event);
   }
   return (found.at(-1)?.revision ?? 0) > at;
 }
 
-const bytesOf = ({ kv, prevKv }: Event): number => kv.value.length + (prevKv?.value.length ?? 0);
+const countBytes = ({ kv, prevKv }: Event): number => kv.value.length + (prevKv?.value.length ?? 0);
 
 function* described(found: readonly Found[], current: Found | undefined, ns: string): Steps<HistoryStep[]> {
   const steps: HistoryStep[] = [];
   for (const one of found) {
     const { events, bytes: _, ...counts } = one;
     const shown =
-      one === current ? events : events.slice(0, 1).filter((event) => bytesOf(event) <= SAMPLE_BYTES_MAX);
+      one === current ? events : events.slice(0, 1).filter((event) => countBytes(event) <= SAMPLE_BYTES_MAX);
     const changes: InstanceChange[] = [];
     for (const { type, kv, prevKv } of shown) {
-      const before = prevKv && instanceOf(prevKv, ns);
-      const after = type === 'put' ? instanceOf(kv, ns) : undefined;
+      const before = prevKv && decodeInstance(prevKv, ns);
+      const after = type === 'put' ? decodeInstance(kv, ns) : undefined;
       const name = instanceName(kv.key, ns);
       if (name) changes.push({ ...name, ...(before && { before }), ...(after && { after }) });
       yield;

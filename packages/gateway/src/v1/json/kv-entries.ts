@@ -14,7 +14,7 @@ export function keyName(key: Uint8Array): KeyName {
   return text === undefined ? { keyBase64: toBase64(key) } : { key: text };
 }
 
-export function entryOf(kv: KeyValue, encoding: Encoding = 'auto', keysOnly = false): EntryResource {
+export function toEntry(kv: KeyValue, encoding: Encoding = 'auto', keysOnly = false): EntryResource {
   return {
     ...keyName(kv.key),
     ...(keysOnly ? {} : valueMembers(kv.value, encoding)),
@@ -40,7 +40,7 @@ function valueMembers(
  * Infers the content type from the value, so that it does not depend on which API stored it. The result is never a type
  * that a browser would execute.
  */
-export function* contentTypeOf(value: Uint8Array): Steps<string> {
+export function* detectContentType(value: Uint8Array): Steps<string> {
   if (!isUtf8(value)) return 'application/octet-stream';
   const first = String.fromCharCode(value[skipWhitespace(value, 0)] ?? 0);
   const isJson = '{['.includes(first) && (yield* jsonErrorSteps(value)) === undefined;

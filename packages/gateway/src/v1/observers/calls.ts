@@ -55,7 +55,7 @@ export function* callsReport(table: Observers, { ns, services }: CallsQuestion):
       continue;
     }
     let known = clients.get(client);
-    if (known === undefined) clients.set(client, (known = { callers: callersOf(client, ns) }));
+    if (known === undefined) clients.set(client, (known = { callers: listCallers(client, ns) }));
     if (known.countedFor === service) continue;
     known.countedFor = service;
     for (const caller of known.callers)
@@ -65,7 +65,7 @@ export function* callsReport(table: Observers, { ns, services }: CallsQuestion):
   return counter.list(undeclared > 0 ? [overGrpc] : []);
 }
 
-function callersOf({ client, registers }: ObserverClient, ns: string): Caller[] {
+function listCallers({ client, registers }: ObserverClient, ns: string): Caller[] {
   const services = registers?.(ns) ?? [];
   return services.length > 0
     ? services.map((from) => ({ from }))

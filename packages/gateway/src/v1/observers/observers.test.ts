@@ -399,7 +399,7 @@ test('neither one service nor one user can take all slots for waiting requests',
     'tokens that are invented while authentication is off': (i) => [`s${i}`, `invented${i}`],
   };
   for (const [kind, flood] of Object.entries(floods)) {
-    const deps = { askOthers: async () => [], userOf: (token: string) => /^(\w+)\./.exec(token)?.[1] };
+    const deps = { askOthers: async () => [], findUser: (token: string) => /^(\w+)\./.exec(token)?.[1] };
     const { server } = await serve({ deps });
     server.v1.expectCallers();
     const ask = async (service: string, token: string, wait = '60s') => {

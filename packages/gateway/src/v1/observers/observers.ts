@@ -1,6 +1,6 @@
 /** Tracks which clients of this gateway call which service, and the revision that each has seen. */
 
-import { LIMITS, Limiter, schedulerOf } from '@muster/admission';
+import { getScheduler, LIMITS, Limiter } from '@muster/admission';
 import { type Clock, type Steps, waitAtMost } from '@muster/base';
 import { CALLER_RETURN_MS, type Observer, type ObserverList } from '@muster/contract';
 
@@ -117,7 +117,7 @@ export class Observers {
   ): (isLost: boolean) => void {
     this.#forgetLost();
     const entry: Entry = {
-      service: keyOf(ns, name),
+      service: toKey(ns, name),
       client,
       seen,
       lostAtMs: undefined,
@@ -141,20 +141,20 @@ export class Observers {
     const known = new Map<string, Callers>();
     const verdicts: Promise<void>[] = [];
     for (const question of questions) {
-      const key = keyOf(question.ns, question.service);
-      if (!known.has(key)) known.set(key, yield* this.#callersOf(question, verdicts));
+      const key = toKey(question.ns, question.service);
+      if (!known.has(key)) known.set(key, yield* this.#collectCallers(question, verdicts));
       yield;
     }
     const rest = this.#conclude(questions, known);
     if (verdicts.length === 0) return yield* rest;
     return waitAtMost(this.#clock, VERDICT_MS, Promise.all(verdicts)).then(() =>
-      schedulerOf(this.#clock).run(rest, { connection: this }),
+      getScheduler(this.#clock).run(rest, { connection: this }),
     );
   }
 
   /** Lists the open and permitted subscriptions of a namespace, service by service. It yields `undefined` for each other one. */
   *callings(ns: string): Generator<Calling | undefined> {
-    const prefix = keyOf(ns, '');
+    const prefix = toKey(ns, '');
     for (const [key, entries] of this.#byService) {
       yield undefined;
       if (!key.startsWith(prefix)) continue;
@@ -166,9 +166,9 @@ export class Observers {
     }
   }
 
-  *#callersOf({ ns, service }: ObserverQuestion, verdicts: Promise<void>[]): Steps<Callers> {
+  *#collectCallers({ ns, service }: ObserverQuestion, verdicts: Promise<void>[]): Steps<Callers> {
     const now = this.#clock.nowMs();
-    const keys = [keyOf(ns, service), keyOf(ns, '*')];
+    const keys = [toKey(ns, service), toKey(ns, '*')];
     const callers: Callers = {
       clients: new Map(),
       gone: new Map(),
@@ -220,7 +220,7 @@ export class Observers {
     }
     const reports: ObserverReport[] = [];
     for (const question of questions) {
-      reports.push(this.#report(known.get(keyOf(question.ns, question.service)) as Callers, question));
+      reports.push(this.#report(known.get(toKey(question.ns, question.service)) as Callers, question));
       yield;
     }
     return reports;
@@ -238,7 +238,7 @@ export class Observers {
     if (skipped > 0) unknown.push(`${skipped} beyond the ${this.#countMax} subscriptions that are checked`);
     if (goneBehind > 0) unknown.push(`${goneBehind} that lost the connection before seeing the change`);
     if (reconnecting) unknown.push('callers that may still be reconnecting');
-    const observers = named ? namesOf(clients, ns, revision) : [];
+    const observers = named ? listObservers(clients, ns, revision) : [];
     return {
       seen: clients.size - waiting,
       waiting,
@@ -305,7 +305,11 @@ function countBehind(clients: ReadonlyMap<ObserverClient, number>, revision: num
 }
 
 /** Clients that have not seen the revision come first. */
-function namesOf(clients: ReadonlyMap<ObserverClient, number>, ns: string, revision: number): Observer[] {
+function listObservers(
+  clients: ReadonlyMap<ObserverClient, number>,
+  ns: string,
+  revision: number,
+): Observer[] {
   const names: Observer[] = [];
   for (const seen of [false, true]) {
     for (const [{ client, address, registers }, upTo] of clients) {
@@ -318,4 +322,4 @@ function namesOf(clients: ReadonlyMap<ObserverClient, number>, ns: string, revis
   return names;
 }
 
-const keyOf = (ns: string, service: string): string => `${ns}/${service}`;
+const toKey = (ns: string, service: string): string => `${ns}/${service}`;

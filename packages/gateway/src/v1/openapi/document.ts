@@ -39,7 +39,7 @@ export class OpenApiDocument {
     this.operations = new Map(this.#readOperations().map((operation) => [operation.id, operation]));
   }
 
-  methodsOf(path: string): string[] {
+  listMethods(path: string): string[] {
     return [...this.operations.values()].filter((o) => o.path === path).map((o) => o.method.toUpperCase());
   }
 

@@ -53,7 +53,7 @@ export class OperationValidator {
           name: p.name,
           key: where === 'header' ? p.name.toLowerCase() : p.name,
           coerce: coercion(document.resolve(p.schema)),
-          check: checkOf(p.schema),
+          check: getCheck(p.schema),
         }));
     const query = checked('query');
     this.#query = new Map(query.filter((p) => !p.name.endsWith('*')).map((p) => [p.name, p]));
@@ -61,7 +61,7 @@ export class OperationValidator {
     this.#headers = checked('header');
     this.#path = checked('path');
     this.#body = new Map(
-      Object.entries(operation.bodySchemas).map(([type, schema]) => [type, checkOf(schema)]),
+      Object.entries(operation.bodySchemas).map(([type, schema]) => [type, getCheck(schema)]),
     );
   }
 
@@ -148,7 +148,7 @@ const PAST_BOUND = {
 
 const NO_ERRORS: readonly ErrorObject[] = [];
 
-function checkOf(schema: JsonSchema): Check {
+function getCheck(schema: JsonSchema): Check {
   const validate = VALIDATORS.get(JSON.stringify(schema)) as ValidateFunction | undefined;
   assert(validate !== undefined, 'a schema has no validator: run npm run generate');
   return (value) => (validate(value) ? NO_ERRORS : (validate.errors ?? NO_ERRORS));
@@ -157,7 +157,7 @@ function checkOf(schema: JsonSchema): Check {
 /** Throws BAD_REQUEST unless the value fits `schema`, which must be that of a request's body in the document. */
 export function validateBody(schema: JsonSchema, value: unknown): void {
   const wrong: Violation[] = [];
-  collect(wrong, 'body', '', checkOf(schema), value);
+  collect(wrong, 'body', '', getCheck(schema), value);
   refuse(wrong);
 }
 

@@ -4,7 +4,7 @@ import { fromBase64, KvError, toBase64Url } from '@muster/contract';
 import { scan } from '@muster/etcd';
 import type { CallOptions, ResponseHeader } from '@muster/kv';
 import { badRequest } from '../../http/problem-details.ts';
-import { revisionOf, type V1Context } from '../context/context.ts';
+import { getRevision, type V1Context } from '../context/context.ts';
 import type { KeySpan } from './keys.ts';
 
 /** The next page starts `skip` keys after `position`. */
@@ -125,9 +125,9 @@ export async function isOfStore(
   call: CallOptions,
 ): Promise<boolean> {
   const fits = (at: ResponseHeader) =>
-    cursor.epoch === context.epochOf(at) && cursor.revision <= revisionOf(at);
+    cursor.epoch === context.getEpoch(at) && cursor.revision <= getRevision(at);
   if (fits(header)) return true;
-  return cursor.epoch === context.epochOf(header) && fits(await context.newest(key, call));
+  return cursor.epoch === context.getEpoch(header) && fits(await context.newest(key, call));
 }
 
 export function foreignCursor(cursor: Cursor, epoch: string): KvError {

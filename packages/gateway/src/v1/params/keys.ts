@@ -50,7 +50,7 @@ export function namedLease(hex: string, where: string): bigint {
 }
 
 /** The keys that a transaction's operation or a `sub` frame names. */
-export function spanOf(from: KvSelection): KeySpan {
+export function toKeySpan(from: KvSelection): KeySpan {
   if (from.key !== undefined) return { key: textBytes(from.key, 'key') };
   if (from.keyBase64 !== undefined) return { key: base64Bytes(from.keyBase64, 'keyBase64') };
   if (from.prefix !== undefined) return prefixSpan(textBytes(from.prefix, 'prefix'));
@@ -75,7 +75,7 @@ export const SPAN_PARAMETERS = [
 function queryBytes(query: SpanQuery, name: 'key' | 'prefix' | 'start' | 'end'): Uint8Array | undefined {
   const text = query[name];
   const base64 = query[`${name}B64`];
-  if (text !== undefined && base64 !== undefined) throw oneOf(`${name}, ${name}B64`);
+  if (text !== undefined && base64 !== undefined) throw refuseCombination(`${name}, ${name}B64`);
   if (text !== undefined) return utf8(text);
   return base64 === undefined ? undefined : base64Bytes(base64, `${name}B64`);
 }
@@ -85,7 +85,7 @@ export const prefixOfQuery = (query: SpanQuery) => queryBytes(query, 'prefix') ?
 
 export function requireQueryKey(query: Pick<SpanQuery, 'key' | 'keyB64'>): Uint8Array {
   const key = keyOfQuery(query);
-  if (key === undefined) throw oneOf('key, keyB64');
+  if (key === undefined) throw refuseCombination('key, keyB64');
   return key;
 }
 
@@ -107,11 +107,11 @@ export function spanOfQuery(
   const start = queryBytes(query, 'start');
   const end = queryBytes(query, 'end');
   if (keyOfQuery(query) !== undefined && (prefix ?? start ?? end) !== undefined)
-    throw oneOf('key, prefix, start');
+    throw refuseCombination('key, prefix, start');
   if (start === undefined && end === undefined) return prefix && prefixSpan(prefix);
   const interval = intervalSpan(start ?? EMPTY_BYTES, end);
   if (prefix === undefined) return interval;
-  if (query.delimiter === undefined) throw oneOf('prefix, start and end');
+  if (query.delimiter === undefined) throw refuseCombination('prefix, start and end');
   return overlap(prefixSpan(prefix), interval);
 }
 
@@ -122,7 +122,7 @@ export function requireKeySize(key: Uint8Array, limit: number): void {
   }
 }
 
-function oneOf(names: string): KvError {
+function refuseCombination(names: string): KvError {
   return badRequest(`query: exactly one of ${names} expected`, [
     { in: 'query', pointer: '', expected: `exactly one of ${names}` },
   ]);

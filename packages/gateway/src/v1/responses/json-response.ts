@@ -1,7 +1,7 @@
 import { KvError } from '@muster/contract';
 import type { KeyValue, ResponseHeader } from '@muster/kv';
 import { type Reply, ReplyHeaders } from '../../http/reply.ts';
-import { revisionOf, type V1Context } from '../context/context.ts';
+import { getRevision, type V1Context } from '../context/context.ts';
 import { writeJson } from '../json/json-text.ts';
 import { formatCursor } from '../params/cursors.ts';
 import { keyEtag } from '../params/etags.ts';
@@ -10,9 +10,9 @@ import { keyEtag } from '../params/etags.ts';
 export function storeHeaders(
   context: V1Context,
   header: ResponseHeader,
-  revision = revisionOf(header),
+  revision = getRevision(header),
 ): ReplyHeaders {
-  const epoch = context.epochOf(header);
+  const epoch = context.getEpoch(header);
   return new ReplyHeaders([
     'x-store-revision',
     String(revision),
@@ -46,10 +46,10 @@ export function preconditionFailed(
         ? {
             modRevision: kv.modRevision,
             version: kv.version,
-            etag: keyEtag(context.epochOf(header), kv.modRevision),
+            etag: keyEtag(context.getEpoch(header), kv.modRevision),
           }
         : null,
-      revision: revisionOf(header),
+      revision: getRevision(header),
     },
   });
 }

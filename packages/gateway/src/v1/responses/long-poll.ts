@@ -4,7 +4,7 @@ import { deferred, type Timer } from '@muster/base';
 import { KvError, NO_SPACE_REMEDY } from '@muster/contract';
 import type { CallOptions, ResponseHeader, WatchHandle, WatchResponse } from '@muster/kv';
 import { emptyReply, headerMap, type Reply } from '../../http/reply.ts';
-import { revisionOf, type V1Context } from '../context/context.ts';
+import { getRevision, type V1Context } from '../context/context.ts';
 import { type Cursor, foreignCursor, formatCursor, isOfStore } from '../params/cursors.ts';
 import { type EtagList, matchesNone } from '../params/etags.ts';
 import type { KeySpan } from '../params/keys.ts';
@@ -37,16 +37,16 @@ export async function respondConditionally(context: V1Context, request: Conditio
   const { since, ifNoneMatch, span, call } = request;
   if (since) {
     if (!(await isOfStore(context, since, first.header, span.key, call))) {
-      throw foreignCursor(since, context.epochOf(first.header));
+      throw foreignCursor(since, context.getEpoch(first.header));
     }
     return waitForChange(context, request, since.revision, withoutBody(first), () => true);
   }
   if (!ifNoneMatch && request.fromNow) {
-    return waitForChange(context, request, revisionOf(first.header), withoutBody(first), () => true);
+    return waitForChange(context, request, getRevision(first.header), withoutBody(first), () => true);
   }
   if (!ifNoneMatch || matchesNone(ifNoneMatch, first.etag)) return first.respond();
   if (request.waitMs === undefined) return notModified(context, first);
-  return waitForChange(context, request, revisionOf(first.header), withoutBody(first), (result) =>
+  return waitForChange(context, request, getRevision(first.header), withoutBody(first), (result) =>
     matchesNone(ifNoneMatch, result.etag),
   );
 }
@@ -72,7 +72,7 @@ async function waitForChange(
   const change = new NextChange(
     context,
     request,
-    { epoch: context.epochOf(first.header), after: revision, upTo: revisionOf(first.header) },
+    { epoch: context.getEpoch(first.header), after: revision, upTo: getRevision(first.header) },
     deadline,
   );
   let last = first;
@@ -123,9 +123,9 @@ async function yieldAndRead(context: V1Context, request: Conditional): Promise<R
 
 function notModified(context: V1Context, result: Seen, waitedSeconds?: number): Reply {
   const headers = headerMap({
-    'x-store-revision': String(revisionOf(result.header)),
-    'x-store-epoch': context.epochOf(result.header),
-    'x-store-cursor': formatCursor(context.epochOf(result.header), revisionOf(result.header)),
+    'x-store-revision': String(getRevision(result.header)),
+    'x-store-epoch': context.getEpoch(result.header),
+    'x-store-cursor': formatCursor(context.getEpoch(result.header), getRevision(result.header)),
     vary: 'Accept',
   });
   if (result.etag !== undefined) headers.set('etag', result.etag);
@@ -164,7 +164,7 @@ class NextChange {
     const take = (response: WatchResponse): boolean => {
       if (response.type === 'events') this.#note();
       if (response.type === 'progress') {
-        this.hasReadHistory ||= revisionOf(response.header) >= history.upTo;
+        this.hasReadHistory ||= getRevision(response.header) >= history.upTo;
         // The watch of a stand-alone gateway may be at a member that lags behind the one that answered the read.
         if (!this.hasReadHistory) this.#handle.requestProgress();
         else if (this.#isOverdue) this.#end('timeout');

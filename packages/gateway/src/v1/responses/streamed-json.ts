@@ -94,12 +94,15 @@ function* stringTexts(text: string): Generator<string, void> {
   yield '"';
 }
 
-function* listTexts<T>(items: readonly T[], textsOf: (item: T) => Iterable<string>): Generator<string, void> {
+function* listTexts<T>(
+  items: readonly T[],
+  formatTexts: (item: T) => Iterable<string>,
+): Generator<string, void> {
   yield '[';
   let before = '';
   for (const item of items) {
     yield before;
-    yield* textsOf(item);
+    yield* formatTexts(item);
     before = ',';
   }
   yield ']';
@@ -115,7 +118,8 @@ export function streamedJson(
 ): Reply {
   headers.set('content-type', 'application/json');
   const parts = jsonParts(value);
-  const body = heldBytes <= SHORT_BYTES ? [[...parts].join('')] : streamOf(context, hono, parts, heldBytes);
+  const body =
+    heldBytes <= SHORT_BYTES ? [[...parts].join('')] : createStream(context, hono, parts, heldBytes);
   return { status: 200, headers, body };
 }
 
@@ -130,7 +134,7 @@ export function listingJson(
   listing: Listing<unknown>,
   headers: ReplyHeaders,
 ): Reply {
-  return chunkedJson(context, hono, chunksOf(body, listing), listing.bytes, headers);
+  return chunkedJson(context, hono, encodeChunks(body, listing), listing.bytes, headers);
 }
 
 /** Like `listingJson`, for JSON of about `bytes` that comes in chunks. Each is taken in a turn of its own if they are long. */
@@ -146,19 +150,19 @@ export function chunkedJson(
     throw new KvError('TOO_MANY_REQUESTS', { detail });
   }
   headers.set('content-type', 'application/json');
-  const body = bytes <= ONE_WRITE_BYTES ? [...chunks] : streamOf(context, hono, chunks, bytes);
+  const body = bytes <= ONE_WRITE_BYTES ? [...chunks] : createStream(context, hono, chunks, bytes);
   return { status: 200, headers, body };
 }
 
-function* chunksOf(body: object, listing: Listing<unknown>): Generator<Chunk, void> {
+function* encodeChunks(body: object, listing: Listing<unknown>): Generator<Chunk, void> {
   yield JSON.stringify(body).slice(0, -']}'.length);
   for (let i = 0; i < listing.chunks; i++) yield listing.chunk(i);
   yield listing.more ? '],"more":true}' : ']}';
 }
 
-const bytesOf = (chunk: Chunk): Uint8Array => (typeof chunk === 'string' ? utf8(chunk) : chunk);
+const toBytes = (chunk: Chunk): Uint8Array => (typeof chunk === 'string' ? utf8(chunk) : chunk);
 
-function streamOf(
+function createStream(
   context: V1Context,
   hono: Context,
   parts: Iterable<Chunk>,
@@ -178,7 +182,7 @@ function streamOf(
         await scheduler.yield(caller);
         if (isCanceled) return;
         const next = texts.next();
-        if (!next.done) return controller.enqueue(bytesOf(next.value));
+        if (!next.done) return controller.enqueue(toBytes(next.value));
         share.hold(0);
         controller.close();
       },

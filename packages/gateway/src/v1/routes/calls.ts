@@ -13,7 +13,7 @@ import type { PeerObservers } from '../observers/peer-observers.ts';
 import { unknownCallers } from '../observers/unknown-callers.ts';
 import { json, storeHeaders } from '../responses/json-response.ts';
 import type { V1Request } from '../routing/router.ts';
-import { namespaceOf } from './services.ts';
+import { readNamespace } from './services.ts';
 
 /** A stand-alone gateway has no `others`. */
 export async function listCalls(
@@ -24,7 +24,7 @@ export async function listCalls(
 ): Promise<Reply> {
   const { call } = request;
   await context.refuseScopedToken(call);
-  const ns = namespaceOf(request);
+  const ns = readNamespace(request);
   const services = request.query.service;
   let header: ResponseHeader | undefined;
   // These reads check the permission. Only the first has to wait for the member to catch up.

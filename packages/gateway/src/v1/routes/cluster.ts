@@ -20,7 +20,7 @@ export async function listMembers(
 export async function getStatus(context: V1Context, request: V1Request<'getStatus'>): Promise<Reply> {
   const status = await context.api.status(context.leaderlessCall(request.call));
   const { header } = status;
-  return json(statusResource(status, context.epochOf(header)), 200, storeHeaders(context, header));
+  return json(statusResource(status, context.getEpoch(header)), 200, storeHeaders(context, header));
 }
 
 export async function getClusterStatus(

@@ -4,13 +4,13 @@ import { scan, startingOver } from '@muster/etcd';
 import type { ResponseHeader } from '@muster/kv';
 import { serviceSpan } from '@muster/registry';
 import type { Reply } from '../../http/reply.ts';
-import { revisionOf, type V1Context } from '../context/context.ts';
+import { getRevision, type V1Context } from '../context/context.ts';
 import { Comparison } from '../history/diff.ts';
 import type { ReplayOptions } from '../history/replay.ts';
 import { type HistoryQuery, oldestRevision, stepsAround } from '../history/steps.ts';
 import { json, storeHeaders } from '../responses/json-response.ts';
 import type { V1Request } from '../routing/router.ts';
-import { namespaceOf } from './services.ts';
+import { readNamespace } from './services.ts';
 
 type HistoryRequest = V1Request<'listHistory'> | V1Request<'diffHistory'>;
 
@@ -31,28 +31,28 @@ function withPermit<R extends HistoryRequest>(handler: (context: V1Context, requ
 
 async function listHistory(context: V1Context, request: V1Request<'listHistory'>): Promise<Reply> {
   const { call } = request;
-  const span = serviceSpan(namespaceOf(request), request.query.service ?? '*');
+  const span = serviceSpan(readNamespace(request), request.query.service ?? '*');
   const { header } = await context.api.range({ ...span, countOnly: true, uncounted: true }, call);
-  const { query, options } = questionOf(context, request, header);
+  const { query, options } = parseQuestion(context, request, header);
   // A compaction may pass the start of the search, though not the requested revision.
   const found = await startingOver(context.limits, async () => {
     const oldest = await oldestRevision(context, query, options);
     // A watch that starts in the future reports no progress.
-    const isEmpty = query.at < oldest || oldest === revisionOf(header);
+    const isEmpty = query.at < oldest || oldest === getRevision(header);
     return { oldest, steps: isEmpty ? [] : await stepsAround(context, query, oldest, options) };
   });
   if (query.at < found.oldest) throw compacted(query.at, found.oldest);
   // The search may have seen revisions that came after the first read.
-  const newest = Math.max(revisionOf(header), found.steps.at(-1)?.revision ?? 0);
+  const newest = Math.max(getRevision(header), found.steps.at(-1)?.revision ?? 0);
   const body: History = { revision: query.at, newest, epoch: options.epoch, ...found };
   return json(body, 200, storeHeaders(context, header, newest));
 }
 
 async function diffHistory(context: V1Context, request: V1Request<'diffHistory'>): Promise<Reply> {
   const { call } = request;
-  const [ns, service] = [namespaceOf(request), request.query.service ?? '*'];
+  const [ns, service] = [readNamespace(request), request.query.service ?? '*'];
   const { header, snapshot, changedAt } = await context.catalog.read({ ns, service }, call);
-  const { query, options } = questionOf(context, request, header);
+  const { query, options } = parseQuestion(context, request, header);
   const comparison = new Comparison(ns, query.at);
   await context.inSlices(call, comparison.begin(snapshot));
   try {
@@ -60,7 +60,7 @@ async function diffHistory(context: V1Context, request: V1Request<'diffHistory'>
     // If nothing has changed since, one key shows whether the revision is retained.
     const wanted = query.at >= changedAt ? { ...past, limit: 1 } : past;
     for await (const slice of scan(context.api, wanted, context.limits, call)) {
-      if (context.epochOf(slice.header) !== options.epoch) throw new KvError('FOREIGN_EPOCH');
+      if (context.getEpoch(slice.header) !== options.epoch) throw new KvError('FOREIGN_EPOCH');
       await context.inSlices(call, comparison.add(slice.kvs));
     }
   } catch (thrown) {
@@ -70,7 +70,7 @@ async function diffHistory(context: V1Context, request: V1Request<'diffHistory'>
   const differences = await context.inSlices(call, comparison.finish());
   const body: HistoryDiff = {
     revision: query.at,
-    newest: revisionOf(header),
+    newest: getRevision(header),
     epoch: options.epoch,
     ...differences,
   };
@@ -78,13 +78,13 @@ async function diffHistory(context: V1Context, request: V1Request<'diffHistory'>
 }
 
 /** `header` is that of a linearizable read. Throws FUTURE_REVISION if the request is ahead of it. */
-function questionOf(
+function parseQuestion(
   context: V1Context,
   request: HistoryRequest,
   header: ResponseHeader,
 ): { readonly query: HistoryQuery; readonly options: ReplayOptions } {
   const { call } = request;
-  const newest = revisionOf(header);
+  const newest = getRevision(header);
   const at = request.query.at || newest;
   if (at > newest) {
     const detail = `query /at: ${at} given, but the store is at ${newest}: omit it to start at the newest revision`;
@@ -92,8 +92,8 @@ function questionOf(
   }
   const deadlineMs = context.clock.nowMs() + (call.timeoutMs ?? context.limits.deadlineMs);
   return {
-    query: { ns: namespaceOf(request), service: request.query.service ?? '*', at },
-    options: { call, epoch: context.epochOf(header), deadlineMs, signal: request.signal() },
+    query: { ns: readNamespace(request), service: request.query.service ?? '*', at },
+    options: { call, epoch: context.getEpoch(header), deadlineMs, signal: request.signal() },
   };
 }
 

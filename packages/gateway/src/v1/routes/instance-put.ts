@@ -25,12 +25,12 @@ type TtlLimits = Pick<
 /** Checks a value against the schema and all other rules. Throws BAD_REQUEST, whose detail begins with `body /<field>`. */
 export function parseRegistration(value: unknown): Registration {
   validateBody({ $ref: '#/components/schemas/InstancePut' }, value);
-  return registrationOf(gatewayLimits(), value as InstancePut);
+  return toRegistration(gatewayLimits(), value as InstancePut);
 }
 
 /** Checks what the schema cannot. Throws BAD_REQUEST. */
-export function registrationOf(limits: TtlLimits, put: InstancePut): Registration {
-  const ttlSeconds = ttlOf(limits, put.ttl);
+export function toRegistration(limits: TtlLimits, put: InstancePut): Registration {
+  const ttlSeconds = parseInstanceTtl(limits, put.ttl);
   const lease = put.leaseId === undefined ? undefined : namedLease(put.leaseId, 'body /leaseId');
   if (put.url !== undefined && !isInstanceUrl(put.url))
     throw badRequest('body /url: a URL such as http://10.0.0.7:8080 expected');
@@ -57,10 +57,10 @@ export function registrationOf(limits: TtlLimits, put: InstancePut): Registratio
     throw badRequest(
       'body /etcdNaming: neither permanent nor check expected: let Go find this instance over xDS or DNS',
     );
-  return { put: put.check ? { ...put, check: checkOf(put, put.check) } : put, ttlSeconds, lease };
+  return { put: put.check ? { ...put, check: toStoredCheck(put, put.check) } : put, ttlSeconds, lease };
 }
 
-function checkOf(put: InstancePut, given: HealthCheck): StoredCheck {
+function toStoredCheck(put: InstancePut, given: HealthCheck): StoredCheck {
   const check = parseCheck(given);
   if (typeof check === 'string') throw badRequest(`body /check${check}`);
   const at = hostAndPort(put);
@@ -71,7 +71,7 @@ function checkOf(put: InstancePut, given: HealthCheck): StoredCheck {
   return check;
 }
 
-function ttlOf(limits: TtlLimits, ttl: string | number | undefined): number {
+function parseInstanceTtl(limits: TtlLimits, ttl: string | number | undefined): number {
   const { instanceTtlSeconds, instanceTtlMinSeconds: least, instanceTtlMaxSeconds: most } = limits;
   const seconds = ttl === undefined ? instanceTtlSeconds : (parseSeconds(ttl) as number);
   if (seconds < least || seconds > most) {

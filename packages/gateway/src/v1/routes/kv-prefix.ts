@@ -10,12 +10,12 @@ import {
   utf8,
 } from '@muster/base';
 import { type EntryResource, type KeyPage, KvError } from '@muster/contract';
-import { bytesOf, type Sample, scan, startingOver } from '@muster/etcd';
+import { countBytes, type Sample, scan, startingOver } from '@muster/etcd';
 import type { CallOptions, KeyValue, ResponseHeader, SortOrder, SortTarget } from '@muster/kv';
 import { badRequest } from '../../http/problem-details.ts';
 import { emptyReply, type Reply } from '../../http/reply.ts';
-import { revisionOf, type V1Context } from '../context/context.ts';
-import { entryOf, keyName } from '../json/kv-entries.ts';
+import { getRevision, type V1Context } from '../context/context.ts';
+import { keyName, toEntry } from '../json/kv-entries.ts';
 import { requireAllowedParams, requireValues } from '../params/allowed-params.ts';
 import {
   type Cursor,
@@ -46,7 +46,7 @@ import { lazyMap, streamedJson } from '../responses/streamed-json.ts';
 import { refusePreconditions } from '../routing/preconditions.ts';
 import type { V1Request } from '../routing/router.ts';
 import { deleteKey, getKey, PREV } from './kv.ts';
-import { longPollOf } from './wait-params.ts';
+import { parseLongPoll } from './wait-params.ts';
 
 /** Grouping by a delimiter yields to other work after this many bytes. */
 const SLICE_BYTES = 256 * 1024;
@@ -63,7 +63,7 @@ export async function listKeys(context: V1Context, request: ListRequest): Promis
   const attempt = (sample: Sample) => readListing(context, request, span, cursor, sample);
   const isCurrent = cursor === undefined && !query.at;
   const read = () => (isCurrent ? startingOver(context.limits, attempt) : attempt({ items: 0, bytes: 0 }));
-  return respondConditionally(context, { span, read, ...longPollOf(request) });
+  return respondConditionally(context, { span, read, ...parseLongPoll(request) });
 }
 
 export async function deleteKeys(context: V1Context, request: V1Request<'deleteKeys'>): Promise<Reply> {
@@ -86,7 +86,7 @@ export async function deleteKeys(context: V1Context, request: V1Request<'deleteK
     requireAllowedParams(query, 'dryRun', [...SPAN_PARAMETERS, 'all', 'dryRun']);
     const { header, count } = await context.api.range({ ...target, countOnly: true }, request.call);
     return json(
-      { deleted: count, revision: revisionOf(header), dryRun: true },
+      { deleted: count, revision: getRevision(header), dryRun: true },
       200,
       storeHeaders(context, header),
     );
@@ -95,9 +95,9 @@ export async function deleteKeys(context: V1Context, request: V1Request<'deleteK
   const headers = storeHeaders(context, result.header);
   if (parsePrefer(request.header('prefer')).minimal) return emptyReply(204, headers);
   const { deleted, prevKvs } = result;
-  const prev = { prev: lazyMap(prevKvs, (kv) => entryOf(kv, query.encoding ?? 'auto')) };
-  const body = { deleted, revision: revisionOf(result.header), ...(query.prev && prev) };
-  return streamedJson(context, request.hono, body, bytesOf(prevKvs), headers);
+  const prev = { prev: lazyMap(prevKvs, (kv) => toEntry(kv, query.encoding ?? 'auto')) };
+  const body = { deleted, revision: getRevision(result.header), ...(query.prev && prev) };
+  return streamedJson(context, request.hono, body, countBytes(prevKvs), headers);
 }
 
 const COUNTED = [...SPAN_PARAMETERS, 'countOnly', 'minModRevision', 'at', 'consistency', 'wait', 'since'];
@@ -149,14 +149,14 @@ async function readListing(
       : readPage(context, request, span, undefined, how);
   });
   request.call.caller?.hold?.(bytesOfPage(page));
-  const tag = (await context.inSlices(request.call, etagOf(page))).text(context.epochOf(page.header));
+  const tag = (await context.inSlices(request.call, computeEtag(page))).text(context.getEpoch(page.header));
   const position =
     page.next && (await pagePosition(context, span, page.revision, page.next, isLocal, request.call));
-  const next = position && withChecksum(position, checksumOf(request, span));
+  const next = position && withChecksum(position, computeChecksum(request, span));
   return { header: page.header, etag: tag, respond: () => pageResponse(context, request, page, next, tag) };
 }
 
-function checksumOf({ query }: ListRequest, span: Required<KeySpan>): Uint8Array {
+function computeChecksum({ query }: ListRequest, span: Required<KeySpan>): Uint8Array {
   const { order, delimiter, minModRevision, minCreateRevision, maxCreateRevision } = query;
   return selectionChecksum(span, [
     order === 'desc',
@@ -168,7 +168,7 @@ function checksumOf({ query }: ListRequest, span: Required<KeySpan>): Uint8Array
 }
 
 /** A sorted page is limited by its number of keys only, and each may be very long. */
-function* etagOf(page: Page): Steps<SelectionEtag> {
+function* computeEtag(page: Page): Steps<SelectionEtag> {
   const etag = new SelectionEtag();
   for (const [i, { key, modRevision }] of page.kvs.entries()) {
     etag.add(key, modRevision);
@@ -191,7 +191,7 @@ function pageResponse(
   etag: string,
 ): Reply {
   const { query } = request;
-  const epoch = context.epochOf(page.header);
+  const epoch = context.getEpoch(page.header);
   const headers = storeHeaders(context, page.header, page.revision);
   headers.set('etag', etag);
   const body: KeyPage = {
@@ -200,7 +200,7 @@ function pageResponse(
     count: page.count,
     items: lazyMap(
       page.kvs,
-      (kv): EntryResource => entryOf(kv, query.encoding ?? 'auto', query.keysOnly === true),
+      (kv): EntryResource => toEntry(kv, query.encoding ?? 'auto', query.keysOnly === true),
     ),
     ...(page.prefixes ? prefixLists(page.prefixes) : {}),
     ...(page.more ? { more: true } : {}),
@@ -213,7 +213,7 @@ function pageResponse(
 }
 
 function bytesOfPage({ kvs, prefixes = [] }: Page): number {
-  return prefixes.reduce((sum, prefix) => sum + prefix.length, bytesOf(kvs));
+  return prefixes.reduce((sum, prefix) => sum + prefix.length, countBytes(kvs));
 }
 
 function prefixLists(groups: readonly Uint8Array[]): Pick<KeyPage, 'prefixes' | 'prefixesBase64'> {
@@ -252,7 +252,7 @@ async function readNextPage(
     },
   );
   if (await isOfStore(context, cursor, header, span.key, how.call)) return read;
-  throw foreignCursor(cursor, context.epochOf(header));
+  throw foreignCursor(cursor, context.getEpoch(header));
 }
 
 async function readPage(
@@ -264,7 +264,7 @@ async function readPage(
 ): Promise<Page> {
   const { query } = request;
   const descending = query.order === 'desc';
-  const position = cursor?.page && withoutChecksum(cursor.page, checksumOf(request, span));
+  const position = cursor?.page && withoutChecksum(cursor.page, computeChecksum(request, span));
   const from =
     position && (await keyAtPosition(context, span, cursor.revision, position, serializable, call));
   const rest = from === undefined ? span : descending ? { ...span, rangeEnd: from } : { ...span, key: from };
@@ -289,7 +289,7 @@ async function readPage(
       },
       call,
     );
-    return { ...result, revision: revision || revisionOf(result.header) };
+    return { ...result, revision: revision || getRevision(result.header) };
   }
   const options = {
     span: rest,

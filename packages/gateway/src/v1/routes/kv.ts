@@ -12,9 +12,9 @@ import type {
 import { readLeaseLocally, revokePrevious, underImplicitLease } from '@muster/registry';
 import { badRequest, problemResponse } from '../../http/problem-details.ts';
 import { emptyReply, type Reply, type ReplyHeaders, setHeaders } from '../../http/reply.ts';
-import { revisionOf, type V1Context } from '../context/context.ts';
+import { getRevision, type V1Context } from '../context/context.ts';
 import { jsonErrorSteps } from '../json/json-check.ts';
-import { contentTypeOf, type Encoding, entryOf, keyName } from '../json/kv-entries.ts';
+import { detectContentType, type Encoding, keyName, toEntry } from '../json/kv-entries.ts';
 import { mediaType } from '../openapi/validate.ts';
 import { requireAllowedParams, requireValues } from '../params/allowed-params.ts';
 import { jsonEtag, keyEtag, matchRevisions, namesStore, parsePrefer } from '../params/etags.ts';
@@ -22,9 +22,9 @@ import { namedLease, requireKeySize, requireQueryKey, valueBytes } from '../para
 import { json, preconditionFailed, storeHeaders } from '../responses/json-response.ts';
 import { type ReadResult, respondConditionally } from '../responses/long-poll.ts';
 import { SHORT_BYTES, streamedJson } from '../responses/streamed-json.ts';
-import { preconditionsOf } from '../routing/preconditions.ts';
+import { readPreconditions } from '../routing/preconditions.ts';
 import { about, type V1Request } from '../routing/router.ts';
-import { longPollOf } from './wait-params.ts';
+import { parseLongPoll } from './wait-params.ts';
 
 type KeyRequest = V1Request<'getKey'> | V1Request<'listKeys'> | V1Request<'getEntry'>;
 type RawPutRequest = V1Request<'putKey'> | V1Request<'putKeyByQuery'> | V1Request<'putKeyByPost'>;
@@ -61,10 +61,10 @@ function readKey(context: V1Context, request: KeyRequest, key: Uint8Array, asJso
       context.decoding(kv, request.call, () =>
         keyResponse(context, header, kv, asJson, query.encoding ?? 'auto', request),
       );
-    const etag = keyEtag(context.epochOf(header), kv.modRevision);
+    const etag = keyEtag(context.getEpoch(header), kv.modRevision);
     return { header, etag: asJson ? jsonEtag(etag) : etag, respond };
   };
-  return respondConditionally(context, { span: { key }, read, ...longPollOf(request) });
+  return respondConditionally(context, { span: { key }, read, ...parseLongPoll(request) });
 }
 
 /** Checks what can be refused before the body is read. */
@@ -106,7 +106,7 @@ async function writeKey(
   value: Uint8Array,
 ): Promise<Reply> {
   const { query } = request;
-  const conditions = preconditionsOf(request) && (await conditionsOf(context, request, key));
+  const conditions = readPreconditions(request) && (await toConditions(context, request, key));
   const { compare = [], call = request.call } = conditions ?? {};
   const isSure = compare.length === 0;
   const write = (lease: bigint): Promise<PutDone> => {
@@ -117,7 +117,7 @@ async function writeKey(
       prev: response.type === 'put' ? response.put.prevKv : undefined,
     }));
   };
-  const wanted = leaseOf(query);
+  const wanted = parseLease(query);
   const { lease, written } =
     'ttlSeconds' in wanted
       ? await underImplicitLease(context, key, write, { ...wanted, isSure, call: request.call })
@@ -169,13 +169,13 @@ export async function deleteKey(
     'dryRun',
   ]);
   requireValues(request.query.encoding, request.query.prev === true, PREV);
-  const { compare, call } = await conditionsOf(context, request, key);
+  const { compare, call } = await toConditions(context, request, key);
   const op: RequestOp = { type: 'deleteRange', deleteRange: { key, prevKv: request.query.prev === true } };
   const former = await readLeaseLocally(context, key, request.call);
   const { header, response } = await writeIf(context, key, op, compare, call);
   await revokePrevious(context, key, former, request.call);
   const result = response.type === 'deleteRange' ? response.deleteRange : { deleted: 0, prevKvs: [] };
-  if (result.deleted === 0) throw notFound(revisionOf(header));
+  if (result.deleted === 0) throw notFound(getRevision(header));
   const headers = storeHeaders(context, header);
   if (parsePrefer(request.header('prefer')).minimal) return emptyReply(204, headers);
   await context.yieldAfterWrite(result.prevKvs[0], request.call);
@@ -183,8 +183,8 @@ export async function deleteKey(
   return json(
     {
       deleted: result.deleted,
-      revision: revisionOf(header),
-      ...(request.query.prev ? { prev: result.prevKvs.map((kv) => entryOf(kv, encoding)) } : {}),
+      revision: getRevision(header),
+      ...(request.query.prev ? { prev: result.prevKvs.map((kv) => toEntry(kv, encoding)) } : {}),
     },
     200,
     headers,
@@ -202,7 +202,7 @@ function keyResponse(
   const headers = keyHeaders(context, header, kv, kv.lease);
   if (asJson) {
     headers.set('etag', jsonEtag(headers.get('etag') as string));
-    const entry = entryOf(kv, encoding);
+    const entry = toEntry(kv, encoding);
     if (kv.value.length <= SHORT_BYTES) return json(entry, 200, headers);
     // As a string, the value takes up to two bytes for each of its own.
     return streamedJson(context, hono, entry, 2 * kv.value.length, headers);
@@ -212,7 +212,7 @@ function keyResponse(
     headers: headers.set('content-type', type),
     body: [kv.value],
   });
-  const type = context.scheduler.run(contentTypeOf(kv.value), call.caller);
+  const type = context.scheduler.run(detectContentType(kv.value), call.caller);
   return type instanceof Promise ? type.then(raw) : raw(type);
 }
 
@@ -221,7 +221,7 @@ type State = Pick<PutResource, 'modRevision' | 'createRevision' | 'version'>;
 
 function keyHeaders(context: V1Context, header: ResponseHeader, kv: State, lease: bigint): ReplyHeaders {
   const headers = storeHeaders(context, header);
-  headers.set('etag', keyEtag(context.epochOf(header), kv.modRevision));
+  headers.set('etag', keyEtag(context.getEpoch(header), kv.modRevision));
   headers.set('x-mod-revision', String(kv.modRevision));
   if (kv.createRevision !== undefined) headers.set('x-create-revision', String(kv.createRevision));
   if (kv.version !== undefined) headers.set('x-key-version', String(kv.version));
@@ -237,7 +237,7 @@ function putResponse(
   written: PutDone,
 ): Reply {
   const { header } = written;
-  const revision = revisionOf(header);
+  const revision = getRevision(header);
   const prev = written.hidden ? undefined : written.prev;
   // The members are assigned, because spreading optional ones costs as much as serializing them all.
   const body = keyName(key) as PutResource;
@@ -251,7 +251,7 @@ function putResponse(
   if (lease !== 0n) body.lease = idToHex(lease);
   if (!written.hidden) body.created = prev === undefined;
   body.revision = revision;
-  if (request.query.prev && prev) body.prev = entryOf(prev, request.query.encoding ?? 'auto');
+  if (request.query.prev && prev) body.prev = toEntry(prev, request.query.encoding ?? 'auto');
   return json(body, body.created ? 201 : 200, headers);
 }
 
@@ -292,12 +292,12 @@ type Conditions = {
 };
 
 /** Translates If-Match and If-None-Match into the compares of a transaction. */
-async function conditionsOf(
+async function toConditions(
   context: V1Context,
   request: { header(name: string): string | undefined; readonly call: CallOptions },
   key: Uint8Array,
 ): Promise<Conditions> {
-  const { match, none } = preconditionsOf(request) ?? {};
+  const { match, none } = readPreconditions(request) ?? {};
   const epoch = namesStore(match) || namesStore(none) ? await context.epoch(request.call) : undefined;
   const call = epoch === undefined ? request.call : { ...request.call, epoch };
   const compare: Compare[] = [];
@@ -339,13 +339,13 @@ function notFound(revision: number): KvError {
 }
 
 function missing(context: V1Context, request: KeyRequest, header: ResponseHeader): Reply {
-  const reply = problemResponse(notFound(revisionOf(header)), about(request.hono));
+  const reply = problemResponse(notFound(getRevision(header)), about(request.hono));
   setHeaders(reply.headers, storeHeaders(context, header).fields);
   return reply;
 }
 
 /** A put names an existing lease, a TTL for a lease of its own, or no lease (0). */
-function leaseOf(query: {
+function parseLease(query: {
   readonly lease?: string;
   readonly ttl?: string;
 }): { readonly lease: bigint } | { readonly ttlSeconds: number } {

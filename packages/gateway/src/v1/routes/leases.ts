@@ -3,9 +3,9 @@ import { sortInSteps } from '@muster/base';
 import { idToHex, KvError, leaseIdFromHex, parseSeconds } from '@muster/contract';
 import { ITEM_BYTES, LEASE_ID_BYTES } from '@muster/etcd';
 import type { CallOptions, ResponseHeader } from '@muster/kv';
-import { badRequest, problemOf } from '../../http/problem-details.ts';
+import { badRequest, toProblem } from '../../http/problem-details.ts';
 import { emptyReply, headerMap, type Reply, type ReplyHeaders } from '../../http/reply.ts';
-import { revisionOf, type V1Context } from '../context/context.ts';
+import { getRevision, type V1Context } from '../context/context.ts';
 import { keyName } from '../json/kv-entries.ts';
 import { namedLease } from '../params/keys.ts';
 import { json, storeHeaders } from '../responses/json-response.ts';
@@ -17,7 +17,7 @@ const RENEWED_AT_ONCE = 50;
 /** A batch of this size costs little more than any request, so it need not wait behind its address's other work. */
 const SMALL_BATCH = 16;
 
-type Problem = ReturnType<typeof problemOf>;
+type Problem = ReturnType<typeof toProblem>;
 type Renewal = { readonly id: bigint; readonly ttl: number; readonly problem?: Problem | undefined };
 
 export const LEASE_HANDLERS = {
@@ -107,10 +107,10 @@ export async function renewLeases(context: V1Context, ids: readonly string[], ca
     const id = leaseId(text);
     try {
       const { header, ttlSeconds } = await context.api.leaseKeepAlive({ id }, { ...call, timeoutMs });
-      revision = Math.max(revision, revisionOf(header));
+      revision = Math.max(revision, getRevision(header));
       return { id, ttl: Math.max(0, ttlSeconds) };
     } catch (error) {
-      const problem = problemOf(error);
+      const problem = toProblem(error);
       // A refused token concerns the whole request, and clients log in again only after a 401.
       if (problem.status === 401) throw error;
       // Leases mostly fail alike, and then one copy of the problem is enough.
@@ -135,7 +135,7 @@ export async function renewLeases(context: V1Context, ids: readonly string[], ca
   // Batches that arrive together also run out of time together.
   if (results.length < ids.length) await context.yieldIfBusy(call);
   if (caller?.aborted) throw new KvError('CANCELED');
-  const late = results.length < ids.length ? problemOf(new KvError('TIMEOUT')) : undefined;
+  const late = results.length < ids.length ? toProblem(new KvError('TIMEOUT')) : undefined;
   for (const text of ids.slice(results.length)) results.push({ id: leaseId(text), ttl: 0, problem: late });
   return { results, revision };
 }

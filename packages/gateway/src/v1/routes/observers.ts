@@ -7,15 +7,15 @@ import type { ResponseHeader } from '@muster/kv';
 import { serviceSpan } from '@muster/registry';
 import type { Reply } from '../../http/reply.ts';
 import { clientIdIn } from '../../http/request-body.ts';
-import { revisionOf, type V1Context, type V1Deps } from '../context/context.ts';
+import { getRevision, type V1Context, type V1Deps } from '../context/context.ts';
 import { readableServices } from '../context/readable-services.ts';
 import type { ObserverQuestion, Observers } from '../observers/observers.ts';
 import type { PeerObservers } from '../observers/peer-observers.ts';
 import { unknownCallers } from '../observers/unknown-callers.ts';
 import { json, storeHeaders } from '../responses/json-response.ts';
 import type { V1Request } from '../routing/router.ts';
-import { namespaceOf } from './services.ts';
-import { waitOf } from './wait-params.ts';
+import { readNamespace } from './services.ts';
+import { parseWait } from './wait-params.ts';
 
 type ObserversRequest = V1Request<'listObservers'>;
 type Found = Omit<ObserverList, 'service' | 'revision'>;
@@ -30,7 +30,7 @@ export class ObserversRoute {
   readonly #table: Observers;
   /** Absent in a standalone gateway. */
   readonly #others: PeerObservers<'observers'> | undefined;
-  readonly #userOf: V1Deps['userOf'];
+  readonly #findUser: V1Deps['findUser'];
   /** Waiting requests count against both, so that neither one service nor one user can take all slots. */
   readonly #heldByService: Limiter;
   readonly #heldByAsker: Limiter;
@@ -39,9 +39,9 @@ export class ObserversRoute {
     context: V1Context,
     table: Observers,
     others: PeerObservers<'observers'> | undefined,
-    userOf: V1Deps['userOf'],
+    findUser: V1Deps['findUser'],
   ) {
-    this.#userOf = userOf;
+    this.#findUser = findUser;
     this.#context = context;
     this.#heldByService = new Limiter(LIMITS.observerWaits, context.clock);
     this.#heldByAsker = new Limiter({ capacity: LIMITS.observerWaits.capacity });
@@ -50,16 +50,16 @@ export class ObserversRoute {
   }
 
   async list(request: ObserversRequest): Promise<Reply> {
-    const { waitMs = 0 } = waitOf(request);
-    const ns = namespaceOf(request);
+    const { waitMs = 0 } = parseWait(request);
+    const ns = readNamespace(request);
     const service = request.path('name');
     const clientId = request.call.caller ?? clientIdIn(request.hono);
     await this.#context.refuseScopedToken(request.call);
     const first = await this.#newestChange(ns, service, request);
     const revision = request.query.revision ?? first.revision;
     let { header } = first;
-    if (revision > revisionOf(header)) {
-      const detail = `query /revision: ${revision} given, but the store is at ${revisionOf(header)}: omit it to ask about all changes so far`;
+    if (revision > getRevision(header)) {
+      const detail = `query /revision: ${revision} given, but the store is at ${getRevision(header)}: omit it to ask about all changes so far`;
       throw new KvError('FUTURE_REVISION', { detail });
     }
     if (waitMs > 0) {
@@ -94,7 +94,7 @@ export class ObserversRoute {
       { ...serviceSpan(ns, service), countOnly: true, uncounted: true },
       call,
     );
-    return { header, revision: revisionOf(header) };
+    return { header, revision: getRevision(header) };
   }
 
   /** Polls until all known clients have seen the change, the time is up, the client leaves or the server stops. */
@@ -134,7 +134,7 @@ export class ObserversRoute {
   ): () => void {
     const name = `${ns}/${service}`;
     // A token whose user a member does not know may be invented. A stand-alone gateway takes each token for a user.
-    const user = token && (this.#userOf ? this.#userOf(token) : token);
+    const user = token && (this.#findUser ? this.#findUser(token) : token);
     const asker = user ? `user ${user}` : address;
     if (!this.#heldByService.admits(name) || !this.#heldByAsker.admits(asker)) {
       const detail = `too many requests are waiting (limit ${LIMITS.observerWaits.capacity}): omit wait, or retry later`;

@@ -8,7 +8,7 @@ import { headerMap, type Reply } from '../../http/reply.ts';
 import type { V1Context } from '../context/context.ts';
 import { chunkedJson } from '../responses/streamed-json.ts';
 import type { V1Request } from '../routing/router.ts';
-import { filterOf, namespaceOf } from './services.ts';
+import { parseFilter, readNamespace } from './services.ts';
 
 /** If the store takes longer than this, the last known state is served. */
 const PATIENCE_MS = 1000;
@@ -17,8 +17,8 @@ export async function listPrometheusTargets(
   context: V1Context,
   request: V1Request<'listPrometheusTargets'>,
 ): Promise<Reply> {
-  const filter = filterOf(request.query);
-  const ns = namespaceOf(request);
+  const filter = parseFilter(request.query);
+  const ns = readNamespace(request);
   const reader = {
     credentials: staticCredentials(request.header('authorization')),
     source: request.call.source,

@@ -16,11 +16,11 @@ import {
 } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import {
+  decodeInstance,
   findNamespaces,
   type InstanceFilter,
   type InstanceId,
   instanceKey,
-  instanceOf,
   isVersionFilter,
   type Listing,
   loopbackWarning,
@@ -34,16 +34,16 @@ import {
 } from '@muster/registry';
 import { badRequest } from '../../http/problem-details.ts';
 import { emptyReply, headerMap, type Reply } from '../../http/reply.ts';
-import { revisionOf, type V1Context } from '../context/context.ts';
+import { getRevision, type V1Context } from '../context/context.ts';
 import { formatCursor } from '../params/cursors.ts';
 import { keyEtag, matchesNone, parseEtags } from '../params/etags.ts';
 import { json, preconditionFailed, storeHeaders } from '../responses/json-response.ts';
 import { type ReadResult, respondConditionally } from '../responses/long-poll.ts';
 import { listingJson, SHORT_BYTES, streamedJson } from '../responses/streamed-json.ts';
-import { preconditionsHold, preconditionsOf } from '../routing/preconditions.ts';
+import { preconditionsHold, readPreconditions } from '../routing/preconditions.ts';
 import type { V1Request } from '../routing/router.ts';
-import { registrationOf } from './instance-put.ts';
-import { longPollOf } from './wait-params.ts';
+import { toRegistration } from './instance-put.ts';
+import { parseLongPoll } from './wait-params.ts';
 
 export const SERVICE_HANDLERS = {
   listNamespaces,
@@ -66,16 +66,16 @@ const FILTERS = ['status', 'health', 'zone', 'version', 'tag'];
 
 type Namespaced = { readonly query: { readonly ns?: string }; header(name: string): string | undefined };
 
-export function namespaceOf(request: Namespaced): string {
+export function readNamespace(request: Namespaced): string {
   return request.query.ns ?? request.header('x-namespace') ?? DEFAULT_NAMESPACE;
 }
 
 function instanceId(request: Namespaced & { path(name: string): string }): InstanceId {
-  return { ns: namespaceOf(request), service: request.path('name'), id: request.path('id') };
+  return { ns: readNamespace(request), service: request.path('name'), id: request.path('id') };
 }
 
 /** The items of `meta` and the parameters `meta.<name>` become `metadata`. */
-export function filterOf(query: Readonly<Record<string, unknown>>): InstanceFilter {
+export function parseFilter(query: Readonly<Record<string, unknown>>): InstanceFilter {
   if (typeof query.version === 'string' && !isVersionFilter(query.version))
     throw badRequest(`query /version: ${VERSION_FILTER_EXPECTED} expected`);
   const filter: { [name: string]: unknown; metadata?: Record<string, unknown> } = {};
@@ -100,7 +100,7 @@ type Reading = Namespaced & { readonly query: { readonly consistency?: string };
 
 function readCatalog({ catalog }: V1Context, request: Reading, service: string) {
   const serializable = request.query.consistency === 'serializable';
-  return catalog.read({ ns: namespaceOf(request), service, serializable }, request.call);
+  return catalog.read({ ns: readNamespace(request), service, serializable }, request.call);
 }
 
 /** Lists the instances of a service, or the services if `service` is `*`. */
@@ -113,10 +113,10 @@ function respondWithListing(
   const read = async (): Promise<ReadResult> => {
     const { header, snapshot } = await readCatalog(context, request, service);
     const listing = await list(snapshot);
-    const epoch = context.epochOf(header);
+    const epoch = context.getEpoch(header);
     const etag = `W/"${listing.digest}-${epoch}"`;
     const respond = () => {
-      const revision = revisionOf(header);
+      const revision = getRevision(header);
       const cursor = formatCursor(epoch, revision);
       const body: ServiceList | InstanceList =
         service === '*' ? { revision, cursor, services: [] } : { service, revision, cursor, instances: [] };
@@ -131,9 +131,9 @@ function respondWithListing(
     return { header, etag, respond };
   };
   return respondConditionally(context, {
-    span: serviceSpan(namespaceOf(request), service),
+    span: serviceSpan(readNamespace(request), service),
     read,
-    ...longPollOf(request),
+    ...parseLongPoll(request),
   });
 }
 
@@ -148,7 +148,7 @@ function listServices(context: V1Context, request: V1Request<'listServices'>): P
 }
 
 function listInstances(context: V1Context, request: V1Request<'listInstances'>): Promise<Reply> {
-  const filter = filterOf(request.query);
+  const filter = parseFilter(request.query);
   return respondWithListing(context, request, request.path('name'), (snapshot) =>
     context.inSlices(request.call, snapshot.instances(filter, request.query.limit)),
   );
@@ -161,21 +161,21 @@ async function getInstance(context: V1Context, request: V1Request<'getInstance'>
   const { header, kvs } = await context.api.range({ key, serializable }, request.call);
   const kv = kvs[0];
   await (context.yieldToDecode(kv, request.call) ?? context.yieldToParse(kv, request.call));
-  const instance = kv && instanceOf(kv, name.ns);
+  const instance = kv && decodeInstance(kv, name.ns);
   if (!kv || !instance) throw noSuchInstance(name);
   const headers = storeHeaders(context, header);
-  const etag = keyEtag(context.epochOf(header), kv.modRevision);
+  const etag = keyEtag(context.getEpoch(header), kv.modRevision);
   headers.set('etag', etag);
   const none = parseEtags(request.header('if-none-match'), 'If-None-Match');
   if (none && !matchesNone(none, etag)) return emptyReply(304, headers);
   return json(instance, 200, headers);
 }
 
-function preconditionOf(context: V1Context, request: Namespaced): Precondition | undefined {
-  const conditions = preconditionsOf(request);
+function readPrecondition(context: V1Context, request: Namespaced): Precondition | undefined {
+  const conditions = readPreconditions(request);
   if (conditions === undefined) return undefined;
   return ({ kv, header }) => {
-    if (!preconditionsHold(conditions, context.epochOf(header), kv?.modRevision))
+    if (!preconditionsHold(conditions, context.getEpoch(header), kv?.modRevision))
       throw preconditionFailed(context, kv, header);
   };
 }
@@ -185,11 +185,11 @@ async function putInstance(
   request: V1Request<'putInstance'> | V1Request<'putInstanceByPost'>,
 ): Promise<Reply> {
   const name = instanceId(request);
-  const registration = registrationOf(context.limits, await request.json());
+  const registration = toRegistration(context.limits, await request.json());
   const registered = await context.registry.register(
     name,
     registration,
-    preconditionOf(context, request),
+    readPrecondition(context, request),
     request.call,
   );
   const { put } = registration;
@@ -220,25 +220,25 @@ function registrationResponse(
     service: name.service,
     id: name.id,
     ...(lease !== 0n && { leaseId: idToHex(lease) }),
-    revision: revisionOf(header),
+    revision: getRevision(header),
     modRevision,
     ...(lease !== 0n && { ttl: ttlSeconds, heartbeatEvery: Math.round((ttlSeconds / 3) * 1000) / 1000 }),
     ...(warning !== undefined && { warning }),
   };
   const headers = storeHeaders(context, header);
   headers.set('cache-control', 'no-store');
-  headers.set('etag', keyEtag(context.epochOf(header), modRevision));
+  headers.set('etag', keyEtag(context.getEpoch(header), modRevision));
   return json(body, created ? 201 : 200, headers);
 }
 
 async function patchInstance(context: V1Context, request: V1Request<'patchInstance'>): Promise<Reply> {
   const name = instanceId(request);
-  const conditions = preconditionOf(context, request);
+  const conditions = readPrecondition(context, request);
   const { header, kv } = await context.registry.patch(name, await request.json(), conditions, request.call);
   const headers = storeHeaders(context, header);
-  headers.set('etag', keyEtag(context.epochOf(header), kv.modRevision));
+  headers.set('etag', keyEtag(context.getEpoch(header), kv.modRevision));
   await context.yieldToParse(kv, request.call);
-  return json(instanceOf(kv, name.ns), 200, headers);
+  return json(decodeInstance(kv, name.ns), 200, headers);
 }
 
 async function deleteInstance(context: V1Context, request: V1Request<'deleteInstance'>): Promise<Reply> {
@@ -247,7 +247,7 @@ async function deleteInstance(context: V1Context, request: V1Request<'deleteInst
   const header = await context.registry.deregister(
     instanceId(request),
     lease,
-    preconditionOf(context, request),
+    readPrecondition(context, request),
     request.call,
   );
   return emptyReply(204, storeHeaders(context, header));
@@ -260,7 +260,7 @@ async function findInstances(context: V1Context, request: V1Request<'findInstanc
     return address;
   });
   const { header, snapshot } = await readCatalog(context, request, '*');
-  const body: InstancesAtUrls = { revision: revisionOf(header), instances: [] };
+  const body: InstancesAtUrls = { revision: getRevision(header), instances: [] };
   return listingJson(
     context,
     request.hono,
@@ -273,7 +273,7 @@ async function findInstances(context: V1Context, request: V1Request<'findInstanc
 async function listOverrides(context: V1Context, request: V1Request<'listOverrides'>): Promise<Reply> {
   const { header, snapshot } = await readCatalog(context, request, request.query.service ?? '*');
   const listing = await context.inSlices(request.call, snapshot.overrides());
-  const body: OverrideList = { revision: revisionOf(header), overrides: [] };
+  const body: OverrideList = { revision: getRevision(header), overrides: [] };
   return listingJson(context, request.hono, body, listing, storeHeaders(context, header));
 }
 
@@ -285,7 +285,7 @@ async function deleteOverride(context: V1Context, request: V1Request<'deleteOver
 /** Picks at random by weight, for clients such as shell scripts that keep no state to balance with. */
 async function pickInstance(context: V1Context, request: V1Request<'pickInstance'>): Promise<Reply> {
   const service = request.path('name');
-  const filter = filterOf(request.query);
+  const filter = parseFilter(request.query);
   const { header, snapshot } = await readCatalog(context, request, service);
   const picked = await context.inSlices(request.call, snapshot.pick(filter, context.prng.float()));
   if (!picked) {

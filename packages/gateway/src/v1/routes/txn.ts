@@ -13,10 +13,10 @@ import { ITEM_BYTES, txnBytes } from '@muster/etcd';
 import type { Compare, KeyValue, RequestOp, ResponseOp, TxnRequest, TxnResult } from '@muster/kv';
 import { badRequest } from '../../http/problem-details.ts';
 import type { Reply } from '../../http/reply.ts';
-import { revisionOf, type V1Context } from '../context/context.ts';
+import { getRevision, type V1Context } from '../context/context.ts';
 import type { JsonMembers } from '../json/json-text.ts';
-import { type Encoding, entryOf } from '../json/kv-entries.ts';
-import { namedLease, spanOf, valueBytes } from '../params/keys.ts';
+import { type Encoding, toEntry } from '../json/kv-entries.ts';
+import { namedLease, toKeySpan, valueBytes } from '../params/keys.ts';
 import { storeHeaders } from '../responses/json-response.ts';
 import { lazy, lazyMap, streamedJson } from '../responses/streamed-json.ts';
 import type { V1Request } from '../routing/router.ts';
@@ -25,7 +25,7 @@ const TXN_DEPTH_MAX = 16;
 
 export async function txn(context: V1Context, request: V1Request<'txn'>): Promise<Reply> {
   const { body, asked } = await request.convertedJson(function* (body, texts) {
-    return { body, asked: yield* txnOf(body, { pointer: '', depth: 1, texts }) };
+    return { body, asked: yield* toTxn(body, { pointer: '', depth: 1, texts }) };
   });
   const result = await context.api.txn(asked, request.call);
   const resource = txnResult(result, request.query.encoding ?? 'auto', body);
@@ -35,12 +35,12 @@ export async function txn(context: V1Context, request: V1Request<'txn'>): Promis
 
 export async function batch(context: V1Context, request: V1Request<'batch'>): Promise<Reply> {
   const { ops, success } = await request.convertedJson(function* ({ ops }, texts) {
-    return { ops, success: yield* opsOf(ops, { pointer: '/ops', depth: 1, texts }) };
+    return { ops, success: yield* toOps(ops, { pointer: '/ops', depth: 1, texts }) };
   });
   const result = await context.api.txn({ compare: [], success, failure: [] }, request.call);
   const encoding = request.query.encoding ?? 'auto';
   const body: BatchResultResource = {
-    revision: revisionOf(result.header),
+    revision: getRevision(result.header),
     results: result.responses.map((response, i) => opResult(response, encoding, ops[i], result.revision)),
   };
   const headers = storeHeaders(context, result.header);
@@ -50,27 +50,27 @@ export async function batch(context: V1Context, request: V1Request<'batch'>): Pr
 /** A position in the request body. */
 type BodyPosition = { readonly pointer: string; readonly depth: number; readonly texts: JsonMembers };
 
-function* txnOf(request: TxnRequestResource, position: BodyPosition): Steps<TxnRequest> {
+function* toTxn(request: TxnRequestResource, position: BodyPosition): Steps<TxnRequest> {
   const { pointer, depth } = position;
   const at = (steps: string): BodyPosition => ({ ...position, pointer: `${pointer}${steps}` });
   if (depth > TXN_DEPTH_MAX) {
     throw badRequest(`body ${pointer}: at most ${TXN_DEPTH_MAX} levels of nested txns expected`);
   }
   return {
-    compare: (request.if ?? []).map((compare) => compareOf(compare)),
-    success: yield* opsOf(request.then ?? [], at('/then')),
-    failure: yield* opsOf(request.else ?? [], at('/else')),
+    compare: (request.if ?? []).map((compare) => toCompare(compare)),
+    success: yield* toOps(request.then ?? [], at('/then')),
+    failure: yield* toOps(request.else ?? [], at('/else')),
   };
 }
 
-function* opsOf(ops: readonly TxnOpResource[], list: BodyPosition): Steps<RequestOp[]> {
+function* toOps(ops: readonly TxnOpResource[], list: BodyPosition): Steps<RequestOp[]> {
   const converted: RequestOp[] = [];
   for (const [i, op] of ops.entries()) {
     const position = { ...list, pointer: `${list.pointer}/${i}` };
-    if (op.txn === undefined) converted.push(opOf(op, position));
+    if (op.txn === undefined) converted.push(toOp(op, position));
     else {
       const within = { ...position, pointer: `${position.pointer}/txn`, depth: position.depth + 1 };
-      converted.push({ type: 'txn', txn: yield* txnOf(op.txn as TxnRequestResource, within) });
+      converted.push({ type: 'txn', txn: yield* toTxn(op.txn as TxnRequestResource, within) });
     }
     yield ITEM_BYTES;
   }
@@ -79,8 +79,8 @@ function* opsOf(ops: readonly TxnOpResource[], list: BodyPosition): Steps<Reques
 
 const RESULTS = { '=': 'equal', '!=': 'notEqual', '<': 'less', '>': 'greater' } as const;
 
-function compareOf(compare: TxnCompareResource): Compare {
-  const span = spanOf(compare);
+function toCompare(compare: TxnCompareResource): Compare {
+  const span = toKeySpan(compare);
   const result = RESULTS[compare.op ?? '='];
   const number = (kind: 'mod' | 'create' | 'version', value: number): Compare => ({
     ...span,
@@ -108,11 +108,11 @@ function compareOf(compare: TxnCompareResource): Compare {
   };
 }
 
-function opOf(op: TxnOpResource, position: BodyPosition): RequestOp {
+function toOp(op: TxnOpResource, position: BodyPosition): RequestOp {
   if (op.put) {
     const { lease, keepLease, prev } = op.put;
     const put = {
-      ...spanOf(op.put),
+      ...toKeySpan(op.put),
       value: valueBytes(op.put) ?? utf8(position.texts.at(`${position.pointer}/put/json`)),
       ...(lease === undefined ? {} : { lease: namedLease(lease, `body ${position.pointer}/put/lease`) }),
       ...(keepLease ? { ignoreLease: true } : {}),
@@ -126,7 +126,7 @@ function opOf(op: TxnOpResource, position: BodyPosition): RequestOp {
       throw badRequest(`body ${position.pointer}/get: countOnly cannot be used with limit or keysOnly`);
     }
     const range = {
-      ...spanOf(op.get),
+      ...toKeySpan(op.get),
       ...(limit === undefined ? {} : { limit }),
       ...(keysOnly ? { keysOnly } : {}),
       ...(countOnly ? { countOnly } : {}),
@@ -136,7 +136,7 @@ function opOf(op: TxnOpResource, position: BodyPosition): RequestOp {
   const doomed = op.delete as NonNullable<TxnOpResource['delete']>;
   return {
     type: 'deleteRange',
-    deleteRange: { ...spanOf(doomed), ...(doomed.prev ? { prevKv: true } : {}) },
+    deleteRange: { ...toKeySpan(doomed), ...(doomed.prev ? { prevKv: true } : {}) },
   };
 }
 
@@ -155,7 +155,7 @@ function txnResult(
   };
 }
 
-const previous = (kv: KeyValue, encoding: Encoding) => lazy(() => entryOf(kv, encoding));
+const previous = (kv: KeyValue, encoding: Encoding) => lazy(() => toEntry(kv, encoding));
 
 function opResult(
   response: ResponseOp,
@@ -168,12 +168,12 @@ function opResult(
       return { put: response.put.prevKv ? { prev: previous(response.put.prevKv, encoding) } : {} };
     case 'range': {
       const { count, kvs, more } = response.range;
-      const items = lazyMap(kvs, (kv) => entryOf(kv, encoding, op?.get?.keysOnly === true));
+      const items = lazyMap(kvs, (kv) => toEntry(kv, encoding, op?.get?.keysOnly === true));
       return { get: { count, items, ...(more ? { more } : {}) } };
     }
     case 'deleteRange': {
       const { deleted, prevKvs } = response.deleteRange;
-      const prev = lazyMap(prevKvs, (kv) => entryOf(kv, encoding));
+      const prev = lazyMap(prevKvs, (kv) => toEntry(kv, encoding));
       return { delete: { deleted, ...(prevKvs.length > 0 && { prev }) } };
     }
     case 'txn':

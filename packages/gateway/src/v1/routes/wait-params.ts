@@ -15,7 +15,7 @@ type Waiting = {
 };
 
 /** Reads a long poll's duration from `?wait=30s`, or from `Prefer: wait=30`, which goes with If-None-Match. */
-export function waitOf(request: Waiting): { readonly waitMs?: number; readonly fromNow?: boolean } {
+export function parseWait(request: Waiting): { readonly waitMs?: number; readonly fromNow?: boolean } {
   const { wait, since, at, cursor } = request.query;
   if (since !== undefined && wait === undefined) {
     throw badRequest('query: since requires wait, such as wait=30s');
@@ -30,10 +30,10 @@ export function waitOf(request: Waiting): { readonly waitMs?: number; readonly f
 }
 
 /** Reads the conditions and the duration of a conditional GET. */
-export function longPollOf(request: Waiting & Pick<V1Request<'getKey'>, 'call' | 'signal'>) {
+export function parseLongPoll(request: Waiting & Pick<V1Request<'getKey'>, 'call' | 'signal'>) {
   const { since } = request.query;
   const ifNoneMatch = parseEtags(request.header('if-none-match'), 'If-None-Match');
-  const { waitMs, fromNow } = waitOf(request);
+  const { waitMs, fromNow } = parseWait(request);
   return {
     ifNoneMatch,
     waitMs,

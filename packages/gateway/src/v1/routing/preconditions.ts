@@ -30,7 +30,7 @@ export function refusePreconditions(request: HasHeaders, what: string, names = H
 }
 
 /** Returns `undefined` for an unconditional request. Throws BAD_REQUEST if a header is malformed. */
-export function preconditionsOf(request: HasHeaders): Preconditions | undefined {
+export function readPreconditions(request: HasHeaders): Preconditions | undefined {
   const match = parseEtags(request.header('if-match'), 'If-Match');
   const none = parseEtags(request.header('if-none-match'), 'If-None-Match');
   return match || none ? { match, none } : undefined;

@@ -61,7 +61,7 @@ export class V1Request<Op extends OperationId> {
     this.hono = hono;
     this.#context = context;
     this.#validator = validator;
-    this.url = envOf(hono).url ?? splitUrl(hono.req.raw.url);
+    this.url = getEnv(hono).url ?? splitUrl(hono.req.raw.url);
     this.query = validator.query(this.url.query) as QueryOf<Op>;
     validator.parameters('header', (name) => hono.req.header(name));
     validator.parameters('path', (name) => (name === 'key' ? undefined : hono.req.param(name)));
@@ -223,7 +223,7 @@ export class V1Router {
       const detail = `there is nothing at ${c.req.path}; see /openapi.json`;
       return problemResponse(new KvError('NOT_FOUND', { detail }), about(c));
     }
-    const allow = this.#document.methodsOf(path);
+    const allow = this.#document.listMethods(path);
     const detail = `${c.req.method} is not allowed on ${path}: use ${allow.join(', ')}`;
     return problemResponse(new KvError('METHOD_NOT_ALLOWED', { detail }), about(c), {
       allow: [...allow, ...(allow.includes('GET') ? ['HEAD'] : [])].join(', '),
@@ -252,9 +252,9 @@ export class V1Router {
   }
 }
 
-const envOf = (c: Context): Partial<V1Env> => c.env ?? {};
+const getEnv = (c: Context): Partial<V1Env> => c.env ?? {};
 
-const respond = (c: Context, reply: Reply): Response => (envOf(c).respond ?? toResponse)(reply);
+const respond = (c: Context, reply: Reply): Response => (getEnv(c).respond ?? toResponse)(reply);
 
 function callerIn(c: Context, { budget }: V1Context): HttpCaller | undefined {
   const { outgoing } = nodeEnv(c);
@@ -275,7 +275,7 @@ export function honoPath(path: string): string {
 
 /** Identifies the request in a problem document. */
 export function about(c: Context): { instance: string; requestId?: string } {
-  const { requestId } = envOf(c);
+  const { requestId } = getEnv(c);
   const instance = splitUrl(c.req.raw.url).path;
   return requestId === undefined ? { instance } : { instance, requestId };
 }

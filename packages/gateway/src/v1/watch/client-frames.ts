@@ -28,13 +28,13 @@ type Violation = { readonly pointer: string; readonly expected: string };
 export function frameViolation(frame: ClientFrame): Violation | undefined {
   const validate = VALIDATORS.get(frame.t) as ValidateFunction | undefined;
   if (!validate) return { pointer: '/t', expected: `one of ${[...VALIDATORS.keys()].join(', ')}` };
-  if (!validate(frame)) return violationOf(validate.errors?.at(-1) as ErrorObject);
+  if (!validate(frame)) return toViolation(validate.errors?.at(-1) as ErrorObject);
   const version = frame.t === 'sub' && 'service' in frame.sel ? frame.sel.service.version : undefined;
   if (version === undefined || isVersionFilter(version)) return undefined;
   return { pointer: '/sel/service/version', expected: VERSION_FILTER_EXPECTED };
 }
 
-function violationOf({ keyword, instancePath, params, parentSchema = {} }: ErrorObject): Violation {
+function toViolation({ keyword, instancePath, params, parentSchema = {} }: ErrorObject): Violation {
   const at = (member: string, expected: string) => ({ pointer: `${instancePath}/${member}`, expected });
   if (keyword === 'required') return at(params.missingProperty, 'this member');
   if (keyword === 'dependentRequired') return at(params.property, `${params.missingProperty} with it`);

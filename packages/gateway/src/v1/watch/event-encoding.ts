@@ -65,7 +65,7 @@ export class BatchEncoding {
 const cache = new WeakMap<readonly Event[], Map<string, BatchEncoding>>();
 
 /** Selected events are encoded by revision. `merge` yields a single revision with the last event of each key. */
-export function encodingOf(
+export function getEncoding(
   batch: WatchBatch,
   selection: Selection,
   merge: boolean,

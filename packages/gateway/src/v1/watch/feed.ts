@@ -11,10 +11,10 @@ import type { Steps } from '@muster/base';
 import { type GapReason, KvError } from '@muster/contract';
 import { chargeForEvents, type Sample, startingOver } from '@muster/etcd';
 import type { CallOptions, ResponseHeader, WatchBatch, WatchHandle, WatchResponse } from '@muster/kv';
-import { revisionOf, type V1Context } from '../context/context.ts';
+import { getRevision, type V1Context } from '../context/context.ts';
 import { type Cursor, formatCursor } from '../params/cursors.ts';
 import { cancelReason } from '../responses/long-poll.ts';
-import { type BatchEncoding, type EncodedRevision, encodingOf } from './event-encoding.ts';
+import { type BatchEncoding, type EncodedRevision, getEncoding } from './event-encoding.ts';
 import type { Selection } from './selection.ts';
 import { instanceSnapshot, keySnapshot } from './snapshot.ts';
 
@@ -213,7 +213,7 @@ export class Feed {
 
   #take(response: WatchResponse, startRevision: number): boolean | 'later' {
     if (this.#closed) return true;
-    this.#newest = Math.max(this.#newest, revisionOf(response.header));
+    this.#newest = Math.max(this.#newest, getRevision(response.header));
     switch (response.type) {
       case 'created':
         this.#created(startRevision, response.header);
@@ -223,7 +223,7 @@ export class Feed {
         this.#stalled = true;
         return 'later';
       case 'progress':
-        this.#delivered = Math.max(this.#delivered, revisionOf(response.header));
+        this.#delivered = Math.max(this.#delivered, getRevision(response.header));
         this.#sink.progress(this.#delivered);
         return true;
       case 'canceled':
@@ -236,7 +236,7 @@ export class Feed {
   /** Returns false if part of the batch has to wait, for a time slice or for room. */
   #takeBatch(batch: WatchBatch): boolean {
     const { limits, scheduler } = this.#context;
-    const encoding = encodingOf(batch, this.#selection, this.#options.coalesce, limits.outFrameBytes);
+    const encoding = getEncoding(batch, this.#selection, this.#options.coalesce, limits.outFrameBytes);
     const { revisions, bytes } = encoding;
     if (revisions && bytes <= SMALL_BYTES)
       return this.#deliver({ revisions, at: 0, last: batch.lastRevision });
@@ -272,7 +272,7 @@ export class Feed {
   #created(startRevision: number, header: ResponseHeader): void {
     // The store may even have been replaced between the snapshot and the watch.
     if (this.#isReplaced(header)) return;
-    const current = revisionOf(header);
+    const current = getRevision(header);
     if (startRevision > current + 1 && !this.#isVerified) {
       this.#handle?.cancel();
       void this.#verifyCursor(startRevision - 1);
@@ -300,16 +300,16 @@ export class Feed {
         .newest(this.#selection.span.key, call)
         .finally(() => call.caller?.hold?.(0));
       if (this.#closed || this.#isReplaced(newest)) return;
-      this.#isVerified = position <= revisionOf(newest);
+      this.#isVerified = position <= getRevision(newest);
       if (this.#isVerified) this.#watch(position + 1);
-      else this.#repair('epoch', formatCursor(this.#epoch, position), revisionOf(newest));
+      else this.#repair('epoch', formatCursor(this.#epoch, position), getRevision(newest));
     } catch (thrown) {
       this.#end(KvError.from(thrown));
     }
   }
 
   #isReplaced(header: ResponseHeader): boolean {
-    if (this.#context.epochOf(header) === this.#epoch) return false;
+    if (this.#context.getEpoch(header) === this.#epoch) return false;
     this.#end(new KvError('FOREIGN_EPOCH'));
     return true;
   }

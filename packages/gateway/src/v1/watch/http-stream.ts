@@ -3,7 +3,7 @@
 import { type BudgetShare, type ClientId, LIMITS, Limiter } from '@muster/admission';
 import type { Timer } from '@muster/base';
 import type { GapReason, KvError, StreamFrame } from '@muster/contract';
-import { problemOf } from '../../http/problem-details.ts';
+import { toProblem } from '../../http/problem-details.ts';
 import { headerMap, type Reply, type ReplyHeaders } from '../../http/reply.ts';
 import type { ClusterWatch } from '../context/cluster-state.ts';
 import type { V1Context } from '../context/context.ts';
@@ -117,7 +117,7 @@ export class HttpWatch implements FeedSink {
   /** Sends an `end` frame with the reason and closes the stream. */
   end(error: KvError): void {
     if (!this.#sink) return;
-    this.#frame({ t: 'end', problem: problemOf(error) });
+    this.#frame({ t: 'end', problem: toProblem(error) });
     // The budget may have cut the stream because of that frame.
     this.#sink?.close();
     this.#stop();

@@ -8,8 +8,8 @@ import {
   instanceName,
   serviceSpan,
 } from '@muster/registry';
-import { entryOf, keyName } from '../json/kv-entries.ts';
-import { type KeySpan, spanOf } from '../params/keys.ts';
+import { keyName, toEntry } from '../json/kv-entries.ts';
+import { type KeySpan, toKeySpan } from '../params/keys.ts';
 
 export type InstanceItems = {
   readonly ns: string;
@@ -36,8 +36,8 @@ export function kvSelection(from: KvSelection): Selection {
   const keysOnly = from.keysOnly === true;
   const prevKv = from.prevKv === true;
   return {
-    span: spanOf(from),
-    filters: filtersOf(from.only),
+    span: toKeySpan(from),
+    filters: toFilters(from.only),
     prevKv,
     isPrevKvImplied: false,
     items: { keysOnly },
@@ -46,7 +46,7 @@ export function kvSelection(from: KvSelection): Selection {
   };
 }
 
-function filtersOf(only: KvSelection['only']): WatchFilter[] {
+function toFilters(only: KvSelection['only']): WatchFilter[] {
   if (!only) return [];
   const filters: WatchFilter[] = [];
   if (!only.includes('put')) filters.push('noput');
@@ -55,8 +55,8 @@ function filtersOf(only: KvSelection['only']): WatchFilter[] {
 }
 
 function kvEvent({ type, kv, prevKv }: Event, keysOnly: boolean): string {
-  const prev = prevKv ? { prev: entryOf(prevKv, 'auto', keysOnly) } : {};
-  if (type === 'put') return JSON.stringify({ type, entry: entryOf(kv, 'auto', keysOnly), ...prev });
+  const prev = prevKv ? { prev: toEntry(prevKv, 'auto', keysOnly) } : {};
+  if (type === 'put') return JSON.stringify({ type, entry: toEntry(kv, 'auto', keysOnly), ...prev });
   return JSON.stringify({ type, ...keyName(kv.key), modRevision: kv.modRevision, ...prev });
 }
 

@@ -1,10 +1,10 @@
 /** The two sources of a subscription's snapshot. */
 import { type Steps, utf8Text } from '@muster/base';
-import { bytesOf, type Sample, type Slice, scan } from '@muster/etcd';
+import { countBytes, type Sample, type Slice, scan } from '@muster/etcd';
 import type { Caller, CallOptions } from '@muster/kv';
 import type { Listing } from '@muster/registry';
-import { revisionOf, type V1Context } from '../context/context.ts';
-import { entryOf } from '../json/kv-entries.ts';
+import { getRevision, type V1Context } from '../context/context.ts';
+import { toEntry } from '../json/kv-entries.ts';
 import type { KeySpan } from '../params/keys.ts';
 import type { InstanceItems } from './selection.ts';
 
@@ -30,7 +30,7 @@ export function keySnapshot(
   return {
     async next() {
       const slice = (await slices.next()).value as Slice;
-      call.caller.hold(bytesOf(slice.kvs));
+      call.caller.hold(countBytes(slice.kvs));
       const steps = (send: Send) =>
         sendKeys(slice, options.keysOnly, limits.outFrameBytes, send, call.caller);
       return { revision: slice.revision, more: slice.more, steps };
@@ -48,7 +48,7 @@ function* sendKeys(
   let items: string[] = [];
   let size = 0;
   for (const kv of kvs) {
-    const item = JSON.stringify(entryOf(kv, 'auto', keysOnly));
+    const item = JSON.stringify(toEntry(kv, 'auto', keysOnly));
     if (items.length > 0 && size + item.length > frameBytes) {
       send(`[${items.join(',')}]`, true);
       [items, size] = [[], 0];
@@ -80,7 +80,7 @@ export function instanceSnapshot(
       if (open === undefined) {
         const { header, snapshot } = await context.catalog.read({ ns, service }, call);
         const listing = await context.inSlices(call, snapshot.instances(filter));
-        open = { revision: revisionOf(header), listing };
+        open = { revision: getRevision(header), listing };
       }
       const { revision, listing } = open;
       const index = sent++;

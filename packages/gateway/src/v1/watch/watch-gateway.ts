@@ -5,17 +5,17 @@ import { deferred } from '@muster/base';
 import { CloseCode, encodeFrame, type GoawayReason, isScopedToken, KvError } from '@muster/contract';
 import type { WebSocket } from 'ws';
 import { abortResponseIn } from '../../http/open-requests.ts';
-import { badRequest, problemOf } from '../../http/problem-details.ts';
+import { badRequest, toProblem } from '../../http/problem-details.ts';
 import { emptyReply, type Reply } from '../../http/reply.ts';
 import { clientIdIn } from '../../http/request-body.ts';
 import { Outboxes } from '../../outbox/outbox.ts';
 import type { ClusterWatch } from '../context/cluster-state.ts';
-import { revisionOf, type V1Context } from '../context/context.ts';
+import { getRevision, type V1Context } from '../context/context.ts';
 import type { Observers } from '../observers/observers.ts';
 import { requireAllowedParams } from '../params/allowed-params.ts';
 import { parseCursor } from '../params/cursors.ts';
 import { keyOfQuery, SPAN_PARAMETERS, spanOfQuery } from '../params/keys.ts';
-import { namespaceOf } from '../routes/services.ts';
+import { readNamespace } from '../routes/services.ts';
 import type { V1Request } from '../routing/router.ts';
 import { frameViolation } from './client-frames.ts';
 import { HttpWatch, type StreamFormat, type StreamOwner, streamHeaders } from './http-stream.ts';
@@ -69,7 +69,7 @@ export class WatchGateway implements StreamOwner {
   async stream(request: WatchRequest): Promise<Reply> {
     if (this.#draining) throw new KvError('STOPPED');
     const { query } = request;
-    const format = formatOf(request.header('accept'));
+    const format = chooseFormat(request.header('accept'));
     const selection = streamSelection(request);
     const since = request.header('last-event-id') ?? query.since;
     const from = since === undefined ? undefined : parseCursor(since);
@@ -79,7 +79,7 @@ export class WatchGateway implements StreamOwner {
     const { header } = await this.#context.api.status(
       selection === 'cluster' ? this.#context.leaderlessCall(call) : { ...call, requireLeader: 'lasting' },
     );
-    const epoch = this.#context.epochOf(header);
+    const epoch = this.#context.getEpoch(header);
     // A stream starts when it is created, and that of a HEAD response would never be read or cancelled.
     if (request.hono.req.raw.method === 'HEAD') return emptyReply(200, streamHeaders(format, epoch));
     const clientId = clientIdIn(request.hono);
@@ -88,7 +88,7 @@ export class WatchGateway implements StreamOwner {
       selection,
       from,
       // Clients take the 200 for the start, but a watch at a frozen member begins seconds later.
-      startRevision: revisionOf(header) + 1,
+      startRevision: getRevision(header) + 1,
       snapshot: query.snapshot === true,
       coalesce: query.coalesce === 'key',
       call: request.call,
@@ -100,7 +100,7 @@ export class WatchGateway implements StreamOwner {
     const calls = query.calls === true && request.header('sec-fetch-mode') !== 'navigate';
     if (query.service !== undefined && calls && !isScopedToken(call.token) && this.#streams.has(stream)) {
       const self = { client: '', address: call.source ?? '' };
-      const service = { ns: namespaceOf(request), name: query.service };
+      const service = { ns: readNamespace(request), name: query.service };
       this.#streams.set(stream, this.#observers.add(service, self, undefined, stream.feed));
     }
     return response;
@@ -142,12 +142,12 @@ export class WatchGateway implements StreamOwner {
 /** Browsers hide the reason for a refused upgrade, so the error is sent over the socket. */
 function refuseParameters(ws: WebSocket, names: readonly string[]): void {
   const detail = `query: a socket takes no parameters, and got ${names.join(', ').slice(0, 200)}: sub frames say what to watch`;
-  ws.send(encodeFrame({ t: 'err', problem: problemOf(badRequest(detail)) }));
+  ws.send(encodeFrame({ t: 'err', problem: toProblem(badRequest(detail)) }));
   ws.close(CloseCode.BAD_FRAME, 'query parameters');
 }
 
 /** The default is ndjson, which suits curl and `fetch`. */
-function formatOf(accept: string | undefined): StreamFormat {
+function chooseFormat(accept: string | undefined): StreamFormat {
   return (accept ?? '').toLowerCase().includes('text/event-stream') ? 'sse' : 'ndjson';
 }
 
@@ -175,7 +175,7 @@ function streamSelection(request: WatchRequest): Selection | 'cluster' {
       ...SERVICE_PARAMETERS,
       ...STREAM_PARAMETERS,
     ]);
-    return serviceSelectionOf(request);
+    return parseServiceSelection(request);
   }
   const allowed = [...SPAN_PARAMETERS, 'keysOnly', 'prevKv', 'only', ...STREAM_PARAMETERS];
   requireAllowedParams(query, 'a watch of keys', allowed);
@@ -183,11 +183,11 @@ function streamSelection(request: WatchRequest): Selection | 'cluster' {
 }
 
 /** Applies the same validation as for a `sub` frame. */
-function serviceSelectionOf(request: WatchRequest): Selection {
+function parseServiceSelection(request: WatchRequest): Selection {
   const filters = Object.entries(request.query).filter(([name]) => SERVICE_FILTERS.includes(name));
   const service = {
     name: request.query.service as string,
-    ns: namespaceOf(request),
+    ns: readNamespace(request),
     ...Object.fromEntries(filters),
   };
   const wrong = frameViolation({ t: 'sub', id: 'query', sel: { service } });

@@ -20,12 +20,12 @@ import {
 import type { CallOptions } from '@muster/kv';
 import type { RawData, WebSocket } from 'ws';
 import { socketToken } from '../../http/credentials.ts';
-import { badRequest, problemOf } from '../../http/problem-details.ts';
-import { clientIdOf } from '../../http/request-body.ts';
+import { badRequest, toProblem } from '../../http/problem-details.ts';
+import { getClientId } from '../../http/request-body.ts';
 import { textFrame } from '../../outbox/framing.ts';
 import { Outbox, type Outboxes } from '../../outbox/outbox.ts';
 import type { ClusterWatch } from '../context/cluster-state.ts';
-import { revisionOf, type V1Context } from '../context/context.ts';
+import { getRevision, type V1Context } from '../context/context.ts';
 import type { ObserverClient, Observers } from '../observers/observers.ts';
 import { Registrations } from '../observers/registrations.ts';
 import { parseClientFrame } from './client-frames.ts';
@@ -102,7 +102,7 @@ export class WsSession {
     this.#deps = deps;
     this.#context = deps.context;
     this.#ws = ws;
-    const clientId = clientIdOf(request);
+    const clientId = getClientId(request);
     this.#outbox = new Outbox(deps.outboxes, request.socket, {
       limitBytes: this.#context.limits.bufferedBytes,
       onRoom: () => this.#onRoom(),
@@ -166,7 +166,7 @@ export class WsSession {
       const { sub: id, pointer, expected } = parsed;
       // A bad `sub` frame fails only that subscription, not the whole socket.
       if (this.#state === 'open' && id !== undefined && !this.#subscriptions.has(id))
-        this.#control({ t: 'end', id, problem: problemOf(badFrame(pointer, expected)) });
+        this.#control({ t: 'end', id, problem: toProblem(badFrame(pointer, expected)) });
       else this.#refuse(pointer, expected);
       return;
     }
@@ -215,11 +215,11 @@ export class WsSession {
       const caller = abortedWhen(this.#hooks.clientId, () => this.#ended());
       const { header } = await context.api.status({ ...context.leaderlessCall(this.#call()), caller });
       if (this.#ended()) return;
-      this.#epoch = context.epochOf(header);
-      this.#newest = revisionOf(header);
+      this.#epoch = context.getEpoch(header);
+      this.#newest = getRevision(header);
     } catch (error) {
       if (this.#ended()) return;
-      this.#control({ t: 'err', problem: problemOf(error) });
+      this.#control({ t: 'err', problem: toProblem(error) });
       const { http } = KvError.from(error).row;
       if (http === 401) this.#close(CloseCode.UNAUTHENTICATED, 'not logged in');
       else if (http === 403) this.#close(CloseCode.FORBIDDEN, 'not allowed');
@@ -297,7 +297,7 @@ export class WsSession {
       this.#scheduleHeartbeat();
       this.#askBookmark(revision);
     } catch (error) {
-      this.#data({ t: 'renewed', results: [], problem: problemOf(error) });
+      this.#data({ t: 'renewed', results: [], problem: toProblem(error) });
     } finally {
       this.#isRenewing = false;
     }
@@ -335,7 +335,7 @@ export class WsSession {
       subscription.feed.start(this.#epoch);
     } catch (error) {
       this.#forget(id, false);
-      this.#control({ t: 'end', id, problem: problemOf(error) });
+      this.#control({ t: 'end', id, problem: toProblem(error) });
     }
   }
 
@@ -453,7 +453,7 @@ export class WsSession {
 
   /** Reports a malformed frame and closes the socket. */
   #refuse(pointer: string, expected: string): void {
-    this.#control({ t: 'err', problem: problemOf(badFrame(pointer, expected)) });
+    this.#control({ t: 'err', problem: toProblem(badFrame(pointer, expected)) });
     this.#close(CloseCode.BAD_FRAME, 'bad frame');
   }
 

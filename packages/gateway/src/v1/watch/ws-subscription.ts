@@ -3,7 +3,7 @@
 import type { ClientId, Limiter } from '@muster/admission';
 import { encodeFrame, type GapReason, type KvError, type ServerFrame, type SubFrame } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
-import { problemOf } from '../../http/problem-details.ts';
+import { toProblem } from '../../http/problem-details.ts';
 import { textFrame } from '../../outbox/framing.ts';
 import type { Outbox } from '../../outbox/outbox.ts';
 import type { ClusterWatch } from '../context/cluster-state.ts';
@@ -134,7 +134,7 @@ export class SocketSubscription implements FeedSink {
   }
 
   end(error: KvError): void {
-    this.#send({ t: 'end', id: this.id, problem: problemOf(error) });
+    this.#send({ t: 'end', id: this.id, problem: toProblem(error) });
     this.#hooks.onEnded(this.id);
   }
 

@@ -22,7 +22,7 @@ const TIMED_OUT = { name: 'TimeoutError' };
 export class AgentCall extends Call {
   readonly #request: ClientRequest;
   readonly #options: AgentCallOptions;
-  readonly #tlsOf: TlsOfInstance;
+  readonly #getTls: TlsOfInstance;
   #isWaiting = true;
   #timeout: NodeJS.Timeout | undefined;
 
@@ -30,12 +30,12 @@ export class AgentCall extends Call {
     request: ClientRequest,
     options: AgentCallOptions,
     { scheme, path }: { readonly scheme: Scheme; readonly path: string },
-    tlsOf: TlsOfInstance,
+    getTls: TlsOfInstance,
   ) {
     super(scheme, path, options.affinity);
     this.#request = request;
     this.#options = options;
-    this.#tlsOf = tlsOf;
+    this.#getTls = getTls;
   }
 
   /** Node acts on `destroy` and `timeout` only through a socket. This does so for a request that has to wait for one. */
@@ -83,7 +83,7 @@ export class AgentCall extends Call {
       const { origin } = connections;
       connections.agent ??= new InstanceAgent(
         origin,
-        origin.startsWith('https:') ? this.#tlsOf(attempt.target.instance) : undefined,
+        origin.startsWith('https:') ? this.#getTls(attempt.target.instance) : undefined,
       );
       (connections.agent as InstanceAgent).connect(this.#request, this.#options, { connected, failed });
     } catch (error) {

@@ -23,7 +23,7 @@ const ABSOLUTE_FORM = /^(https?:)\/\/([^/?#]*)(.*)$/is;
 
 export function routeByName(
   start: (service: string, call: Call) => void,
-  tlsOf: TlsOfInstance,
+  getTls: TlsOfInstance,
 ): Route & { readonly connect: Connect } {
   const send = (
     service: string,
@@ -33,7 +33,7 @@ export function routeByName(
     path: string,
   ) => {
     const own = scheme === 'https' ? { ...options, ...https.globalAgent.options } : options;
-    const call = new AgentCall(request, own as AgentCallOptions, { scheme, path }, tlsOf);
+    const call = new AgentCall(request, own as AgentCallOptions, { scheme, path }, getTls);
     start(service, call);
     call.waitIfUnconnected();
   };
@@ -103,7 +103,7 @@ const ROUTES = Symbol.for('muster.routes');
 
 /** Makes Node's global agents route by name, until the returned function is called. */
 export function installRoute(route: Route): Off {
-  const lists = [http.globalAgent, https.globalAgent].map((agent) => routesOf(agent as Agent));
+  const lists = [http.globalAgent, https.globalAgent].map((agent) => getRoutes(agent as Agent));
   // Each installation has an entry of its own, so that removing one twice does not remove another.
   const entry: Route = (request, options) => route(request, options);
   for (const routes of lists) routes.push(entry);
@@ -112,7 +112,7 @@ export function installRoute(route: Route): Off {
   };
 }
 
-function routesOf(agent: Agent & { [ROUTES]?: Route[] }): Route[] {
+function getRoutes(agent: Agent & { [ROUTES]?: Route[] }): Route[] {
   if (agent[ROUTES]) return agent[ROUTES];
   const routes: Route[] = [];
   const { addRequest } = agent;

@@ -27,9 +27,9 @@ const TIMEOUTS: ReadonlySet<unknown> = new Set(['UND_ERR_BODY_TIMEOUT', 'ETIMEDO
 const CUT = { code: 'ECONNRESET', message: 'the response was cut short' };
 
 /** Returns the code of an error. A name with several addresses counts as refused only if all of them refuse. */
-export function codeOf(error: unknown): unknown {
+export function getErrorCode(error: unknown): unknown {
   const { code, errors } = (error ?? {}) as { code?: unknown; errors?: unknown };
-  const codes = Array.isArray(errors) ? errors.map(codeOf) : [];
+  const codes = Array.isArray(errors) ? errors.map(getErrorCode) : [];
   return codes.find((one) => one !== 'ECONNREFUSED' && one !== 'EADDRNOTAVAIL') ?? code;
 }
 
@@ -152,7 +152,7 @@ export class Attempt {
   failed(error: unknown, isAborted: boolean, isPaused: boolean): boolean {
     this.target.inFlight--;
     const nowMs = this.#service.clock.nowMs();
-    const code = codeOf(error);
+    const code = getErrorCode(error);
     const { name } = (error ?? {}) as { name?: unknown };
     const wasSent = this.#state === 'sent';
     // Every failure to connect has a code. A `URIError` comes from encoding the query.

@@ -1,7 +1,7 @@
 import { isServing } from '@muster/contract';
 import type { Scheme } from '../../balancer/balancer.ts';
 import type { Target } from '../../balancer/outlier-detection.ts';
-import { errorOf, MusterError } from '../../core/errors.ts';
+import { MusterError, toMusterError } from '../../core/errors.ts';
 import { EJECTED_TRIED_MAX, RETRIES_MAX } from '../../core/limits.ts';
 import { CallSpan, tracer } from '../tracing/call-span.ts';
 import { Attempt } from './attempt.ts';
@@ -81,7 +81,7 @@ export abstract class Call {
     } catch (error) {
       this.span?.attemptFailed(target.instance, error);
       // The instance's URL or TLS settings are unusable, but another instance may work.
-      if (this.#attempts.length === 0 && !this.#sendAgain(false)) this.fail(errorOf(error));
+      if (this.#attempts.length === 0 && !this.#sendAgain(false)) this.fail(toMusterError(error));
     }
   }
 

@@ -28,6 +28,6 @@ function ofMainContext(error: Error): Error {
 }
 
 /** Undoes the wrapping of `keepErrorsFor`. */
-export function originalOf(error: unknown): unknown {
+export function unwrapError(error: unknown): unknown {
   return mainContext && error instanceof mainContext.Error ? (error.cause ?? error) : error;
 }

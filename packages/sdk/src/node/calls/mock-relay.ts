@@ -67,7 +67,7 @@ export function connectToRelay(forward: Forward, onConnecting?: (socket: Socket)
   );
   server.on('upgrade', (request, tunnel) =>
     relay(request, (real) => {
-      tunnel.write(headOf(real), 'latin1');
+      tunnel.write(formatHead(real), 'latin1');
       real.body.on('error', () => tunnel.destroy()).pipe(tunnel);
       tunnel.once('close', () => real.body.destroy());
       if (real.status === 101) tunnel.pipe(real.body as Duplex);
@@ -88,7 +88,7 @@ export function connectToRelay(forward: Forward, onConnecting?: (socket: Socket)
   return socket;
 }
 
-function headOf({ status, statusText, headers }: Relayed): string {
+function formatHead({ status, statusText, headers }: Relayed): string {
   const sent = status === 101 ? headers : endToEnd(headers);
   const lines = sent.map((text, i) => (i % 2 === 0 ? `${text}: ` : `${text}\r\n`));
   return `HTTP/1.1 ${status} ${statusText}\r\n${lines.join('')}\r\n`;

@@ -132,7 +132,7 @@ export class NameDispatcher extends Dispatcher {
     );
     const signal = AbortSignal.timeout(timeoutMs);
     try {
-      return await this.#instancesOf(name, signal);
+      return await this.#findPool(name, signal);
     } catch (cause) {
       if (!signal.aborted) throw cause;
       const text = `the registry did not list the instances of ${name} within ${timeoutMs} ms`;
@@ -140,7 +140,7 @@ export class NameDispatcher extends Dispatcher {
     }
   }
 
-  async #instancesOf(name: string, signal: AbortSignal): Promise<ServicePool> {
+  async #findPool(name: string, signal: AbortSignal): Promise<ServicePool> {
     const { open, openShared } = this.#options;
     if (this.#maySeeAll && this.#services.size >= NAMES_ALONE_MAX) {
       try {

@@ -17,7 +17,7 @@ const CODINGS_MAX = 2;
 /** Throws if the head of a response that is no upgrade is not fit to be passed on. The pool then fails the request. */
 export function checkHead(status: number, headers: ResponseHeaders): void {
   if (status === 101) throw new Error('the instance switched protocols although no upgrade took place');
-  const codings = headerOf(headers, 'content-encoding')?.split(',').length ?? 0;
+  const codings = readHeader(headers, 'content-encoding')?.split(',').length ?? 0;
   if (codings > CODINGS_MAX)
     throw new Error(
       `the instance's response has ${codings} content codings; expected at most ${CODINGS_MAX}`,
@@ -25,7 +25,7 @@ export function checkHead(status: number, headers: ResponseHeaders): void {
 }
 
 /** Returns the values of a header, joined by commas. */
-function headerOf(headers: ResponseHeaders, name: string): string | undefined {
+function readHeader(headers: ResponseHeaders, name: string): string | undefined {
   if (!Array.isArray(headers)) return (headers as Record<string, unknown> | null)?.[name]?.toString();
   let values: string | undefined;
   for (let i = 0; i < headers.length; i += 2)
@@ -96,6 +96,6 @@ export class ResponseProgress {
   }
 
   #header(name: string): string | undefined {
-    return headerOf(this.#headers, name);
+    return readHeader(this.#headers, name);
   }
 }

@@ -56,11 +56,11 @@ export class CacheFile {
   async load(name: string, filter: InstanceFilter): Promise<Saved | undefined> {
     this.#reading ??= this.#read().finally(() => (this.#reading = undefined));
     const views = await this.#reading;
-    const key = this.#keyOf(name, filter);
+    const key = this.#toKey(name, filter);
     const saved = this.#changed.get(key)?.() ?? views.get(key);
     if (saved) return saved.instances.length > 0 ? saved : undefined;
     // Which names share the view of all services depends on the order of the first calls.
-    const all = views.get(this.#keyOf('*', filter));
+    const all = views.get(this.#toKey('*', filter));
     const instances = all?.instances.filter(({ service }) => service === name) ?? [];
     return all && instances.length > 0 ? { ...all, instances } : undefined;
   }
@@ -68,7 +68,7 @@ export class CacheFile {
   /** Notes that a view has changed. `current` is called when the file is next written. */
   save(name: string, filter: InstanceFilter, current: () => Saved): void {
     if (this.#closed.signal.aborted) return;
-    this.#changed.set(this.#keyOf(name, filter), current);
+    this.#changed.set(this.#toKey(name, filter), current);
     this.#writing ??= this.#writeAll();
   }
 
@@ -78,7 +78,7 @@ export class CacheFile {
     await this.#writing;
   }
 
-  #keyOf(name: string, { status, zone, tag, version }: InstanceFilter): string {
+  #toKey(name: string, { status, zone, tag, version }: InstanceFilter): string {
     return JSON.stringify({ namespace: this.#namespace, name, status, zone, tag, version });
   }
 

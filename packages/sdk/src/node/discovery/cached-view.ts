@@ -1,5 +1,5 @@
 import { onAbort, sleep } from '@muster/base';
-import { errorOf } from '../../core/errors.ts';
+import { toMusterError } from '../../core/errors.ts';
 import { Listeners, type Logger, type Off } from '../../core/events.ts';
 import { CACHE_FALLBACK_MS, CONFIG_RETRY_MS } from '../../core/limits.ts';
 import { checkEvent } from '../../core/options.ts';
@@ -146,7 +146,7 @@ class CachedView implements InternalView {
         const live = await opening;
         return await (signal.aborted ? live.close() : this.#switchTo(live));
       } catch (thrown) {
-        const { code, message } = errorOf(thrown);
+        const { code, message } = toMusterError(thrown);
         if (signal.aborted || code === 'CLOSED') return;
         if (opening === first)
           logger.warn(`Muster: the saved instances stay in use, because the registry refuses: ${message}`);

@@ -16,12 +16,12 @@ export class SharedView {
 
   constructor(view: Pick<ServiceView, 'all' | 'on'>) {
     this.#view = view;
-    for (const instance of view.all) this.#partOf(instance.service).apply({ added: [instance] });
+    for (const instance of view.all) this.#getPart(instance.service).apply({ added: [instance] });
     view.on('change', ({ added, changed, removed }) => {
-      for (const instance of added) this.#partOf(instance.service).apply({ added: [instance] });
-      for (const one of changed) this.#partOf(one.after.service).apply({ changed: [one] });
+      for (const instance of added) this.#getPart(instance.service).apply({ added: [instance] });
+      for (const one of changed) this.#getPart(one.after.service).apply({ changed: [one] });
       for (const one of removed) {
-        this.#partOf(one.instance.service).apply({ removed: [one] });
+        this.#getPart(one.instance.service).apply({ removed: [one] });
         this.#forgetUnused(one.instance.service);
       }
     });
@@ -46,7 +46,7 @@ export class SharedView {
   }
 
   of(service: string): InstanceSource {
-    const part = this.#partOf(service);
+    const part = this.#getPart(service);
     return {
       get all() {
         return part.all;
@@ -59,7 +59,7 @@ export class SharedView {
     };
   }
 
-  #partOf(service: string): Part {
+  #getPart(service: string): Part {
     const part = this.#services.get(service) ?? new Part();
     this.#services.set(service, part);
     return part;

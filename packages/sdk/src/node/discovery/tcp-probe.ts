@@ -1,9 +1,9 @@
 import { connect } from 'node:net';
 import { Limiter } from '@muster/admission';
-import { parseUrl, portOf } from '@muster/contract';
+import { parseUrl, parseUrlPort } from '@muster/contract';
 import type { Probe, ProbeResult } from '../../balancer/retained-view.ts';
 import { INSTANCE_CONNECT_TIMEOUT_MS, PROBE_CONCURRENCY } from '../../core/limits.ts';
-import { codeOf } from '../calls/attempt.ts';
+import { getErrorCode } from '../calls/attempt.ts';
 import { hangUp } from '../registration/health-probes.ts';
 import { suppressedAtStart } from '../tracing/context.ts';
 
@@ -23,7 +23,7 @@ export function tcpProbe(): Probe {
 
 async function connectTo(url: string, signal: AbortSignal): Promise<ProbeResult> {
   const host = parseUrl(url)?.hostname.replace(/^\[|\]$/g, '');
-  const port = portOf(url);
+  const port = parseUrlPort(url);
   if (!host || !port) return 'refused';
   const socket = suppressedAtStart(() =>
     connect({ host, port, signal, timeout: INSTANCE_CONNECT_TIMEOUT_MS }),
@@ -32,6 +32,6 @@ async function connectTo(url: string, signal: AbortSignal): Promise<ProbeResult>
     socket.on('connect', () => resolve('accepted'));
     // After a stall of this process, the timer runs before a connection that is ready is noticed.
     socket.on('timeout', () => setImmediate(resolve, 'silent'));
-    socket.on('error', (error) => resolve(codeOf(error) === 'ECONNREFUSED' ? 'refused' : 'silent'));
+    socket.on('error', (error) => resolve(getErrorCode(error) === 'ECONNREFUSED' ? 'refused' : 'silent'));
   }).finally(() => hangUp(socket, INSTANCE_CONNECT_TIMEOUT_MS));
 }

@@ -38,7 +38,7 @@ export class ViewManager {
     const saved = await this.#parts.cache?.load(name, filter);
     const hasFilter = Object.values(filter).some((value) => value !== undefined);
     const unfiltered = hasFilter ? () => this.#parts.discover(name, { calls: false }) : undefined;
-    const calls = this.#callsOf(name, view, isCalled && name !== '*' ? { unfiltered } : undefined);
+    const calls = this.#createPool(name, view, isCalled && name !== '*' ? { unfiltered } : undefined);
     // The registry has not removed instances that it does not know, or that had expired before.
     if (saved && isSameCluster(this.#parts.restClient.endpoints, saved))
       calls.retain(missingFrom(view, saved).filter(({ suspect }) => suspect || !isSameStore(view, saved)));
@@ -58,7 +58,7 @@ export class ViewManager {
       throw error;
     });
     await shared.catchUp(name, this.#parts.restClient);
-    return this.#callsOf(name, shared.of(name), {});
+    return this.#createPool(name, shared.of(name), {});
   }
 
   /** Saves what is pending, and then ends all calls and probes. */
@@ -67,7 +67,7 @@ export class ViewManager {
     for (const calls of this.#open) calls.close();
   }
 
-  #callsOf(name: string, view: InstanceSource, retention: Retention | undefined): ServicePool {
+  #createPool(name: string, view: InstanceSource, retention: Retention | undefined): ServicePool {
     const calls = new ServicePool(name, view, this.#options, retention);
     this.#open.add(calls);
     if (retention) watchAddressReuse(calls, this.#parts.restClient);

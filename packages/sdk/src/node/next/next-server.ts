@@ -3,7 +3,7 @@
  * if the server is registered as its `server`, whose `close` waits for the drain.
  */
 import { Server } from 'node:net';
-import { portOf } from '@muster/contract';
+import { parseUrlPort } from '@muster/contract';
 import type { Logger } from '../../core/events.ts';
 
 type Options = {
@@ -19,8 +19,8 @@ export function withNextServer<T extends Options>(what: T, logger: Logger): T {
   // Child processes inherit the variables of Next.js, but not its title.
   if (!process.title.startsWith('next-server')) return what;
   const { PORT, __NEXT_PRIVATE_ORIGIN: origin = '', NEXT_MANUAL_SIG_HANDLE } = process.env;
-  const isOwnPort = (what.port ?? portOf(what.url ?? '')) === Number(PORT);
-  const server = !what.server && isOwnPort ? serverAt(portOf(origin)) : undefined;
+  const isOwnPort = (what.port ?? parseUrlPort(what.url ?? '')) === Number(PORT);
+  const server = !what.server && isOwnPort ? serverAt(parseUrlPort(origin)) : undefined;
   if (server) return { ...what, server };
   if (what.shutdown !== false && !NEXT_MANUAL_SIG_HANDLE) {
     const orPort = isOwnPort ? '' : ', or register the port of Next.js: { port: Number(process.env.PORT) }';

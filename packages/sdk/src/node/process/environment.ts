@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { createSecureContext } from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
-import { credentialsFrom, passwordOf, reloading } from '@muster/base';
+import { credentialsFrom, readPassword, reloading } from '@muster/base';
 import { MusterError } from '../../core/errors.ts';
 import type { Auth } from '../../transport/login.ts';
 
@@ -21,7 +21,7 @@ type Environment = Readonly<Record<string, string | undefined>>;
 const FILES = ['MUSTER_PASSWORD_FILE', 'MUSTER_TOKEN_FILE', 'MUSTER_CACERT', 'MUSTER_CERT', 'MUSTER_KEY'];
 
 /** Copies the variables, so that they name the same files after the program has changed them or its working directory. */
-function copyOf(env: Environment): Environment {
+function copyEnvironment(env: Environment): Environment {
   return { ...env, ...Object.fromEntries(FILES.map((name) => [name, env[name] && resolve(env[name])])) };
 }
 
@@ -29,9 +29,9 @@ function copyOf(env: Environment): Environment {
  * The result's `password` or `token` follows its file. Throws `BAD_REQUEST` if the variables are incomplete or
  * contradict each other.
  */
-export function authOf(given: Environment): Auth | undefined {
-  const env = copyOf(given);
-  const secret = (name: string) => reloading(() => passwordOf(env, name, readFileSync, wrong));
+export function readAuth(given: Environment): Auth | undefined {
+  const env = copyEnvironment(given);
+  const secret = (name: string) => reloading(() => readPassword(env, name, readFileSync, wrong));
   const [user, password, token] = [env.MUSTER_USER, secret('MUSTER_PASSWORD'), secret('MUSTER_TOKEN')];
   if (token() && user) throw wrong('MUSTER_TOKEN and MUSTER_USER are both set: expected one of them');
   const auth = credentialsFrom(user, password, token);
@@ -46,8 +46,8 @@ export function authOf(given: Environment): Auth | undefined {
 }
 
 /** The returned function follows the files. While they are half replaced, it keeps their former contents. */
-export function tlsOf(given: Environment): () => Tls {
-  const env = copyOf(given);
+export function createTlsReader(given: Environment): () => Tls {
+  const env = copyEnvironment(given);
   return reloading<Tls>((last) => {
     const tls = readTls(env);
     if (!last) return tls;
@@ -60,16 +60,16 @@ export function tlsOf(given: Environment): () => Tls {
 }
 
 function readTls(env: Environment): Record<string, string> {
-  const ca = fileOf(env, 'MUSTER_CACERT');
-  const cert = fileOf(env, 'MUSTER_CERT');
-  const key = fileOf(env, 'MUSTER_KEY');
+  const ca = readNamedFile(env, 'MUSTER_CACERT');
+  const cert = readNamedFile(env, 'MUSTER_CERT');
+  const key = readNamedFile(env, 'MUSTER_KEY');
   if ((cert === undefined) !== (key === undefined)) {
     throw wrong('a certificate and its key belong together: set both MUSTER_CERT and MUSTER_KEY, or neither');
   }
   return { ...(ca !== undefined && { ca }), ...(cert !== undefined && key !== undefined && { cert, key }) };
 }
 
-function fileOf(env: Environment, variable: string): string | undefined {
+function readNamedFile(env: Environment, variable: string): string | undefined {
   const path = env[variable];
   if (!path) return undefined;
   try {

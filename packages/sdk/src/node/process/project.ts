@@ -43,7 +43,7 @@ function foldersFrom(from: string): readonly string[] {
  * Prefers a running registry. A stopped one counts only in this folder or a project folder, so that a leftover in the
  * home folder does not apply to everything below it.
  */
-function noteOf(folders: readonly string[]): Note | undefined {
+function findNote(folders: readonly string[]): Note | undefined {
   const notes = folders.map((folder, i) => ({ note: noteIn(folder), isHere: i === 0, folder }));
   const isProject = (folder: string) =>
     existsSync(join(folder, 'package.json')) || existsSync(join(folder, '.git'));
@@ -74,7 +74,7 @@ function isOwnUrl(url: string, folder: string): boolean {
   if (!/^https?:\/\/[\w.:[\]-]+\/?$/.test(url) || !URL.canParse(url)) return false;
   const { hostname, port } = new URL(url);
   if (isThisMachine(hostname)) return true;
-  const holder = holderOf(port);
+  const holder = findHolder(port);
   return holder?.directory === folder && holder.urls?.includes(url) === true;
 }
 
@@ -117,7 +117,7 @@ export function holderFile(port: string | number): string | undefined {
 }
 
 /** Returns the project whose registry is running on a local port, if that is known. */
-export function holderOf(port: string | number): Holder | undefined {
+export function findHolder(port: string | number): Holder | undefined {
   const file = holderFile(port);
   const holder = file === undefined ? undefined : readOwn<Holder>(file);
   return holder && typeof holder.directory === 'string' && isAlive(holder.pid) ? holder : undefined;
@@ -137,11 +137,11 @@ export type Registry = {
 };
 
 /** Uses `MUSTER_ENDPOINTS`, then the project's running or most recent registry, then the default port. */
-export function registryOf(env: NodeJS.ProcessEnv): Registry {
+export function findRegistry(env: NodeJS.ProcessEnv): Registry {
   const folders = foldersHere();
-  const found = () => noteOf(folders)?.urls;
+  const found = () => findNote(folders)?.urls;
   const otherProjectAt = (port: string) => {
-    const directory = holderOf(port)?.directory;
+    const directory = findHolder(port)?.directory;
     return directory === undefined || folders.includes(directory) ? undefined : directory;
   };
   const refusal = (port: string) => {

@@ -1,6 +1,6 @@
 import { DEFAULT_NAMESPACE, namingTarget } from '@muster/contract';
 import type { Client } from '../../client.ts';
-import { errorOf } from '../../core/errors.ts';
+import { toMusterError } from '../../core/errors.ts';
 import type { Logger } from '../../core/events.ts';
 import { type RawValue, rawCodec } from '../../kv/codec.ts';
 import type { InstanceDescription, Registration } from '../../services/services.ts';
@@ -40,7 +40,7 @@ export class EtcdNamingKey {
     const key = `${target}/${id}`;
     this.#watch = client.watch({ key }, { codec: rawCodec });
     this.#restore(this.#watch).catch((thrown) => {
-      const { code, message } = errorOf(thrown);
+      const { code, message } = toMusterError(thrown);
       if (code !== 'CLOSED') logger.warn(`Muster: ${key} is no longer restored if it is deleted: ${message}`);
     });
   }

@@ -2,7 +2,7 @@ import { sleep } from '@muster/base';
 import type { ObserverList } from '@muster/contract';
 import { abortable } from '../../core/abort.ts';
 import { type Duration, durationMs } from '../../core/duration.ts';
-import { errorOf } from '../../core/errors.ts';
+import { toMusterError } from '../../core/errors.ts';
 import {
   DRAIN_MS,
   LAST_CALLS_MS,
@@ -137,7 +137,7 @@ export class GracefulShutdown {
         // Later polls keep this revision, so that changes to other instances do not extend the wait.
         revision = `&revision=${asked}`;
       } catch (error) {
-        return { ...report, allSeen: false, unknown: [...report.unknown, errorOf(error).message] };
+        return { ...report, allSeen: false, unknown: [...report.unknown, toMusterError(error).message] };
       }
       if (report.waiting > 0 || report.reconnecting) continue;
       if (!report.memberSilent) break;

@@ -1,6 +1,6 @@
 /** Turns the option `check` into a `health` function that probes the instance. */
 import { urlToHttpOptions } from 'node:url';
-import { parseUrl, portOf } from '@muster/contract';
+import { parseUrl, parseUrlPort } from '@muster/contract';
 import type { Duration } from '../../core/duration.ts';
 import { MusterError } from '../../core/errors.ts';
 import { CHECK_TIMEOUT_MS } from '../../core/limits.ts';
@@ -42,13 +42,13 @@ export type Check = (
 const TLS_SCHEMES = /^(https|grpcs|wss):$/;
 
 /** Returns the options `health` and `healthEvery`. `warn` is called when a check fails in another way than the one before. */
-export function healthOptionsOf(
+export function parseHealthOptions(
   check: Check,
   what: RegisterOptions,
   own: AppServer | undefined,
   warn: (text: string) => void,
 ): Pick<RegisterOptions, 'health' | 'healthEvery'> {
-  const probe = probeOf(check, own);
+  const probe = createProbe(check, own);
   if (what.health) throw refused(what, 'health or check, not both');
   const url = own ? undefined : givenUrl(what);
   let last: Verdict | undefined;
@@ -63,20 +63,23 @@ export function healthOptionsOf(
   return { health, ...(check.every !== undefined && { healthEvery: intervalMs(check.every, 'every') }) };
 }
 
-function probeOf(check: Check, own: AppServer | undefined): (url: URL, last?: Verdict) => Promise<Verdict> {
+function createProbe(
+  check: Check,
+  own: AppServer | undefined,
+): (url: URL, last?: Verdict) => Promise<Verdict> {
   if (typeof check === 'object') {
     checkOptions<object>('check', check, { http: 1, grpc: 1, tcp: 1, every: 1 });
     const { http, grpc, tcp } = check as Record<string, unknown>;
     if ([http, grpc, tcp].filter((kind) => kind !== undefined).length === 1) {
-      if (tcp === true) return (url) => probeTcp(targetOf(url));
-      if (grpc === true) return (url) => probeGrpc(targetOf(url));
-      if (typeof grpc === 'string') return (url) => probeGrpc(targetOf(url), grpc);
+      if (tcp === true) return (url) => probeTcp(toProbeTarget(url));
+      if (grpc === true) return (url) => probeGrpc(toProbeTarget(url));
+      if (typeof grpc === 'string') return (url) => probeGrpc(toProbeTarget(url), grpc);
       if (typeof http === 'string') {
         return (base, last) => {
           const url = new URL(http, base);
           // The path may be a whole URL, of another server.
           const isHttp2 = last?.isHttp2 ?? (own?.isHttp2 && url.host === base.host);
-          return probeHttp(targetOf(url), url.pathname + url.search, isHttp2);
+          return probeHttp(toProbeTarget(url), url.pathname + url.search, isHttp2);
         };
       }
     }
@@ -91,16 +94,16 @@ function givenUrl(what: RegisterOptions): URL {
   const host = address?.includes(':') && !address.startsWith('[') ? `[${address}]` : address;
   const text = what.url ?? (host && port ? `http://${host}:${port}` : undefined);
   if (text === undefined) throw refused(what, 'server, url, or address and port with check');
-  if (!parseUrl(text)?.hostname || !portOf(text))
+  if (!parseUrl(text)?.hostname || !parseUrlPort(text))
     throw refused(what, `a url with a host and a port for check, got ${text}`);
   return new URL(text);
 }
 
-function targetOf(url: URL): ProbeTarget {
+function toProbeTarget(url: URL): ProbeTarget {
   const { hostname, auth } = urlToHttpOptions(url);
   return {
     host: hostname as string,
-    port: portOf(url.href) as number,
+    port: parseUrlPort(url.href) as number,
     timeoutMs: CHECK_TIMEOUT_MS,
     // The process is calling itself, usually at an address that its certificate does not name.
     tls: TLS_SCHEMES.test(url.protocol) ? { rejectUnauthorized: false } : undefined,

@@ -83,7 +83,7 @@ export function probeHttp(target: ProbeTarget, path: string, isHttp2 = false): P
       const { code = '', message } = error as NodeJS.ErrnoException;
       if (!NOT_HTTP1.test(code) && !NOT_HTTP1.test(message)) throw error;
       return overHttp2().catch((second) => {
-        throw new Error(`${textOf(error)}; in HTTP/2: ${textOf(second)}`);
+        throw new Error(`${describeError(error)}; in HTTP/2: ${describeError(second)}`);
       });
     }
   });
@@ -114,7 +114,7 @@ export function probeGrpc(target: ProbeTarget, service = ''): Promise<Verdict> {
     const { 'grpc-status': code, 'grpc-message': message = '' } = { ...headers, ...trailers };
     if (code === undefined) throw new Error('the answer ended without a gRPC status');
     if (code !== '0') throw new Error(GRPC_FAILURES[String(code)] ?? `gRPC status ${code} ${message}`);
-    const status = servingStatusOf(body);
+    const status = decodeServingStatus(body);
     const reason = SERVING_STATUSES[status] ?? `serving status ${status}`;
     return { health: reason === 'SERVING' ? 'passing' : 'critical', reason };
   });
@@ -132,20 +132,20 @@ async function probe(
     timer = setTimeout(() => reject(new Error(`no answer within ${target.timeoutMs} ms`)), target.timeoutMs);
   });
   const verdict = await Promise.race([ask(ended.signal), late]).catch(
-    (error): Verdict => ({ health: 'critical', reason: textOf(error) }),
+    (error): Verdict => ({ health: 'critical', reason: describeError(error) }),
   );
   clearTimeout(timer);
   ended.abort();
-  return { ...verdict, reason: `${what} at ${authorityOf(target)}: ${verdict.reason}` };
+  return { ...verdict, reason: `${what} at ${formatAuthority(target)}: ${verdict.reason}` };
 }
 
-const authorityOf = ({ host, port }: ProbeTarget) => `${isIPv6(host) ? `[${host}]` : host}:${port}`;
+const formatAuthority = ({ host, port }: ProbeTarget) => `${isIPv6(host) ? `[${host}]` : host}:${port}`;
 
-function textOf(error: unknown): string {
+function describeError(error: unknown): string {
   const { code, message, errors, cause, reason } = error as Record<string, unknown>;
   // A name with several addresses has an error for each, and a stream's error wraps that of its connection.
   const inner = Array.isArray(errors) ? errors[0] : cause;
-  if (inner) return textOf(inner);
+  if (inner) return describeError(inner);
   if (code === 'ECONNREFUSED') return 'nothing listens there (ECONNREFUSED)';
   if (code === 'ERR_HTTP2_ERROR') return `the server does not speak HTTP/2 (${message})`;
   if (NO_ALPN_MATCH.test(String(code))) return `the server does not speak this version of HTTP (${code})`;
@@ -189,7 +189,7 @@ function requestHttp2(
 ): Promise<Http2Response> {
   return new Promise((resolve, reject) => {
     signal.throwIfAborted();
-    const origin = `${target.tls ? 'https' : 'http'}://${authorityOf(target)}`;
+    const origin = `${target.tls ? 'https' : 'http'}://${formatAuthority(target)}`;
     const session = http2.connect(origin, {
       ...target.tls,
       lookup: target.lookup,
@@ -219,7 +219,7 @@ function checkRequest(service: string): Buffer {
 }
 
 /** Decodes `HealthCheckResponse { ServingStatus status = 1; }`, and skips fields that it does not know. */
-function servingStatusOf(body: Buffer): number {
+function decodeServingStatus(body: Buffer): number {
   const malformed = () => new Error('the answer is not a HealthCheckResponse');
   let at = GRPC_PREFIX_BYTES;
   if (body.length < at || body[0] !== 0 || body.readUInt32BE(1) !== body.length - at) throw malformed();

@@ -1,4 +1,4 @@
-import { portOf } from '@muster/contract';
+import { parseUrlPort } from '@muster/contract';
 import type { Duration } from '../../core/duration.ts';
 import type { Logger } from '../../core/events.ts';
 import { DRAIN_MS, FINISH_MS, WAIT_WARN_MS } from '../../core/limits.ts';
@@ -19,7 +19,7 @@ import { onShutdown, SIGNALS } from '../process/shutdown-hooks.ts';
 import { AppServer, type NodeServer } from './app-server.ts';
 import { EtcdNamingKey, type EtcdNamingKeyOptions } from './etcd-naming-key.ts';
 import { type DrainOptions, type DrainReport, GracefulShutdown, type Work } from './graceful-shutdown.ts';
-import { type Check, healthOptionsOf } from './health-check.ts';
+import { type Check, parseHealthOptions } from './health-check.ts';
 import { asNodeServer, type RuntimeServer } from './runtime-server.ts';
 import { ServerUrl } from './server-url.ts';
 import { checkDescription, checkSegment, intervalMs, settingMs } from './validation.ts';
@@ -83,7 +83,7 @@ export function createRegister(
     checkOptions('services.register', what, { ...REGISTER_OPTIONS, server: 1, check: 1, shutdown: 1 });
     checkDescription(`register ${what.name}`, what);
     if (what.healthEvery !== undefined) intervalMs(what.healthEvery, 'healthEvery');
-    const times = shutdownTimesOf(shutdown);
+    const times = parseShutdownTimes(shutdown);
     const own = server && new AppServer(asNodeServer(server));
     const derived =
       own && what.url === undefined
@@ -96,7 +96,7 @@ export function createRegister(
       if (current?.state !== 'draining' && current?.state !== 'gone')
         logger.warn(`Muster: ${what.name} ${text}`);
     };
-    const checked = check && healthOptionsOf(check, what, own, warn);
+    const checked = check && parseHealthOptions(check, what, own, warn);
     const begin = async (served: (begun: InternalRegistration) => void) => {
       const url = what.url ?? (derived && (await derived.first()));
       const all = { ...common, ...(url !== undefined && { url }), ...checked };
@@ -130,7 +130,11 @@ async function serving(
   namespace: string | undefined,
   register: (served: (begun: InternalRegistration) => void) => Promise<InternalRegistration>,
 ): Promise<InternalRegistration> {
-  const end = serveName(qualifiedName(namespace, name), server && asNodeServer(server), port ?? portOf(url));
+  const end = serveName(
+    qualifiedName(namespace, name),
+    server && asNodeServer(server),
+    port ?? parseUrlPort(url),
+  );
   let hasBegun = false;
   return register((begun) => {
     hasBegun = true;
@@ -162,7 +166,7 @@ type ShutdownTimes = {
   readonly finishMs: number;
 };
 
-function shutdownTimesOf(shutdown: RegisterOptions['shutdown']): ShutdownTimes {
+function parseShutdownTimes(shutdown: RegisterOptions['shutdown']): ShutdownTimes {
   const { drain = DRAIN_MS, linger, finish = FINISH_MS } = shutdown || {};
   if (shutdown) checkOptions('shutdown', shutdown, SHUTDOWN_OPTIONS);
   return {

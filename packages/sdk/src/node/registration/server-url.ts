@@ -1,6 +1,6 @@
 import { isLoopback, isWildcard } from '@muster/contract';
 import type { Client } from '../../client.ts';
-import { abortedError, closedError, errorOf } from '../../core/errors.ts';
+import { abortedError, closedError, toMusterError } from '../../core/errors.ts';
 import type { Logger } from '../../core/events.ts';
 import { ADDRESS_CHECK_MS, WAIT_WARN_MS } from '../../core/limits.ts';
 import type { RegisterOptions, Registration } from '../../services/services.ts';
@@ -79,7 +79,7 @@ export class ServerUrl {
       this.#warn(`has moved from ${former} to ${host}, because the address of this host has changed`);
     } catch (error) {
       this.#host = former;
-      if (!signal.aborted) this.#warn(`cannot register its new address yet: ${errorOf(error).message}`);
+      if (!signal.aborted) this.#warn(`cannot register its new address yet: ${toMusterError(error).message}`);
     }
   }
 

@@ -28,7 +28,7 @@ export async function fetchWithUndici(...[input, init]: FetchArguments): Promise
   const response = await undiciFetch(request?.url ?? String(input), {
     method: field('method'),
     headers: [...headers],
-    body: owner ? await bodyOf(owner) : converted(init?.body),
+    body: owner ? await readBody(owner) : converted(init?.body),
     duplex: 'half',
     cache: field('cache'),
     integrity: field('integrity'),
@@ -89,7 +89,7 @@ function converted(body: RequestInit['body']): unknown {
  * A `Request` shows its body only as a stream. A short one that is complete already is passed on as bytes, so that it has
  * a `Content-Length` and can follow a redirect.
  */
-async function bodyOf(request: Request): Promise<Uint8Array | AsyncIterable<Uint8Array> | null> {
+async function readBody(request: Request): Promise<Uint8Array | AsyncIterable<Uint8Array> | null> {
   if (request.bodyUsed) throw new TypeError('the body of the Request has been read already');
   if (!request.body) return null;
   const reader = request.body.getReader();

@@ -1,8 +1,8 @@
 /** The span of a call by name. It follows https://opentelemetry.io/docs/specs/semconv/http/http-spans/. */
-import { parseUrl, portOf } from '@muster/contract';
+import { parseUrl, parseUrlPort } from '@muster/contract';
 import type { Attributes, Span, SpanKind, SpanStatusCode, Tracer } from '@opentelemetry/api';
 import type { Instance } from '../../services/service-view.ts';
-import { activeContext, openTelemetry, SPAN_KEY, type TraceHeaders, traceHeadersOf } from './context.ts';
+import { activeContext, openTelemetry, SPAN_KEY, type TraceHeaders, toTraceHeaders } from './context.ts';
 
 const CLIENT: SpanKind.CLIENT = 2;
 const ERROR: SpanStatusCode.ERROR = 2;
@@ -44,7 +44,7 @@ export class CallSpan {
       { kind: CLIENT, attributes },
       parent,
     );
-    this.headers = traceHeadersOf(parent.setValue(SPAN_KEY, span));
+    this.headers = toTraceHeaders(parent.setValue(SPAN_KEY, span));
     this.#span = span.isRecording() ? span : undefined;
   }
 
@@ -57,12 +57,15 @@ export class CallSpan {
 
   /** Names the instance. Of several attempts that are connecting, the last need not be the one that sends the request. */
   goesTo(instance: Instance): void {
-    this.#span?.setAttributes(attributesOf(instance));
+    this.#span?.setAttributes(toAttributes(instance));
   }
 
   /** Records an attempt that has failed without a response. */
   attemptFailed(instance: Instance, error: unknown): void {
-    this.#span?.addEvent('muster.attempt.failed', { ...attributesOf(instance), 'error.type': typeOf(error) });
+    this.#span?.addEvent('muster.attempt.failed', {
+      ...toAttributes(instance),
+      'error.type': getErrorType(error),
+    });
   }
 
   answered(status: number): void {
@@ -76,22 +79,22 @@ export class CallSpan {
     this.#span = undefined;
     if (error) {
       const { message = '' } = error as Partial<Error>;
-      span?.setAttribute('error.type', typeOf(error)).setStatus({ code: ERROR, message });
+      span?.setAttribute('error.type', getErrorType(error)).setStatus({ code: ERROR, message });
     }
     span?.end();
   }
 }
 
-function attributesOf({ id, url = '' }: Instance): Attributes {
+function toAttributes({ id, url = '' }: Instance): Attributes {
   return {
     'muster.instance.id': id,
     'network.peer.address': parseUrl(url)?.hostname.replace(/^\[|\]$/g, ''),
-    'network.peer.port': portOf(url),
+    'network.peer.port': parseUrlPort(url),
   };
 }
 
 /** Returns a code such as `NO_INSTANCE` or `ECONNREFUSED`, or else a name such as `TimeoutError`. */
-function typeOf(error: unknown): string {
+function getErrorType(error: unknown): string {
   const { code, name } = (error ?? {}) as { code?: unknown; name?: unknown };
   return typeof code === 'string' ? code : typeof name === 'string' ? name : '_OTHER';
 }

@@ -24,13 +24,13 @@ const SUPPRESS_KEY = Symbol.for('OpenTelemetry SDK Context Key SUPPRESS_TRACING'
 /** Returns `undefined` unless the application has set up OpenTelemetry, which it may do at any time. */
 export const openTelemetry = (): Registered | undefined => (globalThis as { [API]?: Registered })[API];
 
-const contextOf = (values: ReadonlyMap<symbol, unknown>): Context => ({
+const createContext = (values: ReadonlyMap<symbol, unknown>): Context => ({
   getValue: (key) => values.get(key),
-  setValue: (key, value) => contextOf(new Map(values).set(key, value)),
-  deleteValue: (key) => contextOf(new Map([...values].filter(([other]) => other !== key))),
+  setValue: (key, value) => createContext(new Map(values).set(key, value)),
+  deleteValue: (key) => createContext(new Map([...values].filter(([other]) => other !== key))),
 });
 
-const ROOT = contextOf(new Map());
+const ROOT = createContext(new Map());
 const SUPPRESSED = ROOT.setValue(SUPPRESS_KEY, true);
 
 export const activeContext = (): Context => openTelemetry()?.context?.active() ?? ROOT;
@@ -72,7 +72,7 @@ export function onlyInActiveTrace(): <T>(run: () => T) => T {
 }
 
 /** Returns what the application's propagator writes for a context. */
-export function traceHeadersOf(context: Context): TraceHeaders {
+export function toTraceHeaders(context: Context): TraceHeaders {
   const headers: Record<string, string> = {};
   openTelemetry()?.propagation?.inject(context, headers, {
     set: (_, name, value) => {
@@ -87,5 +87,5 @@ export function unsampledHeaders(): TraceHeaders {
   if (!openTelemetry()) return {};
   const traceId = crypto.randomUUID().replaceAll('-', '');
   const spanContext = () => ({ traceId, spanId: traceId.slice(16), traceFlags: 0 });
-  return traceHeadersOf(ROOT.setValue(SPAN_KEY, { spanContext }));
+  return toTraceHeaders(ROOT.setValue(SPAN_KEY, { spanContext }));
 }

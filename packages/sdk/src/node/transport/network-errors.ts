@@ -1,6 +1,6 @@
 import type { Diagnosis } from '../../transport/diagnosis.ts';
 import { TransportError } from '../../transport/transport.ts';
-import { codeOf, OTHER_PROJECT } from './undici-transport.ts';
+import { getErrorCode, OTHER_PROJECT } from './undici-transport.ts';
 
 const RUN_ONE =
   'Start a registry there, such as `npx --no-install musterd`, or point MUSTER_ENDPOINTS at a running one (in code: `endpoints`).';
@@ -31,7 +31,7 @@ const BY_CODE: Readonly<Record<string, readonly [cause: string, remedy: string]>
 
 /** Turns a network error into a cause and a remedy for a person to read. */
 export function explainFailure(error: unknown, endpoint: string): Diagnosis {
-  const code = error instanceof TransportError ? codeOf(error.cause) : undefined;
+  const code = error instanceof TransportError ? getErrorCode(error.cause) : undefined;
   const known = code === undefined ? undefined : BY_CODE[code];
   if (known) return { cause: `${known[0]} (${code})`, remedy: known[1] };
   if (code === OTHER_PROJECT) {

@@ -12,10 +12,10 @@ import { CertificateAuthority } from '../../../../../test/support/certificates.t
 import { diagnose } from '../../transport/diagnosis.ts';
 import { Endpoints } from '../../transport/endpoints.ts';
 import { RestClient } from '../../transport/rest-client.ts';
-import { type Tls, tlsOf } from '../process/environment.ts';
+import { createTlsReader, type Tls } from '../process/environment.ts';
 import { nodeClock } from '../process/node-clock.ts';
 import { explainFailure } from './network-errors.ts';
-import { codeOf, createUndiciTransport } from './undici-transport.ts';
+import { createUndiciTransport, getErrorCode } from './undici-transport.ts';
 
 test('a member whose certificate is not trusted has seen nothing, and with its authority it is', async (t) => {
   const authority = new CertificateAuthority();
@@ -96,7 +96,7 @@ test('new connections use the certificate files as they are now, unless those ar
   t.after(() => server.close());
   const { cert, key } = first.issue({ name: 'old' }, 'own');
   const transport = createUndiciTransport(
-    tlsOf({ MUSTER_CACERT: first.cert, MUSTER_CERT: cert, MUSTER_KEY: key }),
+    createTlsReader({ MUSTER_CACERT: first.cert, MUSTER_CERT: cert, MUSTER_KEY: key }),
   );
   t.after(() => transport.close());
   const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}/`;
@@ -120,5 +120,5 @@ test('new connections use the certificate files as they are now, unless those ar
 
 test('finds the code in an error of another context, as those of Node are under Jest', () => {
   const error = runInNewContext(`new AggregateError([Object.assign(new Error(), { code: 'ECONNREFUSED' })])`);
-  assert.equal(codeOf(error), 'ECONNREFUSED');
+  assert.equal(getErrorCode(error), 'ECONNREFUSED');
 });

@@ -46,7 +46,7 @@ const IDLE_MS = 10_000;
 type Refusal = (port: string) => string | undefined;
 
 /** Asks for the TLS settings before each connection. A change also drops the TLS sessions, which stand for the old certificates. */
-function connectorOf(current: () => Tls): buildConnector.connector {
+function createConnector(current: () => Tls): buildConnector.connector {
   let built: { readonly tls: Tls; readonly dial: buildConnector.connector } | undefined;
   return (to, callback) => {
     const tls = { ...current() };
@@ -63,7 +63,7 @@ export function createUndiciTransport(
   tls: Tls | (() => Tls) = {},
   refusal: Refusal = () => undefined,
 ): Transport {
-  const dial = connectorOf(typeof tls === 'function' ? tls : () => tls);
+  const dial = createConnector(typeof tls === 'function' ? tls : () => tls);
   const connect: buildConnector.connector = (to, callback) => {
     const text = refusal(to.port);
     if (text === undefined) dial(to, callback);
@@ -122,7 +122,7 @@ function requested(dispatcher: Agent, { url, method, headers, body, signal }: Ht
 
 type Headers = Awaited<ReturnType<typeof requested>>['headers'];
 
-function headerOf(headers: Headers, name: string): string | undefined {
+function readHeader(headers: Headers, name: string): string | undefined {
   const value = headers[name];
   return Array.isArray(value) ? value.join(', ') : value;
 }
@@ -132,7 +132,7 @@ async function stream(agent: Agent, what: HttpRequest): Promise<HttpStream> {
   const pieces = body[Symbol.asyncIterator]();
   return {
     status,
-    header: (name) => headerOf(headers, name),
+    header: (name) => readHeader(headers, name),
     read: async () => (await pieces.next()).value,
   };
 }
@@ -143,9 +143,11 @@ async function send(agent: Agent, what: HttpRequest): Promise<HttpResponse> {
     const bytes = await body.bytes();
     // undici frees the connection only then, and would open another for a request or socket that follows at once.
     await setImmediate();
-    return { status, body: bytes, header: (name) => headerOf(headers, name) };
+    return { status, body: bytes, header: (name) => readHeader(headers, name) };
   } catch (error) {
-    throw Object.assign(new TransportError(describe(error), !notSent(error), error), { code: codeOf(error) });
+    throw Object.assign(new TransportError(describe(error), !notSent(error), error), {
+      code: getErrorCode(error),
+    });
   }
 }
 
@@ -190,10 +192,10 @@ function describe(error: unknown): string {
 }
 
 /** Returns the system's error code, such as `ECONNREFUSED`. */
-export function codeOf(error: unknown): string | undefined {
+export function getErrorCode(error: unknown): string | undefined {
   if (!isError(error)) return undefined;
   const { code } = error as { code?: unknown };
   if (typeof code === 'string') return code;
   // An `AggregateError` means that every address of the host failed.
-  return codeOf(errorsIn(error)[0] ?? error.cause);
+  return getErrorCode(errorsIn(error)[0] ?? error.cause);
 }
