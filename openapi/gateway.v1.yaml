@@ -1171,9 +1171,7 @@ paths:
         A permanent instance takes no heartbeats, and the response is 409.
         The body is optional. A changed `health` is stored. A changed `load` alone is stored at most once a minute, and only
         if it differs by more than a tenth, because every write stays in the history. If the instance has expired, the response is 404
-        `INSTANCE_EXPIRED`; register again with PUT. An instance with `etcdNaming` gets the same response while it may be
-        called but lacks its key for Go's resolver, as it does after it was `critical` or drained. The lease is renewed and
-        the body is stored then, but only PUT brings back the key.
+        `INSTANCE_EXPIRED`; register again with PUT.
 
         Send the `leaseId` that PUT returned. If another client has taken the registration over, you then get 409 and
         that client's lease is not renewed. Without `leaseId`, a replaced owner would keep its successor registered even
@@ -2342,16 +2340,6 @@ components:
         leaseId: { $ref: "#/components/schemas/LeaseId" }
         permanent: { type: boolean, description: Registers without a lease. It excludes `ttl` and `leaseId`. }
         check: { $ref: "#/components/schemas/HealthCheck" }
-        etcdNaming:
-          oneOf:
-            - { type: boolean }
-            - { type: string, minLength: 1, maxLength: 512, pattern: "^[^/](.*[^/])?$" }
-          description: |
-            Also publishes the instance for Go's etcd resolver (`go.etcd.io/etcd/client/v3/naming`) as
-            `etcd:///<target>`. A string is used as the target. With `true` the target is the service's name, prefixed
-            with `<namespace>~` unless that is `default`. The caller must be able to read and write `<target>/<id>`.
-            A drain or the health `critical` deletes that key, and only this request creates it: send it again afterwards.
-            The response is 409 if the key holds something other than an endpoint. It excludes `permanent` and `check`.
     InstanceOverride:
       type: object
       additionalProperties: false
@@ -2399,9 +2387,6 @@ components:
         permanent: { type: boolean, description: It has no lease and stays until it is deregistered. }
         check: { $ref: "#/components/schemas/HealthCheck" }
         verdict: { $ref: "#/components/schemas/Verdict" }
-        etcdNaming:
-          type: string
-          description: "Go's etcd resolver finds it as `etcd:///<this>` while it is `up` and not `critical`."
         override: { $ref: "#/components/schemas/InstanceOverride" }
         malformed:
           {

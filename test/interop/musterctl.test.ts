@@ -385,7 +385,7 @@ describe('services', { timeout: 120_000 }, () => {
       fetch(`${servers.endpoints[0]}/v1/services/orders/instances/${id}`, {
         method: 'PUT',
         headers: { 'content-type': 'application/json' },
-        body: JSON.stringify({ url: `http://${id}:80/`, ttl: '60s', etcdNaming: true }),
+        body: JSON.stringify({ url: `http://${id}:80/`, ttl: '60s' }),
       });
     try {
       for (const id of ['a', 'b']) assert.ok((await put(id)).ok);
@@ -408,15 +408,12 @@ describe('services', { timeout: 120_000 }, () => {
       assert.match((await ctl('pick', 'forged')).err, /^Error: no instance of forged is up, /);
       const watcher = new Child(MUSTERCTL, [`--endpoints=${endpoint}`, 'service', 'watch', 'orders']);
       await watcher.ready(async () => assert.match(watcher.output, /added, a,[^\n]*\nadded, b,/));
-      const forGo = async () => (await fetch(`${servers.endpoints[0]}/v1/kv/orders/a`)).status;
-      assert.equal(await forGo(), 200);
       const drain = await ctl('drain', 'orders', 'a');
       assert.equal(drain.out, 'Instance a of orders is draining\n');
       const [, observers] = /cannot know whether all callers .* GET (\S+)/.exec(drain.err) ?? [];
       assert.partialDeepStrictEqual(await (await fetch(`${servers.endpoints[0]}${observers}`)).json(), {
         allSeen: false,
       });
-      assert.equal(await forGo(), 404);
       assert.ok((await put('a')).ok);
       assert.match((await ctl('show', 'orders')).out, /^a, http:\/\/a:80\/, draining \(override\), /m);
       await watcher.ready(async () =>
@@ -427,9 +424,7 @@ describe('services', { timeout: 120_000 }, () => {
         (await ctl('drain', '--undo', 'orders', 'a')).out,
         'Instance a of orders is no longer drained\n',
       );
-      assert.equal(await forGo(), 404, 'only the owner creates the key');
       assert.ok((await put('a')).ok);
-      assert.equal(await forGo(), 200);
       assert.match(
         (await ctl('show', 'orders', '-w', 'json')).out,
         /"id":"a","address":"http:\/\/a:80\/","status":"up"/,
@@ -564,9 +559,9 @@ describe('musterctl beside the SDK', () => {
   });
   const ctl = (...args: string[]) => runProgram(MUSTERCTL, [endpoint, ...args]);
 
-  test("deregister removes the key for Go's resolver, and leaves no suspects", async () => {
+  test('deregister leaves no suspects', async () => {
     const ids = ['a', 'b', 'c'];
-    const body = JSON.stringify({ url: 'http://10.0.0.7:80', ttl: 300, etcdNaming: true });
+    const body = JSON.stringify({ url: 'http://10.0.0.7:80', ttl: 300 });
     const put = { method: 'PUT', body, headers: { 'content-type': 'application/json' } };
     for (const id of ids) await fetch(`${servers.endpoints[0]}/v1/services/pay/instances/${id}`, put);
     await using view = await muster.services.discover('pay');
@@ -579,7 +574,6 @@ describe('musterctl beside the SDK', () => {
     for (const id of ids) assert.equal((await ctl('service', 'deregister', 'pay', id)).code, 0);
     await gone.promise;
     assert.deepEqual([view.all, reasons[0]], [[], 'deregistered']);
-    assert.deepEqual((await muster.kv.list('pay/')).items, []);
   });
 
   test('register restores a key that somebody deleted', async (t) => {

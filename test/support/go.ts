@@ -16,7 +16,6 @@ const PROGRAMS = {
   'etcd-3.7.5': 'test/tools/foreign/etcd-newest.sh 3.7.5 "$1"',
   'etcdctl-3.7.5': 'test/tools/foreign/etcd-newest.sh 3.7.5 "$1" etcdctl',
   'etcd-client-3.5.0': 'test/tools/foreign/go-clients/build.sh 3.5.0 "$1"',
-  'etcd-resolver-3.7.5': 'test/tools/foreign/go-clients/build.sh 3.7.5 "$1" naming.go',
   // etcd 3.7.5 uses this release too, so Go has compiled a part of it already.
   'grpc-xds-1.83.2': 'test/tools/foreign/xds-client/build.sh 1.83.2 "$1"',
   h2spec:

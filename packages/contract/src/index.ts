@@ -30,7 +30,6 @@ export {
   httpStatusOfGrpc,
   KvError,
 } from './errors.ts';
-export { etcdEndpoint, namingTarget } from './etcd-naming.ts';
 export { parseAnyNames } from './exact-json.ts';
 export { NO_VERDICT, parseCheck, type StoredCheck } from './health-check.ts';
 export {

@@ -41,8 +41,6 @@ export type StoredInstance = {
   ttl?: number;
   /** An ISO 8601 timestamp. */
   registeredAt?: string;
-  /** The target by which Go's etcd resolver finds it. */
-  etcdNaming?: string;
   override?: InstanceOverride;
   /** It was registered without a lease. */
   permanent?: true;
@@ -158,8 +156,7 @@ function isObject(value: unknown): value is Record<string, unknown> {
  * command lines.
  */
 function cleaned(from: Record<string, unknown>): StoredInstance {
-  const { override, url, address, port, ttl, load, version, zone, etcdNaming, registeredAt, loadReportedAt } =
-    from;
+  const { override, url, address, port, ttl, load, version, zone, registeredAt, loadReportedAt } = from;
   const hasUrl = url !== '' && isLocation(url);
   const hasAddress = isLocation(address);
   // Nobody can call an instance whose URL is invalid. If the URL is dropped, address and port make one.
@@ -179,7 +176,6 @@ function cleaned(from: Record<string, unknown>): StoredInstance {
   const stored: Partial<StoredInstance> = {};
   if (isLabel(version)) stored.version = version;
   if (isLabel(zone)) stored.zone = zone;
-  if (isLabel(etcdNaming)) stored.etcdNaming = etcdNaming;
   if (hasUrl) stored.url = url;
   if (hasAddress) stored.address = address;
   if (isWithin(port, 1, 65_535) && Number.isInteger(port)) stored.port = port;

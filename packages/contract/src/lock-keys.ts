@@ -30,8 +30,8 @@ const mayHaveMoved = (text: string, { version, value }: Candidate) =>
   !(typeof value === 'string' ? value : utf8Text(value)).startsWith('{"Op":0,"Addr":');
 
 /**
- * Tells the entries of the queue or the places at `prefix` from other keys there, such as nested locks or instances
- * registered with `etcdNaming`.
+ * Tells the entries of the queue or the places at `prefix` from other keys there, such as nested locks or the
+ * endpoints of etcd's resolver for Go.
  */
 export const isQueueEntry =
   (prefix: string) =>

@@ -190,7 +190,7 @@ async function startBehindGateway(t: TestContext, flags: string[], gatewayFlags:
 test('a gateway that has used up its budget at a member still serves heartbeats and is ready', async (t) => {
   const { member, ask } = await startBehindGateway(t, ['--rate-limit=20']);
   const instance = '/v1/services/s/instances/i';
-  const description = { address: '10.0.0.1', port: 1, ttl: '1h', etcdNaming: 's', health: 'passing' };
+  const description = { address: '10.0.0.1', port: 1, ttl: '1h', health: 'passing' };
   await until(async () => (await ask('PUT', instance, description)) < 300);
   for (let round = 0; round < 3; round++) {
     await until(async () => {

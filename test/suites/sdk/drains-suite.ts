@@ -27,52 +27,6 @@ export function drainsSuite(startCluster: StartCluster): void {
   const caller = (service: string, name: string, member = 1) =>
     startCaller(service, name, cluster.endpoints[cluster.isGateways ? 0 : member] as string);
 
-  test("the key for Go's resolver returns when an operator undoes a drain", { timeout: 60_000 }, async () => {
-    const instance = {
-      name: 'quotes',
-      id: 'q1',
-      url: 'http://a/',
-      etcdNaming: true,
-      shutdown: false,
-    } as const;
-    await muster.services.register(instance);
-    const base = `${cluster.endpoints[0]}/v1`;
-    const decide = (status: string | null) =>
-      fetch(`${base}/services/quotes/instances/q1`, {
-        method: 'PATCH',
-        headers: { 'content-type': 'application/json' },
-        body: JSON.stringify({ status }),
-      });
-    await decide('draining');
-    const drained = await fetch(`${base}/kv/quotes/q1`);
-    assert.equal(drained.status, 404);
-    await decide(null);
-    const since = drained.headers.get('x-store-cursor');
-    assert.equal((await fetch(`${base}/kv/quotes/q1?since=${since}&wait=50s`)).status, 200);
-  });
-
-  test("the key for Go's resolver returns when somebody deletes it", { timeout: 20_000 }, async () => {
-    const instance = {
-      name: 'rates',
-      id: 'r1',
-      url: 'http://a/',
-      etcdNaming: true,
-      shutdown: false,
-    } as const;
-    await using registration = await muster.services.register(instance);
-    const returns = async (key: string) => {
-      const url = `${cluster.endpoints[0]}/v1/kv/${key}`;
-      const deleted = await fetch(url, { method: 'DELETE' });
-      assert.ok(deleted.ok);
-      const since = deleted.headers.get('x-store-cursor');
-      assert.equal((await fetch(`${url}?since=${since}&wait=10s`)).status, 200);
-    };
-    await returns('rates/r1');
-    await returns('rates/r1');
-    await registration.update({ etcdNaming: 'shop/rates' });
-    await returns('shop/rates/r1');
-  });
-
   test('a drain returns when a caller that stood still for three seconds has seen it', async () => {
     const registration = await register('orders');
     const [slow] = await Promise.all([caller('orders', 'slow'), caller('orders', 'fast', 2)]);

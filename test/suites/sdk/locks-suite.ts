@@ -127,14 +127,14 @@ export function locksSuite(startCluster: StartCluster): void {
   });
 
   test('one instance of a service leads the others under the name by which Go finds them', async () => {
-    const at = { id: 'c0ffee', url: 'http://10.0.0.7:9000', shutdown: false } as const;
-    const registration = await muster.services.register({ name: 'quotes', ...at, etcdNaming: true });
-    await registration.update({ url: 'http://10.0.0.7:9001' });
+    // etcd's endpoint manager for Go writes such keys.
+    await using lease = await muster.leases.grant('60s');
+    for (const port of [9000, 9001])
+      await muster.kv.put('quotes/c0ffee', `{"Op":0,"Addr":"10.0.0.7:${port}","Metadata":null}`, { lease });
     assert.equal((await other.kv.get('quotes/c0ffee'))?.version, 2);
     assert.equal(await other.getHolder('quotes'), null);
     const fence = await muster.leader('quotes', ({ fence }) => fence);
     assert.ok(Number(fence) > 0);
-    await registration.drain();
   });
 
   test('one process can have, and wait for, more locks than a socket has watches', async () => {

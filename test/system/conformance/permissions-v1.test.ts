@@ -239,17 +239,6 @@ describe('permissions under /v1', () => {
     }
   });
 
-  test("a deregistration deletes no key for Go's resolver that the caller may not write", async () => {
-    const [root, writer] = [await asker('root'), await asker('writer')];
-    const shared = { ...instance, ttl: 600, leaseId: '66' };
-    await root('PUT /v1/services/billing/instances/host', { ...shared, etcdNaming: true });
-    await root('PUT /v1/services/rw/instances/host', shared);
-    const put = { key: `${READ_TOO}/host`, json: { ...instance, etcdNaming: 'billing' }, keepLease: true };
-    assert.equal((await writer('POST /v1/batch', { ops: [{ put }] })).status, 200);
-    assert.equal((await writer('DELETE /v1/services/rw/instances/host')).status, 204);
-    assert.equal((await root('GET /v1/kv/billing/host')).status, 200);
-  });
-
   test('who is refused a lease is told which, and of no names of keys', async () => {
     const root = await asker('root');
     await root('POST /v1/leases', { ttl: '600s', id: '77' });

@@ -48,14 +48,6 @@ for (const [way, register] of Object.entries(REGISTER)) {
       await register(service, t);
       assert.equal((await (await get(instance(service))).json()).status, 'draining');
     });
-
-    test("removes the former owner's key for Go's resolver", async (t) => {
-      const service = `named-${way}`;
-      await send('PUT', instance(service), { ...AT, address: '10.0.0.1', etcdNaming: true });
-      assert.equal((await get(`kv/${service}/a`)).status, 200);
-      await register(service, t);
-      assert.equal((await get(`kv/${service}/a`)).status, 404);
-    });
   });
 }
 

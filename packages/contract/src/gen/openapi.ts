@@ -454,9 +454,7 @@ export interface paths {
          * @description A permanent instance takes no heartbeats, and the response is 409.
          *     The body is optional. A changed `health` is stored. A changed `load` alone is stored at most once a minute, and only
          *     if it differs by more than a tenth, because every write stays in the history. If the instance has expired, the response is 404
-         *     `INSTANCE_EXPIRED`; register again with PUT. An instance with `etcdNaming` gets the same response while it may be
-         *     called but lacks its key for Go's resolver, as it does after it was `critical` or drained. The lease is renewed and
-         *     the body is stored then, but only PUT brings back the key.
+         *     `INSTANCE_EXPIRED`; register again with PUT.
          *
          *     Send the `leaseId` that PUT returned. If another client has taken the registration over, you then get 409 and
          *     that client's lease is not renewed. Without `leaseId`, a replaced owner would keep its successor registered even
@@ -1052,14 +1050,6 @@ export interface components {
             /** @description Registers without a lease. It excludes `ttl` and `leaseId`. */
             permanent?: boolean;
             check?: components["schemas"]["HealthCheck"];
-            /**
-             * @description Also publishes the instance for Go's etcd resolver (`go.etcd.io/etcd/client/v3/naming`) as
-             *     `etcd:///<target>`. A string is used as the target. With `true` the target is the service's name, prefixed
-             *     with `<namespace>~` unless that is `default`. The caller must be able to read and write `<target>/<id>`.
-             *     A drain or the health `critical` deletes that key, and only this request creates it: send it again afterwards.
-             *     The response is 409 if the key holds something other than an endpoint. It excludes `permanent` and `check`.
-             */
-            etcdNaming?: boolean | string;
         };
         InstanceOverride: {
             status?: components["schemas"]["InstanceStatus"];
@@ -1106,8 +1096,6 @@ export interface components {
             permanent?: boolean;
             check?: components["schemas"]["HealthCheck"];
             verdict?: components["schemas"]["Verdict"];
-            /** @description Go's etcd resolver finds it as `etcd:///<this>` while it is `up` and not `critical`. */
-            etcdNaming?: string;
             override?: components["schemas"]["InstanceOverride"];
             /** @description The stored value is not an instance document. The instance counts as `down`. */
             malformed?: boolean;

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock, utf8 } from '@muster/base';
+import { ManualClock } from '@muster/base';
 import type { Problem } from '@muster/contract';
 import { json, putJson, testV1 } from '../../test/v1-harness.ts';
 
 const AT = '/v1/services/orders/instances/a';
-const OWN = { url: 'http://a:1', etcdNaming: true, leaseId: 'a1' };
+const OWN = { url: 'http://a:1', leaseId: 'a1' };
 
 /** Registers an instance, raises the alarm, and sends `change`. */
 async function changeWhenFull(path: string, change: RequestInit, own: object = OWN) {
@@ -17,19 +17,18 @@ async function changeWhenFull(path: string, change: RequestInit, own: object = O
   const problem = await json<Problem>(ask(path, change));
   assert.equal(problem.code, 'NO_SPACE');
   assert.match(problem.detail ?? '', /compact.*musterctl alarm disarm/);
-  const mirrors = (await api.range({ key: utf8('orders/a') })).count;
-  return { removed: problem.removed, status: (await ask(AT)).status, mirrors, warnings: warnings.length };
+  return { removed: problem.removed, status: (await ask(AT)).status, warnings: warnings.length };
 }
 
 test('under NOSPACE, an instance that asks for no more calls is removed instead of staying up', async () => {
-  const gone = { removed: true, status: 404, mirrors: 0, warnings: 1 };
+  const gone = { removed: true, status: 404, warnings: 1 };
   const parts = [{ health: 'critical' }, { status: 'draining' }, { weight: 0 }, { status: 'down', ttl: 99 }];
   for (const part of parts) assert.deepEqual(await changeWhenFull(AT, putJson({ ...OWN, ...part })), gone);
   assert.deepEqual(await changeWhenFull(`${AT}/heartbeat`, putJson({ health: 'critical' }, 'POST')), gone);
 });
 
 test('under NOSPACE, other changes and other processes remove nothing', async () => {
-  const stays = { removed: undefined, status: 200, mirrors: 1, warnings: 0 };
+  const stays = { removed: undefined, status: 200, warnings: 0 };
   for (const part of [{ health: 'warning' }, { weight: 2 }, { status: 'starting', leaseId: 'b2' }])
     assert.deepEqual(await changeWhenFull(AT, putJson({ ...OWN, ...part })), stays);
   const starting = { ...OWN, status: 'starting' };

@@ -28,10 +28,9 @@ test('a permanent instance has no lease, can be drained, and stays until it is d
 
 test('a permanent instance takes a leased one over, and then refuses leases and heartbeats', async () => {
   const { ask, api, put, get } = setup();
-  await put({ ...AT, etcdNaming: true });
+  await put(AT);
   await put({ ...AT, permanent: true });
   assert.deepEqual([(await get()).leaseId, (await api.leaseLeases()).leases], [undefined, []]);
-  assert.equal((await ask('/v1/kv/db%2Fa')).status, 404);
   for (const refused of [await put(AT), await ask(`${PATH}/heartbeat`, { method: 'POST' })]) {
     assert.equal(refused.status, 409);
     assert.match((await json<Problem>(refused)).detail ?? '', /is permanent.*deregister it first/);
@@ -54,8 +53,6 @@ test('what cannot work is refused with the field', async () => {
   const { put } = setup();
   const cases: [object, RegExp][] = [
     [{ permanent: true, ttl: 10 }, /permanent: neither ttl/],
-    [{ permanent: true, etcdNaming: true }, /etcdNaming/],
-    [{ check: { tcp: true }, etcdNaming: true }, /etcdNaming/],
     [{ verdict: { health: 'passing' } }, /no member "verdict"/],
     [{ check: {} }, /exactly one of/],
     [{ check: { tcp: true, grpc: true } }, /exactly one of/],

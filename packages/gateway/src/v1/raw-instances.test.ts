@@ -19,15 +19,6 @@ function registry() {
   };
 }
 
-test("an operator's call never creates the key that a document names for Go's resolver", async () => {
-  const { api, ask, raw, patch } = registry();
-  await raw('config/a', { url: 'http://a:1', etcdNaming: 'config' });
-  await patch({ weight: 2 });
-  assert.equal((await api.range({ key: utf8('config/a') })).count, 0);
-  assert.equal((await ask(`${AT}/override`, { method: 'DELETE' })).status, 204);
-  assert.equal((await api.range({ key: utf8('config/a') })).count, 0);
-});
-
 test('exactly the keys that the API can name are instances', async () => {
   const { ask, raw } = registry();
   for (const path of ['config/x/y', 'config/x y', 'config/..', `config/${'x'.repeat(129)}`, 'con fig/a'])
@@ -98,31 +89,6 @@ test('a patch does not turn a malformed document into an instance that is up', a
   assert.equal((await ask(`${AT}/override`, { method: 'DELETE' })).status, 204);
   assert.deepEqual(await overrides(), []);
   assert.equal((await json<Instance>(ask(AT))).malformed, true);
-});
-
-test("a critical instance has no key for Go's resolver, and only a registration brings it back", async () => {
-  const { api, ask } = registry();
-  const put = (more = {}) => ask(AT, putJson({ url: 'http://a:1', etcdNaming: true, ...more }));
-  const beat = async (health: string) => (await ask(`${AT}/heartbeat`, putJson({ health }, 'POST'))).status;
-  const keys = async () => (await api.range({ key: utf8('config/a') })).count;
-  for (const health of ['passing', 'critical', 'warning']) {
-    await put({ health });
-    assert.equal(await keys(), health === 'critical' ? 0 : 1, health);
-  }
-  assert.deepEqual([await beat('critical'), await keys()], [200, 0]);
-  assert.deepEqual([await beat('passing'), await keys()], [404, 0]);
-  await put();
-  assert.deepEqual([await keys(), await beat('passing'), await beat('warning')], [1, 200, 200]);
-});
-
-test("a heartbeat that is repeated after a lost response still asks for the key for Go's resolver", async () => {
-  const { ask } = registry();
-  const put = () => ask(AT, putJson({ url: 'http://a:1', etcdNaming: true }));
-  const beat = async (health: string) => (await ask(`${AT}/heartbeat`, putJson({ health }, 'POST'))).status;
-  await put();
-  assert.deepEqual([await beat('critical'), await beat('passing'), await beat('passing')], [200, 404, 404]);
-  await put();
-  assert.equal(await beat('passing'), 200);
 });
 
 test('a patch does not make a document malformed by adding to it', async () => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ManualClock, utf8, utf8Text } from '@muster/base';
-import { KvError, type ServiceList, servicesPrefix } from '@muster/contract';
+import { type ServiceList, servicesPrefix } from '@muster/contract';
 import type { EtcdApi } from '@muster/kv';
 import { json, putJson, serveV1, testV1 } from '../../test/v1-harness.ts';
 
@@ -73,11 +73,10 @@ for (const [how, former, next] of [
   });
 }
 
-test("the key for Go's resolver moves to the new owner's lease, and no lease is left behind", async () => {
+test("a new owner leaves none of the former owner's leases behind", async () => {
   const { api, put } = registry();
-  await put({ url: 'http://old', etcdNaming: true });
-  const lease = BigInt(`0x${(await json(put({ url: 'http://new', etcdNaming: true }))).leaseId}`);
-  assert.equal((await api.range({ key: utf8('orders/a') })).kvs[0]?.lease, lease);
+  await put({ url: 'http://old' });
+  const lease = BigInt(`0x${(await json(put({ url: 'http://new' }))).leaseId}`);
   assert.deepEqual((await api.leaseLeases()).leases, [lease]);
 });
 
@@ -93,19 +92,6 @@ test("a new owner does not inherit the former owner's health", async () => {
     await put({ url: 'http://old', health: 'critical' });
     await put(next);
     assert.equal((await json(ask(AT))).health, 'unknown');
-  }
-});
-
-test('a forged document does not make an operator change another instance on the same lease', async () => {
-  const { api, ask, put } = registry();
-  const other = '/v1/services/billing/instances/a';
-  await ask(other, putJson({ url: 'http://billing', leaseId: '77' }));
-  await put({ leaseId: '77' });
-  const value = utf8(JSON.stringify({ url: 'http://a', etcdNaming: '/muster/default/services/billing' }));
-  await api.put({ key: utf8('/muster/default/services/orders/a'), value, ignoreLease: true });
-  for (const init of [putJson({ weight: 2 }, 'PATCH'), { method: 'DELETE' }]) {
-    assert.ok((await ask(AT, init)).ok);
-    assert.equal((await json(ask(other))).url, 'http://billing');
   }
 });
 
@@ -183,7 +169,7 @@ test('a registration whose expired lease is not revoked soon is told to try agai
   assert.match(String((await json(response)).detail), /has expired.*try again, or choose another id/);
 });
 
-const NAMED = { url: 'http://a', etcdNaming: true, leaseId: '77' };
+const OWNED = { url: 'http://a', leaseId: '77' };
 
 /** A registry that runs `hook.next`, once, after `hook.passed` more transactions. */
 function interrupted() {
@@ -200,51 +186,12 @@ function interrupted() {
     };
     return Object.assign(api, { txn });
   });
-  const has = async (key: string) => (await made.api.range({ key: utf8(key) })).count === 1;
-  const isUp = async () => (await json(made.ask(AT))).status === 'up';
-  return { ...made, hook, has, isUp };
+  return { ...made, hook };
 }
-
-for (const others of [0, 20]) {
-  test(`a deregistration that fails midway leaves no key for Go's resolver, beside ${others} instances`, async () => {
-    for (const passed of [0, 1, 2]) {
-      const { ask, put, hook, has, isUp } = interrupted();
-      for (let i = 0; i < others; i++) await ask(`${AT}${i}`, putJson({}));
-      await put(NAMED);
-      const failFromNowOn = async (): Promise<never> => {
-        Object.assign(hook, { passed: 0, next: failFromNowOn });
-        throw new KvError('UNAVAILABLE');
-      };
-      Object.assign(hook, { passed, next: failFromNowOn });
-      await ask(AT, { method: 'DELETE' });
-      assert.equal(await has('orders/a'), await isUp(), `after ${passed} writes`);
-    }
-  });
-}
-
-test("an instance and its key for Go's resolver agree after a registration overtakes a deregistration", async () => {
-  for (const passed of [0, 1]) {
-    for (const etcdNaming of ['orders', 'shop']) {
-      const { ask, put, hook, has, isUp } = interrupted();
-      await put(NAMED);
-      Object.assign(hook, { passed, next: () => put({ ...NAMED, etcdNaming, weight: 2 }) });
-      assert.equal((await ask(AT, { method: 'DELETE' })).status, 204);
-      assert.equal(await has(`${etcdNaming}/a`), await isUp(), `${etcdNaming} after ${passed} writes`);
-    }
-  }
-});
-
-test("a registration writes a key for Go's resolver that is deleted while it runs", async () => {
-  const { api, put, hook, has } = interrupted();
-  await put(NAMED);
-  hook.next = () => api.deleteRange({ key: utf8('orders/a') });
-  await put({ ...NAMED, weight: 2 });
-  assert.ok(await has('orders/a'));
-});
 
 test('an instance that changes all the time can be deregistered', async () => {
-  const { api, ask, put, hook, has } = interrupted();
-  await put(NAMED);
+  const { api, ask, put, hook } = interrupted();
+  await put(OWNED);
   const key = utf8(`${servicesPrefix('default', 'orders')}a`);
   const change = async () => {
     await api.put({ key, value: new Uint8Array(), ignoreValue: true, ignoreLease: true });
@@ -252,16 +199,7 @@ test('an instance that changes all the time can be deregistered', async () => {
   };
   hook.next = change;
   assert.equal((await ask(AT, { method: 'DELETE' })).status, 204);
-  assert.equal(await has('orders/a'), false);
-});
-
-test("any heartbeat asks for a registration if the key for Go's resolver is lost", async () => {
-  const { api, put, beat } = registry();
-  await put(NAMED);
-  await api.deleteRange({ key: utf8('orders/a') });
-  assert.deepEqual([(await beat({})).status, (await beat({ load: 1 })).status], [404, 404]);
-  await put(NAMED);
-  assert.equal((await beat({})).status, 200);
+  assert.equal((await ask(AT)).status, 404);
 });
 
 test('the list of services counts the instances that get calls', async () => {

@@ -488,79 +488,6 @@ test('deregistering deletes the key and revokes a lease that holds nothing else'
   assert.equal((await ask(at('b'), { method: 'DELETE' })).status, 404);
 });
 
-test("Go's etcd resolver finds who wants that, for as long as calls may go there", async () => {
-  const { put, api, ask, at, clock } = registry();
-  const found = async (key: string) => {
-    const [kv] = (await api.range({ key: utf8(key) })).kvs;
-    return kv && [utf8Text(kv.value), kv.lease];
-  };
-  const endpoint = (address: string) => `{"Op":0,"Addr":"${address}","Metadata":null}`;
-  const instance = { url: 'http://[::1]:8080/v1', etcdNaming: true, ttl: '60s', leaseId: '77' };
-  const { leaseId } = await json<RegistrationResult>(put('a', instance));
-  const lease = BigInt(`0x${leaseId}`);
-  assert.deepEqual(await found('orders/a'), [endpoint('[::1]:8080'), lease]);
-  assert.equal((await json<Instance>(ask(at('a')))).etcdNaming, 'orders');
-
-  await put('a', { ...instance, url: undefined, address: '10.0.0.7', port: 9000 });
-  assert.deepEqual(await found('orders/a'), [endpoint('10.0.0.7:9000'), lease]);
-  await put('a', instance);
-  await api.deleteRange({ key: utf8('orders/a') });
-  await put('a', instance);
-  assert.deepEqual(await found('orders/a'), [endpoint('[::1]:8080'), lease]);
-
-  for (const status of ['starting', 'draining', 'maintenance', 'down']) {
-    await put('a', { ...instance, status });
-    assert.equal(await found('orders/a'), undefined, status);
-    await put('a', instance);
-  }
-  await ask(at('a'), putJson({ status: 'draining' }, 'PATCH'));
-  assert.equal(await found('orders/a'), undefined);
-  await put('a', instance);
-  assert.equal(await found('orders/a'), undefined);
-  await ask(at('a'), putJson({ status: null }, 'PATCH'));
-  await put('a', instance);
-  assert.deepEqual(await found('orders/a'), [endpoint('[::1]:8080'), lease]);
-
-  await put('a', { ...instance, etcdNaming: 'shop/v1/orders' });
-  assert.equal(await found('orders/a'), undefined);
-  assert.deepEqual(await found('shop/v1/orders/a'), [endpoint('[::1]:8080'), lease]);
-  await ask(at('a'), { method: 'DELETE' });
-  assert.equal(await found('shop/v1/orders/a'), undefined);
-  assert.deepEqual((await api.leaseLeases()).leases, []);
-
-  await ask(`${at('b')}?ns=blue`, putJson(instance));
-  assert.ok(await found('blue~orders/b'));
-  clock.advance(61_000);
-  assert.equal(await found('blue~orders/b'), undefined);
-  for (const etcdNaming of ['', '/orders', 'orders/', 7]) {
-    assert.equal((await put('c', { ...instance, etcdNaming })).status, 400, String(etcdNaming));
-  }
-});
-
-test("what a document says of Go's resolver takes nobody else's key away", async () => {
-  const { put, api, ask, at } = registry();
-  const key = utf8('prices/a');
-  await api.put({ key, value: utf8('1') });
-  const { id: lease } = await api.leaseGrant({ id: 0n, ttlSeconds: 60 });
-  const forged = utf8(JSON.stringify({ url: 'http://a', status: 'up', etcdNaming: 'prices' }));
-  await api.put({ key: utf8('/muster/default/services/orders/a'), value: forged, lease });
-  await put('a', { url: 'http://a' });
-  await api.put({ key: utf8('/muster/default/services/orders/a'), value: forged, lease });
-  await ask(at('a'), putJson({ status: 'draining' }, 'PATCH'));
-  // Nor does an operator who may write it put anything there, or anywhere else that the document names.
-  for (const id of ['a', 'b']) {
-    await api.put({ key: utf8(`/muster/default/services/orders/${id}`), value: forged, lease });
-    await ask(at(id), putJson({ weight: 2 }, 'PATCH'));
-  }
-  const { kvs } = await api.range({ key: utf8('prices/'), rangeEnd: utf8('prices0') });
-  assert.deepEqual(
-    kvs.map(({ value }) => utf8Text(value)),
-    ['1'],
-  );
-  await ask(at('a'), { method: 'DELETE' });
-  assert.equal((await api.range({ key })).kvs.length, 1);
-});
-
 test('filters find a tag with a comma, and do not ignore the name __proto__', async () => {
   const { put, list } = registry();
   await put('a', { tags: ['x,y'], metadata: JSON.parse('{"__proto__":"p"}') });
@@ -762,23 +689,6 @@ test('a lease that somebody has granted for years beforehand does not hold an in
   assert.equal(refused.status, 409);
   assert.match(await refused.text(), /TTL of 1000000 s, not 5 s/);
   assert.equal((await put('a', { address: '10.0.0.9', port: 1, leaseId: 'c1a' })).status, 409);
-});
-
-test('etcdNaming does not replace a key that holds something other than an endpoint', async () => {
-  const { put, api, ask, at } = registry();
-  const key = utf8('orders/a');
-  const instance = { url: 'http://10.0.0.1:80', etcdNaming: true };
-  for (const value of ['precious', '{"replicas":3}', 'null', '']) {
-    await api.put({ key, value: utf8(value), lease: 0n });
-    const refusal = await json<{ status: number; detail: string }>(put('a', instance));
-    assert.equal(refusal.status, 409);
-    assert.match(refusal.detail, /orders\/a .* another target/);
-    assert.deepEqual((await api.range({ key })).kvs[0]?.value, utf8(value));
-    assert.equal((await ask(at('a'))).status, 404);
-  }
-  assert.deepEqual((await api.leaseLeases()).leases, []);
-  await api.put({ key, value: utf8('{"Op":0,"Addr":"10.0.0.9:80"}'), lease: 0n });
-  assert.equal((await put('a', instance)).status, 201);
 });
 
 test('a hand-written ttl or date that is none is left out', async () => {

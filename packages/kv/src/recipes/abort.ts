@@ -3,17 +3,17 @@ import { KvError } from '@muster/contract';
 import type { CallOptions } from '../api/etcd-api.ts';
 
 /** Returns the signal's reason if it is a `KvError`, such as a deadline, and CANCELED otherwise. */
-export function reasonOf(signal: AbortSignal): KvError {
+function getReason(signal: AbortSignal): KvError {
   return signal.reason instanceof KvError ? signal.reason : new KvError('CANCELED');
 }
 
 export function throwIfAborted(signal: AbortSignal | undefined): void {
-  if (signal?.aborted) throw reasonOf(signal);
+  if (signal?.aborted) throw getReason(signal);
 }
 
 /** Calls `run` on abort, or at once if the signal has already fired. Returns a function that stops listening. */
 export function onAbort(signal: AbortSignal | undefined, run: (reason: KvError) => void): () => void {
-  return onSignal(signal, () => run(reasonOf(signal as AbortSignal)));
+  return onSignal(signal, () => run(getReason(signal as AbortSignal)));
 }
 
 /**

@@ -9,7 +9,6 @@ import {
   type InstanceOverride,
   type InstancePut,
   instanceOfKey,
-  namingTarget,
   OVERRIDE_SUFFIX,
   type StoredInstance,
   servicesPrefix,
@@ -37,14 +36,13 @@ export function serviceSpan(ns: string, service: string): { key: Uint8Array; ran
   return { key, rangeEnd: prefixEnd(key) };
 }
 
-const NOT_COPIED = new Set(['leaseId', 'ttl', 'status', 'health', 'etcdNaming', 'permanent']);
+const NOT_COPIED = new Set(['leaseId', 'ttl', 'status', 'health', 'permanent']);
 
 /**
  * Builds the document to store. It keeps the override and the registration time of `before`, and its verdict if that is
  * about the same address.
  */
 export function storedFromPut(
-  name: InstanceId,
   put: InstancePut,
   ttlSeconds: number,
   before: StoredInstance | undefined,
@@ -52,8 +50,6 @@ export function storedFromPut(
 ): StoredInstance {
   const stored: Record<string, unknown> = {};
   for (const field in put) if (!NOT_COPIED.has(field)) stored[field] = put[field as keyof InstancePut];
-  const target = namingTarget(name, put.etcdNaming);
-  if (target !== undefined) stored.etcdNaming = target;
   stored.status = put.status ?? 'up';
   stored.health = put.health ?? 'unknown';
   if (put.permanent) stored.permanent = true;

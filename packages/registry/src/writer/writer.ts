@@ -3,7 +3,6 @@ import { sleep } from '@muster/base';
 import {
   applying,
   decodeStored,
-  etcdEndpoint,
   type Heartbeat,
   type InstanceOverride,
   type InstancePatch,
@@ -43,7 +42,6 @@ import {
   takenOver,
   takesNoLease,
 } from './errors.ts';
-import { mayHaveMirror, mirrored, requireMirror, withoutMirror } from './etcd-naming.ts';
 import {
   implicitLeaseId,
   isImplicitLease,
@@ -126,7 +124,7 @@ export class RegistryWriter {
         // Otherwise the declared instance would be gone when that lease ends.
         if (listed?.permanent && current.kv?.lease === 0n && !put.permanent) throw takesNoLease(name);
         const own = !put.permanent && isOwner(put, wanted, current.kv, before) ? current.kv : undefined;
-        const stored = storedFromPut(name, put, ttlSeconds, before, this.#context.clock.wallMs());
+        const stored = storedFromPut(put, ttlSeconds, before, this.#context.clock.wallMs());
         if (own && before) stored.health = put.health ?? before.health;
         const kept = put.permanent
           ? NO_LEASE
@@ -138,13 +136,8 @@ export class RegistryWriter {
         if (!put.permanent) stored.ttl = Math.min(ttlSeconds, held.ttlSeconds);
         const value = encodeStored(stored);
         const { kv } = current;
-        const after = { lease: held.lease, stored };
-        const mirror = await mirrored(this.#context, name, true, { kv, stored: before }, after, call);
-        const index = await indexed(this.#context, name, after, call);
-        const more = {
-          also: [...mirror.also, ...index.also, ...lasting.unchanged],
-          with: [...index.with, ...mirror.with],
-        };
+        const index = await indexed(this.#context, name, { lease: held.lease, stored }, call);
+        const more = { also: [...index.also, ...lasting.unchanged], with: index.with };
         if (kept && kv?.lease === kept.lease && more.with.length === 0 && isSameDocument(kv, value, stored)) {
           const { modRevision, createRevision } = kv;
           return {
@@ -208,26 +201,16 @@ export class RegistryWriter {
         ttlSeconds: kept.ttlSeconds,
         modRevision: kv.modRevision,
       };
-      if ((beat.health ?? beat.load) === undefined && !mayHaveMirror(kv)) return registered;
+      if ((beat.health ?? beat.load) === undefined) return registered;
       await this.#context.yieldToParse?.(kv, call);
       const before = decodeStored(kv.value);
       const news = before && heartbeatChanges(beat, before, this.#context.clock);
-      if (before === undefined || news === undefined) {
-        if (before) await requireMirror(this.#context, name, before, call);
-        return registered;
-      }
+      if (before === undefined || news === undefined) return registered;
       const value = withMembers(kv.value, news);
-      const after = { lease: kv.lease, stored: { ...before, ...news } };
-      const [wasNamed, isNamed] = [before, after.stored].map((one) => etcdEndpoint(name.id, one)?.value);
-      const mirror =
-        wasNamed && !isNamed
-          ? await mirrored(this.#context, name, false, { kv, stored: before }, after, call)
-          : {};
-      const header = await this.#putIf(name, kv, { value, ignoreLease: true }, call, mirror).catch((error) =>
-        this.#removeIfMisleading(error, name, kv, after.stored, call),
+      const header = await this.#putIf(name, kv, { value, ignoreLease: true }, call).catch((error) =>
+        this.#removeIfMisleading(error, name, kv, { ...before, ...news }, call),
       );
       if (typeof header === 'string') continue;
-      await requireMirror(this.#context, name, after.stored, call);
       return { ...registered, header, modRevision: header.revision ?? 0 };
     }
     throw conflict();
@@ -249,7 +232,7 @@ export class RegistryWriter {
     const listed = decodeStored(kv.value);
     if (!listed || !wantsCalls(listed) || wantsCalls(wanted)) throw error;
     // A write that crosses the quota is applied although it is refused, and then the revision differs.
-    if ((await this.#deleteIf(name, kv, undefined, kv.modRevision, call)) === 'conflict') throw error;
+    if ((await this.#deleteIf(name, undefined, kv.modRevision, call)) === 'conflict') throw error;
     const detail = `${name.service}/${name.id} asks for no more calls and was removed, since that cannot be stored. It can register again when there is room, but ${NO_SPACE_REMEDY}`;
     this.#context.log.warn(
       { ...name },
@@ -282,11 +265,9 @@ export class RegistryWriter {
       const isEmpty = Object.keys(override).length === 0;
       await this.#context.yieldToParse?.(kv, call);
       const value = withMembers(kv.value, { override: isEmpty ? undefined : override });
-      const after = { lease: kv.lease, stored: { ...before, override } };
-      const mirror = await mirrored(this.#context, name, false, { kv, stored: before }, after, call);
       const header = await this.#putIf(name, kv, { value, ignoreLease: true }, call, {
-        also: [...mirror.also, ...lasting.unchanged],
-        with: [storeOverrideOp(name, override), ...mirror.with],
+        also: lasting.unchanged,
+        with: [storeOverrideOp(name, override)],
       });
       if (typeof header === 'string') continue;
       if (!before.override) await pruneOverrides(this.#context, this.#catalog, name, call);
@@ -336,9 +317,9 @@ export class RegistryWriter {
       if (!kv) throw noSuchInstance(name);
       precondition?.(current);
       const marked = (lease ?? kv.lease) === kv.lease ? await this.#markLeaving(name, kv, call) : undefined;
-      // A newer document may have another mirror key. But one that changes all the time must not prevent its deletion.
+      // A newer document may be `up` again. But one that changes all the time must not prevent its deletion.
       const modRevision = precondition || left > 1 ? (marked ?? kv.modRevision) : undefined;
-      const header = await this.#deleteIf(name, kv, lease, modRevision, call);
+      const header = await this.#deleteIf(name, lease, modRevision, call);
       if (header !== 'conflict') return header;
     }
     throw conflict();
@@ -355,9 +336,7 @@ export class RegistryWriter {
     try {
       await this.#context.yieldToParse?.(kv, call);
       const value = withMembers(kv.value, { status: 'draining' });
-      const header = await withoutMirror(this.#context, name, kv, call, (mirror) =>
-        this.#putIf(name, kv, { value, ignoreLease: true }, call, mirror),
-      );
+      const header = await this.#putIf(name, kv, { value, ignoreLease: true }, call);
       return typeof header === 'string' ? undefined : (header.revision ?? 0);
     } catch (error) {
       // A full store or an oversized document must not keep the instance from being deleted.
@@ -368,7 +347,6 @@ export class RegistryWriter {
 
   async #deleteIf(
     name: InstanceId,
-    read: KeyValue,
     lease: bigint | undefined,
     modRevision: number | undefined,
     call: CallOptions,
@@ -376,16 +354,9 @@ export class RegistryWriter {
     const key = instanceKey(name);
     const compare: Compare[] = lease === undefined ? [] : [ifLease(key, lease)];
     if (modRevision !== undefined) compare.push(ifModRevision(key, modRevision));
-    const result = await withoutMirror(this.#context, name, read, call, (mirror) =>
-      this.#context.api.txn(
-        {
-          compare: [...compare, ...mirror.also],
-          success: [{ type: 'deleteRange', deleteRange: { key, prevKv: true } }, ...mirror.with],
-          failure: [{ type: 'range', range: { key, keysOnly: true } }],
-        },
-        call,
-      ),
-    );
+    const success: RequestOp[] = [{ type: 'deleteRange', deleteRange: { key, prevKv: true } }];
+    const failure: RequestOp[] = [{ type: 'range', range: { key, keysOnly: true } }];
+    const result = await this.#context.api.txn({ compare, success, failure }, call);
     const response = result.responses[0];
     const kv =
       response?.type === 'deleteRange'

@@ -33,16 +33,6 @@ const LEASE_LOST = 'lost: its lease was lost: expired';
 const TAKEN = 'lost: another process registered under the same id';
 
 const RACES: Record<string, Row[]> = {
-  "with etcdNaming, an operator's change is followed by one put, and the session's own by none": [
-    [change({ etcdNaming: true }), 'put L1 etcdNaming=true'],
-    [written(10, 'L1')],
-    [done(10), 'keep L1 from 0', 'registered', 'resolve 1'],
-    [written(11, 'L1'), 'put L1 etcdNaming=true'],
-    [written(13, 'L1')],
-    [done(12), 'keep L1 from 0', 'resolve 1', 'put L1 etcdNaming=true'],
-    [done(14), 'keep L1 from 0', 'resolve 1'],
-    [written(14, 'L1')],
-  ],
   'a lease counts from when its put was sent': [
     ...STARTED,
     900,

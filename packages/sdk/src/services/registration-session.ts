@@ -218,11 +218,11 @@ export class RegistrationSession {
 
   /**
    * Answers a later write under the current lease with a put, if the write may have brought back an old document: it may
-   * be a delayed attempt, or come from a backup if the store has had no put yet. And an operator who undoes a drain cannot
-   * bring back the key for Go's resolver. A put that is not needed changes nothing.
+   * be a delayed attempt, or come from a backup if the store has had no put yet.
+   * A put that is not needed changes nothing.
    */
   #republish(): void {
-    const isInDoubt = this.#mayComeLate || !this.#putRev || this.#document.etcdNaming;
+    const isInDoubt = this.#mayComeLate || !this.#putRev;
     if (isInDoubt && this.#undoesPut(this.#amendedRev)) this.#needsPut = true;
   }
 

@@ -36,11 +36,6 @@ export type InstanceDescription = {
   readonly weight?: number;
   readonly tags?: readonly string[];
   readonly metadata?: Readonly<Record<string, string>>;
-  /**
-   * Also publishes the instance for etcd's Go resolver. With `true` the target is `etcd:///<service>`, and with a
-   * string it is `etcd:///<string>`.
-   */
-  readonly etcdNaming?: boolean | string;
   /** Default: `up`. */
   readonly status?: 'starting' | 'up' | 'draining' | 'down' | 'maintenance';
 };
@@ -126,7 +121,6 @@ const DESCRIPTION = {
   weight: 1,
   tags: 1,
   metadata: 1,
-  etcdNaming: 1,
   status: 1,
 } as const;
 
@@ -232,9 +226,9 @@ async function register(
 }
 
 function toDocument(what: InstanceDescription): Omit<InstancePut, 'ttl' | 'leaseId'> {
-  const { url, address, port, version, zone, weight, tags, metadata, etcdNaming, status } = what;
+  const { url, address, port, version, zone, weight, tags, metadata, status } = what;
   return {
-    ...omitUndefined({ url, address, port, version, zone, weight, etcdNaming, status }),
+    ...omitUndefined({ url, address, port, version, zone, weight, status }),
     ...(tags !== undefined && { tags: [...tags] }),
     ...(metadata !== undefined && { metadata: { ...metadata } }),
   };

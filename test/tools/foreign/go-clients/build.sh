@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds a program with one release of etcd's client: build.sh VERSION OUTPUT [SOURCE]. Needs Go.
+# Builds a program with one release of etcd's client: build.sh VERSION OUTPUT. Needs Go.
 set -euo pipefail
 version=$1 output=$(realpath -m "$2")
 here=$(cd "$(dirname "$0")" && pwd)
@@ -7,7 +7,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 export GOFLAGS="${GOFLAGS:-} -mod=mod" GOWORK=off
 cd "$work"
-cp "$here/${3:-client.go}" client.go
+cp "$here/client.go" .
 go mod init client 2>/dev/null
 # Up to 3.4 the client is a part of the server's module, which says little or nothing about the releases it needs.
 case $version in

@@ -52,11 +52,6 @@ export function toRegistration(limits: TtlLimits, put: InstancePut): Registratio
     throw badRequest(
       'body /permanent: neither ttl nor leaseId expected, because a permanent instance has no lease',
     );
-  // Only a lease shows whose the resolver's key is, and only the owner may create that key again.
-  if (put.etcdNaming && (put.permanent || put.check))
-    throw badRequest(
-      'body /etcdNaming: neither permanent nor check expected: let Go find this instance over xDS or DNS',
-    );
   return { put: put.check ? { ...put, check: toStoredCheck(put, put.check) } : put, ttlSeconds, lease };
 }
 

@@ -17,11 +17,10 @@ import { qualifiedName, serveName } from '../calls/misdirected.ts';
 import { withNextServer } from '../next/next-server.ts';
 import { onShutdown, SIGNALS } from '../process/shutdown-hooks.ts';
 import { AppServer, type NodeServer } from './app-server.ts';
-import { EtcdNamingKey, type EtcdNamingKeyOptions } from './etcd-naming-key.ts';
 import { type DrainOptions, type DrainReport, GracefulShutdown, type Work } from './graceful-shutdown.ts';
 import { type Check, parseHealthOptions } from './health-check.ts';
 import { asNodeServer, type RuntimeServer } from './runtime-server.ts';
-import { ServerUrl } from './server-url.ts';
+import { ServerUrl, type ServerUrlContext } from './server-url.ts';
 import { checkDescription, checkSegment, intervalMs, settingMs } from './validation.ts';
 
 /**
@@ -71,7 +70,7 @@ const SHUTDOWN_OPTIONS = { signals: 1, drain: 1, linger: 1, finish: 1, stop: 1 }
 export function createRegister(
   services: InternalServices,
   restClient: RestClient,
-  parts: EtcdNamingKeyOptions,
+  parts: Omit<ServerUrlContext, 'endpoints'> & { readonly namespace: string | undefined },
 ) {
   const { logger } = parts;
   return async (given: RegisterOptions): Promise<Registration> => {
@@ -108,8 +107,6 @@ export function createRegister(
     };
     const registration = await serving(what, parts.namespace, begin);
     warnOfLoss(registration, logger);
-    const namingKey = new EtcdNamingKey(registration, parts);
-    namingKey.follow(what.etcdNaming);
     const update = registration.update.bind(registration);
     derived?.follow(registration, update);
     return Object.assign(registration, {
@@ -117,7 +114,6 @@ export function createRegister(
         checkDescription('update', part);
         if (part.url !== undefined) derived?.stop();
         await update(part);
-        namingKey.follow(part.etcdNaming);
       },
       drain: (options?: DrainOptions) => (graceful as GracefulShutdown).drain(options),
     });

@@ -8,7 +8,7 @@ import type { Endpoints } from '../../transport/endpoints.ts';
 import type { AppServer, BoundAddress } from './app-server.ts';
 import { interfaceWith, localAddress } from './local-address.ts';
 
-type Parts = {
+export type ServerUrlContext = {
   readonly client: Pick<Client, 'status'>;
   readonly endpoints: Endpoints;
   readonly logger: Logger;
@@ -18,22 +18,22 @@ type Parts = {
 export class ServerUrl {
   readonly #own: AppServer;
   readonly #what: RegisterOptions;
-  readonly #parts: Parts;
+  readonly #context: ServerUrlContext;
   readonly #stopped = new AbortController();
   #bound: BoundAddress = { address: '', family: '', port: 0 };
   #host = '';
   #isMoving = false;
 
-  constructor(own: AppServer, what: RegisterOptions, parts: Parts) {
+  constructor(own: AppServer, what: RegisterOptions, context: ServerUrlContext) {
     this.#own = own;
     this.#what = what;
-    this.#parts = parts;
+    this.#context = context;
   }
 
   /** Waits until the server listens and its address is known. `address` and `port` override what the server reports. */
   async first(): Promise<string> {
     const { name, address, signal } = this.#what;
-    const { logger } = this.#parts;
+    const { logger } = this.#context;
     const text = `Muster: register(${JSON.stringify(name)}) is waiting for its server to listen`;
     const late = setTimeout(() => logger.warn(text), WAIT_WARN_MS);
     this.#bound = await this.#own.bound(signal).finally(() => clearTimeout(late));
@@ -92,11 +92,11 @@ export class ServerUrl {
       );
     const throwIfOver = () => {
       if (signal?.aborted) throw abortedError(signal);
-      if (this.#parts.client.status().state === 'closed') throw closedError('the client');
+      if (this.#context.client.status().state === 'closed') throw closedError('the client');
       if (!this.#own.isListening) throw closedError('the server');
     };
     return localAddress({
-      endpoints: this.#parts.endpoints,
+      endpoints: this.#context.endpoints,
       isIpv4: family === 'IPv4',
       signal,
       onSlow,
@@ -109,6 +109,6 @@ export class ServerUrl {
   }
 
   #warn(text: string): void {
-    this.#parts.logger.warn(`Muster: ${this.#what.name} ${text}`);
+    this.#context.logger.warn(`Muster: ${this.#what.name} ${text}`);
   }
 }
