@@ -119,6 +119,9 @@ const EXCEPTIONS = new Set([
   'packages/disk member:RAFT_META_KEY',
   'packages/disk member:decodeRaftMeta',
   'packages/disk member:encodeRaftMeta',
+  // All locks and elections over `EtcdApi` use one queue.
+  'apps/cli @muster/kv/wait-queue',
+  'packages/registry @muster/kv/wait-queue',
   'apps/cli http-server:NodeClock', // the registry's writer needs a clock
   // It reads the values of its flags as the servers do.
   'apps/cli daemon:BadValue',

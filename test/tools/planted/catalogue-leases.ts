@@ -188,8 +188,8 @@ export const LEASES: readonly Planted[] = [
     edits: [
       {
         file: QUEUE,
-        find: '      maxCreateRevision: createRevision - 1,\n',
-        replace: '      maxModRevision: createRevision - 1,\n',
+        find: '    maxCreateRevision: createRevision - 1,\n',
+        replace: '    maxModRevision: createRevision - 1,\n',
       },
     ],
     oracle: ['lock'],

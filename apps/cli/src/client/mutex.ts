@@ -4,19 +4,19 @@
  * position, possibly much later, when the call to them breaks. Here every step can be repeated at any member, so the
  * position lasts as long as the lease.
  */
-import { concatBytes, prefixEnd, utf8 } from '@muster/base';
-import { formatEpoch, ifAbsent } from '@muster/contract';
-import type { KeyValue, RangeRequest, RequestOp, ResponseHeader, TxnResult } from '@muster/kv';
+import { formatEpoch, KvError } from '@muster/contract';
+import type { KeyValue, RangeRequest, ResponseHeader, TxnRequest } from '@muster/kv';
+import { lastBefore, WaitQueue } from '@muster/kv/wait-queue';
 import { Failure } from '../process/failure.ts';
 import { pause } from '../process/pause.ts';
 import type { EtcdClient } from './connect.ts';
-import { openSession, persistently, type Session } from './session.ts';
+import { mayPass, openSession, persistently, type Session } from './session.ts';
 import { watchMessages } from './watch-iterator.ts';
 
 /** The pause after a watch was canceled, or after a holder could not read its key. */
 const LOOK_AGAIN_MS = 500;
 
-type Wanted = { readonly name: Uint8Array; readonly value: Uint8Array; readonly ttlSeconds: number };
+type LockRequest = { readonly name: Uint8Array; readonly value: Uint8Array; readonly ttlSeconds: number };
 /** The holder's key, and the header of the read that showed it to be first. */
 export type Won = { readonly kv: KeyValue; readonly header: ResponseHeader };
 /** A key, and the header of a response at which it existed. */
@@ -28,65 +28,29 @@ export type Written = {
 /** Waits to be first under a new session, which the caller must close. The session is lost if the key is deleted. */
 export async function acquire(
   client: EtcdClient,
-  { name, value, ttlSeconds }: Wanted,
+  { name, value, ttlSeconds }: LockRequest,
   signal: AbortSignal,
 ): Promise<{ readonly session: Session; readonly won: Won }> {
   const session = await openSession(client, ttlSeconds, signal);
+  const { lease, ended } = session;
+  const txn = (request: TxnRequest) =>
+    persistently(() => client.api.txn(request, client.options(ended)), ended);
+  const queue = new WaitQueue({ ...client.api, txn }, undefined);
   try {
-    const prefix = concatBytes(name, utf8('/'));
-    const kv = await enter(client, session, concatBytes(prefix, utf8(session.lease.toString(16))), value);
-    const won = { kv, header: await waitUntilFirst(client, session, prefix, kv) };
+    const entry = await queue.enter({ name, value, lease }, {});
+    const { key, createRevision, prefix } = entry;
+    const kv = { key, value, lease, createRevision, modRevision: createRevision, version: 1 };
+    // After a restore, the next read shows whether the key is still there.
+    const repeats = (error: unknown) => mayPass(error) || KvError.from(error).code === 'FOREIGN_EPOCH';
+    const wait = () => queue.waitUntilFirst(entry, { signal: ended, requireLeader: true });
+    const won = { kv, header: await persistently(wait, ended, Infinity, repeats) };
     // A restore can bring back a former holder.
-    void guard(client, session, won, olderThan(kv, prefix));
+    void guard(client, session, won, lastBefore(prefix, createRevision));
     return { session, won };
   } catch (error) {
+    if (KvError.from(error).code === 'SESSION_EXPIRED') session.lose();
     await session.close();
     throw session.lost ? new Failure('session expired') : error;
-  }
-}
-
-function getFirstKv({ responses }: TxnResult, index: number): KeyValue | undefined {
-  const response = responses.at(index);
-  return response?.type === 'range' ? response.range.kvs[0] : undefined;
-}
-
-async function enter(client: EtcdClient, session: Session, key: Uint8Array, value: Uint8Array) {
-  const put: RequestOp = { type: 'put', put: { key, value, lease: session.lease } };
-  const read: RequestOp = { type: 'range', range: { key } };
-  const request = { compare: [ifAbsent(key)], success: [put, read], failure: [read] };
-  const { ended } = session;
-  return getFirstKv(
-    await persistently(() => client.api.txn(request, client.options(ended)), ended),
-    -1,
-  ) as KeyValue;
-}
-
-/** Reads the key that is next ahead in the queue. */
-function olderThan(own: KeyValue, prefix: Uint8Array): RangeRequest {
-  return {
-    key: prefix,
-    rangeEnd: prefixEnd(prefix),
-    maxCreateRevision: own.createRevision - 1,
-    sortTarget: 'create',
-    sortOrder: 'descend',
-    limit: 1,
-    keysOnly: true,
-  };
-}
-
-/** Waits until no older key is left under the prefix. */
-async function waitUntilFirst(client: EtcdClient, session: Session, prefix: Uint8Array, own: KeyValue) {
-  const { ended } = session;
-  const older: RequestOp = { type: 'range', range: olderThan(own, prefix) };
-  const itself: RequestOp = { type: 'range', range: { key: own.key, keysOnly: true } };
-  const request = { compare: [], success: [itself, older], failure: [] };
-  for (;;) {
-    const result = await persistently(() => client.api.txn(request, client.options(ended)), ended);
-    if (getFirstKv(result, 0)?.createRevision !== own.createRevision) session.lose();
-    ended.throwIfAborted();
-    const ahead = getFirstKv(result, 1);
-    if (ahead === undefined) return result.header;
-    await isDeleted(client, ahead.key, result.header, ended);
   }
 }
 

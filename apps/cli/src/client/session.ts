@@ -74,12 +74,13 @@ export async function persistently<T>(
   call: () => Promise<T>,
   signal: AbortSignal,
   untilMs = Infinity,
+  repeats = mayPass,
 ): Promise<T> {
   for (;;) {
     try {
       return await call();
     } catch (error) {
-      if (!mayPass(error) || performance.now() >= untilMs) throw error;
+      if (!repeats(error) || performance.now() >= untilMs) throw error;
       await pause(RETRY_MS, signal);
       if (signal.aborted) throw error;
     }

@@ -1,6 +1,7 @@
 /**
  * The queue that etcd's locks and elections are made of (docs/internals/etcd-behaviour.md#211-lock-and-election): one
- * key per lease under a name, ordered by create revision; whoever is first holds.
+ * key per lease under a name, ordered by create revision; whoever is first holds. The server's Lock and Election calls, `musterctl`
+ * and the election among the registry's servers all use it.
  */
 
 import { LIMITS, Limiter } from '@muster/admission';
@@ -35,6 +36,9 @@ const LEAVE_PAUSE_MS_MAX = 3200;
 /** Limits on each cache of keys: the number of entries, and the length of a key. */
 const LAST_MAX = 1000;
 const LAST_KEY_BYTES = 1024;
+
+/** The calls that a queue makes. */
+export type QueueStore = Pick<EtcdApi, 'txn' | 'watch' | 'leaseGrant' | 'leaseRevoke'>;
 
 export type QueueEntry = {
   readonly prefix: Uint8Array;
@@ -88,6 +92,16 @@ const SLASH = utf8('/');
 /** A request for the oldest key under a prefix. */
 export function firstUnder(prefix: Uint8Array): RangeRequest {
   return { key: prefix, rangeEnd: prefixEnd(prefix), sortTarget: 'create', sortOrder: 'ascend', limit: 1 };
+}
+
+/** A request for the key that is next ahead of the one that was created at `createRevision`. */
+export function lastBefore(prefix: Uint8Array, createRevision: number): RangeRequest {
+  return {
+    ...firstUnder(prefix),
+    maxCreateRevision: createRevision - 1,
+    sortOrder: 'descend',
+    keysOnly: true,
+  };
 }
 
 const createdAt = (key: Uint8Array, revision: number): Compare => ({
@@ -149,7 +163,7 @@ export function revisionOf(header: ResponseHeader): number {
  * call does not remove a key that another call with the same lease, such as its own retry, still needs.
  */
 export class WaitQueue {
-  readonly #api: EtcdApi;
+  readonly #api: QueueStore;
   readonly #clock: Clock | undefined;
   readonly #leaving = new Limiter(LIMITS.lockCleanups);
   readonly #keyCalls = new TextMap<KeyCalls>();
@@ -158,7 +172,7 @@ export class WaitQueue {
   /** The create revisions of the keys that this process last reported as held. They need no `adopt`. */
   readonly #held = new Map<string, number>();
 
-  constructor(api: EtcdApi, clock: Clock | undefined) {
+  constructor(api: QueueStore, clock: Clock | undefined) {
     this.#api = api;
     this.#clock = clock;
   }
@@ -391,18 +405,10 @@ export class WaitQueue {
     { key, prefix, createRevision }: QueueEntry,
     options: CallOptions,
   ): Promise<WithHeader<TxnResult>> {
-    const older: RangeRequest = {
-      key: prefix,
-      rangeEnd: prefixEnd(prefix),
-      maxCreateRevision: createRevision - 1,
-      sortTarget: 'create',
-      sortOrder: 'descend',
-      limit: 1,
-    };
     return this.#api.txn(
       {
         compare: [],
-        success: [read({ key, keysOnly: true }), read({ ...older, keysOnly: true })],
+        success: [read({ key, keysOnly: true }), read(lastBefore(prefix, createRevision))],
         failure: [],
       },
       // The read scans the whole queue, and its outcome matters only while the call waits.

@@ -4,9 +4,9 @@ import { deferred, onAbort, prefixEnd, type Steps, utf8, utf8Text } from '@muste
 import { KvError } from '@muster/contract';
 import { SCAN_LIMITS, scan } from '@muster/etcd';
 import type { Event, KeyValue, WatchResponse } from '@muster/kv';
+import type { Session } from '../election/session.ts';
 import { CHECK_INDEX_PREFIX, indexedInstance, REGISTRY_PREFIX } from '../store/check-keys.ts';
 import { type InstanceId, instanceKey } from '../store/instances.ts';
-import type { Session } from './session.ts';
 
 const READS_AT_A_TIME = 32;
 

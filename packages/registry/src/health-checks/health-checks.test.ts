@@ -6,11 +6,12 @@ import { type InstancePut, isServing, KvError, parseCheck, type StoredCheck } fr
 import type { EtcdApi } from '@muster/kv';
 import { StoreApi } from '../../../gateway/test/store-api.ts';
 import { Catalog } from '../catalog/catalog.ts';
-import { PROBER_KEY } from '../store/check-keys.ts';
+import { PROBER_ELECTION } from '../store/check-keys.ts';
 import { decodeInstance, instanceKey } from '../store/instances.ts';
 import { RegistryWriter } from '../writer/writer.ts';
 import { HealthChecks, type Probe, type ProbeResult } from './health-checks.ts';
 
+const CANDIDATES = { key: utf8(`${PROBER_ELECTION}/`), rangeEnd: utf8(`${PROBER_ELECTION}0`) };
 const PASS: ProbeResult = { health: 'passing', reason: 'connected' };
 const FAIL: ProbeResult = { health: 'critical', reason: 'refused' };
 const BUSY: ProbeResult = { health: 'warning', reason: 'status 429' };
@@ -55,7 +56,7 @@ function setup(t: TestContext) {
     t.after(() => Promise.all([checks.close(), run(2000)]));
     return checks;
   };
-  const revision = async () => (await store.range({ key: PROBER_KEY })).header.revision ?? 0;
+  const revision = async () => (await store.range(CANDIDATES)).header.revision ?? 0;
   /** Registers `a`, and returns a function that feeds it results and lists its health after each. */
   const scripted = async (put?: InstancePut) => {
     const waiting: ((result: ProbeResult) => void)[] = [];
@@ -216,6 +217,7 @@ test('one server probes, and hands over at once to one that starts from the stor
     probes++;
     return FAIL;
   });
+  await run(200);
   const before = await revision();
   await run(30_000, 250);
   assert.deepEqual([first.isElected, second.isElected, probes, await revision()], [true, false, 0, before]);
@@ -254,10 +256,18 @@ test('a prober whose key is gone, as after a wipe, is elected again', async (t) 
   const { store, run, register, shown, start } = setup(t);
   start('one', async () => PASS);
   await run(200);
-  await store.deleteRange({ key: PROBER_KEY });
+  await store.deleteRange(CANDIDATES);
   await register('a');
   await run(2000);
   assert.equal((await shown('a')).health, 'passing');
+});
+
+test('a key without a lease does not block the election', async (t) => {
+  const { store, run, start } = setup(t);
+  await store.put({ key: utf8(`${PROBER_ELECTION}/copied`), value: utf8('mirrored') });
+  const checks = start('one', async () => PASS);
+  await run(2000);
+  assert.ok(checks.isElected);
 });
 
 test('timeouts do not count while the prober is stalled, and do when it is not', async (t) => {

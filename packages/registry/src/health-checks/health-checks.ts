@@ -1,11 +1,13 @@
 /** The health checks that the registry runs. docs/internals/decisions/0041-one-elected-prober.md explains the design. */
 import { type Log, onAbort, sleep, waitAtMost } from '@muster/base';
+import type { Compare } from '@muster/kv';
 import type { Credentials } from '../cache/login.ts';
+import { campaign } from '../election/election.ts';
+import { Session } from '../election/session.ts';
+import { PROBER_ELECTION } from '../store/check-keys.ts';
 import type { RegistryContext } from '../store/context.ts';
-import { campaign, hold, resign, type Term } from './election.ts';
 import { Follower } from './follow.ts';
 import { type Probe, Prober } from './prober.ts';
-import { Session } from './session.ts';
 
 export type { Probe, ProbeRequest } from './prober.ts';
 export type { ProbeResult } from './results.ts';
@@ -37,13 +39,9 @@ export class HealthChecks {
     this.#log = context.log;
     this.#options = options;
     const { signal } = this.#closed;
-    this.#ended = this.#repeat(
-      'cannot stand for election as the prober of health checks',
-      signal,
-      async () => {
-        const term = await campaign(this.#session, options.name, signal);
-        if (term) await this.#serve(term);
-      },
+    const candidate = { election: PROBER_ELECTION, name: options.name, start: this.#start.bind(this) };
+    this.#ended = this.#repeat('cannot stand for election as the prober of health checks', signal, () =>
+      campaign(this.#session, candidate, signal),
     );
   }
 
@@ -62,21 +60,17 @@ export class HealthChecks {
     await waitAtMost(this.#session.context.clock, CLOSE_MS, this.#ended);
   }
 
-  async #serve(term: Term): Promise<void> {
-    const prober = (this.#prober = new Prober(this.#session, this.#options.probe, term.fence));
+  #start(fence: readonly Compare[], signal: AbortSignal): () => number {
+    const prober = (this.#prober = new Prober(this.#session, this.#options.probe, fence));
     const follower = new Follower(this.#session, (name, kv) => prober.set(name, kv));
-    const ended = new AbortController();
-    const { signal } = ended;
-    const off = onAbort(this.#closed.signal, () => ended.abort());
     this.#log.info({}, 'this server now runs the health checks');
     void this.#repeat('cannot read the health checks', signal, () => follower.run(signal));
-    void hold(this.#session, term, () => follower.revision, signal).then(() => ended.abort());
-    await new Promise<void>((resolve) => onAbort(signal, () => resolve()));
-    off();
-    prober.close();
-    this.#prober = undefined;
-    this.#log.info({}, 'this server no longer runs the health checks');
-    await resign(this.#session, term.lease);
+    onAbort(signal, () => {
+      prober.close();
+      this.#prober = undefined;
+      this.#log.info({}, 'this server no longer runs the health checks');
+    });
+    return () => follower.revision;
   }
 
   async #repeat(failure: string, signal: AbortSignal, attempt: () => Promise<void>): Promise<void> {

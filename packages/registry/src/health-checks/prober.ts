@@ -11,9 +11,9 @@ import {
   withMembers,
 } from '@muster/contract';
 import type { Compare, KeyValue, RequestOp } from '@muster/kv';
+import type { Session } from '../election/session.ts';
 import { type InstanceId, instanceKey } from '../store/instances.ts';
 import { type ProbeResult, Results } from './results.ts';
-import type { Session } from './session.ts';
 import { Stalls } from './stalls.ts';
 
 /** What to probe. `host` is a name or an IP address without brackets. */

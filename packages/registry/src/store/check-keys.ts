@@ -6,8 +6,8 @@ import type { InstanceId } from './instances.ts';
 export const REGISTRY_PREFIX = '/muster/';
 /** Each instance with a check has an empty key here, so that the prober need not read the others. */
 export const CHECK_INDEX_PREFIX = `${REGISTRY_PREFIX}_health/checks/`;
-/** The elected prober holds this key with a lease. The value names its server. */
-export const PROBER_KEY = utf8(`${REGISTRY_PREFIX}_health/prober`);
+/** The servers that can run checks stand in this election. */
+export const PROBER_ELECTION = `${REGISTRY_PREFIX}_health/prober`;
 
 export function checkIndexKey({ ns, service, id }: InstanceId): Uint8Array {
   return utf8(`${CHECK_INDEX_PREFIX}${ns}/${service}/${id}`);

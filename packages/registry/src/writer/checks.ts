@@ -1,8 +1,8 @@
 /** What a registration with a health check needs besides its document. */
-import { EMPTY_BYTES, utf8Text } from '@muster/base';
+import { EMPTY_BYTES, prefixEnd, utf8, utf8Text } from '@muster/base';
 import { ifModRevision, KvError, permitted, type StoredInstance } from '@muster/contract';
 import type { CallOptions, Compare, EtcdApi, KeyValue, RequestOp } from '@muster/kv';
-import { CHECK_INDEX_PREFIX, checkIndexKey, PROBER_KEY } from '../store/check-keys.ts';
+import { CHECK_INDEX_PREFIX, checkIndexKey, PROBER_ELECTION } from '../store/check-keys.ts';
 import type { RegistryContext } from '../store/context.ts';
 import { type InstanceId, instanceKey } from '../store/instances.ts';
 
@@ -52,7 +52,8 @@ export function mayHaveCheck({ value }: KeyValue): boolean {
 /** Returns a warning if no server runs the checks. It never rejects, and says nothing if it cannot tell. */
 export async function noProberWarning(api: EtcdApi, call: CallOptions): Promise<string | undefined> {
   const options = { ...call, internal: true, timeoutMs: WARNING_TIMEOUT_MS };
-  const found = await permitted(api.range({ key: PROBER_KEY }, options)).catch(() => undefined);
+  const key = utf8(`${PROBER_ELECTION}/`);
+  const found = await permitted(api.range({ key, rangeEnd: prefixEnd(key) }, options)).catch(() => undefined);
   if (found?.kvs.length !== 0) return undefined;
   return (
     'no server runs health checks, so verdicts do not change and a new instance with a check gets no calls: ' +

@@ -9,7 +9,7 @@ import type { RegistryContext } from '../store/context.ts';
 const TIMEOUT_MS = 3000;
 const WARN_EVERY_MS = 60_000;
 
-/** How the health checks of one server reach the store and the log. */
+/** How a server's own work, such as its health checks, reaches the store and the log. */
 export class Session {
   readonly context: RegistryContext;
   readonly #login: Login;
