@@ -425,7 +425,7 @@ describe('TLS in the flags', () => {
       [`${https} ${pair}`, false],
     ] as const) {
       const warnings: string[] = [];
-      configOf(readCommandLine(flags.split(' '), {}), warnings);
+      buildConfig(readCommandLine(flags.split(' '), {}), warnings);
       assert.equal(/anybody may connect and write anything/.test(warnings.join()), isOpen, flags);
     }
   });
