@@ -5,8 +5,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import type { Child } from '../support/child.ts';
 import { debianProgram, skipWithout } from '../support/debian.ts';
-import { type RunningDemo, startDemo } from '../support/demo.ts';
+import { planStart, spawnStart, waitUntilUp } from '../support/npm-start.ts';
 import { stressTimeLimit } from '../support/stress.ts';
 import { until } from '../support/until.ts';
 
@@ -21,14 +22,18 @@ type Instance = {
 type Listing = { readonly instances: readonly Instance[] };
 
 describe('the main job', () => {
-  let demo: RunningDemo;
+  let child: Child;
+  let endpoints: readonly string[];
   before(async () => {
-    demo = await startDemo();
+    const plan = await planStart();
+    endpoints = plan.endpoints;
+    child = spawnStart(plan);
+    await waitUntilUp(child);
   });
-  after(() => demo?.stop());
+  after(() => child?.stop('SIGINT'));
 
   const list = async (name: string, endpoint = 0): Promise<Listing> => {
-    const response = await fetch(`${demo.endpoints[endpoint]}/v1/services/${name}/instances`);
+    const response = await fetch(`${endpoints[endpoint]}/v1/services/${name}/instances`);
     return (await response.json()) as Listing;
   };
 
@@ -47,9 +52,9 @@ describe('the main job', () => {
       .filter(({ command }) => hasEtcdctl || !/\betcdctl /.test(command));
     assert.ok(steps.length >= 8, `${steps.length} steps`);
     for (const { command, expected } of steps) {
-      const here = command.replace(/127\.0\.0\.1:(2379|22379|32379)/g, (_, port: string) => {
-        const at = ['2379', '22379', '32379'].indexOf(port);
-        return new URL(demo.endpoints[at] as string).host;
+      const here = command.replace(/127\.0\.0\.1:(2379|2381|2383)/g, (_, port: string) => {
+        const at = ['2379', '2381', '2383'].indexOf(port);
+        return new URL(endpoints[at] as string).host;
       });
       const ran = spawnSync('bash', ['-c', here], { cwd: root, encoding: 'utf8', timeout: 20_000 });
       assert.equal(ran.stdout.trimEnd(), expected, `$ ${command}\n${ran.stderr}`);
@@ -58,9 +63,9 @@ describe('the main job', () => {
 
   test('a watch over plain HTTP streams changes as they happen', async () => {
     const stop = new AbortController();
-    const response = await fetch(`${demo.endpoints[0]}/v1/watch?prefix=streamed`, { signal: stop.signal });
+    const response = await fetch(`${endpoints[0]}/v1/watch?prefix=streamed`, { signal: stop.signal });
     const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
-    await fetch(`${demo.endpoints[1]}/v1/kv/streamed`, { method: 'PUT', body: 'one' });
+    await fetch(`${endpoints[1]}/v1/kv/streamed`, { method: 'PUT', body: 'one' });
     let text = '';
     while (!text.includes('"streamed"')) text += (await reader.read()).value;
     stop.abort();

@@ -27,7 +27,7 @@ const DASHBOARD_SOURCES = [
 const [target, ...extra] = process.argv.slice(2);
 /** What the scripts of package.json run, once everything is installed. */
 const PROGRAMS = {
-  start: 'apps/demo/src/main.ts',
+  start: 'apps/dev/src/start/main.ts',
   test: 'apps/dev/src/test-runner/main.ts',
   'setup:interop': 'test/interop/setup/main.ts',
   bench: 'test/tools/bench/main.ts',

@@ -25,7 +25,7 @@ const PER_MEMBER = [
   'discovery-srv',
 ] as const;
 
-export type Wanted = {
+export type ServeOptions = {
   /** The default is the size of the existing cluster, or one. */
   readonly members: number | undefined;
   /** The first member's client port. The default is the previous port, else 2379, else the next free one. */
@@ -52,6 +52,9 @@ const PEER_FLAGS = [
   'discovery-srv',
 ] as const;
 
+/** Only one member can listen on these addresses, so the first one does. */
+const ADAPTER_FLAGS = ['listen-dns', 'listen-consul-urls', 'listen-xds-urls'] as const;
+
 /** The flags that are not for the members. */
 export const OWN_FLAGS = ['members', 'port', 'ephemeral'];
 const MEMBERS_MAX = 9;
@@ -59,7 +62,7 @@ const MEMBERS_MAX = 9;
 const PORT_MAX = 65_534;
 
 /** Separates musterd's own flags from those for the members. */
-export function parseServeOptions(argv: readonly string[]): Wanted {
+export function parseServeOptions(argv: readonly string[]): ServeOptions {
   const flags: string[] = [];
   const own: { members?: string; port?: string } = {};
   let ephemeral = false;
@@ -89,7 +92,7 @@ export function parseServeOptions(argv: readonly string[]): Wanted {
  * `StartRefused` if the member flags are invalid.
  */
 export async function planCluster(
-  wanted: Wanted,
+  options: ServeOptions,
   line: CommandLine,
   directory: string,
   lastPort: number | undefined,
@@ -99,7 +102,7 @@ export async function planCluster(
   // Look for the member's directory, because a refused start leaves the ports file but no member.
   const isFounded = !line.given.has('data-dir') && existsSync(join(data, 'm1'));
   const founded = isFounded ? readJson<readonly number[]>(portsFile) : undefined;
-  const size = wanted.members ?? founded?.length ?? 1;
+  const size = options.members ?? founded?.length ?? 1;
   if (founded !== undefined && founded.length !== size) {
     throw new Failure(
       `${data} has the data of ${founded.length === 1 ? 'one member' : `${founded.length} members`}, not of ` +
@@ -108,12 +111,12 @@ export async function planCluster(
   }
   const taken = PER_MEMBER.find((name) => size > 1 && line.given.has(name));
   if (taken !== undefined) throw new Failure(`--${taken} is set for each member by --members itself`, 2);
-  if (wanted.port !== undefined && line.given.has('listen-client-urls')) {
+  if (options.port !== undefined && line.given.has('listen-client-urls')) {
     throw new Failure('--port and --listen-client-urls both say where to listen: leave one out', 2);
   }
-  const ports = await portsFor(size, founded, wanted.port, lastPort);
+  const ports = await choosePorts(size, founded, options.port, lastPort);
   const cluster = ports.map(({ peer }, i) => `m${i + 1}=http://127.0.0.1:${peer}`).join(',');
-  const plans = ports.map(({ client, peer }, i) => memberPlan(i, client, peer, cluster));
+  const plans = ports.map(({ client, peer }, i) => planMember(i, client, peer, cluster));
   if (size > 1) {
     // Validate the flags once here. Otherwise every member would print the same error.
     const { buildConfig } = await import('@muster/server/config');
@@ -128,14 +131,15 @@ export async function planCluster(
   }
   return plans;
 
-  function memberPlan(i: number, client: number, peer: number, initialCluster: string): MemberPlan {
+  function planMember(i: number, client: number, peer: number, initialCluster: string): MemberPlan {
     const { given, values } = line;
     const name = given.has('name') ? values.name : `m${i + 1}`;
     const has = (...names: (keyof typeof values)[]) => names.some((one) => given.has(one));
     const log = has('log-outputs') ? values['log-outputs'].join(', ') : join(directory, `${name}.log`);
     const url = `http://127.0.0.1:${client}`;
     const peerUrl = `http://127.0.0.1:${peer}`;
-    const flags = [...wanted.flags];
+    const flags = [...options.flags];
+    if (i > 0) flags.push(...ADAPTER_FLAGS.filter((one) => has(one)).map((one) => `--${one}=`));
     if (!has('name')) flags.push(`--name=${name}`);
     if (!has('data-dir')) flags.push(`--data-dir=${join(data, name)}`);
     if (!has('log-outputs')) flags.push(`--log-outputs=${log}`);
@@ -159,7 +163,7 @@ export async function planCluster(
 type Ports = { readonly client: number; readonly peer: number };
 
 /** Finds free pairs of ports. Members of an existing cluster keep their peer ports, by which the others know them. */
-async function portsFor(
+async function choosePorts(
   size: number,
   founded: readonly number[] | undefined,
   chosen: number | undefined,

@@ -18,8 +18,8 @@ import {
   OWN_FLAGS,
   parseServeOptions,
   planCluster,
+  type ServeOptions,
   USUAL_PORT,
-  type Wanted,
 } from './cluster-plan.ts';
 import { Failure } from './failure.ts';
 import { helpText } from './help.ts';
@@ -32,9 +32,9 @@ const SLOW_START_MS = 10_000;
 const say = (text: string) => void process.stdout.write(`${text}\n`);
 
 export async function serve(argv: readonly string[]): Promise<void> {
-  const wanted = parseServeOptions(argv);
+  const options = parseServeOptions(argv);
   try {
-    await serveProject(wanted);
+    await serveProject(options);
   } catch (error) {
     if (!(error instanceof StartRefused)) throw error;
     throw new Failure(
@@ -52,8 +52,8 @@ function misuseText({ message, hint }: StartRefused): string {
   return `${message}. ${meant && `${meant} `}See musterd --help, and musterd server --help`;
 }
 
-async function serveProject(wanted: Wanted): Promise<void> {
-  const { flags, ephemeral } = wanted;
+async function serveProject(options: ServeOptions): Promise<void> {
+  const { flags, ephemeral } = options;
   if (process.env.ETCD_CONFIG_FILE || flags.some((flag) => /^--?config-file\b/.test(flag))) {
     throw new Failure('a config file describes a whole member: musterd server --config-file FILE', 2);
   }
@@ -73,7 +73,7 @@ async function serveProject(wanted: Wanted): Promise<void> {
   const { lastPort } = project;
   const directory = ephemeral ? mkdtempSync(join(tmpdir(), 'musterd-')) : project.directory;
   try {
-    const plans = await planCluster(wanted, line, directory, lastPort);
+    const plans = await planCluster(options, line, directory, lastPort);
     const running = { pid: process.pid, urls: plans.map(({ url }) => url) };
     // Write the note early, so that programs starting now wait for this registry instead of trying port 2379.
     project.write(running);
@@ -81,8 +81,8 @@ async function serveProject(wanted: Wanted): Promise<void> {
     process.exitCode = await runUntilSignal(members, () => {
       // Write it again: a second `musterd` may have overwritten it meanwhile.
       project.write(running);
-      if (wanted.port !== undefined) say(portsText(plans));
-      say(banner(members, wanted, line, { directory: ephemeral ? undefined : project.directory, lastPort }));
+      if (options.port !== undefined) say(portsText(plans));
+      say(banner(members, options, line, { directory: ephemeral ? undefined : project.directory, lastPort }));
     });
   } finally {
     project.leave();
@@ -133,7 +133,7 @@ type Before = { readonly directory: string | undefined; readonly lastPort: numbe
 /** The startup message has four lines, plus more for an unusual port or a cluster. */
 function banner(
   members: readonly Member[],
-  wanted: Wanted,
+  options: ServeOptions,
   line: CommandLine,
   { directory, lastPort }: Before,
 ): string {
@@ -154,7 +154,7 @@ function banner(
         ? `This project had port ${port} before, and keeps it; musterd --port ${USUAL_PORT} changes that.`
         : `Port ${USUAL_PORT} is in use by ${describePortUser(USUAL_PORT)}; this project has ${port}.`;
     lines.unshift(
-      ...(wanted.port === undefined ? [why] : []),
+      ...(options.port === undefined ? [why] : []),
       `Programs that are started in this project find it. For others:  export MUSTER_ENDPOINTS=${url}`,
     );
   }

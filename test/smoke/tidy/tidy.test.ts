@@ -102,8 +102,7 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
     types: [],
   },
   'apps/musterd': { values: ['base', 'cli', 'contract', 'gateway-app', 'sdk', 'server'], types: [] },
-  'apps/demo': { values: ['base', 'contract', 'sdk'], types: [] },
-  'apps/dev': { values: [], types: [] },
+  'apps/dev': { values: ['musterd', 'sdk'], types: [] },
   // Of disk: what a snapshot file says, and a data directory made of one; both work without a server.
   'apps/cli': {
     values: ['base', 'admission', 'contract', 'etcd', 'etcd-client', 'disk', 'registry'],
@@ -197,7 +196,7 @@ function withoutComments(text: string): string {
 
 /** Started by a command or a bundler, not by an import. */
 const ENTRY =
-  /(^|\/)(index|main|bootstrap|generate|sample-service|check-gateway-json)\.(ts|tsx|mjs)$|\.test\.tsx?$|vite\.config\.ts$|\.(worker|child|fixture)\.ts$/;
+  /(^|\/)(index|main|bootstrap|generate|check-gateway-json)\.(ts|tsx|mjs)$|\.test\.tsx?$|vite\.config\.ts$|\.(worker|child|fixture)\.ts$/;
 
 /** What a package's own table of exports names. */
 function exportedFiles(path: string): string[] {

@@ -31,7 +31,7 @@ export function registrationSuite(startCluster: StartCluster): void {
     await cluster?.close();
   });
 
-  const SAMPLE = fileURLToPath(new URL('../../../apps/demo/src/services/sample-service.ts', import.meta.url));
+  const SAMPLE = fileURLToPath(new URL('../../../apps/dev/src/start/sample-service.ts', import.meta.url));
 
   /**
    * Resolves when the view satisfies `holds`; the milliseconds it took. `of` is a registration that `holds` looks at too:

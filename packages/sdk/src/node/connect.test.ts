@@ -13,7 +13,11 @@ import { createTlsReader, readAuth } from './process/environment.ts';
 
 test('without endpoints the environment names them, or this machine is meant', async (t) => {
   const before = process.env.MUSTER_ENDPOINTS;
+  // The clone is a project with a registry of its own, once `npm start` has run there.
+  const cwd = process.cwd();
+  process.chdir(temporaryDirectory('no-project'));
   t.after(() => {
+    process.chdir(cwd);
     if (before === undefined) delete process.env.MUSTER_ENDPOINTS;
     else process.env.MUSTER_ENDPOINTS = before;
   });

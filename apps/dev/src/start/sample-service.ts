@@ -97,4 +97,6 @@ function answer(response: ServerResponse, registration: Registration, peers: Ser
   response.end(`${JSON.stringify(body)}\n`);
 }
 
+// If `npm start` is killed, its samples stop too.
+process.once('disconnect', () => process.kill(process.pid, 'SIGTERM'));
 await main();
