@@ -50,9 +50,6 @@ importers:
       '@muster/etcd-client':
         specifier: workspace:*
         version: link:../../packages/etcd-client
-      '@muster/gateway':
-        specifier: workspace:*
-        version: link:../../packages/gateway
       '@muster/http-server':
         specifier: workspace:*
         version: link:../../packages/http-server

@@ -1460,6 +1460,8 @@ paths:
         An HTTP stream has one selection and sends changes revision by revision. If the client stops reading, the
         server pauses the stream and later continues from history. The response does not end, so a generated client
         that reads whole responses must long-poll `GET /v1/kv` or a list of instances instead.
+      x-shorthand-parameters:
+        - $ref: "#/components/parameters/filterMetaByName"
       parameters:
         - $ref: "#/components/parameters/key"
         - $ref: "#/components/parameters/keyB64"
@@ -1476,9 +1478,11 @@ paths:
         - { name: cluster, in: query, description: Members and leader., schema: { type: boolean } }
         - $ref: "#/components/parameters/ns"
         - $ref: "#/components/parameters/filterStatus"
+        - $ref: "#/components/parameters/filterHealth"
         - $ref: "#/components/parameters/filterZone"
         - $ref: "#/components/parameters/filterVersion"
         - $ref: "#/components/parameters/filterTag"
+        - $ref: "#/components/parameters/filterMeta"
         - name: calls
           in: query
           description: |
@@ -1816,7 +1820,7 @@ components:
         name: tag,
         in: query,
         description: "The instance must have all of these tags. A comma separates tags, and `%2C` is a comma within one.",
-        schema: { type: array, items: { type: string, minLength: 1, maxLength: 128 }, maxItems: 16 },
+        schema: { type: array, items: { type: string, minLength: 1, maxLength: 2048 }, maxItems: 16 },
       }
     filterMeta:
       name: meta
@@ -1830,7 +1834,7 @@ components:
       name: meta.*
       in: query
       description: "`meta.team=red` requires the metadata `team` to be `red`. Several such filters can be combined."
-      schema: { type: string, maxLength: 1024 }
+      schema: { type: string, maxLength: 4096 }
     leaseId: { name: id, in: path, required: true, schema: { $ref: "#/components/schemas/LeaseId" } }
     serviceName:
       { name: name, in: path, required: true, schema: { $ref: "#/components/schemas/ServiceName" } }

@@ -21,26 +21,26 @@ export const NO_VERDICT: Verdict = {
   hasPassed: false,
 };
 
-/** Returns the check with its defaults, or else a text such as `/interval: 1s to 1h expected`. */
-export function parseCheck(from: Readonly<Record<string, unknown>>): StoredCheck | string {
+/** Returns the check with its defaults, or else the member that is wrong and what was expected of it. */
+export function parseCheck(from: Readonly<Record<string, unknown>>): StoredCheck | [string, string] {
   const { http, tcp, grpc, port, tls, interval = '10s', failures = 3, passes = 2 } = from;
   if ([http, tcp, grpc].filter((kind) => kind !== undefined).length !== 1)
-    return ': exactly one of http, tcp and grpc expected';
+    return ['check', 'exactly one of http, tcp and grpc'];
   if (http !== undefined && !matches(http, PATH))
-    return '/http: a path such as /healthz expected, in ASCII and without spaces';
-  if (tcp !== undefined && tcp !== true) return '/tcp: true expected';
+    return ['check.http', 'a path such as /healthz, in ASCII and without spaces'];
+  if (tcp !== undefined && tcp !== true) return ['check.tcp', 'true'];
   if (grpc !== undefined && grpc !== true && !matches(grpc, GRPC_SERVICE))
-    return '/grpc: true or the name of a service expected';
-  if (port !== undefined && !isCount(port, 65_535)) return '/port: 1 to 65535 expected';
+    return ['check.grpc', 'true or the name of a service'];
+  if (port !== undefined && !isCount(port, 65_535)) return ['check.port', '1 to 65535'];
   if (tls !== undefined && (typeof tls !== 'boolean' || tcp))
-    return '/tls: true or false expected, and only with http or grpc';
+    return ['check.tls', 'true or false, and only with http or grpc'];
   const intervalMs = durationWithin(interval, INTERVAL_MS);
-  if (intervalMs === undefined) return '/interval: 1s to 1h expected';
+  if (intervalMs === undefined) return ['check.interval', '1s to 1h'];
   const { timeout = intervalMs < DEFAULT_TIMEOUT_MS ? interval : '2s' } = from;
   if ((durationWithin(timeout, TIMEOUT_MS) ?? Number.POSITIVE_INFINITY) > intervalMs)
-    return '/timeout: 100ms to 1m expected, and no more than the interval';
-  if (!isCount(failures, RESULTS_MAX)) return `/failures: 1 to ${RESULTS_MAX} expected`;
-  if (!isCount(passes, RESULTS_MAX)) return `/passes: 1 to ${RESULTS_MAX} expected`;
+    return ['check.timeout', '100ms to 1m, and no more than the interval'];
+  if (!isCount(failures, RESULTS_MAX)) return ['check.failures', `1 to ${RESULTS_MAX}`];
+  if (!isCount(passes, RESULTS_MAX)) return ['check.passes', `1 to ${RESULTS_MAX}`];
   const fields = Object.entries({ http, tcp, grpc, port, tls, interval, timeout, failures, passes });
   return Object.fromEntries(fields.filter(([, value]) => value !== undefined)) as StoredCheck;
 }

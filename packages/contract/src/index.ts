@@ -50,6 +50,7 @@ export {
   shownInstance,
   withMembers,
 } from './instance-document.ts';
+export * from './instance-schema.ts';
 export { countParts, hasInexactNumber, JSON_PARTS_MAX, LONG_JSON_NAME, passedBound } from './json-bounds.ts';
 export { fromBase64, idFromHex, idToHex, leaseIdFromHex, toBase64, toBase64Url } from './json-codec.ts';
 export { jsonDifferences } from './json-differences.ts';

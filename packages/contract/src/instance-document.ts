@@ -16,7 +16,7 @@ import {
   type Verdict,
 } from './resources.ts';
 
-const WEIGHT_MAX = 1_000_000;
+export const WEIGHT_MAX = 1_000_000;
 /** The largest registration has about 300 parts. Every reader of a service parses its documents, so they are bounded. */
 export const DOCUMENT_BOUNDS = { depth: 64, parts: 4096 };
 /** A registration has the same limit. Parsing a much longer host name would block the thread. */
@@ -171,7 +171,7 @@ function cleaned(from: Record<string, unknown>): StoredInstance {
     isLost(from.status, own.status) ||
     isLost(from.weight, own.weight) ||
     isLost(from.health, health) ||
-    typeof check === 'string';
+    Array.isArray(check);
   // Every heartbeat comes here, and assignments are several times as fast as conditional spreads.
   const stored: Partial<StoredInstance> = {};
   if (isLabel(version)) stored.version = version;
@@ -185,7 +185,7 @@ function cleaned(from: Record<string, unknown>): StoredInstance {
   if (isTime(loadReportedAt)) stored.loadReportedAt = loadReportedAt;
   if (isObject(from.metadata)) stored.metadata = textMembers(from.metadata);
   if (from.permanent === true) stored.permanent = true;
-  if (typeof check === 'object') stored.check = check;
+  if (check && !Array.isArray(check)) stored.check = check;
   const verdict = stored.check && isObject(from.verdict) && parseVerdict(from.verdict);
   if (verdict) stored.verdict = verdict;
   Object.assign(stored, own);
@@ -202,7 +202,7 @@ function isLocation(text: unknown): text is string {
 }
 
 /** The bounds also reject JSON numbers such as 1e999, which parse as Infinity. */
-function isWithin(value: unknown, least: number, most: number): value is number {
+export function isWithin(value: unknown, least: number, most: number): value is number {
   return typeof value === 'number' && value >= least && value <= most;
 }
 

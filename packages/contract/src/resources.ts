@@ -53,5 +53,23 @@ export type TokenRequest = Schemas['TokenRequest'];
 export type ScopedToken = Schemas['ScopedToken'];
 export type Problem = Schemas['Problem'];
 
+/** Selects the instances that pass every filter. */
+export type InstanceFilter = {
+  /** An instance must have one of these statuses. */
+  readonly status?: readonly InstanceStatus[];
+  /** An instance must have one of these healths. */
+  readonly health?: readonly InstanceHealth[];
+  readonly zone?: string;
+  /**
+   * An exact version, or a caret range as in npm, such as `^2.1`. `^0.2` excludes 0.3, and both exclude prereleases such as
+   * `2.1.0-rc1`. Other ranges are refused.
+   */
+  readonly version?: string;
+  /** An instance must have all of these tags. */
+  readonly tag?: readonly string[];
+  /** An instance must have all of this metadata, such as `{ team: 'blue' }`. */
+  readonly metadata?: Readonly<Record<string, string>>;
+};
+
 export const INSTANCE_STATUSES = ['starting', 'up', 'draining', 'down', 'maintenance'] as const;
 export const INSTANCE_HEALTHS = ['passing', 'warning', 'critical', 'unknown'] as const;

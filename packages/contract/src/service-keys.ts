@@ -16,6 +16,9 @@ export const isNamespace = (name: string): boolean => /^[A-Za-z0-9][\w.-]{0,63}$
 /** Whether the REST API accepts this name for a service. */
 export const isServiceName = (name: string): boolean => /^[A-Za-z0-9][\w.-]{0,127}$/.test(name);
 
+/** Whether the REST API accepts this id for an instance. */
+export const isInstanceId = (id: string): boolean => /^[A-Za-z0-9][\w.:@-]{0,127}$/.test(id);
+
 /** The key prefix of a namespace or of one service. It ends in `/`, so that `user` never matches `user-admin`. */
 export function servicesPrefix(namespace: string, service = ''): string {
   return `/muster/${namespace}/services/${service === '' ? '' : `${service}/`}`;

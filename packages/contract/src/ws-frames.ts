@@ -6,7 +6,7 @@ import type {
   ClusterState,
   EntryResource,
   Instance,
-  InstanceStatus,
+  InstanceFilter,
   KeptAlive,
   Problem,
 } from './resources.ts';
@@ -53,13 +53,9 @@ export type KvSelection = {
   readonly only?: readonly ChangeKind[];
 };
 /** Instances of one service, or of all with `*`, that pass every filter. */
-export type ServiceSelection = {
+export type ServiceSelection = InstanceFilter & {
   readonly name: string;
   readonly ns?: string;
-  readonly status?: readonly InstanceStatus[];
-  readonly zone?: string;
-  readonly tag?: readonly string[];
-  readonly version?: string;
   /** The client sends requests to these instances, so it is listed among the service's observers. */
   readonly calls?: boolean;
 };

@@ -9,7 +9,6 @@ export type { RegistryContext } from './store/context.ts';
 export {
   changedInstance,
   decodeInstance,
-  type InstanceFilter,
   type InstanceId,
   instanceKey,
   instanceMatcher,
@@ -17,7 +16,6 @@ export {
   overrideKey,
   serviceSpan,
 } from './store/instances.ts';
-export { isVersionFilter, VERSION_FILTER_EXPECTED } from './store/version-filter.ts';
 export { noProberWarning } from './writer/checks.ts';
 export { noSuchInstance } from './writer/errors.ts';
 export { readLeaseLocally, revokePrevious, underImplicitLease } from './writer/implicit-leases.ts';
@@ -25,6 +23,5 @@ export { loopbackWarning } from './writer/loopback-warning.ts';
 export {
   type Precondition,
   type Registered,
-  type Registration,
   RegistryWriter,
 } from './writer/writer.ts';

@@ -126,7 +126,6 @@ const EXCEPTIONS = new Set([
   'apps/cli daemon:BadValue',
   'apps/cli daemon:parseBoolean',
   'apps/cli daemon:parseNames',
-  'apps/cli @muster/gateway/instance-put', // `service apply` accepts exactly what the REST API accepts
   // The prober runs the SDK's probes, which import only Node.
   'packages/daemon @muster/registry/health-checks',
   'packages/daemon @muster/sdk/health-probes',

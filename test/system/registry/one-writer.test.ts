@@ -68,9 +68,9 @@ test('undoing the drain of an absent instance keeps the rest of its override', a
 
 test('neither registers a wildcard address', async () => {
   for (const at of [{ url: 'http://0.0.0.0:8080' }, { url: 'grpc://[::]:80' }, { address: '::', port: 80 }])
-    await assert.rejects(send('PUT', instance('nowhere'), at), /is a wildcard address/);
+    await assert.rejects(send('PUT', instance('nowhere'), at), /a wildcard address/);
   await assert.rejects(send('PUT', instance('nowhere'), { url: 'http://a:0' }), /port .* instead of 0/);
-  await assert.rejects(ctl('register', 'nowhere', '--address=0.0.0.0'), /is a wildcard address/);
+  await assert.rejects(ctl('register', 'nowhere', '--address=0.0.0.0'), /a wildcard address/);
 });
 
 test('musterctl refuses the namespaces and metadata that REST refuses', async () => {

@@ -3632,11 +3632,17 @@ export interface operations {
                 /** @description Namespace of services. */
                 ns?: components["parameters"]["ns"];
                 status?: components["parameters"]["filterStatus"];
+                health?: components["parameters"]["filterHealth"];
                 zone?: components["parameters"]["filterZone"];
                 /** @description An exact version, or a caret range as in npm: `^2.1` matches 2.1.0 and later below 3, and `^0.2` matches 0.2.0 and later below 0.3. A prerelease such as `2.1.0-rc.2` matches only a range such as `^2.1.0-rc.1`. Other ranges, such as `~2.1`, `>=2` or `2.x`, are refused. */
                 version?: components["parameters"]["filterVersion"];
                 /** @description The instance must have all of these tags. A comma separates tags, and `%2C` is a comma within one. */
                 tag?: components["parameters"]["filterTag"];
+                /**
+                 * @description The instance must have all of this metadata. Each item is a name, `=` and a value, such as `team=red`. A comma
+                 *     separates items, and `%2C` is a comma within one. The shorthand for `meta=team=red` is `meta.team=red`.
+                 */
+                meta?: components["parameters"]["filterMeta"];
                 /**
                  * @description With `service`, declares that the client calls these instances. An HTTP stream cannot acknowledge changes,
                  *     so the list of observers reports it under `unknown`.
@@ -3652,6 +3658,8 @@ export interface operations {
                 only?: ("put" | "delete")[];
                 /** @description `key` allows merging several changes of a key when the client is behind. */
                 coalesce?: "none" | "key";
+                /** @description `meta.team=red` requires the metadata `team` to be `red`. Several such filters can be combined. */
+                "meta.*"?: components["parameters"]["filterMetaByName"];
             };
             header?: {
                 Accept?: components["parameters"]["accept"];

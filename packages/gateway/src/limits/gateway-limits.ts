@@ -51,10 +51,6 @@ export type GatewayLimits = CatalogLimits & {
   /** The deadline of a request without `X-Timeout`. */
   readonly deadlineMs: number;
   readonly deadlineMaxMs: number;
-  /** The TTL of a registration that does not specify one. */
-  readonly instanceTtlSeconds: number;
-  readonly instanceTtlMinSeconds: number;
-  readonly instanceTtlMaxSeconds: number;
   /** A `coalesce: key` subscription that is further behind than this gets a snapshot instead of history. */
   readonly replayRevisions: number;
   /** The interval at which the cluster's state is polled while a client watches it. */
@@ -92,9 +88,6 @@ export const DEFAULT_LIMITS: GatewayLimits = {
   goawayJitterMs: 5000,
   deadlineMs: 10_000,
   deadlineMaxMs: 60_000,
-  instanceTtlSeconds: 15,
-  instanceTtlMinSeconds: 2,
-  instanceTtlMaxSeconds: 86_400,
   replayRevisions: 10_000,
   clusterPollMs: 1000,
 };
@@ -120,8 +113,6 @@ export function gatewayLimits(overrides: Partial<GatewayLimits> = {}): GatewayLi
   atMost('sliceItemsFirst', 'scanItems');
   atMost('scanItems', 'scanItemsTotal');
   atMost('deadlineMs', 'deadlineMaxMs');
-  atMost('instanceTtlMinSeconds', 'instanceTtlSeconds');
-  atMost('instanceTtlSeconds', 'instanceTtlMaxSeconds');
   atMost('outFrameBytes', 'bufferedBytes');
   return limits;
 }

@@ -181,9 +181,10 @@ test('a query with very many wrong parameters gets a short answer', async () => 
 
 test('a query may have 100 parameters', async () => {
   const { ask } = testV1();
-  const filters = (length: number) => Array.from({ length }, (_, i) => `meta.m${i}=1`).join('&');
-  assert.equal((await ask(`/v1/services/s/instances?${filters(100)}`)).status, 200);
-  const refused = await ask(`/v1/services/s/instances?${filters(101)}`);
+  const filters = (length: number) =>
+    Array.from({ length }, (_, i) => (i % 2 ? `service=s${i}` : `meta.m${i}=1`)).join('&');
+  assert.equal((await ask(`/v1/sd/prometheus?${filters(100)}`)).status, 200);
+  const refused = await ask(`/v1/sd/prometheus?${filters(101)}`);
   assert.match(String((await json(refused)).detail), /at most 100 parameters/);
 });
 

@@ -31,7 +31,7 @@ test('an empty parameter is not taken for true, for all or for none', async () =
   await assertRefused(ask('/v1/kv?prefix=&all=', { method: 'DELETE' }), /all: expected boolean/);
   assert.equal((await ask('/v1/kv?prefix=&all', { method: 'DELETE' })).status, 200);
   for (const query of ['status=', 'health', 'tag=', 'tag=a&tag='])
-    await assertRefused(ask(`/v1/services/orders/instances?${query}`), /^query \/(status|health|tag)/);
+    await assertRefused(ask(`/v1/services/orders/instances?${query}`), /^(status|health|tag): expected/);
 });
 
 test('a version range that is not supported is refused, and does not select nothing', async () => {

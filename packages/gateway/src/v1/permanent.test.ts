@@ -52,14 +52,14 @@ test('a check that no server runs is shown with its defaults, gets no calls, and
 test('what cannot work is refused with the field', async () => {
   const { put } = setup();
   const cases: [object, RegExp][] = [
-    [{ permanent: true, ttl: 10 }, /permanent: neither ttl/],
-    [{ verdict: { health: 'passing' } }, /no member "verdict"/],
+    [{ permanent: true, ttl: 10 }, /permanent: expected neither ttl/],
+    [{ verdict: { health: 'passing' } }, /verdict: expected one of the fields/],
     [{ check: {} }, /exactly one of/],
     [{ check: { tcp: true, grpc: true } }, /exactly one of/],
-    [{ check: { tcp: false } }, /tcp: true expected/],
+    [{ check: { tcp: false } }, /tcp: expected true/],
     [{ check: { http: 'http://other/' } }, /a path such as/],
     [{ check: { http: '/a\r\nb: c' } }, /a path such as/],
-    [{ check: { tcp: true, interval: '10ms' } }, /interval: 1s to 1h/],
+    [{ check: { tcp: true, interval: '10ms' } }, /interval: expected 1s to 1h/],
     [{ check: { tcp: true, timeout: '11s' } }, /no more than the interval/],
     [{ port: undefined, check: { tcp: true } }, /a host and a port/],
   ];

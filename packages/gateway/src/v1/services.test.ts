@@ -65,7 +65,7 @@ test('a URL that nobody could call is refused, and one that was stored before st
   ]) {
     const refused = await put('a', { url });
     assert.equal(refused.status, 400, url);
-    assert.match((await json<{ detail: string }>(refused)).detail, /url: a URL such as http:.*expected/);
+    assert.match((await json<{ detail: string }>(refused)).detail, /^url: expected a URL such as http:/);
   }
   for (const url of ['grpc://[::1]:9000', 'unix:///run/orders.sock', 'http://10.0.0.7/orders?v=2']) {
     assert.ok((await put('b', { url })).ok, url);
@@ -85,7 +85,10 @@ test('an address that is no host is refused', async () => {
   for (const address of ['<img src=x>', 'a b', '10.0.0.7/orders', 'user@host', 'host:80', 'a,b c']) {
     const refused = await put('a', { address, port: 80 });
     assert.equal(refused.status, 400, address);
-    assert.match((await json<{ detail: string }>(refused)).detail, /address: the name or the IP address/);
+    assert.match(
+      (await json<{ detail: string }>(refused)).detail,
+      /^address: expected the name or the IP address/,
+    );
   }
   for (const address of [
     '10.0.0.7',

@@ -2,12 +2,13 @@
 import type { Steps } from '@muster/base';
 import {
   type Instance,
+  type InstanceFilter,
   type InstanceOverride,
   isServing,
   type OverrideList,
   type ServiceSummary,
 } from '@muster/contract';
-import { type InstanceFilter, instanceMatcher, isSameOverride } from '../store/instances.ts';
+import { instanceMatcher, isSameOverride } from '../store/instances.ts';
 import type { AddressIndex } from './address-index.ts';
 import { type Entry, Listing } from './listing.ts';
 import { lowerBound } from './sorted-list.ts';

@@ -6,6 +6,7 @@ import {
   decodeStored,
   type Heartbeat,
   type Instance,
+  type InstanceFilter,
   type InstanceOverride,
   type InstancePut,
   instanceOfKey,
@@ -132,15 +133,6 @@ export function changedInstance(kv: KeyValue, ns: string): Instance | undefined 
   if (!changes.has(kv)) changes.set(kv, decodeInstance(kv, ns));
   return changes.get(kv);
 }
-
-export type InstanceFilter = {
-  readonly status?: readonly string[];
-  readonly health?: readonly string[];
-  readonly zone?: string;
-  readonly version?: string;
-  readonly tag?: readonly string[];
-  readonly metadata?: Readonly<Record<string, string>>;
-};
 
 /** Compiles a filter into a test of whether an instance meets all of its conditions. */
 export function instanceMatcher(filter: InstanceFilter): (instance: Instance) => boolean {

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { INSTANCE_FILTERS } from '@muster/contract';
 import { fc } from '../../../../test/support/fast-check.ts';
-import { isVersionFilter, versionMatcher } from './version-filter.ts';
+import { versionMatcher } from './version-filter.ts';
 
 test('versions', () => {
   for (const [version, wanted, expected] of [
@@ -59,7 +60,7 @@ test('every filter that is accepted compiles', () => {
       fc.array(part, { maxLength: 6 }),
       (head, parts) => {
         const filter = head + parts.join('');
-        if (isVersionFilter(filter)) versionMatcher(filter)(filter.slice(1));
+        if (INSTANCE_FILTERS.version.accepts(filter)) versionMatcher(filter)(filter.slice(1));
       },
     ),
     { numRuns: 3000 },

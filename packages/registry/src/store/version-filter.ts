@@ -1,20 +1,9 @@
 /** The `version` filter of instances: an exact text, or a caret range as in npm. */
+import { CARET_RANGE } from '@muster/contract';
 import Range from 'semver/classes/range.js';
 
-/** One comparator only, so that a client cannot choose a range that is costly to compile or to test. */
-const CARET_RANGE = /^\^v?\d{1,9}(\.\d{1,9}){0,3}(-[\w.-]+)?(\+[\w.-]+)?$/;
-/** The other ranges of npm and its like, such as `~2.1`, `>=2`, `2.x`, `1 || 2` and `1 - 2`. */
-const OTHER_RANGE = /^[\^~<>=!]|^v?(\d+\.)+x(\.x)*$|\*|\|\|| - /i;
 /** This part of a version is compared. It is bounded because a direct write to the store can set any text. */
 const VERSION = /^v?(\d{1,9}(?:\.\d{1,9}){0,3})(?:-([^+]{1,64}))?/;
-
-/** Describes the input of `isVersionFilter` in error messages. */
-export const VERSION_FILTER_EXPECTED = 'an exact version or a caret range such as ^2.1';
-
-/** A version can be any text, so an unsupported range would pass for an exact version and select nothing. */
-export function isVersionFilter(text: string): boolean {
-  return CARET_RANGE.test(text) || !OTHER_RANGE.test(text);
-}
 
 /** Compiles a filter into a test of versions. A range reads a short version such as `2.1` as `2.1.0`. */
 export function versionMatcher(filter: string): (version: string | undefined) => boolean {

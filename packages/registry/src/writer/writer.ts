@@ -15,6 +15,7 @@ import {
   KvError,
   leaseIdFromHex,
   NO_SPACE_REMEDY,
+  type Registration,
   type StoredInstance,
   withMembers,
 } from '@muster/contract';
@@ -56,17 +57,6 @@ import {
   type StoredOverride,
   storeOverrideOp,
 } from './overrides.ts';
-
-/**
- * What an instance says about itself. `ttlSeconds` and `lease` count instead of the `ttl` and `leaseId` in `put`,
- * unless that is `permanent`. A `check` must have its defaults filled in.
- */
-export type Registration = {
-  readonly put: InstancePut;
-  readonly ttlSeconds: number;
-  /** The lease is granted unless it exists. By default the writer chooses its id. */
-  readonly lease?: bigint | undefined;
-};
 
 /** Throws to refuse a write. The write takes effect only if the key is still as this function has seen it. */
 export type Precondition = (current: Current) => void;

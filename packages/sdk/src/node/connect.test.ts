@@ -110,7 +110,7 @@ test('a URL that nobody could call is refused by the registry, and its owner hea
   t.after(() => server.stop());
   await using muster = connect({ endpoints: `127.0.0.1:${server.port}` });
   const registered = muster.services.register({ name: 'orders', url: 'http://localhost:undefined' });
-  await assert.rejects(registered, { code: 'BAD_REQUEST', message: /url: a URL such as http:.* expected/ });
+  await assert.rejects(registered, { code: 'BAD_REQUEST', message: /url: expected a URL such as http:/ });
   await using orders = await muster.services.register({ name: 'orders', url: 'http://localhost:80' });
   await assert.rejects(orders.update({ url: 'localhost:80' }), { code: 'BAD_REQUEST' });
 });

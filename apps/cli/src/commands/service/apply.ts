@@ -1,8 +1,15 @@
 /** `service apply` makes the permanent instances of a namespace what a file declares. */
 import { readFile } from 'node:fs/promises';
 import { text } from 'node:stream/consumers';
-import { isLoopback, isServing, KvError, NO_VERDICT, shownInstance } from '@muster/contract';
-import { type InstanceId, instanceKey, loopbackWarning, type Registration } from '@muster/registry';
+import {
+  isLoopback,
+  isServing,
+  KvError,
+  NO_VERDICT,
+  type Registration,
+  shownInstance,
+} from '@muster/contract';
+import { type InstanceId, instanceKey, loopbackWarning } from '@muster/registry';
 import type { Call, Run } from '../../parser/command.ts';
 import { listView } from '../../print/printer.ts';
 import { badArgs, errorText, Failure, onlyArg } from '../../process/failure.ts';

@@ -28,12 +28,12 @@ test('every wrong instance is named', () => {
   };
   const expected = [
     'namespace: .*--namespace',
-    'db/a: expected no member "prot"',
-    'db/b: version: expected string: put the value in quotes',
-    'db/c: permanent: neither ttl',
-    'db/d: check: a host and a port',
-    'db/e: expected url',
-    'db/f/g: an id begins',
+    'db/a: prot: expected one of the fields url, address',
+    'db/b: version: expected text.* got 1.2: put the value in quotes',
+    'db/c: permanent: expected neither ttl',
+    'db/d: check: expected a host and a port',
+    'db/e: url: expected a value, or else address and port',
+    'db/f/g: id: expected an id that begins',
     'list: expected instances by their ids',
   ];
   const text = JSON.stringify({ namespace: 'x', services: { db, list: [] } });

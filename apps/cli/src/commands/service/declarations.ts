@@ -1,10 +1,14 @@
 /** Reads the file of `service apply`, which maps `services` to names, names to ids, and ids to registrations. */
-import { hostAndPort, KvError } from '@muster/contract';
-import { parseRegistration } from '@muster/gateway/instance-put';
-import type { Registration } from '@muster/registry';
+import {
+  checkValues,
+  FieldError,
+  hostAndPort,
+  NAME_FIELDS,
+  parseRegistration,
+  type Registration,
+} from '@muster/contract';
 import { parse } from 'yaml';
 import { Exit, Failure } from '../../process/failure.ts';
-import { INSTANCE, INSTANCE_RULE, SERVICE, SERVICE_RULE } from './names.ts';
 
 /** The registrations by service and id. A service may have none. */
 export type Declarations = ReadonlyMap<string, ReadonlyMap<string, Registration>>;
@@ -36,35 +40,38 @@ export function parseDeclarations(text: string, file: string): Declarations {
   const problems = unknown.map(
     (key) => `${key}: expected only services here${key === 'namespace' ? ': use --namespace' : ''}`,
   );
+  const attempt = (where: string, check: () => void) => {
+    try {
+      check();
+    } catch (error) {
+      if (!(error instanceof FieldError)) throw error;
+      problems.push(
+        `${where}: ${error.message.replace(/expected text.*got [\d.]+$/, '$&: put the value in quotes')}`,
+      );
+    }
+  };
   const services = new Map<string, Map<string, Registration>>();
   for (const [service, instances] of Object.entries(root.services)) {
     const own = new Map<string, Registration>();
     services.set(service, own);
-    if (!SERVICE.test(service)) problems.push(`${service}: ${SERVICE_RULE}`);
+    attempt(service, () => checkValues(NAME_FIELDS, { name: service }));
     if (!isMap(instances))
       problems.push(`${service}: expected instances by their ids, such as ${EXAMPLE}, or {}`);
-    for (const [id, fields] of Object.entries(isMap(instances) ? instances : {})) {
-      const parsed = INSTANCE.test(id) ? parseDeclaredFields(fields) : INSTANCE_RULE;
-      if (typeof parsed === 'string') problems.push(`${service}/${id}: ${parsed}`);
-      else own.set(id, parsed);
-    }
+    for (const [id, fields] of Object.entries(isMap(instances) ? instances : {}))
+      attempt(`${service}/${id}`, () => own.set(id, parseDeclaredInstance(id, fields)));
   }
   if (problems.length > 0) throw refuse(problems);
   return services;
 }
 
-/** Returns what is wrong if the fields are no registration. */
-function parseDeclaredFields(fields: unknown): Registration | string {
-  if (!isMap(fields)) return `expected the fields of an instance under its id, as in ${EXAMPLE}`;
-  if (fields.permanent === false) return 'permanent: a file declares only permanent instances';
-  try {
-    const registration = parseRegistration({ ...fields, permanent: true });
-    return hostAndPort(registration.put) ? registration : 'expected url, or address and port';
-  } catch (error) {
-    const { code, detail = '' } = KvError.from(error);
-    if (code !== 'BAD_REQUEST') throw error;
-    return detail.replace(/^body \/(: )?/, '').replace(/: expected string$/, '$&: put the value in quotes');
-  }
+function parseDeclaredInstance(id: string, fields: unknown): Registration {
+  checkValues(NAME_FIELDS, { id });
+  if (!isMap(fields)) throw new FieldError('id', `the fields of an instance under it, as in ${EXAMPLE}`);
+  if (fields.permanent === false)
+    throw new FieldError('permanent', 'true, because a file declares only permanent instances');
+  const registration = parseRegistration({ ...fields, permanent: true });
+  if (!hostAndPort(registration.put)) throw new FieldError('url', 'a value, or else address and port');
+  return registration;
 }
 
 function isMap(value: unknown): value is Record<string, unknown> {

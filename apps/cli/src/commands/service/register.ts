@@ -1,16 +1,9 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { Prng } from '@muster/base';
-import { isInstanceHost, isWildcard, KvError, parseSeconds } from '@muster/contract';
+import { isInstanceHost, isWildcard, KvError, parseSeconds, type Registration } from '@muster/contract';
 import { NodeClock } from '@muster/http-server/clock';
 import type { CallOptions } from '@muster/kv';
-import {
-  Catalog,
-  type InstanceId,
-  instanceKey,
-  loopbackWarning,
-  type Registration,
-  RegistryWriter,
-} from '@muster/registry';
+import { Catalog, type InstanceId, instanceKey, loopbackWarning, RegistryWriter } from '@muster/registry';
 import type { EtcdClient } from '../../client/connect.ts';
 import { guard } from '../../client/mutex.ts';
 import { openSession } from '../../client/session.ts';

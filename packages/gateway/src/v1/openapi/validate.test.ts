@@ -9,6 +9,6 @@ test('a refusal names a bound in plain words', async () => {
   assert.equal(await detail('/v1/kv?limit=0'), 'query /limit: expected at least 1');
   assert.equal(await detail('/v1/kv?limit=1001'), 'query /limit: expected at most 1000');
   const tags = Array.from({ length: 5000 }, () => 'a');
-  const refused = await detail('/v1/services/a/instances/b', putJson({ tags }));
+  const refused = await detail('/v1/services/a/instances/b', putJson({ tags }, 'PATCH'));
   assert.match(String(refused), /^body \/tags: expected at most \d+ items$/);
 });

@@ -1,10 +1,13 @@
 /** Validates requests against the OpenAPI document. */
 import { assert, type Steps, utf8TextOrUndefined } from '@muster/base';
 import {
+  checkValue,
   DOCUMENT_BOUNDS,
+  INSTANCE_FILTERS,
   JSON_PARTS_MAX,
   KvError,
   LONG_JSON_NAME,
+  NAME_FIELDS,
   parseAnyNames,
   passedBound,
 } from '@muster/contract';
@@ -53,7 +56,7 @@ export class OperationValidator {
           name: p.name,
           key: where === 'header' ? p.name.toLowerCase() : p.name,
           coerce: coercion(document.resolve(p.schema)),
-          check: getCheck(p.schema),
+          check: getParameterCheck(p),
         }));
     const query = checked('query');
     this.#query = new Map(query.filter((p) => !p.name.endsWith('*')).map((p) => [p.name, p]));
@@ -61,7 +64,10 @@ export class OperationValidator {
     this.#headers = checked('header');
     this.#path = checked('path');
     this.#body = new Map(
-      Object.entries(operation.bodySchemas).map(([type, schema]) => [type, getCheck(schema)]),
+      Object.entries(operation.bodySchemas).map(([type, schema]) => [
+        type,
+        schema.$ref === `${SCHEMAS}InstancePut` ? CHECKED_LATER : getCheck(schema),
+      ]),
     );
   }
 
@@ -147,6 +153,20 @@ const PAST_BOUND = {
 };
 
 const NO_ERRORS: readonly ErrorObject[] = [];
+/** `parseFilter` and `parseRegistration` check these values. */
+const CHECKED_LATER: Check = () => NO_ERRORS;
+const SCHEMAS = '#/components/schemas/';
+const NAME_SCHEMAS: Readonly<Record<string, keyof typeof NAME_FIELDS>> = {
+  ServiceName: 'name',
+  InstanceId: 'id',
+  Namespace: 'namespace',
+};
+/** The query parameters that filter instances. */
+export const FILTER_PARAMETERS = [
+  ...Object.keys(INSTANCE_FILTERS).filter((name) => name !== 'metadata'),
+  'meta',
+  'meta.*',
+];
 
 function getCheck(schema: JsonSchema): Check {
   const validate = VALIDATORS.get(JSON.stringify(schema)) as ValidateFunction | undefined;
@@ -154,11 +174,15 @@ function getCheck(schema: JsonSchema): Check {
   return (value) => (validate(value) ? NO_ERRORS : (validate.errors ?? NO_ERRORS));
 }
 
-/** Throws BAD_REQUEST unless the value fits `schema`, which must be that of a request's body in the document. */
-export function validateBody(schema: JsonSchema, value: unknown): void {
-  const wrong: Violation[] = [];
-  collect(wrong, 'body', '', getCheck(schema), value);
-  refuse(wrong);
+/** The contract's schema checks what it defines, so that REST refuses it in the same words as the SDK and the commands. */
+function getParameterCheck({ name, in: where, schema }: Parameter): Check {
+  if (where === 'query' && FILTER_PARAMETERS.includes(name)) return CHECKED_LATER;
+  const field = NAME_SCHEMAS[String(schema.$ref).replace(SCHEMAS, '')];
+  if (field === undefined) return getCheck(schema);
+  return (value) => {
+    checkValue(field, NAME_FIELDS[field], value, where);
+    return NO_ERRORS;
+  };
 }
 
 function parseJson(text: string, bytes: Uint8Array): unknown {

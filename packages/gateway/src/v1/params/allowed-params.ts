@@ -14,7 +14,7 @@ export function requireAllowedParams(query: object, what: string, allowed: reado
   const unexpected = Object.entries(query)
     .filter(([name, value]) => value !== undefined && value !== false && value !== DEFAULTS[name])
     .map(([name]) => name)
-    .filter((name) => !allowed.includes(name));
+    .filter((name) => !allowed.includes(name.replace(/\..*/s, '.*')));
   if (unexpected.length === 0) return;
   const expected = `one of ${allowed.join(', ')}`;
   throw badRequest(

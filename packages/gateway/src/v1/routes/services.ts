@@ -1,8 +1,11 @@
 /** `/v1/services`: discovery and registration. */
 import { setMember } from '@muster/base';
 import {
+  checkValues,
   DEFAULT_NAMESPACE,
   type Heartbeat,
+  INSTANCE_FILTERS,
+  type InstanceFilter,
   type InstanceList,
   type InstancesAtUrls,
   idToHex,
@@ -10,6 +13,7 @@ import {
   leaseIdFromHex,
   type NamespaceList,
   type OverrideList,
+  parseRegistration,
   type RegistrationResult,
   type ServiceList,
   socketAddress,
@@ -18,10 +22,8 @@ import type { CallOptions } from '@muster/kv';
 import {
   decodeInstance,
   findNamespaces,
-  type InstanceFilter,
   type InstanceId,
   instanceKey,
-  isVersionFilter,
   type Listing,
   loopbackWarning,
   noProberWarning,
@@ -30,7 +32,6 @@ import {
   type Registered,
   type Snapshot,
   serviceSpan,
-  VERSION_FILTER_EXPECTED,
 } from '@muster/registry';
 import { badRequest } from '../../http/problem-details.ts';
 import { emptyReply, headerMap, type Reply } from '../../http/reply.ts';
@@ -42,7 +43,6 @@ import { type ReadResult, respondConditionally } from '../responses/long-poll.ts
 import { listingJson, SHORT_BYTES, streamedJson } from '../responses/streamed-json.ts';
 import { preconditionsHold, readPreconditions } from '../routing/preconditions.ts';
 import type { V1Request } from '../routing/router.ts';
-import { toRegistration } from './instance-put.ts';
 import { parseLongPoll } from './wait-params.ts';
 
 export const SERVICE_HANDLERS = {
@@ -62,7 +62,6 @@ export const SERVICE_HANDLERS = {
 };
 
 const NAMESPACES_MAX = 256;
-const FILTERS = ['status', 'health', 'zone', 'version', 'tag'];
 
 type Namespaced = { readonly query: { readonly ns?: string }; header(name: string): string | undefined };
 
@@ -76,8 +75,6 @@ function instanceId(request: Namespaced & { path(name: string): string }): Insta
 
 /** The items of `meta` and the parameters `meta.<name>` become `metadata`. */
 export function parseFilter(query: Readonly<Record<string, unknown>>): InstanceFilter {
-  if (typeof query.version === 'string' && !isVersionFilter(query.version))
-    throw badRequest(`query /version: ${VERSION_FILTER_EXPECTED} expected`);
   const filter: { [name: string]: unknown; metadata?: Record<string, unknown> } = {};
   const requireMetadata = (name: string, value: unknown): void => {
     filter.metadata ??= {};
@@ -87,12 +84,15 @@ export function parseFilter(query: Readonly<Record<string, unknown>>): InstanceF
   };
   for (const item of (query.meta ?? []) as readonly string[]) {
     const equals = item.indexOf('=');
-    requireMetadata(item.slice(0, equals), item.slice(equals + 1));
+    // A name without a value is refused below.
+    if (equals > 0) requireMetadata(item.slice(0, equals), item.slice(equals + 1));
+    else requireMetadata(item, true);
   }
   for (const [name, value] of Object.entries(query)) {
     if (name.startsWith('meta.')) requireMetadata(name.slice('meta.'.length), value);
-    else if (FILTERS.includes(name)) filter[name] = value;
+    else if (Object.hasOwn(INSTANCE_FILTERS, name)) filter[name] = value;
   }
+  checkValues(INSTANCE_FILTERS, filter, 'query');
   return filter as InstanceFilter;
 }
 
@@ -185,7 +185,7 @@ async function putInstance(
   request: V1Request<'putInstance'> | V1Request<'putInstanceByPost'>,
 ): Promise<Reply> {
   const name = instanceId(request);
-  const registration = toRegistration(context.limits, await request.json());
+  const registration = parseRegistration(await request.json());
   const registered = await context.registry.register(
     name,
     registration,

@@ -94,6 +94,6 @@ test('a frame that is made of query parameters is checked the same way', () => {
   assert.equal(frameViolation({ t: 'sub', id: 'a', sel: { service: { name: 'orders' } } }), undefined);
   assert.deepEqual(frameViolation({ t: 'sub', id: 'a', sel: { service: { name: 'orders', zone: '' } } }), {
     pointer: '/sel/service/zone',
-    expected: 'text of 1 to 128 characters',
+    expected: 'text of 1 to 128 characters, got ""',
   });
 });

@@ -1,6 +1,11 @@
 /** Parses clients' watch frames strictly. Anything outside the frame schema is refused, saying what was expected. */
-import type { ClientFrame, FrameResult } from '@muster/contract';
-import { isVersionFilter, VERSION_FILTER_EXPECTED } from '@muster/registry';
+import {
+  type ClientFrame,
+  checkValues,
+  FieldError,
+  type FrameResult,
+  INSTANCE_FILTERS,
+} from '@muster/contract';
 import type { AnySchemaObject, ErrorObject, ValidateFunction } from 'ajv/dist/2020.js';
 import { VALIDATORS } from '../gen/frame-validators.ts';
 
@@ -13,8 +18,7 @@ export function parseClientFrame(source: string): FrameResult<ClientFrame> {
   } catch {
     return { ok: false, pointer: '', expected: 'JSON' };
   }
-  if (typeof value !== 'object' || value === null || Array.isArray(value))
-    return { ok: false, pointer: '', expected: 'an object' };
+  if (!isObject(value)) return { ok: false, pointer: '', expected: 'an object' };
   const frame = value as ClientFrame;
   const violation = frameViolation(frame);
   if (!violation) return { ok: true, frame };
@@ -28,11 +32,19 @@ type Violation = { readonly pointer: string; readonly expected: string };
 export function frameViolation(frame: ClientFrame): Violation | undefined {
   const validate = VALIDATORS.get(frame.t) as ValidateFunction | undefined;
   if (!validate) return { pointer: '/t', expected: `one of ${[...VALIDATORS.keys()].join(', ')}` };
-  if (!validate(frame)) return toViolation(validate.errors?.at(-1) as ErrorObject);
-  const version = frame.t === 'sub' && 'service' in frame.sel ? frame.sel.service.version : undefined;
-  if (version === undefined || isVersionFilter(version)) return undefined;
-  return { pointer: '/sel/service/version', expected: VERSION_FILTER_EXPECTED };
+  try {
+    // Filters come first, so that they are refused in the same words as elsewhere. The frame may have any shape so far.
+    const { sel } = frame as { sel?: { service?: object } };
+    if (isObject(sel?.service)) checkValues(INSTANCE_FILTERS, sel.service);
+  } catch (error) {
+    if (!(error instanceof FieldError)) throw error;
+    return { pointer: `/sel/service/${error.field}`, expected: error.expected };
+  }
+  return validate(frame) ? undefined : toViolation(validate.errors?.at(-1) as ErrorObject);
 }
+
+const isObject = (value: unknown): value is object =>
+  typeof value === 'object' && value !== null && !Array.isArray(value);
 
 function toViolation({ keyword, instancePath, params, parentSchema = {} }: ErrorObject): Violation {
   const at = (member: string, expected: string) => ({ pointer: `${instancePath}/${member}`, expected });

@@ -1,13 +1,13 @@
 /** Defines which keys a subscription covers, and how its items and events are serialized. */
-import { DEFAULT_NAMESPACE, type Instance, type KvSelection, type ServiceSelection } from '@muster/contract';
-import type { Event, KeyValue, WatchFilter } from '@muster/kv';
 import {
-  changedInstance,
+  DEFAULT_NAMESPACE,
+  type Instance,
   type InstanceFilter,
-  instanceMatcher,
-  instanceName,
-  serviceSpan,
-} from '@muster/registry';
+  type KvSelection,
+  type ServiceSelection,
+} from '@muster/contract';
+import type { Event, KeyValue, WatchFilter } from '@muster/kv';
+import { changedInstance, instanceMatcher, instanceName, serviceSpan } from '@muster/registry';
 import { keyName, toEntry } from '../json/kv-entries.ts';
 import { type KeySpan, toKeySpan } from '../params/keys.ts';
 

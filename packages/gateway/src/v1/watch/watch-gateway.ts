@@ -12,12 +12,12 @@ import { Outboxes } from '../../outbox/outbox.ts';
 import type { ClusterWatch } from '../context/cluster-state.ts';
 import { getRevision, type V1Context } from '../context/context.ts';
 import type { Observers } from '../observers/observers.ts';
+import { FILTER_PARAMETERS } from '../openapi/validate.ts';
 import { requireAllowedParams } from '../params/allowed-params.ts';
 import { parseCursor } from '../params/cursors.ts';
 import { keyOfQuery, SPAN_PARAMETERS, spanOfQuery } from '../params/keys.ts';
-import { readNamespace } from '../routes/services.ts';
+import { parseFilter, readNamespace } from '../routes/services.ts';
 import type { V1Request } from '../routing/router.ts';
-import { frameViolation } from './client-frames.ts';
 import { HttpWatch, type StreamFormat, type StreamOwner, streamHeaders } from './http-stream.ts';
 import type { RenewalBatcher } from './renewal-batcher.ts';
 import { kvSelection, type Selection, serviceSelection } from './selection.ts';
@@ -151,8 +151,7 @@ function chooseFormat(accept: string | undefined): StreamFormat {
   return (accept ?? '').toLowerCase().includes('text/event-stream') ? 'sse' : 'ndjson';
 }
 
-const SERVICE_FILTERS = ['status', 'zone', 'version', 'tag'];
-const SERVICE_PARAMETERS = ['ns', ...SERVICE_FILTERS, 'calls'];
+const SERVICE_PARAMETERS = ['service', 'ns', ...FILTER_PARAMETERS, 'calls'];
 const STREAM_PARAMETERS = ['since', 'snapshot', 'coalesce'];
 
 function streamSelection(request: WatchRequest): Selection | 'cluster' {
@@ -170,27 +169,10 @@ function streamSelection(request: WatchRequest): Selection | 'cluster' {
     return 'cluster';
   }
   if (query.service !== undefined) {
-    requireAllowedParams(query, 'a watch of services', [
-      'service',
-      ...SERVICE_PARAMETERS,
-      ...STREAM_PARAMETERS,
-    ]);
-    return parseServiceSelection(request);
+    requireAllowedParams(query, 'a watch of services', [...SERVICE_PARAMETERS, ...STREAM_PARAMETERS]);
+    return serviceSelection({ name: query.service, ns: readNamespace(request), ...parseFilter(query) });
   }
   const allowed = [...SPAN_PARAMETERS, 'keysOnly', 'prevKv', 'only', ...STREAM_PARAMETERS];
   requireAllowedParams(query, 'a watch of keys', allowed);
   return { ...kvSelection(query), span: span ?? { key: key as Uint8Array } };
-}
-
-/** Applies the same validation as for a `sub` frame. */
-function parseServiceSelection(request: WatchRequest): Selection {
-  const filters = Object.entries(request.query).filter(([name]) => SERVICE_FILTERS.includes(name));
-  const service = {
-    name: request.query.service as string,
-    ns: readNamespace(request),
-    ...Object.fromEntries(filters),
-  };
-  const wrong = frameViolation({ t: 'sub', id: 'query', sel: { service } });
-  if (wrong) throw badRequest(`query ${wrong.pointer.replace('/sel', '')}: ${wrong.expected} expected`);
-  return serviceSelection(service);
 }

@@ -494,5 +494,5 @@ export class WsSession {
 }
 
 function badFrame(pointer: string, expected: string): KvError {
-  return badRequest(`frame ${pointer || '/'}: ${expected} expected`, [{ in: 'body', pointer, expected }]);
+  return badRequest(`frame ${pointer || '/'}: expected ${expected}`, [{ in: 'body', pointer, expected }]);
 }

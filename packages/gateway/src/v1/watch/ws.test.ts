@@ -484,7 +484,7 @@ test('a subscription that cannot be is ended with its reason; the socket goes on
   watcher.send({ t: 'sub', id: 'name', sel: { service: { name: '_x' } } });
   const refused = (await watcher.next('end')).problem;
   assert.deepEqual([refused?.code, refused?.retryable], ['BAD_REQUEST', false]);
-  assert.match(refused?.detail ?? '', /\/sel\/service\/name: a service name/);
+  assert.match(refused?.detail ?? '', /\/sel\/service\/name: expected a service name/);
   server.api.failure = new KvError('NO_LEADER');
   watcher.send({ t: 'sub', id: 'snap', sel: kv('k'), snapshot: true });
   const { problem } = await watcher.next('end');
