@@ -4,6 +4,8 @@ import openapiTS, { astToString, COMMENT_HEADER } from 'openapi-typescript';
 import { parse } from 'yaml';
 import { compileFrameSchemas, compileSchemas } from '../packages/gateway/src/v1/openapi/compile-schemas.ts';
 import { METHODS, SHORTHANDS } from '../packages/gateway/src/v1/openapi/document.ts';
+import { formatErrorsPage } from './errors-page.ts';
+import { formatFlagsPage } from './flags-page.ts';
 import { withLimitTables } from './limits-table.ts';
 
 const SOURCE = new URL('./gateway.v1.yaml', import.meta.url);
@@ -24,13 +26,15 @@ function withShorthands(yaml: string): string {
   return JSON.stringify(document);
 }
 
-/** The generated files: types for both sides of the wire, the document as the gateway serves it, its validators, and the tables of limiters. */
+/** The generated files: types for both sides of the wire, the document as the gateway serves it, its validators, and the references of limiters, errors and flags. */
 export async function generate(): Promise<Generated[]> {
   const yaml = readFileSync(SOURCE, 'utf8');
   const types = await openapiTS(withShorthands(yaml), { silent: true, defaultNonNullable: false });
   const json = `${JSON.stringify(parse(yaml), null, 1)}\n`;
   return [
     { target: LIMITS, text: withLimitTables(readFileSync(LIMITS, 'utf8')) },
+    { target: new URL('../docs/reference/errors.md', import.meta.url), text: formatErrorsPage() },
+    { target: new URL('../docs/reference/flags.md', import.meta.url), text: formatFlagsPage() },
     {
       target: new URL('../packages/contract/src/gen/openapi.ts', import.meta.url),
       text: COMMENT_HEADER + astToString(types),

@@ -1,6 +1,7 @@
 /**
  * The error table lists every expected failure. Texts and gRPC codes are etcd's (clients match on the exact text);
  * `http` is the status under `/v1`, while `/v3` derives its status from the gRPC code as etcd's gateway does.
+ * `openapi/errors.yaml` has the cause and the remedy of each.
  */
 export const GrpcCode = {
   OK: 0,
@@ -164,7 +165,6 @@ export const ERRORS = {
   UNSUPPORTED_MEDIA_TYPE: row('unsupported media type', G.INVALID_ARGUMENT, 415),
   UNPROCESSABLE: row('unprocessable', G.INVALID_ARGUMENT, 422),
   RATE_LIMITED: row('too many requests', G.RESOURCE_EXHAUSTED, 429, true),
-  ORIGIN_NOT_ALLOWED: row('origin not allowed', G.PERMISSION_DENIED, 403),
   INSTANCE_EXPIRED: row('instance expired', G.NOT_FOUND, 404),
   NO_INSTANCE: row('no instance', G.UNAVAILABLE, 503, true),
   UNAVAILABLE: row('the cluster cannot be reached', G.UNAVAILABLE, 503, true),

@@ -1,0 +1,41 @@
+/** Writes the reference of error codes from `errors.yaml` and the server's table. */
+import { readFileSync } from 'node:fs';
+import { parse } from 'yaml';
+import { ERRORS, type ErrorRow, GrpcCode } from '../packages/contract/src/errors.ts';
+
+type Explanation = { readonly cause: string; readonly remedy: string };
+
+/** Maps the title of each section to its codes. */
+export const EXPLANATIONS: Readonly<Record<string, Readonly<Record<string, Explanation>>>> = parse(
+  readFileSync(new URL('./errors.yaml', import.meta.url), 'utf8'),
+);
+
+const HEAD = `<!-- Generated from openapi/errors.yaml by \`npm run generate\`. Do not edit it. -->
+
+# Errors
+
+Every failure has a stable code: \`code\` in a problem document of the [REST API](rest.md), and \`error.code\` in the
+[SDK](sdk.md). Check the code and not the message, which says more about the single case. etcd's clients and \`musterctl\` get
+the text and the gRPC status instead, so search this page for the text.
+
+The HTTP status is that of \`/v1\`. *Retryable* means that the same request may succeed later, but not that it had no effect:
+the SDK marks a write that may have been applied as \`ambiguous\`. Requests that are refused before they reach the API get
+plain text without a code: 403 and 421 for [web pages](../operating/browsers.md), and 431 for [long headers](limits.md).
+`;
+
+function formatRow({ text, http, grpc, retryable }: ErrorRow): string {
+  const status = Object.entries(GrpcCode).find(([, number]) => number === grpc)?.[0];
+  return `\`${text}\` (HTTP ${http}, gRPC ${status}${retryable ? ', retryable' : ''})`;
+}
+
+export function formatErrorsPage(): string {
+  const rows: Readonly<Record<string, ErrorRow | undefined>> = ERRORS;
+  const sections = Object.entries(EXPLANATIONS).flatMap(([title, codes]) => [
+    `## ${title}\n`,
+    ...Object.entries(codes).map(([code, { cause, remedy }]) => {
+      const facts = rows[code] ? `${formatRow(rows[code])}\n\n` : '';
+      return `### \`${code}\`\n\n${facts}- **Cause:** ${cause}\n- **Remedy:** ${remedy}\n`;
+    }),
+  ]);
+  return [HEAD, ...sections].join('\n');
+}
