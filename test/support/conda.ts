@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { missing } from './missing.ts';
 
 const HOME = fileURLToPath(new URL('../../node_modules/.cache/muster-test/conda', import.meta.url));
-const VERSIONS = { caddy: '2.11.2', consul: '1.7.3', traefik: '3.7.1' } as const;
+const VERSIONS = { actionlint: '1.7.12', caddy: '2.11.2', consul: '1.7.3', traefik: '3.7.1' } as const;
 const PACKAGES = Object.entries(VERSIONS).map(([name, version]) => `${name}=${version}`);
 const STAMP = join(HOME, 'installed.txt');
 
@@ -24,7 +24,9 @@ export function installCondaPrograms(): void {
     (name) => spawnSync(name, ['--version']).status === 0,
   );
   if (installer === undefined)
-    throw new Error('Caddy, Consul and Traefik come from conda-forge: install micromamba, and try again.');
+    throw new Error(
+      'actionlint, Caddy, Consul and Traefik come from conda-forge: install micromamba, and try again.',
+    );
   console.log(`Installing with ${installer}: ${PACKAGES.join(' ')}`);
   rmSync(HOME, { recursive: true, force: true });
   const options = ['--yes', '--quiet', '--prefix', HOME, '--override-channels', '--channel', 'conda-forge'];
