@@ -42,7 +42,7 @@ export async function startGateway(values: FlagValues, log: Logger): Promise<Run
   await upstream.start();
   const { remote } = upstream;
   const { api, concurrency, issuers } = createApis(upstream, clock);
-  const { gateway, v1, http, connectionLimiter, failReadiness, serveAdapters } = await openFrontend(runtime, {
+  const frontend = await openFrontend(runtime, {
     role: 'gateway',
     api,
     concurrency,
@@ -53,10 +53,10 @@ export async function startGateway(values: FlagValues, log: Logger): Promise<Run
     inspect: (clientUrls, call) => upstream.inspect(clientUrls, call),
     memberUrls: () => remote.endpoints.map((url) => (/^\w+:/.test(url) ? url : `http://${url}`)),
   });
+  const { registry, gateway, v1, http, connectionLimiter, failReadiness, serveAdapters } = frontend;
   upstream.onConnection = () => {
     issuers.reconnected();
-    v1.catalog.reconnected();
-    v1.services.reconnected();
+    registry.reconnected();
   };
   const tls = loadIdentity(values, log);
   const port = await ClientPort.open({ urls, http, http1Only: true, tls, limits, connectionLimiter, budget });

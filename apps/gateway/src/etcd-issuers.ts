@@ -2,9 +2,10 @@
  * The issuers of scoped tokens in front of etcd, which knows no such tokens. The gateway checks them itself, as a user
  * with the role root. What it must remember is kept in etcd's roles, which only root can list and change.
  */
+
 import { randomBytes } from 'node:crypto';
 import { type Clock, hex, setRecent, sleep, utf8 } from '@muster/base';
-import { KvError, permitted } from '@muster/contract';
+import { isRefusal, KvError, permitted } from '@muster/contract';
 import type { FoundIssuer, Issuer, Issuers } from '@muster/gateway';
 import {
   ALL_PERMISSIONS,
@@ -242,9 +243,9 @@ function unless<T>(code: KvError['code'], asked: Promise<T>): Promise<T | undefi
 
 /** A refusal of the gateway's own login must not look like one of the client's token. */
 function withSetupAdvice(thrown: unknown): never {
-  const { code, row, message } = KvError.from(thrown);
+  const { code, message } = KvError.from(thrown);
   if (code === 'AUTH_OLD_REVISION')
     throw new KvError('UNAVAILABLE', { detail: 'the users keep changing: try again' });
-  if (row.http !== 401 && row.http !== 403) throw thrown;
+  if (!isRefusal(thrown)) throw thrown;
   throw new KvError('NOT_CAPABLE', { detail: `${NEEDS_ROOT} (${message})` });
 }

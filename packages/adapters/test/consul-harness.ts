@@ -1,10 +1,11 @@
 /** Consul's port as a server composes it, over a store in memory. */
+
 import { type IncomingHttpHeaders, request } from 'node:http';
 import type { TestContext } from 'node:test';
 import { MemoryBudget, Refusals } from '@muster/admission';
 import { Prng, utf8 } from '@muster/base';
 import { ConnectionLimiter } from '@muster/http-server';
-import { type Credentials, instanceKey } from '@muster/registry';
+import { type Credentials, instanceKey, Registry } from '@muster/registry';
 import { RealClock } from '../../../test/support/real-clock.ts';
 import { until } from '../../../test/support/until.ts';
 import { createV1, type GatewayOptions, gatewayLimits } from '../../gateway/src/index.ts';
@@ -37,13 +38,14 @@ export async function startConsul(
   const logged: string[] = [];
   const keep = (_: object, message: string) => void logged.push(message);
   const log = { debug() {}, info() {}, warn: keep, error: keep };
-  const shared = { api: wrap?.(store) ?? store, clock, prng: new Prng(1), limits, log, budget };
+  const context = { api: wrap?.(store) ?? store, clock, prng: new Prng(1), limits, log, budget };
+  const registry = new Registry(context);
+  const shared = { ...context, registry };
   const v1 = createV1(shared);
   const { gateway } = testGateway({ ...options, ...shared, v1 });
   const refusals = new Refusals(clock, log);
   const listener = await openConsul({
     ...shared,
-    services: v1.services,
     refusals,
     connectionLimiter: new ConnectionLimiter(2000, refusals),
     tls: undefined,
@@ -56,7 +58,7 @@ export async function startConsul(
   const port = Number(listener.addresses[0]?.split(':')[1]);
   t.after(async () => {
     await listener.close(0);
-    v1.services.close();
+    registry.close();
     gateway.close();
   });
 
@@ -92,7 +94,7 @@ export async function startConsul(
   };
   const remove = (name: string) => store.deleteRange({ key: keyOf(name) });
   const ids = async (path: string, headers?: Record<string, string>) => idsOf(await get(path, headers));
-  return { port, clock, store, v1, budget, logged, get, ids, block, put, remove };
+  return { port, clock, store, v1, registry, budget, logged, get, ids, block, put, remove };
 }
 
 /** Returns the ids in an answer of `health/service`. */

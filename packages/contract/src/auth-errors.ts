@@ -19,3 +19,9 @@ export async function permitted<T>(asked: Promise<T>): Promise<T | undefined> {
 /** Explains NO_SPACE, with its remedy. */
 export const NO_SPACE_REMEDY =
   'the store has reached --quota-backend-bytes (alarm NOSPACE): compact it, delete what is not needed, and run `musterctl alarm disarm`';
+
+/** Whether the store has refused the credentials (HTTP 401 or 403), as opposed to being unable to answer. */
+export function isRefusal(thrown: unknown): boolean {
+  const { http } = KvError.from(thrown).row;
+  return http === 401 || http === 403;
+}

@@ -1,4 +1,4 @@
-export { isAuthError, NO_SPACE_REMEDY, permitted } from './auth-errors.ts';
+export { isAuthError, isRefusal, NO_SPACE_REMEDY, permitted } from './auth-errors.ts';
 export { ifAbsent, ifLease, ifModRevision } from './compares.ts';
 export {
   type ConfigVersion,
@@ -42,7 +42,7 @@ export {
   socketAddress,
 } from './instance-address.ts';
 export {
-  applying,
+  computeEffectiveFields,
   DOCUMENT_BOUNDS,
   decodeOverride,
   decodeStored,

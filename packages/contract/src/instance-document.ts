@@ -61,10 +61,10 @@ type StoredValue = {
  * Returns what applies in place of the owner's fields: the override, and what follows from a check. An operator's `up`
  * does not apply while the owner is shutting down.
  */
-export function applying(
+export function computeEffectiveFields(
   own: Partial<StoredInstance>,
-  override: InstanceOverride = {},
 ): InstanceOverride & { health?: InstanceHealth } {
+  const { override = {} } = own;
   const set: InstanceOverride =
     own.status === 'draining' && override.status === 'up' ? { ...override, status: 'draining' } : override;
   if (own.check === undefined) return set;
@@ -88,7 +88,7 @@ export function shownInstance(
   // An instance that gave only an address and a port is assumed to speak HTTP.
   if (address !== undefined && port !== undefined)
     shown.url = `http://${address.includes(':') ? `[${address}]` : address}:${port}`;
-  Object.assign(shown, own, applying(own, override));
+  Object.assign(shown, own, computeEffectiveFields(own));
   shown.weight ??= 1;
   shown.tags ??= [];
   shown.metadata ??= {};

@@ -3,7 +3,7 @@ import { isIPv4, isIPv6 } from 'node:net';
 import type { AdapterContext, Listener } from '@muster/adapters/context';
 import type { XdsOptions } from '@muster/adapters/xds';
 import type { Gateway, Metrics, openRatePolicy, V1 } from '@muster/gateway';
-import type { Credentials, RegistryContext } from '@muster/registry';
+import type { Credentials } from '@muster/registry';
 import { flag, misused, type ValuesOf } from './command-line.ts';
 import { BadValue, parseListenUrls, parseNames, parseNetworks } from './flag-values.ts';
 
@@ -68,7 +68,6 @@ export type GrpcSettings = XdsOptions['grpc'];
 
 type Host = AdapterContext & {
   readonly role: 'member' | 'gateway';
-  readonly api: RegistryContext['api'];
   readonly gateway: Gateway;
   readonly v1: V1;
   readonly metrics: Metrics;
@@ -86,7 +85,7 @@ export async function openAdapters(values: AdapterValues, host: Host): Promise<P
   const listeners: Listener[] = [];
   const close = async (graceMs: number) => {
     await Promise.all(listeners.map((one) => one.close(graceMs)));
-    host.services.close();
+    host.registry.cache.close();
   };
   try {
     for (const [name, open] of Object.entries(ADAPTERS)) {
@@ -144,7 +143,7 @@ const ADAPTERS: Record<string, (values: AdapterValues, host: Host) => Promise<Li
 
   async xDS({ 'listen-xds-urls': urls, 'xds-user': user }, host) {
     if (urls.length === 0) return undefined;
-    const { gateway, v1, metrics } = host;
+    const { gateway, metrics } = host;
     const grpc: GrpcSettings = {
       observer: metrics,
       refuse: (headers, socket) => gateway.checks.refuseCall(headers, socket),
@@ -152,7 +151,7 @@ const ADAPTERS: Record<string, (values: AdapterValues, host: Host) => Promise<Li
       ...host.grpc,
     };
     const { serveXds } = await import('@muster/adapters/xds');
-    const xds = await serveXds({ urls, user, grpc, addObserver: v1.addObserver }, host);
+    const xds = await serveXds({ urls, user, grpc }, host);
     metrics.addGauge('muster_xds_streams', 'Open xDS streams.', () => xds.stats.streams);
     const help = 'xDS responses that clients have rejected.';
     metrics.addCounter('muster_xds_nacks_total', help, [], () => [[{}, xds.stats.nacks]]);

@@ -1,4 +1,5 @@
-/** Builds the HTTP API on an `EtcdApi`, which is a local member's or a remote cluster's. */
+/** Builds the registry and the HTTP API on an `EtcdApi`, which is a local member's or a remote cluster's. */
+
 import { MemoryBudget, Refusals } from '@muster/admission';
 import {
   createGateway,
@@ -16,6 +17,7 @@ import {
   type TlsIdentity,
 } from '@muster/http-server';
 import { nodeClock } from '@muster/http-server/clock';
+import { Registry, type RegistryOptions } from '@muster/registry';
 import { type AdapterValues, type GrpcSettings, openAdapters } from './adapters.ts';
 import type { ClientPolicy } from './flags.ts';
 import type { Logger } from './logger.ts';
@@ -41,8 +43,8 @@ export function createRuntime(policy: ClientPolicy, log: Logger, metrics: Metric
 }
 
 type FrontendOptions = Omit<
-  GatewayOptions & V1Deps,
-  keyof Runtime | 'originPolicy' | 'rate' | 'v1' | 'staticFiles'
+  GatewayOptions & V1Deps & RegistryOptions,
+  keyof Runtime | 'originPolicy' | 'rate' | 'registry' | 'v1' | 'staticFiles'
 > & {
   /** Names the server in the response of a failing `/readyz`. */
   readonly role: 'member' | 'gateway';
@@ -67,8 +69,10 @@ export async function openFrontend(runtime: Runtime, options: FrontendOptions) {
     refusals,
     log,
   });
-  const v1 = createV1({ ...runtime, ...options, rate });
-  const gateway = createGateway({ ...runtime, ...options, originPolicy, rate, v1, staticFiles });
+  const registry = new Registry({ ...runtime, ...options });
+  const shared = { ...runtime, ...options, registry, rate };
+  const v1 = createV1(shared);
+  const gateway = createGateway({ ...shared, originPolicy, v1, staticFiles });
   const connections = connectionsThatFit(limits.connections, descriptorLimit(), log.warn.bind(log));
   const http = {
     request: gateway.listener,
@@ -80,8 +84,7 @@ export async function openFrontend(runtime: Runtime, options: FrontendOptions) {
     http.request = failingReadiness(gateway.listener, role);
   };
   const connectionLimiter = new ConnectionLimiter(connections, refusals);
-  const host = { ...runtime, role, limits, connectionLimiter, gateway, v1, rate, services: v1.services };
   const serveAdapters = (values: AdapterValues, tls: TlsIdentity | undefined, grpc?: GrpcSettings) =>
-    openAdapters(values, { ...host, api: options.api, tls, grpc });
-  return { gateway, v1, http, connectionLimiter, failReadiness, serveAdapters };
+    openAdapters(values, { ...shared, connectionLimiter, gateway, v1, tls, grpc });
+  return { registry, gateway, v1, http, connectionLimiter, failReadiness, serveAdapters };
 }

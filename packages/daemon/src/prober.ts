@@ -2,12 +2,12 @@
 import { hostname } from 'node:os';
 import type { AdapterContext, Listener } from '@muster/adapters/context';
 import type { Metrics } from '@muster/gateway';
-import type { Credentials, RegistryContext } from '@muster/registry';
+import type { Credentials } from '@muster/registry';
 import { HealthChecks } from '@muster/registry/health-checks';
 import { parseNetworks } from './flag-values.ts';
 import { probeWithin } from './probe.ts';
 
-type Host = AdapterContext & Pick<RegistryContext, 'api'> & { readonly metrics: Metrics };
+type Host = AdapterContext & { readonly metrics: Metrics };
 
 /** Stands for election until it is closed. The `addresses` of the result are the networks. */
 export function openProber(
@@ -15,10 +15,10 @@ export function openProber(
   credentials: Credentials | undefined,
   host: Host,
 ): Listener {
-  const { api, clock, prng, log, metrics } = host;
+  const { registry, clock, metrics } = host;
   const probe = probeWithin(parseNetworks(networks.join()), clock);
   const name = `${hostname()}, process ${process.pid}`;
-  const checks = new HealthChecks({ api, clock, prng, log }, { name, probe, credentials });
+  const checks = new HealthChecks(registry.context, { name, probe, credentials });
   metrics.addGauge('muster_health_check_prober', 'Whether this server runs the health checks: 1 or 0.', () =>
     Number(checks.isElected),
   );

@@ -1,4 +1,14 @@
 export { chargedRoute, FREE_BYTES } from './charged-route.ts';
+export { toCancelError, withAdvice } from './client/errors.ts';
+export {
+  implicitLeaseId,
+  isImplicitLease,
+  readLeaseLocally,
+  revokePrevious,
+  revokeUnused,
+  underImplicitLease,
+} from './client/implicit-leases.ts';
+export { StoreContext, type StoreOptions } from './client/store-context.ts';
 export type { TextParts } from './json/incremental-responses.ts';
 export { type JsonValue, parseFirst, parseFirstInSteps, parseMessage } from './json/requests.ts';
 export type { JsonLine } from './json/responses.ts';

@@ -5,6 +5,7 @@ import type { Duplex } from 'node:stream';
 import { getScheduler, inLane, MemoryBudget } from '@muster/admission';
 import type { Clock, Log, Prng } from '@muster/base';
 import type { ConcurrencyApi, EtcdApi } from '@muster/kv';
+import type { Registry } from '@muster/registry';
 import { Hono } from 'hono';
 import { BodyDeadline } from './http/body-deadline.ts';
 import { etcdCors, NOT_EMBEDDED, preflightHeaders } from './http/cors.ts';
@@ -61,7 +62,9 @@ export type GatewayOptions = {
   readonly staticFiles?: (path: string) => Promise<StaticFile | undefined>;
   readonly log: Log<'debug' | 'error'>;
   /** Muster's own API, as `createV1` returns it. */
-  readonly v1: Pick<V1, 'app' | 'acceptSocket' | 'drain' | 'services'>;
+  readonly v1: Pick<V1, 'app' | 'acceptSocket' | 'drain'>;
+  /** The source of the instance counts in `/metrics`. */
+  readonly registry: Registry;
 };
 
 export type Gateway = {
@@ -193,7 +196,7 @@ function otherRoutes(
     return undefined;
   });
   app.all('/openapi.json', (c) => v1.app.fetch(c.req.raw, c.env));
-  app.route('/', opsRoutes({ ...options, services: v1.services, originPolicy: checks.originPolicy }));
+  app.route('/', opsRoutes({ ...options, originPolicy: checks.originPolicy }));
   if (staticFiles !== undefined) {
     app.get('*', async (c, next) => {
       const file = await staticFiles(c.req.path);

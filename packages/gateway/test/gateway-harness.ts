@@ -1,9 +1,11 @@
 /** The whole gateway over a store in memory, on a port of its own, for tests. */
+
 import { createServer, request as httpRequest, type IncomingHttpHeaders, type Server } from 'node:http';
 import { type AddressInfo, connect, type Socket } from 'node:net';
 import { MemoryBudget } from '@muster/admission';
 import { Prng } from '@muster/base';
 import { createConcurrency, type EtcdApi } from '@muster/kv';
+import { Registry } from '@muster/registry';
 import { RealClock } from '../../../test/support/real-clock.ts';
 import { createGateway, type Gateway, type GatewayOptions } from '../src/gateway.ts';
 import { gatewayLimits } from '../src/limits/gateway-limits.ts';
@@ -36,6 +38,7 @@ export function testGateway(options: Partial<GatewayOptions> = {}): {
   const prng = new Prng('gateway test');
   const budget = options.budget ?? new MemoryBudget();
   const log = { debug() {}, info() {}, warn() {}, error: (fields: object) => errors.push(fields) };
+  const registry = options.registry ?? new Registry({ api, clock, prng, limits, log, budget });
   const gateway = createGateway({
     api,
     concurrency: createConcurrency(api, clock),
@@ -45,7 +48,8 @@ export function testGateway(options: Partial<GatewayOptions> = {}): {
     metrics: new Metrics(),
     version: () => ({ server: '3.6.1', cluster: '3.6.0', storage: '3.6.0' }),
     log,
-    v1: createV1({ api, clock, prng, limits, log, budget, memberHealth: () => true }),
+    registry,
+    v1: createV1({ api, registry, clock, prng, limits, log, budget, memberHealth: () => true }),
     ...options,
   });
   return { gateway, api, errors };

@@ -1,10 +1,13 @@
 /** `/v1` over a store in memory, for tests. */
+
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { getRequestListener } from '@hono/node-server';
+import { MemoryBudget } from '@muster/admission';
 import { type Clock, Prng } from '@muster/base';
 import type { ServerFrame } from '@muster/contract';
 import type { EtcdApi, WatchLimits } from '@muster/kv';
+import { Registry, type RegistryOptions } from '@muster/registry';
 import { WebSocket, WebSocketServer } from 'ws';
 import { RealClock } from '../../../test/support/real-clock.ts';
 import { type GatewayLimits, gatewayLimits } from '../src/limits/gateway-limits.ts';
@@ -14,6 +17,7 @@ import { StoreApi } from './store-api.ts';
 
 export type TestV1 = {
   readonly v1: V1;
+  readonly registry: Registry;
   readonly api: StoreApi;
   /** One request; a relative path. */
   ask(path: string, init?: RequestInit): Promise<Response>;
@@ -23,7 +27,7 @@ export type TestOptions = {
   readonly clock?: Clock;
   readonly limits?: Partial<GatewayLimits>;
   readonly watchLimits?: Partial<WatchLimits>;
-  readonly deps?: Partial<V1Deps>;
+  readonly deps?: Partial<V1Deps & RegistryOptions>;
   /** What stands between the gateway and the store. */
   readonly wrap?: (api: StoreApi) => EtcdApi;
 };
@@ -34,22 +38,25 @@ let answers: AnswerCheck | undefined;
 export function testV1(options: TestOptions = {}): TestV1 {
   const clock = options.clock ?? new RealClock();
   const api = new StoreApi(clock, options.watchLimits);
-  const v1 = createV1({
+  const deps = {
     api: options.wrap?.(api) ?? api,
     clock,
     prng: new Prng('v1 test'),
     limits: gatewayLimits(options.limits),
-    log: { debug() {}, info() {}, warn: (fields, message) => console.error(message, fields) },
+    log: { debug() {}, info() {}, warn: (fields: object, message: string) => console.error(message, fields) },
     memberHealth: () => true,
+    budget: new MemoryBudget(),
     ...options.deps,
-  });
+  };
+  const registry = new Registry(deps);
+  const v1 = createV1({ ...deps, registry });
   const ask = async (path: string, init?: RequestInit): Promise<Response> => {
     const response = await v1.app.request(`http://test${path}`, init);
     answers ??= new AnswerCheck(v1.document);
     await answers.check(init?.method ?? 'GET', path, response);
     return response;
   };
-  return { v1, api, ask };
+  return { v1, registry, api, ask };
 }
 
 export async function json<T = Record<string, unknown>>(response: Response | Promise<Response>): Promise<T> {

@@ -1,27 +1,26 @@
-export { isRefusal, type KnownService } from './cache/cached-service.ts';
-export { type Credentials, identifyLogin } from './cache/login.ts';
-export { ServiceCache, type ServiceQuery, type Subscription } from './cache/service-cache.ts';
-export { CATALOG_LIMITS, Catalog, type CatalogLimits } from './catalog/catalog.ts';
+export type { KnownService } from './cache/cached-service.ts';
+export type { Credentials } from './cache/login.ts';
+export type { ServiceCache, ServiceQuery, Subscription } from './cache/service-cache.ts';
+export type { AskOthers } from './callers/other-members.ts';
+export type { SocketClient } from './callers/socket-client.ts';
 export type { Listing } from './catalog/listing.ts';
-export { findNamespaces } from './catalog/namespaces.ts';
 export type { ServiceState, Snapshot } from './catalog/snapshot.ts';
-export type { RegistryContext } from './store/context.ts';
 export {
-  changedInstance,
+  type InstanceQuery,
+  REGISTRY_LIMITS,
+  Registry,
+  type RegistryLimits,
+  type RegistryOptions,
+} from './registry.ts';
+export {
+  type CatalogQuery,
   decodeInstance,
   type InstanceId,
   instanceKey,
-  instanceMatcher,
-  instanceName,
   overrideKey,
   serviceSpan,
 } from './store/instances.ts';
 export { noProberWarning } from './writer/checks.ts';
-export { noSuchInstance } from './writer/errors.ts';
-export { readLeaseLocally, revokePrevious, underImplicitLease } from './writer/implicit-leases.ts';
+export type { Precondition } from './writer/compare-and-set.ts';
 export { loopbackWarning } from './writer/loopback-warning.ts';
-export {
-  type Precondition,
-  type Registered,
-  RegistryWriter,
-} from './writer/writer.ts';
+export type { Registered } from './writer/register.ts';

@@ -8,7 +8,8 @@ import { KvError, servicesPrefix } from '@muster/contract';
 import type { CallOptions, EtcdApi, ResponseHeader } from '@muster/kv';
 import { login, withUsers } from '../../member/test/auth-harness.ts';
 import { SimCluster, type SimMember } from '../../member/test/sim-cluster.ts';
-import { CATALOG_LIMITS, Catalog, instanceKey, RegistryWriter, serviceSpan } from '../src/index.ts';
+import { CATALOG_LIMITS, Catalog } from '../src/catalog/catalog.ts';
+import { instanceKey, Registry, serviceSpan } from '../src/index.ts';
 import { assertEqualsScan } from './oracle.ts';
 import { remote } from './remote.ts';
 
@@ -103,7 +104,7 @@ class Model {
       api,
       clock: slowClock(this.#cluster.clock, this.#prng),
       prng: this.#prng,
-      log: { debug() {}, warn() {} },
+      log: { debug() {}, info() {}, warn() {} },
     };
   }
 
@@ -118,7 +119,7 @@ class Model {
 
   async #write(): Promise<void> {
     const [prng, call, { api }] = [this.#prng, this.#root, this.#member()];
-    const writer = new RegistryWriter(this.#context(api), this.#catalog());
+    const writer = new Registry(this.#context(api));
     const name = { ns: NS, service: prng.pick(SERVICES), id: `i${prng.int(0, 4)}` };
     const put = { url: `http://h${prng.int(0, 9)}`, zone: prng.pick(['eu', 'us']) };
     const raw = (service: string) => ({
@@ -127,11 +128,11 @@ class Model {
     });
     const success = [...SERVICES, ''].map((service) => ({ type: 'put', put: raw(service) }) as const);
     const writes: (() => Promise<{ readonly header: ResponseHeader }>)[] = [
-      () => writer.register(name, { put, ttlSeconds: 2 }, undefined, call),
-      () => writer.register(name, { put, ttlSeconds: 600 }, undefined, call),
+      () => writer.register(name, { ...put, ttl: 2 }, call),
+      () => writer.register(name, { ...put, ttl: 600 }, call),
       () => writer.heartbeat(name, { health: prng.pick(['passing', 'critical'] as const) }, call),
-      () => writer.patch(name, { status: prng.pick(['draining', null] as const) }, undefined, call),
-      async () => ({ header: await writer.deregister(name, undefined, undefined, call) }),
+      () => writer.patchOverride(name, { status: prng.pick(['draining', null] as const) }, call),
+      async () => ({ header: await writer.deregister(name, undefined, call) }),
       () => api.put(raw(name.service), call),
       () => api.txn({ compare: [], success, failure: [] }, call),
       () => api.deleteRange({ ...serviceSpan(NS, name.service), key: raw(name.service).key }, call),

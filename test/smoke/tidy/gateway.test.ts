@@ -22,3 +22,26 @@ test('every limit of the gateway is read, so that a flag that sets it has an eff
     [],
   );
 });
+
+const listSources = (folder: RegExp) =>
+  files.filter((path) => folder.test(path) && /(?<!\.test)\.ts$/.test(path) && !path.includes('/gen/'));
+
+test('no route under /v1 knows how the registry stores instances, or reads its catalog', () => {
+  const layout =
+    /\.catalog\b|\/muster\/|\b(servicesPrefix|serviceOfPrefix|instanceOfKey|OVERRIDE_SUFFIX|decodeStored|decodeOverride|shownInstance|isServing)\b/;
+  const sources = listSources(/^packages\/gateway\/src\/v1\//);
+  assert.ok(sources.length > 0);
+  assert.deepEqual(
+    sources.flatMap((path) => layout.exec(read(path))?.[0].concat(` in ${path}`) ?? []),
+    [],
+  );
+});
+
+test('a server builds one Registry, and musterctl its own', () => {
+  assert.deepEqual(
+    listSources(/^(packages|apps)\/[^/]+\/src\//)
+      .filter((path) => read(path).includes('new Registry({'))
+      .map((path) => path.split('/')[1]),
+    ['cli', 'daemon'],
+  );
+});

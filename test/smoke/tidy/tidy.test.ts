@@ -53,19 +53,20 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
   'packages/etcd': { values: ['base', 'admission', 'contract', 'http-server'], types: ['kv'] },
   'packages/http-server': { values: ['base', 'admission'], types: [] },
   'packages/daemon': {
-    values: ['base', 'admission', 'http-server', 'gateway', 'adapters'],
-    types: ['registry'],
+    values: ['base', 'admission', 'http-server', 'registry', 'gateway', 'adapters'],
+    types: [],
   },
   'packages/etcd-client': { values: ['base', 'admission', 'contract', 'etcd', 'http-server'], types: ['kv'] },
   'packages/peer': { values: ['base', 'admission', 'http-server'], types: ['raft', 'kv', 'member'] },
   'packages/registry': { values: ['base', 'admission', 'contract', 'etcd'], types: ['kv'] },
+  // The adapters and the gateway are given a Registry, and can reach nothing else of that package.
   'packages/adapters': {
-    values: ['base', 'admission', 'contract', 'etcd', 'http-server', 'registry'],
-    types: [],
+    values: ['base', 'admission', 'contract', 'etcd', 'http-server'],
+    types: ['registry'],
   },
   'packages/gateway': {
-    values: ['base', 'admission', 'contract', 'etcd', 'registry', 'adapters'],
-    types: ['kv'],
+    values: ['base', 'admission', 'contract', 'etcd', 'adapters'],
+    types: ['kv', 'registry'],
   },
   'packages/sdk': { values: ['base', 'admission', 'contract'], types: [] },
   'packages/grpc-resolver': { values: [], types: ['sdk'] },
@@ -127,10 +128,10 @@ const EXCEPTIONS = new Set([
   'apps/cli daemon:parseBoolean',
   'apps/cli daemon:parseNames',
   // The prober runs the SDK's probes, which import only Node.
-  'packages/daemon @muster/registry/health-checks',
   'packages/daemon @muster/sdk/health-probes',
   'packages/daemon @muster/sdk/lookup',
   'packages/daemon contract:isWildcard',
+  'packages/gateway registry:REGISTRY_LIMITS', // one table has all limits that flags can set
   'packages/gateway kv:GrantedPermissions', // a token's scope covers ranges exactly as a role does
   'packages/gateway kv:watchReason', // a scoped token's watch ends with the same texts as a user's
   'apps/cli sdk:Balancer', // says which instances the SDK would call, and why

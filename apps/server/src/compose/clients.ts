@@ -42,7 +42,7 @@ export async function serveClients(
     version: () => ({ server: ETCD_VERSION, cluster: ETCD_CLUSTER_VERSION, storage: ETCD_STORAGE_VERSION }),
     dashboardDir: findDashboardDir(config),
   });
-  const { gateway, v1, http, connectionLimiter } = frontend;
+  const { registry, gateway, v1, http, connectionLimiter } = frontend;
   undo.push(async () => gateway.close());
   let isReady = true;
   const settings: GrpcSettings = {
@@ -65,7 +65,15 @@ export async function serveClients(
     },
   };
   const epoch = () => member.machine.epoch;
-  const grpc = new GrpcServer({ ...settings, api: v1.grpcApi, concurrency, clock, budget, log, epoch });
+  const grpc = new GrpcServer({
+    ...settings,
+    api: registry.trackWatches(),
+    concurrency,
+    clock,
+    budget,
+    log,
+    epoch,
+  });
   const port = await ClientPorts.open({ config, http, grpc, tls, connectionLimiter, budget });
   undo.push(() => port.close(0));
   const adapters = await frontend.serveAdapters(config.adapters, tls, settings);
@@ -74,5 +82,5 @@ export async function serveClients(
     isReady = false;
     frontend.failReadiness();
   };
-  return { gateway, v1, port, adapters, failReadiness };
+  return { registry, gateway, v1, port, adapters, failReadiness };
 }

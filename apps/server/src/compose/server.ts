@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { idText } from '@muster/base';
 import { createRuntime } from '@muster/daemon/frontend';
 import { logLoweredLimits } from '@muster/daemon/lowered-limits';
-import { Metrics, type V1 } from '@muster/gateway';
+import { Metrics } from '@muster/gateway';
 import { nodeClock } from '@muster/http-server/clock';
 import { MUSTER_VERSION } from '../config/version.ts';
 import { warnBeforeQuota } from '../monitoring/quota-warning.ts';
@@ -18,17 +18,17 @@ import { addMemberMetrics } from './member-metrics.ts';
 import { untilServing } from './readiness.ts';
 import type { ServerOptions, Startup } from './startup.ts';
 
-type Parts = Readonly<Awaited<ReturnType<typeof open>>>;
+type Components = Readonly<Awaited<ReturnType<typeof open>>>;
 
 /** A running member with its client port. */
 export class Server {
   readonly #options: ServerOptions;
-  readonly #parts: Parts;
+  readonly #components: Components;
   #stopping = false;
 
-  private constructor(options: ServerOptions, parts: Parts) {
+  private constructor(options: ServerOptions, components: Components) {
     this.#options = options;
-    this.#parts = parts;
+    this.#components = components;
   }
 
   /** Starts the server. On failure it closes everything that it has opened. */
@@ -43,21 +43,21 @@ export class Server {
   }
 
   get memberId(): bigint {
-    return this.#parts.member.id;
+    return this.#components.member.id;
   }
 
   get clientAddresses(): readonly string[] {
-    return this.#parts.port.addresses;
+    return this.#components.port.addresses;
   }
 
   /** Gives access to a program that embeds the member. */
-  get inside(): Pick<Parts, 'member' | 'api' | 'port'> {
-    return this.#parts;
+  get inside(): Pick<Components, 'member' | 'api' | 'port'> {
+    return this.#components;
   }
 
   /** Resolves once linearizable requests can be served. Rejects if the server stops first. */
   serving(): Promise<void> {
-    return untilServing(this.#parts.member, () => this.#stopping);
+    return untilServing(this.#components.member, () => this.#stopping);
   }
 
   /**
@@ -67,12 +67,13 @@ export class Server {
   async stop(): Promise<void> {
     this.#stopping = true;
     const { config, logger } = this.#options;
-    const { gateway, member, port, adapters, transport, storage, corruption, stopCompaction } = this.#parts;
-    this.#parts.failReadiness();
+    const { gateway, member, port, adapters, transport, storage, corruption, stopCompaction } =
+      this.#components;
+    this.#components.failReadiness();
     if (config.shutdownDelayMs > 0) await delay(config.shutdownDelayMs);
     corruption.stop();
     stopCompaction();
-    this.#parts.stopQuotaWarning();
+    this.#components.stopQuotaWarning();
     const isAlone = member.machine.members().length === 1;
     // A removed member learns of no more changes, so its watches must move at once.
     const drained = gateway.drain(isAlone || member.removed ? 0 : undefined);
@@ -87,7 +88,7 @@ export class Server {
     await new Promise<void>((resolve) => member.stop(resolve));
     await new Promise<void>((resolve) => transport.close(resolve));
     await storage.close();
-    this.#parts.stopStallMonitor();
+    this.#components.stopStallMonitor();
     logger.info({ member: idText(member.id) }, 'stopped');
   }
 }
@@ -105,19 +106,19 @@ async function open(options: ServerOptions, undo: Startup['undo']) {
   const startup = { ...options, undo, runtime: createRuntime(config, logger, metrics) };
   logLoweredLimits(logger, config.gateway, countsFor);
   const data = await openData(startup);
-  let v1: V1 | undefined;
+  let served: Awaited<ReturnType<typeof serveClients>> | undefined;
   // Only a store that is founded now can have had no callers. Those of any other cannot return until it serves.
   let mayReport = data.isFounding;
   const opened = await openMember(startup, data, {
-    answerGateway: async (question) => (mayReport ? v1?.answerMember(question) : undefined),
-    onPeerRemoved: () => v1?.expectCallers(),
+    answerGateway: async (question) => (mayReport ? served?.v1.answerMember(question) : undefined),
+    onPeerRemoved: () => served?.registry.observers.expectCallers(),
   });
   const { member, api, corruption } = opened;
   addMemberMetrics(startup, data, opened);
   const stopStallMonitor = monitorStalls(clock, config.stallWarningMs, logger, metrics.registry);
   undo.push(async () => stopStallMonitor());
   const clients = await serveClients(startup, opened, data.tls.client);
-  v1 = clients.v1;
+  served = clients;
   const stopCompaction = startAutoCompaction(
     config.autoCompaction,
     clock,
@@ -133,9 +134,9 @@ async function open(options: ServerOptions, undo: Startup['undo']) {
   if (!config.initialCorruptCheck) member.start();
   corruption.start();
   if (!data.isFounding) {
-    v1.expectCallers();
+    clients.registry.observers.expectCallers();
     const onServing = (): void => {
-      clients.v1.expectCallers();
+      clients.registry.observers.expectCallers();
       mayReport = true;
     };
     untilServing(member, () => member.phase === 'stopping' || member.phase === 'stopped').then(

@@ -1,8 +1,9 @@
 /** Answers questions from the cache of services, with the indexes that blocking queries need. */
+
 import type { ClientId } from '@muster/admission';
 import { setRecent } from '@muster/base';
-import { KvError } from '@muster/contract';
-import { isRefusal, type KnownService, type ServiceCache } from '@muster/registry';
+import { isRefusal, KvError } from '@muster/contract';
+import type { KnownService, ServiceCache } from '@muster/registry';
 import { findSpellings } from '../shared/any-case.ts';
 import type { AdapterContext } from '../shared/context.ts';
 import { Bodies, type Body } from './bodies.ts';
@@ -32,8 +33,8 @@ export class Answers {
   /** The latest body of each view of a whole namespace. */
   readonly #latest = new Map<string, { readonly checksum: number; readonly index: number }>();
 
-  constructor({ services, clock, budget }: AdapterContext) {
-    this.#services = services;
+  constructor({ registry, clock, budget }: AdapterContext) {
+    this.#services = registry.cache;
     this.#bodies = new Bodies(clock, budget);
   }
 

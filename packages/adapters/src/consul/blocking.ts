@@ -2,7 +2,7 @@
 import { type ClientId, getScheduler, type Release } from '@muster/admission';
 import { deferred } from '@muster/base';
 import { KvError } from '@muster/contract';
-import { identifyLogin, type Subscription } from '@muster/registry';
+import type { Subscription } from '@muster/registry';
 import { findSpellings } from '../shared/any-case.ts';
 import type { AdapterContext } from '../shared/context.ts';
 import { type Answer, type Answers, unconfirmed } from './answers.ts';
@@ -57,7 +57,7 @@ export class BlockingQueries {
   /** An index that the store has not reached is from Consul, or from before a wipe. Its client would miss every change. */
   async #isFromOtherStore(question: Question, { index, names, isCurrent }: Answer): Promise<boolean> {
     if (question.index <= index || !isCurrent) return false;
-    const { services } = this.#context;
+    const services = this.#context.registry.cache;
     const query = { ...question, service: names[0] as string };
     const subscription = services.subscribe(query, () => {});
     try {
@@ -71,7 +71,7 @@ export class BlockingQueries {
   async #wait(question: Question, { body }: Answer, res: Waiting): Promise<Answer | KvError | undefined> {
     const { clock, prng, longPolls } = this.#context;
     const { ns, service, view, credentials } = question;
-    const key = JSON.stringify([ns, service, view.key, identifyLogin(credentials)]);
+    const key = JSON.stringify([ns, service, view.key, credentials]);
     const watch = this.#watches.get(key) ?? new Watch(this.#context, this.#answers, question);
     this.#watches.set(key, watch);
     const woken = deferred<Answer | KvError | undefined>();
@@ -141,7 +141,7 @@ class Watch {
   }
 
   #follow({ names, exists }: Answer): void {
-    const { services } = this.#context;
+    const services = this.#context.registry.cache;
     const subscribe = (service: string, listener: () => void): void => {
       if (this.#subscriptions.has(service)) return;
       this.#subscriptions.set(service, services.subscribe({ ...this.#question, service }, listener));

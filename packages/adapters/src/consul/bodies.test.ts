@@ -17,11 +17,11 @@ function noting(encoded: string[], view = checks({})): View {
 }
 
 test('a long list is encoded in slices, once for all who ask, and again only for the service that changed', async (t) => {
-  const { put, v1, clock } = await startConsul(t);
+  const { put, registry, clock } = await startConsul(t);
   const tags = ['x'.repeat(2000)];
   for (let i = 0; i < 600; i++) await put(`s${i % 3}/${i}`, { tags });
   const snapshots = async () => [
-    (await v1.services.readConsistent({ ns: 'default', service: '*' })).snapshot,
+    (await registry.cache.readConsistent({ ns: 'default', service: '*' })).snapshot,
   ];
   // Each look at this clock uses up a time slice.
   let nowMs = 0;
@@ -39,9 +39,9 @@ test('a long list is encoded in slices, once for all who ask, and again only for
 });
 
 test('a flood of different views displaces bodies, but not one that is in use', async (t) => {
-  const { put, v1, clock } = await startConsul(t);
+  const { put, registry, clock } = await startConsul(t);
   await put('orders/a');
-  const snapshots = [(await v1.services.read({ ns: 'default', service: 'orders' })).snapshot];
+  const snapshots = [(await registry.cache.read({ ns: 'default', service: 'orders' })).snapshot];
   const [bodies, used, unused] = [new Bodies(clock, new MemoryBudget(40_000)), [], []];
   const askUnused = () => bodies.of(noting(unused, checks({ status: 'passing' })), snapshots, undefined);
   await askUnused();

@@ -1,10 +1,11 @@
 /** Serves the read side of Consul's HTTP API. */
+
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { type BudgetShare, getScheduler, identifyClient } from '@muster/admission';
 import { LogThrottle } from '@muster/base';
-import { KvError, servicesPrefix } from '@muster/contract';
+import { isRefusal, KvError, servicesPrefix } from '@muster/contract';
 import { ClientPort, type HttpHandler } from '@muster/http-server';
-import { type Credentials, isRefusal } from '@muster/registry';
+import type { Credentials } from '@muster/registry';
 import type { AdapterContext, Listener } from '../shared/context.ts';
 import { SendBatch } from '../shared/send-batch.ts';
 import { type Answer, Answers } from './answers.ts';

@@ -1,13 +1,8 @@
 /** Finds the records of the service that a name stands for. */
+
 import { type ClientId, getScheduler } from '@muster/admission';
-import { KvError } from '@muster/contract';
-import {
-  type Credentials,
-  isRefusal,
-  type KnownService,
-  type ServiceQuery,
-  type Snapshot,
-} from '@muster/registry';
+import { isRefusal, KvError } from '@muster/contract';
+import type { Credentials, KnownService, ServiceQuery, Snapshot } from '@muster/registry';
 import { NAMES_MAX_AGE_MS, otherSpellings } from '../shared/any-case.ts';
 import type { AdapterContext } from '../shared/context.ts';
 import { listParents, type ServiceName } from './names.ts';
@@ -15,7 +10,7 @@ import { buildRecords, type ServiceRecords } from './records.ts';
 
 /** A name without serving instances is a `parent` if there are services below it. */
 type Absence = 'parent' | 'absent';
-export type Found = ServiceRecords | Absence;
+export type Resolution = ServiceRecords | Absence;
 
 type Match = { readonly query: ServiceQuery; readonly snapshot: Snapshot };
 /** Yields what it needs to know, so that one search serves those who can wait and those who cannot. */
@@ -36,7 +31,7 @@ const isDoubt = (state: KnownService | KvError): state is KvError =>
 const getMaxAge = ({ service }: ServiceQuery) => (service === '*' ? NAMES_MAX_AGE_MS : undefined);
 
 export class Lookup {
-  readonly #context: Pick<AdapterContext, 'services' | 'clock'>;
+  readonly #context: Pick<AdapterContext, 'registry' | 'clock'>;
   readonly #credentials: Credentials | undefined;
   readonly #kept = new WeakMap<Snapshot, Kept>();
   /** What is being encoded, by namespace, service and tags. */
@@ -44,13 +39,13 @@ export class Lookup {
   /** For a snapshot of a namespace, the names that lie above its services. */
   readonly #parents = new WeakMap<Snapshot, Set<string>>();
 
-  constructor(context: Pick<AdapterContext, 'services' | 'clock'>, credentials: Credentials | undefined) {
+  constructor(context: Pick<AdapterContext, 'registry' | 'clock'>, credentials: Credentials | undefined) {
     this.#context = context;
     this.#credentials = credentials;
   }
 
   /** Returns `undefined` unless the result is at hand. With `maxAgeMs`, a result that is being replaced will do. */
-  peek(name: ServiceName, maxAgeMs?: number): Found | undefined {
+  peek(name: ServiceName, maxAgeMs?: number): Resolution | undefined {
     const match = this.#atOnce(this.#search(name), maxAgeMs);
     if (typeof match !== 'object') return match;
     const records = this.#keptFor(match.snapshot, name);
@@ -58,7 +53,7 @@ export class Lookup {
   }
 
   /** Rejects with a `KvError` if the credentials are refused or if it cannot tell. */
-  async find(name: ServiceName, client: ClientId): Promise<Found> {
+  async find(name: ServiceName, client: ClientId): Promise<Resolution> {
     const match = await this.#waiting(this.#search(name));
     if (typeof match === 'string') return match;
     const records = await this.#getRecords(match, name, client);
@@ -68,7 +63,7 @@ export class Lookup {
   #atOnce<T>(search: Search<T>, maxAgeMs: number | undefined): T | undefined {
     let step = search.next();
     while (!step.done) {
-      const known = this.#context.services.peek(step.value, maxAgeMs ?? getMaxAge(step.value));
+      const known = this.#context.registry.cache.peek(step.value, maxAgeMs ?? getMaxAge(step.value));
       if (known === undefined) return undefined;
       step = search.next(known);
     }
@@ -78,7 +73,7 @@ export class Lookup {
   async #waiting<T>(search: Search<T>): Promise<T> {
     let step = search.next();
     while (!step.done) {
-      const read = Promise.resolve(this.#context.services.read(step.value, getMaxAge(step.value)));
+      const read = Promise.resolve(this.#context.registry.cache.read(step.value, getMaxAge(step.value)));
       step = search.next(await read.catch((error) => KvError.from(error)));
     }
     return step.value;
@@ -89,12 +84,11 @@ export class Lookup {
     name: ServiceName,
     client: ClientId,
   ): Promise<ServiceRecords> {
-    const { services } = this.#context;
     const key = `${query.ns}/${query.service}/${name.tagsKey}`;
     // A large service may change faster than it is encoded. All who wait meanwhile then share the next result.
     if (this.#encoding.has(key)) {
       await this.#encoding.get(key);
-      snapshot = services.peek(query, Number.POSITIVE_INFINITY)?.snapshot ?? snapshot;
+      snapshot = this.#context.registry.cache.peek(query, Number.POSITIVE_INFINITY)?.snapshot ?? snapshot;
     }
     const scheduler = getScheduler(this.#context.clock);
     if (scheduler.shouldYield) await scheduler.yield(client);

@@ -7,7 +7,7 @@ import { type TestContext, test } from 'node:test';
 import { MemoryBudget } from '@muster/admission';
 import { deferred, Prng, utf8 } from '@muster/base';
 import { ConnectionLimiter } from '@muster/http-server';
-import { Catalog, instanceKey, ServiceCache } from '@muster/registry';
+import { instanceKey, Registry } from '@muster/registry';
 import { type Answer, decode, encode, streamEncode } from 'dns-packet';
 import { StoppedClock } from '../../../../test/support/stopped-clock.ts';
 import { until } from '../../../../test/support/until.ts';
@@ -22,13 +22,13 @@ async function setup(
   const api = new StoreApi(clock);
   const log = { debug() {}, info() {}, warn() {}, error() {} };
   const context = { api, clock, prng: new Prng(1), log };
-  const services = new ServiceCache(context, new Catalog(context));
+  const registry = new Registry(context);
   for (let i = 0; i < instances; i++) {
     const key = instanceKey({ ns: 'default', service: 'orders', id: `i${i}` });
     await api.put({ key, value: utf8(`{"url":"http://10.0.${i >> 8}.${i & 255}"}`) });
   }
   const connectionLimiter = new ConnectionLimiter(100);
-  const options = { ...context, services, budget, connectionLimiter, user: undefined, admit: () => true };
+  const options = { ...context, registry, budget, connectionLimiter, user: undefined, admit: () => true };
   const dns = await openDns({ ...options, addresses });
   const sockets: Socket[] = [];
   t.after(() => {

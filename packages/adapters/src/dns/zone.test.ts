@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { LIMITS } from '@muster/admission';
 import { Prng, utf8 } from '@muster/base';
 import { servicesPrefix } from '@muster/contract';
-import { Catalog, type Credentials, instanceKey, ServiceCache } from '@muster/registry';
+import { type Credentials, instanceKey, Registry } from '@muster/registry';
 import {
   type Answer,
   type DecodedPacket,
@@ -45,8 +45,8 @@ async function setup(user?: Credentials) {
   const warnings: string[] = [];
   const log = { debug() {}, info() {}, error() {}, warn: (_: unknown, text: string) => warnings.push(text) };
   const context = { api: member.api, clock: cluster.clock, prng: new Prng(1), log };
-  const services = new ServiceCache(context, new Catalog(context));
-  const zone = new Zone({ ...context, services, user, admit: (address) => address !== '10.6.6.6' });
+  const registry = new Registry(context);
+  const zone = new Zone({ ...context, registry, user, admit: (address) => address !== '10.6.6.6' });
   /** Writes each document as an instance whose id is its index. `service` may be `NAMESPACE/SERVICE`. */
   const put = async (service: string, ...documents: (string | object)[]) => {
     const [name = '', ns = 'default'] = service.split('/').reverse();

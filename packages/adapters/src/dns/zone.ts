@@ -1,11 +1,12 @@
 /** Answers queries as the authority for the zone `muster`, whatever transport they came by. */
+
 import { isIPv4 } from 'node:net';
 import { type ClientId, clientAddress, getScheduler, LIMITS, Limiter } from '@muster/admission';
 import { LogThrottle } from '@muster/base';
-import { KvError } from '@muster/contract';
-import { type Credentials, isRefusal } from '@muster/registry';
+import { isRefusal, KvError } from '@muster/contract';
+import type { Credentials } from '@muster/registry';
 import type { AdapterContext } from '../shared/context.ts';
-import { type Found, Lookup } from './lookup.ts';
+import { Lookup, type Resolution } from './lookup.ts';
 import {
   encodeRecord,
   MESSAGE_BYTES_MAX,
@@ -23,7 +24,7 @@ import { addressRecord, srvResponse, TTL } from './records.ts';
 
 type Transport = 'udp' | 'tcp';
 
-export type ZoneOptions = Pick<AdapterContext, 'services' | 'clock' | 'log'> & {
+export type ZoneOptions = Pick<AdapterContext, 'registry' | 'clock' | 'log'> & {
   /** The value of `--dns-user`. */
   readonly user: Credentials | undefined;
   /** Charges a query to the rate limit of its source address, and returns whether it may be answered. */
@@ -104,7 +105,7 @@ export class Zone {
     this.#conclude(name, found, query, asker);
   }
 
-  #conclude(name: ServiceName, found: Found | KvError, query: Query, asker: Asker): undefined {
+  #conclude(name: ServiceName, found: Resolution | KvError, query: Query, asker: Asker): undefined {
     if (!(found instanceof KvError))
       return this.#send(query, asker, serviceResponse(name, found, query, asker));
     const rcode = isRefusal(found) ? 'REFUSED' : 'SERVFAIL';
@@ -151,7 +152,7 @@ function fixedResponse(name: Exclude<Name, ServiceName>, type: number): Response
   return NODATA;
 }
 
-function serviceResponse(name: ServiceName, found: Found, query: Query, asker: Asker): Response {
+function serviceResponse(name: ServiceName, found: Resolution, query: Query, asker: Asker): Response {
   if (typeof found === 'string') {
     const isParent = name.isParent || (found === 'parent' && !name.isSrv);
     return isParent ? NODATA : NXDOMAIN;

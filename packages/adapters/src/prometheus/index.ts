@@ -1,2 +1,2 @@
-export { countsText, type NamespaceState } from './counts.ts';
-export { targetGroups } from './targets.ts';
+export { ServiceCounts } from './service-counts.ts';
+export { readConfirmed, targetGroups } from './targets.ts';

@@ -1,14 +1,32 @@
 /** Instances as target groups of Prometheus' HTTP service discovery (`http_sd_configs`). */
-import { hostAndPort, type Instance } from '@muster/contract';
-import type { Listing } from '@muster/registry';
+import { waitAtMost } from '@muster/base';
+import { hostAndPort, type Instance, KvError } from '@muster/contract';
+import type { Listing, Registry, ServiceQuery, Snapshot } from '@muster/registry';
 
 /** A chunk covers about this much of the catalog, which takes about a millisecond to encode. */
 const CHUNK_BYTES = 64 * 1024;
 /** Prometheus drops labels with this prefix after relabelling, so none can replace `job` or `__metrics_path__`. */
 const PREFIX = '__meta_muster_';
 
+/** If the store takes longer than this, the last known state is served. */
+const PATIENCE_MS = 1000;
+
 /** An instance is encoded once, for all filters and clients. The text is empty if it is no target. */
 const encoded = new WeakMap<Instance, string>();
+
+/** Prometheus asks rarely, so each answer is checked with the store, which also notices a permission that has ended. */
+export async function readConfirmed({ cache, context }: Registry, query: ServiceQuery): Promise<Snapshot> {
+  try {
+    const confirmed = await waitAtMost(context.clock, PATIENCE_MS, cache.readConsistent(query));
+    return (confirmed ?? (await cache.read(query, PATIENCE_MS))).snapshot;
+  } catch (thrown) {
+    const error = KvError.from(thrown);
+    if (error.code !== 'DEADLINE') throw error;
+    throw new KvError('UNAVAILABLE', {
+      detail: error.detail ?? 'the store has not answered in time: try again',
+    });
+  }
+}
 
 /**
  * Yields the chunks of a JSON array, with one group for each instance that has a host and a port. It is about as long as

@@ -1,11 +1,11 @@
 import type { MemoryBudget, Refusals } from '@muster/admission';
 import type { Clock, Log, Prng } from '@muster/base';
 import type { ConnectionLimiter, TlsIdentity } from '@muster/http-server';
-import type { ServiceCache } from '@muster/registry';
+import type { Registry } from '@muster/registry';
 
 /** What an adapter shares with the rest of the server that it runs in. */
 export type AdapterContext = {
-  readonly services: ServiceCache;
+  readonly registry: Registry;
   readonly clock: Clock;
   readonly prng: Prng;
   readonly log: Log<'debug' | 'info' | 'warn' | 'error'>;

@@ -7,7 +7,7 @@ import { GrpcCode } from '@muster/contract';
 import { encodeFramed, METHODS } from '@muster/etcd';
 import { ConnectionLimiter } from '@muster/http-server';
 import { NodeClock } from '@muster/http-server/clock';
-import { Catalog, ServiceCache } from '@muster/registry';
+import { Registry } from '@muster/registry';
 import { exchange, RawCall, unary } from '../../../etcd/test/grpc-harness.ts';
 import { StoreApi } from '../../../gateway/test/store-api.ts';
 import { ADS, REQUEST, RESPONSE, summaryOf } from '../../test/xds-messages.ts';
@@ -18,13 +18,13 @@ test('the port serves only state-of-the-world xDS and health, and says what else
   const clock = new NodeClock();
   const logged: string[] = [];
   const log = { debug() {}, info() {}, error() {}, warn: (_: unknown, text: string) => logged.push(text) };
-  const registry = { api: new StoreApi(clock), clock, prng: new Prng(1), log };
-  const services = new ServiceCache(registry, new Catalog(registry));
+  const context = { api: new StoreApi(clock), clock, prng: new Prng(1), log };
+  const registry = new Registry(context);
   const xds = await serveXds(
-    { urls: ['http://127.0.0.1:0'], user: undefined, addObserver: () => () => {}, grpc: {} },
+    { urls: ['http://127.0.0.1:0'], user: undefined, grpc: {} },
     {
-      ...registry,
-      services,
+      ...context,
+      registry,
       budget: new MemoryBudget(),
       refusals: new Refusals(clock, log),
       connectionLimiter: new ConnectionLimiter(10),
@@ -36,7 +36,7 @@ test('the port serves only state-of-the-world xDS and health, and says what else
   t.after(async () => {
     session.destroy();
     await xds.close(0);
-    services.close();
+    registry.close();
   });
   const path = `${ADS}/StreamAggregatedResources`;
   const said = async (to: string, body: Uint8Array) => {

@@ -7,13 +7,12 @@ import { type GrpcRoute, GrpcServer, type GrpcServerOptions } from '@muster/etcd
 import { ClientPort } from '@muster/http-server';
 import type { Credentials } from '@muster/registry';
 import type { AdapterContext, Listener } from '../shared/context.ts';
-import { type AddObserver, AdsSession, type SessionHost } from './session.ts';
+import { AdsSession, type SessionHost } from './session.ts';
 
 export type XdsOptions = {
   readonly urls: readonly string[];
   /** As whom clients without a token read. */
   readonly user: Credentials | undefined;
-  readonly addObserver: AddObserver;
   /** The checks, limits and metrics that the server's other gRPC calls have. */
   readonly grpc: Pick<GrpcServerOptions, 'refuse' | 'admit' | 'limits' | 'health' | 'observer'>;
 };
@@ -29,8 +28,8 @@ const LOG_PERIOD_MS = 10_000;
 
 /** Binds every URL, or none. Throws `StartRefused` if an address is not available. */
 export async function serveXds(options: XdsOptions, context: AdapterContext): Promise<XdsListener> {
-  const { urls, user, addObserver } = options;
-  const { services, clock, log, budget, tls, connectionLimiter, limits } = context;
+  const { urls, user } = options;
+  const { registry, clock, log, budget, tls, connectionLimiter, limits } = context;
   const throttles = new Map<string, LogThrottle>();
   const warn: SessionHost['warn'] = (fields, text) => {
     if (!throttles.has(text)) throttles.set(text, new LogThrottle(LOG_LINES, LOG_PERIOD_MS));
@@ -39,7 +38,8 @@ export async function serveXds(options: XdsOptions, context: AdapterContext): Pr
   };
   const stats = { streams: 0, nacks: 0 };
   const limiter = new Limiter(LIMITS.xdsTargets, clock);
-  const host: SessionHost = { services, clock, limiter, warn, user, addObserver, targets: new Map(), stats };
+  const { cache: services, observers } = registry;
+  const host: SessionHost = { services, clock, limiter, warn, user, observers, targets: new Map(), stats };
   const routes: GrpcRoute[] = [
     {
       type: 'stream',

@@ -8,7 +8,7 @@ import { Limiter } from '@muster/admission';
 import { Prng, utf8 } from '@muster/base';
 import { GrpcCode, servicesPrefix } from '@muster/contract';
 import { type GrpcStatus, toGrpcStatus } from '@muster/etcd';
-import { Catalog, type Credentials, instanceKey, ServiceCache } from '@muster/registry';
+import { type Credentials, instanceKey, Registry } from '@muster/registry';
 import { login, permissionOf, withUsers } from '../../../member/test/auth-harness.ts';
 import { SimCluster } from '../../../member/test/sim-cluster.ts';
 import { localitiesIn, RESPONSE, type Request, requestBytes, summaryOf } from '../../test/xds-messages.ts';
@@ -82,19 +82,21 @@ async function setup({ user, capacity = 10_000 }: { user?: Credentials; capacity
   const cluster = new SimCluster(3, 1);
   const member = await cluster.elect();
   const { clock } = cluster;
-  const context = { api: member.api, clock, prng: new Prng(1), log: { debug() {}, warn() {} } };
+  const context = { api: member.api, clock, prng: new Prng(1), log: { debug() {}, info() {}, warn() {} } };
   const logged: string[] = [];
   const observers: { readonly name: string; readonly seen: () => number; isLost?: boolean }[] = [];
   const host: SessionHost = {
-    services: new ServiceCache(context, new Catalog(context)),
+    services: new Registry(context).cache,
     clock,
     limiter: new Limiter({ clientCapacity: capacity }),
     warn: (fields, text) => logged.push(`${text} ${JSON.stringify(fields)}`),
     user,
-    addObserver({ ns, name }, { client, address }, seen) {
-      const observer: (typeof observers)[number] = { name: `${ns}/${name} ${client} ${address}`, seen };
-      observers.push(observer);
-      return (isLost) => (observer.isLost = isLost);
+    observers: {
+      add({ ns, name }, { client, address }, seen = () => assert.fail()) {
+        const observer: (typeof observers)[number] = { name: `${ns}/${name} ${client} ${address}`, seen };
+        observers.push(observer);
+        return (isLost) => (observer.isLost = isLost);
+      },
     },
     targets: new Map(),
     stats: { streams: 0, nacks: 0 },

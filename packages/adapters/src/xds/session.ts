@@ -2,24 +2,17 @@
 import { fromBinary } from '@bufbuild/protobuf';
 import { type ClientId, getScheduler, type RunQueue } from '@muster/admission';
 import { abridged, type Steps, type Timer } from '@muster/base';
-import { GrpcCode, isScopedToken } from '@muster/contract';
+import { GrpcCode } from '@muster/contract';
 import { type CallStream, GrpcStatus, invalidArgument, type StreamSession, toGrpcStatus } from '@muster/etcd';
-import type { Credentials } from '@muster/registry';
+import type { Credentials, Registry } from '@muster/registry';
 import { type DiscoveryRequest, DiscoveryRequestSchema } from './gen/xds_pb.js';
 import { ASSIGNMENT, buildEmptyResponse, buildResponse, CLUSTER, LISTENER } from './resources.ts';
-import { type Service, Target, type TargetHost, type Version } from './target.ts';
-
-/** Makes drains wait for a caller until `seen` has reached them. The result ends that; `isLost` if it may go on calling. */
-export type AddObserver = (
-  service: Service,
-  client: { readonly client: string; readonly address: string },
-  seen: () => number,
-) => (isLost: boolean) => void;
+import { Target, type TargetHost, type Version } from './target.ts';
 
 export type SessionHost = TargetHost & {
   /** As whom streams without a token read. */
   readonly user: Credentials | undefined;
-  readonly addObserver: AddObserver;
+  readonly observers: Pick<Registry['observers'], 'add'>;
   /** By token and name. */
   readonly targets: Map<string, Target>;
   readonly stats: { streams: number; nacks: number };
@@ -242,10 +235,11 @@ export class AdsSession implements StreamSession<Uint8Array> {
     const { target } = watch;
     if (target.latest === undefined) return;
     const { version } = target.latest;
-    // Only a client that may read the service can hold up its drains, and none with a scoped token.
-    if (version.revision !== undefined && target.service && !isScopedToken(this.#stream.options.token)) {
+    // Only a client that may read the service can hold up its drains.
+    if (version.revision !== undefined && target.service) {
       const seen = () => target.seenWith(watch.accepted);
-      watch.leave ??= this.#host.addObserver(target.service, this.#observer, seen);
+      const { token } = this.#stream.options;
+      watch.leave ??= this.#host.observers.add({ ...target.service, token }, this.#observer, seen);
     } else {
       watch.leave?.(true);
       watch.leave = undefined;

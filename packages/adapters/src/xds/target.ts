@@ -1,15 +1,17 @@
 /** What follows `xds:///`, and the assignment that all streams which ask for it share. */
+
 import { type ClientId, getScheduler, type Limiter } from '@muster/admission';
 import { abridged, type Clock } from '@muster/base';
-import { DEFAULT_NAMESPACE, GrpcCode, isNamespace, isServiceName, KvError } from '@muster/contract';
-import { GrpcStatus } from '@muster/etcd';
 import {
-  type Credentials,
+  DEFAULT_NAMESPACE,
+  GrpcCode,
+  isNamespace,
   isRefusal,
-  type ServiceCache,
-  type Snapshot,
-  type Subscription,
-} from '@muster/registry';
+  isServiceName,
+  KvError,
+} from '@muster/contract';
+import { GrpcStatus } from '@muster/etcd';
+import type { Credentials, ServiceCache, Snapshot, Subscription } from '@muster/registry';
 import {
   ASSIGNMENT,
   buildEmptyResponse,
@@ -21,7 +23,7 @@ import {
   type Response,
 } from './resources.ts';
 
-export type Service = { readonly ns: string; readonly name: string };
+type Service = { readonly ns: string; readonly name: string };
 
 /**
  * Parses a service's name, or its name in DNS, and ignores a port. Returns `undefined` for anything else. No form has a slash,

@@ -1,9 +1,9 @@
 /** The gateway's configurable limits. Each is a maximum unless it says otherwise. */
 import { LIMITS } from '@muster/admission';
 import { assert } from '@muster/base';
-import { CATALOG_LIMITS, type CatalogLimits } from '@muster/registry';
+import { REGISTRY_LIMITS, type RegistryLimits } from '@muster/registry';
 
-export type GatewayLimits = CatalogLimits & {
+export type GatewayLimits = RegistryLimits & {
   /** One request body. The default fits etcd's request limit of 1.5 MiB, encoded as base64 in JSON. */
   readonly bodyBytes: number;
   /** One raw value under `/v1`. */
@@ -27,8 +27,6 @@ export type GatewayLimits = CatalogLimits & {
   readonly outFrameBytes: number;
   /** Subscriptions on one `/v1` WebSocket, or watches on one `/v3` WebSocket. */
   readonly subscriptionsPerSocket: number;
-  /** Subscriptions to one service that a report on its callers looks at, and disconnected callers that are remembered. */
-  readonly observers: number;
   /** Unacknowledged revisions per subscription. */
   readonly credit: number;
   readonly creditDefault: number;
@@ -61,7 +59,7 @@ const KIB = 1024;
 const MIB = 1024 * KIB;
 
 export const DEFAULT_LIMITS: GatewayLimits = {
-  ...CATALOG_LIMITS,
+  ...REGISTRY_LIMITS,
   bodyBytes: 3 * MIB,
   valueBytes: 1.5 * MIB,
   keyBytes: 64 * KIB,
@@ -74,7 +72,6 @@ export const DEFAULT_LIMITS: GatewayLimits = {
   frameBytes: 64 * KIB,
   outFrameBytes: 256 * KIB,
   subscriptionsPerSocket: 256,
-  observers: LIMITS.lostObservers.capacity,
   credit: 4096,
   creditDefault: 256,
   bufferedBytes: 1 * MIB,

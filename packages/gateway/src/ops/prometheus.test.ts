@@ -1,10 +1,12 @@
 /** `/v1/sd/prometheus` and the instance counts of `/metrics`, on a simulated cluster. */
+
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { MemoryBudget } from '@muster/admission';
 import { Prng, prefixEnd, utf8, utf8Text } from '@muster/base';
 import { servicesPrefix } from '@muster/contract';
 import type { EtcdApi } from '@muster/kv';
+import { Registry } from '@muster/registry';
 import { login, permissionOf, withUsers } from '../../../member/test/auth-harness.ts';
 import { SimCluster, type SimMember } from '../../../member/test/sim-cluster.ts';
 import { testGateway } from '../../test/gateway-harness.ts';
@@ -30,8 +32,10 @@ async function setup(apiOf = (member: SimMember): EtcdApi => member.api, budget 
   const { clock } = cluster;
   const api = apiOf(member);
   const log = { debug() {}, info() {}, warn() {} };
-  const v1 = createV1({ api, clock, prng: new Prng(1), limits: gatewayLimits(), log, budget });
-  const { gateway } = testGateway({ api, clock, v1, metrics });
+  const deps = { api, clock, prng: new Prng(1), limits: gatewayLimits(), log, budget };
+  const registry = new Registry(deps);
+  const v1 = createV1({ ...deps, registry });
+  const { gateway } = testGateway({ api, clock, registry, v1, metrics });
   const ask = (path: string, headers: Headers = {}) =>
     cluster.wait(
       Promise.resolve(gateway.app.request(path, { headers })).then(async (response) => ({
@@ -49,6 +53,7 @@ async function setup(apiOf = (member: SimMember): EtcdApi => member.api, budget 
   return {
     cluster,
     member,
+    registry,
     v1,
     ask,
     groups,
@@ -245,10 +250,10 @@ describe('instance counts', () => {
   });
 
   test('cost a server that holds only keys one small read', async (t) => {
-    const { member, v1, counts } = await setup();
+    const { member, registry, counts } = await setup();
     const [range, watch] = [t.mock.method(member.api, 'range'), t.mock.method(member.api, 'watch')];
     assert.deepEqual(await counts(), ['complete 1']);
-    assert.deepEqual([range.mock.callCount(), watch.mock.callCount(), v1.catalog.bytes], [1, 0, 0]);
+    assert.deepEqual([range.mock.callCount(), watch.mock.callCount(), registry.catalog.bytes], [1, 0, 0]);
   });
 
   test('are marked as old without a quorum, and do not hold up the scrape', async () => {

@@ -1,8 +1,10 @@
 /** Serves health, version and metrics at etcd's paths and in its formats. */
+
+import { ServiceCounts } from '@muster/adapters/prometheus';
 import { type Clock, utf8 } from '@muster/base';
 import { isNamespace, permitted } from '@muster/contract';
 import type { EtcdApi } from '@muster/kv';
-import type { ServiceCache } from '@muster/registry';
+import type { Registry } from '@muster/registry';
 import { type Context, Hono } from 'hono';
 import { staticCredentials } from '../http/credentials.ts';
 import { getRequestHead, nodeEnv } from '../http/node-bindings.ts';
@@ -17,7 +19,6 @@ import {
   runChecks,
 } from './health.ts';
 import type { Metrics } from './metrics.ts';
-import { ServiceCounts } from './service-counts.ts';
 import { SharedProbes } from './shared-probes.ts';
 
 export type VersionInfo = {
@@ -29,7 +30,7 @@ export type VersionInfo = {
 
 type OpsDeps = {
   readonly api: EtcdApi;
-  readonly services: ServiceCache;
+  readonly registry: Registry;
   readonly originPolicy: OriginPolicy;
   readonly authEnabled?: () => boolean;
   readonly isEnablingAuth?: () => boolean;
@@ -96,7 +97,7 @@ export function opsRoutes(deps: OpsDeps): Hono {
 
 function metricsHandler(deps: OpsDeps, probes: SharedProbes): (c: Context) => Promise<Response> {
   const { metrics, originPolicy } = deps;
-  const counts = new ServiceCounts(deps.api, deps.clock, deps.services);
+  const counts = new ServiceCounts(deps.registry);
   const encoded = new WeakMap<Promise<string>, Promise<Uint8Array>>();
   return async (c) => {
     const { headers, socket } = getRequestHead(c.req.raw, nodeEnv(c));

@@ -63,14 +63,14 @@ const LISTINGS = [
 
 for (const path of LISTINGS) {
   test(`${path} starts over when a compaction overtakes it, and keeps nothing of the first attempt`, async () => {
-    const { api, ask, v1 } = testV1({ limits: SMALL_SLICES });
+    const { api, ask, registry } = testV1({ limits: SMALL_SLICES });
     await fill(api, numbered(SERVICE, 5));
     for (const id of [100, 101]) await ask(`/v1/services/s/instances/${id}`, putJson({ weight: 2 }, 'PATCH'));
-    v1.catalog.clear();
+    registry.catalog.clear();
     overtake(api, 1, () => void api.deleteRange({ key: utf8(`${SERVICE}100`) }));
     const overtaken = await ask(path);
     assert.equal(overtaken.status, 200);
-    v1.catalog.clear();
+    registry.catalog.clear();
     const calm = await ask(path);
     assert.deepEqual(await overtaken.json(), await calm.json());
     assert.equal(overtaken.headers.get('etag'), calm.headers.get('etag'));

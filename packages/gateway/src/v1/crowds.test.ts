@@ -264,14 +264,14 @@ for (const [method, path, body] of [
 ] as const) {
   test(`documents of a few kilobytes, and their overrides, are decoded in time slices too: ${method}`, async (t) => {
     const clock = new ManualClock();
-    const { api, v1 } = testV1({ clock });
+    const { api, registry, v1 } = testV1({ clock });
     const { id: lease } = await api.leaseGrant({ id: 0n, ttlSeconds: 3600 });
     const value = utf8(JSON.stringify({ url: 'http://a', parts: Array(1000).fill({}) }));
     const ids = Array.from({ length: 20 }, (_, i) => `i${i}`);
     for (const id of ids.flatMap((one) => [one, `${one}/override`]))
       await api.put({ key: utf8(`${servicesPrefix('default', 'big')}${id}`), value, lease });
     // A first override reads the catalog, whose slices this clock would run all at once.
-    t.mock.method(v1.catalog, 'read', () => Promise.reject(new KvError('UNAVAILABLE')));
+    t.mock.method(registry.catalog, 'read', () => Promise.reject(new KvError('UNAVAILABLE')));
     const parses = countParses(t, '"parts"');
     t.mock.method(clock, 'nowMs', () => 10 * parses());
     const statuses: number[] = [];

@@ -4,6 +4,7 @@ import { Agent, type IncomingMessage, request } from 'node:http';
 import { type TestContext, test } from 'node:test';
 import { MemoryBudget } from '@muster/admission';
 import { ManualClock, Prng, utf8 } from '@muster/base';
+import { Registry } from '@muster/registry';
 import { RateLimiterMemory } from 'rate-limiter-flexible';
 import { RealClock } from '../../../../test/support/real-clock.ts';
 import { until } from '../../../../test/support/until.ts';
@@ -26,7 +27,8 @@ async function open(t: TestContext, isFast: boolean, max = 1_000_000) {
     budget: new MemoryBudget(),
     limits: gatewayLimits({ keyBytes: 100, valueBytes: 100 }),
   };
-  const v1 = createV1({ ...shared, clock, prng: new Prng(1), log: { debug() {}, info() {}, warn() {} } });
+  const deps = { ...shared, clock, prng: new Prng(1), log: { debug() {}, info() {}, warn() {} } };
+  const v1 = createV1({ ...deps, registry: new Registry(deps) });
   const ledger = new RateLimiterMemory({ points: max, duration: 600 });
   const rate = new RatePolicy({ clock: new ManualClock(), ledger, max, windowMs: 600_000 });
   const { gateway, errors } = testGateway({

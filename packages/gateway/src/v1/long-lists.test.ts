@@ -5,10 +5,9 @@ import { getScheduler } from '@muster/admission';
 import { ManualClock, Prng, utf8 } from '@muster/base';
 import { idToHex, type KeyPage } from '@muster/contract';
 import type { EtcdApi } from '@muster/kv';
-import { instanceKey, overrideKey, RegistryWriter } from '@muster/registry';
+import { instanceKey, overrideKey, Registry } from '@muster/registry';
 import { json, type TestV1, testV1 } from '../../test/v1-harness.ts';
 import { gatewayLimits } from '../limits/gateway-limits.ts';
-import { V1Context } from './context/context.ts';
 import { jsonParts } from './responses/streamed-json.ts';
 
 const header = { clusterId: 1n, memberId: 2n, revision: 7, raftTerm: 3 };
@@ -110,14 +109,14 @@ test('old overrides are deleted no longer than the client stays', async () => {
     caller.aborted = request.success[0]?.type === 'deleteRange';
     return api.txn(request);
   };
-  const context = new V1Context({
+  const registry = new Registry({
     api: replacing({ txn })(api),
     clock: new ManualClock(),
     prng: new Prng('overrides'),
     limits: gatewayLimits(),
     log: { debug() {}, info() {}, warn() {} },
-  } as ConstructorParameters<typeof V1Context>[0]);
+  });
   await api.put({ key: instanceKey(name(0)), value: utf8('{}') });
-  await new RegistryWriter(context, context.catalog).patch(name(0), { weight: 2 }, undefined, { caller });
+  await registry.patchOverride(name(0), { weight: 2 }, { caller });
   assert.equal((await api.range({ key: utf8('/'), rangeEnd: utf8('0') })).count, 110);
 });

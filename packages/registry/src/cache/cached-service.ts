@@ -1,6 +1,7 @@
 /** One service as one user may see it, which a watch keeps current and an outage does not take away. */
+
 import { type Timer, waitAtMost } from '@muster/base';
-import { formatEpoch, KvError } from '@muster/contract';
+import { formatEpoch, isRefusal, KvError } from '@muster/contract';
 import type { CallOptions, WatchHandle } from '@muster/kv';
 import type { Catalog } from '../catalog/catalog.ts';
 import type { Snapshot } from '../catalog/snapshot.ts';
@@ -185,7 +186,7 @@ export class CachedService {
       return { ...read, call, isCurrent: true };
     } catch (error) {
       const mayBeNewer = isAwaited || this.#reported > this.#revision;
-      if (isRefusal(KvError.from(error)) || !mayBeNewer) throw error;
+      if (isRefusal(error) || !mayBeNewer) throw error;
       const query = { ...this.#name, serializable: true };
       const read = await this.#catalog.read(query, { ...call, timeoutMs: TIMEOUT_MS });
       const isOlder = (read.header.revision ?? 0) < this.#revision;
@@ -244,6 +245,3 @@ export class CachedService {
     );
   }
 }
-
-/** Whether the store has refused the credentials, as opposed to being unable to answer. */
-export const isRefusal = ({ row }: KvError): boolean => row.http === 401 || row.http === 403;

@@ -1,8 +1,9 @@
-import { formatEpoch, KvError } from '@muster/contract';
+import { assert } from '@muster/base';
+import { formatEpoch, isRefusal, KvError } from '@muster/contract';
 import { SCAN_LIMITS, type ScanLimits } from '@muster/etcd';
 import type { CallOptions, ResponseHeader } from '@muster/kv';
 import type { RegistryContext } from '../store/context.ts';
-import { serviceSpan } from '../store/instances.ts';
+import { type CatalogQuery, checkAccess } from '../store/instances.ts';
 import type { Snapshot } from './snapshot.ts';
 import { View } from './view.ts';
 
@@ -15,16 +16,8 @@ export type CatalogLimits = ScanLimits & {
 
 export const CATALOG_LIMITS: CatalogLimits = { ...SCAN_LIMITS, catalogBytes: 1024 ** 3, catalogViews: 4096 };
 
-type CatalogQuery = {
-  readonly ns: string;
-  /** `*` stands for all services. */
-  readonly service: string;
-  /** Accepts the state of the member that is asked, which needs no leader and may be stale. */
-  readonly serializable?: boolean;
-};
-
 /** The timeout of a call that has none. */
-const TIMEOUT_MS = 10_000;
+export const TIMEOUT_MS = 10_000;
 /** A view that nobody has read for this long is idle. A namespace that could not be kept is tried again after it. */
 const IDLE_MS = 60_000;
 
@@ -61,11 +54,11 @@ export class Catalog {
     call: CallOptions,
   ): Promise<{ readonly header: ResponseHeader; readonly snapshot: Snapshot; readonly changedAt: number }> {
     const { ns, service, serializable = false } = query;
-    const { clock } = this.#context;
+    const { api, clock } = this.#context;
     const deadlineMs = clock.nowMs() + (call.timeoutMs ?? TIMEOUT_MS);
     do {
       const known = this.#find(ns, service)?.revision ?? 0;
-      const header = await this.#check(query, call);
+      const { header } = await checkAccess(api, query, call);
       const least = header.revision ?? 0;
       this.#hasEpoch = header.epoch !== undefined;
       // etcd has no epoch. A revision that has gone back shows that it was wiped or restored.
@@ -74,15 +67,16 @@ export class Catalog {
       const reading =
         view.read(service, least) ?? (await view.reach(service, least, { serializable, deadlineMs }, call));
       if (reading) {
+        assert(reading.revision >= least, 'a view has answered from before the revision of the read');
         // The permission may have been revoked before a change that came after the check.
-        if (reading.changedAt > least) await this.#check(query, call);
+        if (reading.changedAt > least) await checkAccess(api, query, call);
         const { snapshot, revision, changedAt } = reading;
         return { header: revision === least ? header : { ...header, revision }, snapshot, changedAt };
       }
       if (call.caller?.aborted) throw new KvError('CANCELED');
       if (view.failure && concerns(view, service, call)) throw view.failure;
     } while (clock.nowMs() < deadlineMs);
-    const detail = `this server is still loading ${described(ns, service)} from the store: try again`;
+    const detail = `this server is still loading ${describeView(ns, service)} from the store: try again`;
     throw new KvError('DEADLINE', { detail });
   }
 
@@ -94,16 +88,6 @@ export class Catalog {
   /** Forgets everything and ends all watches. */
   clear(): void {
     for (const view of this.#views.values()) this.#drop(view);
-  }
-
-  /** This read returns no keys. It checks the permission, and gives the revision that a view must have reached. */
-  async #check(
-    { ns, service, serializable = false }: CatalogQuery,
-    call: CallOptions,
-  ): Promise<ResponseHeader> {
-    const { key, rangeEnd } = serviceSpan(ns, service);
-    const request = { key, rangeEnd, serializable, countOnly: true, uncounted: true };
-    return (await this.#context.api.range(request, call)).header;
   }
 
   #find(ns: string, service: string): View | undefined {
@@ -127,6 +111,7 @@ export class Catalog {
     let wasLoaded = false;
     const onChange = (view: View, addedBytes: number): void => {
       this.#bytes += addedBytes;
+      assert(this.#bytes >= 0, 'a view has given back more memory than it took');
       const hasFailed = view.failure !== undefined || !view.hasWatched;
       if (view.isClosed && !(hasFailed && service === '*')) this.#drop(view);
       if (addedBytes > 0) this.#makeRoom();
@@ -172,7 +157,7 @@ export class Catalog {
       const largest =
         service === '*' ? `, of which ${JSON.stringify(view.largestService)} is the largest so far` : '';
       const detail =
-        `the catalog's ${catalogBytes} bytes have no room for ${described(ns, service)}${largest}: ` +
+        `the catalog's ${catalogBytes} bytes have no room for ${describeView(ns, service)}${largest}: ` +
         'remove instances or their metadata, or give the server a larger heap (NODE_OPTIONS=--max-old-space-size)';
       this.#context.log.warn({ ns, service }, detail);
       view.close(new KvError('UNPROCESSABLE', { detail }));
@@ -187,9 +172,8 @@ export class Catalog {
 
 /** Whether a view of this reader's own would have failed as well. */
 function concerns({ options, failure }: View, service: string, call: CallOptions): boolean {
-  const isRefusal = [401, 403].includes(failure?.row.http ?? 0);
-  return options.service === service && (!isRefusal || options.token === call.token);
+  return options.service === service && (!isRefusal(failure) || options.token === call.token);
 }
 
-const described = (ns: string, service: string): string =>
+const describeView = (ns: string, service: string): string =>
   service === '*' ? `the services of namespace ${ns}` : `service ${service}`;

@@ -2,7 +2,7 @@
 
 import { getScheduler } from '@muster/admission';
 import type { Steps } from '@muster/base';
-import { formatEpoch, KvError } from '@muster/contract';
+import { formatEpoch, isRefusal, KvError } from '@muster/contract';
 import { type Sample, type ScanLimits, scan, startingOver } from '@muster/etcd';
 import type { CallOptions, WatchBatch, WatchHandle, WatchResponse } from '@muster/kv';
 import type { RegistryContext } from '../store/context.ts';
@@ -215,11 +215,9 @@ export class View {
         this.#list(sample, serializable),
       );
     } catch (thrown) {
-      const { code, row } = KvError.from(thrown);
       // A later slice has reached a member that lags behind the one that gave the first.
-      if (code === 'FUTURE_REVISION' && serializable) return this.#load(false);
-      if (![401, 403].includes(row.http) || token === undefined || this.#call.token !== undefined)
-        throw thrown;
+      if (KvError.from(thrown).code === 'FUTURE_REVISION' && serializable) return this.#load(false);
+      if (!isRefusal(thrown) || token === undefined || this.#call.token !== undefined) throw thrown;
       this.#call = { ...this.#call, token };
       return this.#load(serializable);
     }

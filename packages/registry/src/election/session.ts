@@ -1,7 +1,6 @@
 import { LogThrottle } from '@muster/base';
-import { KvError } from '@muster/contract';
+import { isRefusal, KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
-import { isRefusal } from '../cache/cached-service.ts';
 import { type Credentials, Login } from '../cache/login.ts';
 import { REGISTRY_PREFIX } from '../store/check-keys.ts';
 import type { RegistryContext } from '../store/context.ts';

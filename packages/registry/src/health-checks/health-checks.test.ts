@@ -5,10 +5,9 @@ import { ManualClock, Prng, utf8, utf8Text } from '@muster/base';
 import { type InstancePut, isServing, KvError, parseCheck, type StoredCheck } from '@muster/contract';
 import type { EtcdApi } from '@muster/kv';
 import { StoreApi } from '../../../gateway/test/store-api.ts';
-import { Catalog } from '../catalog/catalog.ts';
+import { Registry } from '../registry.ts';
 import { PROBER_ELECTION } from '../store/check-keys.ts';
 import { decodeInstance, instanceKey } from '../store/instances.ts';
-import { RegistryWriter } from '../writer/writer.ts';
 import { HealthChecks, type Probe, type ProbeResult } from './health-checks.ts';
 
 const CANDIDATES = { key: utf8(`${PROBER_ELECTION}/`), rangeEnd: utf8(`${PROBER_ELECTION}0`) };
@@ -31,7 +30,7 @@ function setup(t: TestContext) {
   const warnings: string[] = [];
   const log = { debug() {}, info() {}, warn: (_: unknown, text: string) => void warnings.push(text) };
   const context = { api: store as EtcdApi, clock, prng: new Prng(1), log };
-  const writer = new RegistryWriter(context, new Catalog(context));
+  const writer = new Registry(context);
   const nameOf = (id: string, ns = 'default') => ({ ns, service: 'db', id });
   const run = async (ms: number, stepMs = 50) => {
     for (let left = ms; left > 0; left -= stepMs) {
@@ -43,7 +42,7 @@ function setup(t: TestContext) {
   const register = (id: string, put: InstancePut = {}, ns?: string) => {
     const check = parseCheck({ tcp: true, ...put.check }) as StoredCheck;
     const whole = { address: id, port: 1, permanent: true, ...put, check };
-    return writer.register(nameOf(id, ns), { put: whole, ttlSeconds: 3600 }, undefined, {});
+    return writer.register(nameOf(id, ns), whole.permanent ? whole : { ...whole, ttl: 3600 }, {});
   };
   const shown = async (id: string, ns = 'default') => {
     const [kv] = (await store.range({ key: instanceKey(nameOf(id, ns)) })).kvs;
@@ -101,8 +100,7 @@ test('5,000 checks every 10 s are spread evenly, and write nothing while nothing
 
 test('the prober reads no instance that has no check', async (t) => {
   const { store, writer, nameOf, run, register, start } = setup(t);
-  for (let i = 0; i < 50; i++)
-    await writer.register(nameOf(`leased${i}`), { put: { url: 'http://a' }, ttlSeconds: 60 }, undefined, {});
+  for (let i = 0; i < 50; i++) await writer.register(nameOf(`leased${i}`), { url: 'http://a', ttl: 60 }, {});
   await register('a');
   const read = new Set<string>();
   const range: EtcdApi['range'] = async (request) => {
@@ -164,7 +162,7 @@ test('registering again keeps the verdict unless the address changes', async (t)
   const { scripted, register, shown, writer, nameOf, revision } = setup(t);
   const feed = await scripted({ metadata: { a: '1', b: '2' } });
   await feed(PASS);
-  await writer.patch(nameOf('a'), { weight: 3 }, undefined, {});
+  await writer.patchOverride(nameOf('a'), { weight: 3 }, {});
   const before = await revision();
   assert.equal((await register('a', { metadata: { b: '2', a: '1' } })).written, false);
   assert.equal(await revision(), before);
@@ -197,8 +195,8 @@ test('a check ends with its instance, its lease or its removal, and leaves no ke
   const { lease } = await register('c', { permanent: false });
   await run(500);
   assert.equal(checks.size, 3);
-  await writer.deregister(nameOf('a'), undefined, undefined, {});
-  await writer.register(nameOf('b'), { put: { permanent: true }, ttlSeconds: 0 }, undefined, {});
+  await writer.deregister(nameOf('a'), undefined, {});
+  await writer.register(nameOf('b'), { permanent: true }, {});
   await store.leaseRevoke({ id: lease });
   probes = 0;
   await run(20_000, 500);

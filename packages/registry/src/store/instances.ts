@@ -15,11 +15,20 @@ import {
   servicesPrefix,
   shownInstance,
 } from '@muster/contract';
-import type { KeyValue } from '@muster/kv';
+import type { CallOptions, EtcdApi, KeyValue } from '@muster/kv';
 import { versionMatcher } from './version-filter.ts';
 
 /** Names an instance by its namespace, service and id. */
 export type InstanceId = { readonly ns: string; readonly service: string; readonly id: string };
+
+/** Names what is to be read. */
+export type CatalogQuery = {
+  readonly ns: string;
+  /** `*` stands for all services. */
+  readonly service: string;
+  /** Accepts the state of the member that is asked, which needs no leader and may be stale. */
+  readonly serializable?: boolean;
+};
 
 /** The key of an instance's document. */
 export function instanceKey({ ns, service, id }: InstanceId): Uint8Array {
@@ -35,6 +44,16 @@ export function overrideKey({ ns, service, id }: InstanceId): Uint8Array {
 export function serviceSpan(ns: string, service: string): { key: Uint8Array; rangeEnd: Uint8Array } {
   const key = utf8(servicesPrefix(ns, service === '*' ? undefined : service));
   return { key, rangeEnd: prefixEnd(key) };
+}
+
+/** Reads no keys. It rejects unless the caller may read the service, and gives the store's revision. */
+export function checkAccess(
+  api: EtcdApi,
+  { ns, service, serializable = false }: CatalogQuery,
+  call: CallOptions,
+) {
+  const { key, rangeEnd } = serviceSpan(ns, service);
+  return api.range({ key, rangeEnd, serializable, countOnly: true, uncounted: true }, call);
 }
 
 const NOT_COPIED = new Set(['leaseId', 'ttl', 'status', 'health', 'permanent']);

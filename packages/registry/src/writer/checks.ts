@@ -1,22 +1,23 @@
 /** What a registration with a health check needs besides its document. */
 import { EMPTY_BYTES, prefixEnd, utf8, utf8Text } from '@muster/base';
 import { ifModRevision, KvError, permitted, type StoredInstance } from '@muster/contract';
-import type { CallOptions, Compare, EtcdApi, KeyValue, RequestOp } from '@muster/kv';
+import type { CallOptions, EtcdApi, KeyValue, RequestOp } from '@muster/kv';
 import { CHECK_INDEX_PREFIX, checkIndexKey, PROBER_ELECTION } from '../store/check-keys.ts';
 import type { RegistryContext } from '../store/context.ts';
 import { type InstanceId, instanceKey } from '../store/instances.ts';
+import type { Transaction } from './compare-and-set.ts';
 
 /** A registration is answered without the warning rather than late. */
 const WARNING_TIMEOUT_MS = 500;
 
 /** Returns the compares and operations that enter an instance into the index of checks, under its own lease. */
-export async function indexed(
+export async function planIndexEntry(
   { api }: RegistryContext,
   name: InstanceId,
   { lease, stored }: { readonly lease: bigint; readonly stored: StoredInstance },
   call: CallOptions,
-): Promise<{ readonly also: readonly Compare[]; readonly with: readonly RequestOp[] }> {
-  if (!stored.check) return { also: [], with: [] };
+): Promise<Transaction> {
+  if (!stored.check) return { compares: [], operations: [] };
   const key = checkIndexKey(name);
   const { kvs } = await api.range({ key }, call).catch((error) => {
     if (KvError.from(error).code !== 'PERMISSION_DENIED') throw error;
@@ -24,7 +25,10 @@ export async function indexed(
     throw new KvError('PERMISSION_DENIED', { detail });
   });
   const put: RequestOp = { type: 'put', put: { key, value: EMPTY_BYTES, lease } };
-  return { also: [ifModRevision(key, kvs[0]?.modRevision)], with: kvs[0]?.lease === lease ? [] : [put] };
+  return {
+    compares: [ifModRevision(key, kvs[0]?.modRevision)],
+    operations: kvs[0]?.lease === lease ? [] : [put],
+  };
 }
 
 /**

@@ -1,11 +1,34 @@
 /** Overrides are an operator's settings for an instance. Their keys have no lease and outlive the registration. */
-import { getScheduler } from '@muster/admission';
 import { sortInSteps, utf8Text } from '@muster/base';
-import { decodeOverride, type InstanceOverride, ifAbsent, ifModRevision, KvError } from '@muster/contract';
-import type { CallOptions, Compare, RequestOp, ResponseHeader } from '@muster/kv';
+import {
+  decodeOverride,
+  decodeStored,
+  type InstanceOverride,
+  type InstancePatch,
+  ifAbsent,
+  ifModRevision,
+  KvError,
+  type StoredInstance,
+  withMembers,
+} from '@muster/contract';
+import type { StoreContext } from '@muster/etcd';
+import type { CallOptions, Compare, KeyValue, RequestOp, ResponseHeader } from '@muster/kv';
 import type { Catalog } from '../catalog/catalog.ts';
-import type { RegistryContext } from '../store/context.ts';
-import { encodeStored, type InstanceId, instanceKey, overrideKey } from '../store/instances.ts';
+import {
+  encodeStored,
+  type InstanceId,
+  instanceKey,
+  isSameOverride,
+  overrideKey,
+} from '../store/instances.ts';
+import {
+  CAS_ATTEMPTS,
+  type InstanceRecord,
+  type Precondition,
+  putIf,
+  readInstance,
+} from './compare-and-set.ts';
+import { conflict, malformed, noSuchInstance } from './errors.ts';
 
 /**
  * Overrides kept per service for unregistered instances. A service with new ids at each start leaves one behind for
@@ -15,14 +38,14 @@ const UNREGISTERED_MAX = 100;
 /** A request waits for these deletions, one after the other. It adds one override, so any surplus still shrinks. */
 const PRUNED_MAX = 16;
 
-export type StoredOverride = {
+type StoredOverride = {
   readonly override: InstanceOverride | undefined;
   /** Compares that hold as long as the override is unchanged. */
   readonly unchanged: readonly Compare[];
 };
 
 export async function readOverride(
-  context: RegistryContext,
+  context: StoreContext,
   name: InstanceId,
   call: CallOptions,
 ): Promise<StoredOverride> {
@@ -40,23 +63,103 @@ export async function readOverride(
       const detail = `through a stand-alone gateway or musterctl, this call needs the permission to read ${utf8Text(key)}`;
       throw new KvError('PERMISSION_DENIED', { detail });
     }
-    await (context.yieldToDecode?.(own, call) ?? context.yieldToParse?.(own, call));
+    await (context.yieldToDecode(own, call) ?? context.yieldToParse(own, call));
     return { override: own && decodeOverride(own.value), unchanged: [] };
   }
-  await (context.yieldToDecode?.(kv, call) ?? context.yieldToParse?.(kv, call));
+  await (context.yieldToDecode(kv, call) ?? context.yieldToParse(kv, call));
   return { override: kv && decodeOverride(kv.value), unchanged: [ifModRevision(key, kv?.modRevision)] };
 }
 
+/** The override's own key wins over the copy in the document, which the owner may have rewritten. */
+export function withOverride(
+  stored: StoredInstance | undefined,
+  { override }: StoredOverride,
+): StoredInstance | undefined {
+  return override ? { status: 'up', health: 'unknown', ...stored, override } : stored;
+}
+
+export async function patchOverride(
+  context: StoreContext,
+  catalog: Catalog,
+  name: InstanceId,
+  patch: InstancePatch,
+  call: CallOptions,
+  precondition?: Precondition,
+): Promise<InstanceRecord & { readonly kv: KeyValue }> {
+  for (let attempt = 0; attempt < CAS_ATTEMPTS; attempt++) {
+    const current = await readInstance(context, name, call);
+    const { kv } = current;
+    if (!kv) throw noSuchInstance(name);
+    precondition?.(current);
+    await context.yieldToParse(kv, call);
+    const before = decodeStored(kv.value);
+    if (!before) throw malformed(name);
+    const lasting = await readOverride(context, name, call);
+    const override: InstanceOverride = Object.fromEntries(
+      Object.entries({ ...lasting.override, ...patch }).filter(([, value]) => value !== null),
+    );
+    if (isSameOverride(override, before.override) && isSameOverride(override, lasting.override))
+      return { ...current, kv };
+    const isEmpty = Object.keys(override).length === 0;
+    await context.yieldToParse(kv, call);
+    const value = withMembers(kv.value, { override: isEmpty ? undefined : override });
+    const header = await putIf(context, name, kv, { value, ignoreLease: true }, call, {
+      compares: lasting.unchanged,
+      operations: [storeOverrideOp(name, override)],
+    });
+    if (typeof header === 'string') continue;
+    if (!before.override) await pruneOverrides(context, catalog, name, call);
+    return { header, kv: { ...kv, value, version: kv.version + 1, modRevision: header.revision ?? 0 } };
+  }
+  throw conflict();
+}
+
+export async function undrain(
+  context: StoreContext,
+  catalog: Catalog,
+  name: InstanceId,
+  call: CallOptions,
+): Promise<void> {
+  const { override: { status, ...others } = {}, unchanged } = await readOverride(context, name, call);
+  if (status !== undefined) {
+    const compare = [ifAbsent(instanceKey(name)), ...unchanged];
+    const success = [storeOverrideOp(name, others)];
+    if ((await context.api.txn({ compare, success, failure: [] }, call)).succeeded) return;
+  }
+  await patchOverride(context, catalog, name, { status: null }, call);
+}
+
+export async function clearOverride(
+  context: StoreContext,
+  catalog: Catalog,
+  name: InstanceId,
+  call: CallOptions,
+): Promise<ResponseHeader> {
+  const forgotten = await deleteOrphanedOverride(context, name, call);
+  if (forgotten) return forgotten;
+  const { kv } = await readInstance(context, name, call);
+  const lasting = await readOverride(context, name, call);
+  await context.yieldToParse(kv, call);
+  if (!kv || !withOverride(decodeStored(kv.value), lasting)?.override) {
+    throw new KvError('NOT_FOUND', { detail: `there is no override for ${name.service}/${name.id}` });
+  }
+  if (!decodeStored(kv.value)) {
+    return (await context.api.deleteRange({ key: overrideKey(name) }, call)).header;
+  }
+  const nothing = { status: null, weight: null, tags: null };
+  return (await patchOverride(context, catalog, name, nothing, call)).header;
+}
+
 /** Returns the operation that stores the override, or deletes it if it is empty. */
-export function storeOverrideOp(name: InstanceId, override: InstanceOverride): RequestOp {
+function storeOverrideOp(name: InstanceId, override: InstanceOverride): RequestOp {
   const key = overrideKey(name);
   if (Object.keys(override).length === 0) return { type: 'deleteRange', deleteRange: { key } };
   return { type: 'put', put: { key, value: encodeStored(override) } };
 }
 
 /** Deletes the override of an unregistered instance. Returns `undefined` if nothing was deleted. */
-export async function deleteOrphanedOverride(
-  { api }: RegistryContext,
+async function deleteOrphanedOverride(
+  { api }: StoreContext,
   name: InstanceId,
   call: CallOptions,
 ): Promise<ResponseHeader | undefined> {
@@ -77,13 +180,13 @@ export async function deleteOrphanedOverride(
  * Deletes the oldest overrides of a service's unregistered instances, beyond `UNREGISTERED_MAX`. It never rejects, because
  * the next new override prunes again.
  */
-export async function pruneOverrides(
-  context: RegistryContext,
+async function pruneOverrides(
+  context: StoreContext,
   catalog: Catalog,
   { ns, service }: InstanceId,
   call: CallOptions,
 ): Promise<void> {
-  const scheduler = getScheduler(context.clock);
+  const { scheduler } = context;
   try {
     const { snapshot } = await catalog.read({ ns, service }, call);
     const { entries } = await scheduler.run(snapshot.overrides(), call.caller);

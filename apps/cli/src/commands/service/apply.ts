@@ -106,8 +106,8 @@ async function each(steps: readonly Step[], work: (step: Step) => Promise<void>)
 }
 
 async function register(call: ApplyCall, step: Step): Promise<void> {
-  const { created, written } = await write(call, await call.connect(), step.name, (writer, options) =>
-    writer.register(step.name, step.registration as Registration, undefined, options),
+  const { created, written } = await write(call, await call.connect(), step.name, (registry, options) =>
+    registry.register(step.name, (step.registration as Registration).put, options),
   );
   step.result = created ? 'created' : written ? 'changed' : 'unchanged';
 }
@@ -142,8 +142,8 @@ async function prune(call: ApplyCall, steps: readonly Step[]): Promise<void> {
 async function remove(call: ApplyCall, step: Step): Promise<void> {
   if (!step.surplus) return;
   // The lease 0 keeps an instance safe that has registered itself under this id meanwhile.
-  await write(call, await call.connect(), step.name, (writer, options) =>
-    writer.deregister(step.name, 0n, undefined, options),
+  await write(call, await call.connect(), step.name, (registry, options) =>
+    registry.deregister(step.name, 0n, options),
   );
   step.result = 'removed';
 }

@@ -1,4 +1,10 @@
-import { applying, decodeStored, instanceOfKey, NO_VERDICT, type StoredInstance } from '@muster/contract';
+import {
+  computeEffectiveFields,
+  decodeStored,
+  instanceOfKey,
+  NO_VERDICT,
+  type StoredInstance,
+} from '@muster/contract';
 import type { Event, KeyValue, ResponseHeader } from '@muster/kv';
 
 /** A stored instance, with the operator's overrides applied. */
@@ -26,7 +32,7 @@ export function decodeInstanceDocument(kv: KeyValue, namespace: string): Instanc
   if (name === undefined || name.namespace !== namespace) return undefined;
   const { service, id } = name;
   const document = decodeStored(kv.value);
-  const { override, ...own }: Partial<StoredInstance> = document ?? {};
+  const own: Partial<StoredInstance> = document ?? {};
   const {
     url,
     address = '',
@@ -34,7 +40,7 @@ export function decodeInstanceDocument(kv: KeyValue, namespace: string): Instanc
     zone = '',
     version = '',
     ...shown
-  } = { ...own, ...applying(own, override) };
+  } = { ...own, ...computeEffectiveFields(own) };
   const host = port !== undefined && address.includes(':') ? `[${address}]` : address;
   return {
     service,
@@ -45,7 +51,7 @@ export function decodeInstanceDocument(kv: KeyValue, namespace: string): Instanc
     zone,
     version,
     weight: shown.weight ?? 1,
-    override,
+    override: own.override,
     isPermanent: own.permanent === true && kv.lease === 0n,
     check: own.check,
     verdict: own.check && (own.verdict ?? NO_VERDICT),

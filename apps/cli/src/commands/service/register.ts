@@ -1,9 +1,16 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { Prng } from '@muster/base';
-import { isInstanceHost, isWildcard, KvError, parseSeconds, type Registration } from '@muster/contract';
+import {
+  idToHex,
+  isInstanceHost,
+  isWildcard,
+  KvError,
+  parseSeconds,
+  type Registration,
+} from '@muster/contract';
 import { NodeClock } from '@muster/http-server/clock';
 import type { CallOptions } from '@muster/kv';
-import { Catalog, type InstanceId, instanceKey, loopbackWarning, RegistryWriter } from '@muster/registry';
+import { type InstanceId, instanceKey, loopbackWarning, Registry } from '@muster/registry';
 import type { EtcdClient } from '../../client/connect.ts';
 import { guard } from '../../client/mutex.ts';
 import { openSession } from '../../client/session.ts';
@@ -38,8 +45,8 @@ export const serviceRegister: Run<typeof REGISTER_FLAGS> = async (call) => {
       const session = await openSession(client, ttlSeconds, call.signal);
       let isGone = false;
       try {
-        const { header, createRevision } = await write(call, client, name, (writer, options) =>
-          writer.register(name, { put, ttlSeconds, lease: session.lease }, undefined, options),
+        const { header, createRevision } = await write(call, client, name, (registry, options) =>
+          registry.register(name, { ...put, ttl: ttlSeconds, leaseId: idToHex(session.lease) }, options),
         );
         void guard(client, session, { kv: { key: instanceKey(name), createRevision }, header });
         call.io.out(`${shown} is registered${isKnown ? ' again' : ''}\n`);
@@ -96,8 +103,8 @@ function parseRegistrationFlags(flags: RegisterCall['flags']): Registration {
 
 export const serviceDeregister: Run<typeof SERVICE_FLAGS> = async (call) => {
   const name = namedInstance(call, 'deregister');
-  await write(call, await call.connect(), name, (writer, options) =>
-    writer.deregister(name, undefined, undefined, options),
+  await write(call, await call.connect(), name, (registry, options) =>
+    registry.deregister(name, undefined, options),
   );
   call.io.out(`Instance ${name.id} of ${name.service} is deregistered\n`);
 };
@@ -106,8 +113,8 @@ export const serviceDeregister: Run<typeof SERVICE_FLAGS> = async (call) => {
 export const serviceDrain: Run<typeof DRAIN_FLAGS> = async (call) => {
   const name = namedInstance(call, 'drain');
   const { undo } = call.flags;
-  await write<unknown>(call, await call.connect(), name, (writer, options) =>
-    undo ? writer.undrain(name, options) : writer.patch(name, { status: 'draining' }, undefined, options),
+  await write<unknown>(call, await call.connect(), name, (registry, options) =>
+    undo ? registry.undrain(name, options) : registry.patchOverride(name, { status: 'draining' }, options),
   );
   call.io.out(`Instance ${name.id} of ${name.service} is ${undo ? 'no longer drained' : 'draining'}\n`);
   if (undo) return;
@@ -129,23 +136,22 @@ function namedInstance({ args, flags }: Call<typeof SERVICE_FLAGS>, verb: string
 const unknownInstance = ({ ns, service, id }: InstanceId) =>
   new Failure(`no instance ${id} of service ${service} in namespace ${ns}`);
 
-/** Runs `change` with the registry's writer, and puts the writer's own refusals into words. */
+/** Runs `change` with a registry on the remote cluster, and puts its own refusals into words. */
 export async function write<T>(
   { signal }: Call<typeof SERVICE_FLAGS>,
   { api, options }: EtcdClient,
   name: InstanceId,
-  change: (writer: RegistryWriter, options: CallOptions) => Promise<T>,
+  change: (registry: Registry, options: CallOptions) => Promise<T>,
 ): Promise<T> {
-  const log = { debug() {}, warn() {} };
-  const context = { api, clock: new NodeClock(), prng: new Prng(randomUUID()), log };
-  const catalog = new Catalog(context);
+  const log = { debug() {}, info() {}, warn() {} };
+  const registry = new Registry({ api, clock: new NodeClock(), prng: new Prng(randomUUID()), log });
   try {
-    return await change(new RegistryWriter(context, catalog), options(signal));
+    return await change(registry, options(signal));
   } catch (error) {
     const { code, detail } = KvError.from(error);
     if (code === 'NOT_FOUND') throw unknownInstance(name);
     throw code === 'CONFLICT' && detail !== undefined ? new Failure(detail) : error;
   } finally {
-    catalog.clear();
+    registry.close();
   }
 }

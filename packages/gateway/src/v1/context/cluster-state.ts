@@ -1,5 +1,12 @@
 import { type Timer, waitAtMost } from '@muster/base';
-import { type ClusterState, idToHex, isAuthError, KvError, type MemberResource } from '@muster/contract';
+import {
+  type ClusterState,
+  idToHex,
+  isAuthError,
+  isRefusal,
+  KvError,
+  type MemberResource,
+} from '@muster/contract';
 import type { CallOptions, MemberInfo } from '@muster/kv';
 import { getRevision, type V1Context, type V1Deps } from './context.ts';
 
@@ -19,8 +26,6 @@ const CHECKS_WAIT_MS = 50;
 
 /** After polls have failed for this many intervals, listeners are notified that the cluster's state is unknown. */
 const UNKNOWN_AFTER_POLLS = 3;
-
-const isRefusal = (thrown: unknown): boolean => [401, 403].includes(KvError.from(thrown).row.http);
 
 /** Any response counts, because a member that cannot serve is still running. */
 async function probeUrl(clientUrl: string): Promise<boolean> {

@@ -1,41 +1,17 @@
-import {
-  getClientAddress,
-  getScheduler,
-  LIMITS,
-  Limiter,
-  MemoryBudget,
-  type Release,
-  type Scheduler,
-  whileWanted,
-} from '@muster/admission';
-import type { Clock, Log, Prng, Steps } from '@muster/base';
-import { formatEpoch, isScopedToken, KvError, type MemberMetrics, permitted } from '@muster/contract';
-import type {
-  Caller,
-  CallOptions,
-  EtcdApi,
-  KeyValue,
-  ResponseHeader,
-  StatusResult,
-  WithHeader,
-} from '@muster/kv';
-import { Catalog, RegistryWriter, ServiceCache } from '@muster/registry';
+import { getClientAddress, LIMITS, Limiter, type Release } from '@muster/admission';
+import { formatEpoch, KvError, type MemberMetrics, permitted } from '@muster/contract';
+import { StoreContext, type StoreOptions } from '@muster/etcd';
+import type { Caller, CallOptions, ResponseHeader, StatusResult, WithHeader } from '@muster/kv';
+import type { AskOthers, Registry } from '@muster/registry';
 import type { GatewayLimits } from '../../limits/gateway-limits.ts';
 import type { RatePolicy } from '../../rate/rate-policy.ts';
-import type { AskOthers } from '../observers/peer-observers.ts';
 
-export type V1Deps = {
-  readonly api: EtcdApi;
-  readonly clock: Clock;
-  readonly prng: Prng;
+export type V1Deps = StoreOptions & {
+  /** It must be built on the same `api`. */
+  readonly registry: Registry;
   readonly limits: GatewayLimits;
-  /** Bounds the memory held for clients. Share it with the other handlers; by default `/v1` creates its own. */
-  readonly budget?: MemoryBudget;
-  readonly log: Log<'debug' | 'info' | 'warn'>;
   /** Absent in a standalone gateway, which does not know the cluster's other gateways. */
   readonly askOthers?: AskOthers;
-  /** Lets limits count all tokens of a user together. A standalone gateway cannot tell whose a token is. */
-  readonly findUser?: (token: string) => string | undefined;
   /** Counts the renewals on sockets, which pass no middleware. */
   readonly rate?: Pick<RatePolicy, 'take'> | undefined;
   /** Reports whether a member is up. If it returns `undefined`, `probe` decides. */
@@ -51,27 +27,13 @@ export type V1Deps = {
   ) => Promise<{ readonly status: WithHeader<StatusResult>; readonly metrics: MemberMetrics | undefined }>;
 };
 
-/** Decoding a value of this size can take a millisecond. */
-const LARGE_BYTES = 64 * 1024;
-/** So can parsing a document of this size and writing it again, if it consists of very small parts. */
-const COSTLY_DOCUMENT_BYTES = 1024;
-
 const UNKNOWN: ResponseHeader = { clusterId: -1n, memberId: 0n, raftTerm: 0 };
 
 /** State and helpers that all `/v1` handlers share. */
-export class V1Context {
-  readonly api: EtcdApi;
-  readonly clock: Clock;
-  readonly prng: Prng;
+export class V1Context extends StoreContext {
+  readonly registry: Registry;
   readonly limits: GatewayLimits;
-  readonly budget: MemoryBudget;
-  readonly log: Log<'debug' | 'info' | 'warn'>;
-  readonly catalog: Catalog;
-  readonly services: ServiceCache;
-  readonly registry: RegistryWriter;
-  readonly scheduler: Scheduler;
   readonly renewalBatches: Limiter;
-  readonly historyReads: Limiter;
   readonly #held = new Set<() => void>();
   readonly #streams: Limiter;
   #isStopping = false;
@@ -79,19 +41,11 @@ export class V1Context {
   #epochText = '';
 
   constructor(deps: V1Deps) {
-    this.api = deps.api;
-    this.clock = deps.clock;
-    this.catalog = new Catalog(deps, deps.limits);
-    this.services = new ServiceCache(deps, this.catalog);
-    this.registry = new RegistryWriter(this, this.catalog);
-    this.scheduler = getScheduler(deps.clock);
-    this.prng = deps.prng;
+    super(deps);
+    this.registry = deps.registry;
     this.limits = deps.limits;
     this.#streams = new Limiter({ ...LIMITS.streams, capacity: deps.limits.streams }, deps.clock);
-    this.budget = deps.budget ?? new MemoryBudget();
-    this.log = deps.log;
     this.renewalBatches = new Limiter(LIMITS.renewalBatches, deps.clock);
-    this.historyReads = new Limiter(LIMITS.historyReads, deps.clock);
   }
 
   /** Returns the epoch of the store that produced `header`, and remembers it. */
@@ -114,15 +68,6 @@ export class V1Context {
     // Some versions of etcd tell their status to root only.
     const status = await permitted(this.api.status(asked));
     return this.getEpoch((status ?? (await this.api.memberList({ linearizable: false }, asked))).header);
-  }
-
-  /**
-   * Call this before telling a client what the gateway knows of members or of other clients. It rejects for a scoped
-   * token, unless authentication is off. Only the store knows that, so it is asked for something that no scope covers.
-   */
-  async refuseScopedToken(call: CallOptions): Promise<void> {
-    if (isScopedToken(call.token))
-      await this.api.memberList({ linearizable: false }, this.leaderlessCall(call));
   }
 
   /** Call this when the store may have been replaced. */
@@ -150,57 +95,6 @@ export class V1Context {
       if (!serializable || KvError.from(error).code !== 'FUTURE_REVISION') throw error;
     }
     return read(false, { ...call, requireLeader: 'lasting' });
-  }
-
-  /**
-   * Runs `work`, which decodes a value that was read. Large values yield first, because reads that wait together also end
-   * together. They count against the budget meanwhile. Throws TOO_MANY_REQUESTS if one finds no room.
-   */
-  decoding<T>(kv: KeyValue | undefined, call: CallOptions, work: () => T | Promise<T>): T | Promise<T> {
-    const release = this.#reserveIfLarge(kv, call);
-    return release ? this.scheduler.yield(call.caller).then(work).finally(release) : work();
-  }
-
-  /** Like `decoding`, for work that follows an `await` of the result. */
-  yieldToDecode(kv: KeyValue | undefined, call: CallOptions): Promise<void> | undefined {
-    const release = this.#reserveIfLarge(kv, call);
-    if (release === undefined) return undefined;
-    // The caller needs this very promise. Each one chained to it would let another waiter begin in the same slice.
-    const resumed = this.scheduler.yield(call.caller);
-    void resumed.then(release);
-    return resumed;
-  }
-
-  /** Await this before decoding a previous value. The write cannot be refused any more, so without room it does not wait. */
-  yieldAfterWrite(prev: KeyValue | undefined, call: CallOptions): Promise<void> | undefined {
-    try {
-      return this.yieldToDecode(prev, call);
-    } catch {
-      return undefined;
-    }
-  }
-
-  /** Await this right before parsing an instance's document or override. It never refuses. */
-  yieldToParse(kv: KeyValue | undefined, call: CallOptions): Promise<void> | undefined {
-    if (kv === undefined || kv.value.length < COSTLY_DOCUMENT_BYTES) return undefined;
-    return kv.value.length < LARGE_BYTES ? this.scheduler.yield(call.caller) : this.yieldAfterWrite(kv, call);
-  }
-
-  #reserveIfLarge(kv: KeyValue | undefined, { caller }: CallOptions): (() => void) | undefined {
-    if (kv === undefined || kv.value.length < LARGE_BYTES) return undefined;
-    const release = this.budget.reserve(caller, kv.value.length);
-    if (release === undefined) throw new KvError('TOO_MANY_REQUESTS');
-    return release;
-  }
-
-  /** Await this before a short piece of work. It waits only if the time slice is used up. */
-  yieldIfBusy({ caller }: CallOptions): Promise<void> | undefined {
-    return this.scheduler.shouldYield ? this.scheduler.yield(caller) : undefined;
-  }
-
-  /** Runs long work for a client in slices. It ends with CANCELED if the client leaves. */
-  inSlices<T>({ caller }: CallOptions, steps: Steps<T>): T | Promise<T> {
-    return this.scheduler.run(whileWanted(steps, caller), caller);
   }
 
   /** The number of open streams and long polls. */
@@ -247,21 +141,6 @@ export class V1Context {
     if (source !== undefined) call.source = source;
     if (caller !== undefined) call.caller = caller;
     return call;
-  }
-
-  /** Options for a call that a member can answer even when it is cut off. */
-  leaderlessCall({ requireLeader: _, ...call }: CallOptions): CallOptions {
-    return call;
-  }
-
-  /** Options for a watch: it has no deadline, and ends when the member is cut off, since no events would arrive. */
-  watchCall({ token, source, caller }: CallOptions): CallOptions {
-    return {
-      ...(caller && { caller: { connection: caller.connection, address: caller.address, aborted: false } }),
-      requireLeader: 'lasting',
-      ...(token === undefined ? {} : { token }),
-      ...(source === undefined ? {} : { source }),
-    };
   }
 
   /** Options for a call that the gateway makes with its own permissions. */

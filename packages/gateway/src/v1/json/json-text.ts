@@ -38,7 +38,7 @@ export function writeJson(body: unknown): string {
 /** Finds the source text of the members named `json` in a request body. */
 export class JsonMembers {
   readonly #body: Uint8Array;
-  #found: Found | undefined;
+  #found: MemberTexts | undefined;
 
   /** `body` must be valid JSON of bounded depth. */
   constructor(body: Uint8Array) {
@@ -51,8 +51,8 @@ export class JsonMembers {
       this.#found = new Map();
       findMembers(utf8TextOrUndefined(this.#body) as string, 0, '', this.#found);
     }
-    let found: Found | string = this.#found;
-    for (const name of pointer.split('/')) found = (found as Found).get(name) as Found | string;
+    let found: MemberTexts | string = this.#found;
+    for (const name of pointer.split('/')) found = (found as MemberTexts).get(name) as MemberTexts | string;
     return found as string;
   }
 }
@@ -61,10 +61,10 @@ export class JsonMembers {
  * An object or array, with the objects, arrays and `json` members in it by name or index. A map of whole pointers would
  * repeat the path for each member below it.
  */
-type Found = Map<string, Found | string>;
+type MemberTexts = Map<string, MemberTexts | string>;
 
 /** Enters the next value under `name`, down to its outermost `json` members. Returns the offset after it. */
-function findMembers(text: string, from: number, name: string, parent: Found): number {
+function findMembers(text: string, from: number, name: string, parent: MemberTexts): number {
   const start = tokenStart(text, from);
   if (name === 'json') {
     const end = valueEnd(text, start);
@@ -73,7 +73,7 @@ function findMembers(text: string, from: number, name: string, parent: Found): n
   }
   const isObject = text[start] === '{';
   if (!isObject && text[start] !== '[') return tokenEnd(text, start);
-  const found: Found = new Map();
+  const found: MemberTexts = new Map();
   parent.set(name, found);
   let at = tokenStart(text, start + 1);
   for (let index = 0; text[at] !== '}' && text[at] !== ']'; index++) {

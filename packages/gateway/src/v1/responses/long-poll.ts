@@ -1,7 +1,8 @@
 /** Conditional GET, optionally as a long poll that waits for a change. */
 
 import { deferred, type Timer } from '@muster/base';
-import { KvError, NO_SPACE_REMEDY } from '@muster/contract';
+import { KvError } from '@muster/contract';
+import { toCancelError } from '@muster/etcd';
 import type { CallOptions, ResponseHeader, WatchHandle, WatchResponse } from '@muster/kv';
 import { emptyReply, headerMap, type Reply } from '../../http/reply.ts';
 import { getRevision, type V1Context } from '../context/context.ts';
@@ -18,7 +19,8 @@ export type ReadResult = {
 };
 
 type Conditional = {
-  readonly span: KeySpan;
+  /** Returns the keys to watch. Most requests do not wait, and never need them. */
+  readonly getSpan: () => KeySpan;
   readonly read: () => Promise<ReadResult>;
   readonly ifNoneMatch: EtagList | undefined;
   /** How long to wait for a change. If absent, the request is answered at once. */
@@ -34,9 +36,9 @@ type Conditional = {
 /** Responds at once or when the selection changes, or with 304 if it does not change in time. */
 export async function respondConditionally(context: V1Context, request: Conditional): Promise<Reply> {
   const first = await request.read();
-  const { since, ifNoneMatch, span, call } = request;
+  const { since, ifNoneMatch, call } = request;
   if (since) {
-    if (!(await isOfStore(context, since, first.header, span.key, call))) {
+    if (!(await isOfStore(context, since, first.header, request.getSpan().key, call))) {
       throw foreignCursor(since, context.getEpoch(first.header));
     }
     return waitForChange(context, request, since.revision, withoutBody(first), () => true);
@@ -154,7 +156,7 @@ class NextChange {
 
   constructor(
     context: V1Context,
-    { span, call, signal, since }: Pick<Conditional, 'span' | 'call' | 'signal' | 'since'>,
+    { getSpan, call, signal, since }: Conditional,
     history: { readonly epoch: string; readonly after: number; readonly upTo: number },
     deadlineMs: number,
   ) {
@@ -172,13 +174,13 @@ class NextChange {
       if (response.type === 'created' && this.#gap === 'closing') this.#noteGap('closed');
       if (response.type === 'canceled') {
         if (response.compactRevision > 0 && !since) this.#noteGap('open');
-        else this.#end(cancelReason(response, history.epoch));
+        else this.#end(toCancelError(response, history.epoch));
       }
       // One batch sets the bit, so the watch is paused instead of reading more history.
       return response.type !== 'events';
     };
     this.#watch = (startRevision) =>
-      context.api.watch({ ...span, startRevision }, take, context.watchCall(call));
+      context.api.watch({ ...getSpan(), startRevision }, take, context.watchCall(call));
     this.#handle = this.#watch(history.after + 1);
     if (!this.hasReadHistory) this.#handle.requestProgress();
     const { clock, limits } = context;
@@ -242,37 +244,4 @@ class NextChange {
     this.#ended ??= reason;
     this.#wake();
   }
-}
-
-const LOST_LEADER = 'this member is cut off from the cluster';
-const DENIED =
-  'the roles of this user do not cover all keys of the request: ask root to grant the permission';
-const REMEDY = 'try another member, or read local state with consistency=serializable';
-
-/** Converts the cancellation of a watch that began in `epoch` into an error. */
-export function cancelReason(
-  { compactRevision, reason, detail, header }: WatchResponse & { type: 'canceled' },
-  epoch: string,
-): KvError {
-  // A member gives NO_LEADER as the reason, because etcd's clients resume after that.
-  if (header.epoch !== undefined && header.epoch !== epoch) return new KvError('FOREIGN_EPOCH');
-  if (compactRevision > 0) {
-    return new KvError('COMPACTED', {
-      detail: `history before revision ${compactRevision} is compacted: read again from the beginning`,
-      extra: { compactRevision },
-    });
-  }
-  const known = KvError.fromText(reason);
-  if (known && detail !== undefined) return new KvError(known.code, { detail });
-  return known ? withAdvice(known) : new KvError('WATCH_CANCELED', { detail: reason });
-}
-
-/** Adds advice to NO_LEADER, and to a PERMISSION_DENIED or NO_SPACE that has no detail. */
-export function withAdvice(error: KvError): KvError {
-  if (error.code === 'PERMISSION_DENIED' && error.detail === undefined)
-    return new KvError('PERMISSION_DENIED', { detail: DENIED });
-  if (error.code === 'NO_SPACE' && error.detail === undefined)
-    return new KvError('NO_SPACE', { detail: `${error.message}: ${NO_SPACE_REMEDY}` });
-  if (error.code !== 'NO_LEADER' || error.detail?.endsWith(REMEDY)) return error;
-  return new KvError('NO_LEADER', { detail: `${error.detail ?? LOST_LEADER}: ${REMEDY}` });
 }

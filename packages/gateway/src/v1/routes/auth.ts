@@ -1,4 +1,4 @@
-import { type LoginResult, parseSeconds, type ScopedToken, servicesPrefix } from '@muster/contract';
+import { type LoginResult, parseSeconds, type ScopedToken } from '@muster/contract';
 import { headerMap, type Reply } from '../../http/reply.ts';
 import { TOKEN_LIMITS } from '../../tokens/token-format.ts';
 import type { V1Context } from '../context/context.ts';
@@ -18,7 +18,7 @@ export async function login(context: V1Context, request: V1Request<'login'>): Pr
 export async function createToken(context: V1Context, request: V1Request<'createToken'>): Promise<Reply> {
   const asked = await request.json(Math.min(ANONYMOUS_BYTES, context.limits.bodyBytes));
   const { services = [], prefixes = [], ttl = TOKEN_LIMITS.ttlDefaultSeconds } = asked;
-  const ofServices = services.map((name) => servicesPrefix(readNamespace(request), name === '*' ? '' : name));
+  const ofServices = services.map((name) => context.registry.getPrefix(readNamespace(request), name));
   const ttlSeconds = parseSeconds(ttl) as number;
   const { token, expiresAtSeconds } = await context.api.createToken(
     { prefixes: [...ofServices, ...prefixes], ttlSeconds },

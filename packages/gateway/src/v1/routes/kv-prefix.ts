@@ -63,7 +63,7 @@ export async function listKeys(context: V1Context, request: ListRequest): Promis
   const attempt = (sample: Sample) => readListing(context, request, span, cursor, sample);
   const isCurrent = cursor === undefined && !query.at;
   const read = () => (isCurrent ? startingOver(context.limits, attempt) : attempt({ items: 0, bytes: 0 }));
-  return respondConditionally(context, { span, read, ...parseLongPoll(request) });
+  return respondConditionally(context, { getSpan: () => span, read, ...parseLongPoll(request) });
 }
 
 export async function deleteKeys(context: V1Context, request: V1Request<'deleteKeys'>): Promise<Reply> {

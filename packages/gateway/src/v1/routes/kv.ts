@@ -1,5 +1,6 @@
 import { utf8 } from '@muster/base';
 import { idToHex, ifModRevision, KvError, type PutResource, parseSeconds } from '@muster/contract';
+import { readLeaseLocally, revokePrevious, underImplicitLease } from '@muster/etcd';
 import type {
   CallOptions,
   Compare,
@@ -9,7 +10,6 @@ import type {
   ResponseHeader,
   ResponseOp,
 } from '@muster/kv';
-import { readLeaseLocally, revokePrevious, underImplicitLease } from '@muster/registry';
 import { badRequest, problemResponse } from '../../http/problem-details.ts';
 import { emptyReply, type Reply, type ReplyHeaders, setHeaders } from '../../http/reply.ts';
 import { getRevision, type V1Context } from '../context/context.ts';
@@ -64,7 +64,7 @@ function readKey(context: V1Context, request: KeyRequest, key: Uint8Array, asJso
     const etag = keyEtag(context.getEpoch(header), kv.modRevision);
     return { header, etag: asJson ? jsonEtag(etag) : etag, respond };
   };
-  return respondConditionally(context, { span: { key }, read, ...parseLongPoll(request) });
+  return respondConditionally(context, { getSpan: () => ({ key }), read, ...parseLongPoll(request) });
 }
 
 /** Checks what can be refused before the body is read. */

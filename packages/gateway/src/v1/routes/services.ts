@@ -9,29 +9,21 @@ import {
   type InstanceList,
   type InstancesAtUrls,
   idToHex,
-  KvError,
   leaseIdFromHex,
   type NamespaceList,
   type OverrideList,
-  parseRegistration,
   type RegistrationResult,
   type ServiceList,
   socketAddress,
 } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
-import {
-  decodeInstance,
-  findNamespaces,
-  type InstanceId,
-  instanceKey,
-  type Listing,
-  loopbackWarning,
-  noProberWarning,
-  noSuchInstance,
-  type Precondition,
-  type Registered,
-  type Snapshot,
-  serviceSpan,
+import type { ResponseHeader } from '@muster/kv';
+import type {
+  CatalogQuery,
+  InstanceId,
+  InstanceQuery,
+  Listing,
+  Precondition,
+  Registered,
 } from '@muster/registry';
 import { badRequest } from '../../http/problem-details.ts';
 import { emptyReply, headerMap, type Reply } from '../../http/reply.ts';
@@ -96,23 +88,30 @@ export function parseFilter(query: Readonly<Record<string, unknown>>): InstanceF
   return filter as InstanceFilter;
 }
 
-type Reading = Namespaced & { readonly query: { readonly consistency?: string }; readonly call: CallOptions };
+function parseQuery(
+  request: Namespaced & { readonly query: { readonly consistency?: string } },
+  service: string,
+) {
+  return { ns: readNamespace(request), service, serializable: request.query.consistency === 'serializable' };
+}
 
-function readCatalog({ catalog }: V1Context, request: Reading, service: string) {
-  const serializable = request.query.consistency === 'serializable';
-  return catalog.read({ ns: readNamespace(request), service, serializable }, request.call);
+function parseInstanceQuery(
+  request: V1Request<'listInstances'> | V1Request<'pickInstance'>,
+  limit?: number,
+): InstanceQuery {
+  const { ns, service, serializable } = parseQuery(request, request.path('name'));
+  return { ns, service, serializable, filter: parseFilter(request.query), limit };
 }
 
 /** Lists the instances of a service, or the services if `service` is `*`. */
 function respondWithListing(
   context: V1Context,
   request: V1Request<'listServices'> | V1Request<'listInstances'>,
-  service: string,
-  list: (snapshot: Snapshot) => Listing<unknown> | Promise<Listing<unknown>>,
+  { ns, service }: CatalogQuery,
+  list: () => Promise<{ readonly header: ResponseHeader; readonly listing: Listing<unknown> }>,
 ): Promise<Reply> {
   const read = async (): Promise<ReadResult> => {
-    const { header, snapshot } = await readCatalog(context, request, service);
-    const listing = await list(snapshot);
+    const { header, listing } = await list();
     const epoch = context.getEpoch(header);
     const etag = `W/"${listing.digest}-${epoch}"`;
     const respond = () => {
@@ -130,41 +129,42 @@ function respondWithListing(
     };
     return { header, etag, respond };
   };
-  return respondConditionally(context, {
-    span: serviceSpan(readNamespace(request), service),
-    read,
-    ...parseLongPoll(request),
-  });
+  const getSpan = () => context.registry.select({ ns, name: service }).span;
+  return respondConditionally(context, { getSpan, read, ...parseLongPoll(request) });
 }
 
-async function listNamespaces({ api }: V1Context, request: V1Request<'listNamespaces'>): Promise<Reply> {
+async function listNamespaces({ registry }: V1Context, request: V1Request<'listNamespaces'>): Promise<Reply> {
   const serializable = request.query.consistency === 'serializable';
-  const { names, more } = await findNamespaces(api, { limit: NAMESPACES_MAX, serializable }, request.call);
+  const { names, more } = await registry.listNamespaces(
+    { limit: NAMESPACES_MAX, serializable },
+    request.call,
+  );
   return json({ namespaces: names.toSorted(), more } satisfies NamespaceList, 200, headerMap({}));
 }
 
 function listServices(context: V1Context, request: V1Request<'listServices'>): Promise<Reply> {
-  return respondWithListing(context, request, '*', ({ services }) => services);
+  const query = parseQuery(request, '*');
+  return respondWithListing(context, request, query, () =>
+    context.registry.listServices(query, request.call),
+  );
 }
 
 function listInstances(context: V1Context, request: V1Request<'listInstances'>): Promise<Reply> {
-  const filter = parseFilter(request.query);
-  return respondWithListing(context, request, request.path('name'), (snapshot) =>
-    context.inSlices(request.call, snapshot.instances(filter, request.query.limit)),
+  const query = parseInstanceQuery(request, request.query.limit);
+  return respondWithListing(context, request, query, () =>
+    context.registry.listInstances(query, request.call),
   );
 }
 
 async function getInstance(context: V1Context, request: V1Request<'getInstance'>): Promise<Reply> {
-  const name = instanceId(request);
-  const key = instanceKey(name);
   const serializable = request.query.consistency === 'serializable';
-  const { header, kvs } = await context.api.range({ key, serializable }, request.call);
-  const kv = kvs[0];
-  await (context.yieldToDecode(kv, request.call) ?? context.yieldToParse(kv, request.call));
-  const instance = kv && decodeInstance(kv, name.ns);
-  if (!kv || !instance) throw noSuchInstance(name);
+  const { header, instance } = await context.registry.getInstance(
+    instanceId(request),
+    request.call,
+    serializable,
+  );
   const headers = storeHeaders(context, header);
-  const etag = keyEtag(context.getEpoch(header), kv.modRevision);
+  const etag = keyEtag(context.getEpoch(header), instance.modRevision);
   headers.set('etag', etag);
   const none = parseEtags(request.header('if-none-match'), 'If-None-Match');
   if (none && !matchesNone(none, etag)) return emptyReply(304, headers);
@@ -185,17 +185,14 @@ async function putInstance(
   request: V1Request<'putInstance'> | V1Request<'putInstanceByPost'>,
 ): Promise<Reply> {
   const name = instanceId(request);
-  const registration = parseRegistration(await request.json());
+  const put = await request.json();
   const registered = await context.registry.register(
     name,
-    registration,
-    readPrecondition(context, request),
+    put,
     request.call,
+    readPrecondition(context, request),
   );
-  const { put } = registration;
-  const warning =
-    (put.check && (await noProberWarning(context.api, request.call))) ??
-    (await loopbackWarning(context.api, put, request.call));
+  const warning = await context.registry.findWarning(put, request.call);
   return registrationResponse(context, name, registered, warning);
 }
 
@@ -234,11 +231,15 @@ function registrationResponse(
 async function patchInstance(context: V1Context, request: V1Request<'patchInstance'>): Promise<Reply> {
   const name = instanceId(request);
   const conditions = readPrecondition(context, request);
-  const { header, kv } = await context.registry.patch(name, await request.json(), conditions, request.call);
+  const { header, instance } = await context.registry.patchOverride(
+    name,
+    await request.json(),
+    request.call,
+    conditions,
+  );
   const headers = storeHeaders(context, header);
-  headers.set('etag', keyEtag(context.getEpoch(header), kv.modRevision));
-  await context.yieldToParse(kv, request.call);
-  return json(decodeInstance(kv, name.ns), 200, headers);
+  headers.set('etag', keyEtag(context.getEpoch(header), instance.modRevision));
+  return json(instance, 200, headers);
 }
 
 async function deleteInstance(context: V1Context, request: V1Request<'deleteInstance'>): Promise<Reply> {
@@ -247,8 +248,8 @@ async function deleteInstance(context: V1Context, request: V1Request<'deleteInst
   const header = await context.registry.deregister(
     instanceId(request),
     lease,
-    readPrecondition(context, request),
     request.call,
+    readPrecondition(context, request),
   );
   return emptyReply(204, storeHeaders(context, header));
 }
@@ -259,40 +260,29 @@ async function findInstances(context: V1Context, request: V1Request<'findInstanc
     if (address === undefined) throw badRequest('query /url: a URL such as http://10.0.0.7:8080 expected');
     return address;
   });
-  const { header, snapshot } = await readCatalog(context, request, '*');
-  const body: InstancesAtUrls = { revision: getRevision(header), instances: [] };
-  return listingJson(
-    context,
-    request.hono,
-    body,
-    snapshot.at(new Set(addresses)),
-    storeHeaders(context, header),
+  const { header, listing } = await context.registry.findInstances(
+    parseQuery(request, '*'),
+    addresses,
+    request.call,
   );
+  const body: InstancesAtUrls = { revision: getRevision(header), instances: [] };
+  return listingJson(context, request.hono, body, listing, storeHeaders(context, header));
 }
 
 async function listOverrides(context: V1Context, request: V1Request<'listOverrides'>): Promise<Reply> {
-  const { header, snapshot } = await readCatalog(context, request, request.query.service ?? '*');
-  const listing = await context.inSlices(request.call, snapshot.overrides());
+  const query = parseQuery(request, request.query.service ?? '*');
+  const { header, listing } = await context.registry.listOverrides(query, request.call);
   const body: OverrideList = { revision: getRevision(header), overrides: [] };
   return listingJson(context, request.hono, body, listing, storeHeaders(context, header));
 }
 
 async function deleteOverride(context: V1Context, request: V1Request<'deleteOverride'>): Promise<Reply> {
-  const header = await context.registry.restore(instanceId(request), request.call);
+  const header = await context.registry.clearOverride(instanceId(request), request.call);
   return emptyReply(204, storeHeaders(context, header));
 }
 
-/** Picks at random by weight, for clients such as shell scripts that keep no state to balance with. */
 async function pickInstance(context: V1Context, request: V1Request<'pickInstance'>): Promise<Reply> {
-  const service = request.path('name');
-  const filter = parseFilter(request.query);
-  const { header, snapshot } = await readCatalog(context, request, service);
-  const picked = await context.inSlices(request.call, snapshot.pick(filter, context.prng.float()));
-  if (!picked) {
-    throw new KvError('NO_INSTANCE', {
-      detail: `no instance of ${service} is up, not critical, has a URL or an address with a port, and passes the filters`,
-    });
-  }
+  const { header, picked } = await context.registry.pick(parseInstanceQuery(request), request.call);
   const headers = storeHeaders(context, header).set('cache-control', 'no-store');
   if (picked.bytes <= SHORT_BYTES) return json(picked.value, 200, headers);
   return streamedJson(context, request.hono, picked.value, picked.bytes, headers);

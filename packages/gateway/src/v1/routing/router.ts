@@ -1,6 +1,6 @@
 import { runSteps, type Steps, utf8 } from '@muster/base';
 import { countParts, KvError, type OpenApiOperations, parseDurationMs } from '@muster/contract';
-import { callWhenDecoded, FREE_BYTES, LONG_REQUEST_BYTES } from '@muster/etcd';
+import { callWhenDecoded, FREE_BYTES, LONG_REQUEST_BYTES, withAdvice } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 import { type Context, Hono } from 'hono';
 import { bearerToken, withSchemeAdvice } from '../../http/credentials.ts';
@@ -16,7 +16,6 @@ import { JsonMembers } from '../json/json-text.ts';
 import type { OpenApiDocument, Operation } from '../openapi/document.ts';
 import { OperationValidator } from '../openapi/validate.ts';
 import { percentDecode } from '../params/query-string.ts';
-import { withAdvice } from '../responses/long-poll.ts';
 import { PathRouter } from './path-router.ts';
 import { refusePreconditions, unsupportedPreconditions } from './preconditions.ts';
 import { readBody } from './read-body.ts';

@@ -4,6 +4,7 @@ import { setImmediate as nextIteration } from 'node:timers/promises';
 import { Limiter, MemoryBudget } from '@muster/admission';
 import { ManualClock, Prng, utf8 } from '@muster/base';
 import { ERRORS } from '@muster/contract';
+import { Registry } from '@muster/registry';
 import { countParses } from '../../../test/parses.ts';
 import { StoreApi } from '../../../test/store-api.ts';
 import { gatewayLimits } from '../../limits/gateway-limits.ts';
@@ -43,7 +44,8 @@ function setup(budget = new MemoryBudget()) {
   const clock = new WorkClock();
   const api = new StoreApi(clock);
   const log = { debug() {}, info() {}, warn() {} };
-  const context = new V1Context({ api, clock, prng: new Prng(1), limits: gatewayLimits(), log, budget });
+  const deps = { api, clock, prng: new Prng(1), limits: gatewayLimits(), log, budget };
+  const context = new V1Context({ ...deps, registry: new Registry(deps) });
   const counted = (selection: Selection): Selection => {
     const look = <T>(result: T): T => {
       clock.looks++;
@@ -59,7 +61,7 @@ function setup(budget = new MemoryBudget()) {
     options: Partial<FeedOptions> = {},
     address = 'a',
     hasRoom = true,
-    selection = serviceSelection({ name: 'orders', zone }),
+    selection = serviceSelection(context.registry, { name: 'orders', zone }),
   ) => {
     const told: (string | number)[] = [];
     const outlet: FeedSink = {

@@ -1,4 +1,5 @@
 /** Feeds a selection's snapshot and events to a socket or stream. It buffers at most one shared batch. */
+
 import {
   abortedWhen,
   type BudgetShare,
@@ -8,12 +9,11 @@ import {
   type Limiter,
 } from '@muster/admission';
 import type { Steps } from '@muster/base';
-import { type GapReason, KvError } from '@muster/contract';
-import { chargeForEvents, type Sample, startingOver } from '@muster/etcd';
+import { type GapReason, isRefusal, KvError } from '@muster/contract';
+import { chargeForEvents, type Sample, startingOver, toCancelError } from '@muster/etcd';
 import type { CallOptions, ResponseHeader, WatchBatch, WatchHandle, WatchResponse } from '@muster/kv';
 import { getRevision, type V1Context } from '../context/context.ts';
 import { type Cursor, formatCursor } from '../params/cursors.ts';
-import { cancelReason } from '../responses/long-poll.ts';
 import { type BatchEncoding, type EncodedRevision, getEncoding } from './event-encoding.ts';
 import type { Selection } from './selection.ts';
 import { instanceSnapshot, keySnapshot } from './snapshot.ts';
@@ -125,10 +125,9 @@ export class Feed {
     const { span } = this.#selection;
     const { token, source } = this.#options.call;
     const call = this.#context.callOptions(undefined, token, undefined, source);
-    return this.#context.api.range({ ...span, countOnly: true, uncounted: true }, call).then(
-      () => false,
-      (error: unknown) => [401, 403].includes(KvError.from(error).row.http),
-    );
+    return this.#context.api
+      .range({ ...span, countOnly: true, uncounted: true }, call)
+      .then(() => false, isRefusal);
   }
 
   /** Whether backpressure is holding events back. */
@@ -348,7 +347,7 @@ export class Feed {
       this.#newest = Math.max(this.#newest, compactRevision);
       this.#repair('compacted', formatCursor(this.#epoch, this.#delivered));
     } else {
-      const error = cancelReason(response, this.#epoch);
+      const error = toCancelError(response, this.#epoch);
       // The store does not say whether the previous values were the cause.
       const mayBeTooLarge = this.#subscribed && this.#selection.isPrevKvImplied;
       if (error.code === 'TOO_MANY_REQUESTS' && mayBeTooLarge) this.#overflow(error);

@@ -2,11 +2,10 @@
 import { type Steps, utf8Text } from '@muster/base';
 import { countBytes, type Sample, type Slice, scan } from '@muster/etcd';
 import type { Caller, CallOptions } from '@muster/kv';
-import type { Listing } from '@muster/registry';
+import type { InstanceQuery, Listing } from '@muster/registry';
 import { getRevision, type V1Context } from '../context/context.ts';
 import { toEntry } from '../json/kv-entries.ts';
 import type { KeySpan } from '../params/keys.ts';
-import type { InstanceItems } from './selection.ts';
 
 /** Takes the JSON array of one frame. */
 type Send = (items: string, more: boolean) => void;
@@ -67,7 +66,7 @@ const readers = new WeakMap<Listing<unknown>, Set<(bytes: number) => void>>();
 /** Sends the catalog's encoded answer, a chunk at a time. `keep` charges the client for the rest of the snapshot. */
 export function instanceSnapshot(
   context: V1Context,
-  { ns, service, filter }: InstanceItems,
+  query: InstanceQuery,
   call: CallOptions,
   keep: (bytes: number) => void,
 ): SnapshotSource {
@@ -78,8 +77,7 @@ export function instanceSnapshot(
   return {
     async next() {
       if (open === undefined) {
-        const { header, snapshot } = await context.catalog.read({ ns, service }, call);
-        const listing = await context.inSlices(call, snapshot.instances(filter));
+        const { header, listing } = await context.registry.listInstances(query, call);
         open = { revision: getRevision(header), listing };
       }
       const { revision, listing } = open;

@@ -2,7 +2,7 @@
 
 import type { IncomingMessage } from 'node:http';
 import { deferred } from '@muster/base';
-import { CloseCode, encodeFrame, type GoawayReason, isScopedToken, KvError } from '@muster/contract';
+import { CloseCode, encodeFrame, type GoawayReason, KvError } from '@muster/contract';
 import type { WebSocket } from 'ws';
 import { abortResponseIn } from '../../http/open-requests.ts';
 import { badRequest, toProblem } from '../../http/problem-details.ts';
@@ -11,7 +11,6 @@ import { clientIdIn } from '../../http/request-body.ts';
 import { Outboxes } from '../../outbox/outbox.ts';
 import type { ClusterWatch } from '../context/cluster-state.ts';
 import { getRevision, type V1Context } from '../context/context.ts';
-import type { Observers } from '../observers/observers.ts';
 import { FILTER_PARAMETERS } from '../openapi/validate.ts';
 import { requireAllowedParams } from '../params/allowed-params.ts';
 import { parseCursor } from '../params/cursors.ts';
@@ -28,23 +27,21 @@ type WatchRequest = V1Request<'watch'>;
 export class WatchGateway implements StreamOwner {
   readonly #context: V1Context;
   readonly #cluster: ClusterWatch;
-  readonly #observers: Observers;
   readonly #sessionDeps: SessionDeps;
   readonly #sessions = new Set<WsSession>();
   /** Maps each stream to the function that removes it from the observers. */
   readonly #streams = new Map<HttpWatch, (isLost: boolean) => void>();
   #draining: { readonly done: Promise<void>; readonly resolve: () => void } | undefined;
 
-  constructor(context: V1Context, cluster: ClusterWatch, observers: Observers, renewals: RenewalBatcher) {
+  constructor(context: V1Context, cluster: ClusterWatch, renewals: RenewalBatcher) {
     this.#context = context;
     this.#cluster = cluster;
-    this.#observers = observers;
     const onClosed = (session: WsSession): void => {
       this.#sessions.delete(session);
       this.#settle();
     };
     const outboxes = new Outboxes(context.clock);
-    this.#sessionDeps = { context, cluster, observers, renewals, outboxes, onClosed };
+    this.#sessionDeps = { context, cluster, renewals, outboxes, onClosed };
   }
 
   get sockets(): number {
@@ -70,7 +67,7 @@ export class WatchGateway implements StreamOwner {
     if (this.#draining) throw new KvError('STOPPED');
     const { query } = request;
     const format = chooseFormat(request.header('accept'));
-    const selection = streamSelection(request);
+    const selection = streamSelection(this.#context, request);
     const since = request.header('last-event-id') ?? query.since;
     const from = since === undefined ? undefined : parseCursor(since);
     // This call fails before the stream starts if the caller is not logged in or the member is cut off. A watch of the
@@ -98,10 +95,10 @@ export class WatchGateway implements StreamOwner {
     const response = stream.response();
     // Any page may link here, and a browser tab that shows the stream calls nobody.
     const calls = query.calls === true && request.header('sec-fetch-mode') !== 'navigate';
-    if (query.service !== undefined && calls && !isScopedToken(call.token) && this.#streams.has(stream)) {
+    if (query.service !== undefined && calls && this.#streams.has(stream)) {
       const self = { client: '', address: call.source ?? '' };
-      const service = { ns: readNamespace(request), name: query.service };
-      this.#streams.set(stream, this.#observers.add(service, self, undefined, stream.feed));
+      const service = { ns: readNamespace(request), name: query.service, token: call.token };
+      this.#streams.set(stream, this.#context.registry.observers.add(service, self, undefined, stream.feed));
     }
     return response;
   }
@@ -112,7 +109,7 @@ export class WatchGateway implements StreamOwner {
 
   remove(stream: HttpWatch): void {
     // A stream does not tell whether its client has finished or will reconnect.
-    this.#streams.get(stream)?.(stream.feed.mayHaveView);
+    this.#streams.get(stream)?.(true);
     this.#streams.delete(stream);
     this.#settle();
   }
@@ -154,7 +151,7 @@ function chooseFormat(accept: string | undefined): StreamFormat {
 const SERVICE_PARAMETERS = ['service', 'ns', ...FILTER_PARAMETERS, 'calls'];
 const STREAM_PARAMETERS = ['since', 'snapshot', 'coalesce'];
 
-function streamSelection(request: WatchRequest): Selection | 'cluster' {
+function streamSelection({ registry }: V1Context, request: WatchRequest): Selection | 'cluster' {
   const { query } = request;
   const span = spanOfQuery(query);
   const key = keyOfQuery(query);
@@ -170,7 +167,11 @@ function streamSelection(request: WatchRequest): Selection | 'cluster' {
   }
   if (query.service !== undefined) {
     requireAllowedParams(query, 'a watch of services', [...SERVICE_PARAMETERS, ...STREAM_PARAMETERS]);
-    return serviceSelection({ name: query.service, ns: readNamespace(request), ...parseFilter(query) });
+    return serviceSelection(registry, {
+      name: query.service,
+      ns: readNamespace(request),
+      ...parseFilter(query),
+    });
   }
   const allowed = [...SPAN_PARAMETERS, 'keysOnly', 'prevKv', 'only', ...STREAM_PARAMETERS];
   requireAllowedParams(query, 'a watch of keys', allowed);

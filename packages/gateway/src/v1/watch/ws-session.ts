@@ -6,11 +6,9 @@ import type { Timer } from '@muster/base';
 import {
   type ClientFrame,
   CloseCode,
-  DEFAULT_NAMESPACE,
   encodeFrame,
   type GoawayReason,
   idToHex,
-  isScopedToken,
   KvError,
   passedBound,
   RENEW_IDS_MAX,
@@ -18,6 +16,7 @@ import {
   WATCH_VERSION,
 } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
+import type { SocketClient } from '@muster/registry';
 import type { RawData, WebSocket } from 'ws';
 import { socketToken } from '../../http/credentials.ts';
 import { badRequest, toProblem } from '../../http/problem-details.ts';
@@ -26,8 +25,6 @@ import { textFrame } from '../../outbox/framing.ts';
 import { Outbox, type Outboxes } from '../../outbox/outbox.ts';
 import type { ClusterWatch } from '../context/cluster-state.ts';
 import { getRevision, type V1Context } from '../context/context.ts';
-import type { ObserverClient, Observers } from '../observers/observers.ts';
-import { Registrations } from '../observers/registrations.ts';
 import { parseClientFrame } from './client-frames.ts';
 import { ClusterFeed } from './cluster-feed.ts';
 import type { RenewalBatcher } from './renewal-batcher.ts';
@@ -57,7 +54,6 @@ const RETURNING: ReadonlySet<string> = new Set(['moved', 'paused']);
 export type SessionDeps = {
   readonly context: V1Context;
   readonly cluster: ClusterWatch;
-  readonly observers: Observers;
   readonly renewals: RenewalBatcher;
   readonly outboxes: Outboxes;
   onClosed(session: WsSession): void;
@@ -72,10 +68,7 @@ export class WsSession {
   readonly #outbox: Outbox;
   readonly #subscriptions = new Map<string, SocketSubscription>();
   readonly #hooks: SessionHooks;
-  /** Maps subscription ids to the functions that remove them from the observers. */
-  readonly #observing = new Map<string, (isLost: boolean) => void>();
-  readonly #registrations = new Registrations();
-  #self: ObserverClient;
+  readonly #self: SocketClient;
   /** Frames that arrived before `welcome` was sent. */
   #early: ClientFrame[] = [];
   #earlyBytes = 0;
@@ -112,8 +105,7 @@ export class WsSession {
     this.#earlyShare = this.#context.budget.share(clientId, () =>
       this.#close(CloseCode.LATER, 'too many requests'),
     );
-    const { registers } = this.#registrations;
-    this.#self = { client: '', address: request.socket.remoteAddress ?? '', registers };
+    this.#self = this.#context.registry.trackSocket(request.socket.remoteAddress ?? '');
     this.#heardAtMs = this.#context.clock.nowMs();
     this.#token = socketToken(request.headers);
     this.#hooks = {
@@ -184,7 +176,7 @@ export class WsSession {
     switch (this.#state) {
       case 'hello':
         if (frame.t === 'hello') {
-          this.#self = { ...this.#self, client: (frame.client ?? '').slice(0, CLIENT_CHARS_MAX) };
+          this.#self.client = (frame.client ?? '').slice(0, CLIENT_CHARS_MAX);
           void this.#welcome(frame.v);
         } else this.#refuse('/t', 'hello first');
         return;
@@ -325,13 +317,7 @@ export class WsSession {
       }
       const subscription = new SocketSubscription(frame, this.#hooks);
       this.#subscriptions.set(id, subscription);
-      if ('service' in frame.sel && frame.sel.service.calls && !isScopedToken(this.#token)) {
-        const { name, ns = DEFAULT_NAMESPACE } = frame.sel.service;
-        const seen = () => subscription.seen;
-        const leave = this.#deps.observers.add({ ns, name }, this.#self, seen, subscription.feed);
-        this.#observing.set(id, (isLost) => leave(isLost && subscription.feed.mayHaveView));
-      }
-      if ('kv' in frame.sel) this.#registrations.add(id, frame.sel.kv);
+      this.#self.add(id, frame.sel, this.#token, () => subscription.seen, subscription.feed);
       subscription.feed.start(this.#epoch);
     } catch (error) {
       this.#forget(id, false);
@@ -351,9 +337,7 @@ export class WsSession {
   #forget(id: string, isLost: boolean): void {
     this.#subscriptions.delete(id);
     this.#progressAsked.delete(id);
-    this.#registrations.delete(id);
-    this.#observing.get(id)?.(isLost);
-    this.#observing.delete(id);
+    this.#self.delete(id, isLost);
   }
 
   #onRoom(): void {
@@ -480,8 +464,7 @@ export class WsSession {
     this.#state = 'closed';
     this.#early = [];
     this.#earlyShare.hold(0);
-    for (const leave of this.#observing.values()) leave(isLost);
-    this.#observing.clear();
+    this.#self.close(isLost);
     for (const subscription of this.#subscriptions.values()) subscription.feed.close();
     this.#subscriptions.clear();
     for (const timer of [this.#heartbeat, this.#bookmarkTimer, this.#closeTimer]) {

@@ -54,7 +54,8 @@ export class SocketSubscription implements FeedSink {
       this.feed = this.#clusterFeed();
       return;
     }
-    const selection = 'kv' in sel ? kvSelection(sel.kv) : serviceSelection(sel.service);
+    const selection =
+      'kv' in sel ? kvSelection(sel.kv) : serviceSelection(hooks.context.registry, sel.service);
     const from = frame.from === undefined ? undefined : parseCursor(frame.from);
     this.resumesFrom = from?.revision;
     this.feed = new Feed(hooks.context, selection, this, {

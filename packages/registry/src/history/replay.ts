@@ -1,9 +1,8 @@
 /** Reads the store's history with a watch, which is the only way to see deletions. */
 import type { Steps } from '@muster/base';
-import { KvError } from '@muster/contract';
+import { formatEpoch, KvError } from '@muster/contract';
+import { type StoreContext, toCancelError } from '@muster/etcd';
 import type { CallOptions, Event, WatchRequest } from '@muster/kv';
-import type { V1Context } from '../context/context.ts';
-import { cancelReason } from '../responses/long-poll.ts';
 
 export type ReplayOptions = {
   readonly call: CallOptions;
@@ -23,7 +22,7 @@ const TOO_LONG =
  * and its `compactRevision` if the start is no longer retained.
  */
 export function replay(
-  context: V1Context,
+  context: StoreContext,
   request: WatchRequest,
   { call, epoch, deadlineMs, signal }: ReplayOptions,
   take: (events: readonly Event[]) => Steps<boolean>,
@@ -43,8 +42,8 @@ export function replay(
     const handle = api.watch(
       request,
       (response) => {
-        if (response.type === 'canceled') end(cancelReason(response, epoch));
-        else if (context.getEpoch(response.header) !== epoch) end(new KvError('FOREIGN_EPOCH'));
+        if (response.type === 'canceled') end(toCancelError(response, epoch));
+        else if (formatEpoch(response.header) !== epoch) end(new KvError('FOREIGN_EPOCH'));
         // The answer comes when the watch has caught up.
         else if (response.type === 'created') handle.requestProgress();
         else if (response.type === 'progress') end();

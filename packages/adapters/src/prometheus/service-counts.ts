@@ -1,9 +1,8 @@
 /** Gathers the instance counts of `/metrics`, which differ from the other metrics in that not everybody may read them. */
-import { countsText, type NamespaceState } from '@muster/adapters/prometheus';
-import { type Clock, waitAtMost } from '@muster/base';
-import { DEFAULT_NAMESPACE, KvError } from '@muster/contract';
-import type { EtcdApi } from '@muster/kv';
-import { findNamespaces, isRefusal, type ServiceCache, type ServiceQuery } from '@muster/registry';
+import { waitAtMost } from '@muster/base';
+import { DEFAULT_NAMESPACE, isRefusal } from '@muster/contract';
+import type { Registry, ServiceQuery } from '@muster/registry';
+import { countsText, type NamespaceState } from './counts.ts';
 
 const NAMESPACES_MAX = 64;
 /** The longest time that a scrape waits for the store. It does not wait at all while the store is known to be away. */
@@ -18,9 +17,7 @@ type Scrape = Pick<ServiceQuery, 'credentials' | 'source'> & {
 };
 
 export class ServiceCounts {
-  readonly #api: EtcdApi;
-  readonly #clock: Clock;
-  readonly #services: ServiceCache;
+  readonly #registry: Registry;
   /** The names are read with the server's own permissions. A client sees only those whose services it may read. */
   readonly #call = { internal: true, timeoutMs: TIMEOUT_MS, caller: { connection: {}, aborted: false } };
   /** One that has become empty stays while there is room, so that its services are known to be gone. */
@@ -31,10 +28,8 @@ export class ServiceCounts {
   #listing: Promise<void> | undefined;
   #listedAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(api: EtcdApi, clock: Clock, services: ServiceCache) {
-    this.#api = api;
-    this.#clock = clock;
-    this.#services = services;
+  constructor(registry: Registry) {
+    this.#registry = registry;
   }
 
   /** Returns what these credentials may read, as parts of Prometheus text. It never rejects. */
@@ -46,7 +41,7 @@ export class ServiceCounts {
       this.#names;
     let isConfirmed = false;
     const ask = (names: readonly string[]) =>
-      Promise.allSettled(names.map((ns) => this.#services.readConsistent(toQuery(ns))));
+      Promise.allSettled(names.map((ns) => this.#registry.cache.readConsistent(toQuery(ns))));
     const confirm = async () => {
       const listed = wanted();
       const asked = ask(listed);
@@ -55,13 +50,13 @@ export class ServiceCounts {
       isConfirmed = !this.#isAway;
     };
     if (this.#isAway) void this.#list();
-    else await waitAtMost(this.#clock, PATIENCE_MS, confirm());
+    else await waitAtMost(this.#registry.context.clock, PATIENCE_MS, confirm());
     const shown: NamespaceState[] = [];
     for (const ns of wanted()) {
-      const read = this.#services.read(toQuery(ns), PAUSE_MS);
+      const read = this.#registry.cache.read(toQuery(ns), PAUSE_MS);
       const isLate = read instanceof Promise;
       if (isLate) read.catch(() => {});
-      const known = isLate ? this.#services.peek(toQuery(ns), Number.POSITIVE_INFINITY) : read;
+      const known = isLate ? this.#registry.cache.peek(toQuery(ns), Number.POSITIVE_INFINITY) : read;
       if (known) shown.push({ ns, known: this.#isAway || isLate ? { ...known, isCurrent: false } : known });
     }
     // For named namespaces, this would tell any client whether they exist.
@@ -70,24 +65,24 @@ export class ServiceCounts {
   }
 
   #list(): Promise<void> | undefined {
-    const isRecent = this.#clock.nowMs() - this.#listedAtMs < PAUSE_MS;
+    const isRecent = this.#registry.context.clock.nowMs() - this.#listedAtMs < PAUSE_MS;
     if (isRecent && this.#names.length > 0) return undefined;
     return (this.#listing ??= this.#find().finally(() => {
       this.#listing = undefined;
-      this.#listedAtMs = this.#clock.nowMs();
+      this.#listedAtMs = this.#registry.context.clock.nowMs();
     }));
   }
 
   async #find(): Promise<void> {
     const find = (serializable: boolean) =>
-      findNamespaces(this.#api, { limit: NAMESPACES_MAX, serializable }, this.#call);
+      this.#registry.listNamespaces({ limit: NAMESPACES_MAX, serializable }, this.#call);
     let found: Awaited<ReturnType<typeof find>> | undefined;
     try {
       found = await find(false);
       this.#isAway = false;
     } catch (error) {
       // A stand-alone gateway may have no user of its own.
-      this.#isAway = !isRefusal(KvError.from(error));
+      this.#isAway = !isRefusal(error);
       if (!this.#isAway) found = { names: [DEFAULT_NAMESPACE], more: true };
       else found = await find(true).catch(() => undefined);
     }

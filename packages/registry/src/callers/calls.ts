@@ -5,7 +5,6 @@ import type { ObserverClient, Observers } from './observers.ts';
 
 /** With `services`, only the calls to and from those are wanted. */
 export type CallsQuestion = { readonly ns: string; readonly services?: readonly string[] | undefined };
-export type CallsReport = CallList;
 
 type Caller = Pick<Call, 'from' | 'program'>;
 
@@ -17,7 +16,7 @@ const STEP_ENTRIES = 256;
 const HOST_AND_PROCESS = / on \S+, process \d+$/;
 
 /** Adds up the clients of equal calls, and keeps a bounded number of calls. */
-export class CallCounter {
+class CallCounter {
   readonly #calls = new Map<string, Call>();
   /** Whether calls were left out. */
   more = false;
@@ -37,8 +36,8 @@ export class CallCounter {
   }
 }
 
-/** Reports the calls of this gateway's clients. */
-export function* callsReport(table: Observers, { ns, services }: CallsQuestion): Steps<CallsReport> {
+/** Reports the calls of this server's clients. */
+export function* callsReport(table: Observers, { ns, services }: CallsQuestion): Steps<CallList> {
   const wanted = services && new Set(services);
   const counter = new CallCounter();
   /** A client may subscribe to a service several times, with different filters. */
@@ -70,4 +69,22 @@ function listCallers({ client, registers }: ObserverClient, ns: string): Caller[
   return services.length > 0
     ? services.map((from) => ({ from }))
     : [{ program: client.replace(HOST_AND_PROCESS, '') }];
+}
+
+/** Adds up the reports of all members. A caller that the client may not read stays without a name. */
+export function* mergeCalls(
+  reports: readonly CallList[],
+  mayRead: (name: string) => boolean,
+  unknown: string[],
+): Steps<CallList> {
+  const counter = new CallCounter();
+  for (const { calls, more = false } of reports) {
+    counter.more ||= more;
+    for (const one of calls) {
+      if (mayRead(one.to))
+        counter.add(one.from === undefined || mayRead(one.from) ? one : {}, one.to, one.clients);
+    }
+    yield;
+  }
+  return counter.list(unknown);
 }

@@ -3,10 +3,10 @@
  * random bits plus a checksum of those bits and the key. Any gateway can thus recognize such a lease and revoke it when
  * the key no longer uses it, without touching leases that clients granted.
  */
-import { crc32c, deferred, type Prng, utf8 } from '@muster/base';
+import { crc32c, type Prng, utf8 } from '@muster/base';
 import { GrpcCode, idToHex, KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
-import type { RegistryContext } from '../store/context.ts';
+import type { StoreContext } from './store-context.ts';
 
 const CHECK_BITS = 32n;
 
@@ -32,7 +32,7 @@ type ImplicitLeaseOptions = {
 
 /** Writes a key under its own lease. It renews the current lease if the TTL matches, and grants one otherwise. */
 export async function underImplicitLease<T>(
-  context: RegistryContext,
+  context: StoreContext,
   key: Uint8Array,
   write: (lease: bigint) => Promise<T>,
   options: ImplicitLeaseOptions,
@@ -70,7 +70,7 @@ const UNKNOWN_OUTCOME: ReadonlySet<number> = new Set([
 ]);
 
 async function keptLease(
-  context: RegistryContext,
+  context: StoreContext,
   key: Uint8Array,
   { ttlSeconds, call }: ImplicitLeaseOptions,
 ): Promise<bigint | undefined> {
@@ -92,7 +92,7 @@ async function keptLease(
  * A stale result is harmless, because the store checks each renewal and revocation.
  */
 export async function readLeaseLocally(
-  context: RegistryContext,
+  context: StoreContext,
   key: Uint8Array,
   call: CallOptions,
   internal = true,
@@ -106,42 +106,8 @@ export async function readLeaseLocally(
   }
 }
 
-/** A heartbeat waits this long for the current state before it renews the lease without it. */
-const RENEW_AFTER_MS = 250;
-
-/**
- * Awaits `read`, a linearizable read of `key`. The key must not expire for want of it, so if it is slow or fails, the
- * lease that this member knows for the key is renewed, unless that differs from `lease`. Even that local read can wait
- * behind other requests from the caller's address. Then `lease` is renewed unchecked, as the caller could do itself.
- */
-export async function renewingIfLate<T>(
-  context: RegistryContext,
-  key: Uint8Array,
-  lease: bigint | undefined,
-  call: CallOptions,
-  read: Promise<T>,
-): Promise<T> {
-  let renewing: Promise<void> | undefined;
-  const renew = async (): Promise<void> => {
-    const near = deferred<{ readonly lease: bigint } | undefined>();
-    const late = context.clock.schedule(RENEW_AFTER_MS, () => lease && near.resolve({ lease }));
-    void readLeaseLocally(context, key, call, false).then(near.resolve);
-    const id = (await near.promise)?.lease;
-    context.clock.cancel(late);
-    // The caller's own calls report what is wrong.
-    if (id && (lease ?? id) === id) await context.api.leaseKeepAlive({ id }, call).catch(() => {});
-  };
-  const timer = context.clock.schedule(RENEW_AFTER_MS, () => (renewing = renew()));
-  return read
-    .finally(() => context.clock.cancel(timer))
-    .catch(async (error) => {
-      if (KvError.from(error).row.http >= 500) await (renewing ?? renew());
-      throw error;
-    });
-}
-
 /** Revokes a lease unless keys are attached. etcd cannot do that atomically, so there the lease is left to expire. */
-export async function revokeUnused(context: RegistryContext, id: bigint, call: CallOptions): Promise<void> {
+export async function revokeUnused(context: StoreContext, id: bigint, call: CallOptions): Promise<void> {
   try {
     await context.api.leaseRevokeUnused({ id }, { ...call, internal: true });
   } catch (error) {
@@ -153,7 +119,7 @@ export async function revokeUnused(context: RegistryContext, id: bigint, call: C
 
 /** Revokes a key's previous lease if the gateway granted it. */
 export async function revokePrevious(
-  context: RegistryContext,
+  context: StoreContext,
   key: Uint8Array,
   former: { readonly lease: bigint } | undefined,
   call: CallOptions,

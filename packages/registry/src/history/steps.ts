@@ -1,13 +1,13 @@
 /** Finds the revisions at which instances changed. A watch only goes forward, so the search starts ever further back. */
 import type { Steps } from '@muster/base';
 import { type HistoryStep, type InstanceChange, KvError } from '@muster/contract';
+import type { StoreContext } from '@muster/etcd';
 import type { Event } from '@muster/kv';
-import { decodeInstance, instanceName, serviceSpan } from '@muster/registry';
-import type { V1Context } from '../context/context.ts';
+import { decodeInstance, instanceName, serviceSpan } from '../store/instances.ts';
 import { type ReplayOptions, replay } from './replay.ts';
 
 /** `service` may be `*`. */
-export type HistoryQuery = { readonly ns: string; readonly service: string; readonly at: number };
+type HistoryPoint = { readonly ns: string; readonly service: string; readonly at: number };
 
 /** A list of changes ends at either bound. The bytes are those of the stored documents. */
 export const CHANGES_MAX = { count: 100, bytes: 1024 * 1024 };
@@ -19,12 +19,12 @@ const SAMPLE_BYTES_MAX = 16 * 1024;
 const FIRST_WINDOW = 256;
 const GROWTH = 4;
 
-type Found = Omit<HistoryStep, 'changes'> & { events: Event[]; bytes: number };
+type RawStep = Omit<HistoryStep, 'changes'> & { events: Event[]; bytes: number };
 
 /** Returns the oldest revision that can be read. */
-export async function oldestRevision(
-  context: V1Context,
-  { ns, service }: HistoryQuery,
+export async function findOldestRevision(
+  context: StoreContext,
+  { ns, service }: HistoryPoint,
   options: ReplayOptions,
 ): Promise<number> {
   const { key } = serviceSpan(ns, service);
@@ -51,18 +51,18 @@ function* ignore(): Steps<boolean> {
 }
 
 /** Lists the steps after `oldest` that lie around `at`, as `History.steps` describes them. */
-export async function stepsAround(
-  context: V1Context,
-  { ns, service, at }: HistoryQuery,
+export async function listStepsAround(
+  context: StoreContext,
+  { ns, service, at }: HistoryPoint,
   oldest: number,
   options: ReplayOptions,
 ): Promise<HistoryStep[]> {
   const span = { ...serviceSpan(ns, service), prevKv: true };
-  let steps: Found[] = [];
+  let steps: RawStep[] = [];
   let searchedFrom = Number.POSITIVE_INFINITY;
   for (let window = FIRST_WINDOW; ; window *= GROWTH) {
     const startRevision = Math.max(oldest, at - window) + 1;
-    const found: Found[] = [];
+    const found: RawStep[] = [];
     await replay(context, { ...span, startRevision }, options, (events) =>
       collect(events, found, { ns, at, searchedFrom }),
     );
@@ -72,13 +72,13 @@ export async function stepsAround(
   }
   const upToAt = steps.filter(({ revision }) => revision <= at);
   const listed = steps.slice(Math.max(0, upToAt.length - NEIGHBOURS_MAX));
-  return context.inSlices(options.call, described(listed, upToAt.at(-1), ns));
+  return context.inSlices(options.call, describeSteps(listed, upToAt.at(-1), ns));
 }
 
 /** Adds to `found`, which keeps only the steps nearest to `at`. Returns true when later events are not needed. */
 function* collect(
   events: readonly Event[],
-  found: Found[],
+  found: RawStep[],
   { ns, at, searchedFrom }: { readonly ns: string; readonly at: number; readonly searchedFrom: number },
 ): Steps<boolean> {
   for (const event of events) {
@@ -102,7 +102,11 @@ function* collect(
 
 const countBytes = ({ kv, prevKv }: Event): number => kv.value.length + (prevKv?.value.length ?? 0);
 
-function* described(found: readonly Found[], current: Found | undefined, ns: string): Steps<HistoryStep[]> {
+function* describeSteps(
+  found: readonly RawStep[],
+  current: RawStep | undefined,
+  ns: string,
+): Steps<HistoryStep[]> {
   const steps: HistoryStep[] = [];
   for (const one of found) {
     const { events, bytes: _, ...counts } = one;

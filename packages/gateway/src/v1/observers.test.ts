@@ -3,28 +3,13 @@ import { once } from 'node:events';
 import { get } from 'node:http';
 import { after, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { deferred, ManualClock, runSteps } from '@muster/base';
-import {
-  CALLER_RETURN_MS,
-  CloseCode,
-  type ErrorCode,
-  KvError,
-  type ObserverList,
-  WATCH_PROTOCOL,
-} from '@muster/contract';
+import { deferred } from '@muster/base';
+import { CloseCode, type ErrorCode, KvError, type ObserverList, WATCH_PROTOCOL } from '@muster/contract';
 import type { CallOptions, EtcdApi } from '@muster/kv';
 import { WebSocket } from 'ws';
-import { RealClock } from '../../../../../test/support/real-clock.ts';
-import {
-  json,
-  putJson,
-  serveV1,
-  type TestOptions,
-  type TestServer,
-  Watcher,
-} from '../../../test/v1-harness.ts';
+import { RealClock } from '../../../../test/support/real-clock.ts';
+import { json, putJson, serveV1, type TestOptions, type TestServer, Watcher } from '../../test/v1-harness.ts';
 import type { V1Deps } from '../index.ts';
-import { type ObserverReport, Observers } from './observers.ts';
 
 const servers: TestServer[] = [];
 after(() => Promise.all(servers.map((server) => server.stop())));
@@ -228,63 +213,6 @@ test('a question that this version does not know is not answered', async () => {
   assert.equal(await server.v1.answerMember(new TextEncoder().encode('{"somethingNew":1}')), undefined);
 });
 
-function smallTable() {
-  const clock = new ManualClock();
-  const table = new Observers(clock, 100);
-  const add = (name: string, seen = () => 4) =>
-    table.add({ ns: 'default', name }, { client: name, address: '10.0.0.1' }, seen);
-  const report = (service = 'orders', revision = 5) =>
-    (runSteps(table.reports([{ ns: 'default', service, revision, named: true }])) as ObserverReport[])[0] ??
-    assert.fail();
-  return { clock, table, add, report };
-}
-
-const NOBODY = { seen: 0, waiting: 0, unknown: [], observers: [] };
-
-test('a client whose connection broke is awaited for two seconds, and is unknown while it may return', () => {
-  const { clock, add, report } = smallTable();
-  let seen = 4;
-  add('orders', () => seen)(true);
-  seen = 9;
-  clock.advance(1_999);
-  assert.equal(report().waiting, 1, 'it has not seen anything since');
-  clock.advance(CALLER_RETURN_MS - 2_000);
-  assert.deepEqual(report(), { ...NOBODY, unknown: ['1 that lost the connection before seeing the change'] });
-  assert.deepEqual(report('orders', 4), NOBODY);
-  clock.advance(1);
-  assert.deepEqual(report(), NOBODY);
-});
-
-test('expected callers are unknown until they have had the time to return', () => {
-  const { clock, table, report } = smallTable();
-  table.expectCallers();
-  clock.advance(CALLER_RETURN_MS - 1);
-  assert.deepEqual([report().reconnecting, report().unknown.length], [true, 1]);
-  clock.advance(1);
-  assert.deepEqual(report(), NOBODY);
-});
-
-test('a flood of callers of one service, open or lost, makes only that service unknown', () => {
-  const { clock, add, report } = smallTable();
-  const flood = Array.from({ length: 500 }, () => add('greedy', () => 9));
-  const shopLeaves = add('orders');
-  assert.deepEqual(report('greedy').unknown, ['400 beyond the 100 subscriptions that are checked']);
-  assert.deepEqual([report().waiting, report().unknown], [1, []]);
-  for (const leave of [...flood, shopLeaves]) leave(true);
-  assert.equal(report('greedy').reconnecting, true);
-  assert.deepEqual([report().waiting, report().unknown], [1, []]);
-  clock.advance(CALLER_RETURN_MS);
-  assert.deepEqual(report('greedy'), NOBODY);
-});
-
-test('a lost caller for which there is no room at all is still expected', () => {
-  const { add, report } = smallTable();
-  for (let i = 0; i < 200; i++) add(`s${i}`)(true);
-  assert.deepEqual(report(), NOBODY);
-  add('orders')(true);
-  assert.equal(report().reconnecting, true);
-});
-
 test('a caller that moves, gives up on the member or is closed by it still counts', async () => {
   const { server, observers } = await serve({ clock: new StandingClock() });
   const ends: Record<string, (watcher: Watcher) => void> = {
@@ -306,7 +234,7 @@ test('what several members do not know is said once, with the sum of their count
   const two = await serve({ deps: { askOthers } });
   const streams = [];
   for (const { server } of [one, two]) {
-    server.v1.expectCallers();
+    server.registry.observers.expectCallers();
     streams.push((await server.ask('/v1/watch?service=orders&calls=true&snapshot=true')).body?.getReader());
     await streams.at(-1)?.read();
   }
@@ -401,7 +329,7 @@ test('neither one service nor one user can take all slots for waiting requests',
   for (const [kind, flood] of Object.entries(floods)) {
     const deps = { askOthers: async () => [], findUser: (token: string) => /^(\w+)\./.exec(token)?.[1] };
     const { server } = await serve({ deps });
-    server.v1.expectCallers();
+    server.registry.observers.expectCallers();
     const ask = async (service: string, token: string, wait = '60s') => {
       const headers = { authorization: `Bearer ${token}` };
       return (await server.v1.app.request(`/v1/services/${service}/observers?wait=${wait}`, { headers }))
@@ -413,17 +341,6 @@ test('neither one service nor one user can take all slots for waiting requests',
     await server.v1.drain();
     assert.equal((await Promise.all(held)).filter((status) => status === 200).length, 900, kind);
   }
-});
-
-test('many questions about a service with many subscriptions look at each of them once, in short steps', () => {
-  const table = new Observers(new ManualClock(), 100_000);
-  const client = { client: 'greedy', address: '10.0.0.1' };
-  let looks = 0;
-  for (let i = 0; i < 8000; i++) table.add({ ns: 'default', name: 'orders' }, client, () => ++looks);
-  const question = { ns: 'default', service: 'orders', named: true };
-  const steps = table.reports(Array.from({ length: 32 }, (_, revision) => ({ ...question, revision })));
-  for (let before = 0; !steps.next().done; before = looks) assert.ok(looks - before <= 512);
-  assert.equal(looks, 8000);
 });
 
 test('a wait for observers ends if its client has left during the first read', {

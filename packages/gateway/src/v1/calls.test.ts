@@ -1,13 +1,11 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { after, test } from 'node:test';
-import { ManualClock, runSteps, utf8Text } from '@muster/base';
+import { utf8Text } from '@muster/base';
 import { type CallList, KvError, type ObserverList, servicesPrefix } from '@muster/contract';
 import type { EtcdApi } from '@muster/kv';
 import { serviceSpan } from '@muster/registry';
-import { json, serveV1, type TestOptions, type TestServer, Watcher } from '../../../test/v1-harness.ts';
-import { callsReport } from './calls.ts';
-import { Observers } from './observers.ts';
+import { json, serveV1, type TestOptions, type TestServer, Watcher } from '../../test/v1-harness.ts';
 
 const servers: TestServer[] = [];
 after(() => Promise.all(servers.map((server) => server.stop())));
@@ -82,7 +80,7 @@ test('the reports of members are added up, and what is not known is said', async
   for (const at of [server, other]) {
     await connect(at, { registers: ['orders'], calls: ['payments'] });
     await new Promise((created) =>
-      at.v1.grpcApi.watch(serviceSpan('default', 'payments'), (first) => {
+      at.registry.trackWatches().watch(serviceSpan('default', 'payments'), (first) => {
         created(first);
         return true;
       }),
@@ -125,22 +123,4 @@ test('a user learns no name of a service that it may not read', async () => {
     );
   assert.deepEqual(await servicesFor(), [['secret', 'web']]);
   assert.deepEqual(await servicesFor(init), [['web']]);
-});
-
-test('a report is bounded, and omits clients that are gone or were not let in', () => {
-  const table = new Observers(new ManualClock(), 100);
-  const add = (name: string, mayHaveView = true) =>
-    table.add({ ns: 'default', name }, { client: 'c', address: '' }, () => 1, {
-      mayHaveView,
-      isDenied: async () => true,
-    });
-  add('lost')(true);
-  add('denied', false);
-  assert.deepEqual(runSteps(callsReport(table, { ns: 'default' })), { calls: [], unknown: [] });
-  for (let i = 0; i <= 5000; i++) add(`s${i}`);
-  const { calls, more } = runSteps(callsReport(table, { ns: 'default' }));
-  assert.deepEqual([calls.length, more], [5000, true]);
-  assert.deepEqual(lines(runSteps(callsReport(table, { ns: 'default', services: ['s5000'] }))), [
-    '(c) > s5000: 1',
-  ]);
 });

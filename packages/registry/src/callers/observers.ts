@@ -1,15 +1,15 @@
-/** Tracks which clients of this gateway call which service, and the revision that each has seen. */
+/** Tracks which clients of this server call which service, and the revision that each has seen. */
 
 import { getScheduler, LIMITS, Limiter } from '@muster/admission';
 import { type Clock, type Steps, waitAtMost } from '@muster/base';
-import { CALLER_RETURN_MS, type Observer, type ObserverList } from '@muster/contract';
+import { CALLER_RETURN_MS, isScopedToken, type Observer, type ObserverList } from '@muster/contract';
 
 /**
  * A disconnected client may keep calling from its stale view, so drains wait this long for it. It has then most likely
  * died or moved, but it counts as unknown until `CALLER_RETURN_MS` have passed.
  */
 const LOST_MS = 2_000;
-/** One gateway's report names at most this many observers. */
+/** One server's report names at most this many observers. */
 const NAMED_MAX = 100;
 
 /** One step of a report looks at this many subscriptions. */
@@ -66,7 +66,7 @@ export type ObserverReport = Pick<
   'seen' | 'waiting' | 'unknown' | 'reconnecting' | 'observers'
 >;
 
-type Callers = {
+type CallerCounts = {
   /** The revision that each client has seen. */
   readonly clients: Map<ObserverClient, number>;
   /** The same for those that have been disconnected for more than `LOST_MS`. */
@@ -108,13 +108,18 @@ export class Observers {
     this.#allExpectedUntilMs = this.#clock.nowMs() + CALLER_RETURN_MS;
   }
 
-  /** `name` may be `*`. Returns a function that removes the entry; pass `true` if the client may go on calling. */
+  /**
+   * Makes the drains of a service wait for a client until `seen` has reached them. `name` may be `*`. Returns a function
+   * that removes the entry; pass `true` if the client may go on calling.
+   */
   add(
-    { ns, name }: { readonly ns: string; readonly name: string },
+    { ns, name, token }: { readonly ns: string; readonly name: string; readonly token?: string | undefined },
     client: ObserverClient,
     seen?: () => number,
     permission?: Permission,
   ): (isLost: boolean) => void {
+    // Any web page may have a scoped token, and must not hold up a drain.
+    if (isScopedToken(token)) return () => {};
     this.#forgetLost();
     const entry: Entry = {
       service: toKey(ns, name),
@@ -127,7 +132,8 @@ export class Observers {
     };
     const entries = this.#byService.get(entry.service) ?? new Set();
     this.#byService.set(entry.service, entries.add(entry));
-    return (isLost) => (isLost ? this.#lose(entry) : this.#forget(entry));
+    return (isLost) =>
+      isLost && permission?.mayHaveView !== false ? this.#lose(entry) : this.#forget(entry);
   }
 
   /**
@@ -138,7 +144,7 @@ export class Observers {
    */
   *reports(questions: readonly ObserverQuestion[]): Steps<ObserverReport[] | Promise<ObserverReport[]>> {
     this.#forgetLost();
-    const known = new Map<string, Callers>();
+    const known = new Map<string, CallerCounts>();
     const verdicts: Promise<void>[] = [];
     for (const question of questions) {
       const key = toKey(question.ns, question.service);
@@ -166,10 +172,10 @@ export class Observers {
     }
   }
 
-  *#collectCallers({ ns, service }: ObserverQuestion, verdicts: Promise<void>[]): Steps<Callers> {
+  *#collectCallers({ ns, service }: ObserverQuestion, verdicts: Promise<void>[]): Steps<CallerCounts> {
     const now = this.#clock.nowMs();
     const keys = [toKey(ns, service), toKey(ns, '*')];
-    const callers: Callers = {
+    const callers: CallerCounts = {
       clients: new Map(),
       gone: new Map(),
       silent: 0,
@@ -209,7 +215,7 @@ export class Observers {
 
   *#conclude(
     questions: readonly ObserverQuestion[],
-    known: ReadonlyMap<string, Callers>,
+    known: ReadonlyMap<string, CallerCounts>,
   ): Steps<ObserverReport[]> {
     for (const callers of known.values()) {
       let looked = 0;
@@ -220,14 +226,14 @@ export class Observers {
     }
     const reports: ObserverReport[] = [];
     for (const question of questions) {
-      reports.push(this.#report(known.get(toKey(question.ns, question.service)) as Callers, question));
+      reports.push(this.#report(known.get(toKey(question.ns, question.service)) as CallerCounts, question));
       yield;
     }
     return reports;
   }
 
   #report(
-    { clients, gone, silent, skipped, reconnecting }: Callers,
+    { clients, gone, silent, skipped, reconnecting }: CallerCounts,
     { ns, revision, named }: ObserverQuestion,
   ): ObserverReport {
     const waiting = countBehind(clients, revision);
@@ -289,8 +295,8 @@ export class Observers {
 }
 
 function count(
-  callers: Callers,
-  group: Callers['clients'],
+  callers: CallerCounts,
+  group: CallerCounts['clients'],
   client: ObserverClient,
   seen: number | undefined,
 ): void {

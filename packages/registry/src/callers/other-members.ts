@@ -1,8 +1,8 @@
-/** Collects reports on observers from the other members' gateways. */
+/** Collects reports on observers from the other members. */
 import { type ClientId, FairQueue, type Scheduler } from '@muster/admission';
 import { type Steps, utf8, utf8Text } from '@muster/base';
-import { KvError } from '@muster/contract';
-import { type CallsQuestion, type CallsReport, callsReport } from './calls.ts';
+import { type CallList, KvError } from '@muster/contract';
+import { type CallsQuestion, callsReport } from './calls.ts';
 import type { ObserverQuestion, ObserverReport, Observers } from './observers.ts';
 
 /** Asks all other members. `answer` is `undefined` if a member times out or does not understand the question. */
@@ -13,7 +13,7 @@ export type AskOthers = (
 /** Questions are keyed by kind, so that later versions can add others. */
 type Kinds = {
   readonly observers: { readonly question: ObserverQuestion; readonly report: ObserverReport };
-  readonly calls: { readonly question: CallsQuestion; readonly report: CallsReport };
+  readonly calls: { readonly question: CallsQuestion; readonly report: CallList };
 };
 type Kind = keyof Kinds;
 type Question<K extends Kind> = Kinds[K]['question'];
@@ -120,4 +120,28 @@ export function peerQueryHandler(
     const { observers, calls } = JSON.parse(utf8Text(question)) as Asked;
     return observers ? onObservers(observers) : calls && onCalls(calls);
   };
+}
+
+const NOBODY_TO_ASK = 'the clients of other gateways, and of the cluster itself';
+
+/** Describes the callers that the reports do not cover. A stand-alone gateway has no `others`. */
+export function describeUnknown(
+  reports: readonly { readonly unknown: readonly string[] }[],
+  others: readonly { readonly member: string; readonly report: unknown }[] | undefined,
+): string[] {
+  const silent = others
+    ?.filter(({ report }) => report === undefined)
+    .map(({ member }) => `the clients of member ${member}, which did not report`);
+  return [...(silent ?? [NOBODY_TO_ASK]), ...mergeSentences(reports.flatMap((report) => report.unknown))];
+}
+
+/** Says each sentence once. If it begins with a count, the counts are added up. */
+function mergeSentences(sentences: readonly string[]): string[] {
+  const sums = new Map<string, number>();
+  for (const sentence of sentences) {
+    const count = /^\d*/.exec(sentence)?.[0] ?? '';
+    const rest = sentence.slice(count.length);
+    sums.set(rest, (sums.get(rest) ?? 0) + Number(count));
+  }
+  return [...sums].map(([rest, sum]) => `${sum || ''}${rest}`);
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8Text } from '@muster/base';
-import { PeerObservers } from './peer-observers.ts';
+import { PeerObservers } from './other-members.ts';
 
 const about = (service: string) => ({ ns: 'default', service, revision: 1, named: false });
 

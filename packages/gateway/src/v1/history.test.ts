@@ -15,7 +15,7 @@ import {
 } from '@muster/contract';
 import type { EtcdApi } from '@muster/kv';
 import { decodeInstance, serviceSpan } from '@muster/registry';
-import { json, putJson, testV1 } from '../../../test/v1-harness.ts';
+import { json, putJson, testV1 } from '../../test/v1-harness.ts';
 
 function store() {
   const { api, ask } = testV1();

@@ -1,6 +1,6 @@
 /** Tells drains about those who watch a service over gRPC, as a stand-alone gateway does for its clients. */
 import { binaryString } from '@muster/base';
-import { isScopedToken, serviceOfPrefix } from '@muster/contract';
+import { serviceOfPrefix } from '@muster/contract';
 import type { EtcdApi, WatchSink } from '@muster/kv';
 import type { Observers } from './observers.ts';
 
@@ -15,10 +15,11 @@ export function withObservedWatches(api: EtcdApi, observers: Observers): EtcdApi
   const watch: EtcdApi['watch'] = (request, sink, options) => {
     const { key, rangeEnd } = request;
     const service = rangeEnd?.length && key.length <= PREFIX_BYTES_MAX && serviceOfPrefix(binaryString(key));
-    if (!service || isScopedToken(options?.token)) return api.watch(request, sink, options);
+    if (!service) return api.watch(request, sink, options);
     let leave: ((isLost: boolean) => void) | undefined;
     const observed: WatchSink = (response) => {
-      if (response.type === 'created') leave = observers.add(service, { client: '', address: '' });
+      if (response.type === 'created')
+        leave = observers.add({ ...service, token: options?.token }, { client: '', address: '' });
       else if (response.type === 'canceled') leave?.(false);
       return sink(response);
     };

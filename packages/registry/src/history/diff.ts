@@ -9,7 +9,8 @@ import {
   type ServiceDiff,
 } from '@muster/contract';
 import type { KeyValue } from '@muster/kv';
-import { decodeInstance, instanceName, type ServiceState, type Snapshot } from '@muster/registry';
+import type { ServiceState, Snapshot } from '../catalog/snapshot.ts';
+import { decodeInstance, instanceName } from '../store/instances.ts';
 import { CHANGES_MAX } from './steps.ts';
 
 const SERVICES_MAX = 1000;

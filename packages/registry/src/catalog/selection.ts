@@ -1,0 +1,34 @@
+/** What a subscription to a service means: which keys it covers, and what their changes say about its instances. */
+import { DEFAULT_NAMESPACE, type ServiceEvent, type ServiceSelection } from '@muster/contract';
+import type { Event, KeyValue } from '@muster/kv';
+import { changedInstance, instanceMatcher, instanceName, serviceSpan } from '../store/instances.ts';
+
+/** See `Registry.select`. */
+export function selectInstances({
+  name: service,
+  ns = DEFAULT_NAMESPACE,
+  calls = false,
+  ...filter
+}: ServiceSelection) {
+  const matches = instanceMatcher(filter);
+  const show = (kv: KeyValue | undefined) => {
+    const instance = kv && changedInstance(kv, ns);
+    return instance && matches(instance) ? instance : undefined;
+  };
+  const toEvent = ({ type, kv, prevKv }: Event): ServiceEvent | undefined => {
+    const prev = show(prevKv);
+    const instance = type === 'put' ? show(kv) : undefined;
+    if (instance) return prev ? { type: 'put', instance, prev } : { type: 'put', instance };
+    // If the previous value was compacted, the delete is sent anyway: a redundant one is harmless.
+    const isNew = type === 'put' && kv.version === 1;
+    // A caller may still keep an earlier registration of a new instance as a suspect.
+    if (!prev && (isNew ? !calls : prevKv)) return undefined;
+    const name = instanceName(kv.key, ns);
+    const filtered = type === 'put' && { filtered: true };
+    return (
+      name && { type: 'delete', ...name, modRevision: kv.modRevision, ...filtered, ...(prev && { prev }) }
+    );
+  };
+  const shape = JSON.stringify([ns, calls, filter]);
+  return { query: { ns, service, filter }, span: serviceSpan(ns, service), shape, toEvent };
+}

@@ -1,0 +1,147 @@
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { deferred, Prng } from '@muster/base';
+import type { ServiceEvent } from '@muster/contract';
+import { RealClock } from '../../../test/support/real-clock.ts';
+import { StoreApi } from '../../gateway/test/store-api.ts';
+import { Registry } from './registry.ts';
+
+const ORDERS = { ns: 'default', service: 'orders' };
+const [A, B] = [
+  { ...ORDERS, id: 'a' },
+  { ...ORDERS, id: 'b' },
+];
+
+/** Two registries on one store, which ask each other as members do. */
+function setup(t: TestContext) {
+  const clock = new RealClock();
+  const api = new StoreApi(clock);
+  const shared = { api, clock, prng: new Prng(1), log: { debug() {}, info() {}, warn() {} } };
+  const other = new Registry(shared);
+  let onAsked = () => {};
+  const registry = new Registry({
+    ...shared,
+    async askOthers(question) {
+      const answer = await other.answerMember(question);
+      onAsked();
+      return [{ member: 'other', answer }];
+    },
+  });
+  t.after(() => [registry, other].map((one) => one.close()));
+  const nextQuestion = () => new Promise<void>((resolve) => (onAsked = resolve));
+  return { api, registry, other, nextQuestion };
+}
+
+test('an instance is registered, read, renewed and removed', async (t) => {
+  const { registry, other } = setup(t);
+  const first = await registry.register(A, { url: 'http://10.0.0.1', zone: 'eu', ttl: '1m' }, {});
+  assert.deepEqual([first.created, first.ttlSeconds], [true, 60]);
+  await registry.register(B, { url: 'http://10.0.0.2', zone: 'us' }, {});
+  assert.equal((await registry.heartbeat(A, { health: 'warning' }, {})).lease, first.lease);
+
+  assert.equal((await other.getInstance(A, {})).instance.health, 'warning');
+  const { listing } = await other.listInstances({ ...ORDERS, filter: { zone: 'eu' } }, {});
+  assert.deepEqual(
+    listing.entries.map(({ value }) => value.id),
+    ['a'],
+  );
+  assert.equal((await other.pick({ ...ORDERS, filter: { zone: 'us' } }, {})).picked.value.id, 'b');
+  assert.equal(
+    (await other.listServices({ ...ORDERS, service: '*' }, {})).listing.entries[0]?.value.instances,
+    2,
+  );
+  assert.equal((await other.findInstances(ORDERS, ['10.0.0.2:80'], {})).listing.entries[0]?.value.id, 'b');
+  assert.deepEqual((await other.listNamespaces({ limit: 5, serializable: false }, {})).names, ['default']);
+
+  await registry.deregister(A, first.lease, {});
+  await assert.rejects(other.getInstance(A, {}), { code: 'NOT_FOUND' });
+  await assert.rejects(other.pick({ ...ORDERS, filter: { zone: 'eu' } }, {}), { code: 'NO_INSTANCE' });
+  await assert.rejects(registry.heartbeat(A, {}, {}), { code: 'INSTANCE_EXPIRED' });
+});
+
+test('no caller can register bad fields', async (t) => {
+  const { api, registry } = setup(t);
+  for (const fields of [{ port: 0 }, { url: 'http://0.0.0.0' }, { permanent: true, ttl: 5 }])
+    await assert.rejects(registry.register(A, fields, {}), { code: 'BAD_REQUEST' });
+  assert.deepEqual((await api.leaseLeases()).leases, []);
+  await assert.rejects(registry.getInstance(A, {}), { code: 'NOT_FOUND' });
+});
+
+test('a selection reports each change, and the cache the newest state', async (t) => {
+  const { api, registry } = setup(t);
+  const { query, span, toEvent } = registry.select({ name: 'orders', zone: 'eu' });
+  const { header } = await registry.listInstances(query, {});
+  await registry.register(A, { zone: 'eu' }, {});
+  await registry.register(B, { zone: 'us' }, {});
+  await registry.register(A, { zone: 'us' }, {});
+  const events: ServiceEvent[] = [];
+  const ended = deferred<void>();
+  const watch = api.watch(
+    { ...span, prevKv: true, startRevision: (header.revision ?? 0) + 1 },
+    (response) => {
+      if (response.type === 'events')
+        events.push(...response.batch.events.flatMap((one) => toEvent(one) ?? []));
+      if (events.at(-1)?.type === 'delete') ended.resolve();
+      return true;
+    },
+  );
+  await ended.promise;
+  watch.cancel();
+  assert.deepEqual(
+    events.map((one) => (one.type === 'put' ? one.instance.id : [one.id, one.filtered])),
+    ['a', ['a', true]],
+  );
+
+  assert.equal((await registry.cache.read(ORDERS)).snapshot.states[0]?.instances.length, 2);
+  const shrunk = deferred<void>();
+  registry.cache.subscribe(ORDERS, (state) => {
+    if ('snapshot' in state && state.snapshot.states[0]?.instances.length === 1) shrunk.resolve();
+  });
+  await registry.deregister(B, undefined, {});
+  await shrunk.promise;
+});
+
+test('a drain waits until a caller on another member has seen it', async (t) => {
+  const { registry, other, nextQuestion } = setup(t);
+  let seen = (await registry.register(A, { url: 'http://10.0.0.1' }, {})).modRevision;
+  const shop = other.trackSocket('10.0.0.9');
+  const permission = { mayHaveView: true, isDenied: async () => false };
+  shop.add('1', { service: { name: 'orders', calls: true } }, undefined, () => seen, permission);
+  shop.add('2', { kv: { key: `${other.getPrefix('default', 'shop')}x` } }, undefined, () => seen, permission);
+  assert.deepEqual((await registry.listCalls({ ns: 'default' }, {})).result.calls, [
+    { from: 'shop', to: 'orders', clients: 1 },
+  ]);
+
+  const { instance } = await registry.patchOverride(A, { status: 'draining' }, {});
+  assert.equal((await registry.listOverrides(ORDERS, {})).listing.entries[0]?.value.applied, true);
+  const asked = nextQuestion();
+  const drained = registry.listObservers({ ...ORDERS, wait: { ms: 60_000 } }, {});
+  await asked;
+  assert.equal((await registry.listObservers(ORDERS, {})).result.waiting, 1);
+  seen = instance.modRevision;
+  assert.equal((await drained).result.allSeen, true);
+
+  await registry.undrain(A, {});
+  assert.equal((await registry.getInstance(A, {})).instance.status, 'up');
+  await assert.rejects(registry.clearOverride(A, {}), { code: 'NOT_FOUND' });
+});
+
+test('the history tells what has changed', async (t) => {
+  const { registry } = setup(t);
+  const at = (await registry.register(A, { version: '1' }, {})).modRevision;
+  await registry.register(A, { version: '2' }, {});
+  await registry.register(B, {}, {});
+  const { steps } = (await registry.listHistory(ORDERS, {})).result;
+  assert.deepEqual(
+    steps.map(({ added, changed }) => `+${added} ~${changed}`),
+    ['+1 ~0', '+0 ~1', '+1 ~0'],
+  );
+  const { changes } = (await registry.diffHistory({ ...ORDERS, at }, {})).result;
+  assert.deepEqual(
+    changes.map(({ id, before, after }) => [id, before?.version, after?.version]),
+    [
+      ['a', '1', '2'],
+      ['b', undefined, undefined],
+    ],
+  );
+});

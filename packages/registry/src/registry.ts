@@ -1,0 +1,273 @@
+import { LIMITS } from '@muster/admission';
+import {
+  type Heartbeat,
+  type InstanceFilter,
+  type InstancePatch,
+  type InstancePut,
+  KvError,
+  type ServiceSelection,
+  servicesPrefix,
+  shownInstance,
+} from '@muster/contract';
+import { StoreContext, type StoreOptions } from '@muster/etcd';
+import type { CallOptions, EtcdApi } from '@muster/kv';
+import { ServiceCache } from './cache/service-cache.ts';
+import { Callers, type MemberOptions, type ObserversQuery } from './callers/callers.ts';
+import type { CallsQuestion } from './callers/calls.ts';
+import { withObservedWatches } from './callers/grpc-observers.ts';
+import { Observers } from './callers/observers.ts';
+import { peerQueryHandler } from './callers/other-members.ts';
+import { SocketClient } from './callers/socket-client.ts';
+import { CATALOG_LIMITS, Catalog, type CatalogLimits } from './catalog/catalog.ts';
+import { findNamespaces } from './catalog/namespaces.ts';
+import { selectInstances } from './catalog/selection.ts';
+import { type HistoryQuery, HistoryReader } from './history/history.ts';
+import { type CatalogQuery, decodeInstance, type InstanceId, instanceKey } from './store/instances.ts';
+import { noProberWarning } from './writer/checks.ts';
+import type { Precondition } from './writer/compare-and-set.ts';
+import { deregister } from './writer/deregister.ts';
+import { noSuchInstance } from './writer/errors.ts';
+import { loopbackWarning } from './writer/loopback-warning.ts';
+import { clearOverride, patchOverride, undrain } from './writer/overrides.ts';
+import { heartbeat, register } from './writer/register.ts';
+
+export type RegistryLimits = CatalogLimits & {
+  /** Subscriptions to one service that a report on its callers looks at, and disconnected callers that are remembered. */
+  readonly observers: number;
+};
+
+export const REGISTRY_LIMITS: RegistryLimits = {
+  ...CATALOG_LIMITS,
+  observers: LIMITS.lostObservers.capacity,
+};
+
+export type RegistryOptions = StoreOptions & MemberOptions & { readonly limits?: RegistryLimits };
+
+/** Asks for the instances that pass a filter, or for the first `limit` of them. */
+export type InstanceQuery = CatalogQuery & {
+  readonly filter?: InstanceFilter;
+  readonly limit?: number | undefined;
+};
+
+/**
+ * The service registry on any `EtcdApi`. A program builds one, and all its protocols share it.
+ *
+ * Each method acts with the credentials, the timeout and the client in `call`, and rejects with a `KvError`. The `header` of a
+ * result names the store's revision. Reads include every acknowledged write, unless they are `serializable`. The names of
+ * namespaces, services and instances must be valid already, as `NAME_FIELDS` defines it.
+ */
+export class Registry {
+  /** The store, the clock and the log, for work that runs beside the registry, such as health checks. */
+  readonly context: StoreContext;
+  /** Keeps all instances in memory. The methods that list and pick answer from its snapshots. */
+  readonly catalog: Catalog;
+  /** Follows services for those who need an answer in an outage too, such as resolvers and proxies. */
+  readonly cache: ServiceCache;
+  /** The callers that this server serves. A protocol adds its own, so that drains wait for them. */
+  readonly observers: Observers;
+  /** Answers what another member has sent with `askOthers`, or resolves with `undefined` if it cannot. */
+  readonly answerMember: (question: Uint8Array) => Promise<Uint8Array | undefined>;
+  readonly #callers: Callers;
+  readonly #history: HistoryReader;
+
+  constructor(options: RegistryOptions) {
+    const { limits = REGISTRY_LIMITS } = options;
+    const context = (this.context = new StoreContext(options));
+    this.catalog = new Catalog(context, limits);
+    this.cache = new ServiceCache(context, this.catalog);
+    this.observers = new Observers(context.clock, limits.observers);
+    this.answerMember = peerQueryHandler(this.observers, context.scheduler);
+    this.#callers = new Callers(context, this.catalog, this.observers, options);
+    this.#history = new HistoryReader(context, this.catalog, limits);
+  }
+
+  /**
+   * Creates, renews or takes over a registration. It is idempotent. Rejects with a `FieldError` if `parseRegistration` refuses
+   * the fields, and with CONFLICT if a leased instance would replace a permanent one.
+   *
+   * @example
+   * const name = { ns: 'default', service: 'orders', id: 'a' };
+   * const { lease, ttlSeconds } = await registry.register(name, { url: 'http://10.0.0.7:8080' }, { token });
+   */
+  register(name: InstanceId, fields: InstancePut, call: CallOptions, precondition?: Precondition) {
+    return register(this.context, name, fields, call, precondition);
+  }
+
+  /** Says why a registration may get no calls: nobody runs its check, or its address is local. It never rejects. */
+  async findWarning(put: InstancePut, call: CallOptions): Promise<string | undefined> {
+    const { api } = this.context;
+    return (put.check && (await noProberWarning(api, call))) ?? (await loopbackWarning(api, put, call));
+  }
+
+  /**
+   * Renews the lease and stores a new `health`. A new `load` alone is stored at most once a minute, and only if it differs by
+   * more than a tenth. Rejects with INSTANCE_EXPIRED if the instance has to register again, and with CONFLICT if `leaseId`
+   * does not match.
+   */
+  heartbeat(name: InstanceId, beat: Heartbeat, call: CallOptions) {
+    return heartbeat(this.context, name, beat, call);
+  }
+
+  /**
+   * Deletes the registration, and revokes its lease unless other keys are attached. Rejects with NOT_FOUND, or with CONFLICT
+   * if `lease` is given and the instance has another one.
+   */
+  deregister(name: InstanceId, lease: bigint | undefined, call: CallOptions, precondition?: Precondition) {
+    return deregister(this.context, name, lease, call, precondition);
+  }
+
+  /**
+   * Sets fields of an operator's override, which outlives the registration, or clears those that are `null`. Resolves with the
+   * changed instance, or rejects with NOT_FOUND.
+   *
+   * @example
+   * const { header } = await registry.patchOverride(name, { status: 'draining' }, call);
+   */
+  async patchOverride(
+    name: InstanceId,
+    patch: InstancePatch,
+    call: CallOptions,
+    precondition?: Precondition,
+  ) {
+    const { header, kv } = await patchOverride(this.context, this.catalog, name, patch, call, precondition);
+    await this.context.yieldToParse(kv, call);
+    return { header, instance: shownInstance(name, kv) };
+  }
+
+  /** Clears the status of the override, whether or not the instance is registered. */
+  undrain(name: InstanceId, call: CallOptions) {
+    return undrain(this.context, this.catalog, name, call);
+  }
+
+  /** Clears the whole override, whether or not the instance is registered. Rejects with NOT_FOUND if there is none. */
+  clearOverride(name: InstanceId, call: CallOptions) {
+    return clearOverride(this.context, this.catalog, name, call);
+  }
+
+  /** Reads one instance, for which the permission for its own key suffices. Rejects with NOT_FOUND. */
+  async getInstance(name: InstanceId, call: CallOptions, serializable = false) {
+    const { context } = this;
+    const { header, kvs } = await context.api.range({ key: instanceKey(name), serializable }, call);
+    await (context.yieldToDecode(kvs[0], call) ?? context.yieldToParse(kvs[0], call));
+    const instance = kvs[0] && decodeInstance(kvs[0], name.ns);
+    if (!instance) throw noSuchInstance(name);
+    return { header, instance };
+  }
+
+  /**
+   * Lists instances, ordered by service and id. Equal queries share one listing until the service changes.
+   *
+   * @example
+   * const { listing } = await registry.listInstances({ ns, service: 'orders', filter: { zone: 'eu' } }, call);
+   * const urls = listing.entries.map(({ value }) => value.url);
+   */
+  async listInstances(query: InstanceQuery, call: CallOptions) {
+    const { header, snapshot } = await this.catalog.read(query, call);
+    const steps = snapshot.instances(query.filter ?? {}, query.limit);
+    return { header, listing: await this.context.inSlices(call, steps) };
+  }
+
+  /** Counts the instances of each service that has any, in the order of the names. */
+  async listServices(query: CatalogQuery, call: CallOptions) {
+    const { header, snapshot } = await this.catalog.read(query, call);
+    return { header, listing: snapshot.services };
+  }
+
+  /** Lists the operators' overrides, also those of instances that are not registered. */
+  async listOverrides(query: CatalogQuery, call: CallOptions) {
+    const { header, snapshot } = await this.catalog.read(query, call);
+    return { header, listing: await this.context.inSlices(call, snapshot.overrides()) };
+  }
+
+  /** Finds up to `limit` namespaces that have keys of services. `more` is true if there may be others. */
+  listNamespaces(query: { readonly limit: number; readonly serializable: boolean }, call: CallOptions) {
+    return findNamespaces(this.context.api, query, call);
+  }
+
+  /** Lists some of a namespace's instances at each of the addresses, which `socketAddress` must have returned. */
+  async findInstances(query: Omit<CatalogQuery, 'service'>, addresses: readonly string[], call: CallOptions) {
+    const { header, snapshot } = await this.catalog.read({ ...query, service: '*' }, call);
+    return { header, listing: snapshot.at(new Set(addresses)) };
+  }
+
+  /**
+   * Picks a serving instance at random by weight, for clients such as shell scripts that keep no state to balance with.
+   * `picked.value` is the instance. Rejects with NO_INSTANCE.
+   */
+  async pick(query: InstanceQuery, call: CallOptions) {
+    const { context } = this;
+    const { header, snapshot } = await this.catalog.read(query, call);
+    const picked = await context.inSlices(call, snapshot.pick(query.filter ?? {}, context.prng.float()));
+    if (picked) return { header, picked };
+    const detail = `no instance of ${query.service} is up, not critical, has a URL or an address with a port, and passes the filters`;
+    throw new KvError('NO_INSTANCE', { detail });
+  }
+
+  /**
+   * Tells how to follow instances without missing a change: list `query`, watch `span` from the next revision, and pass each
+   * event to `toEvent`. That reports an instance that leaves the filter as a delete with `filtered`, and returns `undefined`
+   * for what is no news. Selections with the same `shape` report the same for an event.
+   *
+   * @example
+   * const { query, span, toEvent } = registry.select({ name: 'orders', zone: 'eu' });
+   * const { header, listing } = await registry.listInstances(query, call);
+   * api.watch({ ...span, prevKv: true, startRevision: header.revision + 1 }, sink, call);
+   */
+  select(selection: ServiceSelection) {
+    return selectInstances(selection);
+  }
+
+  /** Returns the key prefix that a role or a token must cover to read a service, or all services if that is `*`. */
+  getPrefix(ns: string, service: string): string {
+    return servicesPrefix(ns, service === '*' ? '' : service);
+  }
+
+  /** Returns what enters the subscriptions of one socket among the `observers`. `address` is its client's. */
+  trackSocket(address: string): SocketClient {
+    return new SocketClient(this.observers, address);
+  }
+
+  /** Returns the API for a gRPC server. Drains report its watches of services as callers that they cannot know. */
+  trackWatches(): EtcdApi {
+    return withObservedWatches(this.context.api, this.observers);
+  }
+
+  /**
+   * Tells whether the callers of a service, on all members, have seen a revision. `result` is an `ObserverList`. Rejects
+   * with FUTURE_REVISION, or with RATE_LIMITED if too many wait.
+   *
+   * @example
+   * const { result } = await registry.listObservers({ ns, service: 'orders', wait: { ms: 10_000 } }, call);
+   * if (result.allSeen) await stopInstance();
+   */
+  listObservers(query: ObserversQuery, call: CallOptions) {
+    return this.#callers.listObservers(query, call);
+  }
+
+  /** Tells who calls whom, on all members. `result` is a `CallList`, which names only what the client may read. */
+  listCalls(query: CallsQuestion, call: CallOptions) {
+    return this.#callers.listCalls(query, call);
+  }
+
+  /** Lists the changes of instances around a revision. `result` is a `History`. Rejects with COMPACTED or FUTURE_REVISION. */
+  listHistory(query: HistoryQuery, call: CallOptions) {
+    return this.#history.list(query, call);
+  }
+
+  /** Compares the instances at a revision with the present ones. `result` is a `HistoryDiff`. Rejects as `listHistory` does. */
+  diffHistory(query: HistoryQuery, call: CallOptions) {
+    return this.#history.diff(query, call);
+  }
+
+  /** Call this for each new connection to a remote cluster. Nothing else shows that etcd has been replaced meanwhile. */
+  reconnected(): void {
+    this.catalog.reconnected();
+    this.cache.reconnected();
+  }
+
+  /** Forgets what is in memory, and ends its watches and timers. A later read loads it again. */
+  close(): void {
+    this.cache.close();
+    this.catalog.clear();
+  }
+}

@@ -1,0 +1,50 @@
+import { ifModRevision, KvError } from '@muster/contract';
+import type { StoreContext } from '@muster/etcd';
+import type { CallOptions, Compare, KeyValue, PutRequest, RequestOp, ResponseHeader } from '@muster/kv';
+import { type InstanceId, instanceKey } from '../store/instances.ts';
+
+/** An instance's key at the revision of `header`. It is absent if the instance is not registered. */
+export type InstanceRecord = { readonly header: ResponseHeader; readonly kv: KeyValue | undefined };
+
+/** Throws to refuse a write. The write takes effect only if the key is still as this function has seen it. */
+export type Precondition = (current: InstanceRecord) => void;
+
+/** What a write of an instance's key adds to its transaction. */
+export type Transaction = {
+  readonly compares: readonly Compare[];
+  readonly operations: readonly RequestOp[];
+};
+
+/** A compare-and-set is tried this often before the call fails with CONFLICT. */
+export const CAS_ATTEMPTS = 8;
+
+export async function readInstance(
+  context: StoreContext,
+  name: InstanceId,
+  call: CallOptions,
+): Promise<InstanceRecord> {
+  const key = instanceKey(name);
+  const { header, kvs } = await context.api.range({ key }, call);
+  await context.yieldToDecode(kvs[0], call);
+  return { header, kv: kvs[0] };
+}
+
+export async function putIf(
+  context: StoreContext,
+  name: InstanceId,
+  kv: KeyValue | undefined,
+  write: Omit<PutRequest, 'key'>,
+  call: CallOptions,
+  { compares = [], operations = [] }: Partial<Transaction> = {},
+): Promise<ResponseHeader | 'conflict' | 'lease gone'> {
+  const key = instanceKey(name);
+  try {
+    const success = [{ type: 'put', put: { key, ...write } } as const, ...operations];
+    const compare = [ifModRevision(key, kv?.modRevision), ...compares];
+    const result = await context.api.txn({ compare, success, failure: [] }, call);
+    return result.succeeded ? result.header : 'conflict';
+  } catch (error) {
+    if (KvError.from(error).code === 'LEASE_NOT_FOUND') return 'lease gone';
+    throw error;
+  }
+}

@@ -1,0 +1,111 @@
+/** Finds the lease of a registration, and keeps it alive while the store is slow. */
+import { deferred, sleep } from '@muster/base';
+import { idToHex, KvError, type StoredInstance } from '@muster/contract';
+import { implicitLeaseId, readLeaseLocally, revokeUnused, type StoreContext } from '@muster/etcd';
+import type { CallOptions, KeyValue } from '@muster/kv';
+import { type InstanceId, instanceKey } from '../store/instances.ts';
+import { notRevokedYet } from './errors.ts';
+
+export type Lease = { readonly lease: bigint; readonly ttlSeconds: number };
+
+/** The first and the longest pause while a registration waits for the revoke of its expired lease. */
+const REVOKE_PAUSE_MS = 25;
+const REVOKE_PAUSE_MS_MAX = 400;
+
+/** Renews and returns the current lease if the registration can keep it. */
+export async function renewOwnLease(
+  context: StoreContext,
+  kv: KeyValue,
+  before: StoredInstance | undefined,
+  wanted: bigint | undefined,
+  ttlSeconds: number,
+  call: CallOptions,
+): Promise<Lease | undefined> {
+  // A lease's TTL is fixed, so a new TTL needs a new lease. If the caller names a longer one, `#grant` checks it.
+  const isNamedAndShort = wanted !== undefined && (before?.ttl ?? ttlSeconds) < ttlSeconds;
+  if (before?.ttl !== ttlSeconds && !isNamedAndShort) return undefined;
+  const renewed = await context.api.leaseKeepAlive({ id: kv.lease }, call);
+  return renewed.ttlSeconds > 0 ? { lease: kv.lease, ttlSeconds: renewed.ttlSeconds } : undefined;
+}
+
+/** If the caller's chosen lease exists already, this is taken for a retry and the lease is renewed. */
+export async function grantLease(
+  context: StoreContext,
+  name: InstanceId,
+  wanted: bigint | undefined,
+  ttlSeconds: number,
+  call: CallOptions,
+  pauseMs = REVOKE_PAUSE_MS,
+): Promise<Lease> {
+  const { api, clock, prng } = context;
+  const id = wanted ?? implicitLeaseId(prng, instanceKey(name));
+  try {
+    const granted = await api.leaseGrant({ id, ttlSeconds }, call);
+    return { lease: granted.id, ttlSeconds: granted.ttlSeconds };
+  } catch (error) {
+    if (wanted === undefined || KvError.from(error).code !== 'LEASE_EXISTS') throw error;
+    const renewed = await api.leaseKeepAlive({ id: wanted }, call);
+    // A longer lease may come from somebody who guessed the id, and would keep a dead instance registered.
+    if (
+      renewed.ttlSeconds > ttlSeconds &&
+      renewed.ttlSeconds > (await findGrantedTtl(context, name, ttlSeconds, call))
+    ) {
+      const detail =
+        `leaseId: lease ${idToHex(wanted)} already exists with a TTL of ${renewed.ttlSeconds} s, not ${ttlSeconds} s: ` +
+        `choose another id, omit it, or, if the lease is yours, send "ttl": ${renewed.ttlSeconds}`;
+      throw new KvError('LEASE_EXISTS', { detail });
+    }
+    if (renewed.ttlSeconds > 0) return { lease: wanted, ttlSeconds: renewed.ttlSeconds };
+    // An expired lease still accepts keys, and takes them along when the leader revokes it. A revoke from here would
+    // not help, because the leader's could then follow the new grant.
+    if (pauseMs > REVOKE_PAUSE_MS_MAX || call.caller?.aborted) throw notRevokedYet(wanted);
+    await sleep(clock, pauseMs);
+    return grantLease(context, name, wanted, ttlSeconds, call, 2 * pauseMs);
+  }
+}
+
+/** A store raises a short TTL to its own minimum, and only a grant shows what that is. */
+async function findGrantedTtl(
+  context: StoreContext,
+  name: InstanceId,
+  ttlSeconds: number,
+  call: CallOptions,
+): Promise<number> {
+  const trial = await grantLease(context, name, undefined, ttlSeconds, call);
+  await revokeUnused(context, trial.lease, call);
+  return trial.ttlSeconds;
+}
+
+/** A heartbeat waits this long for the current state before it renews the lease without it. */
+const RENEW_AFTER_MS = 250;
+
+/**
+ * Awaits `read`, a linearizable read of `key`. The key must not expire for want of it, so if it is slow or fails, the
+ * lease that this member knows for the key is renewed, unless that differs from `lease`. Even that local read can wait
+ * behind other requests from the caller's address. Then `lease` is renewed unchecked, as the caller could do itself.
+ */
+export async function renewIfLate<T>(
+  context: StoreContext,
+  key: Uint8Array,
+  lease: bigint | undefined,
+  call: CallOptions,
+  read: Promise<T>,
+): Promise<T> {
+  let renewing: Promise<void> | undefined;
+  const renew = async (): Promise<void> => {
+    const near = deferred<{ readonly lease: bigint } | undefined>();
+    const late = context.clock.schedule(RENEW_AFTER_MS, () => lease && near.resolve({ lease }));
+    void readLeaseLocally(context, key, call, false).then(near.resolve);
+    const id = (await near.promise)?.lease;
+    context.clock.cancel(late);
+    // The caller's own calls report what is wrong.
+    if (id && (lease ?? id) === id) await context.api.leaseKeepAlive({ id }, call).catch(() => {});
+  };
+  const timer = context.clock.schedule(RENEW_AFTER_MS, () => (renewing = renew()));
+  return read
+    .finally(() => context.clock.cancel(timer))
+    .catch(async (error) => {
+      if (KvError.from(error).row.http >= 500) await (renewing ?? renew());
+      throw error;
+    });
+}
