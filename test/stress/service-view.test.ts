@@ -23,7 +23,7 @@ for (const [what, serviceOf, together] of [
     };
     const arrival = cost(all.map((instance) => ({ type: 'put', instance })));
     const expiry = cost(all.map(({ service, id }) => ({ type: 'delete', service, id, modRevision: 1e6 })));
-    assert.equal(view.all.length, serviceOf(0) === 'orders' ? all.length : 0);
+    assert.equal(view.all.length, 0);
     stressTimeLimit(expiry, 5 * arrival + 100);
   });
 }

@@ -39,9 +39,7 @@ export async function url(args: readonly string[]): Promise<void> {
     await checkPermission(muster, name, 'read', TIMEOUT_MS);
     const view = await muster.services.discover(name, { signal: AbortSignal.timeout(TIMEOUT_MS) });
     // The URL is untrusted and will end up in a command line.
-    const healthy = view.instances.filter(
-      (one) => isServing(one) && !one.suspect && isInstanceUrl(one.url ?? ''),
-    );
+    const healthy = view.instances.filter((one) => isServing(one) && isInstanceUrl(one.url ?? ''));
     const chosen = pickByWeight(healthy, Math.random());
     if (chosen === undefined) {
       const others = view.all.length === 0 ? await firstServices(muster, TIMEOUT_MS) : [];

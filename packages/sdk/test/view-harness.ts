@@ -50,7 +50,7 @@ export function setup(login?: Tokens) {
       clock.advance(0);
     },
     get ids() {
-      return view.instances.map((each) => (each.suspect ? `${each.id}?` : each.id));
+      return view.instances.map(({ id }) => id);
     },
   };
 }

@@ -69,7 +69,6 @@ export class RetainedView {
     this.#view = view;
     this.#options = options;
     this.#off = view.on('change', (change) => this.#onChange(change));
-    for (const instance of view.all) if (instance.suspect) this.retain(instance);
   }
 
   /** The registered instances, and then the retained ones as suspects. Each change creates a new array. */
@@ -105,12 +104,10 @@ export class RetainedView {
   #onChange({ added, changed, removed }: Change): void {
     for (const { instance, reason } of removed) {
       if (reason === 'deregistered') this.ended(instance);
-      // The view's own suspects have expired when they are marked, and not when they are removed.
-      else if (reason === 'expired' && !instance.suspect) this.retain(instance);
+      else if (reason === 'expired') this.retain(instance);
     }
-    for (const { after } of changed) if (after.suspect) this.retain(after);
     const written = [...added, ...changed.map(({ after }) => after)];
-    for (const { url = '', suspect } of written) if (!suspect) this.#vacant.delete(url);
+    for (const { url = '' } of written) this.#vacant.delete(url);
     this.#supersede(written);
   }
 
@@ -143,7 +140,6 @@ export class RetainedView {
   #supersede(instances: readonly Instance[]): void {
     if (this.#retained.size === 0) return;
     for (const instance of instances) {
-      if (instance.suspect) continue;
       this.#dropAt(this.#urls.get(instanceIdentity(instance)) ?? '');
       this.#dropAt(instance.url ?? '');
     }
@@ -187,8 +183,7 @@ export class RetainedView {
     this.#unfiltered = undefined;
   }
 
-  #merge(shown: readonly Instance[]): readonly Candidate[] {
-    const registered = shown.filter(({ suspect }) => !suspect);
+  #merge(registered: readonly Instance[]): readonly Candidate[] {
     this.#supersede(registered);
     const retained = [...this.#retained.values()];
     const answering = retained.filter(({ missed }) => missed === 0);

@@ -109,14 +109,6 @@ export const WAIT_REPEAT_MS = 60_000;
 /** The time allowed for the probes of a diagnosis. */
 export const PROBE_TIMEOUT_MS = 1_000;
 
-/**
- * If at least this many instances, and more than this fraction of a service, expire within the window, a view lists them
- * as suspects.
- */
-export const MASS_LOSS_MIN = 3;
-export const MASS_LOSS_RATIO = 0.5;
-export const MASS_LOSS_WINDOW_MS = 10_000;
-export const SUSPECT_MAX_MS = 60_000;
 /** A caller connects to each expired instance that it retains about this often, and to so many at a time. */
 export const PROBE_INTERVAL_MS = 15_000;
 export const PROBE_CONCURRENCY = 32;
@@ -230,7 +222,6 @@ export const NAMES_CACHE_MS = 1_000;
 /* @__PURE__ */ assert(DRAIN_MS + FINISH_MS < 30_000, 'a shutdown fits the grace period of Kubernetes');
 /* @__PURE__ */ assert(2 * LEAVE_WAIT_MS < DEREGISTER_TIMEOUT_MS, 'there must be time left to delete it');
 /* @__PURE__ */ assert(LEASE_TTL_MIN_MS <= REGISTRATION_TTL_MS, 'the default ttl is one that is allowed');
-/* @__PURE__ */ assert(MASS_LOSS_WINDOW_MS < SUSPECT_MAX_MS, 'a suspect outlives the mass-loss window');
 /* @__PURE__ */ assert(
   REGISTRATION_TTL_MS < EJECTION_FIRST_MS,
   'a dead instance expires before its ejection ends',

@@ -171,63 +171,23 @@ test('a view that has to be compared with the whole is stale until then', () => 
   assert.equal(view.stale, false);
 });
 
-test('when most of a service expires at once, it stays for a minute as suspect, after the live ones', () => {
+test('a view lists what the registry says, also when a whole service expires at once', () => {
   const setupView = setup();
-  const { clock, begin, event, diffs } = setupView;
-  begin(['a', 'b', 'c', 'd']);
-  event(gone('a'));
-  event(gone('b'));
-  assert.deepEqual(setupView.ids, ['c', 'd'], 'two are not a mass');
-  event(gone('c'));
-  assert.deepEqual(setupView.ids, ['d', 'a?', 'b?', 'c?']);
-  assert.deepEqual(diffs.at(-1)?.removed, []);
-  assert.deepEqual(
-    diffs.at(-1)?.added.map(({ id }) => id),
-    ['a', 'b'],
+  const { begin, event, diffs } = setupView;
+  begin(['a', 'b', 'c', 'd', 'e']);
+  event(put('d', 'draining'));
+  event(
+    gone('a'),
+    gone('b'),
+    gone('c'),
+    gone('d'),
+    (rev) => ({ ...gone('e')(rev), filtered: true }) as ServiceEvent,
   );
-  event(put('b'));
-  assert.deepEqual(setupView.ids, ['b', 'd', 'a?', 'c?'], 'one that registers again is live again');
-  clock.advance(60_000);
-  assert.deepEqual(setupView.ids, ['b', 'd']);
+  assert.deepEqual(setupView.ids, []);
   assert.deepEqual(
     diffs.at(-1)?.removed.map(({ reason }) => reason),
-    ['expired', 'expired'],
+    ['expired', 'expired', 'expired', 'deregistered', 'filtered'],
   );
-});
-
-test('a suspect that registers again outside the filter leaves the view', () => {
-  const setupView = setup();
-  const { begin, event } = setupView;
-  begin(['a', 'b', 'c', 'd']);
-  event(gone('a'), gone('b'), gone('c'));
-  event((rev) => ({ ...gone('a')(rev), filtered: true }) as ServiceEvent, gone('b'));
-  event(gone('d'));
-  assert.deepEqual(setupView.ids, ['b?', 'c?', 'd?']);
-});
-
-test('the guard does not hold back what goes on purpose, slowly, or is filtered out', () => {
-  const onPurpose = setup();
-  onPurpose.begin(['a', 'b', 'c']);
-  for (const id of ['a', 'b', 'c']) onPurpose.event(put(id, 'draining'));
-  for (const id of ['a', 'b', 'c']) onPurpose.event(gone(id));
-  assert.deepEqual(onPurpose.ids, []);
-  const slowly = setup();
-  slowly.begin(['a', 'b', 'c', 'd']);
-  for (const id of ['a', 'b', 'c', 'd']) {
-    slowly.event(gone(id));
-    slowly.clock.advance(6_000);
-  }
-  assert.deepEqual(slowly.ids, []);
-  const filtered = setup();
-  filtered.begin(['a', 'b', 'c']);
-  filtered.event(
-    ...['a', 'b', 'c'].map(
-      (id) =>
-        (rev: number): ServiceEvent =>
-          ({ ...gone(id)(rev), filtered: true }) as ServiceEvent,
-    ),
-  );
-  assert.deepEqual(filtered.ids, []);
 });
 
 test('a store that was replaced is news only where somebody is gone or different', () => {

@@ -1,9 +1,8 @@
-import { type Clock, type Deferred, deferred, type Timer } from '@muster/base';
+import { type Clock, type Deferred, deferred } from '@muster/base';
 import type { InstanceStatus, ServiceEvent, Instance as WireInstance } from '@muster/contract';
 import { abortable } from '../core/abort.ts';
 import { closedError, MusterError } from '../core/errors.ts';
 import { Listeners, type Off } from '../core/events.ts';
-import { MASS_LOSS_MIN, MASS_LOSS_RATIO, MASS_LOSS_WINDOW_MS, SUSPECT_MAX_MS } from '../core/limits.ts';
 import { checkEvent, checkOptions } from '../core/options.ts';
 import type { Connection } from '../transport/connection.ts';
 import { instanceIdentity, SERVICE_SHAPE } from '../watch/item-shapes.ts';
@@ -11,8 +10,8 @@ import { Subscription } from '../watch/subscription.ts';
 import type { SessionBatch, SessionStatus } from '../watch/watch-session.ts';
 
 /**
- * An instance of a service. It is `suspect` if its registration has expired although it may still run, as when most of
- * a service expires at once.
+ * An instance of a service. `pick()` and `explain()` mark it as `suspect` if its registration has expired although it may
+ * still run. A view lists only registered instances.
  */
 export type Instance = WireInstance & { readonly suspect?: true };
 
@@ -58,7 +57,7 @@ export type Stale = false | { readonly since: Date; readonly cause: string };
 export interface ServiceView extends AsyncDisposable {
   /**
    * The instances to call: those that are `up`, or those that match the `status` filter if there is one. They are
-   * sorted by service and id, with suspects last. Each change creates a new array.
+   * sorted by service and id. Each change creates a new array.
    */
   readonly instances: readonly Instance[];
   /** All instances, including those that are starting, draining, down or in maintenance. `change` events cover all of them. */
@@ -78,19 +77,6 @@ type ServiceViewOptions = {
   readonly clock: Clock;
   readonly namespace: string | undefined;
 };
-
-/** A `Diff` under construction. */
-type Draft = {
-  readonly added: Instance[];
-  readonly changed: { before: Instance; after: Instance }[];
-  removed: { instance: Instance; reason: RemovalReason }[];
-  readonly revision: number;
-};
-
-type Suspect = { readonly instance: Instance; readonly goneAtMs: number };
-
-/** Counts a service's live and recently expired instances. `pending` holds the expired ones that are not suspects yet. */
-type Counters = { live: number; lost: number; readonly pending: Set<Suspect> };
 
 /** Resolves when the first snapshot is complete. */
 export async function discover(
@@ -125,10 +111,6 @@ export class LiveServiceView implements InternalView {
   #syncedEpoch = '';
   readonly #clock: Clock;
   readonly #live = new Map<string, Instance>();
-  readonly #suspects = new Map<string, Suspect>();
-  /** The instances that expired within the mass-loss window, whether or not they became suspects, oldest first. */
-  readonly #expired = new Map<string, Suspect>();
-  readonly #counters = new Map<string, Counters>();
   readonly #changes = new Listeners<Diff>();
   readonly #staleness = new Listeners<Stale>();
   readonly #ready: Deferred<void> = deferred();
@@ -139,7 +121,6 @@ export class LiveServiceView implements InternalView {
   #all: readonly Instance[] | undefined;
   #toCall: readonly Instance[] | undefined;
   readonly #anyStatus: boolean;
-  #timer: Timer | undefined;
   #closed = false;
 
   constructor(name: string, filter: Omit<DiscoverOptions, 'signal'>, options: ServiceViewOptions) {
@@ -174,10 +155,9 @@ export class LiveServiceView implements InternalView {
   }
 
   get all(): readonly Instance[] {
-    this.#all ??= [
-      ...sortedByIdentity(this.#live.values()),
-      ...sortedByIdentity([...this.#suspects.values()].map((suspect) => suspect.instance)),
-    ];
+    this.#all ??= [...this.#live.values()].sort((a, b) =>
+      instanceIdentity(a) < instanceIdentity(b) ? -1 : 1,
+    );
     return this.#all;
   }
 
@@ -202,7 +182,6 @@ export class LiveServiceView implements InternalView {
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
-    if (this.#timer) this.#clock.cancel(this.#timer);
     this.#subscription.close();
     this.#ready.reject(closedError('the view'));
     this.#setStale('closed');
@@ -215,20 +194,24 @@ export class LiveServiceView implements InternalView {
   }
 
   #onBatch(batch: SessionBatch<WireInstance>): void {
-    const diff: Draft = { added: [], changed: [], removed: [], revision: batch.at.rev };
+    const added: Instance[] = [];
+    const changed: Diff['changed'][number][] = [];
+    const removed: Diff['removed'][number][] = [];
     for (const change of batch.changes) {
+      const identity = change.type === 'put' ? instanceIdentity(change.item) : change.identity;
+      const before = this.#live.get(identity);
+      this.#all = this.#toCall = undefined;
       if (change.type === 'put') {
-        const before = this.#put(change.item);
-        if (!before) diff.added.push(change.item);
-        else if (change.cause === 'live' || !isSame(before, change.item)) {
-          diff.changed.push({ before, after: change.item });
-        }
-      } else {
-        const gone = this.#remove(change.identity, change.filtered === true, batch.at.epoch);
-        if (gone) diff.removed.push(gone);
+        this.#live.set(identity, change.item);
+        if (!before) added.push(change.item);
+        else if (change.cause === 'live' || !isSame(before, change.item))
+          changed.push({ before, after: change.item });
+      } else if (before) {
+        this.#live.delete(identity);
+        const reason = change.filtered ? 'filtered' : this.#inferReason(before, batch.at.epoch);
+        removed.push({ instance: before, reason });
       }
     }
-    this.#guard(diff);
     this.#revision = batch.at.rev;
     this.epoch = batch.at.epoch;
     this.#subscription.consumed(batch);
@@ -237,105 +220,14 @@ export class LiveServiceView implements InternalView {
       this.#setStale(undefined);
       this.#ready.resolve();
     }
-    this.#emit(diff);
+    if (added.length + changed.length + removed.length > 0)
+      this.#changes.emit({ added, changed, removed, revision: batch.at.rev });
   }
 
-  /** Returns the previous version of the instance, if the view had one. */
-  #put(instance: Instance): Instance | undefined {
-    const identity = instanceIdentity(instance);
-    const before = this.#take(identity);
-    this.#live.set(identity, instance);
-    this.#count(instance, 1, 0);
-    return before;
-  }
-
-  /** Forgets an instance, and returns it if it was live or a suspect. */
-  #take(identity: string): Instance | undefined {
-    const instance = this.#live.get(identity) ?? this.#suspects.get(identity)?.instance;
-    if (this.#live.delete(identity)) this.#count(instance as Instance, -1, 0);
-    this.#suspects.delete(identity);
-    this.#forgetExpiry(identity);
-    this.#all = this.#toCall = undefined;
-    return instance;
-  }
-
-  #forgetExpiry(identity: string): void {
-    const expiry = this.#expired.get(identity);
-    if (expiry) this.#count(expiry.instance, 0, -1).pending.delete(expiry);
-    this.#expired.delete(identity);
-  }
-
-  /** Adds to the counters of the instance's service, and returns them. */
-  #count({ service }: Instance, live: number, lost: number): Counters {
-    const counters = this.#counters.get(service) ?? { live: 0, lost: 0, pending: new Set() };
-    counters.live += live;
-    counters.lost += lost;
-    if (counters.live + counters.lost > 0) this.#counters.set(service, counters);
-    else this.#counters.delete(service);
-    return counters;
-  }
-
-  #remove(
-    identity: string,
-    filtered: boolean,
-    epoch: string,
-  ): { instance: Instance; reason: RemovalReason } | undefined {
-    // A suspect that is back outside the filter goes too.
-    const instance = (filtered || this.#live.has(identity)) && this.#take(identity);
-    if (!instance) return undefined;
-    if (filtered) return { instance, reason: 'filtered' };
-    const meant = instance.status === 'draining' || instance.status === 'down';
+  #inferReason({ status, permanent }: Instance, epoch: string): RemovalReason {
+    if (status === 'draining' || status === 'down') return 'deregistered';
     // A permanent instance cannot expire, but a store that was wiped has lost it.
-    if (meant || (instance.permanent && epoch === this.#syncedEpoch))
-      return { instance, reason: 'deregistered' };
-    const expiry = { instance, goneAtMs: this.#clock.nowMs() };
-    this.#expired.set(identity, expiry);
-    this.#count(instance, 0, 1).pending.add(expiry);
-    return { instance, reason: 'expired' };
-  }
-
-  /**
-   * Guards against mass loss. If at least three instances and more than half of a service expire within the window,
-   * they stay for a while as suspects. Those already reported as removed are added again.
-   */
-  #guard(diff: Draft): void {
-    for (const [identity, { goneAtMs }] of this.#expired) {
-      if (this.#clock.nowMs() - goneAtMs < MASS_LOSS_WINDOW_MS) break;
-      this.#forgetExpiry(identity);
-    }
-    const removed = new Map(diff.removed.map((gone) => [gone.instance, gone]));
-    for (const gone of diff.removed) {
-      const { live, lost, pending } = this.#count(gone.instance, 0, 0);
-      if (gone.reason !== 'expired' || lost < MASS_LOSS_MIN || lost <= (lost + live) * MASS_LOSS_RATIO)
-        continue;
-      for (const { instance, goneAtMs } of pending) {
-        const suspect: Instance = { ...instance, suspect: true };
-        this.#suspects.set(instanceIdentity(instance), { instance: suspect, goneAtMs });
-        if (removed.delete(instance)) diff.changed.push({ before: instance, after: suspect });
-        else diff.added.push(suspect);
-      }
-      pending.clear();
-    }
-    diff.removed = [...removed.values()];
-    if (!this.#timer) this.#dropSuspects();
-  }
-
-  /** Removes expired suspects, and repeats every second while any remain. */
-  #dropSuspects(): void {
-    const now = this.#clock.nowMs();
-    const removed: { instance: Instance; reason: RemovalReason }[] = [];
-    for (const [identity, { instance, goneAtMs }] of this.#suspects) {
-      if (now - goneAtMs < SUSPECT_MAX_MS) continue;
-      this.#take(identity);
-      removed.push({ instance, reason: 'expired' });
-    }
-    this.#emit({ added: [], changed: [], removed, revision: this.#revision });
-    const areLeft = this.#suspects.size > 0 && !this.#closed;
-    this.#timer = areLeft ? this.#clock.schedule(1000, () => this.#dropSuspects()) : undefined;
-  }
-
-  #emit(diff: Diff): void {
-    if (diff.added.length + diff.changed.length + diff.removed.length > 0) this.#changes.emit(diff);
+    return permanent && epoch === this.#syncedEpoch ? 'deregistered' : 'expired';
   }
 
   #onStatus(status: SessionStatus, cause: string | undefined): void {
@@ -366,8 +258,4 @@ function isSame(before: Instance, after: Instance): boolean {
   const text = (instance: Instance) =>
     JSON.stringify({ ...instance, createRevision: 0, modRevision: 0, leaseId: '' });
   return text(before) === text(after);
-}
-
-function sortedByIdentity(instances: Iterable<Instance>): Instance[] {
-  return [...instances].sort((a, b) => (instanceIdentity(a) < instanceIdentity(b) ? -1 : 1));
 }

@@ -21,7 +21,7 @@ async function cutOff(t: TestContext, lost: number, size: number, filter?: Disco
   const view = await caller.services.discover('orders', filter);
   await caller.fetch('http://orders.muster/');
   world.cut();
-  await until(() => view.all.filter(({ suspect }) => !suspect).length === size - lost);
+  await until(() => view.all.length === size - lost);
   return { ...world, ids, instances, caller, view };
 }
 

@@ -83,10 +83,8 @@ export function useInstances(ns: string, service: string): Resource<readonly Ins
       let timer: ReturnType<typeof setTimeout> | undefined;
       const show = () => {
         timer = undefined;
-        // A suspect is no longer registered, and is among the departures.
-        const data = view.all.filter(({ suspect }) => !suspect);
         report({
-          data,
+          data: view.all,
           error: view.stale ? new Error(`The watch is interrupted: ${view.stale.cause}.`) : undefined,
         });
       };
