@@ -35,6 +35,9 @@ importers:
       '@muster/base':
         specifier: workspace:*
         version: link:../../packages/base
+      '@muster/calls':
+        specifier: workspace:*
+        version: link:../../packages/calls
       '@muster/contract':
         specifier: workspace:*
         version: link:../../packages/contract
@@ -59,9 +62,6 @@ importers:
       '@muster/registry':
         specifier: workspace:*
         version: link:../../packages/registry
-      '@muster/sdk':
-        specifier: workspace:*
-        version: link:../../packages/sdk
       yaml:
         specifier: ^2.9.1
         version: 2.9.1
@@ -305,6 +305,18 @@ importers:
         version: link:../contract
 
   packages/base: {}
+
+  packages/calls:
+    dependencies:
+      '@muster/base':
+        specifier: workspace:*
+        version: link:../base
+      '@muster/contract':
+        specifier: workspace:*
+        version: link:../contract
+      undici:
+        specifier: ^7.30.5
+        version: 7.30.5
 
   packages/contract:
     dependencies:
@@ -595,6 +607,9 @@ importers:
       '@muster/base':
         specifier: workspace:*
         version: link:../base
+      '@muster/calls':
+        specifier: workspace:*
+        version: link:../calls
       '@muster/contract':
         specifier: workspace:*
         version: link:../contract
@@ -620,6 +635,9 @@ importers:
       '@muster/base':
         specifier: workspace:*
         version: link:../packages/base
+      '@muster/calls':
+        specifier: workspace:*
+        version: link:../packages/calls
       '@muster/contract':
         specifier: workspace:*
         version: link:../packages/contract

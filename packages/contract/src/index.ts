@@ -70,7 +70,7 @@ export {
   serviceOfPrefix,
   servicesPrefix,
 } from './service-keys.ts';
-export { isServing } from './serving.ts';
+export { instanceIdentity, isServing, REGISTRATION_TTL_MS } from './serving.ts';
 
 export {
   CALLER_RETURN_MS,

@@ -10,3 +10,10 @@ export function isServing({ status, health, weight = 1, url, address, port }: De
   const isReachable = url !== undefined || (address !== undefined && port !== undefined);
   return status === 'up' && health !== 'critical' && weight > 0 && isReachable;
 }
+
+/** The result is unique because neither part can contain a slash. */
+export const instanceIdentity = ({ service, id }: { readonly service: string; readonly id: string }) =>
+  `${service}/${id}`;
+
+/** The ttl of the SDK's registrations, unless they give one. */
+export const REGISTRATION_TTL_MS = 15_000;

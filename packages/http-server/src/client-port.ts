@@ -15,6 +15,7 @@ import { assert } from '@muster/base';
 import { bind, bindAddress } from './connections/bind.ts';
 import type { ConnectionLimiter } from './connections/connection-limiter.ts';
 import { acceptBacklog, closeServers } from './connections/graceful-close.ts';
+import { getCurrentResponse } from './connections/private-names.ts';
 import { detectProtocol } from './connections/protocol-detection.ts';
 import { ReadPacer } from './connections/read-pacing.ts';
 import { takeListener } from './connections/take-listener.ts';
@@ -410,7 +411,7 @@ const BAD_CODING: ClientError = { code: 'BAD_CODING', reason: 'Transfer-Encoding
  * part of that response. `refused` is the request, if its head could be parsed.
  */
 function isOutOfOrder(socket: Duplex, refused: IncomingMessage | undefined): boolean {
-  const { _httpMessage: current } = socket as { _httpMessage?: ServerResponse | null };
+  const current = getCurrentResponse(socket);
   if (!current || current.req === refused) return false;
   return current.req.complete || (current.headersSent && !current.writableEnded);
 }

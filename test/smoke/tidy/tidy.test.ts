@@ -68,7 +68,8 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
     values: ['base', 'admission', 'contract', 'etcd', 'adapters'],
     types: ['kv', 'registry'],
   },
-  'packages/sdk': { values: ['base', 'admission', 'contract'], types: [] },
+  'packages/calls': { values: ['base', 'contract'], types: [] },
+  'packages/sdk': { values: ['base', 'admission', 'contract', 'calls'], types: [] },
   'packages/grpc-resolver': { values: [], types: ['sdk'] },
   'apps/server': {
     values: [
@@ -134,7 +135,7 @@ const EXCEPTIONS = new Set([
   'packages/gateway registry:REGISTRY_LIMITS', // one table has all limits that flags can set
   'packages/gateway kv:GrantedPermissions', // a token's scope covers ranges exactly as a role does
   'packages/gateway kv:watchReason', // a scoped token's watch ends with the same texts as a user's
-  'apps/cli sdk:Balancer', // says which instances the SDK would call, and why
+  'apps/cli @muster/calls/balancer', // says which instances the SDK would call, and why
 ]);
 
 test('imports follow the arrows of docs/internals/architecture.md', () => {
@@ -156,7 +157,7 @@ test('imports follow the arrows of docs/internals/architecture.md', () => {
   assert.deepEqual(wrong, []);
 });
 
-test('relative imports stay inside their workspace, and the SDK has undici in src/node alone', () => {
+test('relative imports stay inside their workspace, and the SDK has undici and calls in src/node alone', () => {
   const wrong: string[] = [];
   for (const { path, imports } of sources) {
     const own = workspace(path);
@@ -165,13 +166,46 @@ test('relative imports stay inside their workspace, and the SDK has undici in sr
       if (from.startsWith('.') && !normalize(join(dirname(path), from)).startsWith(`${own}/`)) {
         if (!isTest(path)) wrong.push(`${path} reaches out to ${from}`);
       }
-      const nodeOnly = from.startsWith('undici') || from.startsWith('node:');
+      const nodeOnly = /^(undici|node:|@muster\/calls)/.test(from);
       if (nodeOnly && own === 'packages/sdk' && !path.startsWith('packages/sdk/src/node/') && !isTest(path)) {
         wrong.push(`${path} imports ${from}`);
       }
     }
   }
   assert.deepEqual(wrong, []);
+});
+
+test("only connect() imports the SDK's integrations", () => {
+  const folder = 'packages/sdk/src/node/integrations';
+  const importers = sources
+    .filter(({ path }) => workspace(path) && !isTest(path) && !path.startsWith(folder))
+    .filter(({ path, imports }) =>
+      imports.some(({ from }) => dirname(join(dirname(path), from)).startsWith(`${folder}/`)),
+    );
+  assert.deepEqual(
+    importers.map(({ path }) => path),
+    ['packages/sdk/src/node/connect.ts'],
+  );
+});
+
+test('the private names of Node and of other libraries are in one file on each side', () => {
+  // Subclasses of streams are meant to implement the first ones. The others belong to bundlers and OpenTelemetry's conventions.
+  const documented = /\b_(read|write|writev|final|destroy)\b|__PURE__|'_OTHER'/g;
+  const isPrivate = /[.'{]\s?_{1,2}[A-Za-z]|Symbol\.for\('(?!muster\.)/;
+  const holders = sources
+    .filter(
+      ({ path }) =>
+        /^packages\/(calls|sdk|grpc-resolver|http-server|peer|etcd-client)\/src\//.test(path) &&
+        !isTest(path),
+    )
+    .filter(({ text }) => isPrivate.test(withoutComments(text).replace(documented, '')));
+  assert.deepEqual(
+    holders.map(({ path }) => path),
+    [
+      'packages/http-server/src/connections/private-names.ts',
+      'packages/sdk/src/node/process/private-names.ts',
+    ],
+  );
 });
 
 test('raft, kv and member know no clock, no randomness, no timers and nothing of Node', () => {

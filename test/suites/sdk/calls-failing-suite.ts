@@ -10,7 +10,7 @@ import { gzipSync } from 'node:zlib';
 import { type Client, connect, type ServiceView } from '@muster/sdk';
 import { Dispatcher, request } from 'undici';
 import { type WebSocket as Peer, WebSocketServer } from 'ws';
-import { CONSECUTIVE_FAILURES } from '../../../packages/sdk/src/core/limits.ts';
+import { CONSECUTIVE_FAILURES } from '../../../packages/calls/src/pick/outlier-detection.ts';
 import type { StartCluster, TestCluster } from './cluster.ts';
 
 let cluster: TestCluster;

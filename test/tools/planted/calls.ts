@@ -4,45 +4,45 @@ import type { Invariant } from '../sim/calls/run.ts';
 const bug = (id: string, invariant: Invariant, file: string, find: string, replace: string) => ({
   id,
   invariant,
-  edits: [{ file: `packages/sdk/src/${file}`, find, replace }],
+  edits: [{ file: `packages/calls/src/${file}`, find, replace }],
 });
 
 export const CALL_BUGS = [
   bug(
     'expired-instances-are-dropped',
     'unsent',
-    'node/calls/service-pool.ts',
-    'retention &&',
-    'undefined &&',
+    'source/retaining-source.ts',
+    "if (reason === 'expired')",
+    'if (false)',
   ),
   bug(
     'call-does-not-name-its-service',
     'misdirected',
-    'node/calls/dispatcher-call.ts',
+    'attempt/dispatcher-call.ts',
     '= serviceHeader;',
     "= '';",
   ),
   bug(
     'timeout-is-no-failure',
     'unbounded',
-    'node/calls/attempt.ts',
+    'attempt/attempt.ts',
     "isTimeout ? 'failed' : 'aborted'",
     "'unclear'",
   ),
-  bug('stall-goes-unnoticed', 'unbounded', 'balancer/outlier-detection.ts', ' || this.isStalled(nowMs)', ''),
+  bug('stall-goes-unnoticed', 'unbounded', 'pick/outlier-detection.ts', ' || this.isStalled(nowMs)', ''),
   bug(
     'unsent-call-is-retried-once',
     'unsent',
-    'node/calls/call.ts',
+    'attempt/call.ts',
     'if (!next || (',
     'if (!next || this.#tried.length > 1 || (',
   ),
   bug(
     'call-waits-for-a-vanished-host',
     'unsent',
-    'node/calls/connect-timer.ts',
+    'attempt/connect-timer.ts',
     'wait.call.connectToAnother();',
     '',
   ),
-  bug('error-rate-is-ignored', 'unbounded', 'balancer/outlier-detection.ts', '* ERROR_WEIGHT', '* 0'),
+  bug('error-rate-is-ignored', 'unbounded', 'pick/outlier-detection.ts', '* ERROR_WEIGHT', '* 0'),
 ];

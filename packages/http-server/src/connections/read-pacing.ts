@@ -13,6 +13,7 @@ import type { Clock } from '@muster/base';
 import { fitHeap } from '../process/heap-limits.ts';
 import { nodeClock } from '../process/node-clock.ts';
 import { chargeUnread, chargeUnsent } from './buffer-accounting.ts';
+import { isDrainingResponses } from './private-names.ts';
 
 /** The size of the first piece that a reader gets. Most requests fit in it. */
 const FIRST_BYTES = 4096;
@@ -193,8 +194,7 @@ class PacedInput {
     };
     socket.resume = () => {
       // Node's parser must get no input while it waits for responses to drain. It resumes the socket itself.
-      const { parser, _paused: isDraining } = socket as { parser?: unknown; _paused?: boolean };
-      if (parser && isDraining) return socket;
+      if (isDrainingResponses(socket)) return socket;
       this.#paused = false;
       this.#goOn();
       return socket;

@@ -1,3 +1,5 @@
+export { Listeners, type Off } from '@muster/contract/client';
+
 /** The state of the socket that watches and views share. HTTP calls work without it. */
 export type ConnectionStatus =
   /** Nothing is watched, so there is no socket. */
@@ -10,39 +12,6 @@ export type ConnectionStatus =
   /** The socket was closed deliberately, for example because the page is hidden. */
   | { readonly state: 'paused' }
   | { readonly state: 'closed' };
-
-/** Removes a listener that was added with `on`. It is idempotent. */
-export type Off = () => void;
-
-/**
- * The listeners of one event. As with `EventTarget`, a listener that throws affects neither the other listeners nor the
- * emitter. Its error is rethrown as an uncaught exception.
- */
-export class Listeners<T> {
-  readonly #listeners = new Set<(value: T) => void>();
-
-  add(listener: (value: T) => void): Off {
-    const own = (value: T) => listener(value);
-    this.#listeners.add(own);
-    return () => this.#listeners.delete(own);
-  }
-
-  emit(value: T): void {
-    for (const listener of [...this.#listeners]) {
-      try {
-        listener(value);
-      } catch (error) {
-        queueMicrotask(() => {
-          throw error;
-        });
-      }
-    }
-  }
-
-  clear(): void {
-    this.#listeners.clear();
-  }
-}
 
 /** Receives the SDK's log, which has one line per change of state rather than one per attempt. */
 export type Logger = {

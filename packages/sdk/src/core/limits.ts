@@ -1,5 +1,7 @@
 import { assert } from '@muster/base';
-import { CALLER_RETURN_MS } from '@muster/contract';
+import { CALLER_RETURN_MS, REGISTRATION_TTL_MS } from '@muster/contract';
+
+export { REGISTRATION_TTL_MS };
 
 /** This file holds the limits and timeouts of the SDK. Times are in milliseconds. */
 
@@ -46,8 +48,7 @@ export const SELECTION_BYTES_MAX = 60_000;
 /** A subscription buffers at most this many revisions for its consumer. */
 export const WATCH_CREDIT = 256;
 
-/** The default ttl of a registration, and the shortest ttl of any lease. */
-export const REGISTRATION_TTL_MS = 15_000;
+/** The shortest ttl of any lease. */
 export const LEASE_TTL_MIN_MS = 1_000;
 /** A lease is renewed when this fraction of its ttl has passed. */
 export const RENEW_AFTER = 1 / 3;
@@ -109,18 +110,13 @@ export const WAIT_REPEAT_MS = 60_000;
 /** The time allowed for the probes of a diagnosis. */
 export const PROBE_TIMEOUT_MS = 1_000;
 
-/** A caller connects to each expired instance that it retains about this often, and to so many at a time. */
-export const PROBE_INTERVAL_MS = 15_000;
+/** A caller connects to at most so many expired instances at a time. */
 export const PROBE_CONCURRENCY = 32;
-/** A retained instance is dropped after this many unanswered probes in a row. */
-export const PROBES_MISSED_MAX = 4;
 /**
  * A caller asks who else is registered at so many URLs in one request, and pauses between rounds. The names of one server
  * register within `siblingMs` of each other.
  */
 export const ADDRESS_REUSE_CHECK = { urls: 32, pauseMs: 1_000, siblingMs: 250 } as const;
-/** A caller remembers at most this many URLs of a service at which it has seen a process end. */
-export const VACANT_URLS_MAX = 1_024;
 
 /** The default ttl of a lock, which bounds how long a dead holder blocks others. */
 export const LOCK_TTL_MS = 15_000;
@@ -143,50 +139,6 @@ export const LOCK_WAITERS_MAX = 10_000;
 /** The backoff before rejoining a lock's queue after a failure. */
 export const QUEUE_BACKOFF = { firstMs: 100, maxMs: 5_000 } as const;
 
-/** The time constant with which a measured latency or error rate decays. */
-export const LATENCY_DECAY_MS = 10_000;
-/** An instance counts as slower than another only when it takes more than this many times as long. */
-export const LATENCY_TOLERANCE = 2;
-/** An instance is ejected after this many consecutive failures, or after one failure to connect. */
-export const CONSECUTIVE_FAILURES = 5;
-/** The weight of one request in an instance's error rate. */
-export const ERROR_WEIGHT = 0.1;
-/**
- * An instance is avoided if its error rate exceeds that of a `reliable` one by `tolerated`, which two recent errors do.
- * It is ejected at the rate `ejected`.
- */
-export const ERROR_RATE = { tolerated: 0.15, reliable: 0.25, ejected: 0.45 } as const;
-/** A status from 400 to 499 counts as this fraction of an error, because it is usually the request's fault. */
-export const CLIENT_ERROR_WEIGHT = 0.2;
-/**
- * An instance is stalled if it has not responded to so many requests, for `ms` and for `latencies` times its latency. It gets
- * another request after `trialMs`, and further ones after doubling pauses.
- */
-export const STALL = { requests: 3, ms: 250, latencies: 4, trialMs: 1_000 } as const;
-/** Two aborts come from a timer if they waited at least `leastMs`, equally long within `part`, and ended `apartMs` apart. */
-export const TIMED_ABORT = { leastMs: 50, part: 0.1, apartMs: 10 } as const;
-/** A streamed response or a WebSocket that has lasted this long is a success, however it ends. */
-export const STREAM_STABLE_MS = 5_000;
-const EJECTION_FIRST_MS = 30_000;
-/**
- * The duration of an ejection. It outlasts the default ttl of a dead instance, and doubles until the instance responds
- * again.
- */
-export const EJECTION = { firstMs: EJECTION_FIRST_MS, maxMs: 300_000 } as const;
-/** The retry budget is this fraction of recent requests, plus a reserve. */
-export const RETRY_RATIO = 0.2;
-export const RETRY_DECAY_MS = 10_000;
-export const RETRY_RESERVE = { most: 100, perSecond: 10 } as const;
-/** A streamed request body can be retried only if no more than this has been read from it. */
-export const REPLAY_BYTES_MAX = 64 * 1024;
-/** A request that was sent is retried at most this often. */
-export const RETRIES_MAX = 2;
-/** A request tries at most this many ejected instances. */
-export const EJECTED_TRIED_MAX = 10;
-/** If connecting takes longer than this, the request also connects to another instance. RFC 8305 recommends this delay. */
-export const CONNECT_ATTEMPT_DELAY_MS = 250;
-/** An instance that accepts no connection within this time is unreachable. */
-export const INSTANCE_CONNECT_TIMEOUT_MS = 3_000;
 /** `muster.agent` closes a connection that has been idle for this long, as Node's global agents do. */
 export const AGENT_IDLE_MS = 5_000;
 /** A new view waits this long for the registry before it starts with the instances of the `cacheFile`. */
@@ -222,7 +174,3 @@ export const NAMES_CACHE_MS = 1_000;
 /* @__PURE__ */ assert(DRAIN_MS + FINISH_MS < 30_000, 'a shutdown fits the grace period of Kubernetes');
 /* @__PURE__ */ assert(2 * LEAVE_WAIT_MS < DEREGISTER_TIMEOUT_MS, 'there must be time left to delete it');
 /* @__PURE__ */ assert(LEASE_TTL_MIN_MS <= REGISTRATION_TTL_MS, 'the default ttl is one that is allowed');
-/* @__PURE__ */ assert(
-  REGISTRATION_TTL_MS < EJECTION_FIRST_MS,
-  'a dead instance expires before its ejection ends',
-);

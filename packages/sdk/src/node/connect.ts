@@ -7,20 +7,38 @@ import { checkOptions } from '../core/options.ts';
 import { randomId } from '../core/random-id.ts';
 import type { Instance } from '../services/service-view.ts';
 import { CONSOLE } from '../transport/slow-call-warnings.ts';
-import { type InstanceTls, tlsOfInstances } from './calls/instance-tls.ts';
+import { CLIENT_PARTS, type ClientParts } from '../watch/client-parts.ts';
+import { type InstanceTls, parseInstanceTls } from './calls/instance-tls.ts';
+import { listServices } from './calls/service-names.ts';
+import { CallsByName } from './calls-by-name.ts';
+import type { Client } from './client-types.ts';
 import { CacheFile } from './discovery/cache-file.ts';
+import type { ViewManagerOptions } from './discovery/view-manager.ts';
+import { agent, createAgent } from './integrations/agent/name-agent.ts';
+import { bun } from './integrations/bun/bun.ts';
+import { deno } from './integrations/deno/deno.ts';
+import { jest } from './integrations/jest/main-context.ts';
+import { mocks } from './integrations/mocks/mock-relay.ts';
+import { next } from './integrations/next/next-fetch.ts';
+import { tracing } from './integrations/tracing/call-span.ts';
 import { withListRetry } from './list-retry.ts';
-import { type Client, withLocks } from './lock-client.ts';
+import { liveConfig } from './live-config.ts';
 import { createTlsReader, readAuth, type Tls } from './process/environment.ts';
 import { nodeClock } from './process/node-clock.ts';
 import { findRegistry } from './process/project.ts';
+import { interruptible, onWorkerDisconnect } from './process/shutdown-hooks.ts';
+import { detached } from './process/trace-context.ts';
+import { createProcessLocks } from './process-locks.ts';
+import { createRegister, type RegisterOptions } from './registration/register.ts';
 import { intervalMs } from './registration/validation.ts';
-import { withServiceCalls } from './service-client.ts';
 import { explainFailure } from './transport/network-errors.ts';
 import { createUndiciTransport } from './transport/undici-transport.ts';
 
 /** The longest client name that a member accepts, in characters. */
 const CLIENT_NAME_MAX = 200;
+
+/** The earlier ones wrap the later ones. */
+const INTEGRATIONS = [jest, next, bun, deno, mocks, tracing, agent];
 
 export type ConnectOptions = CommonOptions & {
   /** TLS settings for connections to the registry's members. They are not used for instances. */
@@ -52,7 +70,7 @@ export function connect(options: ConnectOptions = {}): Client {
   checkConnectOptions(options, { zone: 1, instanceTls: 1, cacheFile: 1 });
   const { logger = CONSOLE, clientName: self = programName(), namespace } = options;
   const cache = cacheFile === undefined ? undefined : new CacheFile(cacheFile, namespace, logger);
-  const calls = { zone, namespace, cache, getTls: tlsOfInstances(instanceTls) };
+  const calls = { zone, namespace, cache, getTls: parseInstanceTls(instanceTls) };
   if (options.tls) checkOptions('tls', options.tls, { ca: 1, cert: 1, key: 1 });
   if (options.timeout !== undefined) intervalMs(options.timeout, 'timeout');
   const isNamed = options.endpoints !== undefined;
@@ -62,7 +80,7 @@ export function connect(options: ConnectOptions = {}): Client {
   const auth = options.auth ?? readAuth(env);
   const tls = options.tls ?? createTlsReader(env);
   const prng = new Prng(String(randomId()));
-  const { client, restClient, watchOnAnySocket } = createClient(
+  const core = createClient(
     { clientName: programName(), ...common, ...(auth && { auth }) },
     {
       clock: nodeClock,
@@ -75,14 +93,57 @@ export function connect(options: ConnectOptions = {}): Client {
       defaultEndpoints: registry?.members ?? (() => ''),
     },
   );
-  Object.assign(client, { kv: withListRetry(client.kv) });
-  const parts = { restClient, prng, logger };
-  return withLocks(withServiceCalls(client, { ...parts, ...calls }), {
-    ...parts,
-    randomId,
-    self,
-    watch: watchOnAnySocket,
-  });
+  return buildClient(core, self, { ...calls, restClient: core.restClient, prng, logger });
+}
+
+/** Builds the client for Node on the one that all platforms share. */
+function buildClient(
+  core: ReturnType<typeof createClient>,
+  self: string,
+  options: ViewManagerOptions,
+): Client {
+  const { client: common, watchOnAnySocket: watch } = core;
+  const { restClient, namespace, prng, logger } = options;
+  const kv = withListRetry(common.kv);
+  const calls = new CallsByName(common, INTEGRATIONS, options);
+  const { locks, manager } = createProcessLocks({ kv, restClient, prng, logger, randomId, self, watch });
+  const prepare = (given: RegisterOptions) =>
+    INTEGRATIONS.reduce((what, one) => one.prepareRegistration?.(what, logger) ?? what, given);
+  const context = { client: common, namespace, logger };
+  const register = createRegister(common.services, restClient, context, prepare);
+  const offDisconnect = onWorkerDisconnect(() => client.close());
+  let closing: Promise<void> | undefined;
+  const close = async () => {
+    offDisconnect();
+    await manager.close();
+    await common.close();
+    // Calls by name end last, because a draining server may still need them.
+    await calls.close();
+  };
+  const client: Client = {
+    ...common,
+    ...locks,
+    kv,
+    services: {
+      register: (what) =>
+        detached(() =>
+          what?.shutdown === false ? register(what) : interruptible('register', register(what)),
+        ),
+      names: () => listServices(restClient),
+      discover: (name, how) => interruptible('discover', calls.discover(name, how)),
+    },
+    fetch: calls.fetch,
+    get dispatcher() {
+      return calls.dispatcher;
+    },
+    agent: createAgent(calls.start),
+    install: () => calls.install(),
+    config: (name, schema) => interruptible('config', liveConfig(client, name, schema, logger)),
+    close: () => (closing ??= close()),
+    [Symbol.asyncDispose]: () => client.close(),
+  };
+  CLIENT_PARTS.set(client, CLIENT_PARTS.get(common) as ClientParts);
+  return client;
 }
 
 /** Returns a name by which a person can find this process from a drain report. */

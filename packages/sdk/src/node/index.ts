@@ -1,18 +1,17 @@
 import './check-node-version.ts';
 
-export type { Explanation } from '../balancer/balancer.ts';
+export type { Explanation } from '@muster/calls';
 export { MusterError } from '../core/errors.ts';
 export { bytesCodec, jsonCodec, rawCodec, textCodec } from '../kv/codec.ts';
 export type { Lock } from '../locks/lock-attempt.ts';
 export type { Holder, LeaderOptions, LockOptions, SemaphoreOptions } from '../locks/locks.ts';
 export type * from '../public-types.ts';
 export type { InstanceTls } from './calls/instance-tls.ts';
+export type { Affinity, Client, Fetch, Services, ServiceView } from './client-types.ts';
 export { type ConnectOptions, connect } from './connect.ts';
 export type { ConfigChange, InvalidConfig, LiveConfig } from './live-config.ts';
-export type { Client } from './lock-client.ts';
 export type { Tls } from './process/environment.ts';
 export type { NodeServer } from './registration/app-server.ts';
 export type { DrainOptions, DrainReport } from './registration/graceful-shutdown.ts';
 export type { Check } from './registration/health-check.ts';
 export type { RegisterOptions, Registration, ShutdownOptions } from './registration/register.ts';
-export type { Affinity, Fetch, Services, ServiceView } from './service-client.ts';

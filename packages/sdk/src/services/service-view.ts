@@ -1,11 +1,16 @@
 import { type Clock, type Deferred, deferred } from '@muster/base';
-import type { InstanceStatus, ServiceEvent, Instance as WireInstance } from '@muster/contract';
+import {
+  type InstanceStatus,
+  instanceIdentity,
+  type ServiceEvent,
+  type Instance as WireInstance,
+} from '@muster/contract';
 import { abortable } from '../core/abort.ts';
 import { closedError, MusterError } from '../core/errors.ts';
 import { Listeners, type Off } from '../core/events.ts';
 import { checkEvent, checkOptions } from '../core/options.ts';
 import type { Connection } from '../transport/connection.ts';
-import { instanceIdentity, SERVICE_SHAPE } from '../watch/item-shapes.ts';
+import { SERVICE_SHAPE } from '../watch/item-shapes.ts';
 import { Subscription } from '../watch/subscription.ts';
 import type { SessionBatch, SessionStatus } from '../watch/watch-session.ts';
 

@@ -1,4 +1,10 @@
-import type { KvEvent, KvItem, ServiceEvent, ServiceItem } from '@muster/contract';
+import {
+  instanceIdentity,
+  type KvEvent,
+  type KvItem,
+  type ServiceEvent,
+  type ServiceItem,
+} from '@muster/contract';
 import { wireKeyIdentity } from '../kv/entry.ts';
 import type { WireShape } from './watch-session.ts';
 
@@ -10,10 +16,6 @@ export const KV_SHAPE: WireShape<KvItem, KvEvent> = {
       ? { ...event, identity: wireKeyIdentity(event.entry), item: event.entry }
       : { ...event, identity: wireKeyIdentity(event) },
 };
-
-/** The result is unique because neither part can contain a slash. */
-export const instanceIdentity = ({ service, id }: { readonly service: string; readonly id: string }) =>
-  `${service}/${id}`;
 
 /** Describes the items and events of a service watch. */
 export const SERVICE_SHAPE: WireShape<ServiceItem, ServiceEvent> = {

@@ -19,7 +19,7 @@ export type SimInstance = Server & {
   changedAtMs: number | undefined;
 };
 
-type Parts = {
+type FleetOptions = {
   readonly clock: Clock;
   readonly prng: Prng;
   readonly registry: SimRegistry;
@@ -30,10 +30,10 @@ type Parts = {
 
 export class Fleet {
   readonly instances: SimInstance[] = [];
-  readonly #parts: Parts;
+  readonly #parts: FleetOptions;
   readonly #ttl: number;
 
-  constructor(parts: Parts) {
+  constructor(parts: FleetOptions) {
     this.#parts = parts;
     this.#ttl = parts.prng.pick([2, 5, 15, 30]);
   }

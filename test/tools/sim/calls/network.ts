@@ -1,14 +1,14 @@
 /** Servers at their ports, and pools that reach them as undici's do. */
 import type { Clock, Prng } from '@muster/base';
-import type { Dispatcher } from 'undici';
-import type { Probe } from '../../../../packages/sdk/src/balancer/retained-view.ts';
-import { INSTANCE_CONNECT_TIMEOUT_MS } from '../../../../packages/sdk/src/core/limits.ts';
 import {
-  isMisdirected,
+  INSTANCE_CONNECT_TIMEOUT_MS,
   MISDIRECTED,
-  qualifiedName,
+  type Probe,
+  qualifyName,
   SERVICE_HEADER,
-} from '../../../../packages/sdk/src/node/calls/misdirected.ts';
+} from '@muster/calls';
+import type { Dispatcher } from 'undici';
+import { isMisdirected } from '../../../../packages/sdk/src/node/registration/misdirected.ts';
 
 /** `failing` responds to every request with an instant 503, and `flaky` to every second one. */
 export type Behaviour = 'healthy' | 'hung' | 'failing' | 'flaky';
@@ -116,6 +116,6 @@ function isForAnother(origin: string, { service }: Server, options: Dispatcher.D
   const list = options.headers as string[];
   const [host = '', port] = /[^/]+:(\d+)$/.exec(origin) ?? [];
   const headers = { host, [SERVICE_HEADER]: list.find((_, i) => list[i - 1] === SERVICE_HEADER) };
-  const names = new Map([[qualifiedName(undefined, service), 1]]);
+  const names = new Map([[qualifyName(undefined, service), 1]]);
   return isMisdirected(headers, Number(port), { names, ports: new Set() });
 }

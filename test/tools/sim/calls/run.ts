@@ -1,8 +1,8 @@
 /** One seed of the callers' simulator: the SDK's view, balancer and retries, on virtual time, against a failing fleet. */
 import { ManualClock, Prng } from '@muster/base';
+import { RetainingSource, ServicePool } from '@muster/calls';
 import type { Dispatcher } from 'undici';
 import { SILENT_LOGGER } from '../../../../packages/sdk/src/core/events.ts';
-import { ServicePool } from '../../../../packages/sdk/src/node/calls/service-pool.ts';
 import { type Diff, LiveServiceView } from '../../../../packages/sdk/src/services/service-view.ts';
 import { Connection } from '../../../../packages/sdk/src/transport/connection.ts';
 import { Endpoints } from '../../../../packages/sdk/src/transport/endpoints.ts';
@@ -48,6 +48,7 @@ class Run {
   readonly #clock = new ManualClock();
   readonly #prng: Prng;
   readonly #fleet: Fleet;
+  readonly #source: RetainingSource;
   readonly #service: ServicePool;
   readonly #hasAffinity: boolean;
   readonly #perSecond: number;
@@ -78,8 +79,8 @@ class Run {
     });
     const view = new LiveServiceView(SERVICE, {}, { ...common, connection });
     const { openPool, probe } = network;
-    const names = { list: async () => undefined };
-    this.#service = new ServicePool(SERVICE, view, { ...common, openPool, probe, names, zone: zones[0] }, {});
+    this.#source = new RetainingSource(view, { clock, prng, probe });
+    this.#service = new ServicePool(SERVICE, this.#source, { clock, prng, openPool, zone: zones[0] });
     view.on('change', (diff) => this.#onChange(diff));
   }
 
@@ -103,7 +104,7 @@ class Run {
     const clock = this.#clock;
     const method = this.#prng.pick(['GET', 'POST'] as const);
     const healthy = this.#fleet.instances.filter((one) => this.#known.has(one.id) && isHealthy(one));
-    const listed = this.#service.instances.filter(({ suspect }) => !suspect).map(({ url }) => url);
+    const listed = this.#source.all.filter(({ suspect }) => !suspect).map(({ url }) => url);
     const call: SimCall = { method, beganMs: clock.nowMs(), healthy, listed, received: 0 };
     const path = `/${this.calls.push(call) - 1}`;
     const late = () => Object.assign(new Error('the call timed out'), { name: 'TimeoutError' });

@@ -1,5 +1,5 @@
+import { Balancer } from '@muster/calls/balancer';
 import { shownInstance } from '@muster/contract';
-import { Balancer } from '@muster/sdk/balancer';
 import type { Call, Run } from '../../parser/command.ts';
 import { listView } from '../../print/printer.ts';
 import { Failure } from '../../process/failure.ts';
@@ -7,7 +7,7 @@ import type { EXPLAIN_FLAGS } from './definitions.ts';
 import type { InstanceDocument } from './documents.ts';
 import { onlyService, read, toJson } from './service.ts';
 
-/** Uses a fresh instance of the SDK's balancer, so that the wording matches `explain()`. */
+/** Uses a fresh balancer, so that the wording matches the SDK's `explain()`. */
 export const serviceExplain: Run<typeof EXPLAIN_FLAGS> = async (call: Call<typeof EXPLAIN_FLAGS>) => {
   const service = onlyService(call.args, 'explain');
   const { namespace, zone } = call.flags;

@@ -8,16 +8,16 @@ export type InstanceTls = Tls & {
   readonly servername?: string;
 };
 
-export type TlsOfInstance = (instance: Instance) => InstanceTls | undefined;
+type TlsOfInstance = (instance: Instance) => InstanceTls | undefined;
 
 /** Turns either form of the `instanceTls` option into a function. Unknown settings throw `BAD_REQUEST`. */
-export function tlsOfInstances(option: InstanceTls | TlsOfInstance | undefined): TlsOfInstance {
-  if (typeof option === 'function') return (instance) => checked(option(instance));
-  checked(option);
+export function parseInstanceTls(option: InstanceTls | TlsOfInstance | undefined): TlsOfInstance {
+  if (typeof option === 'function') return (instance) => checkTls(option(instance));
+  checkTls(option);
   return () => option;
 }
 
-function checked(tls: InstanceTls | undefined): InstanceTls | undefined {
+function checkTls(tls: InstanceTls | undefined): InstanceTls | undefined {
   if (tls) checkOptions('instanceTls', tls, { ca: 1, cert: 1, key: 1, servername: 1 });
   return tls;
 }

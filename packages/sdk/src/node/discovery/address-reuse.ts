@@ -1,16 +1,16 @@
 import type { Timer } from '@muster/base';
+import { type Instance, PROBE_INTERVAL_MS, type RetainingSource } from '@muster/calls';
 import { type InstancesAtUrls, socketAddress } from '@muster/contract';
-import { ADDRESS_REUSE_CHECK, CALL_TIMEOUT_MS, PROBE_INTERVAL_MS, RENEW_AFTER } from '../../core/limits.ts';
-import type { Instance } from '../../services/service-view.ts';
+import type { Off } from '@muster/contract/client';
+import { ADDRESS_REUSE_CHECK, CALL_TIMEOUT_MS, RENEW_AFTER } from '../../core/limits.ts';
 import { getJson, type RestClient } from '../../transport/rest-client.ts';
-import type { ServicePool } from '../calls/service-pool.ts';
 import { nodeClock } from '../process/node-clock.ts';
 
 /**
  * Asks the registry whether another instance has the address of a suspect, and ends the suspect if so. A probe cannot
  * tell, because the successor accepts connections too. If the registry does not respond or refuses, the suspects stay.
  */
-export function watchAddressReuse(calls: ServicePool, restClient: RestClient): void {
+export function watchAddressReuse(source: RetainingSource, restClient: RestClient): Off {
   /** The URLs that were asked for, with the time of that, and since when another instance has been seen there. */
   let asked = new Map<string, { readonly atMs: number; readonly sharedSinceMs: number | undefined }>();
   let suspects: readonly Instance[] = [];
@@ -27,13 +27,13 @@ export function watchAddressReuse(calls: ServicePool, restClient: RestClient): v
     };
     for (const due = suspects.filter(isDue); due.length > 0; ) {
       const some = due.splice(0, ADDRESS_REUSE_CHECK.urls);
-      const registered = await registeredAt(some, restClient);
+      const registered = await listRegisteredAt(some, restClient);
       for (const suspect of some) {
         const { url = '' } = suspect;
         const others = registered.filter((one) => socketAddress(one.url ?? '') === socketAddress(url));
         const sharedSinceMs = asked.get(url)?.sharedSinceMs ?? atMs;
         if (others.some((other) => isSuccessor(other, suspect, atMs - sharedSinceMs)))
-          calls.replaced(suspect);
+          source.reportAbsent(suspect);
         asked.set(url, { atMs, sharedSinceMs: others.length > 0 ? sharedSinceMs : undefined });
       }
     }
@@ -41,14 +41,14 @@ export function watchAddressReuse(calls: ServicePool, restClient: RestClient): v
     isBusy = timer !== undefined;
     if (!isBusy) asked.clear();
   };
-  calls.suspects.add((now) => {
+  source.suspects.add((now) => {
     suspects = now;
     if (!isBusy && now.length > 0) void check();
   });
-  calls.ended.add(() => {
+  return () => {
     suspects = [];
     if (timer) nodeClock.cancel(timer);
-  });
+  };
 }
 
 /** Another name of the suspect's own server was registered at about the same time, and expires soon after it. */
@@ -59,7 +59,7 @@ function isSuccessor(other: Instance, { registeredAt = '', ttl = 0 }: Instance, 
   return outlivedMs > (longerSeconds + ttl * RENEW_AFTER) * 1000;
 }
 
-async function registeredAt(
+async function listRegisteredAt(
   suspects: readonly Instance[],
   restClient: RestClient,
 ): Promise<readonly Instance[]> {

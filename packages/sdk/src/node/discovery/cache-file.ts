@@ -3,12 +3,12 @@ import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { sleep } from '@muster/base';
+import type { Instance } from '@muster/calls';
 import { DEFAULT_NAMESPACE } from '@muster/contract';
-import type { Candidate } from '../../balancer/retained-view.ts';
 import { MusterError } from '../../core/errors.ts';
 import type { Logger } from '../../core/events.ts';
 import { CACHE_WRITE_MS, TRACKED_SERVICES_MAX } from '../../core/limits.ts';
-import type { Instance, InstanceFilter } from '../../services/service-view.ts';
+import type { InstanceFilter } from '../../services/service-view.ts';
 import { nodeClock } from '../process/node-clock.ts';
 
 /** What a view held at some time. `savedAt` is in milliseconds since 1970, and `epoch` and `revision` are the store's. */
@@ -18,7 +18,7 @@ export type Saved = {
   readonly endpoints: readonly string[];
   readonly epoch: string;
   readonly revision: number;
-  readonly instances: readonly Candidate[];
+  readonly instances: readonly Instance[];
 };
 
 const FORMAT = 'muster-cache-1';

@@ -1,11 +1,11 @@
 import { onAbort, sleep } from '@muster/base';
+import { instanceIdentity } from '@muster/contract';
 import { toMusterError } from '../../core/errors.ts';
 import { Listeners, type Logger, type Off } from '../../core/events.ts';
 import { CACHE_FALLBACK_MS, CONFIG_RETRY_MS } from '../../core/limits.ts';
 import { checkEvent } from '../../core/options.ts';
 import type { Diff, DiscoverOptions, Instance, InternalView, Stale } from '../../services/service-view.ts';
 import type { Endpoints } from '../../transport/endpoints.ts';
-import { instanceIdentity } from '../../watch/item-shapes.ts';
 import { nodeClock } from '../process/node-clock.ts';
 import type { CacheFile, Saved } from './cache-file.ts';
 
@@ -63,7 +63,7 @@ export const isSameCluster = ({ urls }: Endpoints, { endpoints }: Saved): boolea
   urls.some((url) => endpoints.includes(url));
 
 /** Returns the saved instances that the view lacks. */
-export function missingFrom(view: InternalView, saved: Saved): readonly Instance[] {
+export function findMissing(view: InternalView, saved: Saved): readonly Instance[] {
   const shown = new Set(view.all.map(instanceIdentity));
   return saved.instances.filter((instance) => !shown.has(instanceIdentity(instance)));
 }
@@ -167,7 +167,7 @@ class CachedView implements InternalView {
     });
     // The registry does not say why an instance is gone. Newcomers suggest a deployment rather than an outage.
     const isReplaced = isSameStore(live, saved) && added.length > 0;
-    const removed = missingFrom(live, saved).map((gone) => ({
+    const removed = findMissing(live, saved).map((gone) => ({
       instance: before.get(instanceIdentity(gone)) as Instance,
       reason:
         !this.#isOwnCluster || (isReplaced && !gone.suspect)

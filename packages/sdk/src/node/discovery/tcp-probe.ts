@@ -1,14 +1,13 @@
 import { connect } from 'node:net';
 import { Limiter } from '@muster/admission';
+import { getErrorCode, INSTANCE_CONNECT_TIMEOUT_MS, type Probe, type ProbeResult } from '@muster/calls';
 import { parseUrl, parseUrlPort } from '@muster/contract';
-import type { Probe, ProbeResult } from '../../balancer/retained-view.ts';
-import { INSTANCE_CONNECT_TIMEOUT_MS, PROBE_CONCURRENCY } from '../../core/limits.ts';
-import { getErrorCode } from '../calls/attempt.ts';
+import { PROBE_CONCURRENCY } from '../../core/limits.ts';
+import { suppressedAtStart } from '../process/trace-context.ts';
 import { hangUp } from '../registration/health-probes.ts';
-import { suppressedAtStart } from '../tracing/context.ts';
 
 /** Returns a probe that opens TCP connections, a bounded number at a time. */
-export function tcpProbe(): Probe {
+export function createTcpProbe(): Probe {
   const limiter = new Limiter({ concurrency: PROBE_CONCURRENCY });
   return (url, done) => {
     const cancelled = new AbortController();

@@ -1,49 +1,63 @@
-import type { InstanceSource } from '../../balancer/retained-view.ts';
+import type { Chance } from '@muster/base';
+import { RetainingSource, ServicePool, type ServicePoolOptions, type Source } from '@muster/calls';
 import type { Logger } from '../../core/events.ts';
 import type { DiscoverOptions, InstanceFilter, InternalView } from '../../services/service-view.ts';
 import type { RestClient } from '../../transport/rest-client.ts';
-import { type Retention, ServicePool, type ServicePoolOptions } from '../calls/service-pool.ts';
+import { createEmptyDescriber } from '../calls/service-names.ts';
+import { nodeClock } from '../process/node-clock.ts';
 import { watchAddressReuse } from './address-reuse.ts';
 import type { CacheFile } from './cache-file.ts';
-import { type Discover, isSameCluster, isSameStore, missingFrom, withCache } from './cached-view.ts';
+import { type Discover, findMissing, isSameCluster, isSameStore, withCache } from './cached-view.ts';
 import { SharedView } from './shared-view.ts';
+import { createTcpProbe } from './tcp-probe.ts';
 
-type Parts = {
-  readonly discover: Discover;
+export type ViewManagerOptions = Pick<ServicePoolOptions, 'zone' | 'namespace' | 'getTls'> & {
   readonly restClient: RestClient;
+  readonly prng: Chance;
   readonly cache: CacheFile | undefined;
   readonly logger: Logger;
 };
 
+/** Closing the pool closes the other two. `retaining` is absent if the program does not call the service. */
+type OpenView = {
+  readonly view: InternalView;
+  readonly pool: ServicePool;
+  readonly retaining?: RetainingSource | undefined;
+};
+
 /** Opens the views of a client together with their calls, and keeps the `cacheFile` up to date. */
 export class ViewManager {
-  readonly #parts: Parts;
-  readonly #options: ServicePoolOptions;
+  readonly #options: ViewManagerOptions & ServicePoolOptions;
+  readonly #discoverLive: Discover;
   readonly #discover: Discover;
-  readonly #open = new Set<ServicePool>();
+  readonly #probe = createTcpProbe();
+  readonly #pools = new Set<ServicePool>();
   #shared: Promise<SharedView> | undefined;
 
-  constructor(parts: Parts, options: ServicePoolOptions) {
-    this.#parts = parts;
-    this.#options = options;
-    this.#discover = parts.cache
-      ? withCache(parts.discover, parts.cache, parts.restClient.endpoints, parts.logger)
-      : parts.discover;
+  constructor(discover: Discover, options: ViewManagerOptions) {
+    const { cache, restClient, logger } = options;
+    this.#options = { ...options, clock: nodeClock, describeEmpty: createEmptyDescriber(restClient) };
+    this.#discoverLive = discover;
+    this.#discover = cache ? withCache(discover, cache, restClient.endpoints, logger) : discover;
   }
 
   /** Resolves when the instances are known. */
-  async open(name: string, how: DiscoverOptions): Promise<{ view: InternalView; calls: ServicePool }> {
+  async open(name: string, how: DiscoverOptions): Promise<OpenView> {
     const view = await this.#discover(name, how);
     const { signal: _, calls: isCalled, ...filter } = how;
-    const saved = await this.#parts.cache?.load(name, filter);
+    const saved = await this.#options.cache?.load(name, filter);
     const hasFilter = Object.values(filter).some((value) => value !== undefined);
-    const unfiltered = hasFilter ? () => this.#parts.discover(name, { calls: false }) : undefined;
-    const calls = this.#createPool(name, view, isCalled && name !== '*' ? { unfiltered } : undefined);
+    const unfiltered = hasFilter ? () => this.#discoverLive(name, { calls: false }) : undefined;
+    const { pool, retaining }: Omit<OpenView, 'view'> =
+      isCalled && name !== '*'
+        ? this.#createRetainingPool(name, view, unfiltered)
+        : { pool: this.#createPool(name, view) };
     // The registry has not removed instances that it does not know, or that had expired before.
-    if (saved && isSameCluster(this.#parts.restClient.endpoints, saved))
-      calls.retain(missingFrom(view, saved).filter(({ suspect }) => suspect || !isSameStore(view, saved)));
-    this.#keepSaved(name, filter, view, calls);
-    return { view, calls };
+    if (saved && isSameCluster(this.#options.restClient.endpoints, saved))
+      for (const one of findMissing(view, saved))
+        if (one.suspect || !isSameStore(view, saved)) retaining?.retain(one);
+    this.#keepSaved(name, filter, view, retaining);
+    return { view, pool, retaining };
   }
 
   /** Works like `open`, but uses the one view of all services. */
@@ -57,37 +71,52 @@ export class ViewManager {
       if (this.#shared === opened) this.#shared = undefined;
       throw error;
     });
-    await shared.catchUp(name, this.#parts.restClient);
-    return this.#createPool(name, shared.of(name), {});
+    await shared.catchUp(name, this.#options.restClient);
+    return this.#createRetainingPool(name, shared.getSource(name)).pool;
   }
 
   /** Saves what is pending, and then ends all calls and probes. */
   async close(): Promise<void> {
-    await this.#parts.cache?.close();
-    for (const calls of this.#open) calls.close();
+    await this.#options.cache?.close();
+    for (const pool of this.#pools) void pool.close();
   }
 
-  #createPool(name: string, view: InstanceSource, retention: Retention | undefined): ServicePool {
-    const calls = new ServicePool(name, view, this.#options, retention);
-    this.#open.add(calls);
-    if (retention) watchAddressReuse(calls, this.#parts.restClient);
-    calls.ended.add(() => this.#open.delete(calls));
-    return calls;
+  #createPool(name: string, source: Source): ServicePool {
+    const pool = new ServicePool(name, source, this.#options);
+    this.#pools.add(pool);
+    pool.closed.add(() => this.#pools.delete(pool));
+    return pool;
   }
 
-  #keepSaved(name: string, filter: InstanceFilter, view: InternalView, calls?: ServicePool): void {
-    const { cache } = this.#parts;
+  #createRetainingPool(name: string, source: Source, unfiltered?: () => Promise<Source>) {
+    const { prng, restClient, logger } = this.#options;
+    const retaining = new RetainingSource(source, { clock: nodeClock, prng, probe: this.#probe, unfiltered });
+    const pool = this.#createPool(name, retaining);
+    let wasTrusting = false;
+    retaining.suspects.add((suspects) => {
+      const isTrusting = suspects.some(({ trusted }) => trusted);
+      const what = `most instances of ${name} have expired in the registry but still accept connections`;
+      if (isTrusting && !wasTrusting)
+        logger.warn(`Muster: ${what}, so they keep getting calls. Check that they can reach the registry.`);
+      wasTrusting = isTrusting;
+    });
+    pool.closed.add(watchAddressReuse(retaining, restClient));
+    return { pool, retaining };
+  }
+
+  #keepSaved(name: string, filter: InstanceFilter, view: InternalView, retaining?: RetainingSource): void {
+    const { cache, restClient } = this.#options;
     if (!cache) return;
     const current = () => ({
       savedAt: view.stale ? view.stale.since.getTime() : Date.now(),
-      endpoints: this.#parts.restClient.endpoints.urls,
+      endpoints: restClient.endpoints.urls,
       epoch: view.epoch,
       revision: view.revision,
-      instances: calls?.instances ?? view.all,
+      instances: (retaining ?? view).all,
     });
     const save = () => cache.save(name, filter, current);
     view.on('change', save);
-    calls?.suspects.add(save);
+    retaining?.suspects.add(save);
     if (!view.stale) save();
   }
 }

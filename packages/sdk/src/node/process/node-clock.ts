@@ -1,5 +1,5 @@
 import { type Clock, longTimers } from '@muster/base';
-import { detached } from '../tracing/context.ts';
+import { detached } from './trace-context.ts';
 
 /** The real clock of the process. `nowMs` is monotonic. A timer belongs to no trace, because it may serve many requests. */
 export const nodeClock: Clock = {

@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { SAME_SIGNAL_MS } from '@muster/base';
 import { MusterError } from '../../core/errors.ts';
 import type { Off } from '../../core/events.ts';
+import { countSignalExitListeners } from './private-names.ts';
 
 type Hook = {
   readonly signals: readonly string[];
@@ -133,17 +134,7 @@ function removeIfIdle(): void {
 /** Whether the application listens for the signal, and so decides when the process ends. */
 function isHandled(signal: string): boolean {
   const others = process.listeners(signal as NodeJS.Signals).filter((listener) => !(OURS in listener));
-  return others.length > signalExitListeners();
-}
-
-/**
- * Many libraries load the package `signal-exit`, whose listeners act only when no others are left. Its versions 3 and 4
- * publish their numbers here, to recognize each other.
- */
-function signalExitListeners(): number {
-  const third = Reflect.get(process, '__signal_exit_emitter__');
-  const fourth = Reflect.get(globalThis, Symbol.for('signal-exit emitter'));
-  return (third?.count ?? 0) + (fourth?.count ?? 0);
+  return others.length > countSignalExitListeners();
 }
 
 async function onSignal(signal: string): Promise<void> {
@@ -186,7 +177,7 @@ function finish(signal: string, endsHere: boolean): void {
   if (!endsHere) return removeLater();
   remove(signal);
   removeUnused();
-  if (process.listenerCount(signal) <= signalExitListeners()) raise(signal as NodeJS.Signals);
+  if (process.listenerCount(signal) <= countSignalExitListeners()) raise(signal as NodeJS.Signals);
 }
 
 function raise(signal: NodeJS.Signals): void {

@@ -17,6 +17,20 @@ export type NodeServer = {
   close(done?: (error?: Error) => void): object;
 };
 
+/** The result of `Bun.serve()`. An integration presents it as a `NodeServer`. */
+export type BunServer = {
+  readonly port: number | undefined;
+  readonly protocol?: string | null;
+  stop(closeActiveConnections?: boolean): Promise<void>;
+};
+
+/** The result of `Deno.serve()`. An integration presents it as a `NodeServer`. */
+export type DenoServer = {
+  readonly addr: object;
+  readonly finished: Promise<void>;
+  shutdown(): Promise<void>;
+};
+
 /** Node's `AddressInfo`, which the published declarations must not import, for the same reason. */
 export type BoundAddress = { readonly address: string; readonly family: string; readonly port: number };
 
@@ -38,7 +52,7 @@ export class AppServer {
   readonly #server: Server & Partial<Pick<HttpServer, 'closeIdleConnections' | 'closeAllConnections'>>;
   #hook: CloseHook | undefined;
 
-  constructor(given: NodeServer) {
+  constructor(given: object) {
     const server = given as Server;
     if (typeof server?.address !== 'function' || typeof server.close !== 'function') {
       const example = 'such as the result of createServer() or app.listen()';

@@ -6,7 +6,7 @@ import { MusterError } from '../../core/errors.ts';
 import { CHECK_TIMEOUT_MS } from '../../core/limits.ts';
 import { checkOptions } from '../../core/options.ts';
 import type { RegisterOptions } from '../../services/services.ts';
-import { suppressed, unsampledHeaders } from '../tracing/context.ts';
+import { suppressed, unsampledHeaders } from '../process/trace-context.ts';
 import type { AppServer } from './app-server.ts';
 import { type ProbeTarget, probeGrpc, probeHttp, probeTcp, type Verdict } from './health-probes.ts';
 import { intervalMs } from './validation.ts';

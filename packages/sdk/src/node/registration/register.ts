@@ -1,3 +1,4 @@
+import { qualifyName } from '@muster/calls';
 import { parseUrlPort } from '@muster/contract';
 import type { Duration } from '../../core/duration.ts';
 import type { Logger } from '../../core/events.ts';
@@ -13,13 +14,11 @@ import {
   REGISTER_OPTIONS,
 } from '../../services/services.ts';
 import type { RestClient } from '../../transport/rest-client.ts';
-import { qualifiedName, serveName } from '../calls/misdirected.ts';
-import { withNextServer } from '../next/next-server.ts';
 import { onShutdown, SIGNALS } from '../process/shutdown-hooks.ts';
-import { AppServer, type NodeServer } from './app-server.ts';
+import { AppServer, type BunServer, type DenoServer, type NodeServer } from './app-server.ts';
 import { type DrainOptions, type DrainReport, GracefulShutdown, type Work } from './graceful-shutdown.ts';
 import { type Check, parseHealthOptions } from './health-check.ts';
-import { asNodeServer, type RuntimeServer } from './runtime-server.ts';
+import { serveName } from './misdirected.ts';
 import { ServerUrl, type ServerUrlContext } from './server-url.ts';
 import { checkDescription, checkSegment, intervalMs, settingMs } from './validation.ts';
 
@@ -50,7 +49,7 @@ export type RegisterOptions = CommonOptions & {
    * stops. A server of `node:http` responds with 421 to calls by name that are meant for another service.
    * Under Next.js, its server is the default if `port` or `url` names its port.
    */
-  readonly server?: NodeServer | RuntimeServer;
+  readonly server?: NodeServer | BunServer | DenoServer;
   /** An alternative to `health`. */
   readonly check?: Check;
   readonly shutdown?: false | ShutdownOptions;
@@ -71,10 +70,11 @@ export function createRegister(
   services: InternalServices,
   restClient: RestClient,
   parts: Omit<ServerUrlContext, 'endpoints'> & { readonly namespace: string | undefined },
+  prepare: (given: RegisterOptions) => RegisterOptions,
 ) {
   const { logger } = parts;
   return async (given: RegisterOptions): Promise<Registration> => {
-    const what = withNextServer(given, logger);
+    const what = prepare(given);
     const { server, check, shutdown, ...common } = what;
     checkName(what.name);
     checkSegment('name', what.name);
@@ -83,7 +83,7 @@ export function createRegister(
     checkDescription(`register ${what.name}`, what);
     if (what.healthEvery !== undefined) intervalMs(what.healthEvery, 'healthEvery');
     const times = parseShutdownTimes(shutdown);
-    const own = server && new AppServer(asNodeServer(server));
+    const own = server && new AppServer(server);
     const derived =
       own && what.url === undefined
         ? new ServerUrl(own, what, { ...parts, endpoints: restClient.endpoints })
@@ -126,11 +126,7 @@ async function serving(
   namespace: string | undefined,
   register: (served: (begun: InternalRegistration) => void) => Promise<InternalRegistration>,
 ): Promise<InternalRegistration> {
-  const end = serveName(
-    qualifiedName(namespace, name),
-    server && asNodeServer(server),
-    port ?? parseUrlPort(url),
-  );
+  const end = serveName(qualifyName(namespace, name), server, port ?? parseUrlPort(url));
   let hasBegun = false;
   return register((begun) => {
     hasBegun = true;

@@ -15,7 +15,7 @@ import {
 import { adaptWebSocket } from '../../transport/websocket.ts';
 import type { Tls } from '../process/environment.ts';
 import { nodeClock } from '../process/node-clock.ts';
-import { detached, onlyInActiveTrace, suppressedAtStart } from '../tracing/context.ts';
+import { detached, onlyInActiveTrace, suppressedAtStart } from '../process/trace-context.ts';
 import { sharedLookup } from './dns-lookup.ts';
 import { Agent, buildConnector, request, WebSocket } from './undici.ts';
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import manifest from '../../../package.json' with { type: 'json' };
 
-const FOLDER = join(import.meta.dirname, '..');
+const FOLDERS = ['..', '../../../../calls/src'].map((path) => join(import.meta.dirname, path));
 
 test('the SDK accepts no undici in which a response can end the calling process', () => {
   const lowest = manifest.dependencies.undici.replace('^', '');
@@ -12,10 +12,10 @@ test('the SDK accepts no undici in which a response can end the calling process'
 });
 
 test('no value is imported from the bare name, which Bun 1.5 replaces with a module of its own', () => {
-  const wrong = readdirSync(FOLDER, { recursive: true, encoding: 'utf8' })
+  const wrong = FOLDERS.flatMap((folder) =>
+    readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((file) => join(folder, file)),
+  )
     .filter((file) => /(?<!\.test)\.ts$/.test(file))
-    .filter((file) =>
-      /^import (?!type )[^;]* from 'undici';/m.test(readFileSync(join(FOLDER, file), 'utf8')),
-    );
-  assert.deepEqual(wrong, [], 'import it from undici.ts');
+    .filter((file) => /^import (?!type )[^;]* from 'undici';/m.test(readFileSync(file, 'utf8')));
+  assert.deepEqual(wrong, [], 'import it from undici/index.js');
 });

@@ -1,0 +1,40 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ManualClock, Prng } from '@muster/base';
+import { Balancer } from '../pick/balancer.ts';
+import { Target } from '../pick/outlier-detection.ts';
+import type { Instance } from '../source/source.ts';
+import { Attempt } from './attempt.ts';
+
+function isLeftOutAfter(code: string, name = 'Error'): boolean {
+  const clock = new ManualClock();
+  const target = new Target({ service: 'orders', id: 'a' } as Instance);
+  const balancer = new Balancer({ clock: clock, prng: new Prng(1) });
+  const owner = {
+    span: undefined,
+    decoding: undefined,
+    hasBodyFailed: false,
+    isBodyWhole: true,
+    connected: () => true,
+    tryNext: () => false,
+    settled() {},
+  };
+  new Attempt({ clock: clock, record: balancer.record.bind(balancer) }, target, owner, 0).failed(
+    { code, name },
+    false,
+    false,
+  );
+  return target.isEjected(clock.nowMs());
+}
+
+test('an IPv6 instance is left out by a caller that has no IPv6 address', () => {
+  assert.equal(isLeftOutAfter('EADDRNOTAVAIL'), true);
+});
+
+test('an instance is not blamed for a caller that has no descriptors', () => {
+  assert.equal(isLeftOutAfter('EMFILE'), false);
+});
+
+test('an instance whose TLS settings have a wrong type is left out', () => {
+  assert.equal(isLeftOutAfter('ERR_INVALID_ARG_TYPE', 'TypeError'), true);
+});

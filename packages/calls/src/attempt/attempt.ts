@@ -1,0 +1,194 @@
+import type { Socket } from 'node:net';
+import type { Instance } from '@muster/contract';
+import { MusterError } from '@muster/contract/client';
+import type { Outcome, Target } from '../pick/outlier-detection.ts';
+import type { Call, Upstream } from './call.ts';
+import type { RawHeaders } from './headers.ts';
+import { type Ending, ResponseProgress } from './response-progress.ts';
+
+/** These errors mean that the request is invalid, so a retry on another instance would fail too. */
+const INVALID_REQUEST_CODES: ReadonlySet<unknown> = new Set([
+  'UND_ERR_INVALID_ARG',
+  'UND_ERR_NOT_SUPPORTED',
+  'UND_ERR_REQ_CONTENT_LENGTH_MISMATCH',
+]);
+/** While a request is being sent, errors with these names come from a body that cannot be encoded or read. */
+const INVALID_BODY_NAMES: ReadonlySet<unknown> = new Set(['TypeError', 'NotReadableError']);
+/**
+ * These errors mean that this machine is out of descriptors or buffers, so they do not count against the instance.
+ * EADDRNOTAVAIL does count, because it depends on the destination: there is no local address or port for it.
+ */
+const LOCAL_RESOURCE_CODES: ReadonlySet<unknown> = new Set(['EMFILE', 'ENFILE', 'ENOBUFS']);
+/** The codes of undici's `bodyTimeout`, and of the timeouts of libraries such as axios. */
+const TIMEOUTS: ReadonlySet<unknown> = new Set(['UND_ERR_BODY_TIMEOUT', 'ETIMEDOUT']);
+/** `node:http` gives a request no error if its response is cut short. */
+const CUT = { code: 'ECONNRESET', message: 'the response was cut short' };
+
+/** Returns the code of an error. A name with several addresses counts as refused only if all of them refuse. */
+export function getErrorCode(error: unknown): unknown {
+  const { code, errors } = (error ?? {}) as { code?: unknown; errors?: unknown };
+  const codes = Array.isArray(errors) ? errors.map(getErrorCode) : [];
+  return codes.find((one) => one !== 'ECONNREFUSED' && one !== 'EADDRNOTAVAIL') ?? code;
+}
+
+/** The call that an attempt belongs to. */
+type ParentCall = Pick<
+  Call,
+  'span' | 'decoding' | 'hasBodyFailed' | 'isBodyWhole' | 'connected' | 'tryNext' | 'settled'
+>;
+
+/** The service that an attempt reports to. */
+type Service = Pick<Upstream, 'clock' | 'record'>;
+
+/** One request to one instance. It reports its outcome to the balancer. */
+export class Attempt {
+  readonly target: Target;
+  readonly sinceMs: number;
+  readonly #service: Service;
+  readonly #call: ParentCall;
+  #state: 'connecting' | 'overtaken' | 'sent' | 'misdirected' = 'connecting';
+  #response: ResponseProgress | undefined;
+  #isOver = false;
+
+  constructor(service: Service, target: Target, call: ParentCall, sinceMs: number) {
+    this.target = target;
+    this.#service = service;
+    this.#call = call;
+    this.sinceMs = sinceMs;
+    target.requestStarted(this.sinceMs);
+  }
+
+  /**
+   * Called before the request is written. Throws if another attempt has connected sooner. Unlike an abort, that leaves
+   * the new connection in undici's pool.
+   */
+  connected(): void {
+    if (this.#call.connected(this)) return;
+    this.#state = 'overtaken';
+    throw new Error('the request went to another instance');
+  }
+
+  /** Records that the request is being written, because the caller has not aborted it meanwhile. */
+  sent(): void {
+    this.#state = 'sent';
+  }
+
+  /** Throws if the response is not fit to be passed on. The pool then fails the request. */
+  answered(status: number, headers: RawHeaders): void {
+    // An informational response is followed by the final one.
+    if (this.#response || (status < 200 && status !== 101)) return;
+    const nowMs = this.#service.clock.nowMs();
+    const response = new ResponseProgress(status, headers, this.sinceMs, nowMs);
+    if (response.isMisdirected) {
+      this.#state = 'misdirected';
+      // If the body is gone, the 421 is passed on, and `fetch` repeats the request if it still has the body.
+      if (this.#call.isBodyWhole) throw createMisdirectedError(this.target.instance);
+    }
+    this.#response = response;
+    this.#call.span?.answered(status);
+    this.target.responded();
+    this.#record(
+      this.#state === 'misdirected' ? 'absent' : status < 500 ? 'began' : 'failed',
+      response.latencyMs,
+      nowMs,
+    );
+    this.#call.settled();
+  }
+
+  /** Records that a part of the body has arrived. */
+  received(): void {
+    this.#response?.received(this.#service.clock.nowMs());
+  }
+
+  /** Records that the response is complete. */
+  finished(): void {
+    this.#call.span?.end();
+    this.#isOver = true;
+    this.target.requestEnded();
+    this.#recordEnding(this.#response?.complete, this.#response?.heardMs);
+  }
+
+  /** An upgraded connection counts as a request in flight until it closes. */
+  upgraded(status: number, headers: RawHeaders, socket: Socket): void {
+    this.answered(status, headers);
+    this.#call.span?.end();
+    const read = socket.bytesRead - socket.readableLength;
+    const written = socket.bytesWritten;
+    let isEndedByInstance = false;
+    socket.prependOnceListener('end', () => {
+      isEndedByInstance = !socket.writableEnded;
+    });
+    socket.once('close', () => {
+      const isReset = (socket.errored as { code?: unknown } | null)?.code === 'ECONNRESET';
+      // A WebSocket that closes in order carries a frame in each direction.
+      const isOneWay = socket.bytesRead === read || socket.bytesWritten === written;
+      if (this.#response?.isWebSocket && isOneWay && (isEndedByInstance || isReset))
+        this.failed(null, false, false);
+      else {
+        this.received();
+        this.finished();
+      }
+    });
+  }
+
+  /**
+   * Called instead of `finished`. `isPaused` means that the caller was not reading the body. Returns whether the request
+   * goes on at another instance.
+   */
+  failed(error: unknown, isAborted: boolean, isPaused: boolean): boolean {
+    // undici also reports what the caller's handler throws at the end of a response.
+    if (this.#isOver) return !this.#response;
+    this.#isOver = true;
+    this.target.requestEnded();
+    const nowMs = this.#service.clock.nowMs();
+    const code = getErrorCode(error);
+    const { name } = (error ?? {}) as { name?: unknown };
+    const wasSent = this.#state === 'sent';
+    // Every failure to connect has a code. A `URIError` comes from encoding the query.
+    const isMalformed = wasSent
+      ? !this.#response && INVALID_BODY_NAMES.has(name)
+      : this.#state === 'connecting' && (code === undefined || name === 'URIError');
+    const isOwn = isAborted || isMalformed || INVALID_REQUEST_CODES.has(code) || this.#call.hasBodyFailed;
+    const isTimeout = name === 'TimeoutError' || TIMEOUTS.has(code);
+    const { span } = this.#call;
+    const reported = isAborted && !isTimeout ? undefined : (error ?? CUT);
+    if (this.#response) {
+      span?.end(reported);
+      const ending: Ending = isTimeout
+        ? 'timeout'
+        : isOwn || LOCAL_RESOURCE_CODES.has(code)
+          ? 'cancelled'
+          : 'cut';
+      this.#recordEnding(this.#response.incomplete(ending, isPaused, nowMs));
+      return false;
+    }
+    if (this.#state === 'overtaken' || (isAborted && !wasSent)) this.#record('unclear');
+    else if (isAborted) this.#record(isTimeout ? 'failed' : 'aborted');
+    else if (this.#state === 'misdirected' || (!wasSent && code === 'ECONNREFUSED')) this.#record('absent');
+    else if (!isOwn && !LOCAL_RESOURCE_CODES.has(code)) this.#record(wasSent ? 'failed' : 'unreachable');
+    if (!isOwn && this.#state !== 'overtaken') span?.attemptFailed(this.target.instance, reported);
+    const goesOn = this.#call.tryNext(this, isOwn ? 'never' : wasSent ? 'sent' : 'unsent');
+    if (!goesOn) span?.end(reported);
+    return goesOn;
+  }
+
+  #record(outcome: Outcome, latencyMs?: number, nowMs?: number): void {
+    this.#service.record(this.target, outcome, this.sinceMs, latencyMs, nowMs);
+  }
+
+  #recordEnding(outcome: Outcome | undefined, nowMs?: number): void {
+    // A status of 500 or above, or a misdirected request, has been counted already.
+    if (!outcome || !this.#response || this.#response.status >= 500 || this.#state === 'misdirected') return;
+    const { latencyMs, status } = this.#response;
+    // After a redirect, the body that `fetch` returns is not this one.
+    if (this.#call.decoding && outcome !== 'broken' && status < 300 && this.#response.isEncoded) {
+      void this.#call.decoding().then((isCorrupt) => this.#record(isCorrupt ? 'broken' : outcome, latencyMs));
+    } else this.#record(outcome, latencyMs, nowMs);
+  }
+}
+
+function createMisdirectedError({ service, id, url }: Instance): MusterError {
+  const text = `no instance of ${service} can be called: the server at ${url}, where ${id} was, is not registered as ${service}`;
+  const remedy = 'If it does serve that name, register the name in its own process';
+  return new MusterError('NO_INSTANCE', `${text}. ${remedy}`, { retryable: true });
+}

@@ -1,0 +1,204 @@
+import { assert } from '@muster/base';
+import { type Instance, isServing } from '@muster/contract';
+import { MusterError, toMusterError } from '@muster/contract/client';
+import type { Balancer, ChoiceOptions, Scheme } from '../pick/balancer.ts';
+import type { Target } from '../pick/outlier-detection.ts';
+import type { RoutedRequest, Subset } from '../route/route.ts';
+import { Attempt } from './attempt.ts';
+import { joinBasePath } from './base-path.ts';
+import type { CallClock, ConnectTimer, Wait } from './connect-timer.ts';
+import type { Connections } from './connections.ts';
+import type { Decoding } from './decompression-errors.ts';
+import type { RetryBudget } from './retry-budget.ts';
+
+/** A request that was sent is retried at most this often. */
+const RETRIES_MAX = 2;
+/** A request tries at most this many ejected instances. */
+const EJECTED_TRIED_MAX = 10;
+
+/** What the calls to one service share. */
+export type Upstream = Pick<Balancer, 'record'> & {
+  readonly clock: CallClock;
+  readonly budget: RetryBudget;
+  readonly connectTimer: ConnectTimer;
+  choose(options: ChoiceOptions): Target | undefined;
+  getConnections(target: Target): Connections;
+};
+
+/** Observes a call, from the wait for the instances through all attempts to the end of the response. */
+export type CallSpan = {
+  /** These headers, with lowercase names, make the span the parent of the instance's spans. */
+  readonly headers: Readonly<Record<string, string>>;
+  /** Records the start of an attempt. */
+  tried(instance: Instance): void;
+  /** Names the instance. Of several attempts that are connecting, the last need not be the one that sends the request. */
+  goesTo(instance: Instance): void;
+  /** Records an attempt that has failed without a response. */
+  attemptFailed(instance: Instance, error: unknown): void;
+  answered(status: number): void;
+  /** Ends the span, without an error if the caller has cancelled the call. Only the first call counts. */
+  end(error?: unknown): void;
+  /** Runs `dispatch` hidden from an instrumentation of undici, whose second `traceparent` would make both invalid. */
+  suppress(dispatch: () => void): void;
+};
+
+const NONE = [] as const;
+/** Nearly all calls have one attempt, and `push` would make room for 17. */
+const append = <T>(list: readonly T[], last: T): readonly T[] =>
+  list.length === 0 ? [last] : [...list, last];
+
+/**
+ * The fourth stage: a request goes from instance to instance until one has received it, and further only if a retry is
+ * safe. Several attempts may be connecting at a time, but only the first that connects sends the request.
+ *
+ * A subclass for each HTTP client moves the bytes: `DispatcherCall` for undici, and the SDK's `AgentCall` for `node:http`.
+ */
+export abstract class Call implements RoutedRequest {
+  readonly scheme: Scheme;
+  readonly method: string;
+  readonly path: string;
+  readonly affinity: string | undefined;
+  /** A tracer sets this before the call starts. A subclass sends its headers, and ends it in `fail`. */
+  span: CallSpan | undefined;
+  /** Tells whether the caller could decompress the response, if the client can find that out. */
+  decoding: Decoding | undefined;
+  #subset: Subset | undefined;
+  #service!: Upstream;
+  #tried: readonly Target[] = NONE;
+  /** The attempts that may still send the request or are doing so. */
+  #attempts: readonly Attempt[] = NONE;
+  #retries = 0;
+  #ejectedTried = 0;
+  #wait: Wait | undefined;
+
+  constructor(scheme: Scheme, method: string, path: string, affinity: string | undefined) {
+    this.scheme = scheme;
+    this.method = method;
+    this.path = path;
+    this.affinity = affinity;
+  }
+
+  /** The source of the request's body has failed, for example because it is an upload that was abandoned. */
+  abstract get hasBodyFailed(): boolean;
+  /** The request can be sent from its start. */
+  abstract get isBodyWhole(): boolean;
+  protected abstract get isIdempotent(): boolean;
+  abstract getHeader(name: string): string | undefined;
+  /** Sends the request to `path` of one instance, and reports what happens to `attempt`. */
+  protected abstract transmit(attempt: Attempt, connections: Connections, path: string): void;
+  /** Reports an error to a caller that has received nothing else yet. */
+  abstract fail(error: Error): void;
+
+  /** Makes the first attempt. The later ones stay within `subset`. */
+  start(service: Upstream, target: Target, subset: Subset | undefined, nowMs: number): void {
+    assert(this.#tried.length === 0, 'a call starts once');
+    this.#service = service;
+    this.#subset = subset;
+    this.#send(target, nowMs);
+  }
+
+  #send(target: Target, nowMs = this.#service.clock.nowMs()): void {
+    assert(!this.#tried.includes(target), 'a retry goes to another instance');
+    this.#tried = append(this.#tried, target);
+    this.span?.tried(target.instance);
+    try {
+      this.#attempt(target, nowMs);
+    } catch (error) {
+      this.span?.attemptFailed(target.instance, error);
+      // The instance's URL or TLS settings are unusable, but another instance may work.
+      if (this.#attempts.length === 0 && !this.#sendAgain(false)) this.fail(toMusterError(error));
+    }
+  }
+
+  #attempt(target: Target, nowMs: number): void {
+    const connections = this.#service.getConnections(target);
+    const path = joinBasePath(connections.prefix, this.path);
+    // The request itself is wrong, so it is not retried.
+    if (path instanceof MusterError) {
+      this.abandon();
+      this.fail(path);
+      return;
+    }
+    if (this.scheme === 'https' && !connections.origin.startsWith('https:'))
+      throw createNotEncryptedError(target);
+    const attempt = new Attempt(this.#service, target, this, nowMs);
+    this.#attempts = append(this.#attempts, attempt);
+    this.#wait?.end();
+    if (this.isBodyWhole) this.#wait = this.#service.connectTimer.start(this, attempt.sinceMs);
+    this.transmit(attempt, connections, path);
+  }
+
+  /** Called when an attempt has a connection. Returns whether it may send the request. */
+  connected(attempt: Attempt): boolean {
+    if (!this.#attempts.includes(attempt)) return false;
+    this.#wait?.end();
+    this.span?.goesTo(attempt.target.instance);
+    if (this.#attempts.length === 1) return true;
+    // The instances that were only slower remain candidates for a retry.
+    const slower = this.#attempts.filter((other) => other !== attempt).map(({ target }) => target);
+    this.#tried = this.#tried.filter((target) => !slower.includes(target));
+    this.#attempts = [attempt];
+    return true;
+  }
+
+  /**
+   * Called after a failure without a response. Returns whether the request goes on at another instance, in which case
+   * the error is not reported.
+   */
+  tryNext(failed: Attempt, retry: 'unsent' | 'sent' | 'never'): boolean {
+    if (!this.#attempts.includes(failed)) return true;
+    this.#attempts = retry === 'never' ? [] : this.#attempts.filter((other) => other !== failed);
+    if ((retry !== 'never' && this.#sendAgain(retry === 'sent')) || this.#attempts.length > 0) return true;
+    this.settled();
+    return false;
+  }
+
+  /** Called when no further attempt can follow. */
+  settled(): void {
+    this.#wait?.end();
+  }
+
+  /** Keeps the attempts that are connecting from sending the request, and makes no further ones. */
+  protected abandon(): void {
+    this.#attempts = NONE;
+    this.settled();
+  }
+
+  #sendAgain(wasSent: boolean): boolean {
+    if (wasSent && !(this.#retries++ < RETRIES_MAX && this.isBodyWhole && this.isIdempotent)) return false;
+    const next = this.#next();
+    // A request that was not sent has put no load on the service.
+    if (!next || (wasSent && !this.#service.budget.spend())) return false;
+    this.#send(next);
+    return true;
+  }
+
+  /** A host that is gone ignores attempts to connect. A slow connection is no reason for a last resort, though. */
+  connectToAnother(): void {
+    const slow = this.#tried.at(-1) as Target;
+    const next = this.#next();
+    if (!next || !isServing(next.instance)) return;
+    // The budget spares a service that is slow to accept connections, which an ejected or stalled instance does not show.
+    if (slow.errorRate(this.#service.clock.nowMs()) === 1 || this.#service.budget.spend()) this.#send(next);
+  }
+
+  #next(): Target | undefined {
+    const next = this.#service.choose({
+      scheme: this.scheme,
+      affinity: this.affinity,
+      subset: this.#subset,
+      not: this.#tried,
+    });
+    const isEjected = next?.isEjected(this.#service.clock.nowMs());
+    return isEjected && this.#ejectedTried++ >= EJECTED_TRIED_MAX ? undefined : next;
+  }
+}
+
+function createNotEncryptedError({ instance }: Target): MusterError {
+  const { service, id, url } = instance;
+  const remedy = 'use http:// in the request to allow unencrypted instances';
+  return new MusterError(
+    'BAD_REQUEST',
+    `https://${service}.muster: ${service}/${id} is registered with ${url}; ${remedy}`,
+  );
+}

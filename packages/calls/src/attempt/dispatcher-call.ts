@@ -1,0 +1,105 @@
+import type { Dispatcher } from 'undici';
+import type { Attempt } from './attempt.ts';
+import { Call } from './call.ts';
+import type { Connections } from './connections.ts';
+import { DECODING, type Decoded } from './decompression-errors.ts';
+import { createForwardingHandler, fail } from './forwarding-handler.ts';
+import { copyHeaders, readHeader } from './headers.ts';
+import { ReplayableBody } from './replayable-body.ts';
+
+export type CallOptions = Dispatcher.DispatchOptions & {
+  /** Requests with the same key go to the same instance while it is serving. */
+  readonly affinity?: string | undefined;
+  /** undici reads this option, although its types omit it. */
+  servername?: string | undefined;
+};
+
+/** These methods are idempotent (RFC 9110, 9.2.2). */
+const IDEMPOTENT: ReadonlySet<string> = new Set([
+  'GET',
+  'HEAD',
+  'OPTIONS',
+  'TRACE',
+  'PUT',
+  'DELETE',
+  'QUERY',
+]);
+/** An idempotency key lets the server recognize a duplicate, which makes a retry safe. */
+const IDEMPOTENCY_KEYS = ['idempotency-key', 'x-idempotency-key'];
+
+/** A call that `fetch` or another user of undici has dispatched. */
+export class DispatcherCall extends Call {
+  readonly #options: CallOptions;
+  readonly #handler: Dispatcher.DispatchHandler;
+  #copied: string[] | undefined;
+  #body!: ReplayableBody;
+
+  /** A request with an `https:` origin goes only to `https` instances. Otherwise the origin is ignored. */
+  constructor(options: CallOptions, handler: Dispatcher.DispatchHandler & Decoded) {
+    const { origin, method, path, affinity } = options;
+    super(/^https:/i.test(String(origin)) ? 'https' : 'http', method, path, affinity);
+    this.decoding = handler[DECODING];
+    this.#options = options;
+    this.#handler = handler;
+  }
+
+  /** The last value names the service and the instance's host. undici copies the list, so attempts can share it. */
+  get #headers(): string[] {
+    return (this.#copied ??= copyHeaders(this.#options.headers, this.span?.headers));
+  }
+
+  getHeader(name: string): string | undefined {
+    return readHeader(this.#headers, name);
+  }
+
+  override start(...how: Parameters<Call['start']>): void {
+    try {
+      this.#copied = this.#headers;
+      this.#body = new ReplayableBody(this.#options.body);
+    } catch (error) {
+      // The headers are malformed.
+      this.fail(error as Error);
+      return;
+    }
+    super.start(...how);
+  }
+
+  protected transmit(
+    attempt: Attempt,
+    { origin, prefix, pool, serviceHeader }: Connections,
+    path: string,
+  ): void {
+    const headers = this.#headers;
+    headers[headers.length - 1] = serviceHeader;
+    // The copy keeps the shape of the original, because adding a property to a spread object is slow in V8.
+    const options = { ...this.#options, origin, path, headers };
+    if (options.servername) options.servername = undefined;
+    if (options.body) options.body = this.#body.forAttempt() ?? null;
+    const handler = createForwardingHandler(this.#handler, attempt, prefix);
+    if (this.span) this.span.suppress(() => pool.dispatch(options, handler));
+    else pool.dispatch(options, handler);
+  }
+
+  fail(error: Error): void {
+    this.span?.end(error);
+    fail(this.#handler, error);
+  }
+
+  override settled(): void {
+    super.settled();
+    this.#body.release();
+  }
+
+  get hasBodyFailed(): boolean {
+    return this.#body.hasFailed;
+  }
+
+  get isBodyWhole(): boolean {
+    return this.#body.isWhole;
+  }
+
+  protected get isIdempotent(): boolean {
+    const hasKey = IDEMPOTENCY_KEYS.some((name) => /[^\s,]/.test(this.getHeader(name) ?? ''));
+    return this.#options.idempotent ?? (IDEMPOTENT.has(this.method) || hasKey);
+  }
+}

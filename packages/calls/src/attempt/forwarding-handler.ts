@@ -1,0 +1,167 @@
+/**
+ * Forwards events from a pool to the request's handler. Handlers have one interface up to undici 7 (Node 24) and another
+ * from undici 8 (Node 26). The pools of undici 7 accept both. Each kind has its own class, because translating would
+ * lose the raw headers.
+ */
+import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
+import type { Dispatcher } from 'undici';
+import type { Attempt } from './attempt.ts';
+import { rewriteLocation } from './redirects.ts';
+import { checkHead } from './response-progress.ts';
+
+type Handler = Dispatcher.DispatchHandler;
+type Controller = Dispatcher.DispatchController;
+type Headers = Dispatcher.ResponseData['headers'];
+
+/** `prefix` is the path of the instance's URL, without a trailing slash. */
+export function createForwardingHandler(handler: Handler, attempt: Attempt, prefix: string): Handler {
+  return handler.onRequestStart
+    ? new ForwardingHandler(handler, attempt, prefix)
+    : new LegacyForwardingHandler(handler as LegacyHandler, attempt, prefix);
+}
+
+/** Reports an error to a handler of either kind that has received no event yet. */
+export function fail(handler: Handler, error: Error): void {
+  if (handler.onRequestStart) handler.onResponseError?.(NOTHING_TO_CONTROL, error);
+  else handler.onError?.(error);
+}
+
+const NOTHING_TO_CONTROL: Controller = {
+  aborted: false,
+  paused: false,
+  reason: null,
+  abort() {},
+  pause() {},
+  resume() {},
+};
+
+class ForwardingHandler implements Handler {
+  readonly #to: Handler;
+  readonly #attempt: Attempt;
+  readonly #prefix: string;
+
+  constructor(to: Handler, attempt: Attempt, prefix: string) {
+    this.#to = to;
+    this.#attempt = attempt;
+    this.#prefix = prefix;
+  }
+
+  onRequestStart(controller: Controller, context: unknown): void {
+    this.#attempt.connected();
+    this.#to.onRequestStart?.(controller, context);
+    this.#attempt.sent();
+  }
+
+  onRequestUpgrade(controller: Controller, status: number, headers: Headers, socket: Duplex): void {
+    this.#attempt.upgraded(status, headers, socket as Socket);
+    this.#to.onRequestUpgrade?.(controller, status, headers, socket);
+  }
+
+  onResponseStarted(): void {
+    this.#to.onResponseStarted?.();
+  }
+
+  onResponseStart(controller: Controller, status: number, headers: Headers, text?: string): void {
+    checkHead(status, headers);
+    this.#attempt.answered(status, headers);
+    rewriteLocation(this.#prefix, status, controller.rawHeaders, headers);
+    this.#to.onResponseStart?.(controller, status, headers, text);
+  }
+
+  onResponseData(controller: Controller, chunk: Buffer): void {
+    this.#attempt.received();
+    this.#to.onResponseData?.(controller, chunk);
+  }
+
+  onResponseEnd(controller: Controller, trailers: Headers): void {
+    this.#attempt.finished();
+    this.#to.onResponseEnd?.(controller, trailers);
+  }
+
+  onResponseError(controller: Controller, error: Error): void {
+    if (this.#attempt.failed(error, controller?.aborted === true, controller?.paused === true)) return;
+    this.#to.onResponseError?.(controller ?? NOTHING_TO_CONTROL, error);
+  }
+}
+
+/** The handler interface of undici 6 and 7, whose own types are incomplete. */
+type LegacyHandler = {
+  onConnect(abort: (reason?: Error) => void, context?: unknown): void;
+  onResponseStarted?(): void;
+  onHeaders(status: number, headers: Buffer[], resume: () => void, text: string): boolean;
+  onUpgrade(status: number, headers: Buffer[] | string[] | null, socket: Duplex): void;
+  onData(chunk: Buffer): boolean;
+  onComplete(trailers: string[] | null): void;
+  onError(error: Error): void;
+  onBodySent?(chunk: unknown, total?: unknown): void;
+  onRequestSent?(): void;
+};
+
+class LegacyForwardingHandler implements LegacyHandler {
+  readonly #to: LegacyHandler;
+  readonly #attempt: Attempt;
+  readonly #prefix: string;
+  #isAborted = false;
+  #isPaused = false;
+
+  constructor(to: LegacyHandler, attempt: Attempt, prefix: string) {
+    this.#to = to;
+    this.#attempt = attempt;
+    this.#prefix = prefix;
+  }
+
+  onConnect(abort: (reason?: Error) => void, context?: unknown): void {
+    this.#attempt.connected();
+    const own = (reason?: Error) => {
+      this.#isAborted = true;
+      abort(reason);
+    };
+    this.#to.onConnect(own, context);
+    this.#attempt.sent();
+  }
+
+  onResponseStarted(): void {
+    this.#to.onResponseStarted?.();
+  }
+
+  onHeaders(status: number, headers: Buffer[], resume: () => void, text: string): boolean {
+    checkHead(status, headers);
+    this.#attempt.answered(status, headers);
+    rewriteLocation(this.#prefix, status, headers);
+    const own = () => {
+      this.#isPaused = false;
+      resume();
+    };
+    this.#isPaused = this.#to.onHeaders(status, headers, own, text) === false;
+    return !this.#isPaused;
+  }
+
+  onUpgrade(status: number, headers: Buffer[] | string[] | null, socket: Duplex): void {
+    this.#attempt.upgraded(status, headers, socket as Socket);
+    this.#to.onUpgrade(status, headers, socket);
+  }
+
+  onData(chunk: Buffer): boolean {
+    this.#attempt.received();
+    this.#isPaused = this.#to.onData(chunk) === false;
+    return !this.#isPaused;
+  }
+
+  onComplete(trailers: string[] | null): void {
+    this.#attempt.finished();
+    this.#to.onComplete(trailers);
+  }
+
+  onError(error: Error): void {
+    if (!this.#attempt.failed(error, this.#isAborted, this.#isPaused)) this.#to.onError(error);
+  }
+
+  onBodySent(chunk: unknown, total?: unknown): void {
+    this.#to.onBodySent?.(chunk, total);
+  }
+
+  onRequestSent(): void {
+    this.#to.onRequestSent?.();
+  }
+}

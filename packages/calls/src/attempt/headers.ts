@@ -1,0 +1,59 @@
+import { DEFAULT_NAMESPACE } from '@muster/contract';
+import { type Dispatcher, errors } from 'undici/index.js';
+
+/** A request carries `NAMESPACE/SERVICE@HOST` in this header. A 421 carries it too, unlike one from the application. */
+export const SERVICE_HEADER = 'muster-service';
+export const MISDIRECTED = 421;
+
+/** Returns the part of the header before the `@`. */
+export const qualifyName = (namespace: string | undefined, service: string): string =>
+  `${encodeURIComponent(namespace ?? DEFAULT_NAMESPACE)}/${encodeURIComponent(service)}`;
+
+/** Headers as either kind of handler gets them: by lowercase name, or as a list of alternating names and values. */
+export type RawHeaders = Readonly<Record<string, unknown>> | readonly unknown[] | null;
+
+type Given = Dispatcher.DispatchOptions['headers'];
+
+/**
+ * Copies a request's headers into a list of alternating names and values, which every attempt can read. `Host` is left
+ * out, because undici would expect that name in the instance's certificate. The list ends with the header for the service,
+ * whose value is still empty. It replaces any that a proxy has copied from its own request, and so do the headers of `trace`.
+ */
+export function copyHeaders(given: Given, trace?: Readonly<Record<string, string>>): string[] {
+  if (!given && !trace) return [SERVICE_HEADER, ''];
+  const headers: NonNullable<Given> = given ?? [];
+  const list: unknown[] = trace ? Object.entries(trace).flat() : [];
+  const add = (name: unknown, value: unknown) => {
+    const lower = String(name).toLowerCase();
+    if (lower !== 'host' && lower !== SERVICE_HEADER && !(trace && Object.hasOwn(trace, lower)))
+      list.push(name, value);
+  };
+  if (Array.isArray(headers) && !Array.isArray(headers[0])) {
+    if (headers.length % 2 !== 0) throw malformed();
+    for (let i = 0; i < headers.length; i += 2) add(headers[i], headers[i + 1]);
+  } else {
+    const pairs = Symbol.iterator in headers ? headers : Object.entries(headers);
+    for (const pair of pairs as Iterable<unknown>) {
+      if (!Array.isArray(pair) || pair.length !== 2) throw malformed();
+      add(pair[0], pair[1]);
+    }
+  }
+  list.push(SERVICE_HEADER, '');
+  return list as string[];
+}
+
+const malformed = () => new errors.InvalidArgumentError('expected a name and a value for each header');
+
+/** Returns the values of a header, joined by commas. */
+export function readHeader(headers: RawHeaders, name: string): string | undefined {
+  if (!Array.isArray(headers)) return (headers as Record<string, unknown> | null)?.[name]?.toString();
+  let values: string | undefined;
+  for (let i = 0; i < headers.length; i += 2)
+    if (isNamed(headers[i], name))
+      values = values === undefined ? `${headers[i + 1] ?? ''}` : `${values},${headers[i + 1] ?? ''}`;
+  return values;
+}
+
+/** Comparing the lengths first spares decoding most names. */
+const isNamed = (header: string | Buffer, name: string): boolean =>
+  header.length === name.length && String(header).toLowerCase() === name;

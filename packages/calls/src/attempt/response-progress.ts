@@ -1,0 +1,86 @@
+import type { Outcome } from '../pick/outlier-detection.ts';
+import { MISDIRECTED, type RawHeaders, readHeader, SERVICE_HEADER } from './headers.ts';
+
+/** A streamed response or a WebSocket that has lasted this long is a success, however it ends. */
+const STREAM_STABLE_MS = 5_000;
+
+/** What ended a response before it was complete: the caller on purpose, a timeout, or the connection. */
+export type Ending = 'cancelled' | 'timeout' | 'cut';
+
+/** Responses of these types may be silent for any length of time. */
+const STREAM_TYPES = /event-stream|ndjson|jsonl|json-seq|stream\+json|stream=|x-mixed-replace/i;
+
+/** Servers compress a body once, and a proxy at most once more. */
+const CODINGS_MAX = 2;
+
+/** Throws if the head of a response that is no upgrade is not fit to be passed on. The pool then fails the request. */
+export function checkHead(status: number, headers: RawHeaders): void {
+  if (status === 101) throw new Error('the instance switched protocols although no upgrade took place');
+  const codings = readHeader(headers, 'content-encoding')?.split(',').length ?? 0;
+  if (codings > CODINGS_MAX)
+    throw new Error(
+      `the instance's response has ${codings} content codings; expected at most ${CODINGS_MAX}`,
+    );
+}
+
+/** Follows a response from its headers on, to tell whose fault it is if the response does not complete. */
+export class ResponseProgress {
+  readonly status: number;
+  /** The time from the request to the headers. */
+  readonly latencyMs: number;
+  readonly #headers: RawHeaders;
+  readonly #beganMs: number;
+  /** The time at which the last part arrived. */
+  heardMs: number;
+
+  constructor(status: number, headers: RawHeaders, sinceMs: number, nowMs: number) {
+    this.status = status;
+    this.latencyMs = nowMs - sinceMs;
+    this.#headers = headers;
+    this.#beganMs = this.heardMs = nowMs;
+  }
+
+  received(nowMs: number): void {
+    this.heardMs = nowMs;
+  }
+
+  get complete(): Outcome {
+    if (this.status < 300 || this.status === 304) return 'answered';
+    return this.status < 400 ? 'redirected' : this.status === 429 ? 'throttled' : 'refused';
+  }
+
+  /** Whether a server of another service has refused the request unread. */
+  get isMisdirected(): boolean {
+    return this.status === MISDIRECTED && this.#header(SERVICE_HEADER) !== undefined;
+  }
+
+  get isEncoded(): boolean {
+    return this.#header('content-encoding') !== undefined;
+  }
+
+  get isWebSocket(): boolean {
+    return this.#header('upgrade')?.toLowerCase() === 'websocket';
+  }
+
+  /** `isPaused` means that the caller was not reading, so that the instance could not send more. */
+  incomplete(ending: Ending, isPaused: boolean, nowMs: number): Outcome {
+    const hasLength = this.#header('content-length') !== undefined;
+    const flowedMs = this.heardMs - this.#beganMs;
+    const silentMs = nowMs - this.heardMs;
+    const isLabelled = this.isWebSocket || STREAM_TYPES.test(this.#header('content-type') ?? '');
+    const isStream = !hasLength && (isLabelled || flowedMs >= STREAM_STABLE_MS);
+    // Every stream ends somehow, and proxies often cut those that have lasted.
+    if (isStream && (ending !== 'cut' || nowMs - this.#beganMs >= STREAM_STABLE_MS)) return this.complete;
+    if (ending === 'cancelled') {
+      if (isPaused || silentMs <= this.latencyMs + flowedMs) return this.complete;
+      // The caller had been waiting. Without a length, it may have been following a quiet stream.
+      return hasLength ? 'aborted' : 'unclear';
+    }
+    if (isPaused) return 'unclear';
+    return ending === 'cut' || silentMs > flowedMs ? 'broken' : 'unclear';
+  }
+
+  #header(name: string): string | undefined {
+    return readHeader(this.#headers, name);
+  }
+}

@@ -1,0 +1,19 @@
+export { type Attempt, getErrorCode } from './attempt/attempt.ts';
+export { Call, type CallSpan } from './attempt/call.ts';
+export { type Connections, INSTANCE_CONNECT_TIMEOUT_MS } from './attempt/connections.ts';
+export { DECODING, type Decoded, isCorrupt } from './attempt/decompression-errors.ts';
+export { type CallOptions, DispatcherCall } from './attempt/dispatcher-call.ts';
+export { copyHeaders, MISDIRECTED, qualifyName, readHeader, SERVICE_HEADER } from './attempt/headers.ts';
+export { rewriteLocation } from './attempt/redirects.ts';
+export { REPLAY_BYTES_MAX } from './attempt/replayable-body.ts';
+export type { Explanation, Scheme } from './pick/balancer.ts';
+export type { Route, RoutedRequest, Subset } from './route/route.ts';
+export { formatList, ServicePool, type ServicePoolOptions } from './service-pool.ts';
+export { createFixedSource, ListSource } from './source/list-source.ts';
+export {
+  PROBE_INTERVAL_MS,
+  type Probe,
+  type ProbeResult,
+  RetainingSource,
+} from './source/retaining-source.ts';
+export type { Instance, Source } from './source/source.ts';

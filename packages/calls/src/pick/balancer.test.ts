@@ -1,0 +1,428 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ManualClock, Prng } from '@muster/base';
+import { fc } from '../../../../test/support/fast-check.ts';
+import { RetryBudget } from '../attempt/retry-budget.ts';
+import type { Instance } from '../source/source.ts';
+import { Balancer } from './balancer.ts';
+import { CONSECUTIVE_FAILURES, EJECTION, type Target } from './outlier-detection.ts';
+
+const instance = (id: string, more: Partial<Instance> = {}): Instance => ({
+  service: 'orders',
+  id,
+  url: `http://${id}/`,
+  status: 'up',
+  health: 'unknown',
+  weight: 1,
+  tags: [],
+  metadata: {},
+  createRevision: 1,
+  modRevision: 1,
+  ...more,
+});
+
+const many = (count: number, more: Partial<Instance> = {}) =>
+  Array.from({ length: count }, (_, i) => instance(`${more.zone ?? 'i'}-${i}`, more));
+
+function balancerWith(zone?: string) {
+  const clock = new ManualClock();
+  const balancer = new Balancer({ clock, prng: new Prng(7), zone });
+  const choose = (view: readonly Instance[], options = {}) => balancer.choose(view, options) as Target;
+  /** Counts the requests that each instance gets when they are made one at a time. */
+  const spread = (view: readonly Instance[], calls = 2_000) => {
+    const counts: Record<string, number> = {};
+    for (let i = 0; i < calls; i++) {
+      const { id } = choose(view).instance;
+      counts[id] = (counts[id] ?? 0) + 1;
+    }
+    return counts;
+  };
+  const hear = (target: Target, outcome: Parameters<Balancer['record']>[1], tookMs = 0) => {
+    const sinceMs = clock.nowMs();
+    clock.advance(tookMs);
+    balancer.record(target, outcome, sinceMs);
+  };
+  /** Returns the balancer's record of this instance. */
+  const findTarget = (view: readonly Instance[], id: string) => {
+    for (let i = 0; i < 10_000; i++) {
+      const target = choose(view);
+      if (target.instance.id === id) return target;
+    }
+    return assert.fail(`${id} is never chosen`);
+  };
+  return { balancer, clock, choose, spread, hear, findTarget };
+}
+
+const near = (count: number | undefined, expected: number) =>
+  assert.ok(Math.abs((count ?? 0) - expected) < expected * 0.15 + 1, `${count}, expected about ${expected}`);
+
+test('a balancer gives each instance calls by its weight', () => {
+  const view = [instance('a'), instance('b', { weight: 3 }), instance('none', { weight: 0 })];
+  const { a, b, none } = balancerWith().spread(view);
+  near(a, 500);
+  near(b, 1_500);
+  assert.equal(none, undefined);
+});
+
+test('a balancer keeps the work in flight even', () => {
+  const view = many(10);
+  const { balancer, choose } = balancerWith();
+  for (let i = 0; i < 1_000; i++) choose(view).inFlight++;
+  const busy = balancer.explain(view).instances.map(({ inFlight }) => inFlight);
+  assert.ok(Math.max(...busy) - Math.min(...busy) <= 5, String(busy));
+});
+
+test('a balancer gives a slow instance less', () => {
+  const two = many(2);
+  const { choose, hear, findTarget } = balancerWith();
+  const slow = findTarget(two, 'i-0');
+  const quick = findTarget(two, 'i-1');
+  for (let i = 0; i < 2; i++) {
+    hear(slow, 'answered', 500);
+    hear(quick, 'answered', 5);
+  }
+  for (let i = 0; i < 20; i++) assert.equal(choose(two), quick);
+});
+
+test('a slow first request does not starve an instance', () => {
+  const two = many(2);
+  const { choose, hear, spread } = balancerWith();
+  for (let i = 0; i < 50; i++) hear(choose(two), 'answered', i === 0 ? 100 : 1);
+  near(spread(two)['i-0'], 1_000);
+});
+
+test('an instance that turns to quick refusals does not attract calls', () => {
+  const view = many(2);
+  const { clock, choose, hear, spread, findTarget } = balancerWith();
+  const refusing = findTarget(view, 'i-0');
+  for (const target of [refusing, findTarget(view, 'i-1')]) hear(target, 'answered', 50);
+  for (let i = 0; i < 2_000; i++) {
+    const target = choose(view);
+    if (target === refusing) hear(target, 'refused', 1);
+    else hear(target, 'answered', 50);
+  }
+  assert.ok((spread(view)['i-0'] ?? 0) < 1_100);
+  clock.advance(5_000);
+  near(spread(view)['i-0'], 1_000);
+});
+
+test('a balancer tries one that was slow again after a while', () => {
+  const view = many(2);
+  const { clock, choose, hear, findTarget } = balancerWith();
+  const [slow, quick] = [findTarget(view, 'i-0'), findTarget(view, 'i-1')];
+  for (const target of [slow, slow, quick, quick]) hear(target, 'answered', target === slow ? 500 : 5);
+  let last = '';
+  for (let i = 0; i < 60 && last !== 'i-0'; i++) {
+    clock.advance(1_000);
+    const target = choose(view);
+    last = target.instance.id;
+    hear(target, 'answered', 5);
+  }
+  assert.equal(last, 'i-0');
+});
+
+test('a balancer stays in its own zone while that can carry its share, and gives the rest away when it is thin', () => {
+  const even = [...many(3, { zone: 'east' }), ...many(3, { zone: 'west' })];
+  const { spread } = balancerWith('east');
+  assert.deepEqual(Object.keys(spread(even)).sort(), ['east-0', 'east-1', 'east-2']);
+  const thin = [...many(1, { zone: 'east' }), ...many(3, { zone: 'west' })];
+  near(spread(thin)['east-0'], 1_000);
+  const west = many(3, { zone: 'west' });
+  near(spread(west)['west-0'], 667);
+  near(balancerWith().spread(even)['west-1'], 333);
+});
+
+test('a balancer leaves out at once whoever cannot be reached, and after failures in a row whoever answers with them', () => {
+  const view = many(4);
+  const { clock, hear, spread, findTarget } = balancerWith();
+  hear(findTarget(view, 'i-0'), 'unreachable');
+  const failing = findTarget(view, 'i-1');
+  for (let i = 1; i < CONSECUTIVE_FAILURES; i++) hear(failing, 'failed');
+  assert.deepEqual(Object.keys(spread(view)).sort(), ['i-2', 'i-3']);
+  // Errors alone are forgotten sooner than an ejection ends.
+  clock.advance(10_000);
+  assert.deepEqual(Object.keys(spread(view)).sort(), ['i-1', 'i-2', 'i-3']);
+  hear(failing, 'failed');
+  assert.deepEqual(Object.keys(spread(view)).sort(), ['i-2', 'i-3']);
+  clock.advance(EJECTION.firstMs);
+  assert.equal(Object.keys(spread(view)).length, 4);
+  // The instance fails again after its ejection, so the next ejection lasts longer.
+  hear(findTarget(view, 'i-0'), 'unreachable');
+  clock.advance(EJECTION.firstMs);
+  assert.equal(spread(view)['i-0'], undefined);
+});
+
+test('a balancer takes back whoever was registered anew, and forgives for an answer, but not for an old one', () => {
+  const view = many(4);
+  const { balancer, clock, hear, spread, findTarget } = balancerWith();
+  const target = findTarget(view, 'i-0');
+  const longAgo = clock.nowMs();
+  clock.advance(100);
+  hear(target, 'unreachable');
+  balancer.record(target, 'answered', longAgo);
+  clock.advance(15_000);
+  assert.equal(spread(view)['i-0'], undefined);
+  hear(target, 'answered');
+  assert.ok(spread(view)['i-0']);
+  hear(target, 'unreachable');
+  assert.equal(spread(view)['i-0'], undefined);
+  assert.ok(spread([instance('i-0', { createRevision: 9 }), ...view.slice(1)])['i-0']);
+});
+
+test('a balancer prefers those that work even where half are left out already', () => {
+  const view = many(3);
+  const { hear, spread, findTarget } = balancerWith();
+  const dead = [findTarget(view, 'i-0'), findTarget(view, 'i-1')];
+  for (const target of dead) hear(target, 'unreachable');
+  assert.deepEqual(Object.keys(spread(view)), ['i-2']);
+});
+
+test('a balancer calls suspect and draining instances only when nobody else is left', () => {
+  const draining = instance('draining', { status: 'draining' });
+  const suspect = instance('suspect', { suspect: true });
+  const critical = instance('critical', { health: 'critical' });
+  const never = instance('starting', { status: 'starting' });
+  const { balancer, choose, spread } = balancerWith();
+  const order = [instance('up'), suspect, critical, draining];
+  for (const [i, { id }] of order.entries()) {
+    assert.deepEqual(Object.keys(spread([never, ...order.slice(i)], 50)), [id]);
+  }
+  assert.equal(balancer.choose([never]), undefined);
+  const up = choose(order);
+  assert.equal(choose(order, { not: [up] }).instance.id, 'suspect');
+});
+
+test('a balancer says why an instance was chosen, and which get nothing', () => {
+  const view = [
+    ...many(3),
+    instance('late', { status: 'starting' }),
+    instance('old', { status: 'draining' }),
+  ];
+  const { balancer, choose, hear, findTarget } = balancerWith();
+  hear(findTarget(view, 'i-1'), 'unreachable');
+  const { instance: chosen } = choose(view);
+  const { instances, last } = balancer.explain(view);
+  assert.equal(last?.instance, chosen);
+  assert.match(
+    last?.why ?? '',
+    /^the less loaded of two drawn by weight, with 0 calls in flight; i-\d had 0$/,
+  );
+  assert.deepEqual(
+    instances.map(({ instance, called, why }) => [instance.id, called, why]),
+    [
+      ['i-0', true, 'serving'],
+      ['i-1', false, 'left out after no connection, for 30 s more'],
+      ['i-2', true, 'serving'],
+      ['late', false, 'its status is starting'],
+      ['old', false, 'draining: called when no other is left'],
+    ],
+  );
+});
+
+const instances = fc.uniqueArray(
+  fc.record({
+    id: fc.integer({ min: 0, max: 50 }).map(String),
+    weight: fc.constantFrom(0, 0.5, 1, 1, 10),
+    status: fc.constantFrom('up', 'up', 'up', 'draining', 'starting', 'maintenance'),
+    zone: fc.constantFrom('a', 'b', 'c'),
+    health: fc.constantFrom('passing', 'critical'),
+  }),
+  { selector: ({ id }) => id, maxLength: 20 },
+);
+
+test('whatever fails, somebody is called as long as anybody can be, and at most half are left out', () => {
+  fc.assert(
+    fc.property(
+      instances,
+      fc.integer(),
+      fc.array(fc.constantFrom('answered', 'failed', 'unreachable', 'aborted'), { maxLength: 200 }),
+      (described, seed, outcomes) => {
+        const view = described.map(({ id, ...more }) => instance(id, more as Partial<Instance>));
+        const clock = new ManualClock();
+        const balancer = new Balancer({ clock, prng: new Prng(seed), zone: 'a' });
+        const callable = view.filter((i) => i.weight > 0 && (i.status === 'up' || i.status === 'draining'));
+        const up = callable.filter(({ status }) => status === 'up');
+        for (const outcome of outcomes) {
+          const target = balancer.choose(view);
+          assert.equal(target !== undefined, callable.length > 0);
+          if (!target) return;
+          assert.ok(callable.includes(target.instance));
+          assert.ok(up.length === 0 || up.includes(target.instance));
+          const second = balancer.choose(view, { not: [target] });
+          assert.ok(second !== target);
+          assert.equal(second !== undefined, callable.length > 1);
+          clock.advance(10);
+          balancer.record(target, outcome, clock.nowMs() - 10);
+          const out = balancer.explain(view).instances.filter(({ why }) => why.startsWith('left out'));
+          assert.ok(out.length <= up.length / 2);
+        }
+      },
+    ),
+  );
+});
+
+test('an affinity keeps its instance, and only the keys of one that goes are moved', () => {
+  fc.assert(
+    fc.property(fc.integer({ min: 2, max: 30 }), fc.nat(), (count, gone) => {
+      const view = many(count);
+      const { choose } = balancerWith();
+      const owners = (among: readonly Instance[]) =>
+        Array.from({ length: 200 }, (_, key) => choose(among, { affinity: `customer-${key}` }).instance);
+      const before = owners(view);
+      const leaver = view[gone % count] as Instance;
+      const after = owners(view.filter((i) => i !== leaver));
+      for (const [key, owner] of before.entries()) if (owner !== leaver) assert.equal(after[key], owner);
+    }),
+    { numRuns: 30 },
+  );
+  const { choose } = balancerWith();
+  const view = [instance('light'), instance('heavy', { weight: 3 })];
+  const keys = Array.from({ length: 4_000 }, (_, key) => choose(view, { affinity: `${key}` }).instance.id);
+  near(keys.filter((id) => id === 'heavy').length, 3_000);
+});
+
+test('second attempts are a part of the calls of the last while, and a few always', () => {
+  const clock = new ManualClock();
+  const budget = new RetryBudget(clock);
+  const spent = () => {
+    let count = 0;
+    while (budget.spend()) count++;
+    return count;
+  };
+  assert.equal(spent(), 100);
+  clock.advance(1_000);
+  assert.equal(spent(), 10);
+  for (let i = 0; i < 1_000; i++) budget.earn();
+  near(spent(), 200);
+  for (let i = 0; i < 1_000; i++) budget.earn();
+  clock.advance(100_000);
+  near(spent(), 100 + 20);
+});
+
+/** A balancer whose instances have all failed, except the one named `well`. */
+function withOneWell(view: readonly Instance[], zone?: string) {
+  const rig = balancerWith(zone);
+  const failed: Target[] = [];
+  // Every instance owns some key, whatever its zone.
+  for (let key = 0; failed.length < view.length - 1; key++) {
+    const target = rig.choose(view, { affinity: `${key}` });
+    if (target.instance.id !== 'well' && !failed.includes(target)) failed.push(target);
+  }
+  for (const target of failed) rig.hear(target, 'unreachable');
+  return { ...rig, failed };
+}
+
+test('a failing zone does not keep its calls from a healthy instance in another', () => {
+  const view = [...many(2, { zone: 'a' }), instance('well', { zone: 'b' })];
+  assert.deepEqual(withOneWell(view, 'a').spread(view), { well: 2000 });
+});
+
+test('a key moves on from an owner that fails although half are left out already', () => {
+  const view = [...many(2), instance('well')];
+  const { choose } = withOneWell(view);
+  for (let key = 0; key < 100; key++) assert.equal(choose(view, { affinity: `${key}` }).instance.id, 'well');
+});
+
+test('one instance gets all calls if all others fail, although half of those are not left out', () => {
+  assert.deepEqual(withOneWell([...many(9), instance('well')]).spread([...many(9), instance('well')]), {
+    well: 2000,
+  });
+});
+
+test('the first instance to recover from a common outage does not get all calls', () => {
+  const view = many(10);
+  const { choose, hear, spread } = balancerWith();
+  for (let i = 0; i < 200; i++) hear(choose(view), 'failed');
+  for (let i = 0; i < 200; i++) hear(choose(view), 'answered', 1);
+  assert.ok(Math.max(...Object.values(spread(view))) < 700);
+});
+
+test('errors that all instances have alike leave the calls spread', () => {
+  for (const [outcome, chance] of [
+    ['failed', 0.1],
+    ['refused', 0.5],
+    ['throttled', 0.3],
+  ] as const) {
+    const view = many(5);
+    const { choose, hear } = balancerWith();
+    const prng = new Prng(3);
+    const counts = new Map<Target, number>();
+    for (let i = 0; i < 20_000; i++) {
+      const target = choose(view);
+      counts.set(target, (counts.get(target) ?? 0) + 1);
+      hear(target, prng.chance(chance) ? outcome : 'answered', 5);
+    }
+    for (const count of counts.values())
+      assert.ok(count > 2_000 && count < 6_000, `${outcome}: ${[...counts.values()]}`);
+  }
+});
+
+test('a retry goes to an instance that does not fail, even if that is a last resort', () => {
+  for (const more of [{}, { status: 'draining' } as const]) {
+    const view = [...many(9), instance('well', more)];
+    const { choose, failed } = withOneWell(view);
+    for (const not of failed) assert.equal(choose(view, { not: [not] }).instance.id, 'well');
+  }
+});
+
+test('the failures of an instance are forgotten when it moves to another URL', () => {
+  const view = [instance('moved'), instance('well')];
+  const moved = [instance('moved', { url: 'http://elsewhere/' }), instance('well')];
+  assert.ok(withOneWell(view).spread(moved).moved);
+});
+
+test('the explanation is for the scheme of the last request', () => {
+  const view = [instance('web'), instance('cache', { url: 'redis://cache' })];
+  const { balancer, choose } = balancerWith();
+  const reasons = () => balancer.explain(view).instances.map(({ called, why }) => [called, why]);
+  choose(view, { scheme: 'http' });
+  assert.deepEqual(reasons(), [
+    [true, 'serving'],
+    [false, 'its url does not fit a request over http'],
+  ]);
+  choose(view);
+  assert.deepEqual(reasons(), [
+    [true, 'serving'],
+    [true, 'serving'],
+  ]);
+});
+
+test('aborts count as timeouts only if they come one after another, after the same wait', () => {
+  const isEjectedAfter = (waitsMs: readonly number[], pauseMs: number) => {
+    const { balancer, clock, choose } = balancerWith();
+    const target = choose(many(1));
+    for (const waitedMs of waitsMs) {
+      clock.advance(pauseMs);
+      balancer.record(target, 'aborted', clock.nowMs() - waitedMs);
+    }
+    return target.isEjected(clock.nowMs());
+  };
+  assert.equal(isEjectedAfter([200, 203, 201, 206, 200, 202], 200), true);
+  assert.equal(isEjectedAfter([1000, 1900, 1300, 1700, 1100, 1500, 2000], 2000), false);
+  assert.equal(isEjectedAfter(Array(10).fill(1000), 0), false);
+  assert.equal(isEjectedAfter(Array(10).fill(5), 200), false);
+});
+
+test('long polls keep other calls out of their zone only until one has been answered', () => {
+  const view = [instance('home', { zone: 'a' }), instance('away', { zone: 'b' })];
+  const { clock, choose, spread } = balancerWith('a');
+  const home = choose(view);
+  for (let i = 0; i < 3; i++) home.requestStarted(clock.nowMs());
+  clock.advance(500);
+  assert.deepEqual(spread(view), { away: 2000 });
+  clock.advance(1000);
+  assert.equal(choose(view), home);
+  home.requestStarted(clock.nowMs());
+  home.responded();
+  clock.advance(500);
+  assert.deepEqual(spread(view), { home: 2000 });
+});
+
+test('a retry with an affinity key does not return to a suspect that it has tried', () => {
+  const view = [instance('registered'), instance('expired', { suspect: true })];
+  const { choose, hear } = balancerWith();
+  const registered = choose(view);
+  const expired = choose(view, { not: [registered] });
+  hear(registered, 'unreachable');
+  assert.equal(choose(view, { affinity: 'key', not: [expired] }), registered);
+});

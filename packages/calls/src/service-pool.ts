@@ -1,0 +1,176 @@
+import { type Chance, longTimers } from '@muster/base';
+import { instanceIdentity } from '@muster/contract';
+import { closedError, Listeners, MusterError, type Off } from '@muster/contract/client';
+// Bun replaces the bare name `undici` with a module of its own, whose dispatchers lack their methods.
+import { Dispatcher } from 'undici/index.js';
+import type { Call, Upstream } from './attempt/call.ts';
+import { type CallClock, ConnectTimer } from './attempt/connect-timer.ts';
+import { type ConnectionOptions, Connections } from './attempt/connections.ts';
+import { type CallOptions, DispatcherCall } from './attempt/dispatcher-call.ts';
+import { RetryBudget } from './attempt/retry-budget.ts';
+import { Balancer, type ChoiceOptions, type Explanation } from './pick/balancer.ts';
+import type { Outcome, Target } from './pick/outlier-detection.ts';
+import type { Route, Subset } from './route/route.ts';
+import type { Instance, Source } from './source/source.ts';
+
+/** An error message lists at most this many instances or names. */
+const LISTED_MAX = 20;
+
+export type ServicePoolOptions = ConnectionOptions & {
+  /** Without a route, every request may reach every instance. */
+  readonly route?: Route;
+  /** The caller's zone, whose instances it prefers while they have capacity. */
+  readonly zone?: string | undefined;
+  /** Resolves with the end of the error message for a source without instances. It must not reject. */
+  readonly describeEmpty?: (service: string) => Promise<string>;
+  /** These replace time and chance, so that `test/tools/sim/calls` can run the calls on virtual time. */
+  readonly clock?: CallClock;
+  readonly prng?: Chance;
+};
+
+/**
+ * Takes each request for one service through the four stages: source, route, pick and attempt. It is a dispatcher of
+ * undici. A request that no instance may receive fails with `NO_INSTANCE`, and one after `close` with `CLOSED`.
+ *
+ * @example
+ * const orders = new ServicePool('orders', createFixedSource('orders', [{ url: 'http://10.0.0.7:8080' }]));
+ * const { statusCode, body } = await orders.request({ method: 'GET', path: '/orders/7' });
+ */
+export class ServicePool extends Dispatcher implements Upstream {
+  readonly clock: CallClock;
+  readonly budget: RetryBudget;
+  readonly connectTimer: ConnectTimer;
+  readonly closed = new Listeners<void>();
+  readonly #name: string;
+  readonly #source: Source;
+  readonly #options: ServicePoolOptions;
+  readonly #balancer: Balancer;
+  /** The connection pools, by instance identity. */
+  readonly #connections = new Map<string, Connections>();
+  readonly #off: Off;
+  #isClosed = false;
+
+  constructor(name: string, source: Source, options: ServicePoolOptions = {}) {
+    super();
+    const { clock = createSystemClock(), prng = { float: Math.random }, zone } = options;
+    this.clock = clock;
+    this.budget = new RetryBudget(clock);
+    this.connectTimer = new ConnectTimer(clock);
+    this.#name = name;
+    this.#source = source;
+    this.#options = options;
+    this.#balancer = new Balancer({ clock, prng, zone });
+    this.#off = source.on('change', ({ changed, removed }) => {
+      for (const { instance } of removed) this.#disconnect(instanceIdentity(instance));
+      for (const { after } of changed) if (after.status !== 'up') this.#disconnect(instanceIdentity(after));
+    });
+  }
+
+  override dispatch(options: CallOptions, handler: Dispatcher.DispatchHandler): boolean {
+    this.start(new DispatcherCall(options, handler));
+    return true;
+  }
+
+  /** Routes a call and picks its first instance, or fails the call. */
+  start(call: Call): void {
+    const nowMs = this.clock.nowMs();
+    const instances = this.#source.all;
+    let subset: Subset | undefined;
+    let target: Target | undefined;
+    try {
+      if (this.#isClosed) throw closedError('the view');
+      subset = this.#options.route?.(call, instances);
+      target = this.#balancer.choose(
+        instances,
+        { scheme: call.scheme, affinity: call.affinity, subset },
+        nowMs,
+      );
+      this.budget.earn();
+    } catch (error) {
+      queueMicrotask(() => call.fail(error as Error));
+      return;
+    }
+    if (target) call.start(this, target, subset, nowMs);
+    else {
+      const explanation = this.explain();
+      const described = instances.length === 0 ? this.#options.describeEmpty?.(this.#name) : '';
+      void Promise.resolve(described).then((end) =>
+        call.fail(createNoInstanceError(this.#name, explanation, end)),
+      );
+    }
+  }
+
+  /** Picks an instance for a client that connects by itself. The route sees an empty method and path, and no headers. */
+  pick(affinity?: string): Instance {
+    const request = { method: '', path: '', affinity, getHeader: () => undefined };
+    const target = this.choose({ affinity, subset: this.#options.route?.(request, this.#source.all) });
+    if (!target) throw createNoInstanceError(this.#name, this.explain());
+    return target.instance;
+  }
+
+  explain(): Explanation {
+    return this.#balancer.explain(this.#source.all);
+  }
+
+  choose(options: ChoiceOptions): Target | undefined {
+    return this.#balancer.choose(this.#source.all, options);
+  }
+
+  /** Records an outcome, as `Balancer.record` does. */
+  record(target: Target, outcome: Outcome, sinceMs: number, latencyMs?: number, nowMs?: number): void {
+    this.#balancer.record(target, outcome, sinceMs, latencyMs, nowMs);
+    if (outcome === 'absent') this.#source.reportAbsent?.(target.instance);
+  }
+
+  getConnections(target: Target): Connections {
+    const { instance, identity } = target;
+    const known = this.#connections.get(identity);
+    if (known && known.url === instance.url) return known;
+    this.#disconnect(identity);
+    if (!/^https?:/i.test(instance.url as string))
+      throw new MusterError(
+        'BAD_REQUEST',
+        `${identity} is registered with ${instance.url}: expected an http or https url`,
+      );
+    try {
+      const opened = new Connections(instance, this.#options);
+      this.#connections.set(identity, opened);
+      return opened;
+    } catch (error) {
+      this.record(target, 'unreachable', this.clock.nowMs());
+      throw error;
+    }
+  }
+
+  /** Closes the source and all connections. Requests in flight still complete. */
+  override async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#off();
+    this.connectTimer.close();
+    this.closed.emit();
+    for (const identity of this.#connections.keys()) this.#disconnect(identity);
+    await this.#source.close();
+  }
+
+  #disconnect(identity: string): void {
+    this.#connections.get(identity)?.close();
+    this.#connections.delete(identity);
+  }
+}
+
+const createSystemClock = (): CallClock => ({
+  nowMs: () => performance.now(),
+  ...longTimers<NodeJS.Timeout>(setTimeout, clearTimeout),
+});
+
+function createNoInstanceError(service: string, { instances }: Explanation, end = ''): MusterError {
+  const reasons = instances.map(({ instance, why }) => `${instance.id}: ${why}`);
+  const what = reasons.length > 0 ? `can be called (${formatList(reasons)})` : `is registered${end}`;
+  return new MusterError('NO_INSTANCE', `no instance of ${service} ${what}`, { retryable: true });
+}
+
+/** Joins items for an error message, and abridges a long list. */
+export function formatList(items: readonly string[]): string {
+  const more = items.length - LISTED_MAX;
+  return `${items.slice(0, LISTED_MAX).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+}

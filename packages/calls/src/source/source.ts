@@ -1,0 +1,28 @@
+import type { Instance as RegisteredInstance } from '@muster/contract';
+import type { Off } from '@muster/contract/client';
+
+/**
+ * An instance to choose from. It is `suspect` if its registration has expired although it may still run. A suspect that is
+ * `trusted` gets its usual share, and any other is a last resort.
+ */
+export type Instance = RegisteredInstance & { readonly suspect?: true; readonly trusted?: true };
+
+export type Change = {
+  readonly added: readonly Instance[];
+  readonly changed: readonly { readonly after: Instance }[];
+  /** A `RetainingSource` keeps those in `all` that have `expired` but still accept connections. */
+  readonly removed: readonly {
+    readonly instance: Instance;
+    readonly reason: 'deregistered' | 'expired' | 'filtered';
+  }[];
+};
+
+/** The first stage of a call says which instances exist. A view of the SDK is a source. */
+export type Source = {
+  /** Each change creates a new array. */
+  readonly all: readonly Instance[];
+  on(event: 'change', listener: (change: Change) => void): Off;
+  /** Hears that the instance's port is closed, or that another server has it. */
+  reportAbsent?(instance: Instance): void;
+  close(): Promise<void>;
+};

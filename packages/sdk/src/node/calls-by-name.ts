@@ -1,0 +1,189 @@
+/** Calls by name for one client: `fetch`, the dispatcher, and load balancing on views. */
+import {
+  type Call,
+  type CallOptions,
+  DECODING,
+  type Decoded,
+  DispatcherCall,
+  isCorrupt,
+  type ServicePool,
+} from '@muster/calls';
+import type { Dispatcher } from 'undici';
+import type { InternalClient } from '../client.ts';
+import { MusterError } from '../core/errors.ts';
+import type { Off } from '../core/events.ts';
+import { checkEvent } from '../core/options.ts';
+import type { DiscoverOptions } from '../services/service-view.ts';
+import { warnOfDnsLookups } from './calls/dns-warning.ts';
+import { installDispatch } from './calls/global-dispatcher.ts';
+import { NameDispatcher } from './calls/name-dispatcher.ts';
+import { isByName, parseService } from './calls/service-names.ts';
+import type { Fetch, ServiceView } from './client-types.ts';
+import { CalledServices } from './discovery/called-services.ts';
+import { ViewManager, type ViewManagerOptions } from './discovery/view-manager.ts';
+import type { Dispatch, Integration, SendFetch } from './integrations/integration.ts';
+import { releaseOlderClients } from './process/hot-reload.ts';
+import { detached } from './process/trace-context.ts';
+
+export class CallsByName {
+  readonly fetch: Fetch;
+  readonly #integrations: readonly Integration[];
+  readonly #namespace: string | undefined;
+  readonly #views: ViewManager;
+  readonly #called: CalledServices;
+  readonly #dispatch: Dispatch;
+  readonly #offs: Off[];
+  #dispatcher: Dispatcher | undefined;
+
+  /** The earlier of the `integrations` wrap the later ones. */
+  constructor(client: InternalClient, integrations: readonly Integration[], options: ViewManagerOptions) {
+    const { restClient, namespace, logger } = options;
+    this.#integrations = integrations;
+    this.#namespace = namespace;
+    this.#views = new ViewManager((...what) => detached(() => client.services.discover(...what)), options);
+    this.#called = new CalledServices(this.#views, restClient.timeoutMs({}), () => {
+      const status = client.status();
+      return (
+        ('cause' in status ? `: ${status.cause}` : '') + integrations.map((one) => one.advise?.()).join('')
+      );
+    });
+    this.#dispatch = this.#createDispatch((call, { origin }) =>
+      this.start(parseService(origin) as string, call),
+    );
+    this.fetch = this.#createFetch((...request) => this.dispatcher.dispatch(...request), { namespace });
+    const reloadable = {
+      release: () => this.#called.forgetAll(),
+      isConnected: () => client.status().state !== 'idle',
+    };
+    this.#offs = [warnOfDnsLookups(logger), releaseOlderClients(reloadable, logger)];
+    for (const one of integrations) one.setUp?.();
+  }
+
+  /** The dispatcher is created on first use, because it captures the global dispatcher at that moment. */
+  get dispatcher(): Dispatcher {
+    return (this.#dispatcher ??= new NameDispatcher(this.#dispatch));
+  }
+
+  /** Starts a call in `pool`, or else as soon as the instances of the service are known. */
+  readonly start = (service: string, call: Call, pool?: ServicePool): void => {
+    for (const { onCall } of this.#integrations) onCall?.(service, call);
+    if (pool) pool.start(call);
+    else this.#called.start(service, call);
+  };
+
+  install(): Off {
+    for (const one of this.#integrations) one.setUp?.();
+    const calls = { dispatch: this.#dispatch, start: this.start };
+    const offs = [installDispatch(this.#dispatch), ...this.#integrations.map((one) => one.install?.(calls))];
+    const off = () => {
+      for (const one of offs) one?.();
+    };
+    this.#offs.push(off);
+    return off;
+  }
+
+  async discover(name: string, how?: DiscoverOptions): Promise<ServiceView> {
+    const { view, pool, retaining } = await this.#views.open(name, { calls: name !== '*', ...how });
+    return {
+      get instances() {
+        return view.instances;
+      },
+      get all() {
+        return view.all;
+      },
+      get stale() {
+        return view.stale;
+      },
+      get revision() {
+        return view.revision;
+      },
+      on: (event: string, listener: (value: never) => void) => {
+        checkEvent('a view', event, 'change', 'stale', 'suspects');
+        const own = listener as (value: unknown) => void;
+        return event === 'suspects'
+          ? (retaining?.suspects.add(own) ?? (() => {}))
+          : view.on(event as 'change', own);
+      },
+      fetch: this.#createViewFetch(name, pool, { namespace: this.#namespace, name, ...how }),
+      pick: ({ affinity } = {}) => pool.pick(affinity),
+      explain: () => pool.explain(),
+      close: () => pool.close(),
+      [Symbol.asyncDispose]: () => pool.close(),
+    };
+  }
+
+  async close(): Promise<void> {
+    for (const off of this.#offs) off();
+    this.#called.end();
+    await this.#views.close();
+  }
+
+  #createDispatch(start: (call: Call, options: CallOptions) => void): Dispatch {
+    const dispatch: Dispatch = (options, handler) => {
+      start(new DispatcherCall(options, handler), options);
+      return true;
+    };
+    return this.#integrations.reduceRight((next, one) => one.wrapDispatch?.(next) ?? next, dispatch);
+  }
+
+  #createViewFetch(name: string, pool: ServicePool, scope: object): Fetch {
+    // Host names are lowercase and allow fewer characters than service names.
+    const host = /^[a-z0-9._-]+$/.test(name) ? name : 'service';
+    const own = `http://${host}.muster`;
+    const dispatch = this.#createDispatch((call) => this.start(name, call, pool));
+    const send = this.#createFetch(
+      (request, handler) =>
+        parseService(request.origin) === host
+          ? dispatch(request, handler)
+          : this.dispatcher.dispatch(request, handler),
+      scope,
+    );
+    return async (input, init) => {
+      // A path is appended rather than resolved, because `//host/x` would resolve to another host.
+      const url =
+        typeof input !== 'string' ? input : new URL(input.startsWith('/') ? own + input : input, own);
+      const { origin } = new URL(url instanceof Request ? url.url : url);
+      if (parseService(origin) === host) return await send(url, init);
+      const expected = `expected a path, such as /orders/7; muster.fetch takes whole URLs`;
+      throw new MusterError('BAD_REQUEST', `${name}: ${origin} is not this service: ${expected}`);
+    };
+  }
+
+  /** `scope` tells this function from others that send the same URL to other instances. */
+  #createFetch(dispatch: Dispatch, scope: object): Fetch {
+    const send = this.#integrations.reduceRight<SendFetch>(
+      (next, one) => one.wrapFetch?.(next, scope) ?? next,
+      (input, init) => fetch(input, init),
+    );
+    return async (input, init) => {
+      const affinity = init?.affinity;
+      const own = (init as { dispatcher?: Dispatcher } | undefined)?.dispatcher;
+      let responded: Promise<Response>;
+      const dispatcher = {
+        dispatch: (request: CallOptions, handler: Dispatcher.DispatchHandler & Decoded) => {
+          if (own && !isByName(request.origin)) return own.dispatch(request, handler);
+          handler[DECODING] = () => isCorrupt(responded);
+          return dispatch(
+            affinity === undefined ? request : ({ ...request, affinity } as CallOptions),
+            handler,
+          );
+        },
+      };
+      try {
+        responded = send(input, addDispatcher(init, dispatcher));
+        return await responded;
+      } catch (error) {
+        // `fetch` hides the useful error behind "fetch failed".
+        const { cause } = Object(error);
+        throw cause instanceof MusterError && !(error instanceof MusterError) ? cause : error;
+      }
+    };
+  }
+}
+
+/** Proxies often pass a `Request` as `init`. Its fields are inherited getters, which a spread would lose. */
+function addDispatcher(init: RequestInit | undefined, dispatcher: object): RequestInit {
+  if (!init) return { dispatcher } as RequestInit;
+  if (Object.getPrototypeOf(init) === Object.prototype) return { ...init, dispatcher } as RequestInit;
+  return new Proxy(init, { get: (_, key) => (key === 'dispatcher' ? dispatcher : Reflect.get(init, key)) });
+}

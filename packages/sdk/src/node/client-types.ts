@@ -1,0 +1,81 @@
+/** What the client for Node offers beyond the one for browsers. */
+import type { Explanation } from '@muster/calls';
+import type { Client as CommonClient } from '../client.ts';
+import type { Off } from '../core/events.ts';
+import type { StandardSchema } from '../kv/codec.ts';
+import type { Locks } from '../locks/locks.ts';
+import type { ServiceView as CommonView, DiscoverOptions, Instance } from '../services/service-view.ts';
+import type { LiveConfig } from './live-config.ts';
+import type { RegisterOptions, Registration } from './registration/register.ts';
+
+export type Affinity = {
+  /**
+   * Requests with the same key, such as a customer id, go to the same instance from every client while that instance is
+   * serving.
+   */
+  readonly affinity?: string;
+};
+
+/** The platform's `fetch`, with the extra option `affinity`. */
+export type Fetch = (input: string | URL | Request, init?: RequestInit & Affinity) => Promise<Response>;
+
+/** The live instances of a service, with methods to call them. */
+export interface ServiceView extends CommonView {
+  /**
+   * Fetches a path from one of the view's instances: `orders.fetch('/orders/7')`. A URL for any other host rejects with
+   * `BAD_REQUEST`, because paths often come from untrusted input.
+   */
+  readonly fetch: Fetch;
+  /** Chooses an instance for a client that does not use `fetch`. Throws `NO_INSTANCE` if none can be called. */
+  pick(options?: Affinity): Instance;
+  /** Explains which instances get requests and why, and where the last request went. */
+  explain(): Explanation;
+  /**
+   * `suspects` lists the expired instances that this client may still call, whenever a probe or a call has changed that.
+   * Listen to it besides `change` if you keep a copy of `explain()`.
+   */
+  readonly on: CommonView['on'] &
+    ((event: 'suspects', listener: (suspects: readonly Instance[]) => void) => Off);
+}
+
+export interface Services {
+  /**
+   * Registers an instance and resolves at the first confirmation. It retries through outages, and rejects if the
+   * registry refuses.
+   */
+  register(options: RegisterOptions): Promise<Registration>;
+  /** Lists the names of all services that have instances. */
+  names(): Promise<readonly string[]>;
+  /** Returns a live view of a service once the first snapshot is complete. `*` selects all services. */
+  discover(name: string, options?: DiscoverOptions): Promise<ServiceView>;
+}
+
+/** A client of a Muster cluster. It connects on first use. */
+export interface Client extends Omit<CommonClient, 'services'>, Locks {
+  readonly services: Services;
+  /**
+   * Fetches by service name: `http://orders.muster/orders/7` goes to an instance of `orders`, or rejects with
+   * `NO_INSTANCE`. Other URLs are fetched as usual.
+   */
+  readonly fetch: Fetch;
+  /** An undici `Dispatcher` that routes by service name. It works with undici 6 and later. */
+  // biome-ignore lint/suspicious/noExplicitAny: each version of undici has a type of its own for it.
+  readonly dispatcher: any;
+  /**
+   * An `http.Agent` that routes by service name, for `node:http`, `node:https` and the libraries that build on them. A
+   * request goes on to another instance if it cannot connect, and fails with `NO_INSTANCE` if there is none. Other hosts
+   * are left to Node's global agents.
+   */
+  // biome-ignore lint/suspicious/noExplicitAny: these types must compile without Node's.
+  readonly agent: any;
+  /**
+   * Makes the global `fetch` and Node's global agents route by service name, until the client is closed or the returned
+   * function is called.
+   */
+  install(): Off;
+  /**
+   * Follows the JSON at `config/<name>` and validates it with any Standard Schema (zod, valibot, arktype). Rejects with
+   * `INVALID_CONFIG` if neither the current value nor an earlier version is valid.
+   */
+  config<T>(name: string, schema: StandardSchema<T>): Promise<LiveConfig<T>>;
+}

@@ -1,0 +1,159 @@
+import type { ClientRequest, IncomingMessage } from 'node:http';
+import type { RequestOptions } from 'node:https';
+import type { Socket } from 'node:net';
+import {
+  type Attempt,
+  Call,
+  type Connections,
+  readHeader,
+  rewriteLocation,
+  type Scheme,
+} from '@muster/calls';
+import { failRequest } from '../../process/private-names.ts';
+import { holdWrites } from './hold-writes.ts';
+import { InstanceAgent } from './instance-agent.ts';
+import { addressTo } from './request-head.ts';
+
+export type AgentCallOptions = RequestOptions & { readonly affinity?: string | undefined };
+
+const TIMED_OUT = { name: 'TimeoutError' };
+
+/**
+ * A call that a user of `node:http` has made. A `ClientRequest` can be written only once, so it goes on to another
+ * instance only while it has no connection.
+ */
+export class AgentCall extends Call {
+  readonly hasBodyFailed = false;
+  protected readonly isIdempotent = false;
+  readonly #request: ClientRequest;
+  readonly #options: AgentCallOptions;
+  #isWaiting = true;
+  #timeout: NodeJS.Timeout | undefined;
+
+  constructor(request: ClientRequest, options: AgentCallOptions, scheme: Scheme, path: string) {
+    super(scheme, request.method, path, options.affinity);
+    this.#request = request;
+    this.#options = options;
+  }
+
+  /** Node acts on `destroy` and `timeout` only through a socket. This does so for a request that has to wait for one. */
+  waitIfUnconnected(): void {
+    if (!this.#isWaiting) return;
+    const request = this.#request;
+    if (request.destroyed) {
+      this.fail(undefined);
+      return;
+    }
+    holdWrites(request);
+    const { destroy } = request;
+    request.destroy = (error) => {
+      destroy.call(request, error);
+      this.fail(undefined);
+      return request;
+    };
+    const { timeout } = this.#options;
+    if (timeout) this.#timeout = setTimeout(() => request.emit('timeout'), timeout).unref();
+  }
+
+  protected transmit(attempt: Attempt, connections: Connections, path: string): void {
+    if (!this.#isWaiting) {
+      // The request was destroyed while the instances were being listed.
+      attempt.failed(undefined, true, false);
+      return;
+    }
+    const failed = (error: Error) => {
+      if (!attempt.failed(error, false, false)) this.fail(error);
+    };
+    const connected = () => {
+      try {
+        attempt.connected();
+        addressTo(this.#request, path, connections.serviceHeader, this.span?.headers);
+      } catch (error) {
+        failed(error as Error);
+        return false;
+      }
+      this.#stopWaiting();
+      attempt.sent();
+      report(this.#request, attempt, connections.prefix);
+      return true;
+    };
+    try {
+      connections.agent ??= new InstanceAgent(connections);
+      (connections.agent as InstanceAgent).connect(this.#request, this.#options, { connected, failed });
+    } catch (error) {
+      failed(error as Error);
+    }
+  }
+
+  /** Without an error, the request reports the one with which it was destroyed. */
+  fail(error: Error | undefined): void {
+    if (!this.#isWaiting) return;
+    this.span?.end(error);
+    this.#stopWaiting();
+    this.abandon();
+    failRequest(this.#request, error);
+  }
+
+  #stopWaiting(): void {
+    this.#isWaiting = false;
+    clearTimeout(this.#timeout);
+  }
+
+  get isBodyWhole(): boolean {
+    return this.#isWaiting;
+  }
+
+  /** Node keeps no table of headers that were given as a list. */
+  getHeader(name: string): string | undefined {
+    const { headers } = this.#options;
+    return Array.isArray(headers)
+      ? readHeader(headers.flat(), name)
+      : this.#request.getHeader(name)?.toString();
+  }
+}
+
+/**
+ * Reports to an attempt what becomes of its request. Listeners would not do, because Node treats a request differently
+ * if it has some for `response`, `upgrade` or `error`.
+ */
+function report(request: ClientRequest, attempt: Attempt, prefix: string): void {
+  const emit = request.emit as (...values: unknown[]) => boolean;
+  const onData = () => attempt.received();
+  let response: IncomingMessage | undefined;
+  let failure: Error | undefined;
+  let hasTimedOut = false;
+  let isOver = false;
+  request.emit = (event: string | symbol, ...values: unknown[]) => {
+    if (event === 'response') {
+      response = values[0] as IncomingMessage;
+      const status = response.statusCode as number;
+      attempt.answered(status, response.rawHeaders);
+      if (prefix) rewriteLocation(prefix, status, response.rawHeaders, response.headers);
+      request.socket?.on('data', onData);
+    } else if (event === 'upgrade' || event === 'connect') {
+      isOver = true;
+      const { statusCode, rawHeaders } = values[0] as IncomingMessage;
+      attempt.upgraded(statusCode as number, rawHeaders, values[1] as Socket);
+    } else if (event === 'error') failure ??= values[0] as Error;
+    else if (event === 'timeout') hasTimedOut = true;
+    else if (event === 'close' && !isOver) {
+      isOver = true;
+      const { socket } = request;
+      socket?.off('data', onData);
+      if (response?.complete) attempt.finished();
+      else {
+        const isAborted = !isCausedByPeer(socket, failure);
+        const isTimeout = hasTimedOut || (failure?.cause as Error | undefined)?.name === TIMED_OUT.name;
+        const isPaused = response?.readableFlowing !== true && (response?.readableLength ?? 0) > 0;
+        attempt.failed(isAborted && isTimeout ? TIMED_OUT : failure, isAborted, isPaused);
+      }
+    }
+    return emit.call(request, event, ...values);
+  };
+}
+
+/** The connection ended, broke, or carried something that is not HTTP. Otherwise the caller has destroyed the request. */
+function isCausedByPeer(socket: Socket | null, error: NodeJS.ErrnoException | undefined): boolean {
+  const isOfSocket = error?.syscall === 'read' || error?.syscall === 'write';
+  return socket?.readableEnded === true || isOfSocket || /^(HPE|ERR_SSL)_/.test(error?.code ?? '');
+}

@@ -1,0 +1,93 @@
+import http, { type ClientRequest } from 'node:http';
+import https, { type RequestOptions } from 'node:https';
+import { isIP, type Socket } from 'node:net';
+import { type Connections, INSTANCE_CONNECT_TIMEOUT_MS } from '@muster/calls';
+import { AGENT_IDLE_MS } from '../../../core/limits.ts';
+import type { Agent } from '../../process/private-names.ts';
+import { errors } from '../../transport/undici.ts';
+
+/** A request's wait for a connection. One of the two methods is called. */
+export type Waiter = {
+  /** Returns whether the request still wants the connection. */
+  connected(): boolean;
+  failed(error: Error): void;
+};
+
+/**
+ * Keeps the connections of `node:http` to one instance in an agent of Node's. A request gets a new socket only when it has
+ * connected, so that a failure to connect leaves the request untouched for another instance.
+ */
+export class InstanceAgent {
+  readonly #agent: Agent;
+  readonly #address: RequestOptions;
+  readonly #isTls: boolean;
+  /** Node calls `reuseSocket` or `createConnection` within `addRequest`, and they take the waiter from here. */
+  #waiter: Waiter | undefined;
+
+  constructor({ origin, tls }: Connections) {
+    const { protocol, hostname, port } = new URL(origin);
+    const host = hostname.replace(/^\[|\]$/g, '');
+    this.#isTls = protocol === 'https:';
+    // Without a server name, Node would take the request's `Host`.
+    this.#address = { host, port: port || (this.#isTls ? 443 : 80), servername: isIP(host) ? '' : host };
+    const options = { ...tls, keepAlive: true, timeout: AGENT_IDLE_MS } as https.AgentOptions;
+    const agent = new (this.#isTls ? https : http).Agent(options) as Agent;
+    const { reuseSocket, createConnection, getName } = agent;
+    // Node builds and hashes the name of a socket's pool three times for each request.
+    agent.getName = (options = {}) => (this.#isPlain(options) ? origin : getName.call(agent, options));
+    agent.reuseSocket = (socket, request) => {
+      reuseSocket.call(agent, socket, request);
+      this.#waiter?.connected();
+    };
+    agent.createConnection = (options, done) => {
+      const waiter = this.#waiter as Waiter;
+      try {
+        const socket = createConnection.call(agent, options) as Socket;
+        this.#whenConnected(socket, waiter, () => done?.(null, socket));
+      } catch (error) {
+        waiter.failed(error as Error);
+      }
+      return undefined;
+    };
+    this.#agent = agent;
+  }
+
+  /** Gives the request a connection, unless the waiter refuses it. `options` are the request's own. */
+  connect(request: ClientRequest, options: RequestOptions, waiter: Waiter): void {
+    this.#waiter = waiter;
+    this.#agent.addRequest(
+      request,
+      this.#isPlain(options) ? this.#address : { ...options, ...this.#address },
+    );
+    this.#waiter = undefined;
+  }
+
+  /** Closes the idle connections now, and the others when their requests are complete. */
+  close(): void {
+    this.#agent.maxFreeSockets = 0;
+    for (const socket of Object.values(this.#agent.freeSockets).flat()) socket?.destroy();
+  }
+
+  /** Most requests have nothing to say about their socket. */
+  #isPlain({ localAddress, family, lookup }: RequestOptions): boolean {
+    return !this.#isTls && !localAddress && !family && !lookup;
+  }
+
+  #whenConnected(socket: Socket, waiter: Waiter, handOver: () => void): void {
+    const { host, port } = this.#address;
+    const timer = setTimeout(() => {
+      const text = `${host}:${port} accepted no connection within ${INSTANCE_CONNECT_TIMEOUT_MS} ms`;
+      socket.destroy(new errors.ConnectTimeoutError(text));
+    }, INSTANCE_CONNECT_TIMEOUT_MS).unref();
+    const onError = (error: Error) => {
+      clearTimeout(timer);
+      waiter.failed(error);
+    };
+    socket.once('error', onError).once(this.#isTls ? 'secureConnect' : 'connect', () => {
+      clearTimeout(timer);
+      socket.off('error', onError);
+      if (waiter.connected()) handOver();
+      else socket.destroy();
+    });
+  }
+}

@@ -1,0 +1,65 @@
+/**
+ * Jest runs each test file in a `vm` context with globals of its own, but lends it the `fetch` of the main context. That
+ * `fetch` reads the main context's global dispatcher, and recognizes only the main context's errors.
+ */
+import { runInThisContext } from 'node:vm';
+import type { Dispatcher } from 'undici';
+import { MusterError } from '../../../core/errors.ts';
+import { replaceDispatch } from '../../calls/global-dispatcher.ts';
+import { isByName } from '../../calls/service-names.ts';
+import { DISPATCHER_OF_UNDICI_7, DISPATCHER_OF_UNDICI_8 } from '../../process/private-names.ts';
+import type { Integration } from '../integration.ts';
+
+const main = runInThisContext('globalThis') as typeof globalThis & Record<symbol, Dispatcher | undefined>;
+
+const inOtherContext: Integration = {
+  /** The main context outlives a test file of Jest's, so it gets its dispatchers back. */
+  install({ dispatch }) {
+    let isInstalled = true;
+    // Node sets its dispatchers when it first loads a class of `fetch`.
+    const keys = main.Response ? [DISPATCHER_OF_UNDICI_7, DISPATCHER_OF_UNDICI_8] : [];
+    const replaced = keys.flatMap((key) => {
+      const before = main[key];
+      if (!before) return [];
+      main[key] = replaceDispatch(before, (options, handler) =>
+        isInstalled && isByName(options.origin)
+          ? dispatch(options, handler)
+          : before.dispatch(options, handler),
+      );
+      return { key, before, own: main[key] };
+    });
+    return () => {
+      isInstalled = false;
+      for (const { key, before, own } of replaced) if (main[key] === own) main[key] = before;
+    };
+  },
+  wrapDispatch: (next) => (options, handler) => {
+    if (!(handler instanceof Object)) convertErrors(handler);
+    return next(options, handler);
+  },
+  wrapFetch: (next) => async (input, init) => {
+    try {
+      return await next(input, init);
+    } catch (error) {
+      const { cause } = Object(error);
+      throw cause instanceof main.Error && cause.cause instanceof MusterError ? cause.cause : error;
+    }
+  },
+};
+
+export const jest: Integration = main.Object === Object ? {} : inOtherContext;
+
+/** `fetch` would turn an error of this context into text. It gets one of its own, with the same code and the original as its cause. */
+function convertErrors(handler: Dispatcher.DispatchHandler): void {
+  const { onError, onResponseError } = handler;
+  if (onError) handler.onError = (error) => onError.call(handler, toMainContext(error));
+  if (onResponseError)
+    handler.onResponseError = (controller, error) =>
+      onResponseError.call(handler, controller, toMainContext(error));
+}
+
+function toMainContext(error: Error): Error {
+  if (!(error instanceof Error)) return error;
+  const { name, code } = error as NodeJS.ErrnoException;
+  return Object.assign(new main.Error(error.message, { cause: error }), { name, code });
+}

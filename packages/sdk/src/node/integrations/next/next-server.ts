@@ -1,0 +1,34 @@
+/**
+ * Next.js does not hand out its server. At SIGTERM it closes that server and then exits, so an instance is drained only
+ * if the server is registered as its `server`, whose `close` waits for the drain.
+ */
+import { Server } from 'node:net';
+import { parseUrlPort } from '@muster/contract';
+import type { Logger } from '../../../core/events.ts';
+import { getNextOrigin, listHandles } from '../../process/private-names.ts';
+import type { RegisterOptions } from '../../registration/register.ts';
+
+/** Adds the server of Next.js to a registration of its port. Warns if Next.js would exit before the drain. */
+export function addNextServer(what: RegisterOptions, logger: Logger): RegisterOptions {
+  // Child processes inherit the variables of Next.js, but not its title.
+  if (!process.title.startsWith('next-server')) return what;
+  const { PORT, NEXT_MANUAL_SIG_HANDLE } = process.env;
+  const isOwnPort = (what.port ?? parseUrlPort(what.url ?? '')) === Number(PORT);
+  const server = !what.server && isOwnPort ? findServer(parseUrlPort(getNextOrigin())) : undefined;
+  if (server) return { ...what, server };
+  if (what.shutdown !== false && !NEXT_MANUAL_SIG_HANDLE) {
+    const orPort = isOwnPort ? '' : ', or register the port of Next.js: { port: Number(process.env.PORT) }';
+    logger.warn(
+      `Muster: at SIGTERM, Next.js will exit before ${what.name} has drained. ` +
+        `Start it with NEXT_MANUAL_SIG_HANDLE=true in its environment${orPort}`,
+    );
+  }
+  return what;
+}
+
+/** If Node stops listing its handles, the warning above takes over. */
+function findServer(port: number | undefined): Server | undefined {
+  return listHandles()
+    .filter((handle) => handle instanceof Server)
+    .find((server) => port !== undefined && (server.address() as { port?: number } | null)?.port === port);
+}

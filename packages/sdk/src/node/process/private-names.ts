@@ -1,0 +1,75 @@
+/**
+ * Every name of Node or of another library that the SDK touches although it is not documented. Any release may remove one,
+ * and the test beside this file then fails.
+ */
+import type http from 'node:http';
+import type { RequestOptions } from 'node:https';
+
+const globals = globalThis as Record<string | symbol, unknown>;
+
+/** `node:http` calls `addRequest` on every agent, although its types omit it. */
+export type Agent = http.Agent & { addRequest(request: http.ClientRequest, options: RequestOptions): void };
+
+/** Fails a request that has no socket, as Node's agents do. Without an error, it reports the one with which it was destroyed. */
+export function failRequest(request: http.ClientRequest, error: Error | undefined): void {
+  Reflect.apply(request.onSocket, request, [undefined, error]);
+}
+
+/** Edits the head of a request whose `headersSent` is true, but which has no socket yet. */
+export function rewriteHead(request: http.ClientRequest, edit: (head: string) => string): void {
+  const rendered = request as unknown as { _header: string; outputData: { data: string }[] };
+  const before = rendered._header;
+  rendered._header = edit(before);
+  const queued = rendered.outputData[0];
+  if (queued) queued.data = rendered._header + queued.data.slice(before.length);
+}
+
+/** Tells from the options that an agent gets whether the request came through `node:https`. */
+export const isFromHttps = (options: RequestOptions): boolean =>
+  (options._defaultAgent as { protocol?: string } | undefined)?.protocol === 'https:';
+
+/** Lists the servers and sockets of this process. */
+export const listHandles = (): unknown[] =>
+  (process as { _getActiveHandles?(): unknown[] })._getActiveHandles?.() ?? [];
+
+/** A stream with this property answers `stream.isReadable` itself. */
+export const IS_READABLE = Symbol.for('nodejs.stream.readable');
+
+export const DISPATCHER_OF_UNDICI_7 = Symbol.for('undici.globalDispatcher.1');
+/** undici 8 and Node 26 read this symbol. undici 7 sets it along with its own, but does not read it. */
+export const DISPATCHER_OF_UNDICI_8 = Symbol.for('undici.globalDispatcher.2');
+
+/** All 1.x copies of OpenTelemetry's API share this global, and this key of a context. */
+export const OPEN_TELEMETRY = Symbol.for('opentelemetry.js.api.1');
+export const SPAN_KEY = Symbol.for('OpenTelemetry Context Key SPAN');
+/** The key of `suppressTracing` in `@opentelemetry/core`. Tracers and propagators do nothing while it is set. */
+export const SUPPRESS_KEY = Symbol.for('OpenTelemetry SDK Context Key SUPPRESS_TRACING');
+
+const SOCKET_INTERCEPTOR = Symbol.for('socket-interceptor');
+
+/** msw 3 and nock 15 are built on `@mswjs/interceptors`, which keeps its interceptors here from version 0.42 on. */
+export function areSocketsMocked(): boolean {
+  const registry = globals.__MSW_INTERCEPTORS_REGISTRY as Map<symbol, { readyState: string }> | undefined;
+  return registry?.get(SOCKET_INTERCEPTOR)?.readyState === 'ACTIVE';
+}
+
+/** `@mswjs/interceptors` 0.41, on which msw 2 and nock 14 are built, sets this global while it replaces agents. */
+export const areAgentsMocked = (): boolean => Symbol.for('client-request-interceptor') in globals;
+
+const NEXT_PATCH = Symbol.for('next-patch');
+
+/** Next.js sets this global while its `fetch` is in place, also if another library has wrapped that. */
+export const isNextFetch = (): boolean => globals[NEXT_PATCH] === true;
+
+/** Returns the URL at which the server of Next.js listens. */
+export const getNextOrigin = (): string => process.env.__NEXT_PRIVATE_ORIGIN ?? '';
+
+/**
+ * Many libraries load the package `signal-exit`, whose listeners act only when no others are left. Its versions 3 and 4
+ * publish their numbers here, to recognize each other.
+ */
+export function countSignalExitListeners(): number {
+  const third = Reflect.get(process, '__signal_exit_emitter__');
+  const fourth = Reflect.get(globalThis, Symbol.for('signal-exit emitter'));
+  return (third?.count ?? 0) + (fourth?.count ?? 0);
+}

@@ -1,0 +1,90 @@
+/**
+ * Keeps a call from reaching another service that has inherited an instance's port. The call names its service, and a
+ * registered server without that name responds with 421 Misdirected Request (RFC 9110, 15.5.20).
+ */
+import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
+import { MISDIRECTED, SERVICE_HEADER } from '@muster/calls';
+
+/** What a server is registered as. */
+export type Served = {
+  /** The number of current registrations for each qualified name. A name stays after its last drain, for late calls. */
+  readonly names: Map<string, number>;
+  /** The ports that its registrations give, which may be forwarded to the one that it listens on. */
+  readonly ports: Set<number>;
+};
+
+type Emitter = { emit(event: string | symbol, ...values: unknown[]): boolean };
+
+/** Copies of the SDK share this, because each may register a name of the same server. */
+const shared = globalThis as { [key: symbol]: WeakMap<object, Served> };
+const served = (shared[Symbol.for('muster.served')] ??= new WeakMap());
+
+/**
+ * Whether a request that came in at `localPort` is for a service that is not served here. A proxy may have passed on a
+ * header that was meant for itself, so the header counts only if it names this request's host and this server's port.
+ */
+export function isMisdirected(
+  headers: IncomingHttpHeaders,
+  localPort: number | undefined,
+  own: Served,
+): boolean {
+  const value = headers[SERVICE_HEADER];
+  if (typeof value !== 'string') return false;
+  const at = value.indexOf('@');
+  const name = value.slice(0, at);
+  if (own.names.has(name) || served.get(process)?.names.get(name)) return false;
+  const host = value.slice(at + 1);
+  const given = /:(\d+)$/.exec(host)?.[1];
+  const ports = given ? [Number(given)] : [80, 443];
+  return host === headers.host && ports.some((port) => port === localPort || own.ports.has(port));
+}
+
+/**
+ * Lets a server accept calls for a qualified name, and makes it refuse those for names that it never had. Without a
+ * server, the name counts for all servers of the process. Call the result when the registration has ended: callers
+ * that were not told of that may still have the instance, so the server then refuses the name.
+ */
+export function serveName(
+  name: string,
+  server: object | undefined,
+  port: number | undefined,
+): (areCallersTold: boolean) => void {
+  let own = served.get(server ?? process);
+  if (!own) {
+    served.set(server ?? process, (own = { names: new Map(), ports: new Set() }));
+    if (server) refuseOthers(server as Emitter, own);
+  }
+  const { names, ports } = own;
+  names.set(name, (names.get(name) ?? 0) + 1);
+  if (server && port !== undefined) ports.add(port);
+  return (areCallersTold) => {
+    const left = (names.get(name) ?? 1) - 1;
+    if (left > 0 || (server && areCallersTold)) names.set(name, left);
+    else names.delete(name);
+  };
+}
+
+const REQUEST_EVENTS: ReadonlySet<unknown> = new Set([
+  'request',
+  'checkContinue',
+  'checkExpectation',
+  'upgrade',
+]);
+const TEXT = 'This server is not registered as the service that the request is for.\n';
+
+/** A listener cannot keep a request from the application's listeners, so this replaces the server's `emit`. */
+function refuseOthers(server: Emitter, own: Served): void {
+  const { emit } = server;
+  server.emit = (event, ...values) => {
+    const request = values[0] as IncomingMessage;
+    if (!REQUEST_EVENTS.has(event) || !isMisdirected(request.headers, request.socket.localPort, own))
+      return emit.call(server, event, ...values);
+    if (event === 'upgrade') {
+      const head = `HTTP/1.1 ${MISDIRECTED} Misdirected Request\r\n${SERVICE_HEADER}: unknown\r\nconnection: close`;
+      const socket = (values[1] as Socket).on('error', () => {});
+      socket.end(`${head}\r\ncontent-length: ${TEXT.length}\r\n\r\n${TEXT}`, () => socket.destroy());
+    } else (values[1] as ServerResponse).writeHead(MISDIRECTED, { [SERVICE_HEADER]: 'unknown' }).end(TEXT);
+    return true;
+  };
+}
