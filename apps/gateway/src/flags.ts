@@ -4,10 +4,10 @@ import {
   type Flag,
   flag,
   misused,
+  type ParsedFlags,
   parseValue,
   scanArguments,
   toVariableName,
-  type ValuesOf,
 } from '@muster/daemon/command-line';
 import {
   BadValue,
@@ -70,7 +70,7 @@ const FLAGS = {
   'log-level': flag(level, 'info', 'debug, info, warn or error.'),
 } as const;
 
-export type FlagValues = ValuesOf<typeof FLAGS>;
+export type FlagValues = ParsedFlags<typeof FLAGS>;
 
 export type CommandLine =
   | { readonly action: 'help' }

@@ -1,3 +1,5 @@
+import type { Clock } from './clock.ts';
+
 /** A structured logger with pino's signature. `Level` names the methods that its user calls. */
 export type Log<Level extends 'debug' | 'info' | 'warn' | 'error' = 'info' | 'warn'> = {
   readonly [level in Level]: (fields: Readonly<Record<string, unknown>>, message: string) => void;
@@ -23,4 +25,19 @@ export class LogThrottle {
     this.#seen = 1;
     return others > 0 ? { others } : {};
   }
+}
+
+/** Returns a function that logs a warning, but only `lines` with the same text in a period. The texts must be few. */
+export function throttleWarnings(
+  log: Log<'warn'>,
+  clock: Clock,
+  lines: number,
+  periodMs: number,
+): Log['warn'] {
+  const throttles = new Map<string, LogThrottle>();
+  return (fields, text) => {
+    if (!throttles.has(text)) throttles.set(text, new LogThrottle(lines, periodMs));
+    const admitted = throttles.get(text)?.admit(clock.nowMs());
+    if (admitted) log.warn({ ...fields, ...admitted }, text);
+  };
 }

@@ -30,3 +30,18 @@ export function waitAtMost<T>(clock: Clock, ms: number, promise: Promise<T>): Pr
     promise.then(resolve, reject);
   });
 }
+
+/** Resolves when a response takes more output, or its client has left. */
+export function drainedOrClosed(
+  res: Record<'on' | 'off', (event: 'drain' | 'close', listener: () => void) => unknown>,
+): Promise<void> {
+  return new Promise((resolve) => {
+    const settle = (): void => {
+      res.off('drain', settle);
+      res.off('close', settle);
+      resolve();
+    };
+    res.on('drain', settle);
+    res.on('close', settle);
+  });
+}

@@ -4,7 +4,7 @@ import type { AdapterContext, Listener } from '@muster/adapters/context';
 import type { XdsOptions } from '@muster/adapters/xds';
 import type { Gateway, Metrics, openRatePolicy, V1 } from '@muster/gateway';
 import type { Credentials } from '@muster/registry';
-import { flag, misused, type ValuesOf } from './command-line.ts';
+import { flag, misused, type ParsedFlags } from './command-line.ts';
 import { BadValue, parseListenUrls, parseNames, parseNetworks } from './flag-values.ts';
 
 /** Parses `name` or `name:password`. */
@@ -61,7 +61,7 @@ export const ADAPTER_FLAGS = {
 /** The flags whose URLs share the TLS settings of the client port. */
 export const ADAPTER_URL_FLAGS = ['listen-consul-urls', 'listen-xds-urls'] as const;
 
-export type AdapterValues = ValuesOf<typeof ADAPTER_FLAGS>;
+export type AdapterValues = ParsedFlags<typeof ADAPTER_FLAGS>;
 
 /** What a member's flags say about gRPC. A stand-alone gateway has the defaults. */
 export type GrpcSettings = XdsOptions['grpc'];

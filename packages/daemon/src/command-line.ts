@@ -9,7 +9,7 @@ export type Flag<T = unknown> = {
   readonly help: string;
 };
 
-export type ValuesOf<Table> = { readonly [K in keyof Table]: Table[K] extends Flag<infer T> ? T : never };
+export type ParsedFlags<Table> = { readonly [K in keyof Table]: Table[K] extends Flag<infer T> ? T : never };
 
 export const flag = <T>(parse: Parser<T>, fallback: string, help: string): Flag<T> => ({
   parse,

@@ -8,7 +8,7 @@ import {
   normalOrigin,
 } from '@muster/gateway';
 import { fitHeap } from '@muster/http-server/heap';
-import { type Flag, flag, type ValuesOf } from './command-line.ts';
+import { type Flag, flag, type ParsedFlags } from './command-line.ts';
 import { BadValue, parseNames, parsePositive, parseUnsigned } from './flag-values.ts';
 
 /** Parses comma-separated origins, or `*`, and normalises them as browsers do. */
@@ -77,7 +77,7 @@ export const CLIENT_FLAGS = {
 /** Which web pages may call, how often a client may call, and how many bytes all clients may have buffered. */
 export type ClientPolicy = Readonly<ReturnType<typeof readClientPolicy>>;
 
-export function readClientPolicy(values: ValuesOf<typeof CLIENT_FLAGS>, listenUrls: readonly string[]) {
+export function readClientPolicy(values: ParsedFlags<typeof CLIENT_FLAGS>, listenUrls: readonly string[]) {
   return {
     pages: {
       origins: [...values.cors, ...values['allowed-origins']],

@@ -56,19 +56,11 @@ type FrontendOptions = Omit<
 
 /** In the result, `http` and `connectionLimiter` are options for `ClientPort`. Closing `gateway` also closes its rate limiter. */
 export async function openFrontend(runtime: Runtime, options: FrontendOptions) {
-  const { policy, clock, log, refusals } = runtime;
-  const { role, memberUrls, findUser, authEnabled, limits } = options;
+  const { policy, log, refusals } = runtime;
+  const { role, memberUrls, limits } = options;
   const staticFiles = await openStaticFiles(options.dashboardDir);
   const originPolicy = new OriginPolicy({ ...policy.pages, memberUrls }, refusals);
-  const rate = await openRatePolicy({
-    ...policy.rate,
-    ...(findUser && { findUser }),
-    authEnabled,
-    role,
-    clock,
-    refusals,
-    log,
-  });
+  const rate = await openRatePolicy({ ...runtime, ...options, ...policy.rate });
   const registry = new Registry({ ...runtime, ...options });
   const shared = { ...runtime, ...options, registry, rate };
   const v1 = createV1(shared);

@@ -3,9 +3,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { getScheduler, inLane, MemoryBudget } from '@muster/admission';
-import type { Clock, Log, Prng } from '@muster/base';
-import type { ConcurrencyApi, EtcdApi } from '@muster/kv';
-import type { Registry } from '@muster/registry';
+import type { Log, Prng } from '@muster/base';
+import type { ConcurrencyApi } from '@muster/kv';
 import { Hono } from 'hono';
 import { BodyDeadline } from './http/body-deadline.ts';
 import { etcdCors, NOT_EMBEDDED, preflightHeaders } from './http/cors.ts';
@@ -22,8 +21,7 @@ import { getClientId } from './http/request-body.ts';
 import { RequestChecks, RULES } from './http/request-checks.ts';
 import { getPath, normalizeTarget, targetError } from './http/request-target.ts';
 import type { GatewayLimits } from './limits/gateway-limits.ts';
-import type { Metrics } from './ops/metrics.ts';
-import { opsRoutes, pageNotFound, type VersionInfo } from './ops/routes.ts';
+import { type OpsOptions, opsRoutes, pageNotFound } from './ops/routes.ts';
 import { fileResponse, type StaticFile } from './ops/static-file.ts';
 import type { RatePolicy } from './rate/rate-policy.ts';
 import { fastPathAdapter } from './v1/fast-path.ts';
@@ -35,17 +33,9 @@ import { etcdTarget, isEtcdPath } from './v3/paths.ts';
 import { send } from './v3/unary-call.ts';
 import { isWebSocketUpgrade, UpgradeHandler } from './websocket-server.ts';
 
-export type GatewayOptions = {
-  readonly api: EtcdApi;
+export type GatewayOptions = OpsOptions & {
   /** Locks and elections. */
   readonly concurrency: ConcurrencyApi;
-  /** Returns whether authentication is currently on. Default: off. */
-  readonly authEnabled?: () => boolean;
-  /** Returns whether clients are refused until authentication is on. The server is not ready meanwhile. */
-  readonly isEnablingAuth?: () => boolean;
-  /** Returns the epoch of a member's store, which its health checks name. */
-  readonly epoch?: () => string | undefined;
-  readonly clock: Clock;
   readonly prng: Prng;
   readonly limits: GatewayLimits;
   /** Accounts for the memory held for clients. Share it with `createV1` and the gRPC server. Default: a new budget. */
@@ -56,15 +46,11 @@ export type GatewayOptions = {
   readonly rate?: RatePolicy | undefined;
   /** Whether etcd's JSON API is served (`--enable-grpc-gateway`). Default true. */
   readonly etcdJson?: boolean;
-  readonly metrics: Metrics;
-  readonly version: () => VersionInfo;
   /** Looks up a file of the dashboard by path, where `/` is the start page. Returns `undefined` if there is none. */
   readonly staticFiles?: (path: string) => Promise<StaticFile | undefined>;
   readonly log: Log<'debug' | 'error'>;
   /** Muster's own API, as `createV1` returns it. */
   readonly v1: Pick<V1, 'app' | 'acceptSocket' | 'drain'>;
-  /** The source of the instance counts in `/metrics`. */
-  readonly registry: Registry;
 };
 
 export type Gateway = {
@@ -196,7 +182,7 @@ function otherRoutes(
     return undefined;
   });
   app.all('/openapi.json', (c) => v1.app.fetch(c.req.raw, c.env));
-  app.route('/', opsRoutes({ ...options, originPolicy: checks.originPolicy }));
+  app.route('/', opsRoutes(options, checks.originPolicy));
   if (staticFiles !== undefined) {
     app.get('*', async (c, next) => {
       const file = await staticFiles(c.req.path);

@@ -16,7 +16,6 @@ import { Callers, type MemberOptions, type ObserversQuery } from './callers/call
 import type { CallsQuestion } from './callers/calls.ts';
 import { withObservedWatches } from './callers/grpc-observers.ts';
 import { Observers } from './callers/observers.ts';
-import { peerQueryHandler } from './callers/other-members.ts';
 import { SocketClient } from './callers/socket-client.ts';
 import { CATALOG_LIMITS, Catalog, type CatalogLimits } from './catalog/catalog.ts';
 import { findNamespaces } from './catalog/namespaces.ts';
@@ -24,7 +23,7 @@ import { selectInstances } from './catalog/selection.ts';
 import { type HistoryQuery, HistoryReader } from './history/history.ts';
 import { type CatalogQuery, decodeInstance, type InstanceId, instanceKey } from './store/instances.ts';
 import { noProberWarning } from './writer/checks.ts';
-import type { Precondition } from './writer/compare-and-set.ts';
+import type { Change, Precondition } from './writer/compare-and-set.ts';
 import { deregister } from './writer/deregister.ts';
 import { noSuchInstance } from './writer/errors.ts';
 import { loopbackWarning } from './writer/loopback-warning.ts';
@@ -65,8 +64,6 @@ export class Registry {
   readonly cache: ServiceCache;
   /** The callers that this server serves. A protocol adds its own, so that drains wait for them. */
   readonly observers: Observers;
-  /** Answers what another member has sent with `askOthers`, or resolves with `undefined` if it cannot. */
-  readonly answerMember: (question: Uint8Array) => Promise<Uint8Array | undefined>;
   readonly #callers: Callers;
   readonly #history: HistoryReader;
 
@@ -76,7 +73,6 @@ export class Registry {
     this.catalog = new Catalog(context, limits);
     this.cache = new ServiceCache(context, this.catalog);
     this.observers = new Observers(context.clock, limits.observers);
-    this.answerMember = peerQueryHandler(this.observers, context.scheduler);
     this.#callers = new Callers(context, this.catalog, this.observers, options);
     this.#history = new HistoryReader(context, this.catalog, limits);
   }
@@ -90,7 +86,7 @@ export class Registry {
    * const { lease, ttlSeconds } = await registry.register(name, { url: 'http://10.0.0.7:8080' }, { token });
    */
   register(name: InstanceId, fields: InstancePut, call: CallOptions, precondition?: Precondition) {
-    return register(this.context, name, fields, call, precondition);
+    return register(this.#begin(name, call, precondition), fields);
   }
 
   /** Says why a registration may get no calls: nobody runs its check, or its address is local. It never rejects. */
@@ -105,7 +101,7 @@ export class Registry {
    * does not match.
    */
   heartbeat(name: InstanceId, beat: Heartbeat, call: CallOptions) {
-    return heartbeat(this.context, name, beat, call);
+    return heartbeat(this.#begin(name, call), beat);
   }
 
   /**
@@ -113,7 +109,7 @@ export class Registry {
    * if `lease` is given and the instance has another one.
    */
   deregister(name: InstanceId, lease: bigint | undefined, call: CallOptions, precondition?: Precondition) {
-    return deregister(this.context, name, lease, call, precondition);
+    return deregister(this.#begin(name, call, precondition), lease);
   }
 
   /**
@@ -129,19 +125,19 @@ export class Registry {
     call: CallOptions,
     precondition?: Precondition,
   ) {
-    const { header, kv } = await patchOverride(this.context, this.catalog, name, patch, call, precondition);
+    const { header, kv } = await patchOverride(this.#begin(name, call, precondition), patch);
     await this.context.yieldToParse(kv, call);
     return { header, instance: shownInstance(name, kv) };
   }
 
   /** Clears the status of the override, whether or not the instance is registered. */
   undrain(name: InstanceId, call: CallOptions) {
-    return undrain(this.context, this.catalog, name, call);
+    return undrain(this.#begin(name, call));
   }
 
   /** Clears the whole override, whether or not the instance is registered. Rejects with NOT_FOUND if there is none. */
   clearOverride(name: InstanceId, call: CallOptions) {
-    return clearOverride(this.context, this.catalog, name, call);
+    return clearOverride(this.#begin(name, call));
   }
 
   /** Reads one instance, for which the permission for its own key suffices. Rejects with NOT_FOUND. */
@@ -249,6 +245,11 @@ export class Registry {
     return this.#callers.listCalls(query, call);
   }
 
+  /** Answers what another member has sent with `askOthers`, or resolves with `undefined` if it cannot. */
+  answerMember(question: Uint8Array): Promise<Uint8Array | undefined> {
+    return this.#callers.answer(question);
+  }
+
   /** Lists the changes of instances around a revision. `result` is a `History`. Rejects with COMPACTED or FUTURE_REVISION. */
   listHistory(query: HistoryQuery, call: CallOptions) {
     return this.#history.list(query, call);
@@ -269,5 +270,9 @@ export class Registry {
   close(): void {
     this.cache.close();
     this.catalog.clear();
+  }
+
+  #begin(name: InstanceId, call: CallOptions, precondition?: Precondition): Change {
+    return { context: this.context, catalog: this.catalog, name, key: instanceKey(name), call, precondition };
   }
 }

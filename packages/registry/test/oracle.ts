@@ -4,7 +4,7 @@ import { concatBytes, runSteps, utf8Text } from '@muster/base';
 import { decodeOverride, type Instance, isServing } from '@muster/contract';
 import type { KeyValue } from '@muster/kv';
 import type { Listing, Snapshot } from '../src/index.ts';
-import { decodeInstance, isSameOverride, overrideName } from '../src/store/instances.ts';
+import { decodeInstance, isSameOverride, parseOverrideKey } from '../src/store/instances.ts';
 
 export function decoded<T>(listing: Listing<T>): T[] {
   const chunks = Array.from({ length: listing.chunks }, (_, i) => listing.chunk(i));
@@ -45,7 +45,7 @@ export function assertEqualsScan(
   const picks = [0, 0.999_999].map((draw) => runSteps(snapshot.pick({}, draw))?.value);
   assert.deepEqual(picks, [serving[0], serving.at(-1)], 'the picks differ from a scan');
   const overrides = kvs.flatMap(({ key, value, modRevision }) => {
-    const name = overrideName(key, ns);
+    const name = parseOverrideKey(key, ns);
     const own = instances.find(({ service, id }) => service === name?.service && id === name.id);
     const override = decodeOverride(value);
     const applied = own !== undefined && isSameOverride(override, own.override);

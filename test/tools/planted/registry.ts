@@ -4,18 +4,28 @@ import type { Planted } from './planted.ts';
 
 const bug = (id: string, file: string, find: string, replace: string): Pick<Planted, 'id' | 'edits'> => ({
   id,
-  edits: [{ file: `packages/registry/src/catalog/${file}`, find, replace }],
+  edits: [{ file: `packages/registry/src/${file}`, find, replace }],
 });
 
 export const REGISTRY_BUGS = [
-  bug('read-does-not-wait-for-the-watch', 'view.ts', 'this.revision >= least ? least', 'true ? least'),
-  bug('late-deletion-is-overlooked', 'view.ts', 'this.#services.keys(service) === print.keys', 'true'),
-  bug('answer-outlives-a-change', 'services.ts', 'this.#state = this.#snapshot =', 'this.#state ='),
+  bug(
+    'read-does-not-wait-for-the-watch',
+    'catalog/view.ts',
+    'this.revision >= least ? least',
+    'true ? least',
+  ),
+  bug(
+    'late-deletion-is-overlooked',
+    'catalog/view.ts',
+    'this.#services.keys(service) === print.keys',
+    'true',
+  ),
+  bug('answer-outlives-a-change', 'catalog/services.ts', 'this.#state = this.#snapshot =', 'this.#state ='),
   bug(
     'read-needs-no-permission',
-    'catalog.ts',
-    'range(request, call)',
-    'range(request, { ...call, internal: true })',
+    'store/instances.ts',
+    'uncounted: true }, call)',
+    'uncounted: true }, { ...call, internal: true })',
   ),
 ];
 

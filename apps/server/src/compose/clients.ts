@@ -65,15 +65,8 @@ export async function serveClients(
     },
   };
   const epoch = () => member.machine.epoch;
-  const grpc = new GrpcServer({
-    ...settings,
-    api: registry.trackWatches(),
-    concurrency,
-    clock,
-    budget,
-    log,
-    epoch,
-  });
+  const tracked = registry.trackWatches();
+  const grpc = new GrpcServer({ ...settings, api: tracked, concurrency, clock, budget, log, epoch });
   const port = await ClientPorts.open({ config, http, grpc, tls, connectionLimiter, budget });
   undo.push(() => port.close(0));
   const adapters = await frontend.serveAdapters(config.adapters, tls, settings);

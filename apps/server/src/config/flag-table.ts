@@ -1,7 +1,7 @@
 /** One table of flags drives parsing, environment variables and `--help`. */
 
 import { ADAPTER_FLAGS, ADAPTER_URL_FLAGS } from '@muster/daemon/adapters';
-import { type Flag, flag, toVariableName, type ValuesOf } from '@muster/daemon/command-line';
+import { type Flag, flag, type ParsedFlags, toVariableName } from '@muster/daemon/command-line';
 import {
   type Parser,
   parseBoolean,
@@ -382,7 +382,7 @@ export const FLAGS = {
 };
 
 export type FlagName = keyof typeof FLAGS;
-export type FlagValues = ValuesOf<typeof FLAGS>;
+export type FlagValues = ParsedFlags<typeof FLAGS>;
 
 /** The flags whose URLs share the TLS settings of the client port. */
 export const CLIENT_URL_FLAGS = [

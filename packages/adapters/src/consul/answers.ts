@@ -39,7 +39,7 @@ export class Answers {
   }
 
   /** Answers at once if nothing has changed. Throws or rejects with a `KvError`. */
-  to(question: Question, client?: ClientId): Answer | Promise<Answer> {
+  answer(question: Question, client?: ClientId): Answer | Promise<Answer> {
     const answer = this.#read(question, client);
     if (question.service === '*') return answer;
     return then(answer, (first) => {
@@ -92,7 +92,7 @@ export class Answers {
     if (question.isConsistent && !isCurrent) throw unconfirmed();
     const changedAt = Math.max(1, ...known.map((one) => one.changedAt));
     const names = asked.filter((_, i) => isKnown(reads[i] as Read));
-    return then(this.#bodies.of(question.view, snapshots, client), (body): Answer => {
+    return then(this.#bodies.encode(question.view, snapshots, client), (body): Answer => {
       const index = question.service === '*' ? this.#computeIndex(question, body, changedAt) : changedAt;
       return { body, index, isCurrent, names, exists };
     });

@@ -15,7 +15,7 @@ export type LongPolls = {
 };
 
 /** The response, which emits `close` if its client leaves. */
-type Waiting = {
+type HeldResponse = {
   readonly destroyed: boolean;
   on(event: 'close', listener: () => void): unknown;
   off(event: 'close', listener: () => void): unknown;
@@ -38,14 +38,14 @@ export class BlockingQueries {
   }
 
   /** Resolves with the next answer, or with the current one when the time is up, the client leaves or the server stops. */
-  async answer(question: Question, client: ClientId, res: Waiting): Promise<Answer> {
+  async answer(question: Question, client: ClientId, res: HeldResponse): Promise<Answer> {
     const release = this.#context.longPolls.takeStream({ source: question.source ?? '' });
     try {
-      const first = await this.#answers.to(question, client);
+      const first = await this.#answers.answer(question, client);
       const isNews = question.index < first.index || (await this.#isFromOtherStore(question, first));
       if (isNews || res.destroyed) return first;
       const outcome = await this.#wait(question, first, res);
-      if (outcome === undefined) return res.destroyed ? first : await this.#answers.to(question, client);
+      if (outcome === undefined) return res.destroyed ? first : await this.#answers.answer(question, client);
       if (outcome instanceof KvError) throw outcome;
       if (question.isConsistent && !outcome.isCurrent) throw unconfirmed();
       return outcome;
@@ -68,7 +68,11 @@ export class BlockingQueries {
     }
   }
 
-  async #wait(question: Question, { body }: Answer, res: Waiting): Promise<Answer | KvError | undefined> {
+  async #wait(
+    question: Question,
+    { body }: Answer,
+    res: HeldResponse,
+  ): Promise<Answer | KvError | undefined> {
     const { clock, prng, longPolls } = this.#context;
     const { ns, service, view, credentials } = question;
     const key = JSON.stringify([ns, service, view.key, credentials]);
@@ -130,7 +134,7 @@ class Watch {
       // Those who come during the read may have a newer answer.
       const waiters = [...this.#waiters];
       try {
-        const answer = await this.#answers.to(this.#question);
+        const answer = await this.#answers.answer(this.#question);
         if (this.#waiters.size > 0) this.#follow(answer);
         for (const { checksum, wake } of waiters) if (checksum !== answer.body.checksum) wake(answer);
       } catch (error) {

@@ -28,12 +28,12 @@ test('a long list is encoded in slices, once for all who ask, and again only for
   const hurried = Object.assign(Object.create(clock), { nowMs: () => (nowMs += 10) });
   const [bodies, encoded] = [new Bodies(hurried, new MemoryBudget()), [] as string[]];
   const before = await snapshots();
-  const first = bodies.of(noting(encoded), before, undefined);
+  const first = bodies.encode(noting(encoded), before, undefined);
   assert.ok(first instanceof Promise);
-  assert.equal(bodies.of(noting(encoded), before, undefined), first);
+  assert.equal(bodies.encode(noting(encoded), before, undefined), first);
   assert.equal(JSON.parse(Buffer.concat((await first).chunks).toString()).length, 600);
   await put('s1/new');
-  const second = await bodies.of(noting(encoded), await snapshots(), undefined);
+  const second = await bodies.encode(noting(encoded), await snapshots(), undefined);
   assert.deepEqual(encoded, ['s0', 's1', 's2', 's1']);
   assert.equal(Buffer.concat(second.chunks).length, second.bytes);
 });
@@ -43,11 +43,11 @@ test('a flood of different views displaces bodies, but not one that is in use', 
   await put('orders/a');
   const snapshots = [(await registry.cache.read({ ns: 'default', service: 'orders' })).snapshot];
   const [bodies, used, unused] = [new Bodies(clock, new MemoryBudget(40_000)), [], []];
-  const askUnused = () => bodies.of(noting(unused, checks({ status: 'passing' })), snapshots, undefined);
+  const askUnused = () => bodies.encode(noting(unused, checks({ status: 'passing' })), snapshots, undefined);
   await askUnused();
   for (let i = 0; i < 100; i++) {
-    await bodies.of(noting(used), snapshots, undefined);
-    await bodies.of(checks({ tags: [String(i)] }), snapshots, undefined);
+    await bodies.encode(noting(used), snapshots, undefined);
+    await bodies.encode(checks({ tags: [String(i)] }), snapshots, undefined);
   }
   await askUnused();
   assert.deepEqual([used.length, unused.length], [1, 2]);

@@ -39,7 +39,7 @@ export class Bodies {
   }
 
   /** Returns one body for all services of the snapshots. Throws TOO_MANY_REQUESTS if too many are being encoded. */
-  of(view: View, snapshots: readonly Snapshot[], client: ClientId | undefined): Body | Promise<Body> {
+  encode(view: View, snapshots: readonly Snapshot[], client: ClientId | undefined): Body | Promise<Body> {
     const [first] = snapshots;
     if (first === undefined) return textBody(view.frame[2]);
     const key = snapshots.length === 1 ? view.key : view.key + snapshots.map((one) => one.services.digest);

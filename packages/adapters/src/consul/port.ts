@@ -2,7 +2,7 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { type BudgetShare, getScheduler, identifyClient } from '@muster/admission';
-import { LogThrottle } from '@muster/base';
+import { drainedOrClosed, LogThrottle } from '@muster/base';
 import { isRefusal, KvError, servicesPrefix } from '@muster/contract';
 import { ClientPort, type HttpHandler } from '@muster/http-server';
 import type { Credentials } from '@muster/registry';
@@ -11,7 +11,13 @@ import { SendBatch } from '../shared/send-batch.ts';
 import { type Answer, Answers } from './answers.ts';
 import { BlockingQueries, type LongPolls } from './blocking.ts';
 import { type Body, ONE_WRITE_BYTES, textBody } from './bodies.ts';
-import { adviceOn, isDecidedByUrl, parseQuestion, type Question, readCredentials } from './question.ts';
+import {
+  isDecidedByUrl,
+  parseQuestion,
+  type Question,
+  readCredentials,
+  suggestAlternative,
+} from './question.ts';
 import { DATACENTER } from './views.ts';
 
 type Request = Pick<IncomingMessage, 'method' | 'url' | 'headers' | 'socket'>;
@@ -95,7 +101,7 @@ class Handler {
       const answer =
         question.index > 0
           ? this.#blocking.answer(question, client, res)
-          : this.#answers.to(question, client);
+          : this.#answers.answer(question, client);
       const sent =
         answer instanceof Promise
           ? answer.then((one) => this.#send(req, res, one))
@@ -118,7 +124,7 @@ class Handler {
     if (!this.#passes(req, res, own && 'token' in own ? own.token : undefined, query.has('index')))
       return undefined;
     if (method !== 'GET' && method !== 'HEAD')
-      return void refuse(res, 405, adviceOn(path), ['Allow', 'GET, HEAD']);
+      return void refuse(res, 405, suggestAlternative(path), ['Allow', 'GET, HEAD']);
     const about = ABOUT_SERVER.get(path);
     if (about === undefined) {
       const reader = { credentials: own ?? this.#options.user, source: socket.remoteAddress };
@@ -162,7 +168,7 @@ class Handler {
     try {
       charge();
       res.writeHead(200, [...headers, 'Content-Length', String(body.bytes)]);
-      for (const chunk of joined(body.chunks)) {
+      for (const chunk of joinChunks(body.chunks)) {
         if (res.destroyed || socket.destroyed) return;
         if (!res.write(chunk)) await drainedOrClosed(res);
         await getScheduler(clock).yield(client);
@@ -216,21 +222,11 @@ function sendShort(res: Response, status: number, headers: string[], { chunks, b
 }
 
 /** Each service has its own chunks, and writing thousands of short ones would take a system call for each. */
-function* joined(chunks: readonly Uint8Array[]): Generator<Uint8Array> {
+function* joinChunks(chunks: readonly Uint8Array[]): Generator<Uint8Array> {
   for (let [from, to, bytes] = [0, 1, 0]; to <= chunks.length; to++) {
     bytes += (chunks[to - 1] as Uint8Array).length;
     if (bytes < ONE_WRITE_BYTES / 4 && to < chunks.length) continue;
     yield Buffer.concat(chunks.slice(from, to));
     [from, bytes] = [to, 0];
   }
-}
-
-function drainedOrClosed(res: Response): Promise<void> {
-  return new Promise((resolve) => {
-    const settle = (): void => {
-      res.off('drain', settle).off('close', settle);
-      resolve();
-    };
-    res.on('drain', settle).on('close', settle);
-  });
 }

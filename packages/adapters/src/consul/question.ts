@@ -139,7 +139,7 @@ const OF_NAMESPACE = new Map([
 
 function matchRoute(path: string, query: URLSearchParams): Pick<Question, 'service' | 'view'> {
   const [, endpoint = '', escaped = ''] = /^\/v1\/([^/]*\/?[^/]*)\/?(.*)$/.exec(path) ?? [];
-  const name = decoded(escaped);
+  const name = decodePath(escaped);
   const tags = query.getAll('tag').flatMap((tag) => tag.toLowerCase() || []);
   if (tags.length > TAGS_MAX) throw bad(`expected at most ${TAGS_MAX} tags`);
   const status = isPassing(query) ? 'passing' : undefined;
@@ -149,7 +149,7 @@ function matchRoute(path: string, query: URLSearchParams): Pick<Question, 'servi
     throw bad(`service ${quoted(name)}: expected a letter or a digit, and up to 127 more of those and '._-'`);
   }
   const view = findNamespaceView(endpoint, name);
-  if (view === undefined) throw bad(adviceOn(path));
+  if (view === undefined) throw bad(suggestAlternative(path));
   if (tags.length > 0 || status)
     throw bad('tag and passing apply to one service: use /v1/health/service/NAME');
   return { service: '*', view };
@@ -172,7 +172,7 @@ function isPassing(query: URLSearchParams): boolean {
   throw bad(`passing ${quoted(value)}: expected true or false`);
 }
 
-function decoded(text: string): string {
+function decodePath(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {
@@ -181,7 +181,7 @@ function decoded(text: string): string {
 }
 
 /** Says what to use instead of an endpoint that is not served. npm's consul 2.0.1 shows only texts under 80 characters. */
-export function adviceOn(path: string): string {
+export function suggestAlternative(path: string): string {
   if (/^\/v1\/(kv|txn)\b/.test(path))
     return "Muster does not serve Consul's KV store: use /v1/kv on the client port";
   if (/^\/v1\/session\b/.test(path))

@@ -3,7 +3,7 @@
 import { type ClientId, getScheduler } from '@muster/admission';
 import { isRefusal, KvError } from '@muster/contract';
 import type { Credentials, KnownService, ServiceQuery, Snapshot } from '@muster/registry';
-import { NAMES_MAX_AGE_MS, otherSpellings } from '../shared/any-case.ts';
+import { groupSpellings, NAMES_MAX_AGE_MS } from '../shared/any-case.ts';
 import type { AdapterContext } from '../shared/context.ts';
 import { listParents, type ServiceName } from './names.ts';
 import { buildRecords, type ServiceRecords } from './records.ts';
@@ -17,7 +17,7 @@ type Match = { readonly query: ServiceQuery; readonly snapshot: Snapshot };
 type Search<T> = Generator<ServiceQuery, T, KnownService | KvError>;
 
 /** The records by their tags. `size` counts the records, and one more for each entry. */
-type Kept = { readonly byTags: Map<string, ServiceRecords>; size: number };
+type RecordCache = { readonly byTags: Map<string, ServiceRecords>; size: number };
 
 /** At most this many records are kept for each instance of a snapshot, whatever tags are asked for. */
 const KEPT_PER_INSTANCE = 16;
@@ -33,7 +33,7 @@ const getMaxAge = ({ service }: ServiceQuery) => (service === '*' ? NAMES_MAX_AG
 export class Lookup {
   readonly #context: Pick<AdapterContext, 'registry' | 'clock'>;
   readonly #credentials: Credentials | undefined;
-  readonly #kept = new WeakMap<Snapshot, Kept>();
+  readonly #kept = new WeakMap<Snapshot, RecordCache>();
   /** What is being encoded, by namespace, service and tags. */
   readonly #encoding = new Map<string, Promise<ServiceRecords>>();
   /** For a snapshot of a namespace, the names that lie above its services. */
@@ -46,21 +46,21 @@ export class Lookup {
 
   /** Returns `undefined` unless the result is at hand. With `maxAgeMs`, a result that is being replaced will do. */
   peek(name: ServiceName, maxAgeMs?: number): Resolution | undefined {
-    const match = this.#atOnce(this.#search(name), maxAgeMs);
+    const match = this.#runAtOnce(this.#search(name), maxAgeMs);
     if (typeof match !== 'object') return match;
-    const records = this.#keptFor(match.snapshot, name);
-    return records?.exists === false ? this.#atOnce(this.#absence(name), maxAgeMs) : records;
+    const records = this.#findKept(match.snapshot, name);
+    return records?.exists === false ? this.#runAtOnce(this.#explainAbsence(name), maxAgeMs) : records;
   }
 
   /** Rejects with a `KvError` if the credentials are refused or if it cannot tell. */
   async find(name: ServiceName, client: ClientId): Promise<Resolution> {
-    const match = await this.#waiting(this.#search(name));
+    const match = await this.#runWaiting(this.#search(name));
     if (typeof match === 'string') return match;
     const records = await this.#getRecords(match, name, client);
-    return records.exists ? records : this.#waiting(this.#absence(name));
+    return records.exists ? records : this.#runWaiting(this.#explainAbsence(name));
   }
 
-  #atOnce<T>(search: Search<T>, maxAgeMs: number | undefined): T | undefined {
+  #runAtOnce<T>(search: Search<T>, maxAgeMs: number | undefined): T | undefined {
     let step = search.next();
     while (!step.done) {
       const known = this.#context.registry.cache.peek(step.value, maxAgeMs ?? getMaxAge(step.value));
@@ -70,7 +70,7 @@ export class Lookup {
     return step.value;
   }
 
-  async #waiting<T>(search: Search<T>): Promise<T> {
+  async #runWaiting<T>(search: Search<T>): Promise<T> {
     let step = search.next();
     while (!step.done) {
       const read = Promise.resolve(this.#context.registry.cache.read(step.value, getMaxAge(step.value)));
@@ -93,7 +93,7 @@ export class Lookup {
     const scheduler = getScheduler(this.#context.clock);
     if (scheduler.shouldYield) await scheduler.yield(client);
     return (
-      this.#keptFor(snapshot, name) ?? this.#encoding.get(key) ?? this.#encode(key, snapshot, name, client)
+      this.#findKept(snapshot, name) ?? this.#encoding.get(key) ?? this.#encode(key, snapshot, name, client)
     );
   }
 
@@ -114,29 +114,29 @@ export class Lookup {
         if (i !== name.services.length - 1) continue;
         // Listing a namespace is costly, so it comes only after the names in lowercase.
         all = yield { ns, service: '*', credentials };
-        const others = all instanceof KvError ? undefined : otherSpellings(all.snapshot);
+        const others = all instanceof KvError ? undefined : groupSpellings(all.snapshot);
         const more = others ? names.flatMap((one) => others.get(one) ?? []) : name.services;
         names.push(...more.filter((one) => !names.includes(one)));
       }
       const doubt = states.find(isDoubt);
       if (doubt !== undefined) throw doubt;
-      if (all !== undefined && hasInstances(all)) return yield* this.#absence(name);
+      if (all !== undefined && hasInstances(all)) return yield* this.#explainAbsence(name);
     }
     if (states.every((state) => state instanceof KvError)) throw states[0];
     return 'absent';
   }
 
-  *#absence({ namespaces, services }: ServiceName): Search<Absence> {
+  *#explainAbsence({ namespaces, services }: ServiceName): Search<Absence> {
     for (const ns of namespaces) {
       const all = yield { ns, service: '*', credentials: this.#credentials };
       if (!hasInstances(all)) continue;
-      const parents = this.#parentsIn(all.snapshot);
+      const parents = this.#collectParents(all.snapshot);
       return services.some((one) => parents.has(one.toLowerCase())) ? 'parent' : 'absent';
     }
     return 'absent';
   }
 
-  #parentsIn(snapshot: Snapshot): Set<string> {
+  #collectParents(snapshot: Snapshot): Set<string> {
     let parents = this.#parents.get(snapshot);
     if (parents === undefined) {
       parents = new Set(snapshot.services.entries.flatMap(({ value }) => listParents(value.name)));
@@ -145,7 +145,7 @@ export class Lookup {
     return parents;
   }
 
-  #keptFor(snapshot: Snapshot, name: ServiceName): ServiceRecords | undefined {
+  #findKept(snapshot: Snapshot, name: ServiceName): ServiceRecords | undefined {
     return this.#kept.get(snapshot)?.byTags.get(name.tagsKey);
   }
 

@@ -158,7 +158,7 @@ function createScale(endpoints: readonly Endpoint[]): (weight: number) => number
 }
 
 /** Leaves out the targets' addresses first. Only if that is not enough does it leave out instances, and say so. */
-export function srvResponse({ srv, targets }: ServiceRecords, room: number): Response {
+export function buildSrvResponse({ srv, targets }: ServiceRecords, room: number): Response {
   const answers = srv.first(room);
   if (srv.bytes.length + targets.bytes.length <= room)
     return { rcode: 'NOERROR', answers, additionals: targets.first(room) };

@@ -2,7 +2,7 @@
 
 import { isIPv4 } from 'node:net';
 import { type ClientId, clientAddress, getScheduler, LIMITS, Limiter } from '@muster/admission';
-import { LogThrottle } from '@muster/base';
+import { type Log, throttleWarnings } from '@muster/base';
 import { isRefusal, KvError } from '@muster/contract';
 import type { Credentials } from '@muster/registry';
 import type { AdapterContext } from '../shared/context.ts';
@@ -20,7 +20,7 @@ import {
   writeResponse,
 } from './message.ts';
 import { type Name, parseName, type ServiceName, ZONE } from './names.ts';
-import { addressRecord, srvResponse, TTL } from './records.ts';
+import { addressRecord, buildSrvResponse, TTL } from './records.ts';
 
 type Transport = 'udp' | 'tcp';
 
@@ -67,14 +67,12 @@ export class Zone {
   readonly #lookup: Lookup;
   readonly #waiting: Limiter;
   readonly #names = new Map<string, Name>();
-  readonly #throttles = {
-    REFUSED: new LogThrottle(1, LOG_PERIOD_MS),
-    SERVFAIL: new LogThrottle(1, LOG_PERIOD_MS),
-  };
+  readonly #warn: Log['warn'];
 
   constructor(options: ZoneOptions) {
     this.#options = options;
     this.#lookup = new Lookup(options, options.user);
+    this.#warn = throttleWarnings(options.log, options.clock, 1, LOG_PERIOD_MS);
     this.#waiting = new Limiter(LIMITS.dnsQueries, options.clock);
   }
 
@@ -88,9 +86,9 @@ export class Zone {
     }
     if (query.error !== undefined) return this.#send(query, asker, { rcode: query.error });
     const name = this.#parse(query.name);
-    if (name.kind !== 'service') return this.#send(query, asker, fixedResponse(name, query.type));
+    if (name.kind !== 'service') return this.#send(query, asker, buildFixedResponse(name, query.type));
     const found = this.#lookup.peek(name);
-    if (found !== undefined) return this.#send(query, asker, serviceResponse(name, found, query, asker));
+    if (found !== undefined) return this.#send(query, asker, buildServiceResponse(name, found, query, asker));
     const client = { address: clientAddress(asker.address), connection: asker.transport };
     const release = this.#waiting.tryAcquire(client.address);
     if (release !== undefined) return this.#answerLater(name, query, asker, client).finally(release);
@@ -107,21 +105,14 @@ export class Zone {
 
   #conclude(name: ServiceName, found: Resolution | KvError, query: Query, asker: Asker): undefined {
     if (!(found instanceof KvError))
-      return this.#send(query, asker, serviceResponse(name, found, query, asker));
+      return this.#send(query, asker, buildServiceResponse(name, found, query, asker));
     const rcode = isRefusal(found) ? 'REFUSED' : 'SERVFAIL';
-    const { clock, log, user } = this.#options;
-    const admitted = this.#throttles[rcode].admit(clock.nowMs());
-    const remedy = user
+    const remedy = this.#options.user
       ? 'check --dns-user and its permissions'
       : 'name a user who may read services in --dns-user';
     const text = rcode === 'REFUSED' ? `a DNS query was refused: ${remedy}` : 'a DNS query got SERVFAIL';
-    const fields = {
-      ns: name.namespaces[0],
-      service: name.services[0],
-      from: asker.address,
-      error: found.message,
-    };
-    if (admitted) log.warn({ ...fields, ...admitted }, text);
+    const [ns, service] = [name.namespaces[0], name.services[0]];
+    this.#warn({ ns, service, from: asker.address, error: found.message }, text);
     return this.#send(query, asker, { rcode });
   }
 
@@ -141,7 +132,7 @@ export class Zone {
   }
 }
 
-function fixedResponse(name: Exclude<Name, ServiceName>, type: number): Response {
+function buildFixedResponse(name: Exclude<Name, ServiceName>, type: number): Response {
   if (name.kind === 'foreign') return { rcode: 'REFUSED' };
   if (name.kind === 'absent') return NXDOMAIN;
   if (name.kind === 'apex' && type === TYPE.NS) return { rcode: 'NOERROR', answers: NS };
@@ -152,7 +143,7 @@ function fixedResponse(name: Exclude<Name, ServiceName>, type: number): Response
   return NODATA;
 }
 
-function serviceResponse(name: ServiceName, found: Resolution, query: Query, asker: Asker): Response {
+function buildServiceResponse(name: ServiceName, found: Resolution, query: Query, asker: Asker): Response {
   if (typeof found === 'string') {
     const isParent = name.isParent || (found === 'parent' && !name.isSrv);
     return isParent ? NODATA : NXDOMAIN;
@@ -165,7 +156,7 @@ function serviceResponse(name: ServiceName, found: Resolution, query: Query, ask
   // ANY gets the records of one type (RFC 8482).
   const likeliest = name.isSrv ? TYPE.SRV : found.a.count > 0 ? TYPE.A : TYPE.AAAA;
   const type = query.type === TYPE.ANY ? likeliest : query.type;
-  if (type === TYPE.SRV) return found.srv.count > 0 ? srvResponse(found, room) : NODATA;
+  if (type === TYPE.SRV) return found.srv.count > 0 ? buildSrvResponse(found, room) : NODATA;
   if (type !== TYPE.A && type !== TYPE.AAAA && type !== TYPE.CNAME) return NODATA;
   if (found.cname.count > 0) {
     const answers = found.cname.next(room);

@@ -28,7 +28,7 @@ const ofService = new WeakMap<ServiceState, readonly [byHealth: string, healthy:
  * Returns the parts of the text, of which the long ones are shared and must not be changed. `isAll` says that there is no
  * other namespace.
  */
-export function countsText(
+export function formatCounts(
   namespaces: readonly NamespaceState[],
   isAll: boolean,
   servicesMax = SERVICES_MAX,

@@ -1,2 +1,2 @@
 export { ServiceCounts } from './service-counts.ts';
-export { readConfirmed, targetGroups } from './targets.ts';
+export { encodeTargetGroups, readConfirmed } from './targets.ts';

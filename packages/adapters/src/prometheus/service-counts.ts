@@ -2,7 +2,7 @@
 import { waitAtMost } from '@muster/base';
 import { DEFAULT_NAMESPACE, isRefusal } from '@muster/contract';
 import type { Registry, ServiceQuery } from '@muster/registry';
-import { countsText, type NamespaceState } from './counts.ts';
+import { formatCounts, type NamespaceState } from './counts.ts';
 
 const NAMESPACES_MAX = 64;
 /** The longest time that a scrape waits for the store. It does not wait at all while the store is known to be away. */
@@ -34,7 +34,7 @@ export class ServiceCounts {
 
   /** Returns what these credentials may read, as parts of Prometheus text. It never rejects. */
   async text({ namespaces, ...reader }: Scrape): Promise<Uint8Array[]> {
-    if (namespaces?.length === 0) return countsText([], false);
+    if (namespaces?.length === 0) return formatCounts([], false);
     const toQuery = (ns: string) => ({ ...reader, ns, service: '*' });
     const wanted = () =>
       namespaces?.filter((ns) => !this.#isAll || this.#names.includes(ns)).slice(0, NAMESPACES_MAX) ??
@@ -61,7 +61,7 @@ export class ServiceCounts {
     }
     // For named namespaces, this would tell any client whether they exist.
     const isAll = isConfirmed && this.#isAll && !namespaces && shown.length === this.#names.length;
-    return countsText(shown, isAll);
+    return formatCounts(shown, isAll);
   }
 
   #list(): Promise<void> | undefined {

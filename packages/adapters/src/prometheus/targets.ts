@@ -32,7 +32,10 @@ export async function readConfirmed({ cache, context }: Registry, query: Service
  * Yields the chunks of a JSON array, with one group for each instance that has a host and a port. It is about as long as
  * the listings, which must be of the namespace `ns`.
  */
-export function* targetGroups(ns: string, listings: readonly Listing<Instance>[]): Generator<string, void> {
+export function* encodeTargetGroups(
+  ns: string,
+  listings: readonly Listing<Instance>[],
+): Generator<string, void> {
   let [chunk, before, covered] = ['[', '', 0];
   for (const { entries } of listings) {
     for (const { value, bytes } of entries) {

@@ -13,13 +13,13 @@ const spellings = new WeakMap<Snapshot, Map<string, string[]>>();
  */
 export function findSpellings(services: ServiceCache, query: ServiceQuery): string[] | Promise<string[]> {
   const lower = query.service.toLowerCase();
-  const among = ({ snapshot }: KnownService) => [lower, ...(otherSpellings(snapshot).get(lower) ?? [])];
+  const among = ({ snapshot }: KnownService) => [lower, ...(groupSpellings(snapshot).get(lower) ?? [])];
   const all = services.read({ ...query, service: '*' }, NAMES_MAX_AGE_MS);
   return all instanceof Promise ? all.then(among, () => [...new Set([lower, query.service])]) : among(all);
 }
 
 /** Returns the names in a snapshot of a namespace that are not in lowercase, by their lowercase form. */
-export function otherSpellings(snapshot: Snapshot): Map<string, string[]> {
+export function groupSpellings(snapshot: Snapshot): Map<string, string[]> {
   let others = spellings.get(snapshot);
   if (others === undefined) {
     const names = snapshot.services.entries.map(({ value }) => value.name);

@@ -1,6 +1,6 @@
 /** Serves xDS to gRPC clients, so that they find the instances of `xds:///orders`. See docs/guide/xds.md. */
 import { LIMITS, Limiter } from '@muster/admission';
-import { LogThrottle } from '@muster/base';
+import { throttleWarnings } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
 import { type CallStream, GrpcStatus, type StreamSession } from '@muster/etcd';
 import { type GrpcRoute, GrpcServer, type GrpcServerOptions } from '@muster/etcd/grpc-server';
@@ -30,12 +30,7 @@ const LOG_PERIOD_MS = 10_000;
 export async function serveXds(options: XdsOptions, context: AdapterContext): Promise<XdsListener> {
   const { urls, user } = options;
   const { registry, clock, log, budget, tls, connectionLimiter, limits } = context;
-  const throttles = new Map<string, LogThrottle>();
-  const warn: SessionHost['warn'] = (fields, text) => {
-    if (!throttles.has(text)) throttles.set(text, new LogThrottle(LOG_LINES, LOG_PERIOD_MS));
-    const admitted = throttles.get(text)?.admit(clock.nowMs());
-    if (admitted) log.warn({ ...fields, ...admitted }, text);
-  };
+  const warn = throttleWarnings(log, clock, LOG_LINES, LOG_PERIOD_MS);
   const stats = { streams: 0, nacks: 0 };
   const limiter = new Limiter(LIMITS.xdsTargets, clock);
   const { cache: services, observers } = registry;

@@ -22,16 +22,3 @@ export type FastPathResponder = Responder & {
   /** Sends a whole response with its `Content-Length`, unless the client has left. */
   send(status: number, headers: string[], body: readonly Chunk[]): void;
 };
-
-/** Resolves when the response takes more output, or its client has left. */
-export function drainedOrClosed(res: Responder): Promise<void> {
-  return new Promise((resolve) => {
-    const settle = (): void => {
-      res.off('drain', settle);
-      res.off('close', settle);
-      resolve();
-    };
-    res.on('drain', settle);
-    res.on('close', settle);
-  });
-}

@@ -1,6 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import type { RefusalReason } from '@muster/admission';
-import { limiterStats } from '@muster/admission';
+import { limiterStats, type RefusalReason } from '@muster/admission';
 import type { Clock } from '@muster/base';
 import { type GrpcMethod, METHODS } from '@muster/etcd';
 import { Counter, collectDefaultMetrics, Gauge, Histogram, type Metric, Registry } from 'prom-client';

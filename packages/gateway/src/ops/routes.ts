@@ -28,12 +28,15 @@ export type VersionInfo = {
   readonly storage: string;
 };
 
-type OpsDeps = {
+export type OpsOptions = {
   readonly api: EtcdApi;
+  /** The source of the instance counts in `/metrics`. */
   readonly registry: Registry;
-  readonly originPolicy: OriginPolicy;
+  /** Returns whether authentication is currently on. Default: off. */
   readonly authEnabled?: () => boolean;
+  /** Returns whether clients are refused until authentication is on. The server is not ready meanwhile. */
   readonly isEnablingAuth?: () => boolean;
+  /** Returns the epoch of a member's store, which its health checks name. */
   readonly epoch?: () => string | undefined;
   readonly clock: Clock;
   readonly metrics: Metrics;
@@ -53,7 +56,7 @@ const OPTIONS = {
 const UNCACHED = { 'Cache-Control': 'no-store' };
 const TEXT = { 'Content-Type': 'text/plain; charset=utf-8', ...UNCACHED };
 
-export function opsRoutes(deps: OpsDeps): Hono {
+export function opsRoutes(deps: OpsOptions, originPolicy: OriginPolicy): Hono {
   const { api, clock, metrics, version } = deps;
   const options = { ...OPTIONS, isEnablingAuth: deps.isEnablingAuth };
   const app = new Hono();
@@ -90,16 +93,16 @@ export function opsRoutes(deps: OpsDeps): Hono {
       ),
     ),
   );
-  app.all('/metrics', metricsHandler(deps, probes));
+  app.all('/metrics', metricsHandler(deps, originPolicy, probes));
   for (const path of ['/health', '/livez', '/readyz', '/version']) app.all(path, onlyGet);
   return app;
 }
 
-function metricsHandler(deps: OpsDeps, probes: SharedProbes): (c: Context) => Promise<Response> {
-  const { metrics, originPolicy } = deps;
+function metricsHandler(deps: OpsOptions, originPolicy: OriginPolicy, probes: SharedProbes) {
+  const { metrics } = deps;
   const counts = new ServiceCounts(deps.registry);
   const encoded = new WeakMap<Promise<string>, Promise<Uint8Array>>();
-  return async (c) => {
+  return async (c: Context) => {
     const { headers, socket } = getRequestHead(c.req.raw, nodeEnv(c));
     const named = c.req.queries('ns')?.flatMap((list) => list.split(',').filter((ns) => ns !== ''));
     if (named?.every(isNamespace) === false)

@@ -1,8 +1,7 @@
 /** Limits requests per second by address, by token and by the token's user. */
 
 import { createHash } from 'node:crypto';
-import type { Refusals } from '@muster/admission';
-import { clientAddress, type Ledger, RateLimiter, type RateVerdict } from '@muster/admission';
+import { clientAddress, type Ledger, RateLimiter, type RateVerdict, type Refusals } from '@muster/admission';
 import type { Clock } from '@muster/base';
 import type { CallOptions } from '@muster/kv';
 import { type LedgerOptions, openLedger } from './ledger.ts';

@@ -1,8 +1,9 @@
 /** Connects hono to the client port's fast path, as `@hono/node-server` connects it to `node:http`. */
+
 import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response';
-import type { Log } from '@muster/base';
+import { drainedOrClosed, type Log } from '@muster/base';
 import { abortOnError } from '../http/error-boundary.ts';
-import { drainedOrClosed, type FastPathResponder, type RequestHead } from '../http/exchange.ts';
+import type { FastPathResponder, RequestHead } from '../http/exchange.ts';
 import type { Reply } from '../http/reply.ts';
 import { normalizeTarget, targetError } from '../http/request-target.ts';
 import type { V1Handler } from './http-handler.ts';

@@ -1,6 +1,5 @@
 import { getClientAddress, LIMITS, Limiter } from '@muster/admission';
-import type { Clock } from '@muster/base';
-import { onAbort } from '@muster/base';
+import { type Clock, onAbort } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { tooManyRequests, transportClosing } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';

@@ -1,8 +1,7 @@
-import type { MemoryBudget, Scheduler } from '@muster/admission';
-import { abortedWhen } from '@muster/admission';
-import type { Steps } from '@muster/base';
+import { abortedWhen, type MemoryBudget, type Scheduler } from '@muster/admission';
+import { drainedOrClosed, type Steps } from '@muster/base';
 import type { TextParts } from '@muster/etcd';
-import { drainedOrClosed, type RequestHead, type Responder } from '../http/exchange.ts';
+import type { RequestHead, Responder } from '../http/exchange.ts';
 import { abortResponse } from '../http/open-requests.ts';
 import { getClientId } from '../http/request-body.ts';
 

@@ -1,8 +1,7 @@
 /** Tests blocking locks, server streams, and the refusal of client certificates that have a common name. */
 
 import assert from 'node:assert/strict';
-import type { Socket } from 'node:net';
-import { connect } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { afterEach, test } from 'node:test';
 import { TLSSocket } from 'node:tls';
 import { KvError } from '@muster/contract';

@@ -80,7 +80,7 @@ export class CachedService {
 
   /** See `ServiceCache.read`. */
   read(maxAgeMs: number | undefined, source: string | undefined): KnownService | Promise<KnownService> {
-    if (this.#known) return this.peek(maxAgeMs, source) ?? this.#inTime(this.#catchUp(source));
+    if (this.#known) return this.peek(maxAgeMs, source) ?? this.#awaitRefresh(this.#catchUp(source));
     const ageMs = this.#context.clock.nowMs() - this.#checkedAtMs;
     if (this.#failure && ageMs < RETRY_MS) return Promise.reject(this.#failure);
     return this.#refresh(source).then(() => this.#result());
@@ -150,7 +150,7 @@ export class CachedService {
     if (this.#known?.isCurrent && this.#revision < reported) await this.#refresh(source);
   }
 
-  async #inTime(refreshed: Promise<void>): Promise<KnownService> {
+  async #awaitRefresh(refreshed: Promise<void>): Promise<KnownService> {
     await waitAtMost(this.#context.clock, 2 * QUORUM_MS, refreshed);
     return this.#result();
   }

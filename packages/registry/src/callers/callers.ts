@@ -1,14 +1,14 @@
 /** Tells who calls a service and what they have seen, from the observers of all members. */
 import { type ClientId, LIMITS, Limiter } from '@muster/admission';
-import { deferred, onAbort, waitAtMost } from '@muster/base';
-import { KvError, permitted } from '@muster/contract';
+import { deferred, onAbort, utf8Text, waitAtMost } from '@muster/base';
+import { type CallList, KvError, permitted } from '@muster/contract';
 import type { StoreContext } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 import type { Catalog } from '../catalog/catalog.ts';
 import { checkAccess } from '../store/instances.ts';
-import { type CallsQuestion, callsReport, mergeCalls } from './calls.ts';
-import type { ObserverQuestion, Observers } from './observers.ts';
-import { type AskOthers, describeUnknown, PeerObservers } from './other-members.ts';
+import { type CallsQuestion, mergeCalls, reportCalls } from './calls.ts';
+import type { ObserverQuestion, ObserverReport, Observers } from './observers.ts';
+import { type AskOthers, describeUnknown, Survey } from './other-members.ts';
 
 /** What only a member of a cluster can offer. A stand-alone gateway and `musterctl` have neither. */
 export type MemberOptions = {
@@ -39,26 +39,28 @@ export class Callers {
   readonly #context: StoreContext;
   readonly #catalog: Catalog;
   readonly #table: Observers;
-  readonly #others: { readonly [Kind in 'observers' | 'calls']: PeerObservers<Kind> } | undefined;
-  readonly #findUser: MemberOptions['findUser'];
+  readonly #observerSurvey: Survey<ObserverQuestion, ObserverReport>;
+  readonly #callSurvey: Survey<CallsQuestion, CallList>;
+  readonly #options: MemberOptions;
   /** Waiting requests count against both, so that neither one service nor one user can take all slots. */
   readonly #heldByService: Limiter;
   readonly #heldByAsker = new Limiter({ capacity: LIMITS.observerWaits.capacity });
 
-  constructor(
-    context: StoreContext,
-    catalog: Catalog,
-    table: Observers,
-    { askOthers, findUser }: MemberOptions,
-  ) {
+  constructor(context: StoreContext, catalog: Catalog, table: Observers, options: MemberOptions) {
     this.#context = context;
     this.#catalog = catalog;
     this.#table = table;
-    this.#others = askOthers && {
-      observers: new PeerObservers('observers', askOthers),
-      calls: new PeerObservers('calls', askOthers),
-    };
-    this.#findUser = findUser;
+    this.#options = options;
+    const observers = { name: 'observers', questionsMax: 32, report: table.reports.bind(table) };
+    this.#observerSurvey = new Survey(observers, context.scheduler, options.askOthers);
+    function* report([question]: readonly CallsQuestion[]) {
+      return question ? [yield* reportCalls(table, question)] : [];
+    }
+    this.#callSurvey = new Survey(
+      { name: 'calls', questionsMax: 1, report },
+      context.scheduler,
+      options.askOthers,
+    );
     this.#heldByService = new Limiter(LIMITS.observerWaits, context.clock);
   }
 
@@ -97,8 +99,8 @@ export class Callers {
     // Only the first check has to wait for the member to catch up.
     for (const service of rest)
       ({ header } = await checkAccess(context.api, { ns, service, serializable: true }, call));
-    const answers = await this.#others?.calls.ask({ ns, services }, identify(call));
-    const reports = [await context.inSlices(call, callsReport(this.#table, { ns, services }))];
+    const answers = await this.#callSurvey.ask({ ns, services }, identify(call));
+    const reports = [await context.inSlices(call, reportCalls(this.#table, { ns, services }))];
     for (const { report } of answers ?? []) if (report) reports.push(report);
     const named = () =>
       reports
@@ -111,6 +113,12 @@ export class Callers {
       mergeCalls(reports, mayRead, describeUnknown(reports, answers)),
     );
     return { header, result };
+  }
+
+  /** See `Registry.answerMember`. */
+  async answer(question: Uint8Array): Promise<Uint8Array | undefined> {
+    const message = JSON.parse(utf8Text(question));
+    return (await this.#observerSurvey.answer(message)) ?? this.#callSurvey.answer(message);
   }
 
   /** Returns those of `names` that the client may read. Call it only after the store has accepted another read with `call`. */
@@ -134,7 +142,7 @@ export class Callers {
   async #readNewestChange(ns: string, service: string, call: CallOptions) {
     // A deletion leaves no revision in the keys, so only the store's own covers it. But the watches of a stand-alone
     // gateway reach that one late, and its reports never claim `allSeen` anyway.
-    if (this.#others === undefined) {
+    if (this.#options.askOthers === undefined) {
       const { header, snapshot } = await this.#catalog.read({ ns, service }, call);
       return { header, revision: snapshot.services.modRevision };
     }
@@ -176,7 +184,7 @@ export class Callers {
   ): () => void {
     const name = `${ns}/${service}`;
     // A token whose user a member does not know may be invented. A stand-alone gateway takes each token for a user.
-    const user = token && (this.#findUser ? this.#findUser(token) : token);
+    const user = token && (this.#options.findUser ? this.#options.findUser(token) : token);
     const asker = user ? `user ${user}` : address;
     if (!this.#heldByService.admits(name) || !this.#heldByAsker.admits(asker)) {
       const detail = `too many requests are waiting (limit ${LIMITS.observerWaits.capacity}): omit wait, or retry later`;
@@ -191,7 +199,7 @@ export class Callers {
   }
 
   async #collect(question: ObserverQuestion, clientId: ClientId) {
-    const others = await this.#others?.observers.ask(question, clientId);
+    const others = await this.#observerSurvey.ask(question, clientId);
     const { scheduler } = this.#context;
     await scheduler.yield(clientId);
     const reports = await scheduler.run(this.#table.reports([question]), clientId);

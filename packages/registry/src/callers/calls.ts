@@ -37,14 +37,14 @@ class CallCounter {
 }
 
 /** Reports the calls of this server's clients. */
-export function* callsReport(table: Observers, { ns, services }: CallsQuestion): Steps<CallList> {
+export function* reportCalls(table: Observers, { ns, services }: CallsQuestion): Steps<CallList> {
   const wanted = services && new Set(services);
   const counter = new CallCounter();
   /** A client may subscribe to a service several times, with different filters. */
   const clients = new Map<ObserverClient, { readonly callers: readonly Caller[]; countedFor?: string }>();
   let undeclared = 0;
   let looked = 0;
-  for (const calling of table.callings(ns)) {
+  for (const calling of table.listCallings(ns)) {
     if (++looked % STEP_ENTRIES === 0) yield;
     if (calling === undefined) continue;
     const { service, client, isDeclared } = calling;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock, runSteps } from '@muster/base';
 import { CALLER_RETURN_MS } from '@muster/contract';
-import { callsReport } from './calls.ts';
+import { reportCalls } from './calls.ts';
 import { type ObserverReport, Observers } from './observers.ts';
 
 function smallTable() {
@@ -82,11 +82,11 @@ test('a report is bounded, and omits clients that are gone or were not let in', 
     });
   add('lost')(true);
   add('denied', false);
-  assert.deepEqual(runSteps(callsReport(table, { ns: 'default' })), { calls: [], unknown: [] });
+  assert.deepEqual(runSteps(reportCalls(table, { ns: 'default' })), { calls: [], unknown: [] });
   for (let i = 0; i <= 5000; i++) add(`s${i}`);
-  const { calls, more } = runSteps(callsReport(table, { ns: 'default' }));
+  const { calls, more } = runSteps(reportCalls(table, { ns: 'default' }));
   assert.deepEqual([calls.length, more], [5000, true]);
-  assert.deepEqual(runSteps(callsReport(table, { ns: 'default', services: ['s5000'] })).calls, [
+  assert.deepEqual(runSteps(reportCalls(table, { ns: 'default', services: ['s5000'] })).calls, [
     { program: 'c', to: 's5000', clients: 1 },
   ]);
 });

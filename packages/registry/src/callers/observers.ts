@@ -1,7 +1,7 @@
 /** Tracks which clients of this server call which service, and the revision that each has seen. */
 
 import { getScheduler, LIMITS, Limiter } from '@muster/admission';
-import { type Clock, type Steps, waitAtMost } from '@muster/base';
+import { assert, type Clock, type Steps, waitAtMost } from '@muster/base';
 import { CALLER_RETURN_MS, isScopedToken, type Observer, type ObserverList } from '@muster/contract';
 
 /**
@@ -159,7 +159,7 @@ export class Observers {
   }
 
   /** Lists the open and permitted subscriptions of a namespace, service by service. It yields `undefined` for each other one. */
-  *callings(ns: string): Generator<Calling | undefined> {
+  *listCallings(ns: string): Generator<Calling | undefined> {
     const prefix = toKey(ns, '');
     for (const [key, entries] of this.#byService) {
       yield undefined;
@@ -287,6 +287,7 @@ export class Observers {
       this.#lostLimiter.release(entry.service);
       this.#forget(entry);
     }
+    assert(this.#lost.size === this.#lostLimiter.used, 'each lost observer holds one place in the limiter');
     for (const [service, untilMs] of this.#expected) {
       if (now < untilMs) break;
       this.#expected.delete(service);

@@ -1,13 +1,21 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { utf8Text } from '@muster/base';
-import { PeerObservers } from './other-members.ts';
+import { getScheduler } from '@muster/admission';
+import { ManualClock, utf8Text } from '@muster/base';
+import { type AskOthers, Survey } from './other-members.ts';
 
 const about = (service: string) => ({ ns: 'default', service, revision: 1, named: false });
 
+const createSurvey = (askOthers: AskOthers) =>
+  new Survey(
+    { name: 'observers', questionsMax: 32, report: () => assert.fail() },
+    getScheduler(new ManualClock()),
+    askOthers,
+  );
+
 function recorded() {
   const messages: string[] = [];
-  const others = new PeerObservers('observers', async (question) => {
+  const others = createSurvey(async (question) => {
     messages.push(utf8Text(question));
     return [];
   });
@@ -23,14 +31,14 @@ test("a flood of questions does not delay another client's drain", async () => {
 });
 
 test('questions whose clients have left do not pile up behind a silent member', async () => {
-  const others = new PeerObservers('observers', () => new Promise(() => {}));
+  const others = createSurvey(() => new Promise(() => {}));
   void others.ask(about('first'), { connection: {} });
   await new Promise(setImmediate);
   let kept = 0;
   for (let i = 0; i < 1000; i++) {
     const client = { connection: {}, aborted: false };
     kept++;
-    others.ask(about('left'), client).catch(() => kept--);
+    others.ask(about('left'), client)?.catch(() => kept--);
     client.aborted = true;
   }
   await new Promise(setImmediate);

@@ -1,125 +1,99 @@
-/** Collects reports on observers from the other members. */
+/** Collects reports on callers from the other members, and answers their questions. */
 import { type ClientId, FairQueue, type Scheduler } from '@muster/admission';
 import { type Steps, utf8, utf8Text } from '@muster/base';
-import { type CallList, KvError } from '@muster/contract';
-import { type CallsQuestion, callsReport } from './calls.ts';
-import type { ObserverQuestion, ObserverReport, Observers } from './observers.ts';
+import { KvError } from '@muster/contract';
 
 /** Asks all other members. `answer` is `undefined` if a member times out or does not understand the question. */
 export type AskOthers = (
   question: Uint8Array,
 ) => Promise<readonly { readonly member: string; readonly answer: Uint8Array | undefined }[]>;
 
-/** Questions are keyed by kind, so that later versions can add others. */
-type Kinds = {
-  readonly observers: { readonly question: ObserverQuestion; readonly report: ObserverReport };
-  readonly calls: { readonly question: CallsQuestion; readonly report: CallList };
+type SurveyKind<Question, Report> = {
+  /** A message has its questions under this name, so that later versions can add other kinds. */
+  readonly name: string;
+  /** Bounds one message, so that its answer comes before the member who asks gives up. */
+  readonly questionsMax: number;
+  /** Gives this member's report for each question. */
+  report(questions: readonly Question[]): Steps<Report[] | Promise<Report[]>>;
 };
-type Kind = keyof Kinds;
-type Question<K extends Kind> = Kinds[K]['question'];
-type Report<K extends Kind> = Kinds[K]['report'];
-type Asked = { readonly [K in Kind]?: readonly Question<K>[] };
 
-type Answers<K extends Kind> = readonly {
-  readonly member: string;
-  readonly reports: readonly Report<K>[] | undefined;
-}[];
+type MemberReports<Report> = readonly { readonly member: string; readonly report: Report | undefined }[];
 
-type Reports<K extends Kind> = readonly { readonly member: string; readonly report: Report<K> | undefined }[];
-
-type Waiting<K extends Kind> = {
-  readonly question: Question<K>;
+type PendingQuestion<Question, Report> = {
+  readonly question: Question;
   readonly client: ClientId;
-  readonly resolve: (reports: Reports<K>) => void;
+  readonly resolve: (reports: MemberReports<Report>) => void;
   readonly reject: (error: unknown) => void;
 };
 
-/** Bounds one message, so that its answer comes before the member who asks gives up. */
-const QUESTIONS_MAX = { observers: 32, calls: 1 };
 /** Each member has one message of a kind in flight, so only messages that it has given up can exceed this number. */
 const ANSWERING_MAX = 16;
 
 /**
- * Asks one kind of question, so that a map of calls never delays a drain. It keeps one message in flight. Questions that
- * arrive meanwhile wait for the next ones, and their clients are served round-robin.
+ * Asks and answers one kind of question, so that a map of calls never delays a drain. It keeps one message in flight. Questions
+ * that arrive meanwhile wait for the next ones, and their clients are served round-robin.
  */
-export class PeerObservers<K extends Kind> {
-  readonly #kind: K;
-  readonly #askOthers: AskOthers;
-  readonly #waiting = new FairQueue<Waiting<K>>();
+export class Survey<Question, Report> {
+  readonly #kind: SurveyKind<Question, Report>;
+  readonly #scheduler: Scheduler;
+  readonly #askOthers: AskOthers | undefined;
+  readonly #waiting = new FairQueue<PendingQuestion<Question, Report>>();
+  readonly #members = { connection: {} };
   #isSending = false;
+  #answering = 0;
 
-  constructor(kind: K, askOthers: AskOthers) {
+  constructor(kind: SurveyKind<Question, Report>, scheduler: Scheduler, askOthers: AskOthers | undefined) {
     this.#kind = kind;
+    this.#scheduler = scheduler;
     this.#askOthers = askOthers;
   }
 
-  /** Rejects with CANCELED if the client leaves before its question is sent, so the open requests bound what waits. */
-  ask(question: Question<K>, client: ClientId): Promise<Reports<K>> {
+  /**
+   * Returns `undefined` if there is nobody to ask. Rejects with CANCELED if the client leaves before its question is sent, so
+   * the open requests bound what waits.
+   */
+  ask(question: Question, client: ClientId): Promise<MemberReports<Report>> | undefined {
+    const askOthers = this.#askOthers;
+    if (askOthers === undefined) return undefined;
     for (const { reject } of this.#waiting.sweep((one) => one.client.aborted === true))
       reject(new KvError('CANCELED'));
     return new Promise((resolve, reject) => {
       this.#waiting.push(client, { question, client, resolve, reject });
       if (this.#isSending) return;
       this.#isSending = true;
-      queueMicrotask(() => void this.#sendAll());
+      queueMicrotask(() => void this.#sendAll(askOthers));
     });
   }
 
-  async #sendAll(): Promise<void> {
+  /** Answers another member in slices. The result is `undefined` for another kind, or if too many are being answered. */
+  async answer(message: Readonly<Record<string, unknown>>): Promise<Uint8Array | undefined> {
+    const questions = message[this.#kind.name] as Question[] | undefined;
+    if (!questions || this.#answering === ANSWERING_MAX) return undefined;
+    this.#answering++;
+    try {
+      await this.#scheduler.yield(this.#members);
+      return utf8(JSON.stringify(await this.#scheduler.run(this.#kind.report(questions), this.#members)));
+    } finally {
+      this.#answering--;
+    }
+  }
+
+  async #sendAll(askOthers: AskOthers): Promise<void> {
     while (this.#waiting.size > 0) {
-      const length = Math.min(this.#waiting.size, QUESTIONS_MAX[this.#kind]);
-      const batch = Array.from({ length }, () => this.#waiting.shift() as Waiting<K>);
+      const length = Math.min(this.#waiting.size, this.#kind.questionsMax);
+      const batch = Array.from({ length }, () => this.#waiting.shift() as PendingQuestion<Question, Report>);
       try {
-        const answers = await this.#send(batch.map(({ question }) => question));
+        const message = { [this.#kind.name]: batch.map(({ question }) => question) };
+        const answers = await askOthers(utf8(JSON.stringify(message)));
+        const reports = answers.map(({ answer }) => answer && (JSON.parse(utf8Text(answer)) as Report[]));
         for (const [at, { resolve }] of batch.entries())
-          resolve(answers.map(({ member, reports }) => ({ member, report: reports?.[at] })));
+          resolve(answers.map(({ member }, i) => ({ member, report: reports[i]?.[at] })));
       } catch (error) {
         for (const { reject } of batch) reject(error);
       }
     }
     this.#isSending = false;
   }
-
-  async #send(questions: readonly Question<K>[]): Promise<Answers<K>> {
-    const answers = await this.#askOthers(utf8(JSON.stringify({ [this.#kind]: questions })));
-    return answers.map(({ member, answer }) => ({
-      member,
-      reports: answer && (JSON.parse(utf8Text(answer)) as Report<K>[]),
-    }));
-  }
-}
-
-/**
- * Returns the function that answers other members, in slices. Its result is `undefined` for a kind of question that this
- * version does not know, or if too many are being answered.
- */
-export function peerQueryHandler(
-  table: Observers,
-  scheduler: Scheduler,
-): (question: Uint8Array) => Promise<Uint8Array | undefined> {
-  const answerer = <Q>(reports: (questions: readonly Q[]) => Steps<unknown>) => {
-    const members = { connection: {} };
-    let answering = 0;
-    return async (questions: readonly Q[]) => {
-      if (answering === ANSWERING_MAX) return undefined;
-      answering++;
-      try {
-        await scheduler.yield(members);
-        return utf8(JSON.stringify(await scheduler.run(reports(questions), members)));
-      } finally {
-        answering--;
-      }
-    };
-  };
-  const onObservers = answerer<ObserverQuestion>((questions) => table.reports(questions));
-  const onCalls = answerer<CallsQuestion>(function* ([question]) {
-    return question ? [yield* callsReport(table, question)] : [];
-  });
-  return async (question) => {
-    const { observers, calls } = JSON.parse(utf8Text(question)) as Asked;
-    return observers ? onObservers(observers) : calls && onCalls(calls);
-  };
 }
 
 const NOBODY_TO_ASK = 'the clients of other gateways, and of the cluster itself';
@@ -127,7 +101,7 @@ const NOBODY_TO_ASK = 'the clients of other gateways, and of the cluster itself'
 /** Describes the callers that the reports do not cover. A stand-alone gateway has no `others`. */
 export function describeUnknown(
   reports: readonly { readonly unknown: readonly string[] }[],
-  others: readonly { readonly member: string; readonly report: unknown }[] | undefined,
+  others: MemberReports<unknown> | undefined,
 ): string[] {
   const silent = others
     ?.filter(({ report }) => report === undefined)

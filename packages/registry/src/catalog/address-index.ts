@@ -4,12 +4,12 @@ import type { Entry } from './listing.ts';
 /** The memory of one instance in the index. */
 export const INDEX_BYTES = 96;
 
-type Some = Entry<Instance> | Set<Entry<Instance>>;
+type Entries = Entry<Instance> | Set<Entry<Instance>>;
 
 /** Finds the instances of a namespace by the host and port of their URLs. */
 export class AddressIndex {
   /** Nearly every address has one instance, which then needs no set. */
-  readonly #entries = new Map<string, Some>();
+  readonly #entries = new Map<string, Entries>();
 
   add(entry: Entry<Instance>): void {
     const address = socketAddress(entry.value.url ?? '');

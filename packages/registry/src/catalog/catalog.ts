@@ -63,7 +63,7 @@ export class Catalog {
       this.#hasEpoch = header.epoch !== undefined;
       // etcd has no epoch. A revision that has gone back shows that it was wiped or restored.
       if (least < known && !serializable) this.clear();
-      const view = this.#viewFor(ns, service, formatEpoch(header), call.token);
+      const view = this.#ensureView(ns, service, formatEpoch(header), call.token);
       const reading =
         view.read(service, least) ?? (await view.reach(service, least, { serializable, deadlineMs }, call));
       if (reading) {
@@ -74,7 +74,7 @@ export class Catalog {
         return { header: revision === least ? header : { ...header, revision }, snapshot, changedAt };
       }
       if (call.caller?.aborted) throw new KvError('CANCELED');
-      if (view.failure && concerns(view, service, call)) throw view.failure;
+      if (view.failure && sharesFailure(view, service, call)) throw view.failure;
     } while (clock.nowMs() < deadlineMs);
     const detail = `this server is still loading ${describeView(ns, service)} from the store: try again`;
     throw new KvError('DEADLINE', { detail });
@@ -95,7 +95,7 @@ export class Catalog {
     return whole?.isLoaded ? whole : this.#views.get(`${ns}/${service}`);
   }
 
-  #viewFor(ns: string, service: string, epoch: string, token: string | undefined): View {
+  #ensureView(ns: string, service: string, epoch: string, token: string | undefined): View {
     const nowMs = this.#context.clock.nowMs();
     if (nowMs - this.#sweptAtMs >= IDLE_MS) this.#sweep(nowMs);
     let view = this.#find(ns, service);
@@ -107,7 +107,8 @@ export class Catalog {
   }
 
   #open(ns: string, service: string, epoch: string, token: string | undefined): View {
-    if (this.#views.size >= this.#limits.catalogViews) this.#drop(this.#first(({ usedAtMs }) => -usedAtMs));
+    if (this.#views.size >= this.#limits.catalogViews)
+      this.#drop(this.#findHighest(({ usedAtMs }) => -usedAtMs));
     let wasLoaded = false;
     const onChange = (view: View, addedBytes: number): void => {
       this.#bytes += addedBytes;
@@ -123,6 +124,7 @@ export class Catalog {
     const view = new View(this.#context, { ns, service, epoch, token, limits: this.#limits, onChange });
     view.usedAtMs = this.#context.clock.nowMs();
     this.#views.set(`${ns}/${service}`, view);
+    assert(this.#views.size <= this.#limits.catalogViews, 'the catalog has more views than its limit');
     view.start();
     return view;
   }
@@ -148,7 +150,7 @@ export class Catalog {
     while (this.#bytes > catalogBytes) {
       const nowMs = this.#context.clock.nowMs();
       const isIdle = (view: View) => view.isLoaded && nowMs - view.usedAtMs >= IDLE_MS;
-      const view = this.#first((one) => (isIdle(one) ? Number.POSITIVE_INFINITY : one.bytes));
+      const view = this.#findHighest((one) => (isIdle(one) ? Number.POSITIVE_INFINITY : one.bytes));
       if (isIdle(view)) {
         this.#drop(view);
         continue;
@@ -165,13 +167,13 @@ export class Catalog {
   }
 
   /** Returns the view with the highest rank. */
-  #first(rank: (view: View) => number): View {
+  #findHighest(rank: (view: View) => number): View {
     return [...this.#views.values()].reduce((a, b) => (rank(b) > rank(a) ? b : a));
   }
 }
 
 /** Whether a view of this reader's own would have failed as well. */
-function concerns({ options, failure }: View, service: string, call: CallOptions): boolean {
+function sharesFailure({ options, failure }: View, service: string, call: CallOptions): boolean {
   return options.service === service && (!isRefusal(failure) || options.token === call.token);
 }
 

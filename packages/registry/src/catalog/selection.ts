@@ -1,7 +1,7 @@
 /** What a subscription to a service means: which keys it covers, and what their changes say about its instances. */
 import { DEFAULT_NAMESPACE, type ServiceEvent, type ServiceSelection } from '@muster/contract';
 import type { Event, KeyValue } from '@muster/kv';
-import { changedInstance, instanceMatcher, instanceName, serviceSpan } from '../store/instances.ts';
+import { decodeChange, instanceMatcher, parseInstanceKey, serviceSpan } from '../store/instances.ts';
 
 /** See `Registry.select`. */
 export function selectInstances({
@@ -12,7 +12,7 @@ export function selectInstances({
 }: ServiceSelection) {
   const matches = instanceMatcher(filter);
   const show = (kv: KeyValue | undefined) => {
-    const instance = kv && changedInstance(kv, ns);
+    const instance = kv && decodeChange(kv, ns);
     return instance && matches(instance) ? instance : undefined;
   };
   const toEvent = ({ type, kv, prevKv }: Event): ServiceEvent | undefined => {
@@ -23,7 +23,7 @@ export function selectInstances({
     const isNew = type === 'put' && kv.version === 1;
     // A caller may still keep an earlier registration of a new instance as a suspect.
     if (!prev && (isNew ? !calls : prevKv)) return undefined;
-    const name = instanceName(kv.key, ns);
+    const name = parseInstanceKey(kv.key, ns);
     const filtered = type === 'put' && { filtered: true };
     return (
       name && { type: 'delete', ...name, modRevision: kv.modRevision, ...filtered, ...(prev && { prev }) }

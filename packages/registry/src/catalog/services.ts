@@ -1,5 +1,5 @@
 /** The parsed content of a namespace's keys. */
-import { binaryString, crc32c, utf8 } from '@muster/base';
+import { assert, binaryString, crc32c, utf8 } from '@muster/base';
 import {
   decodeOverride,
   INSTANCE_HEALTHS,
@@ -9,7 +9,7 @@ import {
   servicesPrefix,
 } from '@muster/contract';
 import type { Event, KeyValue } from '@muster/kv';
-import { changedInstance, decodeInstance, instanceName, overrideName } from '../store/instances.ts';
+import { decodeChange, decodeInstance, parseInstanceKey, parseOverrideKey } from '../store/instances.ts';
 import { AddressIndex, INDEX_BYTES } from './address-index.ts';
 import type { Entry } from './listing.ts';
 import { ANSWERS_FACTOR, type KeptOverride, type ServiceState, Snapshot } from './snapshot.ts';
@@ -74,7 +74,7 @@ export class Services {
 
   apply({ type, kv }: Event): void {
     if (type === 'delete') this.#change(kv, -1, undefined);
-    else this.#change(kv, kv.version === 1 ? 1 : 0, changedInstance(kv, this.#ns));
+    else this.#change(kv, kv.version === 1 ? 1 : 0, decodeChange(kv, this.#ns));
   }
 
   #change(kv: KeyValue, addedKeys: number, instance: Instance | undefined): void {
@@ -85,14 +85,14 @@ export class Services {
     if (service === undefined) return;
     this.bytes -= service.bytes;
     service.touch(kv.modRevision, addedKeys);
-    const id = (instance ?? instanceName(kv.key, this.#ns))?.id;
+    const id = (instance ?? parseInstanceKey(kv.key, this.#ns))?.id;
     if (id !== undefined) {
       const entry = instance && toEntry(instance, kv);
       const former = service.setInstance(id, entry);
       if (former) this.#addresses.delete(former);
       if (entry) this.#addresses.add(entry);
     } else {
-      const id = overrideName(kv.key, this.#ns)?.id;
+      const id = parseOverrideKey(kv.key, this.#ns)?.id;
       if (id !== undefined)
         service.setOverride(
           id,
@@ -158,12 +158,16 @@ class Service {
   get state(): ServiceState {
     if (this.#state) return this.#state;
     const instances = this.#instances.items.slice();
+    assert(
+      Math.max(this.#serving, this.#healthy) <= instances.length,
+      'more instances are counted than kept',
+    );
     const value = {
       name: this.name,
       instances: instances.length,
       serving: this.#serving,
-      status: this.#counted([...INSTANCE_STATUSES, 'malformed']),
-      health: this.#counted(INSTANCE_HEALTHS),
+      status: this.#pickCounts([...INSTANCE_STATUSES, 'malformed']),
+      health: this.#pickCounts(INSTANCE_HEALTHS),
     };
     const modRevision = instances.reduce((newest, entry) => Math.max(newest, entry.modRevision), 0);
     const summary = { value, bytes: ADDED_BYTES, checksum: this.#checksum, modRevision };
@@ -206,7 +210,7 @@ class Service {
     this.bytes += sign * (estimateMemory(entry) + INDEX_BYTES);
   }
 
-  #counted(words: readonly string[]): Record<string, number> {
+  #pickCounts(words: readonly string[]): Record<string, number> {
     const counted: Record<string, number> = {};
     for (const word of words) if (this.#counts[word]) counted[word] = this.#counts[word];
     return counted;

@@ -15,13 +15,13 @@ export class SortedList<T> {
   }
 
   get(name: string): T | undefined {
-    return this.#named(this.#findIndex(name), name);
+    return this.#getIfNamed(this.#findIndex(name), name);
   }
 
   /** Removes the item of that name if `item` is `undefined`. Returns the former one. */
   set(name: string, item: T | undefined): T | undefined {
     const at = this.#findIndex(name);
-    const former = this.#named(at, name);
+    const former = this.#getIfNamed(at, name);
     if (item !== undefined) this.items.splice(at, former ? 1 : 0, item);
     else if (former) this.items.splice(at, 1);
     return former;
@@ -31,7 +31,7 @@ export class SortedList<T> {
     return lowerBound(this.items, (item) => this.#getName(item) < name);
   }
 
-  #named(at: number, name: string): T | undefined {
+  #getIfNamed(at: number, name: string): T | undefined {
     const item = this.items[at];
     return item !== undefined && this.#getName(item) === name ? item : undefined;
   }

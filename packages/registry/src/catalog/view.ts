@@ -99,7 +99,7 @@ export class View {
   /** Returns the service as of `least` or later, if the view is known to have it. */
   read(service: string, least: number): Reading | undefined {
     if (!this.isLoaded || this.#isApplying) return undefined;
-    const revision = this.revision >= least ? least : this.#confirmedAt(service);
+    const revision = this.revision >= least ? least : this.#findConfirmedRevision(service);
     if (revision < least) return undefined;
     const changedAt = Math.max(this.#loadedAt, this.#services.changedAt(service));
     return { snapshot: this.#services.snapshot(service), revision: Math.max(revision, changedAt), changedAt };
@@ -155,7 +155,7 @@ export class View {
    * A remote watch says nothing while only other keys change. But once it has passed the newest key of a fingerprint, the
    * view has every key of it. If the view has no other keys either, it is the store's state at that revision.
    */
-  #confirmedAt(service: string): number {
+  #findConfirmedRevision(service: string): number {
     const print = this.#fingerprints.get(service);
     if (print === undefined || this.revision < print.modRevision) return 0;
     return this.#services.keys(service) === print.keys ? print.revision : 0;

@@ -1,4 +1,4 @@
-import { LogThrottle } from '@muster/base';
+import { type Log, throttleWarnings } from '@muster/base';
 import { isRefusal, KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { type Credentials, Login } from '../cache/login.ts';
@@ -11,13 +11,15 @@ const WARN_EVERY_MS = 60_000;
 /** How a server's own work, such as its health checks, reaches the store and the log. */
 export class Session {
   readonly context: RegistryContext;
+  /** Logs each message at most once a minute. */
+  readonly warn: Log['warn'];
   readonly #login: Login;
   readonly #internal: boolean;
-  readonly #throttles = new Map<string, LogThrottle>();
 
   /** Without credentials, calls have the server's own permissions. */
   constructor(context: RegistryContext, credentials: Credentials | undefined) {
     this.context = context;
+    this.warn = throttleWarnings(context.log, context.clock, 1, WARN_EVERY_MS);
     this.#login = new Login(context, credentials);
     this.#internal = credentials === undefined;
   }
@@ -31,18 +33,10 @@ export class Session {
     return this.call(async ({ timeoutMs: _, ...options }) => ({ ...options, requireLeader: 'lasting' }));
   }
 
-  /** Logs each `message` at most once a minute. */
-  warn(message: string, fields: Readonly<Record<string, unknown>>): void {
-    const throttle = this.#throttles.get(message) ?? new LogThrottle(1, WARN_EVERY_MS);
-    this.#throttles.set(message, throttle);
-    const admitted = throttle.admit(this.context.clock.nowMs());
-    if (admitted) this.context.log.warn({ ...fields, ...admitted }, message);
-  }
-
   /** Logs that a call has failed, with the remedy if the store refused it. */
   failed(message: string, thrown: unknown): void {
     const error = KvError.from(thrown);
     const remedy = `: set --health-check-user to a user with readwrite on the prefix ${REGISTRY_PREFIX}`;
-    this.warn(isRefusal(error) ? message + remedy : message, { error: error.detail ?? error.message });
+    this.warn({ error: error.detail ?? error.message }, isRefusal(error) ? message + remedy : message);
   }
 }

@@ -5,7 +5,7 @@ import { KvError } from '@muster/contract';
 import { SCAN_LIMITS, scan } from '@muster/etcd';
 import type { Event, KeyValue, WatchResponse } from '@muster/kv';
 import type { Session } from '../election/session.ts';
-import { CHECK_INDEX_PREFIX, indexedInstance, REGISTRY_PREFIX } from '../store/check-keys.ts';
+import { CHECK_INDEX_PREFIX, parseIndexKey, REGISTRY_PREFIX } from '../store/check-keys.ts';
 import { type InstanceId, instanceKey } from '../store/instances.ts';
 
 const READS_AT_A_TIME = 32;
@@ -13,7 +13,7 @@ const READS_AT_A_TIME = 32;
 /** Gets the instance's key, or `undefined` if it is gone or has left the index. */
 type Listener = (name: InstanceId, kv: KeyValue | undefined) => void;
 /** `revision` is that of the latest state that the listener was told, or 0. */
-type Indexed = { readonly name: InstanceId; revision: number };
+type IndexEntry = { readonly name: InstanceId; revision: number };
 
 export class Follower {
   /** The store has had this revision. */
@@ -21,7 +21,7 @@ export class Follower {
   readonly #session: Session;
   readonly #listener: Listener;
   /** By the instance's key. */
-  #indexed = new Map<string, Indexed>();
+  #indexed = new Map<string, IndexEntry>();
 
   constructor(session: Session, listener: Listener) {
     this.#session = session;
@@ -58,12 +58,12 @@ export class Follower {
 
   async #load(signal: AbortSignal): Promise<void> {
     const { api } = this.#session.context;
-    const found = new Map<string, Indexed>();
+    const found = new Map<string, IndexEntry>();
     await this.#session.call(async (call) => {
       const options = { span: toSpan(CHECK_INDEX_PREFIX), keysOnly: true };
       for await (const { kvs, revision } of scan(api, options, SCAN_LIMITS, call)) {
         this.revision = revision;
-        for (const name of kvs.flatMap(({ key }) => indexedInstance(key) ?? []))
+        for (const name of kvs.flatMap(({ key }) => parseIndexKey(key) ?? []))
           found.set(utf8Text(instanceKey(name)), { name, revision: 0 });
       }
     });
@@ -72,9 +72,9 @@ export class Follower {
     await this.#read([...found.values()], signal);
   }
 
-  async #read(unknown: readonly Indexed[], signal: AbortSignal): Promise<void> {
+  async #read(unknown: readonly IndexEntry[], signal: AbortSignal): Promise<void> {
     const { api } = this.#session.context;
-    const read = async (one: Indexed): Promise<void> => {
+    const read = async (one: IndexEntry): Promise<void> => {
       const { header, kvs } = await this.#session.call((call) =>
         api.range({ key: instanceKey(one.name) }, call),
       );
@@ -87,19 +87,19 @@ export class Follower {
   }
 
   async #apply(events: readonly Event[], signal: AbortSignal): Promise<void> {
-    const added: Indexed[] = [];
+    const added: IndexEntry[] = [];
     await getScheduler(this.#session.context.clock).run(this.#each(events, added));
-    const isUnknown = (one: Indexed) =>
+    const isUnknown = (one: IndexEntry) =>
       one.revision === 0 && this.#indexed.get(utf8Text(instanceKey(one.name))) === one;
     await this.#read(added.filter(isUnknown), signal);
   }
 
   /** The writer stores an instance before its entry in the index, in one revision. */
-  *#each(events: readonly Event[], added: Indexed[]): Steps<undefined> {
+  *#each(events: readonly Event[], added: IndexEntry[]): Steps<undefined> {
     let previous: Event | undefined;
     for (const event of events) {
       const { type, kv } = event;
-      const name = indexedInstance(kv.key);
+      const name = parseIndexKey(kv.key);
       const key = utf8Text(name ? instanceKey(name) : kv.key);
       const known = this.#indexed.get(key);
       if (name === undefined) {
@@ -118,7 +118,7 @@ export class Follower {
     }
   }
 
-  #tell(one: Indexed, revision: number, kv: KeyValue | undefined): void {
+  #tell(one: IndexEntry, revision: number, kv: KeyValue | undefined): void {
     if (revision <= one.revision) return;
     one.revision = revision;
     this.#listener(one.name, kv);

@@ -39,14 +39,14 @@ const TLS_SCHEMES = /^(https|grpcs|wss):/i;
 const NO_PORT: ProbeResult = { health: 'unknown', reason: 'not probed: the instance has no host and port' };
 
 /** What an instance's document says about its check. Equal `signature`s mean equal probes. */
-type Declared = {
+type Declaration = {
   readonly check: StoredCheck;
   readonly request: ProbeRequest | undefined;
   readonly signature: string;
   readonly verdict: Verdict | undefined;
 };
 
-type Running = Omit<Declared, 'verdict'> & {
+type RunningCheck = Omit<Declaration, 'verdict'> & {
   readonly name: InstanceId;
   readonly intervalMs: number;
   /** Probes are due at this time modulo the interval, which spreads them. */
@@ -65,7 +65,7 @@ export class Prober {
   /** A check has at most one probe here, which bounds the queue. */
   readonly #limiter: Limiter;
   readonly #stalls: Stalls;
-  readonly #running = new Map<string, Running>();
+  readonly #running = new Map<string, RunningCheck>();
   #lastStartMs = 0;
   #isClosed = false;
 
@@ -85,7 +85,7 @@ export class Prober {
   set(name: InstanceId, kv: KeyValue | undefined): void {
     const { clock, prng } = this.#session.context;
     const id = `${name.ns}/${name.service}/${name.id}`;
-    const [known, declared] = [this.#running.get(id), this.#isClosed ? undefined : declaredIn(kv)];
+    const [known, declared] = [this.#running.get(id), this.#isClosed ? undefined : decodeDeclaration(kv)];
     const isReset = known?.verdict !== undefined && declared?.verdict === undefined;
     if (known && known.signature === declared?.signature && !isReset)
       return this.#note(known, declared.verdict);
@@ -95,7 +95,7 @@ export class Prober {
     const schedule = { intervalMs, phaseMs: prng.float() * intervalMs, pauseMs: STARTING_PAUSE_MS };
     const one = { ...declared, ...schedule, name, results: new Results(), timer: undefined, aborted: false };
     this.#running.set(id, one);
-    if (declared.verdict) return this.#schedule(one, this.#untilDue(one));
+    if (declared.verdict) return this.#schedule(one, this.#getMsUntilDue(one));
     this.#lastStartMs = Math.max(clock.nowMs(), this.#lastStartMs + START_GAP_MS);
     this.#schedule(one, Math.min(this.#lastStartMs - clock.nowMs(), one.phaseMs));
   }
@@ -106,22 +106,22 @@ export class Prober {
     this.#running.clear();
   }
 
-  #end(one: Running): void {
+  #end(one: RunningCheck): void {
     one.aborted = true;
     if (one.timer) this.#session.context.clock.cancel(one.timer);
   }
 
-  #note(one: Running, verdict: Verdict | undefined): void {
+  #note(one: RunningCheck, verdict: Verdict | undefined): void {
     if (JSON.stringify(one.verdict) === JSON.stringify(verdict)) return;
     one.results.stored(one.verdict, verdict, this.#session.context.clock.nowMs());
     one.verdict = verdict;
   }
 
-  #untilDue({ intervalMs, phaseMs }: Running): number {
+  #getMsUntilDue({ intervalMs, phaseMs }: RunningCheck): number {
     return intervalMs - ((this.#session.context.clock.nowMs() + intervalMs - phaseMs) % intervalMs);
   }
 
-  #schedule(one: Running, delayMs: number): void {
+  #schedule(one: RunningCheck, delayMs: number): void {
     const { clock } = this.#session.context;
     one.timer = clock.schedule(delayMs, async () => {
       one.timer = undefined;
@@ -133,7 +133,7 @@ export class Prober {
         .catch((error) => this.#session.failed('cannot store the verdict of a health check', error));
       if (one.aborted) return;
       // A timer may fire a little early, and must not find the same time due again.
-      const untilMs = this.#untilDue(one);
+      const untilMs = this.#getMsUntilDue(one);
       const nextMs =
         clock.nowMs() + untilMs - dueAtMs < one.intervalMs / 2 ? untilMs + one.intervalMs : untilMs;
       const isStarting = !one.verdict?.hasPassed && one.pauseMs < one.intervalMs;
@@ -142,31 +142,31 @@ export class Prober {
     });
   }
 
-  async #run(one: Running, dueAtMs: number): Promise<void> {
+  async #run(one: RunningCheck, dueAtMs: number): Promise<void> {
     const { clock } = this.#session.context;
     const { name, request } = one;
     if (clock.nowMs() - dueAtMs > one.intervalMs)
-      this.#session.warn('health checks run late, because too many probes wait for an answer', name);
+      this.#session.warn(name, 'health checks run late, because too many probes wait for an answer');
     const stalledMs = this.#stalls.measure();
     const result = request ? await this.#probe(request) : NO_PORT;
     const isDoubtful = stalledMs() > STALLED_PART * (request?.timeoutMs ?? Number.POSITIVE_INFINITY);
     if (one.aborted) return;
     if (isDoubtful && (result.health === 'critical' || result.health === 'unknown'))
       return this.#session.warn(
-        'a failed health check does not count, because this server was too busy',
         name,
+        'a failed health check does not count, because this server was too busy',
       );
     const verdict = one.results.add(result, one.check, one.verdict, clock.nowMs());
     if (verdict) await this.#store(one, verdict);
   }
 
   /** A verdict that cannot be stored is dropped. The next result brings it again if it still holds. */
-  async #store(one: Running, verdict: Verdict): Promise<void> {
+  async #store(one: RunningCheck, verdict: Verdict): Promise<void> {
     const { api, log } = this.#session.context;
     const key = instanceKey(one.name);
     for (let attempt = 0; attempt < WRITE_ATTEMPTS && !one.aborted; attempt++) {
       const [kv] = (await this.#session.call((call) => api.range({ key }, call))).kvs;
-      const declared = declaredIn(kv);
+      const declared = decodeDeclaration(kv);
       const isSame =
         declared?.signature === one.signature && declared.verdict?.reason === one.verdict?.reason;
       if (!kv || !isSame || one.aborted) return;
@@ -181,7 +181,7 @@ export class Prober {
   }
 }
 
-function declaredIn(kv: KeyValue | undefined): Declared | undefined {
+function decodeDeclaration(kv: KeyValue | undefined): Declaration | undefined {
   const stored = kv && decodeStored(kv.value);
   if (!stored?.check) return undefined;
   const { check, verdict, url = '' } = stored;

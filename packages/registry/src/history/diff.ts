@@ -10,7 +10,7 @@ import {
 } from '@muster/contract';
 import type { KeyValue } from '@muster/kv';
 import type { ServiceState, Snapshot } from '../catalog/snapshot.ts';
-import { decodeInstance, instanceName } from '../store/instances.ts';
+import { decodeInstance, parseInstanceKey } from '../store/instances.ts';
 import { CHANGES_MAX } from './steps.ts';
 
 const SERVICES_MAX = 1000;
@@ -43,7 +43,7 @@ export class Comparison {
   *add(kvs: readonly KeyValue[]): Steps<void> {
     for (const kv of kvs) {
       yield;
-      const name = instanceName(kv.key, this.#ns);
+      const name = parseInstanceKey(kv.key, this.#ns);
       if (name === undefined) continue;
       const { diff, now } = this.#services.get(name.service) ?? this.#open(name.service, []);
       const near = now[binarySearch(now.length, (i) => (now[i] as Entry).value.id < name.id)];

@@ -44,7 +44,7 @@ export class HistoryReader {
         const isEmpty = point.at < oldest || oldest === newest;
         return { oldest, steps: isEmpty ? [] : await listStepsAround(context, point, oldest, options) };
       });
-      if (point.at < found.oldest) throw compacted(point.at, found.oldest);
+      if (point.at < found.oldest) throw buildCompactedError(point.at, found.oldest);
       // The search may have seen revisions that came after the first read.
       const revision = Math.max(newest, found.steps.at(-1)?.revision ?? 0);
       const result = { revision: point.at, newest: revision, epoch: options.epoch, ...found };
@@ -70,7 +70,7 @@ export class HistoryReader {
         }
       } catch (thrown) {
         if (KvError.from(thrown).code !== 'COMPACTED') throw thrown;
-        throw compacted(point.at, await findOldestRevision(context, point, options));
+        throw buildCompactedError(point.at, await findOldestRevision(context, point, options));
       }
       const differences = await context.inSlices(call, comparison.finish());
       return { header, result: { revision: point.at, newest, epoch: options.epoch, ...differences } };
@@ -101,7 +101,7 @@ export class HistoryReader {
   }
 }
 
-function compacted(at: number, compactRevision: number): KvError {
+function buildCompactedError(at: number, compactRevision: number): KvError {
   const detail = `revision ${at} is compacted: ask about ${compactRevision} or a later one`;
   return new KvError('COMPACTED', { detail, extra: { compactRevision } });
 }

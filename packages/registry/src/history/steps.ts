@@ -3,7 +3,7 @@ import type { Steps } from '@muster/base';
 import { type HistoryStep, type InstanceChange, KvError } from '@muster/contract';
 import type { StoreContext } from '@muster/etcd';
 import type { Event } from '@muster/kv';
-import { decodeInstance, instanceName, serviceSpan } from '../store/instances.ts';
+import { decodeInstance, parseInstanceKey, serviceSpan } from '../store/instances.ts';
 import { type ReplayOptions, replay } from './replay.ts';
 
 /** `service` may be `*`. */
@@ -85,7 +85,7 @@ function* collect(
     const { key, modRevision: revision, version } = event.kv;
     if (revision >= searchedFrom) return true;
     yield;
-    if (instanceName(key, ns) === undefined) continue;
+    if (parseInstanceKey(key, ns) === undefined) continue;
     let step = found.at(-1);
     if (step?.revision !== revision) {
       if ((found.at(-NEIGHBOURS_MAX)?.revision ?? 0) > at) return true;
@@ -116,7 +116,7 @@ function* describeSteps(
     for (const { type, kv, prevKv } of shown) {
       const before = prevKv && decodeInstance(prevKv, ns);
       const after = type === 'put' ? decodeInstance(kv, ns) : undefined;
-      const name = instanceName(kv.key, ns);
+      const name = parseInstanceKey(kv.key, ns);
       if (name) changes.push({ ...name, ...(before && { before }), ...(after && { after }) });
       yield;
     }

@@ -14,7 +14,7 @@ export function checkIndexKey({ ns, service, id }: InstanceId): Uint8Array {
 }
 
 /** Returns `undefined` unless the key is a `checkIndexKey`. */
-export function indexedInstance(key: Uint8Array): InstanceId | undefined {
+export function parseIndexKey(key: Uint8Array): InstanceId | undefined {
   const text = utf8Text(key);
   if (!text.startsWith(CHECK_INDEX_PREFIX)) return undefined;
   const [ns, service, id, more] = text.slice(CHECK_INDEX_PREFIX.length).split('/');

@@ -16,7 +16,7 @@ import {
   shownInstance,
 } from '@muster/contract';
 import type { CallOptions, EtcdApi, KeyValue } from '@muster/kv';
-import { versionMatcher } from './version-filter.ts';
+import { compileVersionFilter } from './version-filter.ts';
 
 /** Names an instance by its namespace, service and id. */
 export type InstanceId = { readonly ns: string; readonly service: string; readonly id: string };
@@ -62,7 +62,7 @@ const NOT_COPIED = new Set(['leaseId', 'ttl', 'status', 'health', 'permanent']);
  * Builds the document to store. It keeps the override and the registration time of `before`, and its verdict if that is
  * about the same address.
  */
-export function storedFromPut(
+export function buildDocument(
   put: InstancePut,
   ttlSeconds: number,
   before: StoredInstance | undefined,
@@ -100,7 +100,7 @@ const LOAD_EVERY_MS = 60_000;
 const LOAD_TOLERANCE = 0.1;
 
 /** Returns the fields that a heartbeat changes, or `undefined` if it is not worth a write. */
-export function heartbeatChanges(
+export function diffHeartbeat(
   { health, load }: Heartbeat,
   before: StoredInstance,
   clock: Clock,
@@ -125,22 +125,22 @@ export function encodeStored(stored: StoredInstance | InstanceOverride): Uint8Ar
 }
 
 /** Returns `undefined` unless the key is that of an instance in `ns`. */
-export function instanceName(key: Uint8Array, ns: string): Omit<InstanceId, 'ns'> | undefined {
+export function parseInstanceKey(key: Uint8Array, ns: string): Omit<InstanceId, 'ns'> | undefined {
   const name = instanceOfKey(utf8TextOrUndefined(key) ?? '');
   return name?.namespace === ns ? { service: name.service, id: name.id } : undefined;
 }
 
 /** Returns `undefined` unless the key is that of an override in `ns`. */
-export function overrideName(key: Uint8Array, ns: string): Omit<InstanceId, 'ns'> | undefined {
+export function parseOverrideKey(key: Uint8Array, ns: string): Omit<InstanceId, 'ns'> | undefined {
   const text = utf8TextOrUndefined(key);
   return text?.endsWith(OVERRIDE_SUFFIX)
-    ? instanceName(utf8(text.slice(0, -OVERRIDE_SUFFIX.length)), ns)
+    ? parseInstanceKey(utf8(text.slice(0, -OVERRIDE_SUFFIX.length)), ns)
     : undefined;
 }
 
 /** Parses an instance as clients see it. Returns `undefined` unless the key is that of an instance in `ns`. */
 export function decodeInstance(kv: KeyValue, ns: string): Instance | undefined {
-  const name = instanceName(kv.key, ns);
+  const name = parseInstanceKey(kv.key, ns);
   return name && shownInstance(name, kv);
 }
 
@@ -148,7 +148,7 @@ export function decodeInstance(kv: KeyValue, ns: string): Instance | undefined {
 const changes = new WeakMap<KeyValue, Instance | undefined>();
 
 /** Like `decodeInstance`, for the key of a watch's event. The catalog and all subscribers share the result. */
-export function changedInstance(kv: KeyValue, ns: string): Instance | undefined {
+export function decodeChange(kv: KeyValue, ns: string): Instance | undefined {
   if (!changes.has(kv)) changes.set(kv, decodeInstance(kv, ns));
   return changes.get(kv);
 }
@@ -156,7 +156,7 @@ export function changedInstance(kv: KeyValue, ns: string): Instance | undefined 
 /** Compiles a filter into a test of whether an instance meets all of its conditions. */
 export function instanceMatcher(filter: InstanceFilter): (instance: Instance) => boolean {
   const { status, health, zone, tag } = filter;
-  const matchesVersion = filter.version === undefined ? undefined : versionMatcher(filter.version);
+  const matchesVersion = filter.version === undefined ? undefined : compileVersionFilter(filter.version);
   const metadata = Object.entries(filter.metadata ?? {});
   return (instance) => {
     if (status && !status.includes(instance.status)) return false;

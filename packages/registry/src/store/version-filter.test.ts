@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { INSTANCE_FILTERS } from '@muster/contract';
 import { fc } from '../../../../test/support/fast-check.ts';
-import { versionMatcher } from './version-filter.ts';
+import { compileVersionFilter } from './version-filter.ts';
 
 test('versions', () => {
   for (const [version, wanted, expected] of [
@@ -42,14 +42,14 @@ test('versions', () => {
     ['2.1.3', '2.1.3', true],
     ['2.1.3', '2.1', false],
   ] as const) {
-    assert.equal(versionMatcher(wanted)(version), expected, `${version} ${wanted}`);
+    assert.equal(compileVersionFilter(wanted)(version), expected, `${version} ${wanted}`);
   }
-  assert.equal(versionMatcher('^2')(undefined), false);
+  assert.equal(compileVersionFilter('^2')(undefined), false);
 });
 
 test('one matcher tests any sequence of versions', () => {
   const versions = ['2.1', '2.1', '3', undefined, '', '2.2', '9'.repeat(16_000)];
-  assert.deepEqual(versions.filter(versionMatcher('^2')), ['2.1', '2.1', '2.2']);
+  assert.deepEqual(versions.filter(compileVersionFilter('^2')), ['2.1', '2.1', '2.2']);
 });
 
 test('every filter that is accepted compiles', () => {
@@ -60,7 +60,7 @@ test('every filter that is accepted compiles', () => {
       fc.array(part, { maxLength: 6 }),
       (head, parts) => {
         const filter = head + parts.join('');
-        if (INSTANCE_FILTERS.version.accepts(filter)) versionMatcher(filter)(filter.slice(1));
+        if (INSTANCE_FILTERS.version.accepts(filter)) compileVersionFilter(filter)(filter.slice(1));
       },
     ),
     { numRuns: 3000 },

@@ -6,7 +6,7 @@ import Range from 'semver/classes/range.js';
 const VERSION = /^v?(\d{1,9}(?:\.\d{1,9}){0,3})(?:-([^+]{1,64}))?/;
 
 /** Compiles a filter into a test of versions. A range reads a short version such as `2.1` as `2.1.0`. */
-export function versionMatcher(filter: string): (version: string | undefined) => boolean {
+export function compileVersionFilter(filter: string): (version: string | undefined) => boolean {
   if (!CARET_RANGE.test(filter)) return (version) => version === filter;
   const least = normalize(filter.slice(1));
   const range = new Range(`^${least.prerelease ? least.full : least.given}`, { loose: true });

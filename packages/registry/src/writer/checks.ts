@@ -1,25 +1,22 @@
 /** What a registration with a health check needs besides its document. */
+
 import { EMPTY_BYTES, prefixEnd, utf8, utf8Text } from '@muster/base';
 import { ifModRevision, KvError, permitted, type StoredInstance } from '@muster/contract';
 import type { CallOptions, EtcdApi, KeyValue, RequestOp } from '@muster/kv';
 import { CHECK_INDEX_PREFIX, checkIndexKey, PROBER_ELECTION } from '../store/check-keys.ts';
-import type { RegistryContext } from '../store/context.ts';
-import { type InstanceId, instanceKey } from '../store/instances.ts';
-import type { Transaction } from './compare-and-set.ts';
+import type { Change, Transaction } from './compare-and-set.ts';
 
 /** A registration is answered without the warning rather than late. */
 const WARNING_TIMEOUT_MS = 500;
 
 /** Returns the compares and operations that enter an instance into the index of checks, under its own lease. */
 export async function planIndexEntry(
-  { api }: RegistryContext,
-  name: InstanceId,
+  { context, name, call }: Change,
   { lease, stored }: { readonly lease: bigint; readonly stored: StoredInstance },
-  call: CallOptions,
 ): Promise<Transaction> {
   if (!stored.check) return { compares: [], operations: [] };
   const key = checkIndexKey(name);
-  const { kvs } = await api.range({ key }, call).catch((error) => {
+  const { kvs } = await context.api.range({ key }, call).catch((error) => {
     if (KvError.from(error).code !== 'PERMISSION_DENIED') throw error;
     const detail = `a check needs the permission readwrite on the prefix ${CHECK_INDEX_PREFIX}${name.ns}/${name.service}/`;
     throw new KvError('PERMISSION_DENIED', { detail });
@@ -35,17 +32,14 @@ export async function planIndexEntry(
  * Takes an instance out of the index, provided that its key still has `modRevision`, which is 0 after a deletion. It never
  * rejects, because the prober ignores an entry without a check.
  */
-export async function unindex(
-  { api, log }: RegistryContext,
-  name: InstanceId,
-  modRevision: number,
-  call: CallOptions,
-): Promise<void> {
-  const compare = [ifModRevision(instanceKey(name), modRevision)];
+export async function unindex({ context, name, key, call }: Change, modRevision: number): Promise<void> {
+  const compare = [ifModRevision(key, modRevision)];
   const success: RequestOp[] = [{ type: 'deleteRange', deleteRange: { key: checkIndexKey(name) } }];
-  await api
+  await context.api
     .txn({ compare, success, failure: [] }, { ...call, internal: true })
-    .catch((err) => log.debug({ err, ...name }, 'could not take an instance out of the index of checks'));
+    .catch((err) =>
+      context.log.debug({ err, ...name }, 'could not take an instance out of the index of checks'),
+    );
 }
 
 /** A search is enough to tell, and is cheaper than parsing. */

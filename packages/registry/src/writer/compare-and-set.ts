@@ -1,13 +1,25 @@
+/** Every change reads an instance's key, and writes it only if it is still the same. */
 import { ifModRevision, KvError } from '@muster/contract';
 import type { StoreContext } from '@muster/etcd';
 import type { CallOptions, Compare, KeyValue, PutRequest, RequestOp, ResponseHeader } from '@muster/kv';
-import { type InstanceId, instanceKey } from '../store/instances.ts';
+import type { Catalog } from '../catalog/catalog.ts';
+import type { InstanceId } from '../store/instances.ts';
 
 /** An instance's key at the revision of `header`. It is absent if the instance is not registered. */
-export type InstanceRecord = { readonly header: ResponseHeader; readonly kv: KeyValue | undefined };
+type InstanceRecord = { readonly header: ResponseHeader; readonly kv: KeyValue | undefined };
 
 /** Throws to refuse a write. The write takes effect only if the key is still as this function has seen it. */
 export type Precondition = (current: InstanceRecord) => void;
+
+/** One client's change of one instance, whose key is `key`. */
+export type Change = {
+  readonly context: StoreContext;
+  readonly catalog: Catalog;
+  readonly name: InstanceId;
+  readonly key: Uint8Array;
+  readonly call: CallOptions;
+  readonly precondition: Precondition | undefined;
+};
 
 /** What a write of an instance's key adds to its transaction. */
 export type Transaction = {
@@ -18,26 +30,18 @@ export type Transaction = {
 /** A compare-and-set is tried this often before the call fails with CONFLICT. */
 export const CAS_ATTEMPTS = 8;
 
-export async function readInstance(
-  context: StoreContext,
-  name: InstanceId,
-  call: CallOptions,
-): Promise<InstanceRecord> {
-  const key = instanceKey(name);
+export async function readInstance({ context, key, call }: Change): Promise<InstanceRecord> {
   const { header, kvs } = await context.api.range({ key }, call);
   await context.yieldToDecode(kvs[0], call);
   return { header, kv: kvs[0] };
 }
 
 export async function putIf(
-  context: StoreContext,
-  name: InstanceId,
+  { context, key, call }: Change,
   kv: KeyValue | undefined,
   write: Omit<PutRequest, 'key'>,
-  call: CallOptions,
   { compares = [], operations = [] }: Partial<Transaction> = {},
 ): Promise<ResponseHeader | 'conflict' | 'lease gone'> {
-  const key = instanceKey(name);
   try {
     const success = [{ type: 'put', put: { key, ...write } } as const, ...operations];
     const compare = [ifModRevision(key, kv?.modRevision), ...compares];

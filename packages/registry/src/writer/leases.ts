@@ -1,9 +1,10 @@
 /** Finds the lease of a registration, and keeps it alive while the store is slow. */
+
 import { deferred, sleep } from '@muster/base';
 import { idToHex, KvError, type StoredInstance } from '@muster/contract';
-import { implicitLeaseId, readLeaseLocally, revokeUnused, type StoreContext } from '@muster/etcd';
-import type { CallOptions, KeyValue } from '@muster/kv';
-import { type InstanceId, instanceKey } from '../store/instances.ts';
+import { implicitLeaseId, readLeaseLocally, revokeUnused } from '@muster/etcd';
+import type { KeyValue } from '@muster/kv';
+import type { Change } from './compare-and-set.ts';
 import { notRevokedYet } from './errors.ts';
 
 export type Lease = { readonly lease: bigint; readonly ttlSeconds: number };
@@ -14,14 +15,13 @@ const REVOKE_PAUSE_MS_MAX = 400;
 
 /** Renews and returns the current lease if the registration can keep it. */
 export async function renewOwnLease(
-  context: StoreContext,
+  { context, call }: Change,
   kv: KeyValue,
   before: StoredInstance | undefined,
   wanted: bigint | undefined,
   ttlSeconds: number,
-  call: CallOptions,
 ): Promise<Lease | undefined> {
-  // A lease's TTL is fixed, so a new TTL needs a new lease. If the caller names a longer one, `#grant` checks it.
+  // A lease's TTL is fixed, so a new TTL needs a new lease. If the caller names a longer one, `grantLease` checks it.
   const isNamedAndShort = wanted !== undefined && (before?.ttl ?? ttlSeconds) < ttlSeconds;
   if (before?.ttl !== ttlSeconds && !isNamedAndShort) return undefined;
   const renewed = await context.api.leaseKeepAlive({ id: kv.lease }, call);
@@ -30,15 +30,14 @@ export async function renewOwnLease(
 
 /** If the caller's chosen lease exists already, this is taken for a retry and the lease is renewed. */
 export async function grantLease(
-  context: StoreContext,
-  name: InstanceId,
+  change: Change,
   wanted: bigint | undefined,
   ttlSeconds: number,
-  call: CallOptions,
   pauseMs = REVOKE_PAUSE_MS,
 ): Promise<Lease> {
+  const { context, key, call } = change;
   const { api, clock, prng } = context;
-  const id = wanted ?? implicitLeaseId(prng, instanceKey(name));
+  const id = wanted ?? implicitLeaseId(prng, key);
   try {
     const granted = await api.leaseGrant({ id, ttlSeconds }, call);
     return { lease: granted.id, ttlSeconds: granted.ttlSeconds };
@@ -46,10 +45,7 @@ export async function grantLease(
     if (wanted === undefined || KvError.from(error).code !== 'LEASE_EXISTS') throw error;
     const renewed = await api.leaseKeepAlive({ id: wanted }, call);
     // A longer lease may come from somebody who guessed the id, and would keep a dead instance registered.
-    if (
-      renewed.ttlSeconds > ttlSeconds &&
-      renewed.ttlSeconds > (await findGrantedTtl(context, name, ttlSeconds, call))
-    ) {
+    if (renewed.ttlSeconds > ttlSeconds && renewed.ttlSeconds > (await findGrantedTtl(change, ttlSeconds))) {
       const detail =
         `leaseId: lease ${idToHex(wanted)} already exists with a TTL of ${renewed.ttlSeconds} s, not ${ttlSeconds} s: ` +
         `choose another id, omit it, or, if the lease is yours, send "ttl": ${renewed.ttlSeconds}`;
@@ -60,18 +56,14 @@ export async function grantLease(
     // not help, because the leader's could then follow the new grant.
     if (pauseMs > REVOKE_PAUSE_MS_MAX || call.caller?.aborted) throw notRevokedYet(wanted);
     await sleep(clock, pauseMs);
-    return grantLease(context, name, wanted, ttlSeconds, call, 2 * pauseMs);
+    return grantLease(change, wanted, ttlSeconds, 2 * pauseMs);
   }
 }
 
 /** A store raises a short TTL to its own minimum, and only a grant shows what that is. */
-async function findGrantedTtl(
-  context: StoreContext,
-  name: InstanceId,
-  ttlSeconds: number,
-  call: CallOptions,
-): Promise<number> {
-  const trial = await grantLease(context, name, undefined, ttlSeconds, call);
+async function findGrantedTtl(change: Change, ttlSeconds: number): Promise<number> {
+  const { context, call } = change;
+  const trial = await grantLease(change, undefined, ttlSeconds);
   await revokeUnused(context, trial.lease, call);
   return trial.ttlSeconds;
 }
@@ -80,15 +72,13 @@ async function findGrantedTtl(
 const RENEW_AFTER_MS = 250;
 
 /**
- * Awaits `read`, a linearizable read of `key`. The key must not expire for want of it, so if it is slow or fails, the
+ * Awaits `read`, a linearizable read of the key. That must not expire for want of it, so if it is slow or fails, the
  * lease that this member knows for the key is renewed, unless that differs from `lease`. Even that local read can wait
  * behind other requests from the caller's address. Then `lease` is renewed unchecked, as the caller could do itself.
  */
 export async function renewIfLate<T>(
-  context: StoreContext,
-  key: Uint8Array,
+  { context, key, call }: Change,
   lease: bigint | undefined,
-  call: CallOptions,
   read: Promise<T>,
 ): Promise<T> {
   let renewing: Promise<void> | undefined;

@@ -1,4 +1,5 @@
 /** Overrides are an operator's settings for an instance. Their keys have no lease and outlive the registration. */
+
 import { sortInSteps, utf8Text } from '@muster/base';
 import {
   decodeOverride,
@@ -13,7 +14,6 @@ import {
 } from '@muster/contract';
 import type { StoreContext } from '@muster/etcd';
 import type { CallOptions, Compare, KeyValue, RequestOp, ResponseHeader } from '@muster/kv';
-import type { Catalog } from '../catalog/catalog.ts';
 import {
   encodeStored,
   type InstanceId,
@@ -21,13 +21,7 @@ import {
   isSameOverride,
   overrideKey,
 } from '../store/instances.ts';
-import {
-  CAS_ATTEMPTS,
-  type InstanceRecord,
-  type Precondition,
-  putIf,
-  readInstance,
-} from './compare-and-set.ts';
+import { CAS_ATTEMPTS, type Change, putIf, readInstance } from './compare-and-set.ts';
 import { conflict, malformed, noSuchInstance } from './errors.ts';
 
 /**
@@ -44,30 +38,23 @@ type StoredOverride = {
   readonly unchanged: readonly Compare[];
 };
 
-export async function readOverride(
-  context: StoreContext,
-  name: InstanceId,
-  call: CallOptions,
-): Promise<StoredOverride> {
+export async function readOverride({ context, name, call }: Change): Promise<StoredOverride> {
   const key = overrideKey(name);
   const read = async (as: CallOptions) => (await context.api.range({ key }, as)).kvs[0];
   const denied = (error: unknown): 'denied' => {
     if (KvError.from(error).code !== 'PERMISSION_DENIED') throw error;
     return 'denied';
   };
-  const kv = await read(call).catch(denied);
+  const own = await read(call).catch(denied);
+  // The override also binds a caller who cannot read it. A remote cluster denies this second read too.
+  const kv = own === 'denied' ? await read({ ...call, internal: true }).catch(denied) : own;
   if (kv === 'denied') {
-    // The override also binds a caller who cannot read it. A remote cluster denies this second read too.
-    const own = await read({ ...call, internal: true }).catch(denied);
-    if (own === 'denied') {
-      const detail = `through a stand-alone gateway or musterctl, this call needs the permission to read ${utf8Text(key)}`;
-      throw new KvError('PERMISSION_DENIED', { detail });
-    }
-    await (context.yieldToDecode(own, call) ?? context.yieldToParse(own, call));
-    return { override: own && decodeOverride(own.value), unchanged: [] };
+    const detail = `through a stand-alone gateway or musterctl, this call needs the permission to read ${utf8Text(key)}`;
+    throw new KvError('PERMISSION_DENIED', { detail });
   }
   await (context.yieldToDecode(kv, call) ?? context.yieldToParse(kv, call));
-  return { override: kv && decodeOverride(kv.value), unchanged: [ifModRevision(key, kv?.modRevision)] };
+  const unchanged = own === 'denied' ? [] : [ifModRevision(key, kv?.modRevision)];
+  return { override: kv && decodeOverride(kv.value), unchanged };
 }
 
 /** The override's own key wins over the copy in the document, which the owner may have rewritten. */
@@ -79,22 +66,19 @@ export function withOverride(
 }
 
 export async function patchOverride(
-  context: StoreContext,
-  catalog: Catalog,
-  name: InstanceId,
+  change: Change,
   patch: InstancePatch,
-  call: CallOptions,
-  precondition?: Precondition,
-): Promise<InstanceRecord & { readonly kv: KeyValue }> {
+): Promise<{ readonly header: ResponseHeader; readonly kv: KeyValue }> {
+  const { context, name, call, precondition } = change;
   for (let attempt = 0; attempt < CAS_ATTEMPTS; attempt++) {
-    const current = await readInstance(context, name, call);
+    const current = await readInstance(change);
     const { kv } = current;
     if (!kv) throw noSuchInstance(name);
     precondition?.(current);
     await context.yieldToParse(kv, call);
     const before = decodeStored(kv.value);
     if (!before) throw malformed(name);
-    const lasting = await readOverride(context, name, call);
+    const lasting = await readOverride(change);
     const override: InstanceOverride = Object.fromEntries(
       Object.entries({ ...lasting.override, ...patch }).filter(([, value]) => value !== null),
     );
@@ -103,42 +87,39 @@ export async function patchOverride(
     const isEmpty = Object.keys(override).length === 0;
     await context.yieldToParse(kv, call);
     const value = withMembers(kv.value, { override: isEmpty ? undefined : override });
-    const header = await putIf(context, name, kv, { value, ignoreLease: true }, call, {
-      compares: lasting.unchanged,
-      operations: [storeOverrideOp(name, override)],
-    });
+    const header = await putIf(
+      change,
+      kv,
+      { value, ignoreLease: true },
+      {
+        compares: lasting.unchanged,
+        operations: [buildOverrideOp(name, override)],
+      },
+    );
     if (typeof header === 'string') continue;
-    if (!before.override) await pruneOverrides(context, catalog, name, call);
+    if (!before.override) await pruneOverrides(change);
     return { header, kv: { ...kv, value, version: kv.version + 1, modRevision: header.revision ?? 0 } };
   }
   throw conflict();
 }
 
-export async function undrain(
-  context: StoreContext,
-  catalog: Catalog,
-  name: InstanceId,
-  call: CallOptions,
-): Promise<void> {
-  const { override: { status, ...others } = {}, unchanged } = await readOverride(context, name, call);
+export async function undrain(change: Change): Promise<void> {
+  const { context, name, key, call } = change;
+  const { override: { status, ...others } = {}, unchanged } = await readOverride(change);
   if (status !== undefined) {
-    const compare = [ifAbsent(instanceKey(name)), ...unchanged];
-    const success = [storeOverrideOp(name, others)];
+    const compare = [ifAbsent(key), ...unchanged];
+    const success = [buildOverrideOp(name, others)];
     if ((await context.api.txn({ compare, success, failure: [] }, call)).succeeded) return;
   }
-  await patchOverride(context, catalog, name, { status: null }, call);
+  await patchOverride(change, { status: null });
 }
 
-export async function clearOverride(
-  context: StoreContext,
-  catalog: Catalog,
-  name: InstanceId,
-  call: CallOptions,
-): Promise<ResponseHeader> {
+export async function clearOverride(change: Change): Promise<ResponseHeader> {
+  const { context, name, call } = change;
   const forgotten = await deleteOrphanedOverride(context, name, call);
   if (forgotten) return forgotten;
-  const { kv } = await readInstance(context, name, call);
-  const lasting = await readOverride(context, name, call);
+  const { kv } = await readInstance(change);
+  const lasting = await readOverride(change);
   await context.yieldToParse(kv, call);
   if (!kv || !withOverride(decodeStored(kv.value), lasting)?.override) {
     throw new KvError('NOT_FOUND', { detail: `there is no override for ${name.service}/${name.id}` });
@@ -147,11 +128,11 @@ export async function clearOverride(
     return (await context.api.deleteRange({ key: overrideKey(name) }, call)).header;
   }
   const nothing = { status: null, weight: null, tags: null };
-  return (await patchOverride(context, catalog, name, nothing, call)).header;
+  return (await patchOverride(change, nothing)).header;
 }
 
 /** Returns the operation that stores the override, or deletes it if it is empty. */
-function storeOverrideOp(name: InstanceId, override: InstanceOverride): RequestOp {
+function buildOverrideOp(name: InstanceId, override: InstanceOverride): RequestOp {
   const key = overrideKey(name);
   if (Object.keys(override).length === 0) return { type: 'deleteRange', deleteRange: { key } };
   return { type: 'put', put: { key, value: encodeStored(override) } };
@@ -180,12 +161,8 @@ async function deleteOrphanedOverride(
  * Deletes the oldest overrides of a service's unregistered instances, beyond `UNREGISTERED_MAX`. It never rejects, because
  * the next new override prunes again.
  */
-async function pruneOverrides(
-  context: StoreContext,
-  catalog: Catalog,
-  { ns, service }: InstanceId,
-  call: CallOptions,
-): Promise<void> {
+async function pruneOverrides({ context, catalog, name, call }: Change): Promise<void> {
+  const { ns, service } = name;
   const { scheduler } = context;
   try {
     const { snapshot } = await catalog.read({ ns, service }, call);

@@ -10,19 +10,11 @@ import {
   type StoredInstance,
   withMembers,
 } from '@muster/contract';
-import { isImplicitLease, revokePrevious, revokeUnused, type StoreContext } from '@muster/etcd';
-import type { CallOptions, KeyValue, ResponseHeader } from '@muster/kv';
-import {
-  encodeStored,
-  heartbeatChanges,
-  type InstanceId,
-  instanceKey,
-  isAt,
-  isSameDocument,
-  storedFromPut,
-} from '../store/instances.ts';
+import { isImplicitLease, revokePrevious, revokeUnused } from '@muster/etcd';
+import type { KeyValue, ResponseHeader } from '@muster/kv';
+import { buildDocument, diffHeartbeat, encodeStored, isAt, isSameDocument } from '../store/instances.ts';
 import { planIndexEntry, unindex } from './checks.ts';
-import { CAS_ATTEMPTS, type Precondition, putIf, readInstance } from './compare-and-set.ts';
+import { CAS_ATTEMPTS, type Change, putIf, readInstance } from './compare-and-set.ts';
 import { removeIfMisleading } from './deregister.ts';
 import { conflict, expired, takenOver, takesNoLease } from './errors.ts';
 import { grantLease, type Lease, renewIfLate, renewOwnLease } from './leases.ts';
@@ -41,68 +33,52 @@ export type Registered = {
 
 const NO_LEASE: Lease = { lease: 0n, ttlSeconds: 0 };
 
+/** See `Registry.register`. */
 export async function register(
-  context: StoreContext,
-  name: InstanceId,
+  change: Change,
   fields: InstancePut,
-  call: CallOptions,
-  precondition?: Precondition,
 ): Promise<Registered & Pick<KeyValue, 'createRevision'> & { readonly written: boolean }> {
+  const { context, name, key, call } = change;
   const { put, ttlSeconds, lease: wanted } = parseRegistration(fields);
   let granted: Lease | undefined;
   let used: Lease | undefined;
   try {
     for (let attempt = 0; attempt < CAS_ATTEMPTS; attempt++) {
-      const { current, lasting, listed } = await readForOwner(context, name, wanted, call, precondition);
+      const { header, kv, lasting, listed } = await readForOwner(change, wanted);
       const before = withOverride(listed, lasting);
       // Otherwise the declared instance would be gone when that lease ends.
-      if (listed?.permanent && current.kv?.lease === 0n && !put.permanent) throw takesNoLease(name);
-      const own = !put.permanent && isOwner(put, wanted, current.kv, before) ? current.kv : undefined;
-      const stored = storedFromPut(put, ttlSeconds, before, context.clock.wallMs());
+      if (listed?.permanent && kv?.lease === 0n && !put.permanent) throw takesNoLease(name);
+      const own = !put.permanent && isOwner(put, wanted, kv, before) ? kv : undefined;
+      const stored = buildDocument(put, ttlSeconds, before, context.clock.wallMs());
       if (own && before) stored.health = put.health ?? before.health;
       const kept = put.permanent
         ? NO_LEASE
-        : own && (await renewOwnLease(context, own, before, wanted, ttlSeconds, call));
-      const refused = (error: unknown) => removeIfMisleading(context, error, name, own, stored, call);
-      const grant = () => grantLease(context, name, wanted, ttlSeconds, call);
+        : own && (await renewOwnLease(change, own, before, wanted, ttlSeconds));
+      const refused = (error: unknown) => removeIfMisleading(change, error, own, stored);
+      const grant = () => grantLease(change, wanted, ttlSeconds);
       const held = kept ?? (granted ??= await grant().catch(refused));
       assert((held.lease === 0n) === Boolean(put.permanent), 'exactly the permanent instances have no lease');
       // A lease that the caller named may exist already with a shorter TTL.
       if (!put.permanent) stored.ttl = Math.min(ttlSeconds, held.ttlSeconds);
       const value = encodeStored(stored);
-      const { kv } = current;
-      const index = await planIndexEntry(context, name, { lease: held.lease, stored }, call);
-      const transaction = { ...index, compares: [...index.compares, ...lasting.unchanged] };
-      if (
-        kept &&
-        kv?.lease === kept.lease &&
-        index.operations.length === 0 &&
-        isSameDocument(kv, value, stored)
-      ) {
+      const index = await planIndexEntry(change, { lease: held.lease, stored });
+      const isIndexed = index.operations.length === 0;
+      if (kept && kv?.lease === kept.lease && isIndexed && isSameDocument(kv, value, stored)) {
         const { modRevision, createRevision } = kv;
-        return {
-          header: current.header,
-          created: false,
-          written: false,
-          ...kept,
-          modRevision,
-          createRevision,
-        };
+        return { header, created: false, written: false, ...kept, modRevision, createRevision };
       }
+      const transaction = { ...index, compares: [...index.compares, ...lasting.unchanged] };
       const write = { value, lease: held.lease };
-      const header = await putIf(context, name, current.kv, write, call, transaction).catch(refused);
-      if (header === 'conflict') continue;
-      if (header === 'lease gone') {
-        granted = undefined;
-        continue;
-      }
+      const outcome = await putIf(change, kv, write, transaction).catch(refused);
+      if (outcome === 'lease gone') granted = undefined;
+      if (typeof outcome === 'string') continue;
       used = held;
-      const modRevision = header.revision ?? 0;
-      if (listed?.check && !stored.check) await unindex(context, name, modRevision, call);
+      const modRevision = outcome.revision ?? 0;
+      if (listed?.check && !stored.check) await unindex(change, modRevision);
       // The lease changes with the owner and with the TTL.
-      if (kv && kv.lease !== held.lease) await revokePrevious(context, instanceKey(name), kv, call);
+      if (kv && kv.lease !== held.lease) await revokePrevious(context, key, kv, call);
       const createRevision = kv?.createRevision ?? modRevision;
-      return { header, created: !kv, written: true, ...held, modRevision, createRevision };
+      return { header: outcome, created: !kv, written: true, ...held, modRevision, createRevision };
     }
     throw conflict();
   } finally {
@@ -111,70 +87,50 @@ export async function register(
   }
 }
 
-export async function heartbeat(
-  context: StoreContext,
-  name: InstanceId,
-  beat: Heartbeat,
-  call: CallOptions,
-): Promise<Registered> {
+/** See `Registry.heartbeat`. */
+export async function heartbeat(change: Change, beat: Heartbeat): Promise<Registered> {
+  const { context, name, call } = change;
   const own = beat.leaseId === undefined ? undefined : leaseIdFromHex(beat.leaseId);
   for (let attempt = 0; attempt < CAS_ATTEMPTS; attempt++) {
     // Only the current document shows whether the heartbeat changes anything.
-    const current = await renewIfLate(
-      context,
-      instanceKey(name),
-      own,
-      call,
-      readInstance(context, name, call),
-    );
-    const { kv } = current;
+    const { header, kv } = await renewIfLate(change, own, readInstance(change));
     if (kv?.lease === 0n) await context.yieldToParse(kv, call);
     if (kv?.lease === 0n && decodeStored(kv.value)?.permanent) throw takesNoLease(name);
     if (!kv || kv.lease === 0n) throw expired(name);
     if (own !== undefined && own !== kv.lease) throw takenOver(name, kv.lease);
-    const kept = await context.api.leaseKeepAlive({ id: kv.lease }, call);
-    if (kept.ttlSeconds <= 0) throw expired(name);
-    const registered = {
-      header: current.header,
-      created: false,
-      lease: kv.lease,
-      ttlSeconds: kept.ttlSeconds,
-      modRevision: kv.modRevision,
-    };
+    const { ttlSeconds } = await context.api.leaseKeepAlive({ id: kv.lease }, call);
+    if (ttlSeconds <= 0) throw expired(name);
+    const registered = { header, created: false, lease: kv.lease, ttlSeconds, modRevision: kv.modRevision };
     if ((beat.health ?? beat.load) === undefined) return registered;
     await context.yieldToParse(kv, call);
     const before = decodeStored(kv.value);
-    const news = before && heartbeatChanges(beat, before, context.clock);
+    const news = before && diffHeartbeat(beat, before, context.clock);
     if (before === undefined || news === undefined) return registered;
     const value = withMembers(kv.value, news);
-    const header = await putIf(context, name, kv, { value, ignoreLease: true }, call).catch((error) =>
-      removeIfMisleading(context, error, name, kv, { ...before, ...news }, call),
+    const outcome = await putIf(change, kv, { value, ignoreLease: true }).catch((error) =>
+      removeIfMisleading(change, error, kv, { ...before, ...news }),
     );
-    if (typeof header === 'string') continue;
-    return { ...registered, header, modRevision: header.revision ?? 0 };
+    if (typeof outcome === 'string') continue;
+    return { ...registered, header: outcome, modRevision: outcome.revision ?? 0 };
   }
   throw conflict();
 }
 
 /** A repeated registration may be its owner's only renewal. Unless it names its lease, it may be another client's. */
-function readForOwner(
-  context: StoreContext,
-  name: InstanceId,
-  wanted: bigint | undefined,
-  call: CallOptions,
-  precondition?: Precondition,
-) {
+function readForOwner(change: Change, wanted: bigint | undefined) {
+  const { context, call, precondition } = change;
   // The two reads share one read index. If both fail, the error about the instance is the one to report.
-  const instance = readInstance(context, name, call);
-  const override = readOverride(context, name, call);
+  const instance = readInstance(change);
+  const override = readOverride(change);
   override.catch(() => {});
   const read = instance.then(async (current) => {
+    const { header, kv } = current;
     precondition?.(current);
     const lasting = await override;
-    await context.yieldToParse(current.kv, call);
-    return { current, lasting, listed: current.kv && decodeStored(current.kv.value) };
+    await context.yieldToParse(kv, call);
+    return { header, kv, lasting, listed: kv && decodeStored(kv.value) };
   });
-  return wanted === undefined ? read : renewIfLate(context, instanceKey(name), wanted, call, read);
+  return wanted === undefined ? read : renewIfLate(change, wanted, read);
 }
 
 /**

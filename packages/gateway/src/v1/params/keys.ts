@@ -80,11 +80,11 @@ function queryBytes(query: SpanQuery, name: 'key' | 'prefix' | 'start' | 'end'):
   return base64 === undefined ? undefined : base64Bytes(base64, `${name}B64`);
 }
 
-export const keyOfQuery = (query: SpanQuery) => queryBytes(query, 'key');
-export const prefixOfQuery = (query: SpanQuery) => queryBytes(query, 'prefix') ?? EMPTY_BYTES;
+export const parseQueryKey = (query: SpanQuery) => queryBytes(query, 'key');
+export const parseQueryPrefix = (query: SpanQuery) => queryBytes(query, 'prefix') ?? EMPTY_BYTES;
 
 export function requireQueryKey(query: Pick<SpanQuery, 'key' | 'keyB64'>): Uint8Array {
-  const key = keyOfQuery(query);
+  const key = parseQueryKey(query);
   if (key === undefined) throw refuseCombination('key, keyB64');
   return key;
 }
@@ -100,13 +100,13 @@ function overlap(a: Required<KeySpan>, b: Required<KeySpan>): Required<KeySpan> 
  * Returns `undefined` if the query has neither a prefix nor an interval. Only a listing with a delimiter may have both,
  * because there the prefix also says where the groups begin.
  */
-export function spanOfQuery(
+export function parseQuerySpan(
   query: SpanQuery & { readonly delimiter?: string },
 ): Required<KeySpan> | undefined {
   const prefix = queryBytes(query, 'prefix');
   const start = queryBytes(query, 'start');
   const end = queryBytes(query, 'end');
-  if (keyOfQuery(query) !== undefined && (prefix ?? start ?? end) !== undefined)
+  if (parseQueryKey(query) !== undefined && (prefix ?? start ?? end) !== undefined)
     throw refuseCombination('key, prefix, start');
   if (start === undefined && end === undefined) return prefix && prefixSpan(prefix);
   const interval = intervalSpan(start ?? EMPTY_BYTES, end);

@@ -54,9 +54,9 @@ export async function respondConditionally(context: V1Context, request: Conditio
 }
 
 /** What a long poll keeps while it waits. Thousands of them must not each hold a copy of a large value. */
-type Seen = Pick<ReadResult, 'header' | 'etag'> & { readonly respondMissing?: ReadResult['respond'] };
+type ReadSummary = Pick<ReadResult, 'header' | 'etag'> & { readonly respondMissing?: ReadResult['respond'] };
 
-function withoutBody({ header, etag, respond }: ReadResult): Seen {
+function withoutBody({ header, etag, respond }: ReadResult): ReadSummary {
   return etag === undefined ? { header, respondMissing: respond } : { header, etag };
 }
 
@@ -64,7 +64,7 @@ async function waitForChange(
   context: V1Context,
   request: Conditional,
   revision: number,
-  first: Seen,
+  first: ReadSummary,
   changed: (result: ReadResult) => boolean,
 ): Promise<Reply> {
   const release = context.takeStream(request.call);
@@ -123,7 +123,7 @@ async function yieldAndRead(context: V1Context, request: Conditional): Promise<R
   return request.read();
 }
 
-function notModified(context: V1Context, result: Seen, waitedSeconds?: number): Reply {
+function notModified(context: V1Context, result: ReadSummary, waitedSeconds?: number): Reply {
   const headers = headerMap({
     'x-store-revision': String(getRevision(result.header)),
     'x-store-epoch': context.getEpoch(result.header),

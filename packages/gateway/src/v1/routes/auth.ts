@@ -4,7 +4,6 @@ import { TOKEN_LIMITS } from '../../tokens/token-format.ts';
 import type { V1Context } from '../context/context.ts';
 import { json } from '../responses/json-response.ts';
 import { ANONYMOUS_BYTES, type V1Request } from '../routing/router.ts';
-import { readNamespace } from './services.ts';
 
 export async function login(context: V1Context, request: V1Request<'login'>): Promise<Reply> {
   const { name, password } = await request.json(Math.min(ANONYMOUS_BYTES, context.limits.bodyBytes));
@@ -18,7 +17,7 @@ export async function login(context: V1Context, request: V1Request<'login'>): Pr
 export async function createToken(context: V1Context, request: V1Request<'createToken'>): Promise<Reply> {
   const asked = await request.json(Math.min(ANONYMOUS_BYTES, context.limits.bodyBytes));
   const { services = [], prefixes = [], ttl = TOKEN_LIMITS.ttlDefaultSeconds } = asked;
-  const ofServices = services.map((name) => context.registry.getPrefix(readNamespace(request), name));
+  const ofServices = services.map((name) => context.registry.getPrefix(request.ns, name));
   const ttlSeconds = parseSeconds(ttl) as number;
   const { token, expiresAtSeconds } = await context.api.createToken(
     { prefixes: [...ofServices, ...prefixes], ttlSeconds },

@@ -34,10 +34,10 @@ import { parsePrefer, SelectionEtag } from '../params/etags.ts';
 import {
   ALL_KEYS,
   type KeySpan,
-  keyOfQuery,
-  prefixOfQuery,
+  parseQueryKey,
+  parseQueryPrefix,
+  parseQuerySpan,
   SPAN_PARAMETERS,
-  spanOfQuery,
 } from '../params/keys.ts';
 import { json, storeHeaders } from '../responses/json-response.ts';
 import { type ReadResult, respondConditionally } from '../responses/long-poll.ts';
@@ -55,8 +55,8 @@ type ListRequest = V1Request<'listKeys'>;
 
 export async function listKeys(context: V1Context, request: ListRequest): Promise<Reply> {
   const { query } = request;
-  const span = spanOfQuery(query) ?? ALL_KEYS;
-  const key = keyOfQuery(query);
+  const span = parseQuerySpan(query) ?? ALL_KEYS;
+  const key = parseQueryKey(query);
   if (key) return getKey(context, request, key);
   checkCombination(query);
   const cursor = query.cursor === undefined ? undefined : parseCursor(query.cursor);
@@ -68,8 +68,8 @@ export async function listKeys(context: V1Context, request: ListRequest): Promis
 
 export async function deleteKeys(context: V1Context, request: V1Request<'deleteKeys'>): Promise<Reply> {
   const { query } = request;
-  const span = spanOfQuery(query);
-  const key = keyOfQuery(query);
+  const span = parseQuerySpan(query);
+  const key = parseQueryKey(query);
   if (key && !query.dryRun) return deleteKey(context, request, key);
   const everything =
     key === undefined &&
@@ -141,14 +141,14 @@ async function readListing(
   cursor: Cursor | undefined,
   sample: Sample,
 ): Promise<ReadResult> {
-  const isLocal = request.query.consistency === 'serializable';
+  const isLocal = request.serializable;
   const page = await context.readAt(isLocal, request.call, (serializable, call) => {
     const how = { serializable, call, sample };
     return cursor
       ? readNextPage(context, request, span, cursor, how)
       : readPage(context, request, span, undefined, how);
   });
-  request.call.caller?.hold?.(bytesOfPage(page));
+  request.call.caller?.hold?.(countPageBytes(page));
   const tag = (await context.inSlices(request.call, computeEtag(page))).text(context.getEpoch(page.header));
   const position =
     page.next && (await pagePosition(context, span, page.revision, page.next, isLocal, request.call));
@@ -209,10 +209,10 @@ function pageResponse(
     body.nextCursor = formatCursor(epoch, page.revision, next);
     headers.set('link', `<${nextUrl(request, body.nextCursor)}>; rel="next"`);
   }
-  return streamedJson(context, request.hono, body, bytesOfPage(page), headers);
+  return streamedJson(context, request.hono, body, countPageBytes(page), headers);
 }
 
-function bytesOfPage({ kvs, prefixes = [] }: Page): number {
+function countPageBytes({ kvs, prefixes = [] }: Page): number {
   return prefixes.reduce((sum, prefix) => sum + prefix.length, countBytes(kvs));
 }
 
@@ -233,7 +233,7 @@ function nextUrl(request: ListRequest, cursor: string): string {
   return `${request.url.path}?${[...kept, `cursor=${cursor}`].join('&')}`;
 }
 
-type How = { readonly serializable: boolean; readonly call: CallOptions; readonly sample: Sample };
+type ReadOptions = { readonly serializable: boolean; readonly call: CallOptions; readonly sample: Sample };
 
 /** A cursor from another store is reported as FOREIGN_EPOCH, whether or not its revision is readable here. */
 async function readNextPage(
@@ -241,7 +241,7 @@ async function readNextPage(
   request: ListRequest,
   span: Required<KeySpan>,
   cursor: Cursor,
-  how: How,
+  how: ReadOptions,
 ): Promise<Page> {
   const read = readPage(context, request, span, cursor, how);
   const header = await read.then(
@@ -260,7 +260,7 @@ async function readPage(
   request: ListRequest,
   span: Required<KeySpan>,
   cursor: Cursor | undefined,
-  { serializable, call, sample }: How,
+  { serializable, call, sample }: ReadOptions,
 ): Promise<Page> {
   const { query } = request;
   const descending = query.order === 'desc';
@@ -366,7 +366,7 @@ async function readGrouped(
   hold: Hold,
 ): Promise<Page> {
   const { limits } = context;
-  const prefixLength = prefixOfQuery(query).length;
+  const prefixLength = parseQueryPrefix(query).length;
   const mark = binaryString(utf8(query.delimiter ?? ''));
   const groups: Uint8Array[] = [];
   const kvs: KeyValue[] = [];

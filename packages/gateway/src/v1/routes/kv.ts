@@ -50,10 +50,8 @@ function readKey(context: V1Context, request: KeyRequest, key: Uint8Array, asJso
   requireValues(query.encoding, asJson, 'GET /v1/entry or the header Accept: application/json');
   const read = async (): Promise<ReadResult> => {
     const revision = query.at ?? 0;
-    const { header, kvs } = await context.readAt(
-      query.consistency === 'serializable',
-      request.call,
-      (serializable, call) => context.api.range({ key, revision, serializable }, call),
+    const { header, kvs } = await context.readAt(request.serializable, request.call, (serializable, call) =>
+      context.api.range({ key, revision, serializable }, call),
     );
     const kv = kvs[0];
     if (!kv) return { header, respond: () => missing(context, request, header) };
@@ -260,7 +258,7 @@ function wantsJson(accept: string | undefined): boolean {
   return mediaType(accept?.split(',', 1)[0]) === 'application/json';
 }
 
-type Written = { readonly header: ResponseHeader; readonly response: ResponseOp };
+type WriteResult = { readonly header: ResponseHeader; readonly response: ResponseOp };
 
 /** Runs `op` if all compares hold. Otherwise throws PRECONDITION_FAILED with the key's current revision. */
 async function writeIf(
@@ -269,7 +267,7 @@ async function writeIf(
   op: RequestOp,
   compare: readonly Compare[],
   call: CallOptions,
-): Promise<Written> {
+): Promise<WriteResult> {
   if (compare.length === 0 && op.type === 'deleteRange') {
     const { header, ...deleteRange } = await context.api.deleteRange(op.deleteRange, call);
     return { header, response: { type: 'deleteRange', deleteRange } };
@@ -309,7 +307,7 @@ async function toConditions(
   });
   if (match === '*') compare.push(version('greater'));
   else if (match) {
-    const number = await oneOfRevisions(context, key, matchRevisions(match, epoch), call);
+    const number = await chooseRevision(context, key, matchRevisions(match, epoch), call);
     compare.push(ifModRevision(key, number));
   }
   if (none === '*') compare.push(version('equal'));
@@ -321,7 +319,7 @@ async function toConditions(
 }
 
 /** A compare takes one revision. If several are acceptable, this picks the key's current one. */
-async function oneOfRevisions(
+async function chooseRevision(
   context: V1Context,
   key: Uint8Array,
   revisions: readonly number[],

@@ -151,9 +151,7 @@ function leaseId(text: string): bigint {
 }
 
 function leaseHeaders(context: V1Context, header: ResponseHeader): ReplyHeaders {
-  const headers = storeHeaders(context, header);
-  headers.set('cache-control', 'no-store');
-  return headers;
+  return storeHeaders(context, header).set('cache-control', 'no-store');
 }
 
 function gone(id: bigint): KvError {

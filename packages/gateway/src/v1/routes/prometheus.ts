@@ -1,18 +1,18 @@
 /** `/v1/sd/prometheus`: targets for Prometheus' `http_sd_configs`. */
-import { readConfirmed, targetGroups } from '@muster/adapters/prometheus';
+import { encodeTargetGroups, readConfirmed } from '@muster/adapters/prometheus';
 import { staticCredentials } from '../../http/credentials.ts';
 import { headerMap, type Reply } from '../../http/reply.ts';
 import type { V1Context } from '../context/context.ts';
 import { chunkedJson } from '../responses/streamed-json.ts';
 import type { V1Request } from '../routing/router.ts';
-import { parseFilter, readNamespace } from './services.ts';
+import { parseFilter } from './services.ts';
 
 export async function listPrometheusTargets(
   context: V1Context,
   request: V1Request<'listPrometheusTargets'>,
 ): Promise<Reply> {
   const filter = parseFilter(request.query);
-  const ns = readNamespace(request);
+  const ns = request.ns;
   const reader = {
     credentials: staticCredentials(request.header('authorization')),
     source: request.call.source,
@@ -25,5 +25,5 @@ export async function listPrometheusTargets(
   for (const one of snapshots) listings.push(await context.inSlices(request.call, one.instances(filter)));
   const bytes = listings.reduce((sum, listing) => sum + listing.bytes, 0);
   const headers = headerMap({ 'cache-control': 'no-store', 'x-content-type-options': 'nosniff' });
-  return chunkedJson(context, request.hono, targetGroups(ns, listings), bytes, headers);
+  return chunkedJson(context, request.hono, encodeTargetGroups(ns, listings), bytes, headers);
 }

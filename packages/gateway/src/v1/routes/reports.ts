@@ -5,13 +5,12 @@ import type { Reply } from '../../http/reply.ts';
 import type { V1Context } from '../context/context.ts';
 import { json, storeHeaders } from '../responses/json-response.ts';
 import type { Handlers, V1Request } from '../routing/router.ts';
-import { readNamespace } from './services.ts';
 import { parseWait } from './wait-params.ts';
 
 export const REPORT_HANDLERS = {
   listObservers,
   listCalls: async (context, request) => {
-    const query = { ns: readNamespace(request), services: request.query.service };
+    const query = { ns: request.ns, services: request.query.service };
     return encode(context, await context.registry.listCalls(query, request.call));
   },
   listHistory: async (context, request) =>
@@ -26,7 +25,7 @@ async function listObservers(context: V1Context, request: V1Request<'listObserve
   const over = new AbortController();
   const wait = { ms: Math.min(waitMs, context.limits.longPollSeconds * 1000), signal: over.signal };
   const query = {
-    ns: readNamespace(request),
+    ns: request.ns,
     service: request.path('name'),
     revision: request.query.revision,
     wait,
@@ -41,7 +40,7 @@ async function listObservers(context: V1Context, request: V1Request<'listObserve
 
 function parseHistoryQuery(request: V1Request<'listHistory'> | V1Request<'diffHistory'>) {
   const { service = '*', at } = request.query;
-  return { ns: readNamespace(request), service, at, signal: request.signal() };
+  return { ns: request.ns, service, at, signal: request.signal() };
 }
 
 function encode(context: V1Context, { header, result }: { header: ResponseHeader; result: unknown }): Reply {

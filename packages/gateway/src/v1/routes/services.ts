@@ -2,7 +2,6 @@
 import { setMember } from '@muster/base';
 import {
   checkValues,
-  DEFAULT_NAMESPACE,
   type Heartbeat,
   INSTANCE_FILTERS,
   type InstanceFilter,
@@ -17,16 +16,9 @@ import {
   socketAddress,
 } from '@muster/contract';
 import type { ResponseHeader } from '@muster/kv';
-import type {
-  CatalogQuery,
-  InstanceId,
-  InstanceQuery,
-  Listing,
-  Precondition,
-  Registered,
-} from '@muster/registry';
+import type { InstanceId, InstanceQuery, Precondition, Registered } from '@muster/registry';
 import { badRequest } from '../../http/problem-details.ts';
-import { emptyReply, headerMap, type Reply } from '../../http/reply.ts';
+import { emptyReply, headerMap, type Reply, type ReplyHeaders } from '../../http/reply.ts';
 import { getRevision, type V1Context } from '../context/context.ts';
 import { formatCursor } from '../params/cursors.ts';
 import { keyEtag, matchesNone, parseEtags } from '../params/etags.ts';
@@ -34,7 +26,7 @@ import { json, preconditionFailed, storeHeaders } from '../responses/json-respon
 import { type ReadResult, respondConditionally } from '../responses/long-poll.ts';
 import { listingJson, SHORT_BYTES, streamedJson } from '../responses/streamed-json.ts';
 import { preconditionsHold, readPreconditions } from '../routing/preconditions.ts';
-import type { V1Request } from '../routing/router.ts';
+import type { OperationId, V1Request } from '../routing/router.ts';
 import { parseLongPoll } from './wait-params.ts';
 
 export const SERVICE_HANDLERS = {
@@ -55,14 +47,10 @@ export const SERVICE_HANDLERS = {
 
 const NAMESPACES_MAX = 256;
 
-type Namespaced = { readonly query: { readonly ns?: string }; header(name: string): string | undefined };
+type AnyRequest = Omit<V1Request<OperationId>, 'query' | 'json' | 'convertedJson'>;
 
-export function readNamespace(request: Namespaced): string {
-  return request.query.ns ?? request.header('x-namespace') ?? DEFAULT_NAMESPACE;
-}
-
-function instanceId(request: Namespaced & { path(name: string): string }): InstanceId {
-  return { ns: readNamespace(request), service: request.path('name'), id: request.path('id') };
+function parseInstanceId(request: AnyRequest): InstanceId {
+  return { ns: request.ns, service: request.path('name'), id: request.path('id') };
 }
 
 /** The items of `meta` and the parameters `meta.<name>` become `metadata`. */
@@ -88,30 +76,23 @@ export function parseFilter(query: Readonly<Record<string, unknown>>): InstanceF
   return filter as InstanceFilter;
 }
 
-function parseQuery(
-  request: Namespaced & { readonly query: { readonly consistency?: string } },
-  service: string,
-) {
-  return { ns: readNamespace(request), service, serializable: request.query.consistency === 'serializable' };
-}
-
-function parseInstanceQuery(
-  request: V1Request<'listInstances'> | V1Request<'pickInstance'>,
-  limit?: number,
-): InstanceQuery {
-  const { ns, service, serializable } = parseQuery(request, request.path('name'));
-  return { ns, service, serializable, filter: parseFilter(request.query), limit };
+function parseInstanceQuery(request: V1Request<'listInstances'> | V1Request<'pickInstance'>, limit?: number) {
+  const { ns, serializable } = request;
+  return { ns, service: request.path('name'), serializable, filter: parseFilter(request.query), limit };
 }
 
 /** Lists the instances of a service, or the services if `service` is `*`. */
 function respondWithListing(
   context: V1Context,
   request: V1Request<'listServices'> | V1Request<'listInstances'>,
-  { ns, service }: CatalogQuery,
-  list: () => Promise<{ readonly header: ResponseHeader; readonly listing: Listing<unknown> }>,
+  query: InstanceQuery,
 ): Promise<Reply> {
+  const { registry } = context;
+  const { ns, service } = query;
   const read = async (): Promise<ReadResult> => {
-    const { header, listing } = await list();
+    const { header, listing } = await (service === '*'
+      ? registry.listServices(query, request.call)
+      : registry.listInstances(query, request.call));
     const epoch = context.getEpoch(header);
     const etag = `W/"${listing.digest}-${epoch}"`;
     const respond = () => {
@@ -119,59 +100,43 @@ function respondWithListing(
       const cursor = formatCursor(epoch, revision);
       const body: ServiceList | InstanceList =
         service === '*' ? { revision, cursor, services: [] } : { service, revision, cursor, instances: [] };
-      return listingJson(
-        context,
-        request.hono,
-        body,
-        listing,
-        storeHeaders(context, header).set('etag', etag),
-      );
+      const headers = storeHeaders(context, header).set('etag', etag);
+      return listingJson(context, request.hono, body, listing, headers);
     };
     return { header, etag, respond };
   };
-  const getSpan = () => context.registry.select({ ns, name: service }).span;
+  const getSpan = () => registry.select({ ns, name: service }).span;
   return respondConditionally(context, { getSpan, read, ...parseLongPoll(request) });
 }
 
-async function listNamespaces({ registry }: V1Context, request: V1Request<'listNamespaces'>): Promise<Reply> {
-  const serializable = request.query.consistency === 'serializable';
-  const { names, more } = await registry.listNamespaces(
-    { limit: NAMESPACES_MAX, serializable },
-    request.call,
-  );
+async function listNamespaces({ registry }: V1Context, { serializable, call }: AnyRequest): Promise<Reply> {
+  const { names, more } = await registry.listNamespaces({ limit: NAMESPACES_MAX, serializable }, call);
   return json({ namespaces: names.toSorted(), more } satisfies NamespaceList, 200, headerMap({}));
 }
 
 function listServices(context: V1Context, request: V1Request<'listServices'>): Promise<Reply> {
-  const query = parseQuery(request, '*');
-  return respondWithListing(context, request, query, () =>
-    context.registry.listServices(query, request.call),
-  );
+  const { ns, serializable } = request;
+  return respondWithListing(context, request, { ns, service: '*', serializable });
 }
 
 function listInstances(context: V1Context, request: V1Request<'listInstances'>): Promise<Reply> {
-  const query = parseInstanceQuery(request, request.query.limit);
-  return respondWithListing(context, request, query, () =>
-    context.registry.listInstances(query, request.call),
-  );
+  return respondWithListing(context, request, parseInstanceQuery(request, request.query.limit));
+}
+
+function instanceHeaders(context: V1Context, header: ResponseHeader, modRevision: number): ReplyHeaders {
+  return storeHeaders(context, header).set('etag', keyEtag(context.getEpoch(header), modRevision));
 }
 
 async function getInstance(context: V1Context, request: V1Request<'getInstance'>): Promise<Reply> {
-  const serializable = request.query.consistency === 'serializable';
-  const { header, instance } = await context.registry.getInstance(
-    instanceId(request),
-    request.call,
-    serializable,
-  );
-  const headers = storeHeaders(context, header);
-  const etag = keyEtag(context.getEpoch(header), instance.modRevision);
-  headers.set('etag', etag);
+  const name = parseInstanceId(request);
+  const { header, instance } = await context.registry.getInstance(name, request.call, request.serializable);
+  const headers = instanceHeaders(context, header, instance.modRevision);
   const none = parseEtags(request.header('if-none-match'), 'If-None-Match');
-  if (none && !matchesNone(none, etag)) return emptyReply(304, headers);
+  if (none && !matchesNone(none, headers.get('etag') as string)) return emptyReply(304, headers);
   return json(instance, 200, headers);
 }
 
-function readPrecondition(context: V1Context, request: Namespaced): Precondition | undefined {
+function readPrecondition(context: V1Context, request: AnyRequest): Precondition | undefined {
   const conditions = readPreconditions(request);
   if (conditions === undefined) return undefined;
   return ({ kv, header }) => {
@@ -184,29 +149,23 @@ async function putInstance(
   context: V1Context,
   request: V1Request<'putInstance'> | V1Request<'putInstanceByPost'>,
 ): Promise<Reply> {
-  const name = instanceId(request);
+  const { registry } = context;
+  const name = parseInstanceId(request);
   const put = await request.json();
-  const registered = await context.registry.register(
-    name,
-    put,
-    request.call,
-    readPrecondition(context, request),
-  );
-  const warning = await context.registry.findWarning(put, request.call);
-  return registrationResponse(context, name, registered, warning);
+  const registered = await registry.register(name, put, request.call, readPrecondition(context, request));
+  return encodeRegistration(context, name, registered, await registry.findWarning(put, request.call));
 }
 
 async function heartbeatInstance(
   context: V1Context,
   request: V1Request<'heartbeatInstance'>,
 ): Promise<Reply> {
-  const name = instanceId(request);
+  const name = parseInstanceId(request);
   const beat = ((await request.json()) as Heartbeat | undefined) ?? {};
-  const registered = await context.registry.heartbeat(name, beat, request.call);
-  return registrationResponse(context, name, registered);
+  return encodeRegistration(context, name, await context.registry.heartbeat(name, beat, request.call));
 }
 
-function registrationResponse(
+function encodeRegistration(
   context: V1Context,
   name: InstanceId,
   registered: Registered,
@@ -222,62 +181,52 @@ function registrationResponse(
     ...(lease !== 0n && { ttl: ttlSeconds, heartbeatEvery: Math.round((ttlSeconds / 3) * 1000) / 1000 }),
     ...(warning !== undefined && { warning }),
   };
-  const headers = storeHeaders(context, header);
-  headers.set('cache-control', 'no-store');
-  headers.set('etag', keyEtag(context.getEpoch(header), modRevision));
+  const headers = instanceHeaders(context, header, modRevision).set('cache-control', 'no-store');
   return json(body, created ? 201 : 200, headers);
 }
 
 async function patchInstance(context: V1Context, request: V1Request<'patchInstance'>): Promise<Reply> {
-  const name = instanceId(request);
-  const conditions = readPrecondition(context, request);
-  const { header, instance } = await context.registry.patchOverride(
-    name,
-    await request.json(),
-    request.call,
-    conditions,
-  );
-  const headers = storeHeaders(context, header);
-  headers.set('etag', keyEtag(context.getEpoch(header), instance.modRevision));
-  return json(instance, 200, headers);
+  const name = parseInstanceId(request);
+  const precondition = readPrecondition(context, request);
+  const patch = await request.json();
+  const { header, instance } = await context.registry.patchOverride(name, patch, request.call, precondition);
+  return json(instance, 200, instanceHeaders(context, header, instance.modRevision));
 }
 
 async function deleteInstance(context: V1Context, request: V1Request<'deleteInstance'>): Promise<Reply> {
   const { leaseId } = request.query;
   const lease = leaseId === undefined ? undefined : leaseIdFromHex(leaseId);
+  const precondition = readPrecondition(context, request);
   const header = await context.registry.deregister(
-    instanceId(request),
+    parseInstanceId(request),
     lease,
     request.call,
-    readPrecondition(context, request),
+    precondition,
   );
   return emptyReply(204, storeHeaders(context, header));
 }
 
 async function findInstances(context: V1Context, request: V1Request<'findInstances'>): Promise<Reply> {
+  const { ns, serializable, call } = request;
   const addresses = (request.query.url ?? ['']).map((url) => {
     const address = socketAddress(url);
     if (address === undefined) throw badRequest('query /url: a URL such as http://10.0.0.7:8080 expected');
     return address;
   });
-  const { header, listing } = await context.registry.findInstances(
-    parseQuery(request, '*'),
-    addresses,
-    request.call,
-  );
+  const { header, listing } = await context.registry.findInstances({ ns, serializable }, addresses, call);
   const body: InstancesAtUrls = { revision: getRevision(header), instances: [] };
   return listingJson(context, request.hono, body, listing, storeHeaders(context, header));
 }
 
 async function listOverrides(context: V1Context, request: V1Request<'listOverrides'>): Promise<Reply> {
-  const query = parseQuery(request, request.query.service ?? '*');
+  const query = { ns: request.ns, service: request.query.service ?? '*', serializable: request.serializable };
   const { header, listing } = await context.registry.listOverrides(query, request.call);
   const body: OverrideList = { revision: getRevision(header), overrides: [] };
   return listingJson(context, request.hono, body, listing, storeHeaders(context, header));
 }
 
 async function deleteOverride(context: V1Context, request: V1Request<'deleteOverride'>): Promise<Reply> {
-  const header = await context.registry.clearOverride(instanceId(request), request.call);
+  const header = await context.registry.clearOverride(parseInstanceId(request), request.call);
   return emptyReply(204, storeHeaders(context, header));
 }
 

@@ -4,7 +4,7 @@ import { parseCursor } from '../params/cursors.ts';
 import { parseEtags, parsePrefer } from '../params/etags.ts';
 import type { V1Request } from '../routing/router.ts';
 
-type Waiting = {
+type WaitRequest = {
   readonly query: {
     readonly wait?: string;
     readonly since?: string;
@@ -15,7 +15,7 @@ type Waiting = {
 };
 
 /** Reads a long poll's duration from `?wait=30s`, or from `Prefer: wait=30`, which goes with If-None-Match. */
-export function parseWait(request: Waiting): { readonly waitMs?: number; readonly fromNow?: boolean } {
+export function parseWait(request: WaitRequest): { readonly waitMs?: number; readonly fromNow?: boolean } {
   const { wait, since, at, cursor } = request.query;
   if (since !== undefined && wait === undefined) {
     throw badRequest('query: since requires wait, such as wait=30s');
@@ -30,7 +30,7 @@ export function parseWait(request: Waiting): { readonly waitMs?: number; readonl
 }
 
 /** Reads the conditions and the duration of a conditional GET. */
-export function parseLongPoll(request: Waiting & Pick<V1Request<'getKey'>, 'call' | 'signal'>) {
+export function parseLongPoll(request: WaitRequest & Pick<V1Request<'getKey'>, 'call' | 'signal'>) {
   const { since } = request.query;
   const ifNoneMatch = parseEtags(request.header('if-none-match'), 'If-None-Match');
   const { waitMs, fromNow } = parseWait(request);

@@ -1,5 +1,11 @@
 import { runSteps, type Steps, utf8 } from '@muster/base';
-import { countParts, KvError, type OpenApiOperations, parseDurationMs } from '@muster/contract';
+import {
+  countParts,
+  DEFAULT_NAMESPACE,
+  KvError,
+  type OpenApiOperations,
+  parseDurationMs,
+} from '@muster/contract';
 import { callWhenDecoded, FREE_BYTES, LONG_REQUEST_BYTES, withAdvice } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 import { type Context, Hono } from 'hono';
@@ -27,12 +33,14 @@ export type V1Env = NodeEnv & {
   respond(reply: Reply): Response;
 };
 
-type OperationId = keyof OpenApiOperations;
+export type OperationId = keyof OpenApiOperations;
 
-type QueryOf<Op extends OperationId> = OpenApiOperations[Op] extends { parameters: { query?: infer Q } }
+type OperationQuery<Op extends OperationId> = OpenApiOperations[Op] extends {
+  parameters: { query?: infer Q };
+}
   ? NonNullable<Q>
   : Record<never, never>;
-type BodyOf<Op extends OperationId> = OpenApiOperations[Op] extends {
+type OperationBody<Op extends OperationId> = OpenApiOperations[Op] extends {
   requestBody?: { content: { 'application/json': infer B } };
 }
   ? B
@@ -47,10 +55,12 @@ const PART_BYTES = 100;
 /** A request that has passed the document's checks. */
 export class V1Request<Op extends OperationId> {
   readonly hono: Context;
-  readonly query: QueryOf<Op>;
+  readonly query: OperationQuery<Op>;
   /** The raw path and query. */
   readonly url: { readonly path: string; readonly query: string };
   readonly call: CallOptions;
+  /** The client accepts this member's own state, which needs no leader. */
+  readonly serializable: boolean;
   readonly #context: V1Context;
   readonly #validator: OperationValidator;
   readonly #caller: HttpCaller | undefined;
@@ -61,7 +71,7 @@ export class V1Request<Op extends OperationId> {
     this.#context = context;
     this.#validator = validator;
     this.url = getEnv(hono).url ?? splitUrl(hono.req.raw.url);
-    this.query = validator.query(this.url.query) as QueryOf<Op>;
+    this.query = validator.query(this.url.query) as OperationQuery<Op>;
     validator.parameters('header', (name) => hono.req.header(name));
     validator.parameters('path', (name) => (name === 'key' ? undefined : hono.req.param(name)));
     const timeout = hono.req.header('x-timeout');
@@ -73,8 +83,8 @@ export class V1Request<Op extends OperationId> {
       nodeEnv(hono).incoming?.socket.remoteAddress,
       this.#caller,
     );
-    const { consistency } = this.query as { readonly consistency?: string };
-    this.call = consistency === 'serializable' ? context.leaderlessCall(call) : call;
+    this.serializable = (this.query as { readonly consistency?: string }).consistency === 'serializable';
+    this.call = this.serializable ? context.leaderlessCall(call) : call;
   }
 
   /** Releases the budget held for the request's body and reads. Call it once, when the handler is done. */
@@ -85,6 +95,11 @@ export class V1Request<Op extends OperationId> {
 
   header(name: string): string | undefined {
     return this.hono.req.header(name);
+  }
+
+  /** The namespace that an operation on services concerns. */
+  get ns(): string {
+    return (this.query as { readonly ns?: string }).ns ?? this.header('x-namespace') ?? DEFAULT_NAMESPACE;
   }
 
   /** Returns a validated path parameter. */
@@ -132,13 +147,13 @@ export class V1Request<Op extends OperationId> {
   }
 
   /** Resolves with `undefined` if an optional body is absent. */
-  async json(limit?: number): Promise<BodyOf<Op>> {
+  async json(limit?: number): Promise<OperationBody<Op>> {
     const bytes = await this.bytes(limit);
     return this.decode(this.#parsed(bytes), bytes.length);
   }
 
   /** Returns what `convert` makes of the parsed body and the source text of its `json` members. */
-  async convertedJson<T>(convert: (body: BodyOf<Op>, texts: JsonMembers) => Steps<T>): Promise<T> {
+  async convertedJson<T>(convert: (body: OperationBody<Op>, texts: JsonMembers) => Steps<T>): Promise<T> {
     const bytes = await this.bytes();
     const parsed = this.#parsed(bytes);
     function* converted(): Steps<T> {
@@ -149,10 +164,10 @@ export class V1Request<Op extends OperationId> {
     return this.decode(converted(), bytes.length);
   }
 
-  *#parsed(bytes: Uint8Array): Steps<BodyOf<Op>> {
+  *#parsed(bytes: Uint8Array): Steps<OperationBody<Op>> {
     const body = yield* this.#validator.jsonBody(bytes, this.header('content-type'));
     this.#keep(countParts(bytes) * PART_BYTES);
-    return body as BodyOf<Op>;
+    return body as OperationBody<Op>;
   }
 
   /** Runs the steps that decode a body of `length` bytes, in slices if it is long. */

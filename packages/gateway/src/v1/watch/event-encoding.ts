@@ -76,7 +76,7 @@ export function getEncoding(
   const key = merge ? `${selection.shape} merged` : selection.shape;
   const known = shapes.get(key);
   if (known) return known;
-  const encoding = new BatchEncoding(batch, (merge ? merged : each)(batch, selection, partBytes));
+  const encoding = new BatchEncoding(batch, (merge ? encodeMerged : encodeEach)(batch, selection, partBytes));
   if (shapes.size < SHAPES_CACHED_MAX) shapes.set(key, encoding);
   return encoding;
 }
@@ -85,7 +85,11 @@ function eventsFor({ prevKv }: Selection, events: readonly Event[]): Iterable<Ev
   return prevKv ? chained(events) : events;
 }
 
-function* each({ events }: WatchBatch, selection: Selection, partBytes: number): Steps<EncodedRevision[]> {
+function* encodeEach(
+  { events }: WatchBatch,
+  selection: Selection,
+  partBytes: number,
+): Steps<EncodedRevision[]> {
   const out: EncodedRevision[] = [];
   let texts: string[] = [];
   let next = 0;
@@ -95,7 +99,7 @@ function* each({ events }: WatchBatch, selection: Selection, partBytes: number):
     if (text !== undefined) texts.push(text);
     const rev = event.kv.modRevision;
     if (texts.length > 0 && events[next]?.kv.modRevision !== rev) {
-      out.push(new EncodedRevision(rev, yield* packed(texts, partBytes)));
+      out.push(new EncodedRevision(rev, yield* packTexts(texts, partBytes)));
       texts = [];
     }
     yield text?.length;
@@ -103,7 +107,7 @@ function* each({ events }: WatchBatch, selection: Selection, partBytes: number):
   return out;
 }
 
-function* merged(batch: WatchBatch, selection: Selection, partBytes: number): Steps<EncodedRevision[]> {
+function* encodeMerged(batch: WatchBatch, selection: Selection, partBytes: number): Steps<EncodedRevision[]> {
   const last = new TextMap<string>();
   for (const event of eventsFor(selection, batch.events)) {
     const text = selection.event(event);
@@ -114,11 +118,11 @@ function* merged(batch: WatchBatch, selection: Selection, partBytes: number): St
     last.set(key, text);
   }
   if (last.size === 0) return [];
-  return [new EncodedRevision(batch.lastRevision, yield* packed(last.values(), partBytes))];
+  return [new EncodedRevision(batch.lastRevision, yield* packTexts(last.values(), partBytes))];
 }
 
 /** Packs JSON texts into arrays of up to about `partBytes` characters. A single text is never split. */
-function* packed(texts: Iterable<string>, partBytes: number): Steps<string[]> {
+function* packTexts(texts: Iterable<string>, partBytes: number): Steps<string[]> {
   const out: string[] = [];
   let part: string[] = [];
   let size = 0;

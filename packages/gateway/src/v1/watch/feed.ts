@@ -348,8 +348,8 @@ export class Feed {
       this.#repair('compacted', formatCursor(this.#epoch, this.#delivered));
     } else {
       const error = toCancelError(response, this.#epoch);
-      // The store does not say whether the previous values were the cause.
-      const mayBeTooLarge = this.#subscribed && this.#selection.isPrevKvImplied;
+      // A client of services cannot do without previous values, and the store does not say whether they were the cause.
+      const mayBeTooLarge = this.#subscribed && 'service' in this.#selection.items;
       if (error.code === 'TOO_MANY_REQUESTS' && mayBeTooLarge) this.#overflow(error);
       else this.#end(error);
     }

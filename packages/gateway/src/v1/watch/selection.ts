@@ -10,8 +10,6 @@ export type Selection = {
   readonly span: KeySpan;
   readonly filters: readonly WatchFilter[];
   readonly prevKv: boolean;
-  /** The client has not asked for the previous values, so it cannot do without them if they are too large. */
-  readonly isPrevKvImplied: boolean;
   /** Snapshots of instances come from the catalog, and those of keys from the store. */
   readonly items: InstanceQuery | { readonly keysOnly: boolean };
   /** A cache key: selections with the same shape serialize a batch identically. */
@@ -27,7 +25,6 @@ export function kvSelection(from: KvSelection): Selection {
     span: toKeySpan(from),
     filters: toFilters(from.only),
     prevKv,
-    isPrevKvImplied: false,
     items: { keysOnly },
     shape: `${keysOnly ? 'keys' : 'kv'} ${prevKv}`,
     event: (event) => kvEvent(event, keysOnly),
@@ -55,7 +52,6 @@ export function serviceSelection(registry: Registry, from: ServiceSelection): Se
     span,
     filters: [],
     prevKv: true,
-    isPrevKvImplied: true,
     items: query,
     shape: `service ${shape}`,
     event: (event) => encodeServiceEvent(toEvent(event)),

@@ -14,8 +14,8 @@ import { getRevision, type V1Context } from '../context/context.ts';
 import { FILTER_PARAMETERS } from '../openapi/validate.ts';
 import { requireAllowedParams } from '../params/allowed-params.ts';
 import { parseCursor } from '../params/cursors.ts';
-import { keyOfQuery, SPAN_PARAMETERS, spanOfQuery } from '../params/keys.ts';
-import { parseFilter, readNamespace } from '../routes/services.ts';
+import { parseQueryKey, parseQuerySpan, SPAN_PARAMETERS } from '../params/keys.ts';
+import { parseFilter } from '../routes/services.ts';
 import type { V1Request } from '../routing/router.ts';
 import { HttpWatch, type StreamFormat, type StreamOwner, streamHeaders } from './http-stream.ts';
 import type { RenewalBatcher } from './renewal-batcher.ts';
@@ -97,7 +97,7 @@ export class WatchGateway implements StreamOwner {
     const calls = query.calls === true && request.header('sec-fetch-mode') !== 'navigate';
     if (query.service !== undefined && calls && this.#streams.has(stream)) {
       const self = { client: '', address: call.source ?? '' };
-      const service = { ns: readNamespace(request), name: query.service, token: call.token };
+      const service = { ns: request.ns, name: query.service, token: call.token };
       this.#streams.set(stream, this.#context.registry.observers.add(service, self, undefined, stream.feed));
     }
     return response;
@@ -153,8 +153,8 @@ const STREAM_PARAMETERS = ['since', 'snapshot', 'coalesce'];
 
 function streamSelection({ registry }: V1Context, request: WatchRequest): Selection | 'cluster' {
   const { query } = request;
-  const span = spanOfQuery(query);
-  const key = keyOfQuery(query);
+  const span = parseQuerySpan(query);
+  const key = parseQueryKey(query);
   const kinds = [span ?? key, query.service, query.cluster === true ? true : undefined];
   if (kinds.filter((kind) => kind !== undefined).length !== 1) {
     throw badRequest('query: exactly one of prefix, key, start, service, cluster expected', [
@@ -169,7 +169,7 @@ function streamSelection({ registry }: V1Context, request: WatchRequest): Select
     requireAllowedParams(query, 'a watch of services', [...SERVICE_PARAMETERS, ...STREAM_PARAMETERS]);
     return serviceSelection(registry, {
       name: query.service,
-      ns: readNamespace(request),
+      ns: request.ns,
       ...parseFilter(query),
     });
   }
