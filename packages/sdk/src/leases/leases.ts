@@ -1,4 +1,4 @@
-import { type Clock, type Deferred, deferred } from '@muster/base';
+import { type Clock, deferred } from '@muster/base';
 import { idToHex, type LeaseResource } from '@muster/contract';
 import { type Duration, durationMs } from '../core/duration.ts';
 import { MusterError } from '../core/errors.ts';
@@ -59,17 +59,41 @@ async function grant(options: LeasesOptions, ttl: Duration, callOptions: CallOpt
   checkOptions('leases.grant', callOptions, CALL_OPTIONS);
   const { restClient, keepAlive } = options;
   const { id, ttlMs, sentAtMs } = await requestLease(options, ttl, callOptions);
-  const lease = new KeptAliveLease(id, new LeaseSession(ttlMs, sentAtMs), restClient, keepAlive);
-  keepAlive.add(lease);
-  return lease;
+  const session = new LeaseSession(ttlMs, sentAtMs);
+  const lost = deferred<LossReason>();
+  const controller = new AbortController();
+  const onLost = (reason: LossReason) => {
+    lost.resolve(reason);
+    controller.abort(reason);
+  };
+  const revoke = async (revokeOptions: CallOptions = {}) => {
+    checkOptions('revoke', revokeOptions, CALL_OPTIONS);
+    keepAlive.remove(id);
+    if (session.lose('revoked')) onLost('revoked');
+    await revokeLease(restClient, id, revokeOptions);
+  };
+  keepAlive.add({ id, session, onLost });
+  return {
+    id,
+    get ttlMs() {
+      return session.ttlMs;
+    },
+    lost: lost.promise,
+    signal: controller.signal,
+    revoke,
+    [Symbol.asyncDispose]: revoke,
+  };
 }
+
+/** `id` has 16 hex digits. The ttl counts from `sentAtMs`, when the request was sent. */
+export type Grant = { readonly id: string; readonly ttlMs: number; readonly sentAtMs: number };
 
 /** The client chooses the id, so that it can safely retry a grant whose response was lost. */
 export async function requestLease(
   { restClient, clock, randomId }: Omit<LeasesOptions, 'keepAlive'>,
   ttl: Duration,
   callOptions: CallOptions,
-): Promise<{ readonly id: string; readonly ttlMs: number; readonly sentAtMs: number }> {
+): Promise<Grant> {
   const id = idToHex(randomId());
   const seconds = ttlSeconds(ttl);
   const sentAtMs = clock.nowMs();
@@ -92,44 +116,6 @@ export async function requestLease(
   }
   const granted = response.status === 409 ? seconds : parseJsonBody<LeaseResource>(response).grantedTtl;
   return { id, ttlMs: granted * 1000, sentAtMs };
-}
-
-class KeptAliveLease implements Lease {
-  readonly id: string;
-  readonly session: LeaseSession;
-  readonly #restClient: RestClient;
-  readonly #keepAlive: KeepAliveManager;
-  readonly #lost: Deferred<LossReason> = deferred();
-  readonly #abort = new AbortController();
-  readonly lost = this.#lost.promise;
-  readonly signal = this.#abort.signal;
-
-  constructor(id: string, session: LeaseSession, restClient: RestClient, keepAlive: KeepAliveManager) {
-    this.id = id;
-    this.session = session;
-    this.#restClient = restClient;
-    this.#keepAlive = keepAlive;
-  }
-
-  get ttlMs(): number {
-    return this.session.ttlMs;
-  }
-
-  onLost(reason: LossReason): void {
-    this.#lost.resolve(reason);
-    this.#abort.abort(reason);
-  }
-
-  async revoke(options: CallOptions = {}): Promise<void> {
-    checkOptions('revoke', options, CALL_OPTIONS);
-    this.#keepAlive.remove(this.id);
-    if (this.session.lose('revoked')) this.onLost('revoked');
-    await revokeLease(this.#restClient, this.id, options);
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.revoke();
-  }
 }
 
 export async function revokeLease(

@@ -4,7 +4,7 @@ import type { Logger } from '../core/events.ts';
 import { CALL_TIMEOUT_MS, LOCK_CALL_MS, LOCK_RELEASE_MS, LOCK_WATCH_AFTER_MS } from '../core/limits.ts';
 import type { KeepAliveManager } from '../leases/keep-alive.ts';
 import type { LossReason } from '../leases/lease-session.ts';
-import { revokeLease } from '../leases/leases.ts';
+import { type Grant, revokeLease } from '../leases/leases.ts';
 import type { RestClient } from '../transport/rest-client.ts';
 import { type LockAction, type LockEvent, LockSession } from './lock-session.ts';
 import type { Contender, LockStore } from './lock-store.ts';
@@ -41,7 +41,7 @@ type Outcome = 'held' | 'late' | 'lost';
 
 /** Performs the actions of a `LockSession` and reports the results to it. The holder sees this object as the `Lock`. */
 export class LockAttempt implements Lock {
-  readonly #parts: LockAttemptOptions;
+  readonly #options: LockAttemptOptions;
   readonly #contender: Contender;
   readonly #deadlineMs: number;
   readonly #session: LockSession;
@@ -55,40 +55,30 @@ export class LockAttempt implements Lock {
   #isWatched = false;
   /** The reason that was passed to `stop`. */
   #why = '';
+  readonly signal = this.#held.signal;
+  /** Resolves when the release has finished or timed out. */
+  readonly ended = this.#ended.promise;
   readonly name: string;
   readonly places: number | undefined;
   fence = 0;
   place = 0;
 
   /** @param deadlineMs when to give up waiting */
-  constructor(
-    parts: LockAttemptOptions,
-    contender: Contender,
-    lease: { readonly ttlMs: number; readonly sentAtMs: number },
-    deadlineMs: number,
-  ) {
-    this.#parts = parts;
+  constructor(options: LockAttemptOptions, contender: Contender, lease: Grant, deadlineMs: number) {
+    this.#options = options;
     this.#contender = contender;
     this.name = contender.name;
     this.places = contender.places;
     this.#deadlineMs = deadlineMs;
     this.#session = new LockSession({ ...lease, hasPlaces: contender.places !== undefined });
-    checkOnRead(this.#held.signal, () => this.check());
-    parts.keepAlive.add({
-      id: contender.leaseId,
-      session: this.#session.lease,
-      onLost: () => this.check(),
-    });
-  }
-
-  get signal(): AbortSignal {
-    return this.#held.signal;
+    checkOnRead(this.signal, () => this.check());
+    options.keepAlive.add({ id: lease.id, session: this.#session.lease, onLost: () => this.check() });
   }
 
   /** Joins the queue and waits. Rejects if a request fails. Unless the outcome is `held`, the caller must call `release`. */
   async wait(onQueued?: () => void): Promise<Outcome> {
     this.#after(
-      this.#parts.store.enter(this.#contender, this.#callOptions()).then((entered) => {
+      this.#options.store.enter(this.#contender, this.#callOptions()).then((entered) => {
         onQueued?.();
         return { type: 'entered', ...entered };
       }),
@@ -108,7 +98,7 @@ export class LockAttempt implements Lock {
     if (!isHeld || this.#isWatched) return;
     this.#isWatched = true;
     const { fence, place } = this;
-    const deleted = this.#parts.store.untilDeleted(this.#contender, fence, place, this.#over.signal);
+    const deleted = this.#options.store.untilDeleted(this.#contender, fence, place, this.#over.signal);
     this.#after(deleted.then(() => ({ type: 'deleted' })));
     deleted.catch(() => (this.#isWatched = false));
   }
@@ -120,19 +110,14 @@ export class LockAttempt implements Lock {
     this.check();
   }
 
-  /** Resolves when the release has finished or timed out. */
-  get ended(): Promise<void> {
-    return this.#ended.promise;
-  }
-
   release(): Promise<void> {
     this.#handle({ type: 'left' });
-    return this.#ended.promise;
+    return this.ended;
   }
 
   /** Warns that the lock stays taken, unless it was never held or is about to expire. */
   warnUnreleased(why: string): void {
-    const { clock, logger } = this.#parts;
+    const { clock, logger } = this.#options;
     const { ttlMs, deadlineMs } = this.#session.lease;
     if (this.fence === 0 || clock.nowMs() >= deadlineMs) return;
     const result = `others may have to wait for its ttl of ${ttlMs / 1000} s`;
@@ -144,7 +129,7 @@ export class LockAttempt implements Lock {
   }
 
   #handle(event: LockEvent): void {
-    for (const action of this.#session.next(event, this.#parts.clock.nowMs())) this.#perform(action);
+    for (const action of this.#session.next(event, this.#options.clock.nowMs())) this.#perform(action);
   }
 
   #after(event: Promise<LockEvent>): void {
@@ -159,7 +144,7 @@ export class LockAttempt implements Lock {
   }
 
   #perform(action: LockAction): void {
-    const { store, clock } = this.#parts;
+    const { store, clock } = this.#options;
     const contender = this.#contender;
     const { signal } = this.#over;
     const moved: LockEvent = { type: 'moved' };
@@ -185,8 +170,10 @@ export class LockAttempt implements Lock {
         this.#timer = clock.schedule(LOCK_WATCH_AFTER_MS, () => this.tick());
         return this.#outcome.resolve('held');
       case 'lose':
-        this.#parts.keepAlive.remove(contender.leaseId);
-        this.#held.abort(lossError(contender.name, action.reason, this.#session.lease.ttlMs, this.#why));
+        this.#options.keepAlive.remove(contender.leaseId);
+        this.#held.abort(
+          createLossError(contender.name, action.reason, this.#session.lease.ttlMs, this.#why),
+        );
         return this.#outcome.resolve('lost');
       case 'revoke':
         void this.#revoke();
@@ -196,23 +183,23 @@ export class LockAttempt implements Lock {
   /** `wait` limits only the wait for other holders, so a free lock can be acquired even with `wait: 0`. */
   #startWaitTimer(): void {
     if (this.#timer || this.#deadlineMs === Number.POSITIVE_INFINITY) return;
-    const { clock } = this.#parts;
+    const { clock } = this.#options;
     const leftMs = Math.max(0, this.#deadlineMs - clock.nowMs());
     this.#timer = clock.schedule(leftMs, () => this.#outcome.resolve('late'));
   }
 
   #cancelTimer(): void {
-    if (this.#timer) this.#parts.clock.cancel(this.#timer);
+    if (this.#timer) this.#options.clock.cancel(this.#timer);
   }
 
   #callOptions(): { readonly timeout: number; readonly signal: AbortSignal } {
-    const leftMs = Math.max(LOCK_CALL_MS, this.#deadlineMs - this.#parts.clock.nowMs());
+    const leftMs = Math.max(LOCK_CALL_MS, this.#deadlineMs - this.#options.clock.nowMs());
     return { timeout: Math.min(CALL_TIMEOUT_MS, leftMs), signal: this.#over.signal };
   }
 
   /** Revokes the lease, retrying in the background until it would expire anyway. */
   async #revoke(): Promise<void> {
-    const { restClient, clock } = this.#parts;
+    const { restClient, clock } = this.#options;
     this.#cancelTimer();
     this.#over.abort(0);
     let failure: string | undefined = `no member answered within ${LOCK_RELEASE_MS / 1000} s`;
@@ -243,7 +230,7 @@ function checkOnRead(signal: AbortSignal, look: () => void): void {
   Object.defineProperties(signal, { aborted: { get: aborted }, throwIfAborted: { value: throwIfAborted } });
 }
 
-function lossError(name: string, reason: LossReason, ttlMs: number, told: string): MusterError {
+function createLossError(name: string, reason: LossReason, ttlMs: number, told: string): MusterError {
   const ttl = `its ttl of ${ttlMs / 1000} s`;
   const why = {
     revoked: told === '' ? 'was released' : `was released: ${told}`,

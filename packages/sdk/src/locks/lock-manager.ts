@@ -25,7 +25,7 @@ import { requestLease } from '../leases/leases.ts';
 import type { RestClient } from '../transport/rest-client.ts';
 import { LocalQueue } from './local-queue.ts';
 import { type Lock, LockAttempt, type LockAttemptOptions } from './lock-attempt.ts';
-import { LockStore, toText } from './lock-store.ts';
+import { type LockName, LockStore, toText } from './lock-store.ts';
 import { suspendAwareClock } from './suspend-aware-clock.ts';
 
 export type LockManagerOptions = {
@@ -45,9 +45,7 @@ export type LockManagerOptions = {
 /** A contender logs a warning after losing its position in the queue this many times. */
 const WARN_AFTER_LOSSES = 3;
 
-type LockRequest = {
-  readonly name: string;
-  readonly places?: number;
+type LockRequest = LockName & {
   readonly ttl?: Duration;
   readonly value?: string;
   readonly wait?: Duration;
@@ -58,8 +56,7 @@ type LockRequest = {
 
 /** Manages all locks that one client holds or waits for. */
 export class LockManager {
-  readonly options: LockManagerOptions;
-  readonly #parts: LockAttemptOptions;
+  readonly options: LockManagerOptions & LockAttemptOptions;
   readonly #localQueue: LocalQueue;
   /** The waiting calls, oldest first. */
   readonly #waiting = new Map<AbortController, { readonly queue: string; readonly sinceMs: number }>();
@@ -75,17 +72,11 @@ export class LockManager {
   #closing: Promise<void> | undefined;
 
   constructor(options: LockManagerOptions) {
-    const { kv, watch, restClient, prng, logger } = options;
+    const { kv, watch, restClient, prng } = options;
     const clock = suspendAwareClock(options.clock);
     const keepAlive = new KeepAliveManager({ restClient, clock, prng, logger: SILENT_LOGGER });
-    this.options = options;
-    const store = new LockStore(kv, restClient, watch);
-    this.#parts = { store, restClient, keepAlive, clock, logger };
+    this.options = { ...options, clock, keepAlive, store: new LockStore(kv, restClient, watch) };
     this.#localQueue = new LocalQueue(clock);
-  }
-
-  get store(): LockStore {
-    return this.#parts.store;
   }
 
   /** Whether the function of any lock is running. */
@@ -102,7 +93,7 @@ export class LockManager {
    * process can come between the two steps. If the lock is lost there, the call queues again for the rest of its `wait`.
    */
   async hold<T>(request: LockRequest, run?: (lock: Lock) => T | Promise<T>): Promise<T | Lock> {
-    const sinceMs = this.#parts.clock.nowMs();
+    const sinceMs = this.options.clock.nowMs();
     for (;;) {
       const lock = await this.acquire(request, sinceMs);
       if (!lock.signal.aborted) return run ? this.during(lock, run) : lock;
@@ -111,7 +102,7 @@ export class LockManager {
   }
 
   /** @param sinceMs the time from which `wait` counts */
-  async acquire(request: LockRequest, sinceMs: number = this.#parts.clock.nowMs()): Promise<LockAttempt> {
+  async acquire(request: LockRequest, sinceMs: number = this.options.clock.nowMs()): Promise<LockAttempt> {
     const { name, wait, signal } = request;
     if (typeof name !== 'string' || name === '' || !name.isWellFormed()) {
       throw new MusterError(
@@ -131,7 +122,7 @@ export class LockManager {
       over.signal.throwIfAborted();
       leave = await this.#localQueue.waitUntilFirst(
         queue,
-        deadlineMs - this.#parts.clock.nowMs(),
+        deadlineMs - this.options.clock.nowMs(),
         over.signal,
       );
       over.signal.throwIfAborted();
@@ -165,7 +156,7 @@ export class LockManager {
 
   async #close(why: string): Promise<void> {
     this.#isClosed = true;
-    const { clock, keepAlive } = this.#parts;
+    const { clock, keepAlive } = this.options;
     for (const over of this.#waiting.keys()) over.abort(closedError('the client'));
     for (const attempt of this.#attempts) {
       attempt.stop(why);
@@ -188,13 +179,13 @@ export class LockManager {
 
   /** Waits for the lock, and rejoins at the end of the queue if its position is lost. */
   async #waitInQueue(request: LockRequest, deadlineMs: number, over: AbortSignal): Promise<LockAttempt> {
-    const { clock } = this.#parts;
+    const { clock, prng, logger } = this.options;
     for (let losses = 0; ; losses++) {
       // The registry may be too busy to renew leases, and an immediate retry would add to its load.
-      if (losses > 0) await sleep(clock, backoffDelayMs(QUEUE_BACKOFF, losses - 1, this.options.prng), over);
+      if (losses > 0) await sleep(clock, backoffDelayMs(QUEUE_BACKOFF, losses - 1, prng), over);
       if (losses === WARN_AFTER_LOSSES) {
         const text = `Muster: lock ${request.name}: its place in the queue was lost ${losses} times. A longer \`ttl\` may help`;
-        this.options.logger.warn(text);
+        logger.warn(text);
       }
       const attempt = await this.#begin(request, deadlineMs, over);
       const off = onAbort(over, () => attempt.stop());
@@ -217,19 +208,14 @@ export class LockManager {
 
   async #begin(request: LockRequest, deadlineMs: number, over: AbortSignal): Promise<LockAttempt> {
     const { name, places, ttl = LOCK_TTL_MS } = request;
-    const { randomId, self } = this.options;
-    const { clock } = this.#parts;
+    const { clock, self } = this.options;
     const value = request.value ?? `${self}, since ${new Date(clock.wallMs()).toISOString()}`;
-    const lease = await requestLease({ ...this.#parts, randomId }, ttl, { signal: over }).catch((error) => {
+    const lease = await requestLease(this.options, ttl, { signal: over }).catch((error) => {
       over.throwIfAborted();
       throw error;
     });
-    const attempt = new LockAttempt(
-      this.#parts,
-      { name, places, leaseId: lease.id, value },
-      lease,
-      deadlineMs,
-    );
+    const contender = { name, places, leaseId: lease.id, value };
+    const attempt = new LockAttempt(this.options, contender, lease, deadlineMs);
     this.#attempts.add(attempt);
     this.#idle ??= this.options.whileBusy();
     void attempt.ended.then(() => {
@@ -244,7 +230,7 @@ export class LockManager {
 
   /** Polls the clock, because timers do not count the time that a machine sleeps. */
   #watchClock(): void {
-    const { clock } = this.#parts;
+    const { clock } = this.options;
     this.#tick ??= clock.schedule(LOCK_TICK_MS, () => {
       this.#tick = undefined;
       for (const attempt of this.#attempts) attempt.tick();
@@ -255,7 +241,7 @@ export class LockManager {
 
   /** Warns of a possible deadlock. Locks are not reentrant, so a function that asks for its own lock waits forever. */
   #warnOfDeadlock(): void {
-    const nowMs = this.#parts.clock.nowMs();
+    const nowMs = this.options.clock.nowMs();
     if (nowMs < this.#silentUntilMs) return;
     const full = new Map<string, string>();
     const taken = new Map<string, number>();
@@ -283,7 +269,7 @@ export class LockManager {
 
   async #lockedError({ name, places, wait = 0 }: LockRequest): Promise<MusterError> {
     const calls = { timeout: LOCK_CALL_MS };
-    const holder = await this.store.holder({ name, places }, calls).catch(() => undefined);
+    const holder = await this.options.store.holder({ name, places }, calls).catch(() => undefined);
     const who = holder && (toText(holder.value) || `the holder of lease ${holder.leaseId}`);
     const what =
       places === undefined ? `the lock ${name} is taken` : `all ${places} places of ${name} are taken`;
@@ -294,7 +280,4 @@ export class LockManager {
 }
 
 /** Returns the key of the local queue that a call waits in. */
-const getQueueName = ({
-  name,
-  places,
-}: Pick<LockRequest, 'name'> & { readonly places?: number | undefined }) => JSON.stringify([name, places]);
+const getQueueName = ({ name, places }: LockName) => JSON.stringify([name, places]);

@@ -1,5 +1,6 @@
 import { LOCK_MARGIN } from '../core/limits.ts';
 import { LeaseSession, type LossReason } from '../leases/lease-session.ts';
+import type { Grant } from '../leases/leases.ts';
 
 /** The lease of a lock. Its holder treats it as lost shortly before the registry can expire it. */
 class LockLease extends LeaseSession {
@@ -60,15 +61,7 @@ export class LockSession {
   #state: State = 'entering';
   #createRevision = 0;
 
-  constructor({
-    ttlMs,
-    sentAtMs,
-    hasPlaces,
-  }: {
-    readonly ttlMs: number;
-    readonly sentAtMs: number;
-    readonly hasPlaces: boolean;
-  }) {
+  constructor({ ttlMs, sentAtMs, hasPlaces }: Omit<Grant, 'id'> & { readonly hasPlaces: boolean }) {
     this.lease = new LockLease(ttlMs, sentAtMs);
     this.#hasPlaces = hasPlaces;
   }

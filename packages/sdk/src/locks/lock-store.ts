@@ -9,18 +9,18 @@ import { type CallOptions, getJson, type RestClient } from '../transport/rest-cl
 import type { WatchSelector } from '../watch/kv-watch.ts';
 import type { QueueEntry } from './lock-session.ts';
 
+/** `places` is the size of a semaphore. A lock has none. */
+export type LockName = { readonly name: string; readonly places?: number | undefined };
+
 /** A request for a lock, or for a place in a semaphore. */
-export type Contender = {
-  readonly name: string;
-  /** The size of the semaphore, or `undefined` for a lock. */
-  readonly places: number | undefined;
+export type Contender = LockName & {
   readonly leaseId: string;
   /** The value that `getHolder` reports. */
   readonly value: string;
 };
 
 /** The keys that currently exist. */
-type Present = TextMap<Entry<RawValue>>;
+type EntriesByKey = TextMap<Entry<RawValue>>;
 
 /** Reads and writes the keys of locks, whose layout `lock-keys.ts` of the contract describes. */
 export class LockStore {
@@ -42,7 +42,8 @@ export class LockStore {
     contender: Contender,
     options: CallOptions,
   ): Promise<{ readonly createRevision: number; readonly isAlone: boolean }> {
-    const { key, queue } = buildQueueKey(contender);
+    const key = getQueueKey(contender);
+    const queue = getQueuePrefix(contender);
     const { leaseId: lease, value } = contender;
     const { results } = await this.#kv.txn(
       {
@@ -63,7 +64,8 @@ export class LockStore {
     createRevision: number,
     options: CallOptions,
   ): Promise<{ readonly isThere: boolean; readonly before: QueueEntry | undefined }> {
-    const { key, queue } = buildQueueKey(contender);
+    const key = getQueueKey(contender);
+    const queue = getQueuePrefix(contender);
     let isThere = false;
     for await (const found of this.#queueEntries(queue, 'desc', options, createRevision)) {
       if (found.key !== key) return { isThere, before: found };
@@ -83,10 +85,10 @@ export class LockStore {
     const { results } = await this.#kv.txn({ then: [{ get: { prefix } }] }, options);
     const taken = new TextMap<true>();
     for (const { key } of results[0]?.get?.items ?? []) taken.set(key, true);
-    const place = freePlace(contender, taken);
+    const place = findFreePlace(contender, taken);
     if (place === places) return undefined;
     const key = prefix + place;
-    const queued = buildQueueKey(contender).key;
+    const queued = getQueueKey(contender);
     const answer = await this.#kv.txn(
       {
         if: [
@@ -106,7 +108,7 @@ export class LockStore {
 
   /** A key that was written without its lease is gone too, because other contenders no longer count it. */
   untilGone({ key, createRevision }: QueueEntry, signal: AbortSignal): Promise<void> {
-    const isGone = (present: Present): boolean => {
+    const isGone = (present: EntriesByKey): boolean => {
       const entry = present.get(key);
       return entry?.createRevision !== createRevision || !isQueueEntry(key.replace(/[^/=]*$/, ''))(entry);
     };
@@ -115,29 +117,25 @@ export class LockStore {
 
   /** Resolves when the holder's key is deleted. */
   untilDeleted(contender: Contender, fence: number, place: number, signal: AbortSignal): Promise<void> {
-    const key =
-      contender.places === undefined ? buildQueueKey(contender).key : getPlacesKey(contender) + place;
+    const key = contender.places === undefined ? getQueueKey(contender) : getPlacesKey(contender) + place;
     return this.untilGone({ key, createRevision: fence }, signal);
   }
 
   untilPlace(contender: Contender, signal: AbortSignal): Promise<void> {
-    const isFree = (present: Present) => freePlace(contender, present) !== contender.places;
+    const isFree = (present: EntriesByKey) => findFreePlace(contender, present) !== contender.places;
     return this.#until({ prefix: getPlacesKey(contender) }, isFree, signal);
   }
 
   /** Returns the holder of a lock, or the oldest holder of a semaphore. */
-  async holder(
-    { name, places }: Pick<Contender, 'name' | 'places'>,
-    options: CallOptions,
-  ): Promise<Entry<RawValue> | undefined> {
-    const prefix = places === undefined ? `${name}/` : getPlacesKey({ name });
+  async holder(lock: LockName, options: CallOptions): Promise<Entry<RawValue> | undefined> {
+    const prefix = lock.places === undefined ? getQueuePrefix(lock) : getPlacesKey(lock);
     for await (const found of this.#queueEntries(prefix, 'asc', options)) return found;
     return undefined;
   }
 
   /** Resolves when the holder of the lock or its value changes. */
   untilOther(name: string, holder: Entry<RawValue> | undefined): Promise<void> {
-    const prefix = `${name}/`;
+    const prefix = getQueuePrefix({ name });
     if (!holder)
       return this.#until({ prefix }, (present) => [...present.values()].some(isQueueEntry(prefix)));
     const { key, modRevision } = holder;
@@ -147,7 +145,7 @@ export class LockStore {
   /** Resolves as soon as the selected keys satisfy `isOver`, or when the client is closed. */
   async #until(
     selector: WatchSelector,
-    isOver: (present: Present) => boolean,
+    isOver: (present: EntriesByKey) => boolean,
     signal?: AbortSignal,
   ): Promise<void> {
     const present = new TextMap<Entry<RawValue>>();
@@ -187,18 +185,12 @@ export class LockStore {
   }
 }
 
-function buildQueueKey({ name, places, leaseId }: Contender): {
-  readonly queue: string;
-  readonly key: string;
-} {
-  const queue = places === undefined ? `${name}/` : name + SEMAPHORE_QUEUE;
-  return { queue, key: queue + leaseInKey(leaseId) };
-}
-
-const getPlacesKey = ({ name }: Pick<Contender, 'name'>) => name + SEMAPHORE_PLACES;
+const getQueuePrefix = ({ name, places }: LockName) => name + (places === undefined ? '/' : SEMAPHORE_QUEUE);
+const getQueueKey = (contender: Contender) => getQueuePrefix(contender) + leaseInKey(contender.leaseId);
+const getPlacesKey = ({ name }: LockName) => name + SEMAPHORE_PLACES;
 
 /** Returns the first free place, or `places` if all are taken. */
-function freePlace(contender: Contender, taken: TextMap<unknown>): number {
+function findFreePlace(contender: Contender, taken: TextMap<unknown>): number {
   const { places = 0 } = contender;
   let place = 0;
   while (place < places && taken.has(getPlacesKey(contender) + place)) place++;

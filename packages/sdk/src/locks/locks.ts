@@ -105,10 +105,10 @@ export function createLocks(manager: LockManager): Locks {
       throw new MusterError('BAD_REQUEST', `leader ${name}: expected a function to run while it leads`);
     },
     getHolder: (name) => {
-      const now = async () => holderIn(await manager.store.holder({ name, places: undefined }, {}));
+      const now = async () => toHolder(await manager.options.store.holder({ name }, {}));
       return {
         then: (onHolder, onError) => now().then(onHolder, onError),
-        [Symbol.asyncIterator]: () => holders(manager, name),
+        [Symbol.asyncIterator]: () => followHolders(manager, name),
       };
     },
   } as Locks;
@@ -183,31 +183,30 @@ function isTemporary({ retryable, code, status }: MusterError, wasAccepted: bool
 }
 
 /** Yields each new holder, retrying through outages, until the client is closed. */
-async function* holders(manager: LockManager, name: string): AsyncGenerator<Holder | null> {
-  const { store, options } = manager;
+async function* followHolders(manager: LockManager, name: string): AsyncGenerator<Holder | null> {
+  const { store, clock, prng, logger } = manager.options;
   let told: Entry<RawValue> | undefined | null = null;
   let hasWarned = false;
   for (let failures = 0; !manager.isClosed; failures++) {
     try {
-      const found = await store.holder({ name, places: undefined }, {});
+      const found = await store.holder({ name }, {});
       failures = 0;
       hasWarned = false;
-      if (told === null || told?.modRevision !== found?.modRevision) yield holderIn(found);
+      if (told === null || told?.modRevision !== found?.modRevision) yield toHolder(found);
       told = found;
       await store.untilOther(name, found);
     } catch (thrown) {
       const error = toMusterError(thrown);
       if (manager.isClosed) return;
       if (!isTemporary(error, told !== null)) throw error;
-      if (!error.retryable && !hasWarned)
-        options.logger.warn(`Muster: getHolder ${name}: retrying: ${error}`);
+      if (!error.retryable && !hasWarned) logger.warn(`Muster: getHolder ${name}: retrying: ${error}`);
       hasWarned ||= !error.retryable;
-      await sleep(options.clock, backoffDelayMs(QUEUE_BACKOFF, failures, options.prng));
+      await sleep(clock, backoffDelayMs(QUEUE_BACKOFF, failures, prng));
     }
   }
 }
 
-function holderIn(found: Entry<RawValue> | undefined): Holder | null {
+function toHolder(found: Entry<RawValue> | undefined): Holder | null {
   if (!found) return null;
   const { value, createRevision: fence, leaseId } = found;
   return { value: toText(value), fence, leaseId };
