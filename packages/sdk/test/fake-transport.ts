@@ -145,12 +145,7 @@ export class FakeTransport implements Transport {
     return stream;
   }
 
-  openSocket(
-    url: string,
-    _protocols: readonly string[],
-    _headers: Readonly<Record<string, string>>,
-    handlers: SocketHandlers,
-  ): Socket {
+  openSocket(url: string, _headers: Readonly<Record<string, string>>, handlers: SocketHandlers): Socket {
     const socket = new FakeSocket(url, handlers);
     this.sockets.push(socket);
     return socket;

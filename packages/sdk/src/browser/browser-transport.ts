@@ -1,3 +1,4 @@
+import { WATCH_PROTOCOL } from '@muster/contract';
 import { toMusterError } from '../core/errors.ts';
 import { RESPONSE_BYTES_MAX } from '../core/limits.ts';
 import { randomId } from '../core/random-id.ts';
@@ -5,8 +6,6 @@ import {
   type HttpRequest,
   type HttpResponse,
   type HttpStream,
-  type Socket,
-  type SocketHandlers,
   type Transport,
   TransportError,
 } from '../transport/transport.ts';
@@ -17,14 +16,14 @@ export function createBrowserTransport(): Transport {
   return { request: send, stream, openSocket, close: async () => {} };
 }
 
-function fetched({ url, method, headers, body, signal }: HttpRequest): Promise<Response> {
+function startRequest({ url, method, headers, body, signal }: HttpRequest): Promise<Response> {
   // A browser silently sends a request again if its connection breaks. By this id, a member refuses the copy.
   if (method === 'POST') headers = { ...headers, 'x-attempt-id': `${randomId()}` };
   return fetch(url, { method, headers, body: (body ?? null) as BodyInit | null, signal, cache: 'no-store' });
 }
 
 async function stream(what: HttpRequest): Promise<HttpStream> {
-  const { status, headers, body } = await fetched(what);
+  const { status, headers, body } = await startRequest(what);
   const reader = body?.getReader();
   return {
     status,
@@ -35,7 +34,7 @@ async function stream(what: HttpRequest): Promise<HttpStream> {
 
 async function send(what: HttpRequest): Promise<HttpResponse> {
   try {
-    const response = await fetched(what);
+    const response = await startRequest(what);
     const body = new Uint8Array(await response.arrayBuffer());
     if (body.length > RESPONSE_BYTES_MAX) throw new Error(`response too large: ${body.length} bytes`);
     return { status: response.status, body, header: (name) => response.headers.get(name) ?? undefined };
@@ -45,11 +44,5 @@ async function send(what: HttpRequest): Promise<HttpResponse> {
 }
 
 /** Browsers cannot set headers on a WebSocket, so the token and the namespace travel in frames. */
-export function openSocket(
-  url: string,
-  protocols: readonly string[],
-  _headers: Readonly<Record<string, string>>,
-  handlers: SocketHandlers,
-): Socket {
-  return adaptWebSocket(new WebSocket(url, [...protocols]), handlers);
-}
+export const openSocket: Transport['openSocket'] = (url, _headers, handlers) =>
+  adaptWebSocket(new WebSocket(url, WATCH_PROTOCOL), handlers);

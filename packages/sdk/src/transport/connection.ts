@@ -1,12 +1,11 @@
-import { backoffDelayMs, type Chance, type Clock, type Timer } from '@muster/base';
+import { backoffDelayMs, type Chance, type Timer } from '@muster/base';
 import type { ClientFrame, ServerFrame, SubFrame } from '@muster/contract';
 import { closedError, type MusterError, type ProblemLike } from '../core/errors.ts';
 import { type ConnectionStatus, Listeners, type Logger, type Off } from '../core/events.ts';
 import { SOCKET_BACKOFF, SOCKET_STABLE_MS, SUBSCRIBE_BACKOFF } from '../core/limits.ts';
 import type { Endpoints } from './endpoints.ts';
-import { type SessionHandlers, SocketSession } from './socket-session.ts';
-import type { Tokens } from './tokens.ts';
-import { type Transport, UPGRADE } from './transport.ts';
+import { type SessionHandlers, type SessionOptions, SocketSession } from './socket-session.ts';
+import { UPGRADE } from './transport.ts';
 
 /** A frame that names a subscription. */
 export type NamedFrame = Extract<ServerFrame, { readonly id: string }>;
@@ -48,15 +47,10 @@ export type SocketFailure = {
   readonly problem: ProblemLike | undefined;
 };
 
-type ConnectionOptions = {
+type ConnectionOptions = Omit<SessionOptions, 'endpoint'> & {
   readonly endpoints: Endpoints;
-  readonly transport: Pick<Transport, 'openSocket'>;
-  readonly clock: Clock;
   readonly prng: Chance;
   readonly logger: Logger;
-  readonly headers: Readonly<Record<string, string>>;
-  readonly clientName: string;
-  readonly login?: Tokens | undefined;
 };
 
 type State =

@@ -59,13 +59,13 @@ export async function diagnose(
     transport.request({ method: 'GET', url: symptoms.endpoint + path, headers: {}, signal });
   let isThere = false;
   try {
-    const wrong = ofAnswer(await get('/version'));
+    const wrong = diagnoseVersion(await get('/version'));
     if (wrong) return wrong;
     isThere = true;
     const problem = symptoms.lastFailure?.problem ?? symptoms.error?.problem;
     return problem
-      ? ofProblem(problem)
-      : (ofHealth(await get('/health')) ?? (await ofSymptoms(symptoms, get)));
+      ? diagnoseProblem(problem)
+      : (diagnoseHealth(await get('/health')) ?? (await diagnoseSymptoms(symptoms, get)));
   } catch (error) {
     if (signal.aborted) {
       const within = `within ${PROBE_TIMEOUT_MS / 1000} s (ETIMEDOUT)`;
@@ -85,7 +85,7 @@ export async function diagnose(
 }
 
 /** Returns `undefined` if the response comes from a member that accepts this client. */
-function ofAnswer({ status, body }: HttpResponse): Diagnosis | undefined {
+function diagnoseVersion({ status, body }: HttpResponse): Diagnosis | undefined {
   const text = utf8Text(body.subarray(0, QUOTED_MAX)).trim();
   if (status >= 200 && status < 300 && text.includes('"etcdserver"')) return undefined;
   // A member's refusal names the flag that fixes it.
@@ -104,7 +104,7 @@ function ofAnswer({ status, body }: HttpResponse): Diagnosis | undefined {
 }
 
 /** Returns `undefined` if the member can serve. A member has no leader while it starts or while it is cut off. */
-function ofHealth({ status, body }: HttpResponse): Diagnosis | undefined {
+function diagnoseHealth({ status, body }: HttpResponse): Diagnosis | undefined {
   if (status !== 503) return undefined;
   const [, reason = ''] = /"reason":"([^"]*)/.exec(utf8Text(body.subarray(0, QUOTED_MAX))) ?? [];
   if (reason === 'RAFT NO LEADER')
@@ -113,7 +113,7 @@ function ofHealth({ status, body }: HttpResponse): Diagnosis | undefined {
 }
 
 /** Diagnoses from the client's last errors, because the member itself is healthy. */
-async function ofSymptoms(
+async function diagnoseSymptoms(
   { lastFailure, error }: Symptoms,
   get: (path: string) => Promise<HttpResponse>,
 ): Promise<Diagnosis> {
@@ -134,7 +134,7 @@ async function ofSymptoms(
   };
 }
 
-function ofProblem(problem: ProblemLike): Diagnosis {
+function diagnoseProblem(problem: ProblemLike): Diagnosis {
   const { message, code } = MusterError.fromProblem(problem, 0);
   if (code === 'TOKEN_FAILED')
     return {

@@ -6,13 +6,12 @@ import {
   encodeFrame,
   parseServerFrame,
   type ServerFrame,
-  WATCH_PROTOCOL,
   WATCH_VERSION,
 } from '@muster/contract';
 import { MusterError, type ProblemLike } from '../core/errors.ts';
 import { HEARTBEAT_GRACE_MS, PING_TIMEOUT_MS, SOCKET_OPEN_TIMEOUT_MS } from '../core/limits.ts';
 import type { Tokens } from './tokens.ts';
-import type { Socket, Transport } from './transport.ts';
+import type { RequestHeaders, Socket, Transport } from './transport.ts';
 
 export type Welcome = Extract<ServerFrame, { readonly t: 'welcome' }>;
 type Renewed = Extract<ServerFrame, { readonly t: 'renewed' }>;
@@ -27,11 +26,11 @@ export type SessionHandlers = {
   onRefused(error: MusterError): void;
 };
 
-type SessionOptions = {
+export type SessionOptions = {
   readonly endpoint: string;
   readonly transport: Pick<Transport, 'openSocket'>;
   readonly clock: Clock;
-  readonly headers: Readonly<Record<string, string>>;
+  readonly headers: RequestHeaders;
   readonly clientName: string;
   readonly login?: Tokens | undefined;
 };
@@ -65,7 +64,7 @@ export class SocketSession {
     this.#handlers = handlers;
     this.#login = options.login;
     const url = `${options.endpoint.replace(/^http/, 'ws')}/v1/watch`;
-    this.#socket = options.transport.openSocket(url, [WATCH_PROTOCOL], options.headers, {
+    this.#socket = options.transport.openSocket(url, options.headers, {
       onOpen: () => {
         this.opened = true;
         this.#hello(options.clientName);

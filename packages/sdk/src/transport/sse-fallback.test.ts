@@ -23,7 +23,6 @@ function setup() {
     let opened = 0;
     const socket = sockets.openSocket(
       'ws://a:1/muster/v1/watch',
-      ['watch.v1+json'],
       { 'x-namespace': 'n' },
       {
         onOpen: () => opened++,

@@ -37,12 +37,12 @@ export class SseFallback implements Pick<Transport, 'openSocket'> {
     this.#options = options;
   }
 
-  openSocket(url: string, protocols: readonly string[], headers: Headers, handlers: SocketHandlers): Socket {
+  openSocket(url: string, headers: Headers, handlers: SocketHandlers): Socket {
     const { transport, clock, onRefused } = this.#options;
     const endpoint = url.replace(/^ws/, 'http').replace(/\/v1\/watch$/, '');
     const closed = new AbortController();
     const { signal } = closed;
-    const open = (to: SocketHandlers) => transport.openSocket(url, protocols, headers, to);
+    const open = (to: SocketHandlers) => transport.openSocket(url, headers, to);
 
     const dial = (mayRepeat: boolean): Socket => {
       let opened = false;

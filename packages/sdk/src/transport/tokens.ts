@@ -26,12 +26,12 @@ export interface Tokens {
   close?(): void;
 }
 
-type Parts = { readonly clock: Clock; readonly prng: Chance; readonly logger: Logger };
+type RenewalOptions = { readonly clock: Clock; readonly prng: Chance; readonly logger: Logger };
 
 /** Throws `BAD_REQUEST` unless `auth.token` is a string or a function. */
-export function createTokens(auth: TokenAuth, parts: Parts): Tokens {
+export function createTokens(auth: TokenAuth, options: RenewalOptions): Tokens {
   const { token: given } = auth;
-  if (typeof given === 'function') return new TokenRenewer(() => (auth.token as TokenFunction)(), parts);
+  if (typeof given === 'function') return new TokenRenewer(() => (auth.token as TokenFunction)(), options);
   if (given && typeof given !== 'string')
     throw new MusterError('BAD_REQUEST', 'auth.token: expected a string, or a function that returns one');
   let current: unknown = given;
@@ -55,7 +55,7 @@ const DAY_MS = 86_400_000;
 class TokenRenewer implements Tokens {
   latest: string | undefined;
   readonly #supply: TokenFunction;
-  readonly #parts: Parts;
+  readonly #options: RenewalOptions;
   readonly #listeners = new Listeners<void>();
   #followers = 0;
   #receivedMs = 0;
@@ -77,13 +77,13 @@ class TokenRenewer implements Tokens {
   #failures = 0;
   #failuresBefore = 0;
 
-  constructor(supply: TokenFunction, parts: Parts) {
+  constructor(supply: TokenFunction, options: RenewalOptions) {
     this.#supply = supply;
-    this.#parts = parts;
+    this.#options = options;
   }
 
   async token(): Promise<string | undefined> {
-    const nowMs = this.#parts.clock.nowMs();
+    const nowMs = this.#options.clock.nowMs();
     if (nowMs >= this.#dueMs) this.#ask();
     if (nowMs < this.#endMs) return this.latest;
     if (this.#call) return this.#call.promise;
@@ -94,7 +94,7 @@ class TokenRenewer implements Tokens {
     if (status !== 401) return false;
     if (token !== this.latest || this.#isRefused) return true;
     this.#isRefused = true;
-    this.#endMs = this.#parts.clock.nowMs();
+    this.#endMs = this.#options.clock.nowMs();
     if (this.#call || this.#error) return true;
     const isYoung = this.#endMs - this.#receivedMs < TOKEN_YOUNG_MS;
     if (isYoung) this.#failures = this.#failuresBefore;
@@ -110,7 +110,7 @@ class TokenRenewer implements Tokens {
     const off = this.#listeners.add(listener);
     const count = (change: number) => {
       this.#followers += change;
-      this.#askIn(this.#dueMs - this.#parts.clock.nowMs());
+      this.#askIn(this.#dueMs - this.#options.clock.nowMs());
     };
     count(1);
     return () => {
@@ -125,7 +125,7 @@ class TokenRenewer implements Tokens {
   }
 
   #askIn(delayMs: number): void {
-    const { clock } = this.#parts;
+    const { clock } = this.#options;
     this.#dueMs = clock.nowMs() + delayMs;
     if (this.#timer) clock.cancel(this.#timer);
     const isWanted = this.#followers > 0 && delayMs < Number.POSITIVE_INFINITY;
@@ -140,7 +140,7 @@ class TokenRenewer implements Tokens {
     call.promise.catch(() => {});
     this.#call = call;
     this.#askIn(Math.min(maxMs, firstMs * 2 ** this.#failures));
-    this.#callTimer = this.#parts.clock.schedule(TOKEN_WAIT_MS, () =>
+    this.#callTimer = this.#options.clock.schedule(TOKEN_WAIT_MS, () =>
       this.#report(`has not answered within ${TOKEN_WAIT_MS / 1000} s`),
     );
     const number = ++this.#calls;
@@ -163,7 +163,7 @@ class TokenRenewer implements Tokens {
 
   /** Returns false if the token was just refused. It gets another chance later, since a member may have been behind. */
   #accept(token: string): boolean {
-    const nowMs = this.#parts.clock.nowMs();
+    const nowMs = this.#options.clock.nowMs();
     const leftMs = this.#endMs - nowMs;
     const isSame = token === this.latest;
     if (isSame && this.#isRefused && -leftMs < TOKEN_BACKOFF.maxMs) return false;
@@ -178,7 +178,7 @@ class TokenRenewer implements Tokens {
       this.#askIn(Math.min(leftMs, Math.max(leftMs / 2, TOKEN_YOUNG_MS)));
       return true;
     }
-    const lifeMs = lifetimeMs(token);
+    const lifeMs = readLifetimeMs(token);
     this.latest = token;
     this.#isRefused = false;
     this.#receivedMs = nowMs;
@@ -190,7 +190,7 @@ class TokenRenewer implements Tokens {
   }
 
   #fail(what: string, code?: MusterErrorCode, cause?: unknown): void {
-    this.#askIn(backoffDelayMs(TOKEN_BACKOFF, this.#failures, this.#parts.prng));
+    this.#askIn(backoffDelayMs(TOKEN_BACKOFF, this.#failures, this.#options.prng));
     this.#report(what, code, cause);
   }
 
@@ -200,11 +200,11 @@ class TokenRenewer implements Tokens {
     this.#error = new MusterError(code, title, { retryable: true, problem: { code, title }, cause });
     this.#call?.reject(this.#error);
     this.#endCall();
-    if (this.#failures++ === 0) this.#parts.logger.warn(`Muster: ${title}. The client keeps trying.`);
+    if (this.#failures++ === 0) this.#options.logger.warn(`Muster: ${title}. The client keeps trying.`);
   }
 
   #endCall(): void {
-    if (this.#callTimer) this.#parts.clock.cancel(this.#callTimer);
+    if (this.#callTimer) this.#options.clock.cancel(this.#callTimer);
     this.#call = this.#callTimer = undefined;
   }
 }
@@ -216,7 +216,7 @@ function describeKind(value: unknown): string {
 }
 
 /** Returns `exp - iat` of a JWT, which needs no correct clock here. Other tokens are used until they are refused. */
-function lifetimeMs(token: string): number {
+function readLifetimeMs(token: string): number {
   try {
     const { exp, iat } = JSON.parse(atob((token.split('.')[1] ?? '').replace(/-/g, '+').replace(/_/g, '/')));
     // A longer time would exceed the range of `setTimeout`.

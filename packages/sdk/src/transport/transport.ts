@@ -1,9 +1,11 @@
 /** The network interface of the platform-independent core. Node, browsers and tests each implement it. */
 
+export type RequestHeaders = Readonly<Record<string, string>>;
+
 export type HttpRequest = {
   readonly method: 'GET' | 'PUT' | 'POST' | 'PATCH' | 'DELETE';
   readonly url: string;
-  readonly headers: Readonly<Record<string, string>>;
+  readonly headers: RequestHeaders;
   readonly body?: string | Uint8Array;
   readonly signal: AbortSignal;
   /** The request must not wait for a connection that others occupy. */
@@ -57,12 +59,7 @@ export interface Transport {
   request(request: HttpRequest): Promise<HttpResponse>;
   /** Works like `request`, but resolves as soon as the headers arrive. */
   stream(request: HttpRequest): Promise<HttpStream>;
-  /** Handlers are never called synchronously. */
-  openSocket(
-    url: string,
-    protocols: readonly string[],
-    headers: Readonly<Record<string, string>>,
-    handlers: SocketHandlers,
-  ): Socket;
+  /** Opens a WebSocket with the subprotocol of watches. Handlers are never called synchronously. */
+  openSocket(url: string, headers: RequestHeaders, handlers: SocketHandlers): Socket;
   close(): Promise<void>;
 }

@@ -52,7 +52,7 @@ export class SimRegistry {
     if (!isReachable) this.#disconnect();
   }
 
-  openSocket(_url: string, _protocols: unknown, _headers: unknown, handlers: SocketHandlers): Socket {
+  openSocket(_url: string, _headers: unknown, handlers: SocketHandlers): Socket {
     this.#clock.schedule(LATENCY_MS, () => {
       if (!this.#isReachable) return handlers.onClose(1006, '');
       this.#socket = { handlers };

@@ -1,9 +1,9 @@
 import dns from 'node:dns';
 import type { LookupFunction } from 'node:net';
 
-type Found = Parameters<Parameters<LookupFunction>[2]>;
+type LookupResult = Parameters<Parameters<LookupFunction>[2]>;
 
-const running = new Map<string, Promise<Found>>();
+const running = new Map<string, Promise<LookupResult>>();
 
 /**
  * Works like `dns.lookup`, but equal lookups in flight share one. Node runs only two at a time and cannot cancel them, so
@@ -13,8 +13,8 @@ export const sharedLookup: LookupFunction = (host, options, callback) => {
   const key = [host, options.family, options.hints, options.all].join();
   const found =
     running.get(key) ??
-    new Promise<Found>((resolve) => dns.lookup(host, options, (...result) => resolve(result))).finally(() =>
-      running.delete(key),
+    new Promise<LookupResult>((resolve) => dns.lookup(host, options, (...result) => resolve(result))).finally(
+      () => running.delete(key),
     );
   running.set(key, found);
   found.then(

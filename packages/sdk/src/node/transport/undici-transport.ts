@@ -1,12 +1,13 @@
 import { setImmediate } from 'node:timers/promises';
 import { isDeepStrictEqual, types } from 'node:util';
 import { abortedWhen, Limiter } from '@muster/admission';
-import { KvError } from '@muster/contract';
+import { KvError, WATCH_PROTOCOL } from '@muster/contract';
 import { RESPONSE_BYTES_MAX, SOCKET_OPEN_TIMEOUT_MS } from '../../core/limits.ts';
 import {
   type HttpRequest,
   type HttpResponse,
   type HttpStream,
+  type RequestHeaders,
   type Socket,
   type SocketHandlers,
   type Transport,
@@ -90,7 +91,7 @@ export function createUndiciTransport(
       streams ??= new Agent({ connect, headersTimeout: 0, bodyTimeout: 0 });
       return stream(streams, what);
     },
-    openSocket: (url, protocols, headers, handlers) => openSocket(agent, url, protocols, headers, handlers),
+    openSocket: (url, headers, handlers) => openSocket(agent, url, headers, handlers),
     close: async () => void (await Promise.all([agent.destroy(), urgent.destroy(), streams?.destroy()])),
   };
 }
@@ -116,34 +117,29 @@ function queued(agent: Agent): Transport['request'] {
   };
 }
 
-function requested(dispatcher: Agent, { url, method, headers, body, signal }: HttpRequest) {
-  return request(url, { dispatcher, method, headers, body: body ?? null, signal });
-}
-
-type Headers = Awaited<ReturnType<typeof requested>>['headers'];
-
-function readHeader(headers: Headers, name: string): string | undefined {
-  const value = headers[name];
-  return Array.isArray(value) ? value.join(', ') : value;
+/** Resolves when the head of the response has arrived. */
+async function startRequest(dispatcher: Agent, { url, method, headers, body, signal }: HttpRequest) {
+  const response = await request(url, { dispatcher, method, headers, body: body ?? null, signal });
+  const header = (name: string) => {
+    const value = response.headers[name];
+    return Array.isArray(value) ? value.join(', ') : value;
+  };
+  return { status: response.statusCode, header, body: response.body };
 }
 
 async function stream(agent: Agent, what: HttpRequest): Promise<HttpStream> {
-  const { statusCode: status, headers, body } = await suppressedAtStart(() => requested(agent, what));
+  const { status, header, body } = await suppressedAtStart(() => startRequest(agent, what));
   const pieces = body[Symbol.asyncIterator]();
-  return {
-    status,
-    header: (name) => readHeader(headers, name),
-    read: async () => (await pieces.next()).value,
-  };
+  return { status, header, read: async () => (await pieces.next()).value };
 }
 
 async function send(agent: Agent, what: HttpRequest): Promise<HttpResponse> {
   try {
-    const { statusCode: status, headers, body } = await requested(agent, what);
+    const { status, header, body } = await startRequest(agent, what);
     const bytes = await body.bytes();
     // undici frees the connection only then, and would open another for a request or socket that follows at once.
     await setImmediate();
-    return { status, body: bytes, header: (name) => readHeader(headers, name) };
+    return { status, header, body: bytes };
   } catch (error) {
     throw Object.assign(new TransportError(describe(error), !notSent(error), error), {
       code: getErrorCode(error),
@@ -151,16 +147,10 @@ async function send(agent: Agent, what: HttpRequest): Promise<HttpResponse> {
   }
 }
 
-function openSocket(
-  agent: Agent,
-  url: string,
-  protocols: readonly string[],
-  headers: Readonly<Record<string, string>>,
-  handlers: SocketHandlers,
-): Socket {
+function openSocket(agent: Agent, url: string, headers: RequestHeaders, handlers: SocketHandlers): Socket {
   const dispatch: Agent['dispatch'] = (...request) => suppressedAtStart(() => agent.dispatch(...request));
   const dispatcher = { dispatch } as Agent;
-  const socket = new WebSocket(url, { protocols: [...protocols], dispatcher, headers });
+  const socket = new WebSocket(url, { protocols: WATCH_PROTOCOL, dispatcher, headers });
   let failure = '';
   socket.addEventListener('error', (event) => {
     failure = describe(event.error ?? event.message);
