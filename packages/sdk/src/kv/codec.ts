@@ -37,6 +37,10 @@ export const textCodec: Codec<string> = {
   },
 };
 
+/** Returns the given codec, or the default, for which `T` is `string`. */
+export const chooseCodec = <T>(codec: Codec<T> | undefined) =>
+  codec ?? (textCodec as Codec<unknown> as Codec<T>);
+
 /** Reads every value as bytes. */
 export const bytesCodec: Codec<Uint8Array> = {
   encode: (value) => value,

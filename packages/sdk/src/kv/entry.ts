@@ -22,23 +22,20 @@ export type Entry<T> = {
 /** A key, as a string or as bytes. */
 export type Key = string | Uint8Array;
 
+type WireKey = { readonly key?: string | undefined; readonly keyBase64?: string | undefined };
+type DecodedKey = Pick<Entry<unknown>, 'key' | 'keyBytes'>;
+
 /** Returns a unique string for a key. Text keys and binary keys never collide. */
-export function wireKeyIdentity(wire: {
-  readonly key?: string | undefined;
-  readonly keyBase64?: string | undefined;
-}): string {
+export function wireKeyIdentity(wire: WireKey): string {
   return wire.keyBase64 === undefined ? `k${wire.key ?? ''}` : `b${wire.keyBase64}`;
 }
 
 /** Reverses `wireKeyIdentity`. */
-export function keyOfIdentity(identity: string): { key: string; keyBytes?: Uint8Array } {
-  return keyOfWire(identity[0] === 'b' ? { keyBase64: identity.slice(1) } : { key: identity.slice(1) });
+export function parseKeyIdentity(identity: string): DecodedKey {
+  return decodeKey(identity[0] === 'b' ? { keyBase64: identity.slice(1) } : { key: identity.slice(1) });
 }
 
-function keyOfWire(wire: { readonly key?: string | undefined; readonly keyBase64?: string | undefined }): {
-  key: string;
-  keyBytes?: Uint8Array;
-} {
+function decodeKey(wire: WireKey): DecodedKey {
   if (wire.keyBase64 === undefined) return { key: wire.key ?? '' };
   const keyBytes = decodeBase64(wire.keyBase64);
   return { key: new TextDecoder().decode(keyBytes), keyBytes };
@@ -47,7 +44,7 @@ function keyOfWire(wire: { readonly key?: string | undefined; readonly keyBase64
 /** `epoch` identifies the store that the entry was read from. */
 export function toEntry<T>(wire: EntryResource, codec: Codec<T>, epoch?: string): Entry<T> {
   const { createRevision, modRevision, version, lease } = wire;
-  const key = keyOfWire(wire);
+  const key = decodeKey(wire);
   return {
     ...key,
     value: codec.decode(toRawValue(wire), key.key),

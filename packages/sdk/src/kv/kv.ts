@@ -18,7 +18,7 @@ import {
   type RestClient,
 } from '../transport/rest-client.ts';
 import type { RetryPolicy } from '../transport/retry.ts';
-import { type Codec, type RawValue, rawCodec, textCodec } from './codec.ts';
+import { type Codec, chooseCodec, type RawValue, rawCodec } from './codec.ts';
 import { type Entry, type Key, toEntry } from './entry.ts';
 
 export type GetOptions<T> = CallOptions & {
@@ -158,6 +158,7 @@ export interface Kv {
 }
 
 const GET_OPTIONS = { ...CALL_OPTIONS, codec: 1, at: 1, consistency: 1 } as const;
+const PUT_OPTIONS = { ...CALL_OPTIONS, codec: 1, ifRevision: 1, ifAbsent: 1, lease: 1, ttl: 1 } as const;
 
 export function createKv(restClient: RestClient): Kv {
   const kv: Kv = {
@@ -185,10 +186,10 @@ async function get<T>(restClient: RestClient, key: Key, options: GetOptions<T>):
     options,
   );
   if (response.status === 404) return null;
-  return toEntry(parseJsonBody<EntryResource>(response), chooseCodec(options.codec), epochIn(response));
+  return toEntry(parseJsonBody<EntryResource>(response), chooseCodec(options.codec), readEpoch(response));
 }
 
-const epochIn = (response: CallResult): string | undefined => response.header('x-store-epoch');
+const readEpoch = (response: CallResult): string | undefined => response.header('x-store-epoch');
 
 async function put<T>(
   restClient: RestClient,
@@ -196,14 +197,7 @@ async function put<T>(
   value: T,
   options: PutOptions<T>,
 ): Promise<PutResult> {
-  checkOptions('kv.put', options, {
-    ...CALL_OPTIONS,
-    codec: 1,
-    ifRevision: 1,
-    ifAbsent: 1,
-    lease: 1,
-    ttl: 1,
-  });
+  checkOptions('kv.put', options, PUT_OPTIONS);
   const query = keyQuery(key);
   const { lease } = options;
   // The server refuses whatever has no id, such as a promise of a lease.
@@ -225,7 +219,7 @@ async function put<T>(
   );
   const result = parseJsonBody<PutResource>(response);
   const { lease: leaseId, created, revision, createRevision, modRevision, version } = result;
-  const epoch = epochIn(response);
+  const epoch = readEpoch(response);
   return { revision, modRevision, ...omitUndefined({ created, createRevision, version, leaseId, epoch }) };
 }
 
@@ -266,7 +260,7 @@ function list<T>(restClient: RestClient, selection: Selection, options: ListOpti
     );
     const wire = parseJsonBody<KeyPage>(response);
     const codec = options.keysOnly ? undecoded<T>() : chooseCodec(options.codec);
-    const items = wire.items.map((item) => toEntry(item, codec, epochIn(response)));
+    const items = wire.items.map((item) => toEntry(item, codec, readEpoch(response)));
     const { revision } = wire;
     return { revision, cursor: wire.cursor, items, ...(wire.nextCursor && { nextCursor: wire.nextCursor }) };
   };
@@ -339,7 +333,7 @@ async function commit(restClient: RestClient, txn: Txn, options: TxnOptions): Pr
     options,
   );
   const wire = parseJsonBody<TxnResultResource>(response);
-  const raw = (entry: EntryResource) => toEntry(entry, rawCodec, epochIn(response));
+  const raw = (entry: EntryResource) => toEntry(entry, rawCodec, readEpoch(response));
   const toTxnResult = ({ succeeded, revision, results }: TxnResultResource): TxnResult => ({
     succeeded,
     revision,
@@ -360,10 +354,6 @@ async function commit(restClient: RestClient, txn: Txn, options: TxnOptions): Pr
 
 function undecoded<T>(): Codec<T> {
   return { encode: () => '', decode: () => undefined as T };
-}
-
-function chooseCodec<T>(codec: Codec<T> | undefined): Codec<T> {
-  return codec ?? (textCodec as Codec<unknown> as Codec<T>);
 }
 
 function encodeValue<T>(value: T, codec: Codec<T> | undefined): RawValue {

@@ -13,7 +13,7 @@ import { connect } from '../browser/connect.ts';
 import { type Client, type ConnectOptions, checkConnectOptions } from '../client.ts';
 import { MusterError, toMusterError } from '../core/errors.ts';
 import { checkOptions, omitUndefined } from '../core/options.ts';
-import { type Codec, type RawValue, textCodec } from '../kv/codec.ts';
+import { type Codec, chooseCodec, type RawValue } from '../kv/codec.ts';
 import type { Entry } from '../kv/entry.ts';
 import type { WatchClient } from '../modular/watch-client.ts';
 import type { DiscoverOptions, Instance } from '../services/service-view.ts';
@@ -126,7 +126,7 @@ export function useKey<T = string>(
   options: KeyOptions<T> = {},
 ): KeyResult<T> {
   checkOptions('useKey', options, { codec: 1 });
-  const { codec = textCodec as Codec<unknown> as Codec<T> } = options;
+  const codec = chooseCodec(options.codec);
   const id = key === null || key === undefined ? undefined : JSON.stringify(key);
   const result = useLive(id, keySource(key as string));
   const raw = result.data;

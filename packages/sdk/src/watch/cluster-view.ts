@@ -17,19 +17,12 @@ export class LiveClusterView implements ClusterView, Subscriber {
   readonly #attachment: Attachment;
   readonly #listeners = new Listeners<ClusterState>();
   readonly #answered: Deferred<void> = deferred();
-  #state: ClusterState | undefined;
+  /** Resolves with the first response. */
+  readonly answered = this.#answered.promise;
+  state: ClusterState | undefined;
 
   constructor(connection: Connection) {
     this.#attachment = connection.attach(this);
-  }
-
-  get state(): ClusterState | undefined {
-    return this.#state;
-  }
-
-  /** Resolves with the first response. */
-  get answered(): Promise<void> {
-    return this.#answered.promise;
   }
 
   on(event: 'change', listener: (state: ClusterState) => void): Off {
@@ -54,9 +47,9 @@ export class LiveClusterView implements ClusterView, Subscriber {
     if (frame.t === 'end') return 'again';
     if (frame.t !== 'cluster') return 'ok';
     const { members, leader, term, revision } = frame;
-    this.#state = { members, leader, term, revision };
+    this.state = { members, leader, term, revision };
     this.#answered.resolve();
-    this.#listeners.emit(this.#state);
+    this.#listeners.emit(this.state);
     return 'ok';
   }
 

@@ -4,8 +4,8 @@ import { abortedError, closedError, MusterError } from '../core/errors.ts';
 import type { Off } from '../core/events.ts';
 import type { FirstReads } from '../core/first-reads.ts';
 import { checkOptions } from '../core/options.ts';
-import { type Codec, textCodec } from '../kv/codec.ts';
-import { type Entry, keyOfIdentity, toEntry } from '../kv/entry.ts';
+import { type Codec, chooseCodec } from '../kv/codec.ts';
+import { type Entry, parseKeyIdentity, toEntry } from '../kv/entry.ts';
 import type { Connection } from '../transport/connection.ts';
 import { type Cursor, type Position, parseCursor, toCursor } from './cursor.ts';
 import { KV_SHAPE } from './item-shapes.ts';
@@ -98,12 +98,14 @@ export interface Watch<T> extends AsyncIterable<Change<T>>, AsyncDisposable {
 /** `revision` is the batch's original revision, because a later bookmark may advance `at`. */
 type WaitingBatch = SessionBatch<KvItem> & { readonly revision: number };
 
-type Parts = {
+type WatchContext = {
   readonly connection: Connection;
   readonly clock: Clock;
   readonly keyMap?: KeyMapClass | undefined;
   readonly firstReads?: FirstReads;
 };
+
+const WATCH_OPTIONS = { from: 1, snapshot: 1, previous: 1, repair: 1, codec: 1, signal: 1 } as const;
 
 export class KvWatch<T> implements Watch<T> {
   declare readonly ready: Promise<Cursor>;
@@ -117,22 +119,15 @@ export class KvWatch<T> implements Watch<T> {
   #wake: Deferred<void> | undefined;
   #ended: { readonly error: MusterError | undefined } | undefined;
 
-  constructor(selector: WatchSelector, options: WatchOptions<T>, parts: Parts) {
-    checkOptions('watch', options, {
-      from: 1,
-      snapshot: 1,
-      previous: 1,
-      repair: 1,
-      codec: 1,
-      signal: 1,
-    });
+  constructor(selector: WatchSelector, options: WatchOptions<T>, context: WatchContext) {
+    checkOptions('watch', options, WATCH_OPTIONS);
     if (typeof selector !== 'string') {
       checkOptions<object>('watch', selector, { key: 1, prefix: 1, start: 1, end: 1 });
     }
     const from = options.from === undefined ? undefined : parseCursor(options.from);
-    this.#codec = options.codec ?? (textCodec as Codec<unknown> as Codec<T>);
+    this.#codec = chooseCodec(options.codec);
     this.#cursor = from;
-    this.ready = parts.firstReads?.guard(this.#ready.promise) ?? this.#ready.promise;
+    this.ready = context.firstReads?.guard(this.#ready.promise) ?? this.#ready.promise;
     this.ready.catch(() => {});
     const { signal } = options;
     if (signal?.aborted) throw abortedError(signal);
@@ -146,15 +141,7 @@ export class KvWatch<T> implements Watch<T> {
       ...(previous && { prevKv: true }),
     };
     this.#subscription = new Subscription(
-      {
-        ...parts,
-        selection: { kv },
-        shape: KV_SHAPE,
-        snapshot,
-        repair,
-        keepItems: previous,
-        from,
-      },
+      { ...context, selection: { kv }, shape: KV_SHAPE, snapshot, repair, keepItems: previous, from },
       {
         onBatch: (batch) => this.#push(batch),
         onBookmark: (at) => this.#onBookmark(at),
@@ -239,7 +226,7 @@ export class KvWatch<T> implements Watch<T> {
   #decode(batch: WaitingBatch): ChangeBatch<T> {
     const cursor = toCursor(batch.at);
     const changes: Change<T>[] = batch.changes.map((change) => this.#change(change, batch.at.epoch));
-    const keys = batch.keys?.map((identity) => keyOfIdentity(identity).key);
+    const keys = batch.keys?.map((identity) => parseKeyIdentity(identity).key);
     if (batch.synced) changes.push({ type: 'synced', cursor, ...(keys && { keys }) });
     return { cursor, revision: batch.revision, changes };
   }
@@ -249,6 +236,6 @@ export class KvWatch<T> implements Watch<T> {
     if (change.type === 'put') {
       return { type: 'put', entry: toEntry(change.item, this.#codec, epoch), cause: change.cause, ...prev };
     }
-    return { type: 'delete', ...keyOfIdentity(change.identity), cause: change.cause, ...prev };
+    return { type: 'delete', ...parseKeyIdentity(change.identity), cause: change.cause, ...prev };
   }
 }
