@@ -12,7 +12,6 @@ import { Listeners, type Logger, type Off } from '../core/events.ts';
 import { CONFIG_RETRY_MS } from '../core/limits.ts';
 import { checkEvent } from '../core/options.ts';
 import { type RawValue, rawCodec, type StandardIssue, type StandardSchema } from '../kv/codec.ts';
-import type { Watch } from '../watch/kv-watch.ts';
 import { nodeClock } from './process/node-clock.ts';
 
 export type ConfigChange<T> = {
@@ -43,7 +42,8 @@ export interface LiveConfig<T> extends AsyncDisposable {
 
 type Registry = Pick<Client, 'watch' | 'kv'>;
 type Written = { readonly raw: RawValue | undefined; readonly revision: number };
-type Checked<T> = { readonly value: T } | { readonly message: string };
+/** A valid value, and the text that it was parsed from. */
+type Valid<T> = { readonly value: T; readonly raw: RawValue | undefined };
 
 /** Resolves with the first valid value. Rejects with `INVALID_CONFIG` if there is none. */
 export async function liveConfig<T>(
@@ -79,9 +79,8 @@ class FollowedConfig<T> implements LiveConfig<T> {
   readonly #refusals = new Listeners<InvalidConfig>();
   readonly #closed = new AbortController();
   /** The latest valid value. */
-  #used: { readonly value: T; readonly raw: RawValue | undefined } | undefined;
+  #used!: Valid<T>;
   #invalid: InvalidConfig | undefined;
-  #watch: Watch<RawValue> | undefined;
 
   constructor(registry: Registry, name: string, schema: StandardSchema<T>, logger: Logger) {
     this.#registry = registry;
@@ -92,7 +91,7 @@ class FollowedConfig<T> implements LiveConfig<T> {
   }
 
   get value(): T {
-    return (this.#used as { readonly value: T }).value;
+    return this.#used.value;
   }
 
   get invalid(): InvalidConfig | undefined {
@@ -108,77 +107,68 @@ class FollowedConfig<T> implements LiveConfig<T> {
     this.#closed.abort();
     this.#changes.clear();
     this.#refusals.clear();
-    await this.#watch?.close();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
+  /** Loads the first value. If the stored one is invalid, it falls back to the latest valid version in the history. */
   async begin(): Promise<void> {
-    const states = this.#written();
+    const states = this.#watchKey();
     const { done, value: first } = await states.next();
     if (done) throw closedError('the client');
-    await this.#start(first);
+    const checked = await this.#check(first.raw);
+    if ('value' in checked) this.#used = checked;
+    else await this.#fallBack(first, checked.message);
     void this.#follow(states);
   }
 
-  /** Loads the first value. If the stored one is invalid, it falls back to the latest valid version in the history. */
-  async #start(written: Written): Promise<void> {
-    const checked = await this.#check(written.raw);
-    if ('value' in checked) {
-      this.#used = { value: checked.value, raw: written.raw };
-      return;
-    }
-    const former = await this.#lastValid();
-    if (former) {
-      this.#used = former;
-      this.#refuse(written, checked.message);
-      return;
+  async #fallBack(written: Written, message: string): Promise<void> {
+    for (const raw of await this.#readHistory()) {
+      const checked = await this.#check(raw);
+      if ('message' in checked) continue;
+      this.#used = checked;
+      return this.#refuse(written, message);
     }
     const remedy = `write a valid value, for example with: npx --no-install musterd ctl config set ${this.#name} '{…}'`;
-    const what =
-      written.raw === undefined ? `${this.#key} does not exist` : `${this.#key} does not match its schema`;
-    throw new MusterError('INVALID_CONFIG', `${what} (${checked.message}); ${remedy}`);
+    const what = written.raw === undefined ? 'does not exist' : 'does not match its schema';
+    throw new MusterError('INVALID_CONFIG', `${this.#key} ${what} (${message}); ${remedy}`);
   }
 
-  async #lastValid(): Promise<{ readonly value: T; readonly raw: RawValue } | undefined> {
+  /** Returns the texts of the stored versions, newest first. */
+  async #readHistory(): Promise<string[]> {
     const texts = new Map<number, string>();
     try {
-      for await (const { key, value } of this.#registry.kv.list(configVersionsPrefix(this.#name), {
-        codec: rawCodec,
-      })) {
+      const prefix = configVersionsPrefix(this.#name);
+      for await (const { key, value } of this.#registry.kv.list(prefix, { codec: rawCodec })) {
         const version = decodeConfigVersion(key, String(value));
         if (version) texts.set(version.number, version.text);
       }
     } catch {
       // The user may have permission to read the configuration but not its history.
     }
-    for (const [, raw] of [...texts].sort(([a], [b]) => b - a)) {
-      const checked = await this.#check(raw);
-      if ('value' in checked) return { value: checked.value, raw };
-    }
-    return undefined;
+    return [...texts].sort(([a], [b]) => b - a).map(([, text]) => text);
   }
 
   async #follow(states: AsyncGenerator<Written>): Promise<void> {
-    for (let current = states; !this.#closed.signal.aborted; current = this.#written()) {
+    for (let current = states; !this.#closed.signal.aborted; current = this.#watchKey()) {
       try {
         for await (const written of current) await this.#take(written);
         return;
       } catch (thrown) {
         const error = toMusterError(thrown);
-        if (error.code === 'CLOSED') return;
+        if (error.code === 'CLOSED' || this.#closed.signal.aborted) return;
         this.#logger.warn(`Muster: ${this.#key} cannot be watched; keeping its last value: ${error.message}`);
         await sleep(nodeClock, CONFIG_RETRY_MS, this.#closed.signal);
       }
     }
   }
 
-  async *#written(): AsyncGenerator<Written> {
-    this.#watch = this.#registry.watch({ key: this.#key }, { codec: rawCodec });
+  async *#watchKey(): AsyncGenerator<Written> {
+    const watch = this.#registry.watch({ key: this.#key }, { codec: rawCodec, signal: this.#closed.signal });
     let raw: RawValue | undefined;
-    for await (const { changes, revision } of this.#watch.batches()) {
+    for await (const { changes, revision } of watch.batches()) {
       for (const change of changes) {
         if (change.type === 'put') raw = change.entry.value;
         else if (change.type === 'delete') raw = undefined;
@@ -188,7 +178,7 @@ class FollowedConfig<T> implements LiveConfig<T> {
   }
 
   async #take(written: Written): Promise<void> {
-    const used = this.#used as { readonly value: T; readonly raw: RawValue | undefined };
+    const used = this.#used;
     if (written.raw === used.raw) {
       this.#invalid = undefined;
       return;
@@ -197,7 +187,7 @@ class FollowedConfig<T> implements LiveConfig<T> {
     if (this.#closed.signal.aborted) return;
     if ('message' in checked) return this.#refuse(written, checked.message);
     this.#invalid = undefined;
-    this.#used = { value: checked.value, raw: written.raw };
+    this.#used = checked;
     this.#changes.emit({ value: checked.value, before: used.value, revision: written.revision });
   }
 
@@ -213,7 +203,7 @@ class FollowedConfig<T> implements LiveConfig<T> {
   }
 
   /** A missing key is validated as `undefined`, so that the schema can supply a default. */
-  async #check(raw: RawValue | undefined): Promise<Checked<T>> {
+  async #check(raw: RawValue | undefined): Promise<Valid<T> | { readonly message: string }> {
     if (raw instanceof Uint8Array) return { message: 'it is not UTF-8 text' };
     let parsed: unknown;
     try {
@@ -222,10 +212,10 @@ class FollowedConfig<T> implements LiveConfig<T> {
       return { message: `it is not JSON: ${(error as Error).message}` };
     }
     try {
-      const { issues, ...result } = await this.#schema['~standard'].validate(parsed);
-      if (issues) return { message: issues.map(inWords).join('; ') };
-      freeze((result as { value: T }).value);
-      return result as { value: T };
+      const result = await this.#schema['~standard'].validate(parsed);
+      if (result.issues) return { message: result.issues.map(describeIssue).join('; ') };
+      freeze(result.value);
+      return { value: result.value, raw };
     } catch (error) {
       return { message: `the schema failed: ${String(error)}` };
     }
@@ -242,7 +232,7 @@ function freeze(value: unknown, seen = new Set<unknown>()): void {
   Object.freeze(value);
 }
 
-function inWords({ message, path = [] }: StandardIssue): string {
+function describeIssue({ message, path = [] }: StandardIssue): string {
   const where = path.map((part) => String(typeof part === 'object' ? part.key : part)).join('.');
   return where === '' ? message : `${where}: ${message}`;
 }

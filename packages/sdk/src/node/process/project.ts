@@ -17,18 +17,16 @@ const USUAL_URL = 'http://127.0.0.1:2379';
 
 /** Returns the nearest folder at or above `from` that has a `package.json`, or `from` if there is none. */
 export function projectDirectory(from = process.cwd()): string {
-  return foldersFrom(from).find((folder) => existsSync(join(folder, 'package.json'))) ?? from;
+  return listFolders(from).find((folder) => existsSync(join(folder, 'package.json'))) ?? from;
 }
 
 /** Returns the registry that runs for this folder or its nearest ancestor, so that the packages of a monorepo share one. */
 export function runningFor(from = process.cwd()): Running | undefined {
-  return foldersFrom(from)
-    .map((folder) => noteIn(folder))
-    .find(isRunning);
+  return listFolders(from).map(readNote).find(isRunning);
 }
 
 /** Lists `from` and its ancestors up to the repository root, stopping at a folder that the user does not own. */
-function foldersFrom(from: string): readonly string[] {
+function listFolders(from: string): readonly string[] {
   const folders = [from];
   for (let at = from; !existsSync(join(at, '.git')); ) {
     const above = dirname(at);
@@ -44,7 +42,7 @@ function foldersFrom(from: string): readonly string[] {
  * home folder does not apply to everything below it.
  */
 function findNote(folders: readonly string[]): Note | undefined {
-  const notes = folders.map((folder, i) => ({ note: noteIn(folder), isHere: i === 0, folder }));
+  const notes = folders.map((folder, i) => ({ note: readNote(folder), isHere: i === 0, folder }));
   const isProject = (folder: string) =>
     existsSync(join(folder, 'package.json')) || existsSync(join(folder, '.git'));
   return (
@@ -57,7 +55,7 @@ function findNote(folders: readonly string[]): Note | undefined {
  * Reads a folder's note. A note planted by another user or by a cloned repository is ignored, because it could redirect
  * the login.
  */
-function noteIn(folder: string): Note | undefined {
+function readNote(folder: string): Note | undefined {
   const file = join(folder, NOTE_FILE);
   const note = isOwn(dirname(file)) ? readOwn<Note>(file) : undefined;
   return Array.isArray(note?.urls) && note.urls.length > 0 && note.urls.every((url) => isOwnUrl(url, folder))
@@ -108,12 +106,8 @@ export type Holder = { readonly pid: number; readonly directory: string; readonl
 
 /** Returns the file that records a port's holder, or `undefined` if the user has no home folder. */
 export function holderFile(port: string | number): string | undefined {
-  try {
-    const caches = process.env.XDG_CACHE_HOME || join(homedir(), '.cache');
-    return join(caches, 'muster', 'ports', `${port}.json`);
-  } catch {
-    return undefined;
-  }
+  const caches = process.env.XDG_CACHE_HOME || orElse(() => join(homedir(), '.cache'), undefined);
+  return caches && join(caches, 'muster', 'ports', `${port}.json`);
 }
 
 /** Returns the project whose registry is running on a local port, if that is known. */
@@ -138,7 +132,8 @@ export type Registry = {
 
 /** Uses `MUSTER_ENDPOINTS`, then the project's running or most recent registry, then the default port. */
 export function findRegistry(env: NodeJS.ProcessEnv): Registry {
-  const folders = foldersHere();
+  // The working directory may have been deleted.
+  const folders = orElse<readonly string[]>(() => listFolders(process.cwd()), []);
   const found = () => findNote(folders)?.urls;
   const otherProjectAt = (port: string) => {
     const directory = findHolder(port)?.directory;
@@ -162,11 +157,6 @@ export function findRegistry(env: NodeJS.ProcessEnv): Registry {
     `${USUAL_URL} is the registry of another project, ${otherProject}. It is used because ${folders[0]} never had one: ` +
       '`npx --no-install musterd` starts one there, and MUSTER_ENDPOINTS selects another';
   return { members: () => found()?.join() ?? USUAL_URL, refusal, notice };
-}
-
-function foldersHere(): readonly string[] {
-  // The working directory may have been deleted.
-  return orElse(() => foldersFrom(process.cwd()), []);
 }
 
 function isAlive(pid: number): boolean {
