@@ -66,18 +66,6 @@ export class MemoryBudget {
     return new BudgetShare(this, clientId, cut);
   }
 
-  /** Charges `bytes` until `owner` closes. Returns false if they were evicted at once; `cut` has then been called. */
-  holdUntilClose(
-    owner: { once(event: 'close', listener: () => void): unknown },
-    clientId: ClientId,
-    bytes: number,
-    cut: () => void,
-  ): boolean {
-    const share = this.share(clientId, cut);
-    owner.once('close', () => share.hold(0));
-    return share.hold(bytes);
-  }
-
   /**
    * Charges memory that eviction could not free. Returns the function that releases it, or `undefined` if there is no
    * room. A lone reservation may exceed the reservable part, so that a small budget still admits a large request.

@@ -1,4 +1,4 @@
-import type { Clock } from '@muster/base';
+import { type Clock, setRecent } from '@muster/base';
 
 /** What a key has used in its window, and the time until that ends. */
 type Usage = { readonly consumedPoints: number; readonly msBeforeNext: number };
@@ -74,14 +74,7 @@ export class RateLimiter {
       asking: false,
       spent: false,
     };
-    this.#budgets.delete(key);
-    this.#budgets.set(key, budget);
-    if (this.#budgets.size > KEYS_MAX) {
-      for (const oldest of this.#budgets.keys()) {
-        this.#budgets.delete(oldest);
-        break;
-      }
-    }
+    setRecent(this.#budgets, key, budget, KEYS_MAX);
     return budget;
   }
 

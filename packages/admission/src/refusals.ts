@@ -1,5 +1,4 @@
-import type { Clock } from '@muster/base';
-import { type Log, LogThrottle } from '@muster/base';
+import { type Clock, type Log, LogThrottle } from '@muster/base';
 
 /** Why a connection, request or stream was turned away: the label `reason` of `muster_refused_total`. */
 export type RefusalReason =

@@ -38,14 +38,14 @@ export class ByteWriter {
 
   u8(value: number): void {
     assert((value & 0xff) === value, () => `${value} is not a byte`);
-    this.#reserve(1);
+    this.reserve(1);
     this.#bytes[this.#at++] = value;
   }
 
   /** Writes an integer in [0, 2^53). It asserts the range, because an unreadable record must never reach the log. */
   varint(value: number): void {
     assert(value >= 0 && Number.isSafeInteger(value), () => `${value} is not a non-negative safe integer`);
-    this.#reserve(8);
+    this.reserve(8);
     const bytes = this.#bytes;
     let rest = value;
     while (rest >= 0x8000_0000) {
@@ -67,19 +67,19 @@ export class ByteWriter {
 
   /** Writes the low 64 bits, big-endian, so that keys sort by number. */
   u64(value: bigint): void {
-    this.#reserve(8);
+    this.reserve(8);
     this.#view.setBigUint64(this.#at, BigInt.asUintN(64, value));
     this.#at += 8;
   }
 
   u64le(value: bigint): void {
-    this.#reserve(8);
+    this.reserve(8);
     this.#view.setBigUint64(this.#at, value, true);
     this.#at += 8;
   }
 
   u32le(value: number): void {
-    this.#reserve(4);
+    this.reserve(4);
     this.#view.setUint32(this.#at, value, true);
     this.#at += 4;
   }
@@ -106,14 +106,9 @@ export class ByteWriter {
 
   /** Bytes without a length: the last field of a record. */
   raw(value: Uint8Array): void {
-    this.#reserve(value.length);
+    this.reserve(value.length);
     this.#bytes.set(value, this.#at);
     this.#at += value.length;
-  }
-
-  /** Makes room for `bytes` more at once. A long record of many fields would be copied at each doubling. */
-  expect(bytes: number): void {
-    this.#reserve(bytes);
   }
 
   /** Returns the current record from `offset` on, without a copy. The view is valid until the next write. */
@@ -148,7 +143,8 @@ export class ByteWriter {
     return out;
   }
 
-  #reserve(more: number): void {
+  /** Makes room for `more` bytes. Do so ahead of a long record of many fields, which would be copied at each doubling. */
+  reserve(more: number): void {
     if (this.#at + more <= this.#bytes.length) return;
     const needed = this.#at - this.#start + more;
     // One large value is usually most of its record, and little follows it.
@@ -167,6 +163,8 @@ export class ByteWriter {
   }
 }
 
+type ErrorClass = new (message: string) => Error;
+
 const SCRATCH_64 = new DataView(new ArrayBuffer(8));
 
 /**
@@ -175,13 +173,11 @@ const SCRATCH_64 = new DataView(new ArrayBuffer(8));
  */
 export class ByteReader {
   readonly #bytes: Uint8Array;
-  readonly #Failure: new (
-    message: string,
-  ) => Error;
+  readonly #Failure: ErrorClass;
   #lazyView: DataView | undefined;
   #at = 0;
 
-  constructor(bytes: Uint8Array, Failure: new (message: string) => Error = AssertionFailed) {
+  constructor(bytes: Uint8Array, Failure: ErrorClass = AssertionFailed) {
     this.#bytes = bytes;
     this.#Failure = Failure;
   }

@@ -1,35 +1,19 @@
 /** CRC-32C (Castagnoli, reflected polynomial 0x82f63b78), eight bytes a step ("slicing by 8"). */
-const TABLES = makeTables();
+const T0 = Uint32Array.from({ length: 256 }, (_, byte) => {
+  let crc = byte;
+  for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ 0x82f63b78 : crc >>> 1;
+  return crc;
+});
 
-function makeTables(): Uint32Array[] {
-  const tables = Array.from({ length: 8 }, () => new Uint32Array(256));
-  const first = tables[0] as Uint32Array;
-  for (let n = 0; n < 256; n++) {
-    let c = n;
-    for (let k = 0; k < 8; k++) c = c & 1 ? (c >>> 1) ^ 0x82f63b78 : c >>> 1;
-    first[n] = c >>> 0;
-  }
-  for (let t = 1; t < 8; t++) {
-    const before = tables[t - 1] as Uint32Array;
-    const table = tables[t] as Uint32Array;
-    for (let n = 0; n < 256; n++) {
-      const c = before[n] as number;
-      table[n] = ((c >>> 8) ^ (first[c & 0xff] as number)) >>> 0;
-    }
-  }
-  return tables;
-}
-
-const [T0, T1, T2, T3, T4, T5, T6, T7] = TABLES as [
-  Uint32Array,
-  Uint32Array,
-  Uint32Array,
-  Uint32Array,
-  Uint32Array,
-  Uint32Array,
-  Uint32Array,
-  Uint32Array,
-];
+/** Each further table has the checksums of the one before, continued over a zero byte. */
+const extend = (table: Uint32Array) => table.map((crc) => (crc >>> 8) ^ T0[crc & 0xff]!);
+const T1 = extend(T0);
+const T2 = extend(T1);
+const T3 = extend(T2);
+const T4 = extend(T3);
+const T5 = extend(T4);
+const T6 = extend(T5);
+const T7 = extend(T6);
 
 /**
  * The checksum of `bytes` as an unsigned 32-bit number. `previous` is the checksum of what came before, so that

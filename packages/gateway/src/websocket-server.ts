@@ -104,7 +104,10 @@ export class UpgradeHandler {
     const { budget } = this.#deps.json.bodies;
     chargeMessages(ws, req, budget);
     const charge = headerCharge(req.rawHeaders, req.url);
-    if (charge > 0) budget.holdUntilClose(ws, getClientId(req), charge, () => ws.terminate());
+    if (charge === 0) return;
+    const share = budget.share(getClientId(req), () => ws.terminate());
+    ws.once('close', () => share.hold(0));
+    share.hold(charge);
   }
 }
 

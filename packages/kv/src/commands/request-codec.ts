@@ -58,7 +58,7 @@ export function readDeleteRange(reader: ByteReader): DeleteRangeRequest {
 }
 
 export function writeTxn(writer: ByteWriter, txn: TxnRequest): void {
-  writer.expect(putBytes(txn.success) + putBytes(txn.failure));
+  writer.reserve(putBytes(txn.success) + putBytes(txn.failure));
   writeLists(writer, txn);
 }
 
