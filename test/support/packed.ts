@@ -16,7 +16,7 @@ import { basename, delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { packPackage } from '../../apps/dev/src/release/pack.ts';
-import { PUBLISHED } from '../../apps/dev/src/release/published.ts';
+import { NAMES, PUBLISHED } from '../../apps/dev/src/release/published.ts';
 import { temporaryDirectory } from './at-exit.ts';
 
 const run = promisify(execFile);
@@ -79,6 +79,14 @@ export async function installed(...tarballs: readonly string[]): Promise<string>
     throw new Error(`npm's registry cannot be reached, from which this test installs:\n${stderr}`);
   }
   return cwd;
+}
+
+/** Runs a shell script in a stand-in for a clone after `npm run release`, which is created at the path `clone`. */
+export async function runInClone(clone: string, script: string, ...args: readonly string[]): Promise<void> {
+  for (const tarball of [await packed(NAMES.sdk), await packed(NAMES.musterd)])
+    cpSync(tarball, join(clone, 'apps/dev/dist', basename(tarball)));
+  const env = { ...plainEnv(), npm_config_audit: 'false', npm_config_prefer_offline: 'true' };
+  await run('sh', ['-ec', script, 'sh', ...args], { cwd: clone, env });
 }
 
 /** Bytes of everything below a folder's `node_modules`, by package. */

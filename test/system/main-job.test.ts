@@ -1,17 +1,11 @@
-/** `npm start` as a stranger meets it: the tour of the README, deaths and departures. */
+/** `npm start` as a stranger meets it: a watch, deaths and departures. */
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import type { Child } from '../support/child.ts';
-import { debianProgram, skipWithout } from '../support/debian.ts';
 import { planStart, spawnStart, waitUntilUp } from '../support/npm-start.ts';
 import { stressTimeLimit } from '../support/stress.ts';
 import { until } from '../support/until.ts';
 
-const root = fileURLToPath(new URL('../..', import.meta.url));
 type Instance = {
   readonly id: string;
   /** Seconds. */
@@ -36,30 +30,6 @@ describe('the main job', () => {
     const response = await fetch(`${endpoints[endpoint]}/v1/services/${name}/instances`);
     return (await response.json()) as Listing;
   };
-
-  test('the tour of the README runs as it stands', { skip: skipWithout('curl', 'jq') }, () => {
-    const hasEtcdctl = debianProgram('etcdctl') !== undefined;
-    const sections = readFileSync(join(root, 'README.md'), 'utf8').split(/^## /m);
-    const section = sections.find((text) => text.startsWith('A tour with curl\n')) ?? '';
-    const tour = [...section.matchAll(/^```console\n([\s\S]*?)^```/gm)].map((match) => match[1]).join('');
-    const steps = tour
-      .split(/^\$ /m)
-      .slice(1)
-      .map((step) => {
-        const [command = '', ...expected] = step.trimEnd().split('\n');
-        return { command, expected: expected.join('\n') };
-      })
-      .filter(({ command }) => hasEtcdctl || !/\betcdctl /.test(command));
-    assert.ok(steps.length >= 8, `${steps.length} steps`);
-    for (const { command, expected } of steps) {
-      const here = command.replace(/127\.0\.0\.1:(2379|2381|2383)/g, (_, port: string) => {
-        const at = ['2379', '2381', '2383'].indexOf(port);
-        return new URL(endpoints[at] as string).host;
-      });
-      const ran = spawnSync('bash', ['-c', here], { cwd: root, encoding: 'utf8', timeout: 20_000 });
-      assert.equal(ran.stdout.trimEnd(), expected, `$ ${command}\n${ran.stderr}`);
-    }
-  });
 
   test('a watch over plain HTTP streams changes as they happen', async () => {
     const stop = new AbortController();

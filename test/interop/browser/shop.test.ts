@@ -1,23 +1,20 @@
-/** The shop of the README as its readers have it: outside of the repository, installed by npm, and used from a browser. */
+/** The shop as the readers of its README have it: outside of the repository, installed by npm, and used from a browser. */
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
-import { cpSync, readdirSync, readFileSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { readdirSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import { type Browser, chromium, type Page } from 'playwright-core';
-import { NAMES } from '../../../apps/dev/src/release/published.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { debianProgram } from '../../support/debian.ts';
 import { nodeOf } from '../../support/npm.ts';
-import { packed, plainEnv } from '../../support/packed.ts';
+import { plainEnv, runInClone } from '../../support/packed.ts';
 import { freePorts } from '../../support/ports.ts';
 import { until } from '../../support/until.ts';
 
 const SHOP = fileURLToPath(new URL('../../../apps/examples/shop/', import.meta.url));
-const README = readFileSync(new URL('../../../README.md', import.meta.url), 'utf8');
+const README = readFileSync(join(SHOP, 'README.md'), 'utf8');
 const CHROMIUM = debianProgram('chromium');
 const FLAGS = ['--headless', '--no-sandbox', '--disable-gpu', '--disable-background-networking'];
 /** The oldest that the README lets in, for the frameworks of the shop. */
@@ -43,14 +40,10 @@ it('is what the README shows: files, commands, and an answer', () => {
 
 /** Runs the README's commands in a stand-in for a clone after `npm run release`. They create `../shop`. */
 async function installAsShown(clone: string): Promise<void> {
-  for (const tarball of [await packed(NAMES.sdk), await packed(NAMES.musterd)]) {
-    cpSync(tarball, join(clone, 'apps/dev/dist', basename(tarball)));
-  }
   const [commands] = /^CLONE=[^`]+/m.exec(README) ?? assert.fail('the README installs nothing');
   // The README ends with copying the example's files and installing again.
   const script = `${commands}cp "$1"/* .\n${commands.trimEnd().split('\n').at(-1)}`;
-  const env = { ...plainEnv(), npm_config_audit: 'false', npm_config_prefer_offline: 'true' };
-  await promisify(execFile)('sh', ['-ec', script, 'sh', SHOP], { cwd: clone, env });
+  await runInClone(clone, script, SHOP);
 }
 
 describe('the shop', { skip: CHROMIUM === undefined }, () => {

@@ -1,0 +1,117 @@
+/** The README from top to bottom, with `npm start`, the packed packages, the machine's own Node and a browser. */
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, describe, it } from 'node:test';
+import { promisify } from 'node:util';
+import { chromium } from 'playwright-core';
+import { temporaryDirectory } from '../../support/at-exit.ts';
+import { Child } from '../../support/child.ts';
+import { debianProgram, skipWithout } from '../../support/debian.ts';
+import { planStart, type StartPlan, spawnStart, waitUntilUp } from '../../support/npm-start.ts';
+import { plainEnv, runInClone } from '../../support/packed.ts';
+
+const README = readFileSync(new URL('../../../README.md', import.meta.url), 'utf8');
+const FLAGS = ['--headless', '--no-sandbox', '--disable-gpu', '--disable-background-networking'];
+const USUAL_PORTS = ['2379', '2381', '2383'];
+
+const find = (pattern: RegExp): string =>
+  pattern.exec(README)?.[1] ?? assert.fail(`the README has nothing like ${pattern}`);
+
+describe('the README', { skip: skipWithout('chromium', 'curl', 'dig', 'jq') }, () => {
+  const cwd = join(temporaryDirectory('readme'), 'hello');
+  const children: Child[] = [];
+  let plan: StartPlan;
+  let env: NodeJS.ProcessEnv;
+  let greeter: Child;
+
+  /** The usual ports may be somebody's. */
+  const withOwnPorts = (text: string) =>
+    text
+      .replace(/127\.0\.0\.1:(2379|2381|2383)/g, (_, port) => {
+        return new URL(plan.endpoints[USUAL_PORTS.indexOf(port)] as string).host;
+      })
+      .replace('-p 8600', `-p ${plan.port + 6}`);
+  const run = async (command: string) => {
+    const options = { cwd, env, timeout: 30_000 };
+    return (await promisify(execFile)('sh', ['-c', withOwnPorts(command)], options)).stdout.trimEnd();
+  };
+  const start = (command: string) => {
+    const child = new Child('sh', ['-c', `exec ${withOwnPorts(command)}`], { cwd, env });
+    children.push(child);
+    return child;
+  };
+  const says = (child: Child, text: RegExp) =>
+    child.ready(async () => assert.match(child.output, text), 60_000);
+  const startGreeter = async () => {
+    const child = start('node greeter.js');
+    await says(child, /greeter runs as process/);
+    return child;
+  };
+
+  before(async () => {
+    plan = await planStart();
+    env = { ...plainEnv(), MUSTER_ENDPOINTS: plan.endpoints.join() };
+    children.push(spawnStart(plan));
+    await runInClone(join(cwd, '../a clone'), find(/^npm run release\n(CLONE=[^`]+)/m));
+    for (const [, name, code] of README.matchAll(
+      /This is `([\w.]+)`[^`]*(?:`\w+`[^`]*)*```\w+\n([\s\S]*?)^```/gm,
+    ))
+      writeFileSync(join(cwd, name as string), withOwnPorts(code as string));
+    await waitUntilUp(children[0] as Child);
+  });
+  after(() => Promise.all(children.map((child, i) => child.stop(i === 0 ? 'SIGINT' : 'SIGKILL'))));
+
+  it('restarts a service and fails no call', async () => {
+    const old = await startGreeter();
+    const caller = start('node caller.js');
+    await says(caller, new RegExp(`answered by process ${old.process.pid}\n`));
+    greeter = await startGreeter();
+    await says(caller, / and process /);
+    await old.stop('SIGINT');
+    const seen = caller.output.length;
+    const alone = new RegExp(`answered by process ${greeter.process.pid}\n`);
+    await caller.ready(async () => assert.match(caller.output.slice(seen), alone), 60_000);
+    await caller.stop('SIGINT');
+    const shown = find(/^```text\n([^`]+)/m);
+    for (const line of `${shown}${caller.output}`.trimEnd().split('\n'))
+      assert.match(line, /^\d+ calls, 0 failed, answered by( process \d+( and process \d+)?| )$/);
+  });
+
+  it('prints what its commands show', async () => {
+    const blocks = README.match(/(?<=^```console\n)[\s\S]*?(?=^```)/gm) ?? [];
+    const steps = blocks.join('').split(/^\$ /m).slice(1);
+    assert.ok(steps.length >= 8, `${steps.length} steps`);
+    for (const step of steps) {
+      const [command = '', ...expected] = step
+        .trimEnd()
+        .replace('4712', `${greeter.process.pid}`)
+        .split('\n');
+      assert.equal(await run(command), expected.join('\n'), command);
+    }
+    assert.match(await run(find(/^(dig .*)$/m)), /^\d+ \d+ \d+ \S+\.muster\.$/);
+    await says(start(find(/^(curl -sN .*)$/m)), /"service":"greeter"/);
+  });
+
+  it('shows the instances in a page, as they come and go', async (t) => {
+    const server = start(find(/^(npx musterd run .*)$/m));
+    // SIGKILL would leave the program behind, which has a process group of its own.
+    t.after(async () => {
+      process.kill(-(server.process.pid as number), 'SIGINT');
+      await once(server.process, 'close');
+    });
+    let url = '';
+    await server.ready(async () => {
+      url = await run(find(/`(npx musterd url \w+)`/));
+    }, 60_000);
+    const browser = await chromium.launch({ executablePath: debianProgram('chromium') ?? '', args: FLAGS });
+    t.after(() => browser.close());
+    const page = await browser.newPage();
+    await page.goto(url);
+    await page.locator('pre', { hasText: /greeter at \S+\n[\s\S]*page at / }).waitFor();
+    await greeter.stop('SIGINT');
+    await page.locator('pre', { hasNotText: 'greeter' }).waitFor();
+  });
+});
