@@ -18,7 +18,7 @@ export type CertificateFile = {
   readonly bytes: Buffer;
 };
 
-type Found = Omit<CertificateFile, 'bytes'> & { readonly certificate: X509Certificate };
+type LoadedCertificate = Omit<CertificateFile, 'bytes'> & { readonly certificate: X509Certificate };
 
 type Dated = ListDates & { readonly file: string; readonly kind: keyof typeof WHAT };
 
@@ -78,7 +78,7 @@ export class ExpiryMonitor {
   }
 }
 
-function readDates({ file, kind, certificate: { subject, validFrom, validTo } }: Found): Dated {
+function readDates({ file, kind, certificate: { subject, validFrom, validTo } }: LoadedCertificate): Dated {
   return {
     file,
     kind,
@@ -94,7 +94,7 @@ function getState({ fromMs: from, toMs: to }: Dated, nowMs: number): State {
   return to - nowMs < Math.min(SOON_MS, SOON_SHARE * (to - from)) ? 'expires soon' : 'valid';
 }
 
-function parseCertificates({ file, kind, bytes }: CertificateFile): Found[] {
+function parseCertificates({ file, kind, bytes }: CertificateFile): LoadedCertificate[] {
   const found = bytes.toString('latin1').match(PEM) ?? [];
   return found.flatMap((pem) => {
     const certificate = parsed(pem);
@@ -113,8 +113,11 @@ const PEM = /-----BEGIN CERTIFICATE-----[\s\S]*?-----END CERTIFICATE-----/g;
  * A bundle may contain old or unrelated authorities. This selects those that signed our certificates, or else the one
  * that expires last.
  */
-function thatMatter(authorities: readonly Found[], own: readonly Found[]): readonly Found[] {
+function thatMatter(
+  authorities: readonly LoadedCertificate[],
+  own: readonly LoadedCertificate[],
+): readonly LoadedCertificate[] {
   const signers = authorities.filter((a) => own.some((o) => o.certificate.checkIssued(a.certificate)));
-  const end = ({ certificate }: Found): number => Date.parse(certificate.validTo);
+  const end = ({ certificate }: LoadedCertificate): number => Date.parse(certificate.validTo);
   return signers.length > 0 ? signers : authorities.toSorted((a, b) => end(b) - end(a)).slice(0, 1);
 }

@@ -26,7 +26,7 @@ const FOUND_BYTES = 300;
 const COUNTED_SINGLY = 4;
 
 /** A matching key. `kv` is set only if its value has had to be read already. */
-type Found = {
+type MatchedKey = {
   readonly key: Uint8Array;
   readonly head: KeyHead;
   kv: KeyValue | undefined;
@@ -153,7 +153,7 @@ class Scan {
   readonly kvs: KeyValue[] = [];
   /** The length of all keys and values in `kvs`. */
   payloadBytes = 0;
-  readonly sorter: Sorter<Found> | undefined;
+  readonly sorter: Sorter<MatchedKey> | undefined;
   /** Whether keys are scanned in descending order. */
   readonly descends: boolean;
   readonly #store: MvccStore;
@@ -223,7 +223,7 @@ class Scan {
   }
 
   /** Adds a key to the result. */
-  keep(found: Found): void {
+  keep(found: MatchedKey): void {
     const kv = toKeyValue(this.#store, found, this.#request.keysOnly === true);
     const bytes = kv.key.length + kv.value.length;
     this.kvs.push(kv);
@@ -254,7 +254,7 @@ class Scan {
     return this.#passed <= this.#collectMax && !this.#request.countOnly;
   }
 
-  #add(found: Found): number {
+  #add(found: MatchedKey): number {
     if (!passesFilters(found, this.#request) || ++this.#passed > this.#collectMax) return 1;
     if (this.sorter === undefined) {
       this.keep(found);
@@ -267,7 +267,7 @@ class Scan {
   }
 }
 
-function bytesOf({ key, kv }: Found): number {
+function bytesOf({ key, kv }: MatchedKey): number {
   return FOUND_BYTES + key.length + (kv ? PAIR_BYTES + key.length + kv.value.length : 0);
 }
 
@@ -288,12 +288,12 @@ function hasBounds(request: RangeRequest): boolean {
   return Boolean(minModRevision || maxModRevision || minCreateRevision || maxCreateRevision);
 }
 
-const modOf = ({ head, kv }: Found): number => (kv === undefined ? head.main : kv.modRevision);
-const createOf = ({ head, kv }: Found): number => (kv ?? head).createRevision;
-const versionOf = ({ head, kv }: Found): number => (kv ?? head).version;
+const modOf = ({ head, kv }: MatchedKey): number => (kv === undefined ? head.main : kv.modRevision);
+const createOf = ({ head, kv }: MatchedKey): number => (kv ?? head).createRevision;
+const versionOf = ({ head, kv }: MatchedKey): number => (kv ?? head).version;
 
 /** The bounds are inclusive; 0 is no bound. */
-function passesFilters(found: Found, request: RangeRequest): boolean {
+function passesFilters(found: MatchedKey, request: RangeRequest): boolean {
   const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;
   if (minModRevision && modOf(found) < minModRevision) return false;
   if (maxModRevision && modOf(found) > maxModRevision) return false;
@@ -306,19 +306,19 @@ function passesFilters(found: Found, request: RangeRequest): boolean {
 function comparison(
   target: Exclude<SortTarget, 'key'>,
   order: RangeRequest['sortOrder'],
-): (a: Found, b: Found) => number {
+): (a: MatchedKey, b: MatchedKey) => number {
   const compare = COMPARE[target];
   return order === 'descend' ? (a, b) => compare(b, a) : compare;
 }
 
-const COMPARE: Record<Exclude<SortTarget, 'key'>, (a: Found, b: Found) => number> = {
+const COMPARE: Record<Exclude<SortTarget, 'key'>, (a: MatchedKey, b: MatchedKey) => number> = {
   version: (a, b) => versionOf(a) - versionOf(b),
   create: (a, b) => createOf(a) - createOf(b),
   mod: (a, b) => modOf(a) - modOf(b),
   value: (a, b) => compareBytes((a.kv as KeyValue).value, (b.kv as KeyValue).value),
 };
 
-function toKeyValue(store: MvccStore, found: Found, keysOnly: boolean): KeyValue {
+function toKeyValue(store: MvccStore, found: MatchedKey, keysOnly: boolean): KeyValue {
   if (!keysOnly) return found.kv ?? store.valueOf(found.head);
   const { key, head, kv } = found;
   // The key of `kv` is a view of its record, and would keep the value in memory.

@@ -48,7 +48,7 @@ type Refill = {
 };
 
 /** Without a `cost`, the number of revisions is the cost. */
-type Found = HistorySlice & { readonly cost?: number };
+type CostedSlice = HistorySlice & { readonly cost?: number };
 
 type RefillLimits = Pick<WatchLimits, 'batchRevisions' | 'batchBytes' | 'stepWeight'>;
 type Group = WatchGroup<Watcher>;
@@ -123,7 +123,7 @@ export class RefillCache {
     return { ...refill, response };
   }
 
-  #fromRing(group: Group, from: number, newest: number): Found {
+  #fromRing(group: Group, from: number, newest: number): CostedSlice {
     const { batchRevisions, batchBytes } = this.#limits;
     const { prevKv } = group.options;
     // The ring may still hold a previous value that is compacted, which etcd would not show.
@@ -146,7 +146,7 @@ export class RefillCache {
     return { events, nextRevision: revision };
   }
 
-  #fromHistory(watcher: Watcher, from: number, newest: number): Found | 'compacted' {
+  #fromHistory(watcher: Watcher, from: number, newest: number): CostedSlice | 'compacted' {
     if (this.#longRevisions.has(from)) return this.#fromLongRead(watcher, from);
     const found = this.#fromSource(watcher.group as Group, from, newest);
     if (found === 'compacted' || found.nextSub === undefined) return found;
@@ -157,7 +157,7 @@ export class RefillCache {
   }
 
   /** Takes one step of a long read, which the group's watchers share. */
-  #fromLongRead(watcher: Watcher, revision: number): Found | 'compacted' {
+  #fromLongRead(watcher: Watcher, revision: number): CostedSlice | 'compacted' {
     const read = this.#longReadFor(watcher, revision);
     if (read === undefined) return { events: [], nextRevision: revision };
     const cost = this.#limits.stepWeight;

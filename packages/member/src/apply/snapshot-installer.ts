@@ -15,7 +15,7 @@ const RETRY_MS = 1000;
 /** A refusal for lack of room is forgotten after this time. A leader that still has a snapshot to send asks sooner. */
 const REFUSAL_MS = 30_000;
 
-type Parts = Applying & {
+type InstallingMember = Applying & {
   readonly persister: Persister;
   readonly applyLoop: ApplyLoop;
   readonly compactions: Compactions;
@@ -27,7 +27,7 @@ type Parts = Applying & {
  * `openRaftState` finds the engine ahead of the log.
  */
 export class SnapshotInstaller {
-  readonly #member: Parts;
+  readonly #member: InstallingMember;
   /** Maps log indexes to snapshot names, oldest first. Another snapshot may arrive during an installation. */
   readonly #received = new Map<number, string>();
   #installing = false;
@@ -38,7 +38,7 @@ export class SnapshotInstaller {
   #refusedMs: number | undefined;
   readonly #onIdle: (() => void)[] = [];
 
-  constructor(member: Parts) {
+  constructor(member: InstallingMember) {
     this.#member = member;
   }
 

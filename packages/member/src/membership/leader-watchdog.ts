@@ -3,7 +3,10 @@ import { NONE } from '@muster/raft';
 import type { ReadBarrier } from '../requests/read-barrier.ts';
 import type { MemberState } from '../state/member-state.ts';
 
-type Parts = MemberState & { readonly reads: ReadBarrier; readonly applyLoop: { readonly busy: boolean } };
+type WatchedMember = MemberState & {
+  readonly reads: ReadBarrier;
+  readonly applyLoop: { readonly busy: boolean };
+};
 
 /** The leader counts as lost after this many checks in a row without one (etcd: 3). */
 const MISSED_MAX = 3;
@@ -22,7 +25,7 @@ const ENDS_MAX = 500;
  * A new epoch cancels them too. The gateway's watches are among them, and learn the epoch only when they begin.
  */
 export class LeaderWatchdog {
-  readonly #member: Parts;
+  readonly #member: WatchedMember;
   /** Each function cancels one watch that requires a leader. */
   readonly watches = new Set<() => void>();
   #epoch: string | undefined;
@@ -36,7 +39,7 @@ export class LeaderWatchdog {
   /** The leader was lost, and no read has succeeded since. Hearing it again says nothing about how late that is. */
   #isUnproven = false;
 
-  constructor(member: Parts) {
+  constructor(member: WatchedMember) {
     this.#member = member;
   }
 

@@ -9,11 +9,11 @@ const PATIENCE_ELECTIONS = 60;
 /** After the first confirmation it stays for this many, while the news spreads to the peers that are up. */
 const SPREAD_ELECTIONS = 10;
 
-type Parts = Requesting & { readonly watchdog: LeaderWatchdog };
+type ReconfiguringMember = Requesting & { readonly watchdog: LeaderWatchdog };
 
 /** Follows the table of members: it tells the transport whom to connect to, and ends this member when it is removed. */
 export class Membership {
-  readonly #member: Parts;
+  readonly #member: ReconfiguringMember;
   /** These peers reported the member's removal while a majority still worked with the member. */
   readonly #doubted = new Set<NodeId>();
   /** The reports of these peers were proven false. */
@@ -29,7 +29,7 @@ export class Membership {
   #peers: ReadonlyMap<NodeId, readonly string[]> = new Map();
   #hasLeft = false;
 
-  constructor(member: Parts) {
+  constructor(member: ReconfiguringMember) {
     this.#member = member;
     this.#splitPeers = new Set(member.options.splitPeers);
   }

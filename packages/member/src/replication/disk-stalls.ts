@@ -2,7 +2,7 @@ import { mark } from '@muster/base';
 import type { MemberState } from '../state/member-state.ts';
 import type { LeadershipTransfer } from './leadership-transfer.ts';
 
-type Parts = MemberState & {
+type StallingMember = MemberState & {
   readonly backpressure: { readonly isPaused: boolean };
   readonly installer: { readonly busy: boolean };
   readonly leadership: LeadershipTransfer;
@@ -21,12 +21,12 @@ const ENGINE_PATIENCE = 5;
  * ticks, so a pause of the process is not blamed on the disk.
  */
 export class DiskStalls {
-  readonly #member: Parts;
+  readonly #member: StallingMember;
   readonly #log = new Wait();
   readonly #engine = new Wait();
   #isReported = false;
 
-  constructor(member: Parts) {
+  constructor(member: StallingMember) {
     this.#member = member;
   }
 

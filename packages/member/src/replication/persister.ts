@@ -13,7 +13,7 @@ type Job = {
   readonly sync: boolean;
   readonly done?: () => void;
 };
-type Parts = Requesting & { readonly snapshotSender: SnapshotSender };
+type PersistingMember = Requesting & { readonly snapshotSender: SnapshotSender };
 
 /**
  * Writes each Ready to the log and sends its messages: some at once, the others when it is durable. Readys are
@@ -23,7 +23,7 @@ type Parts = Requesting & { readonly snapshotSender: SnapshotSender };
  * While the disk is full, unwritten Readys wait here in order until `retry` succeeds.
  */
 export class Persister {
-  readonly #member: Parts;
+  readonly #member: PersistingMember;
   #outstanding = 0;
   #stalled: Job[] = [];
   #stalledBy: WalError | undefined;
@@ -31,7 +31,7 @@ export class Persister {
   #stalledReset: (() => void) | undefined;
   #onIdle: (() => void) | undefined;
 
-  constructor(member: Parts) {
+  constructor(member: PersistingMember) {
     this.#member = member;
   }
 

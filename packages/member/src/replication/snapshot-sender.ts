@@ -6,7 +6,10 @@ import type { MemberState } from '../state/member-state.ts';
 import type { LeadershipTransfer } from './leadership-transfer.ts';
 import { decodeRaftMeta } from './raft-meta.ts';
 
-type Parts = MemberState & { readonly leadership: LeadershipTransfer; readonly memberCalls: MemberCalls };
+type SendingMember = MemberState & {
+  readonly leadership: LeadershipTransfer;
+  readonly memberCalls: MemberCalls;
+};
 type Snapshot = { readonly name: string; readonly meta: SnapshotMeta };
 type SnapshotDone = (outcome: Snapshot | Error) => void;
 
@@ -20,7 +23,7 @@ const NOT_CREATED_MAX = 3;
  * the message carries the snapshot's own index.
  */
 export class SnapshotSender {
-  readonly #member: Parts;
+  readonly #member: SendingMember;
   /** The snapshot of each transfer, or `undefined` while it is being created. */
   readonly #sending = new Map<NodeId, Snapshot | undefined>();
   /** Counts consecutive failures per peer. */
@@ -29,7 +32,7 @@ export class SnapshotSender {
   /** The attempts to create a snapshot that have failed since the last success. */
   #notCreated = 0;
 
-  constructor(member: Parts) {
+  constructor(member: SendingMember) {
     this.#member = member;
   }
 

@@ -16,7 +16,7 @@ import { splitWords } from './txn-parser.ts';
 type WatchCall = Call<typeof WATCH_FLAGS>;
 type WatchFlags = FlagValues<typeof WATCH_FLAGS>;
 type Program = readonly [string, ...string[]] | undefined;
-type Wanted = { readonly request: WatchRequest; readonly program: Program };
+type WatchArguments = { readonly request: WatchRequest; readonly program: Program };
 
 export const watch: Run<typeof WATCH_FLAGS> = async (call) => {
   if (call.flags.interactive) return interactive(call);
@@ -30,7 +30,7 @@ function parseWatchArguments(
   dashAt: number | undefined,
   flags: WatchFlags,
   env: Readonly<Record<string, string | undefined>>,
-): Wanted {
+): WatchArguments {
   const fromEnv = [env.ETCDCTL_WATCH_KEY, env.ETCDCTL_WATCH_RANGE_END].filter((text) => text);
   let words = dashAt === undefined ? args : args.slice(0, dashAt);
   if (words.length === 0) words = fromEnv as string[];
@@ -55,7 +55,7 @@ const LED = { requireLeader: 'lasting' } as const;
 async function follow(
   call: WatchCall,
   client: EtcdClient,
-  { request, program }: Wanted,
+  { request, program }: WatchArguments,
   started?: (handle: WatchHandle) => void,
 ): Promise<void> {
   for await (const message of watchMessages(client.api, request, call.signal, LED, started)) {
@@ -116,7 +116,7 @@ async function interactive(call: WatchCall): Promise<void> {
   throw new Failure('Error reading watch request line: EOF', Exit.INVALID_INPUT);
 }
 
-function parseWatchLine(call: WatchCall, words: readonly string[]): Wanted | undefined {
+function parseWatchLine(call: WatchCall, words: readonly string[]): WatchArguments | undefined {
   const shown = words.join(' ');
   if (words[0] !== 'watch') {
     call.io.err(
