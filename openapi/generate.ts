@@ -5,12 +5,14 @@ import { parse } from 'yaml';
 import { compileFrameSchemas, compileSchemas } from '../packages/gateway/src/v1/openapi/compile-schemas.ts';
 import { METHODS, SHORTHANDS } from '../packages/gateway/src/v1/openapi/document.ts';
 import { formatErrorsPage } from './errors-page.ts';
+import { withFieldTables } from './fields-tables.ts';
 import { formatFlagsPage } from './flags-page.ts';
 import { withLimitTables } from './limits-table.ts';
 
 const SOURCE = new URL('./gateway.v1.yaml', import.meta.url);
 const FRAMES = new URL('./ws-frames.v1.schema.json', import.meta.url);
 const LIMITS = new URL('../docs/reference/limits.md', import.meta.url);
+const FIELDS = new URL('../docs/reference/fields.md', import.meta.url);
 
 type Generated = { readonly target: URL; readonly text: string };
 
@@ -26,12 +28,13 @@ function withShorthands(yaml: string): string {
   return JSON.stringify(document);
 }
 
-/** The generated files: types for both sides of the wire, the document as the gateway serves it, its validators, and the references of limiters, errors and flags. */
+/** The generated files: types for both sides of the wire, the document as the gateway serves it, its validators, and the references of fields, limiters, errors and flags. */
 export async function generate(): Promise<Generated[]> {
   const yaml = readFileSync(SOURCE, 'utf8');
   const types = await openapiTS(withShorthands(yaml), { silent: true, defaultNonNullable: false });
   const json = `${JSON.stringify(parse(yaml), null, 1)}\n`;
   return [
+    { target: FIELDS, text: withFieldTables(readFileSync(FIELDS, 'utf8')) },
     { target: LIMITS, text: withLimitTables(readFileSync(LIMITS, 'utf8')) },
     { target: new URL('../docs/reference/errors.md', import.meta.url), text: formatErrorsPage() },
     { target: new URL('../docs/reference/flags.md', import.meta.url), text: formatFlagsPage() },

@@ -1,4 +1,4 @@
-import { KvError } from '@muster/contract';
+import { FieldError, KvError } from '@muster/contract';
 import type { ConnectSpec, EtcdClient } from './client/connect.ts';
 import { rootCommand } from './commands/root.ts';
 import type { Flags } from './flags/flag.ts';
@@ -6,7 +6,7 @@ import { FORMATS, GLOBAL_FLAGS, type Globals, withEnvironment } from './flags/gl
 import { type Call, type Command, isGroup, type Verb } from './parser/command.ts';
 import { parseLine } from './parser/parse.ts';
 import { checkedFormat, printerFor } from './print/printer.ts';
-import { Exit, errorText, Failure, isRefusedLogin } from './process/failure.ts';
+import { badArgs, Exit, errorText, Failure, isRefusedLogin } from './process/failure.ts';
 import type { Io } from './process/io.ts';
 
 const WITHOUT_TABLE = FORMATS.filter((format) => format !== 'table');
@@ -94,7 +94,7 @@ export async function run({
     await command(call);
     return Exit.SUCCESS;
   } catch (error) {
-    return report(error, io, signal);
+    return report(error instanceof FieldError ? badArgs(error.message) : error, io, signal);
   } finally {
     await Promise.allSettled(opened.map(async (client) => (await client).close()));
   }

@@ -1,51 +1,61 @@
 /** Selects the registry and the credentials for `run` and `url` from flags, environment and project. */
 import { resolve } from 'node:path';
-import { DEFAULT_NAMESPACE, servicesPrefix } from '@muster/contract';
+import { type Flags, formatFlags, parseLine, string } from '@muster/cli/service-flags';
+import { checkValues, DEFAULT_NAMESPACE, NAME_FIELDS, servicesPrefix } from '@muster/contract';
 import { type Client, type ConnectOptions, connect, MusterError } from '@muster/sdk';
 import { findRegistry } from '@muster/sdk/project';
 import { Failure } from './failure.ts';
 import { endpoints, foreignRegistryText } from './project.ts';
 
 /** Each stands for the variable of its name, such as MUSTER_CACERT. */
-export const REGISTRY_FLAGS = {
-  user: { type: 'string' },
-  'password-file': { type: 'string' },
-  cacert: { type: 'string' },
-  cert: { type: 'string' },
-  key: { type: 'string' },
-  help: { type: 'boolean', short: 'h' },
-} as const;
+const REGISTRY_FLAGS = {
+  user: string('The user, where the registry has users. Its password is in MUSTER_PASSWORD.'),
+  'password-file': string('The password is in this file instead.'),
+  cacert: string("The file of the authority that signed the registry's certificate."),
+  cert: string('The file of the certificate that the registry asks for.'),
+  key: string("The file of that certificate's key."),
+};
+const REGISTRY_HELP =
+  'MUSTER_ENDPOINTS selects the registry. Credentials come from MUSTER_USER and related variables, or from flags:';
 
-const REGISTRY_HELP = `
-MUSTER_ENDPOINTS selects the registry. Credentials come from MUSTER_USER and related variables, or from flags:
-  --user NAME             The user, where the registry has users. Its password is in MUSTER_PASSWORD.
-  --password-file FILE    The password is in this file instead.
-  --cacert FILE           The authority that signed the registry's certificate.
-  --cert FILE --key FILE  The certificate that the registry asks for.`;
+/** A command whose one argument is the name of a service. */
+type ServiceCommand = {
+  readonly name: string;
+  readonly usage: string;
+  readonly summary: string;
+  readonly flags: Flags;
+};
+type FlagValues = Readonly<Record<string, unknown>>;
 
-type Parsed = { readonly values: { readonly help?: boolean | undefined } };
-
-/** Parses the arguments, or fails with the usage text. `help` describes the command's own flags. */
-export function parsedBy<T extends Parsed>(usage: string, help: string, parse: () => T): T {
-  let parsed: T;
+/** Parses a command line as `ctl` does, and returns what `read` makes of it. A mistake, and `--help`, throw a `Failure`. */
+export function parseCommand<T>(
+  command: ServiceCommand,
+  argv: readonly string[],
+  read: (service: string, flags: FlagValues) => T,
+): T {
+  const usage = `${command.name} ${command.usage}`;
   try {
-    parsed = parse();
+    const { args, values, help } = parseLine(
+      { ...command, load: async () => async () => {} },
+      REGISTRY_FLAGS,
+      argv,
+    );
+    const texts = [
+      usage,
+      command.summary,
+      '',
+      formatFlags(command.flags),
+      REGISTRY_HELP,
+      formatFlags(REGISTRY_FLAGS),
+    ];
+    if (help) throw new Failure(texts.join('\n').trimEnd(), 0);
+    if (args.length !== 1) throw new Error(`expected the name of a service: ${usage}`);
+    checkValues(NAME_FIELDS, { name: args[0] });
+    return read(args[0] as string, values);
   } catch (error) {
-    throw new Failure(`${(error as Error).message}\n${usage}`, 2);
+    throw error instanceof Failure ? error : new Failure((error as Error).message, 2);
   }
-  if (parsed.values.help) throw new Failure(`${usage}\n${help}${REGISTRY_HELP}`, 0);
-  return parsed;
 }
-
-/** The registry would refuse an invalid name too, but only after the program has started. */
-export function checkServiceName(name: string): void {
-  if (/^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/.test(name)) return;
-  const expected =
-    'letters, digits, dots, dashes and underscores, the first of them a letter or a digit, and at most 128';
-  throw new Failure(`"${name}" cannot be the name of a service: expected ${expected}`, 2);
-}
-
-type RegistryFlags = { readonly [name in Exclude<keyof typeof REGISTRY_FLAGS, 'help'>]?: string };
 
 export type Registry = {
   /** Returns the current URLs. The project's registry may restart on another port. */
@@ -58,19 +68,21 @@ export type Registry = {
 };
 
 /** Connects to the registry. The flags are copied into the environment, so that child programs use them too. */
-export async function openRegistry(flags: RegistryFlags, options: ConnectOptions = {}): Promise<Registry> {
+export async function openRegistry(given: FlagValues, options: ConnectOptions = {}): Promise<Registry> {
   const { env } = process;
-  if (flags.user !== undefined) {
+  const flags = given as Record<keyof typeof REGISTRY_FLAGS, string>;
+  if (options.namespace) env.MUSTER_NAMESPACE = options.namespace;
+  if (flags.user) {
     delete env.MUSTER_TOKEN;
     delete env.MUSTER_TOKEN_FILE;
     // A password in `name:password` takes precedence.
     if (flags.user.includes(':')) delete env.MUSTER_PASSWORD;
     env.MUSTER_USER = flags.user;
   }
-  if (flags['password-file'] !== undefined) delete env.MUSTER_PASSWORD;
+  if (flags['password-file']) delete env.MUSTER_PASSWORD;
   for (const name of ['password-file', 'cacert', 'cert', 'key'] as const) {
     const path = flags[name];
-    if (path !== undefined) env[`MUSTER_${name.toUpperCase().replace('-', '_')}`] = resolve(path);
+    if (path) env[`MUSTER_${name.toUpperCase().replace('-', '_')}`] = resolve(path);
   }
   const found = findRegistry(env);
   const members = () => endpoints(found);
@@ -165,18 +177,17 @@ async function certificateText(): Promise<string | undefined> {
   }
 }
 
-/** The key prefix of services in the default namespace, which `connect()` uses. */
-const SERVICES = servicesPrefix(DEFAULT_NAMESPACE);
-
+/** `openRegistry` has put the namespace into the environment. */
 function formatServiceKeys(service: string): string {
-  return servicesPrefix(DEFAULT_NAMESPACE, service);
+  return servicesPrefix(process.env.MUSTER_NAMESPACE || DEFAULT_NAMESPACE, service);
 }
 
 /** Lists the services among the first 1000 keys. Returns none if that fails, such as for lack of permission. */
 export async function firstServices(muster: Client, timeout: number): Promise<readonly string[]> {
+  const prefix = formatServiceKeys('');
   try {
-    const { items } = await muster.kv.list({ prefix: SERVICES }, { keysOnly: true, pageSize: 1000, timeout });
-    return [...new Set(items.map(({ key }) => String(key).slice(SERVICES.length).replace(/\/.*/s, '')))];
+    const { items } = await muster.kv.list({ prefix }, { keysOnly: true, pageSize: 1000, timeout });
+    return [...new Set(items.map(({ key }) => String(key).slice(prefix.length).replace(/\/.*/s, '')))];
   } catch {
     return [];
   }

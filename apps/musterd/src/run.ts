@@ -1,34 +1,18 @@
 /** `musterd run NAME -- COMMAND`: registers any unmodified program as an instance of a service. */
-import { constants } from 'node:os';
+import { constants, networkInterfaces } from 'node:os';
+import { setTimeout as pause } from 'node:timers/promises';
 import { isatty } from 'node:tty';
-import { parseArgs } from 'node:util';
 import { deferred } from '@muster/base';
-import { isLoopback, parseUrlPort } from '@muster/contract';
-import type { Registration } from '@muster/sdk';
-import { probeHttp } from '@muster/sdk/health-probes';
+import { isLoopback } from '@muster/contract';
+import type { Check, Registration } from '@muster/sdk';
+import { createHealthCheck } from '@muster/sdk/health-check';
 import { Failure } from './failure.ts';
 import { addressTowards, answers, freePort, isFinishing } from './ports.ts';
 import { Program } from './process-group.ts';
-import {
-  checkPermission,
-  checkServiceName,
-  openRegistry,
-  parsedBy,
-  REGISTRY_FLAGS,
-  type Registry,
-  refusalText,
-} from './registry-client.ts';
+import { checkPermission, openRegistry, type Registry, refusalText } from './registry-client.ts';
+import { parseRunOptions, type RunOptions } from './run-options.ts';
 import { onStop } from './stop-signals.ts';
 
-const USAGE =
-  'musterd run NAME [--port PORT] [--health /PATH] [--tag TAG] [--linger SECONDS] [--user NAME] -- COMMAND ...';
-const HELP = `Runs COMMAND as an instance of service NAME. It must listen on the port in the variable PORT; '$PORT' in quotes
-becomes that port in the arguments, too.
-  --port PORT             The port of a program that chooses it itself.
-  --health /PATH          Use this path as a health check. Without it, an open port is enough.
-  --tag TAG               Give the instance this tag, such as a rule for Traefik. Repeat the flag for more.
-  --linger SECONDS        Keep serving this long after callers were told of the shutdown. Callers that use Muster's SDK are
-                          waited for in any case, for 5 s at most.`;
 const LOOK_EVERY_MS = 100;
 /** A notice is printed if the registry has not responded after this long, as in `connect()`. */
 const REGISTRY_SLOW_MS = 3_000;
@@ -41,93 +25,43 @@ const HURRIED_LEAVE_MS = 500;
 /** The delay from the first Ctrl-C to a hint about the second, from the second to SIGKILL, and from a hangup to SIGTERM. */
 const STILL_RUNS_MS = 2_000;
 const KILL_MS = 2_000;
-const HEALTH_TIMEOUT_MS = 3_000;
 /** How long the permission check may take before the program is started anyway. */
 const LOGIN_TIMEOUT_MS = 5_000;
 
-type Wanted = {
-  readonly name: string;
-  readonly port: number | undefined;
-  readonly healthPath: string | undefined;
-  readonly tags: readonly string[];
-  readonly lingerMs: number;
-  readonly command: readonly string[];
-  readonly registry: Parameters<typeof openRegistry>[0];
-};
-
 const say = (text: string) => void process.stderr.write(`musterd: ${text}\n`);
-const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 export async function run(args: readonly string[]): Promise<void> {
-  const wanted = parseRunOptions(args);
-  const registry = await openRegistry(wanted.registry);
+  const options = parseRunOptions(args);
+  const registry = await openRegistry(options.flags);
   const { muster } = registry;
-  await checkAccess(registry, wanted.name);
-  if (wanted.port !== undefined && (await answers(`http://localhost:${wanted.port}`))) {
+  await checkAccess(registry, options.name);
+  if (options.port !== undefined && (await answers(`http://localhost:${options.port}`))) {
     const mend = 'end that one, or choose another port';
-    throw new Failure(`port ${wanted.port} is in use by another program: ${mend}`);
+    throw new Failure(`port ${options.port} is in use by another program: ${mend}`);
   }
-  const port = wanted.port ?? (await freePort(0)) ?? 0;
+  const port = options.port ?? (await freePort(0)) ?? 0;
   // A closed terminal must not crash this process and orphan the program.
   process.stderr.on('error', () => {});
-  const program = new Program(withPort(wanted.command, port), { ...process.env, PORT: String(port) });
+  const program = new Program(withPort(options.command, port), { ...process.env, PORT: String(port) });
   const ended = new AbortController();
-  const registration = register(registry, wanted, port, ended.signal);
-  const stop = passSignals(program, wanted.name, () => {
+  const registration = register(registry, options, port, ended.signal);
+  const stop = passSignals(program, options.name, () => {
     // A program that is still starting must not be registered while it shuts down.
     if (!registration.current) ended.abort();
-    return drained(registration.current, wanted.lingerMs, program.ended);
+    return drained(registration.current, options.lingerMs, program.ended);
   });
   const how = await program.ended;
   ended.abort();
-  // Closing the client deregisters the instance.
-  const left = registration.settled.then(() => muster.close());
+  const left = registration.settled.then(() => registration.current?.close()).then(() => muster.close());
   await Promise.race([left, pause(LEAVE_TIMEOUT_MS), stop.hurried.then(() => pause(HURRIED_LEAVE_MS))]);
   if (stop.isAsked || typeof how === 'string') {
-    const rest = `the processes that ${wanted.command[0]} left running`;
+    const rest = `the processes that ${options.command[0]} left running`;
     setTimeout(() => say(`waiting for ${rest}`), STILL_RUNS_MS);
     if (await program.endRest(() => isFinishing(port)))
       say(`${rest} were killed: they did not end at SIGTERM`);
   }
   if (how instanceof Failure) say(how.message);
   leaveAs(how instanceof Failure ? how.exitCode : how);
-}
-
-function parseRunOptions(args: readonly string[]): Wanted {
-  // `npm exec` takes the dashes away.
-  const dashes = args.indexOf('--');
-  const [own, command] =
-    dashes < 0 ? [args.slice(0, 1), args.slice(1)] : [args.slice(0, dashes), args.slice(dashes + 1)];
-  const options = {
-    port: { type: 'string' },
-    health: { type: 'string' },
-    tag: { type: 'string', multiple: true },
-    linger: { type: 'string' },
-    ...REGISTRY_FLAGS,
-  } as const;
-  const { values, positionals } = parsedBy(USAGE, HELP, () =>
-    parseArgs({ args: [...own], options, allowPositionals: true }),
-  );
-  const [name = ''] = positionals;
-  if (positionals.length !== 1 || command.length === 0 || command[0]?.startsWith('-')) {
-    throw new Failure(`expected the name of a service and a command: ${USAGE}`, 2);
-  }
-  const number = (flag: 'port' | 'linger', max: number): number | undefined => {
-    const text = values[flag];
-    if (text === undefined || (/^\d+$/.test(text) && Number(text) <= max))
-      return text ? Number(text) : undefined;
-    throw new Failure(`--${flag}: expected a number up to ${max}, got "${text}"`, 2);
-  };
-  checkServiceName(name);
-  return {
-    name,
-    command,
-    port: number('port', 65_535),
-    healthPath: values.health,
-    tags: values.tag ?? [],
-    lingerMs: (number('linger', 3600) ?? 0) * 1000,
-    registry: values,
-  };
 }
 
 /** Substitutes `$PORT`. An argument with spaces is taken to be a script that expands the variable itself. */
@@ -156,17 +90,28 @@ async function resolveAddresses({ members, foreign }: Registry): Promise<readonl
   return [...new Set(found)].sort((a, b) => Number(isLoopback(a)) - Number(isLoopback(b)));
 }
 
-function urlAt(address: string, port: number): string {
-  // Use `localhost`, because some programs listen on only one of 127.0.0.1 and ::1.
-  const host = isLoopback(address) ? 'localhost' : address;
-  return `http://${host.includes(':') ? `[${host}]` : host}:${port}`;
+function formatUrl(scheme: string, address: string, port: number): string {
+  return `${scheme}://${address.includes(':') ? `[${address}]` : address}:${port}`;
 }
 
-/** Returns the first URL at which the program answers. It may listen on only one IP family. */
-async function urlAmong(addresses: readonly string[], port: number): Promise<string | undefined> {
-  const urls = addresses.map((address) => urlAt(address, port));
-  const answering = await Promise.all(urls.map(answers));
-  return urls.find((_, i) => answering[i]);
+/** Returns the hosts at which the program may listen: on the routes to the members, and what a fixed location allows. */
+function listHosts(routes: readonly string[], { address, url }: RunOptions['fields']): string[] {
+  // Use `localhost`, because some programs listen on only one of 127.0.0.1 and ::1.
+  const hosts = routes.map((one) => (isLoopback(one) ? 'localhost' : one));
+  if (url !== undefined || address !== undefined) hosts.push('localhost');
+  // Another machine's address may be that of a forwarded port, which accepts connections before the program does.
+  const isOwn = (one: string) =>
+    Object.values(networkInterfaces())
+      .flat()
+      .some((at) => at?.address === one);
+  if (address !== undefined && (isLoopback(address) || isOwn(address))) hosts.push(address);
+  return [...new Set(hosts)];
+}
+
+/** Returns the first host at which the program answers. It may listen on only one IP family. */
+async function findHost(hosts: readonly string[], port: number): Promise<string | undefined> {
+  const answering = await Promise.all(hosts.map((host) => answers(formatUrl('http', host, port))));
+  return hosts.find((_, i) => answering[i]);
 }
 
 type Registering = { current: Registration | undefined; settled: Promise<void> };
@@ -174,7 +119,7 @@ type Registering = { current: Registration | undefined; settled: Promise<void> }
 /** Registers the program as soon as it listens. If that fails, the program keeps running. */
 function register(
   registry: Registry,
-  { name, healthPath, tags }: Wanted,
+  { name, id, fields, scheme, ttlSeconds }: RunOptions,
   port: number,
   signal: AbortSignal,
 ): Registering {
@@ -184,40 +129,53 @@ function register(
       const slow = () => say(`${name} is not registered yet, after ${slowMs / 1000} s: ${why()}`);
       return until(ask, slowMs, slow, signal);
     };
-    const addresses = await wait(
+    const routes = await wait(
       () => resolveAddresses(registry).then((all) => (all.length > 0 ? all : undefined)),
       REGISTRY_SLOW_MS,
       () => describeSilence(registry),
     );
-    let url = await wait(
+    const hosts = listHosts(routes, fields);
+    let host = await wait(
       // The second look finds a better address if the program began to listen during the first.
-      async () => (await urlAmong(addresses, port)) && urlAmong(addresses, port),
+      async () => (await findHost(hosts, port)) && findHost(hosts, port),
       PROGRAM_SLOW_MS,
       () =>
-        `nothing answers at ${addresses.map((one) => urlAt(one, port)).join(' or ')}. Does it listen on the port that PORT says? --port names another, and '$PORT' needs quotes in a command, or your shell puts nothing there`,
+        `nothing answers at ${hosts.map((one) => formatUrl(scheme, one, port)).join(' or ')}. Does it listen on the port that PORT says? --port names another, and '$PORT' needs quotes in a command, or your shell puts nothing there`,
     );
-    /** A program that stops answering at its URL may have a new address. */
+    const publish = (at: string) =>
+      fields.url ?? formatUrl(scheme, fields.address ?? at, fields.port ?? port);
+    /** A program that stops answering at its host may have a new address. */
     const move = async () => {
-      if (isLoopback(url) || (await answers(url))) return false;
-      const now = await urlAmong(await resolveAddresses(registry), port);
-      if (!registering.current || now === undefined || now === url || isLoopback(now)) return false;
-      await registering.current.update({ url: now });
-      say(`${name} has moved from ${url} to ${now}, because the address of this host has changed`);
-      url = now;
+      if (isLoopback(host) || (await findHost([host], port))) return false;
+      const now = await findHost(listHosts(await resolveAddresses(registry), fields), port);
+      if (!registering.current || now === undefined || now === host || isLoopback(now)) return false;
+      if (publish(now) !== publish(host)) {
+        await registering.current.update({ url: publish(now) });
+        say(
+          `${name} has moved from ${publish(host)} to ${publish(now)}, because the address of this host has changed`,
+        );
+      }
+      host = now;
       return true;
     };
-    const isWell = () => isHealthy(url, healthPath).catch(() => false);
-    const health = async () =>
-      (await isWell()) || ((await move()) && (await isWell())) ? 'passing' : 'critical';
+    const { check = { tcp: true }, health = 'passing', ttl, ...description } = fields;
+    const probe = createHealthCheck(check as Check, async () => formatUrl(scheme, host, port));
     registering.current = await registry.muster.services.register({
+      ...description,
       name,
-      url,
-      tags,
-      health,
+      url: publish(host),
+      ...(id !== undefined && { id }),
+      ...(ttl !== undefined && { ttl: ttlSeconds * 1000 }),
+      ...(check.interval !== undefined && { healthInterval: check.interval as `${number}s` }),
+      health: async () => {
+        let probed = await probe();
+        if (probed === 'critical' && (await move())) probed = await probe();
+        return probed === 'passing' ? health : probed;
+      },
       shutdown: false,
       signal,
     });
-    say(`${registering.current.id} is registered at ${url}`);
+    say(`${registering.current.id} is registered at ${publish(host)}`);
   };
   registering.settled = go().catch(async (error: Error) => {
     if (signal.aborted) return;
@@ -251,15 +209,6 @@ async function until<T>(
   } finally {
     clearTimeout(timer);
   }
-}
-
-async function isHealthy(url: string, path: string | undefined): Promise<boolean> {
-  if (path === undefined) return answers(url);
-  const asked = new URL(path, url);
-  const tls = asked.protocol === 'https:' ? {} : undefined;
-  const host = asked.hostname.replace(/^\[|\]$/g, '');
-  const target = { host, port: parseUrlPort(asked.href) as number, tls, timeoutMs: HEALTH_TIMEOUT_MS };
-  return (await probeHttp(target, asked.pathname + asked.search)).health === 'passing';
 }
 
 /** Resolves when callers have turned to others. The program stays registered until it has ended. */

@@ -1,35 +1,42 @@
 /** `musterd url NAME`: prints the URL of a healthy instance, for shell scripts. */
 
-import { parseArgs } from 'node:util';
-import { pickByWeight } from '@muster/base';
-import { isInstanceUrl, isServing } from '@muster/contract';
+import { LOOKUP_FLAGS, readFieldFlags } from '@muster/cli/service-flags';
+import {
+  INSTANCE_FILTERS,
+  type InstanceFilter,
+  isInstanceUrl,
+  NAME_FIELDS,
+  pickServing,
+} from '@muster/contract';
 import { MusterError } from '@muster/sdk';
 import { Failure } from './failure.ts';
 import {
   checkPermission,
-  checkServiceName,
   firstServices,
   openRegistry,
-  parsedBy,
-  REGISTRY_FLAGS,
+  parseCommand,
   refusalText,
 } from './registry-client.ts';
 
-const USAGE = 'musterd url NAME [--user NAME]';
-const HELP = 'Prints the URL of a healthy instance of service NAME.';
+const COMMAND = {
+  name: 'musterd url',
+  usage: 'NAME [FLAGS]',
+  summary: 'Prints the URL of a healthy instance of service NAME.',
+  flags: LOOKUP_FLAGS,
+};
 const TIMEOUT_MS = 5_000;
 const NAMES_SHOWN = 10;
 
 export async function url(args: readonly string[]): Promise<void> {
-  const { values, positionals } = parsedBy(USAGE, HELP, () =>
-    parseArgs({ args: [...args], options: REGISTRY_FLAGS, allowPositionals: true }),
-  );
-  const [name, ...rest] = positionals;
-  if (!name || rest.length > 0) throw new Failure(`expected the name of a service: ${USAGE}`, 2);
-  checkServiceName(name);
+  const { name, flags, scope, filter } = parseCommand(COMMAND, args, (name, flags) => ({
+    name,
+    flags,
+    scope: readFieldFlags({ namespace: NAME_FIELDS.namespace }, flags),
+    filter: readFieldFlags(INSTANCE_FILTERS, flags) as InstanceFilter,
+  }));
   // Silence the SDK's warnings: this command reports errors itself.
   const logger = { info() {}, warn() {} };
-  const { members: found, foreign, notice, muster } = await openRegistry(values, { logger });
+  const { members: found, foreign, notice, muster } = await openRegistry(flags, { ...scope, logger });
   const members = found();
   if (notice) process.stderr.write(`${notice}\n`);
   try {
@@ -37,11 +44,13 @@ export async function url(args: readonly string[]): Promise<void> {
     if (elsewhere) throw new Failure(elsewhere);
     // Probe first: this fails with a reason where `discover` would keep waiting.
     await checkPermission(muster, name, 'read', TIMEOUT_MS);
-    const view = await muster.services.discover(name, { signal: AbortSignal.timeout(TIMEOUT_MS) });
+    const view = await muster.services.discover(name, { ...filter, signal: AbortSignal.timeout(TIMEOUT_MS) });
     // The URL is untrusted and will end up in a command line.
-    const healthy = view.instances.filter((one) => isServing(one) && isInstanceUrl(one.url ?? ''));
-    const chosen = pickByWeight(healthy, Math.random());
+    const safe = view.instances.filter((one) => isInstanceUrl(one.url ?? ''));
+    const chosen = pickServing(safe, filter, Math.random());
     if (chosen === undefined) {
+      if (view.all.length === 0 && Object.keys(filter).length > 0)
+        throw new Failure(`no instance of ${name} at ${members.join(', ')} passes the filters`);
       const others = view.all.length === 0 ? await firstServices(muster, TIMEOUT_MS) : [];
       throw new Failure(describeNoInstance(name, view.all.length, members, others));
     }

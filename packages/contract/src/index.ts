@@ -50,7 +50,20 @@ export {
   shownInstance,
   withMembers,
 } from './instance-document.ts';
-export * from './instance-schema.ts';
+export { formatVariable, parseFieldTexts, REGISTRATION_FIELDS, readVariables } from './instance-flags.ts';
+export {
+  CARET_RANGE,
+  checkValue,
+  checkValues,
+  type Field,
+  FieldError,
+  type Fields,
+  INSTANCE_FIELDS,
+  INSTANCE_FILTERS,
+  NAME_FIELDS,
+  parseRegistration,
+  type Registration,
+} from './instance-schema.ts';
 export { countParts, hasInexactNumber, JSON_PARTS_MAX, LONG_JSON_NAME, passedBound } from './json-bounds.ts';
 export { fromBase64, idFromHex, idToHex, leaseIdFromHex, toBase64, toBase64Url } from './json-codec.ts';
 export { jsonDifferences } from './json-differences.ts';
@@ -70,7 +83,7 @@ export {
   serviceOfPrefix,
   servicesPrefix,
 } from './service-keys.ts';
-export { instanceIdentity, isServing, REGISTRATION_TTL_MS } from './serving.ts';
+export { instanceIdentity, isServing, pickServing, REGISTRATION_TTL_MS } from './serving.ts';
 
 export {
   CALLER_RETURN_MS,

@@ -12,14 +12,15 @@ import { leaseIdFromHex } from './json-codec.ts';
 import { parseUrl } from './parse-url.ts';
 import { INSTANCE_HEALTHS, INSTANCE_STATUSES, type InstanceFilter, type InstancePut } from './resources.ts';
 import { isInstanceId, isNamespace, isServiceName } from './service-keys.ts';
+import { REGISTRATION_TTL_MS } from './serving.ts';
 
 /** A field or a filter. */
 export type Field = {
   /** How a flag or a variable spells the value. The items of `words` contain no commas. */
-  readonly type: 'text' | 'number' | 'boolean' | 'list' | 'words' | 'map';
+  readonly type: 'text' | 'number' | 'boolean' | 'list' | 'words' | 'map' | 'check';
   /** The name of its flag, if that is not the field's. */
   readonly flag?: string;
-  /** A sentence for `--help` and the reference. A field without one has no flag. */
+  /** A sentence for `--help` and the reference. */
   readonly help?: string;
   /** Completes the sentence "expected …". */
   readonly expected: string;
@@ -28,7 +29,7 @@ export type Field = {
 
 export type Fields = Readonly<Record<string, Field>>;
 
-const TTL_SECONDS = { least: 2, most: 86_400, usual: 15 };
+const TTL_SECONDS = { least: 2, most: 86_400, usual: REGISTRATION_TTL_MS / 1000 };
 const CHECK_MEMBERS = ['http', 'tcp', 'grpc', 'port', 'tls', 'interval', 'timeout', 'failures', 'passes'];
 const NAME_RULE = 'that begins with a letter or a digit and has up to';
 /** One comparator only, so that a client cannot choose a range that is costly to compile or to test. */
@@ -110,7 +111,7 @@ export const INSTANCE_FIELDS = {
     help: 'Register without a lease, so that the instance never expires.',
   },
   check: {
-    type: 'map',
+    type: 'check',
     expected: `a check with members out of ${CHECK_MEMBERS.join(', ')}`,
     accepts: (check) => isMap(check) && Object.keys(check).every((name) => CHECK_MEMBERS.includes(name)),
     help: 'A health check, such as http=/healthz,interval=5s or tcp or grpc.',

@@ -1,4 +1,5 @@
-import type { Instance } from './resources.ts';
+import { pickByWeight } from '@muster/base';
+import type { Instance, InstanceFilter } from './resources.ts';
 
 type Deciding = Partial<Pick<Instance, 'status' | 'health' | 'weight' | 'url' | 'address' | 'port'>>;
 
@@ -11,9 +12,24 @@ export function isServing({ status, health, weight = 1, url, address, port }: De
   return status === 'up' && health !== 'critical' && weight > 0 && isReachable;
 }
 
+/**
+ * Picks by weight among the instances that have passed `filter` and get calls. A filter by status takes the place of
+ * `up`. `draw` is a random number from 0 to 1.
+ */
+export function pickServing<T extends Instance>(
+  instances: readonly T[],
+  filter: InstanceFilter,
+  draw: number,
+): T | undefined {
+  return pickByWeight(
+    instances.filter((one) => isServing(filter.status ? { ...one, status: 'up' } : one)),
+    draw,
+  );
+}
+
 /** The result is unique because neither part can contain a slash. */
 export const instanceIdentity = ({ service, id }: { readonly service: string; readonly id: string }) =>
   `${service}/${id}`;
 
-/** The ttl of the SDK's registrations, unless they give one. */
+/** The ttl of a registration that gives none. */
 export const REGISTRATION_TTL_MS = 15_000;

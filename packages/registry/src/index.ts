@@ -17,6 +17,7 @@ export {
   decodeInstance,
   type InstanceId,
   instanceKey,
+  instanceMatcher,
   overrideKey,
   serviceSpan,
 } from './store/instances.ts';

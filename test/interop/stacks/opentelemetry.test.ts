@@ -63,7 +63,7 @@ const CALLER = `
     await muster.kv.get('greeting');
     const view = await muster.services.discover(run);
     view.on('change', () => heard.resolve(tracer.startSpan(run + ' listener').end()));
-    await muster.services.register({ name: run, id: 'own', url, ttl: '2s', check: { http: '/healthz', every: '20ms' } });
+    await muster.services.register({ name: run, id: 'own', url, ttl: '2s', check: { http: '/healthz', interval: '20ms' } });
     await muster.lock(run, { ttl: '2s' });
   });
 

@@ -185,7 +185,7 @@ export function registrationSuite(startCluster: StartCluster): void {
     );
     await assert.rejects(
       muster.services.register({ name: 'x', url: 'http://x/', ttl: '10ms' }),
-      /ttl: expected at least 1000 ms/,
+      /ttl: expected a time from 2s to 24h/,
     );
   });
 

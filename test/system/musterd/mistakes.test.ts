@@ -134,8 +134,7 @@ describe('musterd', () => {
   it('refuses what cannot be the name of a service before the program starts', async () => {
     const expected = {
       how: 'exit code 2',
-      output:
-        '"my shop" cannot be the name of a service: expected letters, digits, dots, dashes and underscores, the first of them a letter or a digit, and at most 128\n',
+      output: `name: expected a service's name that begins with a letter or a digit and has up to 128 of those and '._-', got "my shop"\n`,
     };
     assert.deepEqual(await musterd('run', 'my shop', '--', 'echo', 'started'), expected);
     assert.deepEqual(await musterd('url', 'my shop'), expected);

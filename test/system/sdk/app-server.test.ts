@@ -133,7 +133,7 @@ test('an instance is asked how it is, and nothing that it answers is a reason to
     assert.equal(request.url, '/healthz');
     answer(response);
   }).listen(0);
-  const check = { http: '/healthz', every: '10ms' } as const;
+  const check = { http: '/healthz', interval: '10ms' } as const;
   await using _registration = await muster.services.register({ name: 'well', server, check });
   const view = await muster.services.discover('well');
   const is = (health: string) => until(view, () => view.all[0]?.health === health);
@@ -158,17 +158,17 @@ test('what would be taken for something else is refused, and what was expected i
   };
   const seconds = (option: string) =>
     new RegExp(`${option}: expected at least 100, .*milliseconds, got 5: for seconds write '5s'`);
-  await refused({ check: { http: '/h', every: 5 } }, seconds('every'));
-  await refused({ check: { http: '/h', every: 0 } }, /every: expected a time such as '5s', got 0/);
-  await refused({ health: () => 'passing', healthEvery: 5 }, seconds('healthEvery'));
+  await refused({ check: { http: '/h', interval: 5 } }, seconds('interval'));
+  await refused({ check: { http: '/h', interval: 0 } }, /interval: expected a time such as '5s', got 0/);
+  await refused({ health: () => 'passing', healthInterval: 5 }, seconds('healthInterval'));
   for (const option of ['drain', 'linger', 'finish'])
     await refused({ shutdown: { [option]: 5 } }, seconds(option));
-  await refused({ check: '/h' }, /check: expected a value such as \{ http: '.healthz'.*got "\/h"/);
-  await refused({ tags: 'blue' }, /tags: expected a value such as \['blue'\], got "blue"/);
-  await refused({ metadata: 'blue' }, /metadata: expected a value such as \{ team: 'blue' \}, got "blue"/);
+  await refused({ check: '/h' }, /check: expected a check with members out of http, .*got "\/h"/);
+  await refused({ tags: 'blue' }, /tags: expected a list such as \['blue'\].*, got "blue"/);
+  await refused({ metadata: 'blue' }, /metadata: expected .* such as team=blue.*, got "blue"/);
 
   await using odd = await muster.services.register({ name: 'odd', url: 'http://127.0.0.1:1' });
-  await assert.rejects(odd.update({ tags: 'blue' as unknown as string[] }), /update: tags: expected/);
+  await assert.rejects(odd.update({ tags: 'blue' as unknown as string[] }), /tags: expected a list/);
   const from = 5 as unknown as string;
   assert.throws(() => muster.watch('app/', { from }), /expected a cursor from a watch, got 5/);
 });

@@ -31,7 +31,7 @@ async function checked(t: TestContext, where: Partial<RegisterOptions>, check: C
   const muster = connect({ endpoints: `127.0.0.1:${registry.port}`, logger });
   t.after(() => muster.close());
   const name = `checked-${count++}`;
-  await muster.services.register({ ...where, name, check: { ...check, every: '20ms' }, shutdown: false });
+  await muster.services.register({ ...where, name, check: { ...check, interval: '20ms' }, shutdown: false });
   const view = await muster.services.discover(name);
   const is = (health: string, reason = /^/) =>
     until(() => view.all[0]?.health === health && reason.test(warnings.at(-1) ?? ''));
@@ -116,7 +116,13 @@ test('a TCP check follows a port, however the instance names it', async (t) => {
 
 test('a check that cannot work is refused', async (t) => {
   for (const check of [{}, { tcp: 6379 }, { grpc: false }, { http: true }, { http: '/', tcp: true }])
-    await assert.rejects(checked(t, { url: 'http://a/' }, check as Check), /check: expected a value such as/);
-  await assert.rejects(checked(t, { url: 'redis://a' }, { tcp: true }), /a url with a host and a port/);
-  await assert.rejects(checked(t, {}, { tcp: true }), /expected server, url, or address and port/);
+    await assert.rejects(
+      checked(t, { url: 'http://a/' }, check as Check),
+      /check(\.\w+)?: expected (exactly one|true|a path)/,
+    );
+  await assert.rejects(
+    checked(t, { url: 'redis://a' }, { tcp: true }),
+    /expected a host and a port to probe/,
+  );
+  await assert.rejects(checked(t, {}, { tcp: true }), /give address and port, or a url with both/);
 });

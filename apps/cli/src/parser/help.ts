@@ -13,8 +13,8 @@ export function helpText(root: Group, path: readonly string[], command: Command,
     `USAGE:\n\t${usage}\n`,
     ...(isGroup(command) ? [commandList(command)] : []),
     ...(!isGroup(command) && command.description ? [`DESCRIPTION:\n${wrapped(command.description)}\n`] : []),
-    `OPTIONS:\n${flagLines({ ...(isGroup(command) ? {} : command.flags), ...(path.length === 0 ? globals : {}) }, name)}`,
-    ...(path.length === 0 ? [] : [`GLOBAL OPTIONS:\n${flagLines(globals, undefined)}`]),
+    `OPTIONS:\n${formatFlags({ ...(isGroup(command) ? {} : command.flags), ...(path.length === 0 ? globals : {}) }, name)}`,
+    ...(path.length === 0 ? [] : [`GLOBAL OPTIONS:\n${formatFlags(globals)}`]),
   ];
   return sections.join('\n');
 }
@@ -28,18 +28,18 @@ function commandList(group: Group): string {
   return `COMMANDS:\n${aligned(rows.map(([left, right]) => [`\t${left}`, right]))}`;
 }
 
-function flagLines(flags: Flags, helpOf: string | undefined): string {
+export function formatFlags(flags: Flags, command?: string): string {
   const rows = Object.entries(flags).map(([name, flag]) => [flagLabel(name, flag), flagHelp(flag)] as const);
-  if (helpOf !== undefined) rows.push(['  -h, --help[=false]', `help for ${helpOf}`]);
+  if (command !== undefined) rows.push(['  -h, --help[=false]', `help for ${command}`]);
   return aligned(rows.sort(([a], [b]) => (a.slice(6) < b.slice(6) ? -1 : 1)));
 }
 
 function flagLabel(name: string, flag: Flag): string {
   const start = flag.short ? `  -${flag.short}, --${name}` : `      --${name}`;
-  if (flag.kind === 'bool') return `${start}[=${flag.fallback}]`;
-  if (flag.kind === 'string') return `${start}="${flag.fallback}"`;
+  if (flag.kind === 'bool') return `${start}[=${flag.fallback ?? false}]`;
+  if (flag.kind === 'string') return `${start}="${flag.fallback ?? ''}"`;
   if (flag.kind === 'duration') return `${start}=${(flag.fallback as { text: string }).text}`;
-  if (flag.kind === 'strings') return `${start}=[${(flag.fallback as readonly string[]).join(',')}]`;
+  if (flag.kind === 'strings') return `${start}=[${flag.fallback ?? ''}]`;
   return `${start}=${flag.fallback}`;
 }
 

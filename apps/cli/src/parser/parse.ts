@@ -2,7 +2,7 @@ import { nearest } from '@muster/base';
 import { BadValue } from '@muster/daemon/flag-values';
 import { bool, type Flag, type Flags } from '../flags/flag.ts';
 import { Exit, Failure } from '../process/failure.ts';
-import { type Command, type Group, isGroup, type Verb } from './command.ts';
+import { type Command, isGroup, type Verb } from './command.ts';
 
 type Parsed = {
   /** Names from below the root to the command. */
@@ -23,14 +23,14 @@ const HELP: Flags = { help: bool('print this', false, { short: 'h' }) };
  * Reads a command line as Go's pflag does: flags and arguments in any order, `--flag=value` and `--flag value`, `-w=x`,
  * `-wx` and `-w x`, joined letters, a bare boolean is true and takes its value only after `=`, `--` ends the flags.
  */
-export function parseLine(root: Group, globals: Flags, argv: readonly string[]): Parsed {
+export function parseLine(root: Command, globals: Flags, argv: readonly string[]): Parsed {
   return new LineParser(root, globals, argv).parse();
 }
 
 class LineParser {
   readonly #globals: Flags;
   readonly #argv: readonly string[];
-  readonly #root: Group;
+  readonly #root: Command;
   readonly #texts = new Map<string, unknown>();
   readonly #path: string[] = [];
   readonly #args: string[] = [];
@@ -38,7 +38,7 @@ class LineParser {
   #at = 0;
   #dashAt: number | undefined;
 
-  constructor(root: Group, globals: Flags, argv: readonly string[]) {
+  constructor(root: Command, globals: Flags, argv: readonly string[]) {
     this.#root = root;
     this.#command = root;
     this.#globals = globals;

@@ -1,6 +1,7 @@
 /** Parses arguments by the rules of Go's flag package, and environment variables by etcd's. */
 
 import { nearest } from '@muster/base';
+import { formatVariable, REGISTRATION_FIELDS } from '@muster/contract';
 import { misused, parseValue, scanArguments } from '@muster/daemon/command-line';
 import { BadBoolean, parseBoolean } from '@muster/daemon/flag-values';
 import { StartRefused } from '@muster/http-server/start-refused';
@@ -146,6 +147,7 @@ const FOREIGN_VARIABLES: ReadonlySet<string> = new Set([
   'MUSTER_CACERT',
   'MUSTER_CERT',
   'MUSTER_KEY',
+  ...Object.entries(REGISTRATION_FIELDS).map(([name, field]) => formatVariable(name, field)),
 ]);
 /** The values of such variables are not logged. */
 const SECRET = /PASSWORD|SECRET|TOKEN|KEY/;

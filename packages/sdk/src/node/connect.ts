@@ -30,6 +30,7 @@ import { interruptible, onWorkerDisconnect } from './process/shutdown-hooks.ts';
 import { detached } from './process/trace-context.ts';
 import { createProcessLocks } from './process-locks.ts';
 import { createRegister, type RegisterOptions } from './registration/register.ts';
+import { withLocation } from './registration/register-options.ts';
 import { intervalMs } from './registration/validation.ts';
 import { explainFailure } from './transport/network-errors.ts';
 import { createUndiciTransport } from './transport/undici-transport.ts';
@@ -60,12 +61,13 @@ export type ConnectOptions = CommonOptions & {
 /**
  * Creates a client for Node. It returns at once and connects on first use. Without `endpoints`, it finds the registry
  * through the environment or the project's `musterd`, and takes credentials from the environment. With `endpoints` it
- * ignores the environment, so that a password never goes to an unintended server.
+ * reads only MUSTER_NAMESPACE and MUSTER_ZONE, so that a password never goes to an unintended server.
  */
-export function connect(options: ConnectOptions = {}): Client {
-  if (typeof options === 'string') {
-    throw new MusterError('BAD_REQUEST', `expected connect({ endpoints: '${options}' }), got a string`);
+export function connect(given: ConnectOptions = {}): Client {
+  if (typeof given === 'string') {
+    throw new MusterError('BAD_REQUEST', `expected connect({ endpoints: '${given}' }), got a string`);
   }
+  const options = withLocation(given);
   const { zone, instanceTls, cacheFile, ...common } = options;
   checkConnectOptions(options, { zone: 1, instanceTls: 1, cacheFile: 1 });
   const { logger = CONSOLE, clientName: self = programName(), namespace } = options;

@@ -16,7 +16,7 @@ import { checkOptions, omitUndefined } from '../core/options.ts';
 import { type Codec, chooseCodec, type RawValue } from '../kv/codec.ts';
 import type { Entry } from '../kv/entry.ts';
 import type { WatchClient } from '../modular/watch-client.ts';
-import type { DiscoverOptions, Instance } from '../services/service-view.ts';
+import { type DiscoverOptions, FILTER_OPTIONS, type Instance } from '../services/service-view.ts';
 import type { TokenAuth, TokenFunction } from '../transport/tokens.ts';
 import { CLIENT_PARTS } from '../watch/client-parts.ts';
 import { type LiveResult, LiveStore, LOADING, type Open } from './live-store.ts';
@@ -101,9 +101,9 @@ export type ServiceResult = LiveResult<readonly Instance[]> & {
  * `BAD_REQUEST` on an unknown option.
  */
 export function useService(name: string | null | undefined, options: ServiceOptions = {}): ServiceResult {
-  checkOptions('useService', options, { status: 1, zone: 1, tag: 1, version: 1, calls: 1 });
-  const { status, zone, tag, version, calls } = options;
-  const filter = omitUndefined({ status, zone, tag, version, calls });
+  checkOptions('useService', options, { ...FILTER_OPTIONS, calls: 1 });
+  const { status, health, zone, version, tag, metadata, calls } = options;
+  const filter = omitUndefined({ status, health, zone, version, tag, metadata, calls });
   const id = name === null || name === undefined ? undefined : JSON.stringify([name, filter]);
   const result = useLive(id, serviceSource(name as string, filter));
   return useMemo(() => ({ ...result, data: result.data?.instances, all: result.data?.all }), [result]);

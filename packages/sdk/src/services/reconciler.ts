@@ -63,7 +63,7 @@ export type Desired = {
   readonly document: InstanceDocument;
   readonly health?: () => Health | Promise<Health>;
   /** Default: a third of the ttl. */
-  readonly healthEveryMs?: number;
+  readonly healthIntervalMs?: number;
 };
 
 type Waiter = { readonly version: number; readonly done: Deferred<void> };
@@ -76,6 +76,8 @@ export class Reconciler {
   lastError: MusterError | undefined;
   /** Resolves when the registry has accepted or denied the watch of the key, or the instance has left. */
   readonly watched: Deferred<void> = deferred();
+  /** Whether leaving keeps the instance in the registry. */
+  protected isKept: boolean;
   readonly #options: RegistrarOptions;
   readonly #session: RegistrationSession;
   readonly #listeners = new Listeners<RegistrationEvent>();
@@ -97,14 +99,16 @@ export class Reconciler {
     this.name = desired.name;
     this.id = desired.id;
     this.#options = options;
-    const newLeaseId = () => idToHex(options.randomId());
+    const isPermanent = (this.isKept = desired.document.permanent === true);
+    const newLeaseId = () => (isPermanent ? '0' : idToHex(options.randomId()));
+    if (isPermanent) this.watched.resolve();
     this.#session = new RegistrationSession({ ...desired, prng: options.prng, newLeaseId });
     const start = () => {
       if (this.#session.version === 0) this.#handle({ type: 'change', part: {} });
     };
     if (desired.health) {
       // The first put waits briefly for the first check, which usually saves a second one.
-      this.#checkHealth(desired.health, desired.ttlSeconds * 1000, desired.healthEveryMs);
+      this.#checkHealth(desired.health, desired.ttlSeconds * 1000, desired.healthIntervalMs);
       this.#firstTimer = options.clock.schedule(FIRST_HEALTH_MS, start);
     } else start();
   }
@@ -172,7 +176,10 @@ export class Reconciler {
       case 'settle':
         return this.#settle(action.version, action.error);
       case 'state':
-        return this.#announce(action.state, action.cause);
+        return this.#announce(
+          action.state,
+          this.isKept && this.#left ? 'left in the registry' : action.cause,
+        );
     }
   }
 
@@ -218,12 +225,14 @@ export class Reconciler {
       outcome = { type: 'put-failed', error };
     }
     // The watch begins after the first put, so that its socket can take over that connection.
-    if (!this.#left) this.#watch ??= this.#watchOwnKey();
+    // A permanent instance that an operator has removed is not restored.
+    if (!this.#left && !body.permanent) this.#watch ??= this.#watchOwnKey();
     this.#handle(outcome);
   }
 
   async #delete(timeoutMs: number): Promise<void> {
     this.#noMorePuts.abort();
+    if (this.isKept) return this.#handle({ type: 'delete-done' });
     try {
       await this.#options.restClient.call(
         {

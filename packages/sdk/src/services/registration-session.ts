@@ -186,7 +186,8 @@ export class RegistrationSession {
     this.#sent = { ...this.#sent, ...this.#unsent };
     this.#unsent = {};
     this.#put = { version: this.#version, leaseId, sentAtMs: this.#nowMs };
-    this.#actions.push({ type: 'put', body: { ...this.desired, ttl: this.#options.ttlSeconds, leaseId } });
+    const lease = !this.#document.permanent && { ttl: this.#options.ttlSeconds, leaseId };
+    this.#actions.push({ type: 'put', body: { ...this.desired, ...lease } });
   }
 
   #takePut(): Put {
@@ -204,7 +205,7 @@ export class RegistrationSession {
     this.#putRev = Math.max(this.#putRev, rev);
     // The lease was lost in the meantime, and a put with the new lease is already due.
     if (leaseId !== this.leaseId) return;
-    this.#actions.push({ type: 'keep-lease', leaseId, ttlMs, sentAtMs });
+    if (!this.#document.permanent) this.#actions.push({ type: 'keep-lease', leaseId, ttlMs, sentAtMs });
     if (this.#missingRev > this.#putRev) return this.#repair('its key was deleted');
     if (this.#overwrittenRev > this.#putRev) return this.#repair('its key was overwritten');
     this.#confirmedAtMs = this.#nowMs;
@@ -318,7 +319,7 @@ export class RegistrationSession {
   }
 
   #end(error: MusterError | undefined): void {
-    const expires = `not deregistered, its lease will end it within ${this.#options.ttlSeconds} s`;
+    const expires = `not deregistered${this.#document.permanent ? '' : `, its lease will end it within ${this.#options.ttlSeconds} s`}`;
     this.#enter('gone', error ? `${expires}: ${error.message}` : 'deregistered');
     this.#actions.push({ type: 'settle', version: this.#version, error: closedError('the registration') });
   }

@@ -1,6 +1,6 @@
 import { type Clock, type Deferred, deferred } from '@muster/base';
 import {
-  type InstanceStatus,
+  type InstanceFilter,
   instanceIdentity,
   type ServiceEvent,
   type Instance as WireInstance,
@@ -20,17 +20,10 @@ import type { SessionBatch, SessionStatus } from '../watch/watch-session.ts';
  */
 export type Instance = WireInstance & { readonly suspect?: true };
 
-export type InstanceFilter = {
-  readonly status?: readonly InstanceStatus[];
-  readonly zone?: string;
-  /** An instance must have all of these tags. */
-  readonly tag?: readonly string[];
-  /**
-   * An exact version, or a caret range as in npm, such as `^2.1`. `^0.2` excludes 0.3, and both exclude prereleases such as
-   * `2.1.0-rc1`. Other ranges are refused.
-   */
-  readonly version?: string;
-};
+export type { InstanceFilter };
+
+/** The names of the filters, for `checkOptions`. */
+export const FILTER_OPTIONS = { status: 1, health: 1, zone: 1, version: 1, tag: 1, metadata: 1 } as const;
 
 export type DiscoverOptions = InstanceFilter & {
   /**
@@ -90,7 +83,7 @@ export async function discover(
   options: ServiceViewOptions,
 ): Promise<InternalView> {
   checkName(name);
-  checkOptions('discover', wanted, { status: 1, zone: 1, tag: 1, version: 1, calls: 1, signal: 1 });
+  checkOptions('discover', wanted, { ...FILTER_OPTIONS, calls: 1, signal: 1 });
   const { signal, ...filter } = wanted;
   const view = new LiveServiceView(name, filter, options);
   try {

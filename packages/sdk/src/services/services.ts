@@ -1,12 +1,12 @@
 import { type Timer, waitAtMost } from '@muster/base';
-import { type InstancePut, idToHex } from '@muster/contract';
+import { type HealthCheck, idToHex } from '@muster/contract';
 import { abortable } from '../core/abort.ts';
 import { type Duration, durationMs } from '../core/duration.ts';
 import { MusterError } from '../core/errors.ts';
 import type { Off } from '../core/events.ts';
 import type { FirstReads } from '../core/first-reads.ts';
 import { DEREGISTER_TIMEOUT_MS, LEAVE_WAIT_MS, REGISTRATION_TTL_MS, WAIT_WARN_MS } from '../core/limits.ts';
-import { checkEvent, checkOptions, checkWatchable, omitUndefined } from '../core/options.ts';
+import { checkEvent, checkOptions, checkWatchable } from '../core/options.ts';
 import { ttlSeconds } from '../leases/leases.ts';
 import type { Connection } from '../transport/connection.ts';
 import { CONSOLE, type SlowCallWarnings } from '../transport/slow-call-warnings.ts';
@@ -17,7 +17,7 @@ import {
   type RegistrarOptions,
   type RegistrationEvent,
 } from './reconciler.ts';
-import type { RegistrationState } from './registration-session.ts';
+import type { InstanceDocument, RegistrationState } from './registration-session.ts';
 import {
   checkName,
   type DiscoverOptions,
@@ -26,18 +26,11 @@ import {
   type ServiceView,
 } from './service-view.ts';
 
-/** The fields of an instance that `update` can change. */
-export type InstanceDescription = {
-  readonly url?: string;
-  readonly address?: string;
-  readonly port?: number;
-  readonly version?: string;
-  readonly zone?: string;
-  readonly weight?: number;
+/** The fields of an instance that `update` can change. The default `status` is `up`, and the default `weight` is 1. */
+export type InstanceDescription = Readonly<
+  Omit<InstanceDocument, 'tags' | 'health' | 'permanent' | 'check'>
+> & {
   readonly tags?: readonly string[];
-  readonly metadata?: Readonly<Record<string, string>>;
-  /** Default: `up`. */
-  readonly status?: 'starting' | 'up' | 'draining' | 'down' | 'maintenance';
 };
 
 /** Give either `url`, or `address` and `port`. */
@@ -46,15 +39,22 @@ export type RegisterOptions = InstanceDescription & {
   readonly name: string;
   /** Names this instance within its service. Default: chosen at random. */
   readonly id?: string;
-  /** How long the registry keeps the instance without a renewal, in whole seconds and at least 1 s. Default: 15 s. */
+  /** How long the registry keeps the instance without a renewal, from 2 s to 24 h. Default: 15 s. */
   readonly ttl?: Duration;
   /**
-   * Called periodically; the result is published when it changes. If it throws or takes longer than the ttl, the health
+   * Registers without a lease. The instance outlasts the client and the process, until the registration is drained or
+   * closed, or an operator removes it. Give it an `id`, so that the next start replaces it.
+   */
+  readonly permanent?: boolean;
+  /** A health check that the registry runs. */
+  readonly check?: HealthCheck;
+  /**
+   * A function is called periodically; the result is published when it changes. If it throws or takes longer than the ttl, the health
    * is `critical`. The instance is `starting` until the first result.
    */
-  readonly health?: () => Health | Promise<Health>;
+  readonly health?: Health | (() => Health | Promise<Health>);
   /** The time between health checks. Default: a third of the ttl. */
-  readonly healthEvery?: Duration;
+  readonly healthInterval?: Duration;
   /** Cancels the registration if it is not confirmed yet. Without a signal, `register` waits indefinitely. */
   readonly signal?: AbortSignal;
 };
@@ -64,7 +64,7 @@ export interface Registration extends AsyncDisposable {
   readonly name: string;
   readonly id: string;
   readonly state: RegistrationState;
-  /** The current lease. A lost lease is replaced by one with a new id. */
+  /** The current lease. A lost lease is replaced by one with a new id. A permanent instance has the lease `0`. */
   readonly leaseId: string;
   readonly lastError: MusterError | undefined;
   /** Resolves when the registry has confirmed the change. */
@@ -122,6 +122,7 @@ const DESCRIPTION = {
   tags: 1,
   metadata: 1,
   status: 1,
+  load: 1,
 } as const;
 
 /** The option names, for `checkOptions`. */
@@ -130,8 +131,10 @@ export const REGISTER_OPTIONS = {
   name: 1,
   id: 1,
   ttl: 1,
+  permanent: 1,
+  check: 1,
   health: 1,
-  healthEvery: 1,
+  healthInterval: 1,
   signal: 1,
 } as const;
 
@@ -191,7 +194,7 @@ async function register(
   options: ServicesOptions,
   begun?: (registration: InternalRegistration) => void,
 ): Promise<InternalRegistration> {
-  const { name, id, ttl = REGISTRATION_TTL_MS, health, healthEvery, signal, ...description } = what;
+  const { name, id, ttl = REGISTRATION_TTL_MS, healthInterval, signal, ...description } = what;
   checkName(name);
   checkOptions('services.register', what, REGISTER_OPTIONS);
   if (what.url === undefined && (what.address === undefined || what.port === undefined)) {
@@ -205,8 +208,8 @@ async function register(
       id: id ?? `${name.slice(0, 119)}-${idToHex(options.randomId()).slice(-8)}`,
       ttlSeconds: ttlSeconds(ttl),
       document: { status: 'up', ...toDocument(description) },
-      ...(health && { health }),
-      ...(healthEvery && { healthEveryMs: durationMs(healthEvery, 'healthEvery') }),
+      ...(typeof what.health === 'function' && { health: what.health }),
+      ...(healthInterval && { healthIntervalMs: durationMs(healthInterval, 'healthInterval') }),
     },
     options,
   );
@@ -225,19 +228,13 @@ async function register(
   return registration;
 }
 
-function toDocument(what: InstanceDescription): Omit<InstancePut, 'ttl' | 'leaseId'> {
-  const { url, address, port, version, zone, weight, tags, metadata, status } = what;
-  return {
-    ...omitUndefined({ url, address, port, version, zone, weight, status }),
-    ...(tags !== undefined && { tags: [...tags] }),
-    ...(metadata !== undefined && { metadata: { ...metadata } }),
-  };
-}
+/** Copies the fields as they will be sent, without functions and `undefined`. */
+const toDocument = (fields: object): InstanceDocument => JSON.parse(JSON.stringify(fields));
 
 /** Adds the public methods of a registration to its reconciler. */
 class ReconciledRegistration extends Reconciler implements InternalRegistration {
   readonly #options: ServicesOptions;
-  readonly #close = () => this.close();
+  readonly #close = () => (this.isKept ? this.leave() : this.close());
   #leaving: Promise<void> | undefined;
   readonly #cut = new AbortController();
 
@@ -278,6 +275,8 @@ class ReconciledRegistration extends Reconciler implements InternalRegistration 
   async #leave(meanwhile?: (cut: AbortSignal) => Promise<void>): Promise<void> {
     const { clock, closers } = this.#options;
     const sinceMs = clock.nowMs();
+    // If a registration fails, the key may be that of an earlier one.
+    this.isKept &&= this.state === 'registering';
     await this.#mark();
     const leftMs = DEREGISTER_TIMEOUT_MS - (clock.nowMs() - sinceMs);
     await meanwhile?.(this.#cut.signal);

@@ -1,14 +1,7 @@
 /** `service apply` makes the permanent instances of a namespace what a file declares. */
 import { readFile } from 'node:fs/promises';
 import { text } from 'node:stream/consumers';
-import {
-  isLoopback,
-  isServing,
-  KvError,
-  NO_VERDICT,
-  type Registration,
-  shownInstance,
-} from '@muster/contract';
+import { isLoopback, isServing, KvError, NO_VERDICT, type Registration } from '@muster/contract';
 import { type InstanceId, instanceKey, loopbackWarning } from '@muster/registry';
 import type { Call, Run } from '../../parser/command.ts';
 import { listView } from '../../print/printer.ts';
@@ -18,9 +11,8 @@ import { pause } from '../../process/pause.ts';
 import { type Declarations, parseDeclarations } from './declarations.ts';
 import type { APPLY_FLAGS } from './definitions.ts';
 import { decodeInstanceDocument, type InstanceDocument } from './documents.ts';
-import { checkNamespace } from './names.ts';
 import { write } from './register.ts';
-import { read, warnWithoutProber } from './service.ts';
+import { read, readNamespace, warnWithoutProber } from './service.ts';
 
 type ApplyCall = Call<typeof APPLY_FLAGS>;
 
@@ -44,7 +36,6 @@ export const serviceApply: Run<typeof APPLY_FLAGS> = async (call) => {
     call.args,
     'service apply command needs a file as its argument, or - for standard input',
   );
-  checkNamespace(call.flags.namespace);
   if (call.flags.all && !call.flags.prune) throw badArgs('--all needs --prune');
   const source = await (file === '-' ? text(call.io.stdin) : readFile(file, 'utf8')).catch((error) => {
     throw new Failure(`cannot read ${file}: ${error.message}`);
@@ -70,14 +61,14 @@ async function apply(call: ApplyCall, declarations: Declarations): Promise<void>
 }
 
 async function plan(call: ApplyCall, declarations: Declarations): Promise<Step[]> {
-  const ns = call.flags.namespace;
+  const ns = readNamespace(call);
   const steps: Step[] = [];
   for (const [service, instances] of declarations)
     for (const [id, registration] of instances)
       steps.push({ name: { ns, service, id }, registration, result: 'not applied' });
   for (const service of call.flags.all ? [''] : declarations.keys()) {
     for (const surplus of (await read(call, service)).instances) {
-      if (!surplus.isPermanent || declarations.get(surplus.service)?.has(surplus.id)) continue;
+      if (!surplus.permanent || declarations.get(surplus.service)?.has(surplus.id)) continue;
       steps.push({
         name: { ns, service: surplus.service, id: surplus.id },
         surplus,
@@ -112,8 +103,7 @@ async function register(call: ApplyCall, step: Step): Promise<void> {
   step.result = created ? 'created' : written ? 'changed' : 'unchanged';
 }
 
-const getsCalls = (one: InstanceDocument | undefined): boolean =>
-  one !== undefined && isServing(shownInstance(one, one.kv));
+const getsCalls = (one: InstanceDocument | undefined): boolean => one !== undefined && isServing(one);
 
 /** Keeps the working instances of a service whose declared ones get no calls because of their checks, and then throws. */
 async function prune(call: ApplyCall, steps: readonly Step[]): Promise<void> {

@@ -1,30 +1,23 @@
-import { bool, int, string, strings } from '../../flags/flag.ts';
+import { INSTANCE_FILTERS, NAME_FIELDS, REGISTRATION_FIELDS } from '@muster/contract';
+import { createFieldFlags } from '../../flags/field-flags.ts';
+import { bool, string } from '../../flags/flag.ts';
 import { type Group, verb } from '../../parser/command.ts';
 
-const NAMESPACE = string('Namespace of the service', 'default');
-export const SERVICE_FLAGS = { namespace: NAMESPACE };
-export const DRAIN_FLAGS = {
-  namespace: NAMESPACE,
-  undo: bool('stop draining the instance'),
+const SERVICE_FLAGS = createFieldFlags({ namespace: NAME_FIELDS.namespace });
+export const LOOKUP_FLAGS = {
+  ...SERVICE_FLAGS,
+  ...createFieldFlags(INSTANCE_FILTERS, { hasVariables: false }),
 };
-
-export const REGISTER_FLAGS = {
-  namespace: NAMESPACE,
-  address: string('Host name or IP address at which the instance is reached'),
-  id: string('Id of the instance (default: a random one)'),
-  meta: strings('Metadata as name=value; may be repeated'),
-  port: int('Port at which the instance is reached'),
-  ttl: string('How long the registration outlives this command when it is killed', '15s'),
-};
+export const DRAIN_FLAGS = { ...SERVICE_FLAGS, undo: bool('stop draining the instance') };
 
 export const APPLY_FLAGS = {
-  namespace: NAMESPACE,
+  ...SERVICE_FLAGS,
   prune: bool("remove the permanent instances of the file's services that the file does not have"),
   all: bool('with --prune, also remove those of all other services in the namespace'),
 };
 
 export const EXPLAIN_FLAGS = {
-  namespace: NAMESPACE,
+  ...SERVICE_FLAGS,
   zone: string('Zone of the caller, as in connect({ zone })'),
 };
 
@@ -75,7 +68,7 @@ export const SERVICE: Group = {
     verb({
       name: 'list',
       summary: 'Lists the services and how many instances they have',
-      flags: SERVICE_FLAGS,
+      flags: LOOKUP_FLAGS,
       formats: FORMATS,
       load: async () => (await import('./service.ts')).serviceList,
     }),
@@ -83,18 +76,18 @@ export const SERVICE: Group = {
       name: 'pick',
       summary: 'Prints the address of an instance that can be called, chosen by weight',
       usage: '<service>',
-      flags: SERVICE_FLAGS,
+      flags: LOOKUP_FLAGS,
       formats: ['simple', 'json'],
       load: async () => (await import('./service.ts')).servicePick,
     }),
     verb({
       name: 'register',
       summary: 'Registers an instance until this command is stopped',
-      usage: '<service> --address <host> --port <port> [options]',
+      usage: '<service> (--url <url> | --address <host> --port <port>) [options]',
       description:
         'Prints the id of the instance once it is registered. Ctrl-C deregisters it; when this command is killed, ' +
-        'the instance expires after --ttl.',
-      flags: REGISTER_FLAGS,
+        'the instance expires after --ttl. With --permanent the command ends at once, and the instance stays.',
+      flags: createFieldFlags(REGISTRATION_FIELDS),
       formats: ['simple'],
       load: async () => (await import('./register.ts')).serviceRegister,
     }),
@@ -102,7 +95,7 @@ export const SERVICE: Group = {
       name: 'show',
       summary: 'Lists the instances of a service',
       usage: '<service>',
-      flags: SERVICE_FLAGS,
+      flags: LOOKUP_FLAGS,
       formats: FORMATS,
       load: async () => (await import('./service.ts')).serviceShow,
     }),
@@ -110,7 +103,7 @@ export const SERVICE: Group = {
       name: 'watch',
       summary: 'Prints each change of the instances of a service',
       usage: '<service>',
-      flags: SERVICE_FLAGS,
+      flags: LOOKUP_FLAGS,
       formats: ['simple', 'json'],
       load: async () => (await import('./service.ts')).serviceWatch,
     }),

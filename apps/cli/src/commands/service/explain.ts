@@ -1,25 +1,20 @@
 import { Balancer } from '@muster/calls/balancer';
-import { shownInstance } from '@muster/contract';
 import type { Call, Run } from '../../parser/command.ts';
 import { listView } from '../../print/printer.ts';
-import { Failure } from '../../process/failure.ts';
 import type { EXPLAIN_FLAGS } from './definitions.ts';
 import type { InstanceDocument } from './documents.ts';
-import { onlyService, read, toJson } from './service.ts';
+import { onlyService, readSome, toJson } from './service.ts';
 
 /** Uses a fresh balancer, so that the wording matches the SDK's `explain()`. */
 export const serviceExplain: Run<typeof EXPLAIN_FLAGS> = async (call: Call<typeof EXPLAIN_FLAGS>) => {
-  const service = onlyService(call.args, 'explain');
-  const { namespace, zone } = call.flags;
-  const documents = (await read(call, service)).instances;
-  if (documents.length === 0)
-    throw new Failure(`no instances of service ${service} in namespace ${namespace}`);
+  const { zone } = call.flags;
+  const documents = await readSome(call, onlyService(call.args, 'explain'));
   const balancer = new Balancer({
     clock: { nowMs: () => performance.now() },
     prng: { float: Math.random },
     zone: zone === '' ? undefined : zone,
   });
-  const { instances } = balancer.explain(documents.map((one) => shownInstance(one, one.kv)));
+  const { instances } = balancer.explain(documents);
   const rows = instances.map(({ instance, called, why }) => [instance.id, called ? 'yes' : 'no', why]);
   if (call.io.outIsTerminal)
     call.io.err(

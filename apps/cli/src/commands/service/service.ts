@@ -1,35 +1,64 @@
-import { pickByWeight } from '@muster/base';
-import { idToHex, isServing, servicesPrefix, shownInstance } from '@muster/contract';
+import {
+  checkValues,
+  DEFAULT_NAMESPACE,
+  INSTANCE_FILTERS,
+  type InstanceFilter,
+  NAME_FIELDS,
+  pickServing,
+  readVariables,
+  servicesPrefix,
+} from '@muster/contract';
 import { chained } from '@muster/etcd';
-import { noProberWarning } from '@muster/registry';
+import type { Event } from '@muster/kv';
+import { instanceMatcher, noProberWarning } from '@muster/registry';
 import { prefixRange } from '../../client/key-range.ts';
 import { watchMessages } from '../../client/watch-iterator.ts';
+import { readFieldFlags } from '../../flags/field-flags.ts';
+import type { Flags } from '../../flags/flag.ts';
 import type { Call, Run } from '../../parser/command.ts';
 import type { GoValue } from '../../print/go-text.ts';
 import { listView, rowText } from '../../print/printer.ts';
-import { badArgs, Failure } from '../../process/failure.ts';
-import type { SERVICE_FLAGS } from './definitions.ts';
+import { badArgs, Failure, onlyArg } from '../../process/failure.ts';
 import {
   decodeInstanceDocument,
   differences,
   type InstanceChange,
   type InstanceDocument,
-  type Snapshot,
-  toInstanceChange,
 } from './documents.ts';
 
-type ServiceCall = Call<typeof SERVICE_FLAGS>;
-
-export async function read(call: ServiceCall, service: string): Promise<Snapshot> {
-  const { namespace } = call.flags;
-  const range = prefixRange(servicesPrefix(namespace, service));
-  const { header, kvs } = await call.send((api, options) => api.range(range, options));
-  return { header, instances: kvs.flatMap((kv) => decodeInstanceDocument(kv, namespace) ?? []) };
+/** Returns the namespace that the flag or else the variable names. */
+export function readNamespace({ flags, io }: Call): string {
+  const fields = { namespace: NAME_FIELDS.namespace };
+  const given = readFieldFlags(fields, flags);
+  return (given.namespace ?? readVariables(fields, io.env, given).namespace ?? DEFAULT_NAMESPACE) as string;
 }
 
-export const serviceList: Run<typeof SERVICE_FLAGS> = async (call) => {
+const readFilter = (call: Call): InstanceFilter => readFieldFlags(INSTANCE_FILTERS, call.flags);
+
+/** Reads the instances of a service, or of all if `service` is empty. */
+export async function read(call: Call, service: string, filter: InstanceFilter = {}) {
+  const namespace = readNamespace(call);
+  const range = prefixRange(servicesPrefix(namespace, service));
+  const { header, kvs } = await call.send((api, options) => api.range(range, options));
+  const instances = kvs.flatMap((kv) => decodeInstanceDocument(kv, namespace) ?? []);
+  return { header, instances: instances.filter(instanceMatcher(filter)) };
+}
+
+/** Works like `read`, but fails if there are no instances. */
+export async function readSome(
+  call: Call,
+  service: string,
+  filter: InstanceFilter = {},
+): Promise<InstanceDocument[]> {
+  const { instances } = await read(call, service, filter);
+  if (instances.length > 0) return instances;
+  const passing = Object.keys(filter).length > 0 ? ' pass the filters' : '';
+  throw new Failure(`no instances of service ${service} in namespace ${readNamespace(call)}${passing}`);
+}
+
+export const serviceList: Run<Flags> = async (call) => {
   if (call.args.length > 0) throw badArgs('service list command accepts no arguments');
-  const { instances } = await read(call, '');
+  const { instances } = await read(call, '', readFilter(call));
   const names = [...new Set(instances.map((one) => one.service))];
   const hasChecks = instances.some((one) => one.check);
   const rows = names.map((name) => {
@@ -46,18 +75,14 @@ export const serviceList: Run<typeof SERVICE_FLAGS> = async (call) => {
 };
 
 /** Resolves with whether it has warned that no server runs the checks. */
-export async function warnWithoutProber(call: ServiceCall): Promise<boolean> {
+export async function warnWithoutProber(call: Call): Promise<boolean> {
   const warning = await call.send(noProberWarning);
   if (warning) call.io.err(`Warning: ${warning}\n`);
   return warning !== undefined;
 }
 
-export const serviceShow: Run<typeof SERVICE_FLAGS> = async (call) => {
-  const service = onlyService(call.args, 'show');
-  const { instances } = await read(call, service);
-  if (instances.length === 0) {
-    throw new Failure(`no instances of service ${service} in namespace ${call.flags.namespace}`);
-  }
+export const serviceShow: Run<Flags> = async (call) => {
+  const instances = await readSome(call, onlyService(call.args, 'show'), readFilter(call));
   const hasChecks = instances.some((one) => one.check);
   const rows = instances.map((one) => toCells(one, hasChecks));
   const json = () => instances.map(toJson);
@@ -67,48 +92,38 @@ export const serviceShow: Run<typeof SERVICE_FLAGS> = async (call) => {
 
 const COLUMNS = ['INSTANCE', 'ADDRESS', 'STATUS', 'HEALTH', 'ZONE', 'VERSION', 'LEASE'];
 
-/** Picks as the REST API does: by weight, among the instances that get calls. */
-export const servicePick: Run<typeof SERVICE_FLAGS> = async (call) => {
+export const servicePick: Run<Flags> = async (call) => {
   const service = onlyService(call.args, 'pick');
-  const candidates = (await read(call, service)).instances.filter((one) =>
-    isServing(shownInstance(one, one.kv)),
-  );
-  const picked = pickByWeight(candidates, Math.random());
-  if (!picked) {
+  const filter = readFilter(call);
+  const picked = pickServing((await read(call, service, filter)).instances, filter, Math.random());
+  if (!picked)
     throw new Failure(
-      `no instance of ${service} is up, not critical and has a URL or an address with a port`,
+      `no instance of ${service} is up, not critical, has a URL or an address with a port, and passes the filters`,
     );
-  }
-  await call.printer.print({ simple: () => [rowText([picked.address])], json: () => toJson(picked) });
+  await call.printer.print({ simple: () => [rowText([picked.location])], json: () => toJson(picked) });
 };
 
+const formatStatus = (one: InstanceDocument) => (one.malformed ? 'malformed' : one.status);
+
 function toCells(one: InstanceDocument, withCheck = one.check !== undefined): string[] {
-  const status = one.override?.status === undefined ? one.status : `${one.status} (override)`;
-  const lease = one.isPermanent ? 'permanent' : one.kv.lease === 0n ? 'none' : idToHex(one.kv.lease);
-  return [
-    one.id,
-    one.address,
-    status,
-    one.health,
-    one.zone,
-    one.version,
-    lease,
-    ...(withCheck ? [one.verdict?.reason ?? ''] : []),
-  ];
+  const status = one.override?.status === undefined ? formatStatus(one) : `${one.status} (override)`;
+  const lease = one.permanent ? 'permanent' : (one.leaseId ?? 'none');
+  const cells = [one.id, one.location, status, one.health, one.zone ?? '', one.version ?? '', lease];
+  return withCheck ? [...cells, one.verdict?.reason ?? ''] : cells;
 }
 
 export function toJson(one: InstanceDocument): GoValue {
-  const { service, id, address, status, health, zone, version, override, kv } = one;
+  const { service, id, health, zone = '', version = '', override, kv } = one;
   return {
     service,
     id,
-    address,
-    status,
+    address: one.location,
+    status: formatStatus(one),
     health,
     zone,
     version,
     override: override as GoValue | undefined,
-    permanent: one.isPermanent || undefined,
+    permanent: one.permanent,
     check: one.check,
     verdict: one.verdict,
     lease: kv.lease,
@@ -118,58 +133,52 @@ export function toJson(one: InstanceDocument): GoValue {
 }
 
 /** Prints the current instances as `added`, then each change. If a compaction overtakes it, it prints the difference. */
-export const serviceWatch: Run<typeof SERVICE_FLAGS> = async (call) => {
+export const serviceWatch: Run<Flags> = async (call) => {
   const service = onlyService(call.args, 'watch');
+  const [namespace, filter] = [readNamespace(call), readFilter(call)];
+  const matches = instanceMatcher(filter);
   const known = new Map<string, InstanceDocument>();
   const tell = async ({ change, instance }: InstanceChange): Promise<void> => {
-    const before = known.get(instance.id);
     if (change === 'removed') known.delete(instance.id);
     else known.set(instance.id, instance);
-    await print(call, { change, instance: change === 'removed' ? (before ?? instance) : instance });
+    const row = [change, ...toCells(instance)];
+    await call.printer.print({
+      simple: () => [rowText(row)],
+      json: () => ({ change, instance: toJson(instance) }),
+    });
   };
   for (let isFirst = true; !call.signal.aborted; isFirst = false) {
-    const { header, instances } = await read(call, service);
+    const { header, instances } = await read(call, service, filter);
     const head = ['CHANGE', ...COLUMNS, ...(instances.some((one) => one.check) ? ['CHECK'] : [])];
     if (isFirst && call.printer.format === 'simple') call.io.out(`${head.join(', ')}\n`);
     for (const change of differences(known, instances)) await tell(change);
-    for await (const change of changesAfter(call, service, header.revision ?? 0)) await tell(change);
+    for await (const { type, kv } of eventsAfter(
+      call,
+      servicesPrefix(namespace, service),
+      header.revision ?? 0,
+    )) {
+      const instance = decodeInstanceDocument(kv, namespace);
+      const before = instance && known.get(instance.id);
+      if (instance && type === 'put' && matches(instance))
+        await tell({ change: before ? 'changed' : 'added', instance });
+      else if (before) await tell({ change: 'removed', instance: before });
+    }
   }
 };
 
 /** Ends when the command is stopped or the history is compacted. */
-async function* changesAfter(
-  call: ServiceCall,
-  service: string,
-  revision: number,
-): AsyncGenerator<InstanceChange> {
-  const { namespace } = call.flags;
+async function* eventsAfter(call: Call, prefix: string, revision: number): AsyncGenerator<Event> {
   const { api } = await call.connect();
-  const request = {
-    ...prefixRange(servicesPrefix(namespace, service)),
-    startRevision: revision + 1,
-    prevKv: true,
-  };
+  const request = { ...prefixRange(prefix), startRevision: revision + 1 };
   for await (const message of watchMessages(api, request, call.signal, { requireLeader: 'lasting' })) {
     if (message.type === 'canceled' && message.compactRevision === 0)
       throw new Failure(`watch was canceled (${message.reason})`);
-    if (message.type !== 'events') continue;
-    for (const event of chained(message.batch.events)) {
-      const change = toInstanceChange(event, namespace);
-      if (change) yield change;
-    }
+    if (message.type === 'events') yield* chained(message.batch.events);
   }
 }
 
-async function print(call: ServiceCall, { change, instance }: InstanceChange): Promise<void> {
-  const row = [change, ...toCells(instance)];
-  await call.printer.print({
-    simple: () => [rowText(row)],
-    json: () => ({ change, instance: toJson(instance) }),
-  });
-}
-
 export function onlyService(args: readonly string[], action: string): string {
-  if (args.length !== 1 || !args[0])
-    throw badArgs(`service ${action} command needs a service as its argument`);
-  return args[0];
+  const name = onlyArg(args, `service ${action} command needs a service as its argument`);
+  checkValues(NAME_FIELDS, { name });
+  return name;
 }

@@ -4,7 +4,7 @@ import { dirname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { sleep } from '@muster/base';
 import type { Instance } from '@muster/calls';
-import { DEFAULT_NAMESPACE } from '@muster/contract';
+import { DEFAULT_NAMESPACE, INSTANCE_FILTERS } from '@muster/contract';
 import { MusterError } from '../../core/errors.ts';
 import type { Logger } from '../../core/events.ts';
 import { CACHE_WRITE_MS, TRACKED_SERVICES_MAX } from '../../core/limits.ts';
@@ -78,8 +78,9 @@ export class CacheFile {
     await this.#writing;
   }
 
-  #toKey(name: string, { status, zone, tag, version }: InstanceFilter): string {
-    return JSON.stringify({ namespace: this.#namespace, name, status, zone, tag, version });
+  #toKey(name: string, filter: InstanceFilter): string {
+    const filters = Object.keys(INSTANCE_FILTERS).map((one) => [one, filter[one as keyof InstanceFilter]]);
+    return JSON.stringify({ namespace: this.#namespace, name, ...Object.fromEntries(filters) });
   }
 
   async #writeAll(): Promise<void> {

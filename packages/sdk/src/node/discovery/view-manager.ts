@@ -1,10 +1,12 @@
 import type { Chance } from '@muster/base';
 import { RetainingSource, ServicePool, type ServicePoolOptions, type Source } from '@muster/calls';
+import { checkValues, INSTANCE_FILTERS, NAME_FIELDS } from '@muster/contract';
 import type { Logger } from '../../core/events.ts';
 import type { DiscoverOptions, InstanceFilter, InternalView } from '../../services/service-view.ts';
 import type { RestClient } from '../../transport/rest-client.ts';
 import { createEmptyDescriber } from '../calls/service-names.ts';
 import { nodeClock } from '../process/node-clock.ts';
+import { validate } from '../registration/validation.ts';
 import { watchAddressReuse } from './address-reuse.ts';
 import type { CacheFile } from './cache-file.ts';
 import { type Discover, findMissing, isSameCluster, isSameStore, withCache } from './cached-view.ts';
@@ -43,6 +45,7 @@ export class ViewManager {
 
   /** Resolves when the instances are known. */
   async open(name: string, how: DiscoverOptions): Promise<OpenView> {
+    validate(() => checkValues({ ...INSTANCE_FILTERS, ...(name !== '*' && NAME_FIELDS) }, { ...how, name }));
     const view = await this.#discover(name, how);
     const { signal: _, calls: isCalled, ...filter } = how;
     const saved = await this.#options.cache?.load(name, filter);

@@ -1,19 +1,14 @@
-/** Turns the option `check` into a `health` function that probes the instance. */
+/** Turns a check into a `health` function that probes the instance. `musterd run` uses this too. */
 import { urlToHttpOptions } from 'node:url';
-import { parseUrl, parseUrlPort } from '@muster/contract';
-import type { Duration } from '../../core/duration.ts';
-import { MusterError } from '../../core/errors.ts';
+import { parseUrlPort } from '@muster/contract';
+import { type Duration, durationMs } from '../../core/duration.ts';
 import { CHECK_TIMEOUT_MS } from '../../core/limits.ts';
-import { checkOptions } from '../../core/options.ts';
-import type { RegisterOptions } from '../../services/services.ts';
 import { suppressed, unsampledHeaders } from '../process/trace-context.ts';
-import type { AppServer } from './app-server.ts';
-import { type ProbeTarget, probeGrpc, probeHttp, probeTcp, type Verdict } from './health-probes.ts';
-import { intervalMs } from './validation.ts';
+import { probeGrpc, probeHttp, probeTcp, type Verdict } from './health-probes.ts';
 
 /**
- * A health check, which the client runs against its own instance. Give one of `http`, `grpc` and `tcp`. A check that
- * takes more than 3 s is `critical`, and a warning tells why a check does not pass.
+ * A health check, with one of `http`, `grpc` and `tcp`. The client runs it against its own instance, and warns if it does
+ * not pass. That of a `permanent` instance is run by the registry, with the defaults of the REST API.
  */
 export type Check = (
   | {
@@ -36,83 +31,60 @@ export type Check = (
     }
 ) & {
   /** The time between health checks. Default: a third of the ttl. */
-  readonly every?: Duration;
+  readonly interval?: Duration;
+  /** A probe that takes longer is `critical`. Default: 3 s. */
+  readonly timeout?: Duration;
+  /** The port to probe. Default: the instance's. */
+  readonly port?: number;
+  /** Whether the probe uses TLS. Default: as the instance's URL says. */
+  readonly tls?: boolean;
+  /** How many results in a row worsen the health, and how many improve it. Default: 1. */
+  readonly failures?: number;
+  readonly passes?: number;
 };
 
 const TLS_SCHEMES = /^(https|grpcs|wss):$/;
 
-/** Returns the options `health` and `healthEvery`. `warn` is called when a check fails in another way than the one before. */
-export function parseHealthOptions(
+/**
+ * Returns a function that probes the instance at `getUrl()` and resolves with its health. The check must be valid. `warn` is
+ * called when it fails in another way than before.
+ */
+export function createHealthCheck(
   check: Check,
-  what: RegisterOptions,
-  own: AppServer | undefined,
-  warn: (text: string) => void,
-): Pick<RegisterOptions, 'health' | 'healthEvery'> {
-  const probe = createProbe(check, own);
-  if (what.health) throw refused(what, 'health or check, not both');
-  const url = own ? undefined : givenUrl(what);
+  getUrl: () => Promise<string>,
+  { warn, isHttp2 }: { readonly warn?: (text: string) => void; readonly isHttp2?: boolean | undefined } = {},
+): () => Promise<Verdict['health']> {
   let last: Verdict | undefined;
-  const health = async () => {
-    const base = url ?? new URL(await (own as AppServer).ownUrl());
-    const verdict = await suppressed(() => probe(base, last));
+  let health: Verdict['health'] | undefined;
+  let differing = 0;
+  return async () => {
+    const url = new URL(await getUrl());
+    const verdict = await suppressed(() => probe(check, url, last?.isHttp2 ?? isHttp2));
     if (verdict.health !== 'passing' && verdict.reason !== last?.reason)
-      warn(`fails its health check and is ${verdict.health}: ${verdict.reason}`);
+      warn?.(`fails its health check and is ${verdict.health}: ${verdict.reason}`);
     last = verdict;
-    return verdict.health;
+    differing = verdict.health === health ? 0 : differing + 1;
+    const isBetter = verdict.health === 'passing' || health === 'critical';
+    if (health === undefined || differing >= ((isBetter ? check.passes : check.failures) ?? 1))
+      [health, differing] = [verdict.health, 0];
+    return health;
   };
-  return { health, ...(check.every !== undefined && { healthEvery: intervalMs(check.every, 'every') }) };
 }
 
-function createProbe(
-  check: Check,
-  own: AppServer | undefined,
-): (url: URL, last?: Verdict) => Promise<Verdict> {
-  if (typeof check === 'object') {
-    checkOptions<object>('check', check, { http: 1, grpc: 1, tcp: 1, every: 1 });
-    const { http, grpc, tcp } = check as Record<string, unknown>;
-    if ([http, grpc, tcp].filter((kind) => kind !== undefined).length === 1) {
-      if (tcp === true) return (url) => probeTcp(toProbeTarget(url));
-      if (grpc === true) return (url) => probeGrpc(toProbeTarget(url));
-      if (typeof grpc === 'string') return (url) => probeGrpc(toProbeTarget(url), grpc);
-      if (typeof http === 'string') {
-        return (base, last) => {
-          const url = new URL(http, base);
-          // The path may be a whole URL, of another server.
-          const isHttp2 = last?.isHttp2 ?? (own?.isHttp2 && url.host === base.host);
-          return probeHttp(toProbeTarget(url), url.pathname + url.search, isHttp2);
-        };
-      }
-    }
-  }
-  const expected =
-    "expected a value such as { http: '/healthz', every: '5s' }, { grpc: true } or { tcp: true }";
-  throw new MusterError('BAD_REQUEST', `check: ${expected}, got ${JSON.stringify(check)}`);
-}
-
-function givenUrl(what: RegisterOptions): URL {
-  const { address, port } = what;
-  const host = address?.includes(':') && !address.startsWith('[') ? `[${address}]` : address;
-  const text = what.url ?? (host && port ? `http://${host}:${port}` : undefined);
-  if (text === undefined) throw refused(what, 'server, url, or address and port with check');
-  if (!parseUrl(text)?.hostname || !parseUrlPort(text))
-    throw refused(what, `a url with a host and a port for check, got ${text}`);
-  return new URL(text);
-}
-
-function toProbeTarget(url: URL): ProbeTarget {
+function probe(check: Check, url: URL, isHttp2: boolean | undefined): Promise<Verdict> {
   const { hostname, auth } = urlToHttpOptions(url);
-  return {
+  const target = {
     host: hostname as string,
-    port: parseUrlPort(url.href) as number,
-    timeoutMs: CHECK_TIMEOUT_MS,
+    port: check.port ?? (parseUrlPort(url.href) as number),
+    timeoutMs: durationMs(check.timeout ?? CHECK_TIMEOUT_MS, 'timeout'),
     // The process is calling itself, usually at an address that its certificate does not name.
-    tls: TLS_SCHEMES.test(url.protocol) ? { rejectUnauthorized: false } : undefined,
+    tls: (check.tls ?? TLS_SCHEMES.test(url.protocol)) ? { rejectUnauthorized: false } : undefined,
     headers: {
       ...unsampledHeaders(),
       ...(auth && { authorization: `Basic ${Buffer.from(auth).toString('base64')}` }),
     },
   };
+  const { http, grpc } = check as { http?: string; grpc?: true | string };
+  if (http !== undefined) return probeHttp(target, http, isHttp2);
+  return grpc === undefined ? probeTcp(target) : probeGrpc(target, grpc === true ? undefined : grpc);
 }
-
-const refused = ({ name }: RegisterOptions, expected: string) =>
-  new MusterError('BAD_REQUEST', `register ${name}: expected ${expected}`);

@@ -1,26 +1,25 @@
 import { qualifyName } from '@muster/calls';
-import { parseUrlPort } from '@muster/contract';
+import { checkValues, INSTANCE_FIELDS, parseUrlPort } from '@muster/contract';
 import type { Duration } from '../../core/duration.ts';
 import type { Logger } from '../../core/events.ts';
 import { DRAIN_MS, FINISH_MS, WAIT_WARN_MS } from '../../core/limits.ts';
 import { checkOptions } from '../../core/options.ts';
-import { checkName } from '../../services/service-view.ts';
-import {
-  type RegisterOptions as CommonOptions,
-  type Registration as CommonRegistration,
-  type InstanceDescription,
-  type InternalRegistration,
-  type InternalServices,
-  REGISTER_OPTIONS,
+import type {
+  RegisterOptions as CommonOptions,
+  Registration as CommonRegistration,
+  InstanceDescription,
+  InternalRegistration,
+  InternalServices,
 } from '../../services/services.ts';
 import type { RestClient } from '../../transport/rest-client.ts';
 import { onShutdown, SIGNALS } from '../process/shutdown-hooks.ts';
 import { AppServer, type BunServer, type DenoServer, type NodeServer } from './app-server.ts';
 import { type DrainOptions, type DrainReport, GracefulShutdown, type Work } from './graceful-shutdown.ts';
-import { type Check, parseHealthOptions } from './health-check.ts';
+import { type Check, createHealthCheck } from './health-check.ts';
 import { serveName } from './misdirected.ts';
+import { resolveOptions, toRestCheck } from './register-options.ts';
 import { ServerUrl, type ServerUrlContext } from './server-url.ts';
-import { checkDescription, checkSegment, intervalMs, settingMs } from './validation.ts';
+import { settingMs, validate } from './validation.ts';
 
 /**
  * Controls the shutdown on a signal. The instance is marked as `draining` and keeps serving until its callers have seen
@@ -42,7 +41,8 @@ export type ShutdownOptions = {
   readonly stop?: () => void | Promise<void>;
 };
 
-export type RegisterOptions = CommonOptions & {
+/** A field that is not given is read from its variable, such as MUSTER_ZONE, MUSTER_VERSION or MUSTER_ADDRESS. */
+export type RegisterOptions = Omit<CommonOptions, 'check'> & {
   /**
    * The instance's server, from `node:http`, Express, Fastify, Hono, Nest, `Bun.serve` or `Deno.serve`. The URL is
    * derived from it once it listens. A shutdown signal or `server.close()` drains the instance before the server
@@ -74,16 +74,12 @@ export function createRegister(
 ) {
   const { logger } = parts;
   return async (given: RegisterOptions): Promise<Registration> => {
-    const what = prepare(given);
-    const { server, check, shutdown, ...common } = what;
-    checkName(what.name);
-    checkSegment('name', what.name);
-    checkSegment('id', what.id);
-    checkOptions('services.register', what, { ...REGISTER_OPTIONS, server: 1, check: 1, shutdown: 1 });
-    checkDescription(`register ${what.name}`, what);
-    if (what.healthEvery !== undefined) intervalMs(what.healthEvery, 'healthEvery');
+    const explicit = prepare(given);
+    const own = explicit.server && new AppServer(explicit.server);
+    const what = validate(() => resolveOptions(explicit, own, restClient.endpoints.urls));
+    // A permanent instance outlasts the process.
+    const { server: _, check: __, shutdown = what.permanent ? false : undefined, ...common } = what;
     const times = parseShutdownTimes(shutdown);
-    const own = server && new AppServer(server);
     const derived =
       own && what.url === undefined
         ? new ServerUrl(own, what, { ...parts, endpoints: restClient.endpoints })
@@ -95,7 +91,7 @@ export function createRegister(
       if (current?.state !== 'draining' && current?.state !== 'gone')
         logger.warn(`Muster: ${what.name} ${text}`);
     };
-    const checked = check && parseHealthOptions(check, what, own, warn);
+    const checked = toHealthOptions(what, own, warn);
     const begin = async (served: (begun: InternalRegistration) => void) => {
       const url = what.url ?? (derived && (await derived.first()));
       const all = { ...common, ...(url !== undefined && { url }), ...checked };
@@ -111,13 +107,28 @@ export function createRegister(
     derived?.follow(registration, update);
     return Object.assign(registration, {
       update: async (part: InstanceDescription) => {
-        checkDescription('update', part);
+        validate(() => checkValues(INSTANCE_FIELDS, part));
         if (part.url !== undefined) derived?.stop();
         await update(part);
       },
       drain: (options?: DrainOptions) => (graceful as GracefulShutdown).drain(options),
     });
   };
+}
+
+/** Returns the options by which the client runs the check, or the registry does for a permanent instance. */
+function toHealthOptions(
+  { check, permanent, url, address = '', port }: RegisterOptions,
+  own: AppServer | undefined,
+  warn: (text: string) => void,
+): Pick<CommonOptions, 'check' | 'health' | 'healthInterval'> {
+  if (!check || permanent) return check ? { check: toRestCheck(check) } : {};
+  const given = url ?? `http://${address.includes(':') ? `[${address}]` : address}:${port ?? check.port}`;
+  const health = createHealthCheck(check, async () => own?.ownUrl() ?? given, {
+    warn,
+    isHttp2: own?.isHttp2,
+  });
+  return { health, ...(check.interval !== undefined && { healthInterval: check.interval }) };
 }
 
 /** Lets the server accept calls for the name while `register` runs, and for as long as the registration lasts. */
@@ -144,7 +155,7 @@ function warnOfLoss(registration: CommonRegistration, logger: Logger): void {
   let late: NodeJS.Timeout | undefined;
   registration.on('state', ({ state, cause }) => {
     clearTimeout(late);
-    if (state === 'gone' && cause !== 'deregistered') logger.warn(`${instance} was ${cause}`);
+    if (state === 'gone' && cause.startsWith('not ')) logger.warn(`${instance} was ${cause}`);
     if (state !== 'lost') return;
     const text = `${instance} may be missing from the registry until a member with a leader accepts it again: ${cause}`;
     const warn = () => logger.warn([text, registration.lastError?.message].filter(Boolean).join('; '));

@@ -3,10 +3,11 @@ import type { Client } from '../../client.ts';
 import { abortedError, closedError, toMusterError } from '../../core/errors.ts';
 import type { Logger } from '../../core/events.ts';
 import { ADDRESS_CHECK_MS, WAIT_WARN_MS } from '../../core/limits.ts';
-import type { RegisterOptions, Registration } from '../../services/services.ts';
+import type { Registration } from '../../services/services.ts';
 import type { Endpoints } from '../../transport/endpoints.ts';
 import type { AppServer, BoundAddress } from './app-server.ts';
 import { interfaceWith, localAddress } from './local-address.ts';
+import type { RegisterOptions } from './register.ts';
 
 export type ServerUrlContext = {
   readonly client: Pick<Client, 'status'>;

@@ -1,7 +1,7 @@
-/** Catches mistakes in options that the registry could not detect. */
+/** Catches mistakes in options before anything is sent. */
+import { FieldError } from '@muster/contract';
 import { type Duration, durationMs } from '../../core/duration.ts';
 import { MusterError } from '../../core/errors.ts';
-import type { InstanceDescription } from '../../services/services.ts';
 
 /** A smaller number was almost certainly meant as seconds. */
 const NUMBER_MIN_MS = 100;
@@ -27,22 +27,11 @@ export function intervalMs(value: Duration, option: string): number {
   );
 }
 
-export function checkDescription(call: string, { tags, metadata }: InstanceDescription): void {
-  const isList = tags === undefined || Array.isArray(tags);
-  if (isList && (metadata === undefined || (typeof metadata === 'object' && !Array.isArray(metadata))))
-    return;
-  const [option, example, got] = isList
-    ? ['metadata', "{ team: 'blue' }", metadata]
-    : ['tags', "['blue']", tags];
-  const text = `${call}: ${option}: expected a value such as ${example}, got ${JSON.stringify(got)}`;
-  throw new MusterError('BAD_REQUEST', text);
-}
-
-/** The registry checks names and ids, but never sees these: they vanish from the path of a URL. */
-export function checkSegment(option: string, text: string | undefined): void {
-  if (text !== '' && text !== '.' && text !== '..') return;
-  throw new MusterError(
-    'BAD_REQUEST',
-    `${option}: expected text that begins with a letter or a digit; got "${text}"`,
-  );
+/** Runs a check of the contract's schema, and throws its sentence as the SDK's BAD_REQUEST. */
+export function validate<T>(check: () => T): T {
+  try {
+    return check();
+  } catch (error) {
+    throw error instanceof FieldError ? new MusterError('BAD_REQUEST', error.message) : error;
+  }
 }

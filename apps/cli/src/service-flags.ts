@@ -1,0 +1,6 @@
+/** What `musterd run` and `musterd url` need to read their command lines as `service` does. */
+export { LOOKUP_FLAGS } from './commands/service/definitions.ts';
+export { createFieldFlags, readFieldFlags } from './flags/field-flags.ts';
+export { type Flags, string } from './flags/flag.ts';
+export { formatFlags } from './parser/help.ts';
+export { parseLine } from './parser/parse.ts';

@@ -1,0 +1,86 @@
+/** Reads the flags and variables of `musterd run`. */
+import { createFieldFlags, readFieldFlags } from '@muster/cli/service-flags';
+import {
+  type Fields,
+  formatVariable,
+  INSTANCE_FIELDS,
+  type InstancePut,
+  parseRegistration,
+  parseUrl,
+  REGISTRATION_FIELDS,
+  readVariables,
+} from '@muster/contract';
+import { endpoints } from './project.ts';
+import { parseCommand } from './registry-client.ts';
+
+const FIELDS = {
+  ...REGISTRATION_FIELDS,
+  listenPort: {
+    ...INSTANCE_FIELDS.port,
+    flag: 'listen-port',
+    help: 'The port on which the program listens. The default is --port, the port in --url, or a free one.',
+  },
+  scheme: {
+    type: 'text',
+    expected: 'a scheme such as http, https or grpc',
+    accepts: (scheme) =>
+      /^[a-z][a-z\d+.-]*$/.test(String(scheme)) && INSTANCE_FIELDS.url.accepts(`${scheme}://a`),
+    help: 'What the program speaks, such as https. The default is http.',
+  },
+  linger: {
+    type: 'number',
+    expected: 'up to 3600 seconds',
+    accepts: (seconds) => Number.isInteger(seconds) && Number(seconds) >= 0 && Number(seconds) <= 3600,
+    help: 'Keep serving for this many seconds after callers were told of the shutdown.',
+  },
+} satisfies Fields;
+/** These hold for whatever else the program registers or calls. The others describe only the instance of `run`. */
+const INHERITED = ['namespace', 'address', 'zone', 'version'];
+
+const COMMAND = {
+  name: 'musterd run',
+  usage: 'NAME [FLAGS] -- COMMAND ...',
+  summary: `Runs COMMAND as an instance of service NAME. It must listen on the port in the variable PORT; '$PORT' in quotes
+becomes that port in the arguments, too. It is healthy while that port is open, unless --check or --health /PATH asks for more.
+At a shutdown, callers that use Muster's SDK are waited for, for 5 s at most, and --linger SECONDS gives others time.`,
+  flags: createFieldFlags(FIELDS),
+};
+
+export type RunOptions = ReturnType<typeof parseRunOptions>;
+type Values = InstancePut & {
+  namespace?: string;
+  id?: string;
+  listenPort?: number;
+  scheme?: string;
+  linger?: number;
+};
+
+/** Throws a `Failure` for a bad value. It leaves in the environment only those variables that the program is to inherit. */
+export function parseRunOptions(args: readonly string[]) {
+  // `npm exec` takes the dashes away.
+  const dashes = args.indexOf('--');
+  const [own, command] =
+    dashes < 0 ? [args.slice(0, 1), args.slice(1)] : [args.slice(0, dashes), args.slice(dashes + 1)];
+  const isCommand = command.length > 0 && !command[0]?.startsWith('-');
+  return parseCommand(COMMAND, isCommand || dashes >= 0 ? own : args, (name, flags) => {
+    if (!isCommand)
+      throw new Error(`expected the name of a service and a command: ${COMMAND.name} ${COMMAND.usage}`);
+    const path = (flags.health as string[] | undefined)?.find((text) => text.startsWith('/'));
+    const given = readFieldFlags(FIELDS, path ? { ...flags, health: undefined } : flags);
+    if (path) given.check = { ...(given.check as object), http: path };
+    const values = { ...readVariables(FIELDS, process.env, given, endpoints()), ...given };
+    for (const [name, field] of Object.entries(FIELDS)) {
+      if (INHERITED.includes(name) && name in values)
+        process.env[formatVariable(name, field)] = String(values[name]);
+      else delete process.env[formatVariable(name, field)];
+    }
+    const { namespace: _, id, listenPort, scheme, linger = 0, ...fields } = values as Values;
+    // The check is for the program's own port, which may not be known yet.
+    const { ttlSeconds } = parseRegistration({ ...fields, url: 'http://localhost' });
+    const url = parseUrl(fields.url ?? '');
+    const port = listenPort ?? fields.port ?? (Number(url?.port) || undefined);
+    // A URL with another port may be that of a proxy, which ends TLS.
+    const spoken = scheme ?? (url && port === Number(url.port) ? url.protocol.slice(0, -1) : 'http');
+    return { name, command, flags, id, fields, ttlSeconds, port, scheme: spoken, lingerMs: linger * 1000 };
+  });
+}

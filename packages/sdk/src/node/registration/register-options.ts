@@ -1,0 +1,88 @@
+/** Completes the options of `register` from the `MUSTER_*` variables, and checks them by the contract's schema. */
+import {
+  checkValue,
+  checkValues,
+  FieldError,
+  type HealthCheck,
+  NAME_FIELDS,
+  parseDurationMs,
+  parseRegistration,
+  REGISTRATION_FIELDS,
+  readVariables,
+} from '@muster/contract';
+import type { Duration } from '../../core/duration.ts';
+import { checkOptions, omitUndefined } from '../../core/options.ts';
+import { REGISTER_OPTIONS } from '../../services/services.ts';
+import type { AppServer } from './app-server.ts';
+import type { Check } from './health-check.ts';
+import type { RegisterOptions } from './register.ts';
+import { intervalMs, validate } from './validation.ts';
+
+const { namespace, ...FIELDS } = REGISTRATION_FIELDS;
+
+/** Adds the `namespace` and the `zone` of a client from their variables. Throws `BAD_REQUEST` for a bad value. */
+export function withLocation<T extends Record<string, unknown>>(options: T): T {
+  const fields = { namespace, zone: FIELDS.zone };
+  validate(() => checkValues(fields, options));
+  return { ...options, ...validate(() => readVariables(fields, process.env, options)) };
+}
+
+/** MUSTER_PORT and MUSTER_URL can be true for only one server of the process, which is this one. */
+let published:
+  | { readonly server: object | undefined; readonly own: AppServer; readonly name: string }
+  | undefined;
+
+/** Throws a `FieldError` for a bad value, whether it is an option or a variable. */
+export function resolveOptions(
+  given: RegisterOptions,
+  own: AppServer | undefined,
+  endpoints: readonly string[],
+): RegisterOptions {
+  checkValue('name', NAME_FIELDS.name, given.name);
+  checkOptions('services.register', given, { ...REGISTER_OPTIONS, server: 1, shutdown: 1 });
+  // `health` and `check` exclude each other, and a server with a port of its own is not the one at MUSTER_URL.
+  const decided = given.health ?? given.check;
+  const env = given.port === undefined ? process.env : { ...process.env, MUSTER_URL: '' };
+  const variables = readVariables(FIELDS, env, { ...given, health: decided, check: decided }, endpoints);
+  // The variable counts seconds, as REST does.
+  if (typeof variables.ttl === 'number') variables.ttl = `${variables.ttl}s`;
+  const options = { ...variables, ...omitUndefined(given) } as RegisterOptions;
+  checkFields(options);
+  if (!own || (variables.port ?? variables.url) === undefined) return options;
+  if (published?.own.isListening && published.server !== given.server)
+    throw new FieldError(
+      'port',
+      `a port or a url for ${given.name}, because MUSTER_PORT and MUSTER_URL are those of ${published.name}`,
+    );
+  published = { server: given.server, own, name: given.name };
+  return options;
+}
+
+function checkFields(options: RegisterOptions): void {
+  const { name, id, server, shutdown, signal, healthInterval, health, ttl, check, ...fields } = options;
+  checkValues(NAME_FIELDS, { id });
+  if (healthInterval !== undefined) intervalMs(healthInterval, 'healthInterval');
+  if (health && check) throw new FieldError('check', 'health or check, not both');
+  checkValues(FIELDS, { check });
+  const sent = check && toRestCheck(check);
+  // Only the registry needs to be protected from frequent probes.
+  const isFrequent = !fields.permanent && (parseDurationMs(String(sent?.interval)) || 1000) < 1000;
+  parseRegistration({
+    ...(server && { url: 'http://localhost' }),
+    ...fields,
+    health: typeof health === 'function' ? undefined : health,
+    ttl: typeof ttl === 'number' ? `${Math.ceil(ttl)}ms` : ttl,
+    check: isFrequent ? { ...sent, interval: '1s' } : sent,
+  });
+}
+
+/** Writes the times of a check as text, since REST knows no milliseconds. */
+export function toRestCheck({ interval, timeout, ...others }: Check): HealthCheck {
+  const format = (time: Duration | undefined, option: string) =>
+    typeof time === 'number' ? `${Math.ceil(intervalMs(time, option))}ms` : time;
+  return omitUndefined({
+    ...others,
+    interval: format(interval, 'interval'),
+    timeout: format(timeout, 'timeout'),
+  });
+}
