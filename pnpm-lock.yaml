@@ -674,6 +674,9 @@ importers:
       '@muster/raft':
         specifier: workspace:*
         version: link:../packages/raft
+      '@muster/registry':
+        specifier: workspace:*
+        version: link:../packages/registry
       '@muster/sdk':
         specifier: workspace:*
         version: link:../packages/sdk
