@@ -1,8 +1,10 @@
 /** The SDK's client, whose one socket carries all watches of the page. */
+
 import type { ClusterState } from '@muster/contract';
+import { listMembers } from '@muster/sdk/admin';
 import { type Client, type ConnectionStatus, connect } from '@muster/sdk/browser';
 import { signal } from '@preact/signals';
-import { baseUrl, endpoint } from './http.ts';
+import { baseUrl, endpoint } from './endpoint.ts';
 import { json, renew, session } from './session.ts';
 
 const PROBE_TIMEOUT_MS = 2_000;
@@ -32,7 +34,7 @@ export function clientFor(ns: string): Promise<Client> {
 async function open(namespace: string): Promise<Client> {
   const learning = epoch === undefined && learnEpoch();
   // This waits for a login if one is needed, so that the socket does not begin with a refusal.
-  cluster.value ??= await json<ClusterState>({ path: '/v1/members' }).catch(() => undefined);
+  cluster.value ??= await json(listMembers()).catch(() => undefined);
   await learning;
   let given: string | undefined;
   const client = connect({

@@ -1,25 +1,21 @@
-type Encoded = {
-  readonly method: string;
-  readonly url: string;
-  readonly headers: Readonly<Record<string, string>>;
-  readonly body: string | undefined;
-};
+import { type ApiRequest, encodeRequest } from '@muster/sdk/admin';
+import { endpoint } from './endpoint.ts';
 
 /** Linux allows 128 KiB for one argument of a program, and a character takes up to three bytes. */
 const ARGUMENT_CHARS_MAX = 40_000;
 
 /** Returns a command for a POSIX shell. With `needsToken` it reads the token from `$MUSTER_TOKEN`, so none is copied. */
-export function curlCommand({ method, url, headers, body }: Encoded, needsToken: boolean): string {
-  const scheme = /\/v3\//.test(new URL(url).pathname) ? '' : 'Bearer ';
+export function toCurlCommand(request: ApiRequest, needsToken: boolean): string {
+  const { method, path, headers, body } = encodeRequest(request);
   // The shell runs `printf` itself, so the limit does not apply to that.
   const isPiped = body !== undefined && body.length > ARGUMENT_CHARS_MAX;
   return [
-    ...(isPiped ? [`printf %s ${quoted(body)} |`] : []),
-    `curl ${method === 'GET' ? '' : `-X ${method} `}${quoted(url)}`,
-    ...(needsToken ? [`-H "authorization: ${scheme}$MUSTER_TOKEN"`] : []),
-    ...Object.entries(headers).map(([name, value]) => `-H ${quoted(`${name}: ${value}`)}`),
-    ...(body === undefined ? [] : [isPiped ? '--data-binary @-' : `--data-raw ${quoted(body)}`]),
+    ...(isPiped ? [`printf %s ${quote(body)} |`] : []),
+    `curl ${method === 'GET' ? '' : `-X ${method} `}${quote(endpoint.peek() + path)}`,
+    ...(needsToken ? ['-H "authorization: Bearer $MUSTER_TOKEN"'] : []),
+    ...Object.entries(headers).map(([name, value]) => `-H ${quote(`${name}: ${value}`)}`),
+    ...(body === undefined ? [] : [isPiped ? '--data-binary @-' : `--data-raw ${quote(body)}`]),
   ].join(' \\\n  ');
 }
 
-const quoted = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`;
+const quote = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`;

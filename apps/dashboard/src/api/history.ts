@@ -7,19 +7,22 @@ import {
   type StreamFrame,
   shownInstance,
 } from '@muster/contract';
+import { encodeQuery, type Query } from '@muster/sdk/admin';
+import { MusterError } from '@muster/sdk/browser';
+import { endpoint } from './endpoint.ts';
 import { getErrorCode } from './errors.ts';
-import type { Query } from './http.ts';
 import { keyRange, rangeParams } from './key-ranges.ts';
-import { call, json } from './session.ts';
-
-/** The longest delay that a timer can have. */
-const NO_TIMEOUT_MS = 2 ** 31 - 1;
+import { json, session } from './session.ts';
 
 /**
  * Returns the cursor that lies `revisions` back, or the oldest that is retained. It needs to read `key`, and searches by
  * bisection, because etcd's refusal does not name the oldest revision.
  */
-export async function retainedSince(key: string, signal: AbortSignal, revisions = Infinity): Promise<string> {
+export async function findRetainedCursor(
+  key: string,
+  signal: AbortSignal,
+  revisions = Infinity,
+): Promise<string> {
   const query = { ...rangeParams(keyRange(key)), keysOnly: true };
   const read = (at?: number) => json<KeyPage>({ path: '/v1/kv', query: { ...query, at } }, signal);
   const { revision, cursor } = await read();
@@ -36,14 +39,17 @@ export async function retainedSince(key: string, signal: AbortSignal, revisions 
   return cursor.replace(/\d+$/, String(retained));
 }
 
-/** Yields the frames of `GET /v1/watch`. It rejects when the stream ends or skips a part of the history. */
-export async function* readFrames(
-  query: Query,
-  signal: AbortSignal,
-  timeoutMs = NO_TIMEOUT_MS,
-): AsyncGenerator<StreamFrame> {
-  const { body } = await call({ path: '/v1/watch', query, timeoutMs }, signal);
-  const reader = (body as ReadableStream).pipeThrough(new TextDecoderStream()).getReader();
+/**
+ * Yields the frames of `GET /v1/watch`. It rejects when the stream ends or skips a part of the history. It follows
+ * `findRetainedCursor`, which has renewed the login if that was needed.
+ */
+export async function* readFrames(query: Query, signal: AbortSignal): AsyncGenerator<StreamFrame> {
+  const { token } = session.peek() ?? {};
+  const headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
+  const url = `${endpoint.peek()}/v1/watch${encodeQuery(query)}`;
+  const response = await fetch(url, { headers, signal, cache: 'no-store' });
+  if (!response.ok) throw MusterError.fromProblem(await response.json().catch(() => ({})), response.status);
+  const reader = (response.body as ReadableStream).pipeThrough(new TextDecoderStream()).getReader();
   try {
     let rest = '';
     for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {

@@ -1,7 +1,7 @@
 /** Hooks that keep a component's data current. */
 import { signal } from '@preact/signals';
 import { useEffect, useMemo, useState } from 'preact/hooks';
-import { endpoint } from './http.ts';
+import { endpoint } from './endpoint.ts';
 
 /** Both are absent while it loads. If both are present, `data` is the last that could be read. */
 export type Resource<T> = { readonly data?: T | undefined; readonly error?: unknown };

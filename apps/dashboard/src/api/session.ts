@@ -1,8 +1,10 @@
-/** The login. The token is stored for the tab, so that it survives a reload. The password stays in memory. */
+/** The login, and requests on its behalf. The token is stored for the tab, so that it survives a reload. The password stays in memory. */
 import type { LoginRequest, LoginResult } from '@muster/contract';
-import { signal } from '@preact/signals';
+import { type ApiRequest, type ApiResponse, send } from '@muster/sdk/admin';
+import { connect } from '@muster/sdk/browser';
+import { computed, signal } from '@preact/signals';
+import { baseUrl, endpoint } from './endpoint.ts';
 import { getErrorStatus } from './errors.ts';
-import { type ApiRequest, baseUrl, send } from './http.ts';
 
 type Session = { readonly name: string; readonly token: string };
 
@@ -21,13 +23,22 @@ export const loginPrompt = signal<{ readonly done: () => void; readonly isOption
 /** A gateway with a user of its own demands no login, but refuses what that user may not do. */
 export const wasRefusedWithoutLogin = signal(false);
 
+/** The clients for requests open no socket. A move does not close them, so that an action under way gets its answer. */
+const anonymousClient = computed(() => connect({ endpoints: endpoint.value }));
+const userClient = computed(() => connect({ endpoints: endpoint.value, auth }));
+const auth = {
+  get token() {
+    return session.peek()?.token as string;
+  },
+};
+
 let credentials: LoginRequest | undefined;
 let renewal: Promise<void> | undefined;
 
 /** Rejects with the server's reason if the login is refused. */
 export async function logIn({ name, password }: LoginRequest): Promise<void> {
-  const response = await send({ method: 'POST', path: '/v1/auth/login', body: { name, password } });
-  const { token }: LoginResult = await response.json();
+  const request = { method: 'POST', path: '/v1/auth/login', body: { name, password } } as const;
+  const { token } = (await send<LoginResult>(anonymousClient.peek(), request, { retry: false })).body;
   const before = session.peek();
   credentials = { name, password };
   session.value = { name, token };
@@ -73,12 +84,19 @@ async function logInAgain(): Promise<void> {
   });
 }
 
-/** Sends a request as the user who is logged in. If the server wants a login, it waits for one and tries again. */
-export async function call(request: ApiRequest, signal?: AbortSignal): Promise<Response> {
+/**
+ * Sends a request as the user who is logged in. If the server wants a login, it waits for one and tries again. Other
+ * failures are not retried, so that a view tells of them at once, and a long poll takes only one connection.
+ */
+export async function call<T>(
+  request: ApiRequest<T>,
+  signal?: AbortSignal,
+  timeout = 10_000,
+): Promise<ApiResponse<T>> {
   for (let attempt = 1; ; attempt++) {
     const token = session.peek()?.token;
     try {
-      return await send(request, token, signal);
+      return await send(userClient.peek(), request, { ...(signal && { signal }), timeout, retry: false });
     } catch (error) {
       if (getErrorStatus(error) === 403 && token === undefined) wasRefusedWithoutLogin.value = true;
       if (getErrorStatus(error) !== 401 || attempt === 3) throw error;
@@ -88,6 +106,6 @@ export async function call(request: ApiRequest, signal?: AbortSignal): Promise<R
 }
 
 /** Like `call`, but resolves with the parsed body. */
-export async function json<T>(request: ApiRequest, signal?: AbortSignal): Promise<T> {
-  return (await call(request, signal)).json();
+export async function json<T>(request: ApiRequest<T>, signal?: AbortSignal, timeout?: number): Promise<T> {
+  return (await call(request, signal, timeout)).body;
 }

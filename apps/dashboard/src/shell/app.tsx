@@ -1,8 +1,8 @@
 import type { ComponentType } from 'preact';
 import { useEffect, useErrorBoundary, useState } from 'preact/hooks';
 import { clientFor, failOver, otherMembers } from '../api/connection.ts';
+import { baseUrl, endpoint } from '../api/endpoint.ts';
 import { getErrorMessage } from '../api/errors.ts';
-import { baseUrl, endpoint } from '../api/http.ts';
 import { loadPermissions } from '../api/permissions.ts';
 import { usePolled } from '../api/resource.ts';
 import { loginPrompt, session } from '../api/session.ts';

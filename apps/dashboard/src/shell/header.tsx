@@ -1,6 +1,6 @@
 import type { ConnectionStatus } from '@muster/sdk/browser';
 import { cluster, status } from '../api/connection.ts';
-import { baseUrl } from '../api/http.ts';
+import { baseUrl } from '../api/endpoint.ts';
 import { logOut, offerLogin, session, wasRefusedWithoutLogin } from '../api/session.ts';
 import { Badge, type Tone } from '../ui/badge.tsx';
 import { href } from '../ui/location.ts';

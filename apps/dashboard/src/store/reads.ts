@@ -104,12 +104,8 @@ export function useKeys<T>(
     const wait = isOne && previous && { since: previous.cursor, wait: `${WAIT_SECONDS}s` };
     const request = { path: '/v1/kv', query: { ...query, ...wait } };
     try {
-      const response = await call(
-        { ...request, ...(wait && { timeoutMs: (WAIT_SECONDS + 10) * 1000 }) },
-        signal,
-      );
-      await response.text();
-      const [epoch, cursor] = ['epoch', 'cursor'].map((name) => response.headers.get(`x-store-${name}`));
+      const response = await call(request, signal, wait ? (WAIT_SECONDS + 10) * 1000 : undefined);
+      const [epoch, cursor] = ['epoch', 'cursor'].map((name) => response.header(`x-store-${name}`));
       const found = previous && response.status === 304 ? previous.found : await load(signal);
       return { found, epoch: epoch ?? '', cursor: cursor ?? '' };
     } catch (error) {

@@ -1,9 +1,10 @@
 /** Every change that the console makes is one HTTP request, which the person can also copy. */
+
+import type { ApiRequest } from '@muster/sdk/admin';
 import type { ComponentChildren } from 'preact';
 import { useRef, useState } from 'preact/hooks';
-import { curlCommand } from '../api/curl.ts';
+import { toCurlCommand } from '../api/curl.ts';
 import { getErrorMessage } from '../api/errors.ts';
-import { type ApiRequest, encode } from '../api/http.ts';
 import { refresh } from '../api/resource.ts';
 import { call, session } from '../api/session.ts';
 import { Dialog } from './dialog.tsx';
@@ -16,8 +17,8 @@ type ActionProps = {
   readonly isDangerous?: boolean;
   /** The request for what is typed at present. An error says why there is none. A function is asked again when it is sent. */
   readonly request: ApiRequest | Error | (() => ApiRequest | Error);
-  /** It runs after a success, before the dialog closes. */
-  readonly onDone?: (response: Response) => unknown;
+  /** It gets the response's body after a success, before the dialog closes. */
+  readonly onDone?: (body: unknown) => void;
   /** It runs after a failure. The dialog stays open and shows the reason. */
   readonly onFailed?: (error: unknown) => void;
   readonly onClose: () => void;
@@ -36,8 +37,8 @@ export function ActionDialog(props: ActionProps) {
     if (request instanceof Error) return setState({ error: request });
     setState({ isBusy: true });
     try {
-      const response = await call(request);
-      await onDone?.(response);
+      const { body } = await call(request);
+      onDone?.(body);
       onClose();
     } catch (error) {
       setState({ error });
@@ -66,7 +67,7 @@ export function ActionDialog(props: ActionProps) {
 function CopyAsCurl({ request }: { readonly request: ApiRequest }) {
   const ref = useRef<HTMLPreElement>(null);
   const [copied, setCopied] = useState<string>();
-  const command = curlCommand(encode(request), session.value !== undefined);
+  const command = toCurlCommand(request, session.value !== undefined);
   const copy = async () => {
     setCopied(command);
     try {

@@ -1,7 +1,7 @@
 /** The URL of the view. It is all in the fragment, so that it needs nothing of a server or a proxy. */
 import { DEFAULT_NAMESPACE } from '@muster/contract';
+import { encodeQuery, type Query } from '@muster/sdk/admin';
 import { computed, signal } from '@preact/signals';
-import { type Query, queryString } from '../api/http.ts';
 
 const hash = signal(location.hash);
 addEventListener('hashchange', () => {
@@ -27,7 +27,7 @@ function decoded(segment: string): string {
 /** Returns the URL of a view in the current namespace, or in `query.ns`. */
 export function href(segments: readonly string[], query: Query = {}): string {
   const { ns = namespace.value, ...rest } = query;
-  const search = queryString({ ns: ns === DEFAULT_NAMESPACE ? undefined : ns, ...rest });
+  const search = encodeQuery({ ns: ns === DEFAULT_NAMESPACE ? undefined : ns, ...rest });
   // A bare fragment would be resolved against `<base>`, and so load the page again.
   return `${location.pathname}${location.search}#/${segments.map(encodeURIComponent).join('/')}${search}`;
 }

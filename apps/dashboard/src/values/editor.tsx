@@ -122,8 +122,8 @@ function Conflict({ children, before = '', after = '', verb, onAccept }: Conflic
   );
 }
 
-/** Rejects if the comparison of a transaction has failed, which HTTP reports as a success. */
-export async function requireSucceeded(response: Response): Promise<void> {
-  const { succeeded }: TxnResultResource = await response.json();
+/** Throws if the comparison of a transaction has failed, which HTTP reports as a success. */
+export function requireSucceeded(body: unknown): void {
+  const { succeeded } = body as TxnResultResource;
   if (!succeeded) throw new Error('Conflict: nothing was written, because somebody else has written first.');
 }

@@ -64,12 +64,14 @@ export const PUBLISHED: readonly Published[] = [
       node: 'src/node/index.ts',
       'old-node': 'src/node/check-node-version.ts',
       browser: 'src/browser/index.ts',
+      admin: 'src/admin/index.ts',
       modular: 'src/modular/index.ts',
       react: 'src/react/index.ts',
     },
     exports: {
       // Browsers use the same types as Node.
       '.': { types: exportTypes('node'), browser: exportCode('browser'), ...exportCode('node') },
+      './admin': built('admin'),
       './browser': built('browser'),
       './modular': built('modular'),
       './react': built('react'),

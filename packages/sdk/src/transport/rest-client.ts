@@ -67,6 +67,8 @@ type CallSpec = {
   readonly accept?: readonly MusterErrorCode[];
   /** The response does not name a revision, by which a member is otherwise recognised. */
   readonly lacksRevision?: boolean;
+  /** The call is neither hedged nor retried, because its caller repeats it or has no connection to spare. */
+  readonly isSingleAttempt?: boolean;
 };
 
 export type CallResult = HttpResponse & {
@@ -181,7 +183,8 @@ export class RestClient {
     const { clock, endpoints } = this.#options;
     const { spec, repeat, timeoutMs, deadlineMs, callSignal } = state;
     const { length: members } = endpoints.urls;
-    const inFlightMax = repeat === 'once' ? 1 : members > 1 ? members : SINGLE_ENDPOINT_ATTEMPTS_MAX;
+    const inFlightMax =
+      repeat === 'once' || spec.isSingleAttempt ? 1 : members > 1 ? members : SINGLE_ENDPOINT_ATTEMPTS_MAX;
     const hedgeDelayMs = Math.min(spec.hedgeDelayMs ?? HEDGE_DELAY_MS, timeoutMs / 3);
     const inFlight = new Map<PendingAttempt, string>();
     const tried = new Set<string>();
@@ -236,7 +239,7 @@ export class RestClient {
         waitMs = refusal ? HEDGE_DELAY_MS : Number.POSITIVE_INFINITY;
       } else if (refusal) {
         throw markAmbiguous(refusal);
-      } else if (verdict === 'again' && !late) {
+      } else if (verdict === 'again' && !late && !spec.isSingleAttempt) {
         if (tried.size >= members) startRound(tried, inFlight);
         failed = error;
         waitMs = delayMs;
@@ -300,7 +303,7 @@ export class RestClient {
   #checkResponse(spec: CallSpec, endpoint: string, response: HttpResponse): Attempt {
     const { endpoints } = this.#options;
     const { status } = response;
-    const isOk = status >= 200 && status < 300;
+    const isOk = (status >= 200 && status < 300) || status === 304;
     const problem = isOk ? undefined : parseProblem(utf8Text(response.body));
     // A stale endpoint or a wrong route may lead to a server that agrees to everything.
     const isNotMember = isOk

@@ -1,11 +1,14 @@
 import type { Clock } from '@muster/base';
 import type { FirstReads } from '../core/first-reads.ts';
 import type { Connection } from '../transport/connection.ts';
+import type { RestClient } from '../transport/rest-client.ts';
 import type { SlowCallWarnings } from '../transport/slow-call-warnings.ts';
 
-/** What the entry points that take a client as an argument need of it, to subscribe on its socket. */
+/** What the entry points that take a client as an argument need of it. */
 export type ClientParts = {
   readonly connection: Connection;
+  /** A client of `createWatchClient` has none. */
+  readonly restClient?: RestClient;
   readonly clock: Clock;
   readonly namespace: string | undefined;
   readonly firstReads: FirstReads;

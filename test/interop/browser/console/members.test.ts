@@ -141,11 +141,18 @@ describe('the members in the console', NEEDS_CHROMIUM, () => {
     await elsewhere.route(`${first?.clientUrl}/ui/assets/members-page*`, (route) => route.abort());
     await elsewhere.reload();
     await elsewhere.getByText('Live', { exact: true }).waitFor();
+    // The roles are read from etcd's API, whose rules for other origins are not those of `/v1`.
+    const roles = page.waitForResponse(
+      (one) =>
+        one.ok() && one.url().endsWith('/v3/auth/user/get') && !one.url().startsWith(`${first?.clientUrl}/`),
+      { timeout: 60_000 },
+    );
     await first?.stop('SIGKILL');
     // This page has yet to load the view's code, which its server can no longer send.
     await elsewhere.getByRole('link', { name: 'Members', exact: true }).click();
     await elsewhere.waitForURL(`${second?.clientUrl}/ui/#/members`);
     await elsewhere.close();
+    await roles;
     await page.getByText('m1 is down. The cluster has a quorum, but stops if one more fails.').waitFor();
     await rowOf(page, 'm1').getByText('down').waitFor();
     await charted(page, 'Size', 0, /^–$/);

@@ -12,8 +12,8 @@ import {
   planConfigWrite,
   readConfig,
 } from '@muster/contract';
+import type { ApiRequest } from '@muster/sdk/admin';
 import { getErrorCode } from '../../api/errors.ts';
-import type { ApiRequest } from '../../api/http.ts';
 import type { KeyRange } from '../../api/key-ranges.ts';
 import { may } from '../../api/permissions.ts';
 import { type KeyEntry, rawMember } from '../../api/raw-names.ts';

@@ -1,4 +1,5 @@
 /** Reads the past. The server searches and compares, so a step costs the page the same with any number of instances. */
+
 import {
   type History,
   type HistoryDiff,
@@ -6,6 +7,7 @@ import {
   type KeyPage,
   servicesPrefix,
 } from '@muster/contract';
+import { type ApiRequest, diffHistory, getHistory, type Query } from '@muster/sdk/admin';
 import { getErrorStatus } from '../../api/errors.ts';
 import { instanceOfEntry } from '../../api/history.ts';
 import { permissions } from '../../api/permissions.ts';
@@ -21,7 +23,7 @@ export type Selection = {
 export type Past = { readonly history: History; readonly diff: HistoryDiff };
 
 /** A search through a million revisions takes seconds. */
-const PATIENT = { headers: { 'x-timeout': '30s' }, timeoutMs: 35_000 };
+const SEARCH_SECONDS = 30;
 /** A key that is held down asks only about the revision at which it stops. */
 const SETTLE_MS = 60;
 const RELOAD_MS_MIN = 1_000;
@@ -33,17 +35,19 @@ const PAGE_KEYS = 25;
 export function usePast({ ns, service, at }: Selection): Resource<Past> {
   return useLive<Past>(
     async (report, signal) => {
-      const read = <T>(path: string) => json<T>({ path, query: { ns, service, at }, ...PATIENT }, signal);
+      const headers = { 'x-timeout': `${SEARCH_SECONDS}s` };
+      const read = <T>(request: ApiRequest<T>) =>
+        json({ ...request, headers }, signal, (SEARCH_SECONDS + 5) * 1000);
       await pause(SETTLE_MS, signal);
       while (!signal.aborted) {
         const began = performance.now();
         const [history, diff] = await Promise.all([
-          read<History>('/v1/history'),
-          read<HistoryDiff>('/v1/history/diff'),
+          read(getHistory({ ns, service, at })),
+          read(diffHistory({ ns, service, at })),
         ]);
         report({ data: { history, diff } });
         await pause(Math.max(RELOAD_MS_MIN, PAUSE_FACTOR * (performance.now() - began)), signal);
-        await outdated(servicesPrefix(ns, service), { history, diff }, signal);
+        await waitUntilOutdated(servicesPrefix(ns, service), { history, diff }, signal);
       }
     },
     [ns, service],
@@ -52,19 +56,20 @@ export function usePast({ ns, service, at }: Selection): Resource<Past> {
 }
 
 /** Resolves when a key under the prefix has changed, or the store was compacted or replaced. */
-async function outdated(prefix: string, { history, diff }: Past, signal: AbortSignal): Promise<void> {
-  const page = { path: '/v1/kv', timeoutMs: 20_000 };
+async function waitUntilOutdated(
+  prefix: string,
+  { history, diff }: Past,
+  signal: AbortSignal,
+): Promise<void> {
+  const read = (query: Query) => call({ path: '/v1/kv', query }, signal, 20_000);
   let since = `${history.epoch}.${Math.min(history.newest, diff.newest)}`;
   try {
     for (;;) {
-      const response = await call(
-        { ...page, query: { prefix, keysOnly: true, limit: 1, since, wait: '3s' } },
-        signal,
-      );
+      const response = await read({ prefix, keysOnly: true, limit: 1, since, wait: '3s' });
       if (response.status !== 304) return;
-      since = response.headers.get('x-store-cursor') ?? since;
+      since = response.header('x-store-cursor') ?? since;
       // No watch reports a compaction. No instance has this prefix, so the read costs nothing.
-      await call({ ...page, query: { prefix: `${prefix}!`, at: history.oldest } }, signal);
+      await read({ prefix: `${prefix}!`, at: history.oldest });
     }
   } catch (error) {
     if (getErrorStatus(error) !== 410) throw error;

@@ -1,6 +1,6 @@
 /** Reads the versions of a key from the revisions that the store retains. */
 import { getErrorCode, getErrorMessage } from '../../api/errors.ts';
-import { readFrames, retainedSince } from '../../api/history.ts';
+import { findRetainedCursor, readFrames } from '../../api/history.ts';
 import { type KeyEntry, rawParam } from '../../api/raw-names.ts';
 import { readKey } from '../../store/reads.ts';
 
@@ -16,7 +16,7 @@ export type History = {
   readonly end?: 'compacted' | 'created' | 'complete' | { readonly failure: string };
 };
 
-type Wanted = {
+type HistoryQuery = {
   readonly key: string;
   /** The newest revision to look at. */
   readonly from: number | undefined;
@@ -25,17 +25,20 @@ type Wanted = {
 };
 
 /** Each version leads to the one before it, by a read at the revision before its own. */
-export async function readHistory(wanted: Wanted, signal: AbortSignal): Promise<History> {
+export async function readHistory(
+  { key, from, passesDeletions }: HistoryQuery,
+  signal: AbortSignal,
+): Promise<History> {
   const writes: Write[] = [];
   let deletions: readonly number[] | undefined;
-  for (let at = wanted.from; writes.length <= PAGE_VERSIONS; at = (writes.at(-1) as Write).revision - 1) {
+  for (let at = from; writes.length <= PAGE_VERSIONS; at = (writes.at(-1) as Write).revision - 1) {
     const isCreation = writes.at(-1)?.entry?.version === 1;
     let isReplaying = false;
     try {
-      const entry = isCreation ? undefined : await readKey(wanted.key, signal, at);
-      if (!entry && isCreation && !wanted.passesDeletions && !deletions) return { writes, end: 'created' };
+      const entry = isCreation ? undefined : await readKey(key, signal, at);
+      if (!entry && isCreation && !passesDeletions && !deletions) return { writes, end: 'created' };
       isReplaying = !entry;
-      if (!entry) deletions ??= await findDeletions(wanted.key, at ?? Infinity, signal);
+      if (!entry) deletions ??= await findDeletions(key, at ?? Infinity, signal);
       const revision = entry?.modRevision ?? deletions?.findLast((one) => one <= (at ?? Infinity));
       if (revision === undefined) return { writes, end: 'complete' };
       writes.push({ revision, ...(entry && { entry }) });
@@ -51,9 +54,9 @@ export async function readHistory(wanted: Wanted, signal: AbortSignal): Promise<
 
 /** No read shows when a key was deleted, so this has the server replay its history. Returns the last page up to `until`. */
 async function findDeletions(key: string, until: number, signal: AbortSignal): Promise<readonly number[]> {
-  const query = { ...rawParam('key', key), since: await retainedSince(key, signal), only: 'delete' };
+  const query = { ...rawParam('key', key), since: await findRetainedCursor(key, signal), only: 'delete' };
   let [revisions, last] = [[] as number[], until];
-  for await (const frame of readFrames(query, signal, 30_000)) {
+  for await (const frame of readFrames(query, AbortSignal.any([signal, AbortSignal.timeout(30_000)]))) {
     if (frame.t === 'subd') last = Math.min(until, frame.newest ?? frame.rev);
     if (frame.t === 'ev' && frame.rev <= until) revisions = [...revisions.slice(-PAGE_VERSIONS), frame.rev];
     if ('rev' in frame && frame.rev >= last) break;

@@ -1,8 +1,8 @@
 /** Every write of a key is conditional, so that none undoes what somebody else has written unseen. */
 import { parseSeconds } from '@muster/contract';
+import type { ApiRequest } from '@muster/sdk/admin';
 import { useState } from 'preact/hooks';
 import { getErrorCode } from '../../api/errors.ts';
-import type { ApiRequest } from '../../api/http.ts';
 import { type KeyEntry, label, rawMember, rawParam } from '../../api/raw-names.ts';
 import { keyHref } from '../../store/links.ts';
 import type { Read } from '../../store/reads.ts';

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import { baseUrl } from '../../api/http.ts';
+import { baseUrl } from '../../api/endpoint.ts';
 import {
   commonPrefix,
   getFolder,

@@ -8,7 +8,7 @@ import { pause, type Resource } from '../../api/resource.ts';
 import { json } from '../../api/session.ts';
 import { readAtOnce } from '../../store/reads.ts';
 import { namespace } from '../../ui/location.ts';
-import { ENTRIES_MAX, type Found, isWanted, type Search, search } from './search.ts';
+import { ENTRIES_MAX, isLockCandidate, type Search, type SearchResult, search } from './search.ts';
 
 const PACE_MS = 250;
 /** A search that cannot be watched is repeated this often. */
@@ -40,7 +40,7 @@ const toText = (raw: string | Uint8Array): string => (typeof raw === 'string' ? 
 /** Reports the keys of locks until the signal fires. Rejects if a read or a watch fails. */
 export async function followLocks(
   wanted: Search,
-  report: (next: Resource<Found>) => void,
+  report: (next: Resource<SearchResult>) => void,
   signal: AbortSignal,
 ) {
   while (!signal.aborted) {
@@ -55,7 +55,11 @@ export async function followLocks(
 }
 
 /** Resolves when the search must be repeated: after a gap in a watch, with too many keys, or if it cannot be watched. */
-async function searchAndWatch(wanted: Search, report: (next: Resource<Found>) => void, signal: AbortSignal) {
+async function searchAndWatch(
+  wanted: Search,
+  report: (next: Resource<SearchResult>) => void,
+  signal: AbortSignal,
+) {
   let from: string | undefined;
   const found = await search(wanted, async (query) => {
     const page = await json<KeyPage>({ path: '/v1/kv', query }, signal);
@@ -73,7 +77,9 @@ async function searchAndWatch(wanted: Search, report: (next: Resource<Found>) =>
     const { key, keyBytes = key, value } = change.entry;
     const entry = { ...change.entry, key: toText(keyBytes), value: toText(value) };
     if (found.next !== undefined && toBound(entry.key) >= toBound(found.next)) return false;
-    return isWanted(entry, wanted.prefix) ? !!present.set(entry.key, entry) : present.delete(entry.key);
+    return isLockCandidate(entry, wanted.prefix)
+      ? !!present.set(entry.key, entry)
+      : present.delete(entry.key);
   };
   let isDue = false;
   const client = await clientFor(namespace.peek());

@@ -15,7 +15,7 @@ import { Filter } from '../../ui/table.tsx';
 import { followLocks } from './follow.ts';
 import { LocksTable, OtherKeys } from './locks-table.tsx';
 import { groupLocks } from './queues.ts';
-import type { Found } from './search.ts';
+import type { SearchResult } from './search.ts';
 
 /** The instances are most of the keys with a lease, and none is a lock. */
 const REGISTRY = prefixRange('/muster/');
@@ -35,7 +35,7 @@ export function LocksPage() {
   const name = rawOfParams(query, 'name');
   const prefix = name === undefined ? (rawOfParams(query, 'q') ?? '') : `${name}/`;
   const ranges = buildRanges(prefix, pageStart());
-  const live = useLive<Found>(
+  const live = useLive<SearchResult>(
     (report, signal) => followLocks({ prefix, ranges }, report, signal),
     [name],
     [JSON.stringify([prefix, ranges]), namespace.value],
@@ -76,7 +76,7 @@ export function LocksPage() {
 }
 
 type ResultsProps = {
-  readonly found: Found;
+  readonly found: SearchResult;
   readonly name: string | undefined;
   readonly onRevoke: (entry: KeyEntry) => void;
 };

@@ -23,7 +23,7 @@ export type Search = {
   readonly ranges: readonly KeyRange[];
 };
 
-export type Found = {
+export type SearchResult = {
   /** Without their values. */
   readonly entries: readonly KeyEntry[];
   /** Prefixes with many other keys, of which only a part was read. */
@@ -32,14 +32,14 @@ export type Found = {
   readonly next: string | undefined;
 };
 
-export const isWanted = (entry: KeyEntry, prefix: string): boolean =>
+export const isLockCandidate = (entry: KeyEntry, prefix: string): boolean =>
   parseLockKey(entry) !== undefined || (prefix !== '' && entry.leaseId !== undefined);
 
 /** Reads the ranges page by page, and skips the rest of a prefix that has thousands of other keys. */
 export async function search(
   { prefix, ranges }: Search,
   list: (query: Record<string, string | number | boolean>) => Promise<KeyPage>,
-): Promise<Found> {
+): Promise<SearchResult> {
   const entries: KeyEntry[] = [];
   const skipped: string[] = [];
   /** The first keys of the latest pages without a lock. */
@@ -64,7 +64,7 @@ export async function search(
     while (from < end) {
       const page = await list({ ...rangeParams({ start: from, end }), keysOnly: true, limit: PAGE_KEYS });
       const keys = page.items.map(toKeyEntry);
-      const wanted = keys.filter((entry) => isWanted(entry, prefix));
+      const wanted = keys.filter((entry) => isLockCandidate(entry, prefix));
       entries.push(...wanted);
       const [first, last] = [keys[0], keys.at(-1)];
       if (!page.more || !first || !last) break;

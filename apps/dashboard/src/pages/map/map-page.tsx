@@ -1,6 +1,6 @@
 import type { CallList, ServiceSummary } from '@muster/contract';
+import { encodeQuery } from '@muster/sdk/admin';
 import { useMemo } from 'preact/hooks';
-import { queryString } from '../../api/http.ts';
 import { usePolled } from '../../api/resource.ts';
 import { json } from '../../api/session.ts';
 import { Badge } from '../../ui/badge.tsx';
@@ -51,7 +51,7 @@ function Calls({ services, isPart, focus }: CallsProps) {
   const ns = namespace.value;
   const names = focus ? [focus] : isPart ? services.map(({ name }) => name) : undefined;
   const asked = (names ?? []).slice(0, ASKED_MAX).map((name) => `&service=${encodeURIComponent(name)}`);
-  const path = `/v1/calls${queryString({ ns })}${asked.join('')}`;
+  const path = `/v1/calls${encodeQuery({ ns })}${asked.join('')}`;
   const load = async (signal: AbortSignal): Promise<CallList> =>
     names?.length === 0 ? { calls: [], unknown: [] } : json({ path }, signal);
   const resource = usePolled(load, [path], CALLS_EVERY_MS);

@@ -1,4 +1,4 @@
-import { endpoint } from '../../api/http.ts';
+import { endpoint } from '../../api/endpoint.ts';
 import { Chart, type Line } from './chart.tsx';
 import type { Row } from './rows.ts';
 import { countedBytes, gauge, type Sample, syncMs, type Values, writesPerSecond } from './samples.ts';

@@ -1,5 +1,5 @@
 /** `#/members` shows the cluster, and `#/members/ID` or `#/members/NAME` one member. */
-import type { ClusterState, ClusterStatus } from '@muster/contract';
+import { getClusterStatus, listMembers } from '@muster/sdk/admin';
 import { usePolled } from '../../api/resource.ts';
 import { json } from '../../api/session.ts';
 import { Badge } from '../../ui/badge.tsx';
@@ -21,8 +21,8 @@ let collected: readonly Sample[] = [];
 
 async function load(signal: AbortSignal) {
   const [state, status] = await Promise.all([
-    json<ClusterState>({ path: '/v1/members' }, signal),
-    json<ClusterStatus>({ path: '/v1/members/status' }, signal).then((sample) => {
+    json(listMembers(), signal),
+    json(getClusterStatus(), signal).then((sample) => {
       collected = withSample(collected, sample, Date.now());
       return sample;
     }),

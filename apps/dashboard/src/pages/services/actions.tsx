@@ -1,13 +1,12 @@
 /** What an operator can do to an instance. */
 import { type Instance, type InstancePatch, isServing, servicesPrefix } from '@muster/contract';
+import { type ApiRequest, deregisterInstance, overrideInstance } from '@muster/sdk/admin';
 import { signal } from '@preact/signals';
 import { useEffect, useState } from 'preact/hooks';
-import type { ApiRequest } from '../../api/http.ts';
 import { may } from '../../api/permissions.ts';
 import { ActionDialog } from '../../ui/action.tsx';
 import { namespace } from '../../ui/location.ts';
 import { Notice } from '../../ui/states.tsx';
-import { instancePath } from './data.ts';
 
 type Action = 'Drain' | 'Resume' | 'Maintenance' | 'Weight' | 'Remove';
 
@@ -31,7 +30,7 @@ const close = () => {
 export const mayChange = (service: string): boolean =>
   may('write', { prefix: servicesPrefix(namespace.value, service) });
 
-function actionsFor({ malformed, override }: Instance): readonly Action[] {
+function listActions({ malformed, override }: Instance): readonly Action[] {
   if (malformed) return ['Remove'];
   const status = override?.status;
   return [
@@ -53,7 +52,7 @@ export function ActionButtons({
   if (!may('write', { prefix: servicesPrefix(namespace.value, instance.service) + instance.id })) return null;
   return (
     <>
-      {actionsFor(instance)
+      {listActions(instance)
         .slice(0, inRow ? 1 : undefined)
         .map((action, index) => (
           // The first button keeps the focus when Drain turns into Resume.
@@ -93,7 +92,7 @@ function InstanceDialog({
       title={verb === action ? `${action} ${instance.id}` : `${verb} of ${instance.id}`}
       verb={verb}
       isDangerous={action === 'Remove'}
-      request={requestFor(action, instance, weight.trim())}
+      request={buildRequest(action, instance, weight.trim())}
       onClose={close}
     >
       <p>{CONSEQUENCES[action]}</p>
@@ -114,9 +113,9 @@ function InstanceDialog({
   );
 }
 
-function requestFor(action: Action, instance: Instance, weight: string): ApiRequest | Error {
-  const target = { path: instancePath(instance), query: { ns: namespace.value } };
-  if (action === 'Remove') return { method: 'DELETE', ...target };
+function buildRequest(action: Action, instance: Instance, weight: string): ApiRequest | Error {
+  const target = { ...instance, ns: namespace.value };
+  if (action === 'Remove') return deregisterInstance(target);
   if (action === 'Weight' && !Number.isFinite(Number(weight)))
     return new Error('The weight must be a number, such as 2 or 0.5.');
   const patches = {
@@ -125,5 +124,5 @@ function requestFor(action: Action, instance: Instance, weight: string): ApiRequ
     Resume: { status: null },
     Weight: { weight: weight === '' ? null : Number(weight) },
   } satisfies Record<string, InstancePatch>;
-  return { method: 'PATCH', ...target, body: patches[action] };
+  return overrideInstance(target, patches[action]);
 }

@@ -23,10 +23,7 @@ const POLL_MS = 500;
 /** A user who may not read the whole namespace costs one request for each service. */
 const SINGLE_SERVICES_MAX = 100;
 
-const servicePath = (service: string): string => `/v1/services/${encodeURIComponent(service)}`;
-
-export const instancePath = ({ service, id }: Pick<Instance, 'service' | 'id'>): string =>
-  `${servicePath(service)}/instances/${encodeURIComponent(id)}`;
+const toServicePath = (service: string): string => `/v1/services/${encodeURIComponent(service)}`;
 
 type Services = {
   readonly services: readonly ServiceSummary[];
@@ -40,15 +37,14 @@ export function useServices(ns: string): Resource<Services> {
     if (previous && !etag) await pause(2_000, signal);
     const headers = etag ? { 'if-none-match': etag } : {};
     try {
-      const response = await call({ path: '/v1/services', query: { ns }, headers }, signal);
+      const response = await call<ServiceList>({ path: '/v1/services', query: { ns }, headers }, signal);
       if (response.status === 304) return previous as Services;
-      const { services }: ServiceList = await response.json();
-      return { services, etag: response.headers.get('etag') ?? '' };
+      return { services: response.body.services, etag: response.header('etag') ?? '' };
     } catch (error) {
-      const names = getErrorStatus(error) === 403 ? await readableServices(ns, signal) : undefined;
+      const names = getErrorStatus(error) === 403 ? await findReadableServices(ns, signal) : undefined;
       if (names === undefined) throw error;
       const read = (name: string) =>
-        json<InstanceList>({ path: `${servicePath(name)}/instances`, query: { ns } }, signal);
+        json<InstanceList>({ path: `${toServicePath(name)}/instances`, query: { ns } }, signal);
       const lists = (await Promise.all(names.map(read))).filter(({ instances }) => instances.length > 0);
       return { services: lists.map(({ service, instances }) => summarizeService(service, instances)) };
     }
@@ -59,7 +55,7 @@ export function useServices(ns: string): Resource<Services> {
 }
 
 /** Finds the services under the prefixes that the user may read, or `undefined` if there is no such prefix. */
-async function readableServices(ns: string, signal: AbortSignal): Promise<string[] | undefined> {
+async function findReadableServices(ns: string, signal: AbortSignal): Promise<string[] | undefined> {
   const root = servicesPrefix(ns);
   const prefixes = permissions
     .peek()
@@ -100,7 +96,7 @@ export function useInstances(ns: string, service: string): Resource<readonly Ins
 
 /** Reports whether the callers of a service have seen its changes up to `revision`, or all so far. */
 export function useObservers(ns: string, service: string, revision?: number): Resource<ObserverList> {
-  const request = { path: `${servicePath(service)}/observers`, query: { ns, revision } };
+  const request = { path: `${toServicePath(service)}/observers`, query: { ns, revision } };
   const load = async (signal: AbortSignal, previous: ObserverList | undefined) => {
     // Only a drain that is under way is worth asking for often.
     if (previous && (revision === undefined || previous.waiting === 0)) await pause(1_500, signal);

@@ -1,5 +1,5 @@
 import { type Instance, type KvEvent, type StreamFrame, servicesPrefix } from '@muster/contract';
-import { instanceOfEntry, readFrames, retainedSince } from '../../api/history.ts';
+import { findRetainedCursor, instanceOfEntry, readFrames } from '../../api/history.ts';
 import { type Resource, useLive } from '../../api/resource.ts';
 import { number } from '../../ui/format.ts';
 import { Card } from '../../ui/layout.tsx';
@@ -18,7 +18,7 @@ function useDepartures(ns: string, service: string, id: string | undefined): Res
   return useLive<readonly Departure[]>(
     async (report, signal) => {
       const prefix = servicesPrefix(ns, service === '*' ? '' : service) + (id ?? '');
-      const since = await retainedSince(prefix, signal, REVISIONS);
+      const since = await findRetainedCursor(prefix, signal, REVISIONS);
       let data: readonly Departure[] = [];
       let newest = 0;
       for await (const frame of readFrames({ prefix, since, only: 'delete', prevKv: true }, signal)) {

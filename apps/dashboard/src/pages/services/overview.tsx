@@ -1,7 +1,8 @@
 import { type InstancesAtUrls, isNamespace, type NamespaceList, type ServiceSummary } from '@muster/contract';
+import { encodeQuery } from '@muster/sdk/admin';
 import { useEffect, useMemo } from 'preact/hooks';
+import { endpoint } from '../../api/endpoint.ts';
 import { getErrorStatus } from '../../api/errors.ts';
-import { endpoint, queryString } from '../../api/http.ts';
 import { permissions } from '../../api/permissions.ts';
 import { usePolled } from '../../api/resource.ts';
 import { json } from '../../api/session.ts';
@@ -105,7 +106,7 @@ function Totals({ services }: { readonly services: readonly ServiceSummary[] }) 
 
 function NoServices() {
   const ns = namespace.value;
-  const url = `${endpoint.value}/v1/services/orders/instances/a${queryString({ ns: ns === 'default' ? undefined : ns })}`;
+  const url = `${endpoint.value}/v1/services/orders/instances/a${encodeQuery({ ns: ns === 'default' ? undefined : ns })}`;
   return (
     <div class="card">
       <Empty title="No service is registered">

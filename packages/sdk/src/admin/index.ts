@@ -1,0 +1,117 @@
+/** An operator's calls. Each function only describes a request, which `send` makes with a client's login and failover. */
+import { utf8Text } from '@muster/base';
+import type {
+  ClusterState,
+  ClusterStatus,
+  History,
+  HistoryDiff,
+  Instance,
+  InstancePatch,
+} from '@muster/contract';
+import type { Client } from '../client.ts';
+import { MusterError } from '../core/errors.ts';
+import { checkOptions } from '../core/options.ts';
+import { CALL_OPTIONS, type CallOptions, parseJsonBody } from '../transport/rest-client.ts';
+import type { HttpRequest, HttpResponse } from '../transport/transport.ts';
+import { CLIENT_PARTS } from '../watch/client-parts.ts';
+
+/** Parameters that are `undefined` are left out. */
+export type Query = Readonly<Record<string, string | number | boolean | undefined>>;
+
+/** A request as data, so that it can be both sent and shown. `T` is the body of its response. */
+export type ApiRequest<T = unknown> = {
+  /** Default: `GET`. */
+  readonly method?: HttpRequest['method'];
+  /** It is already encoded, such as `/v1/services`. */
+  readonly path: string;
+  readonly query?: Query;
+  readonly headers?: Readonly<Record<string, string>>;
+  /** It is sent as JSON. */
+  readonly body?: object;
+  /** Only carries the type, and is never set. */
+  readonly returns?: T;
+};
+
+/** `body` is parsed if it is JSON, is `undefined` if it is empty, and is otherwise text. */
+export type ApiResponse<T> = Omit<HttpResponse, 'body'> & { readonly body: T };
+
+/** Returns `?a=1&b=2`, or nothing if no value is defined. */
+export function encodeQuery(query: Query = {}): string {
+  const pairs = Object.entries(query).filter(([, value]) => value !== undefined);
+  const text = pairs.map(([name, value]) => `${name}=${encodeURIComponent(String(value))}`).join('&');
+  return text && `?${text}`;
+}
+
+/** Returns the request as it goes over the wire, without the client's own headers and credentials. */
+export function encodeRequest({ method = 'GET', path, query, headers, body }: ApiRequest) {
+  return {
+    method,
+    path: path + encodeQuery(query),
+    headers: { ...(body && { 'content-type': 'application/json' }), ...headers },
+    ...(body && { body: JSON.stringify(body) }),
+  };
+}
+
+/**
+ * Resolves with a successful response or a 304, and otherwise rejects with a `MusterError`. A `GET` is retried at other
+ * members, and any other request only if it had no effect. With `retry: false` the first failure ends the call.
+ *
+ * @example
+ * const { body } = await send(muster, overrideInstance({ service: 'orders', id: 'a' }, { status: 'draining' }));
+ */
+export async function send<T>(
+  client: Pick<Client, 'kv'>,
+  request: ApiRequest<T>,
+  options: CallOptions & { readonly retry?: boolean } = {},
+): Promise<ApiResponse<T>> {
+  checkOptions('send', options, { retry: 1, ...CALL_OPTIONS });
+  const { restClient } = CLIENT_PARTS.get(client) ?? {};
+  if (!restClient) throw new MusterError('BAD_REQUEST', 'expected a client from connect()');
+  const encoded = encodeRequest(request);
+  // The SDK's own calls never use PUT, but here the caller has chosen the method.
+  const method = encoded.method as Exclude<typeof encoded.method, 'PUT'>;
+  const repeat = method === 'GET' ? 'safe' : 'once';
+  const isSingleAttempt = options.retry === false;
+  const response = await restClient.call(
+    { ...encoded, method, repeat, isSingleAttempt, lacksRevision: true },
+    options,
+  );
+  const isJson = response.body.length > 0 && response.header('content-type')?.includes('json');
+  const body = isJson ? parseJsonBody(response) : utf8Text(response.body) || undefined;
+  return { status: response.status, header: response.header, body: body as T };
+}
+
+/** `ns` defaults to the client's namespace. */
+type InstanceName = { readonly service: string; readonly id: string; readonly ns?: string };
+
+/** By default it selects all services of the client's namespace, at the newest revision. */
+type HistoryQuery = { ns?: string; service?: string | undefined; at?: number | undefined };
+
+function locateInstance({ service, id, ns }: InstanceName) {
+  const path = `/v1/services/${encodeURIComponent(service)}/instances/${encodeURIComponent(id)}`;
+  return { path, query: { ns } };
+}
+
+/** Overrides an instance's status or weight, even if it registers again. `null` clears a field. */
+export function overrideInstance(instance: InstanceName, patch: InstancePatch): ApiRequest<Instance> {
+  return { method: 'PATCH', ...locateInstance(instance), body: patch };
+}
+
+/** Deletes the registration of any instance. A program that still runs will register again. */
+export function deregisterInstance(instance: InstanceName): ApiRequest<undefined> {
+  return { method: 'DELETE', ...locateInstance(instance) };
+}
+
+/** Lists the members and the leader, as the answering server sees them. */
+export const listMembers = (): ApiRequest<ClusterState> => ({ path: '/v1/members' });
+
+/** Reads each member's status, lag and metrics, and the cluster's alarms. The sample is up to a second old. */
+export const getClusterStatus = (): ApiRequest<ClusterStatus> => ({ path: '/v1/members/status' });
+
+/** Reads the services as they were at a revision, with the changes before and after it. */
+export const getHistory = (query: HistoryQuery = {}): ApiRequest<History> => ({ path: '/v1/history', query });
+
+/** Compares the services at a revision with the present ones. */
+export function diffHistory(query: HistoryQuery = {}): ApiRequest<HistoryDiff> {
+  return { path: '/v1/history/diff', query };
+}
