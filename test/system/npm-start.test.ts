@@ -58,12 +58,14 @@ test('it starts, tells of deaths, stops in order, and finds its data again', asy
   );
   const answer = await fetch(`${url}/v1/services/orders/instances/orders-1`);
   const instance = (await answer.json()) as { url: string; metadata: { pid: string } };
-  const said1 = (await (await fetch(instance.url)).json()) as { service: string; peers: { id: string }[] };
-  assert.equal(said1.service, 'orders');
-  assert.deepEqual(
-    said1.peers.map(({ id }) => id),
-    ['payments-1'],
-  );
+  // Its view of its peers may lag behind their registrations.
+  await until(async () => {
+    const { service, peers } = (await (await fetch(instance.url)).json()) as {
+      service: string;
+      peers: { id: string }[];
+    };
+    assert.deepEqual([service, peers.map(({ id }) => id)], ['orders', ['payments-1']]);
+  });
 
   const twice = start(plan);
   assert.equal(await twice.exited, 'exit code 0');

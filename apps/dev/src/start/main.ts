@@ -104,13 +104,12 @@ ${dnsPort ? `  dig @${dnsHost} -p ${dnsPort} +short orders.muster SRV\n` : ''}
 Muster is up${flags.bare ? '' : ', with the sample services orders and payments'}. Ctrl-C stops everything in order.`);
 }
 
-/** Resolves when the instance serves, or has ended. Of its log, only errors are shown. */
+/** Resolves when the instance serves, or has ended. Its log is not shown, but a crash is. */
 function startSample(sample: (typeof SAMPLES)[number] & { readonly muster: string }): Promise<void> {
   const argv = [SAMPLE, ...Object.entries(sample).flatMap(([flag, value]) => [`--${flag}`, value])];
   return new Promise((resolve) => {
     const child = startNode(argv, 'ipc', (line) => {
       if (line.includes('"msg":"serving"')) resolve();
-      else if (line.includes('"level":"error"')) console.log(line);
     });
     samples.add(child);
     child.once('exit', (code, signal) => {
