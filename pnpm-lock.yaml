@@ -96,6 +96,9 @@ importers:
         specifier: ^1.6.32
         version: 1.6.32
     devDependencies:
+      '@muster/dev':
+        specifier: workspace:*
+        version: link:../dev
       swagger-ui-dist:
         specifier: 5.36.0
         version: 5.36.0

@@ -1,12 +1,13 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, realpathSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { formatNotices } from '@muster/dev/licenses';
 import { build, defineConfig, type Plugin } from 'vite';
 
 const SDK = fileURLToPath(new URL('./src/sdk.ts', import.meta.url));
 
 /**
  * The SDK for pages without a bundler, which members serve as `/sdk.js`: one file that imports nothing. It is built
- * separately, because one build would share chunks between the two.
+ * separately, because one build would share chunks between the two. `licenses.txt` covers both.
  */
 function sdk(): Plugin {
   return {
@@ -26,14 +27,16 @@ function sdk(): Plugin {
       const [file, ...others] = 'output' in built ? built.output : [];
       if (file?.type !== 'chunk' || others.length > 0) throw new Error('expected the SDK as one script');
       this.emitFile({ type: 'asset', fileName: 'sdk.js', source: file.code });
+      const source = formatNotices([...this.getModuleIds(), ...file.moduleIds]);
+      this.emitFile({ type: 'asset', fileName: 'licenses.txt', source });
     },
   };
 }
 
 /** Adds Swagger UI to the page in `public/docs`. Its files are copied as they were published, which takes no time. */
 function apiViewer(): Plugin {
-  const read = (name: string) =>
-    readFileSync(new URL(`./node_modules/swagger-ui-dist/${name}`, import.meta.url), 'utf8');
+  const folder = realpathSync(new URL('./node_modules/swagger-ui-dist', import.meta.url));
+  const read = (name: string) => readFileSync(`${folder}/${name}`, 'utf8');
   return {
     name: 'muster-api-viewer',
     apply: 'build',
@@ -43,7 +46,7 @@ function apiViewer(): Plugin {
       // The source maps are left out.
       for (const name of ['swagger-ui-bundle.js', 'swagger-ui.css'])
         emit(name, read(name).replace(/\n\/[/*]# sourceMappingURL=.*\s*$/, ''));
-      emit('licenses.txt', ['NOTICE', 'LICENSE', 'swagger-ui-bundle.js.LICENSE.txt'].map(read).join('\n'));
+      emit('licenses.txt', formatNotices([folder]) + read('swagger-ui-bundle.js.LICENSE.txt'));
     },
   };
 }
@@ -57,7 +60,6 @@ export default defineConfig({
     outDir: 'dist',
     emptyOutDir: true,
     assetsInlineLimit: 0,
-    license: { fileName: 'licenses.txt' },
   },
   // While developing, a member's API is behind the same origin as the page.
   server: { proxy: { '^/(v1|v3|livez|readyz)': { target: 'http://127.0.0.1:2379', ws: true } } },

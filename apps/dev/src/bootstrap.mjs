@@ -19,9 +19,11 @@ const DASHBOARD_SOURCES = [
   'apps/dashboard/package.json',
   'apps/dashboard/public',
   'apps/dashboard/src',
+  'apps/dev/src/licenses.ts',
   'packages/base/src',
   'packages/contract/src',
   'packages/sdk/src',
+  'pnpm-lock.yaml',
 ];
 
 const [target, ...extra] = process.argv.slice(2);

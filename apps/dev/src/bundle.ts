@@ -1,10 +1,7 @@
 /** Bundles TypeScript and workspace packages into a few JavaScript files. */
-
-import { fileURLToPath } from 'node:url';
 import { build } from 'tsdown';
 import { bundleAssets } from './bundle-assets.ts';
-
-const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
+import { ROOT } from './repository.ts';
 
 type Bundle = {
   /** Maps output names to source files. */
@@ -17,11 +14,12 @@ type Bundle = {
   readonly dependencies: readonly string[];
 };
 
-export async function bundle({ entries, outDir, platform, format, dependencies }: Bundle): Promise<void> {
+/** Resolves with the paths of the bundler's inputs. */
+export async function bundle({ entries, outDir, platform, format, dependencies }: Bundle): Promise<string[]> {
   const isCommonJs = format === 'cjs';
   // A subpath belongs to its package: a bundled copy of it would not share the package's state.
   const external = new RegExp(`^(?:${['node:', ...dependencies.map((name) => `${name}(?:/|$)`)].join('|')})`);
-  await build({
+  const { bundles } = await build({
     config: false,
     entry: { ...entries },
     outDir,
@@ -49,4 +47,7 @@ export async function bundle({ entries, outDir, platform, format, dependencies }
     // Lint finds `eval` in our own code. An entry keeps its 'use client', which the tests of the packed SDK check.
     checks: { bundlerTimings: false, eval: false, moduleLevelDirective: false },
   });
+  return bundles.flatMap(({ chunks }) =>
+    chunks.flatMap((chunk) => (chunk.type === 'chunk' ? chunk.moduleIds : [])),
+  );
 }

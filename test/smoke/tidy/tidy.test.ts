@@ -115,6 +115,7 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
 
 /** Values that an adapter may take from a core package besides its types, with the reason. */
 const EXCEPTIONS = new Set([
+  'apps/dashboard @muster/dev/licenses', // its build collects notices as the release does
   'packages/disk member:WalError', // the port's own error class: the member tells it by its field
   'packages/disk @muster/kv/storage', // the layout of the tables, which the engine stores and backups convert
   'packages/disk member:RAFT_META_KEY',

@@ -1,13 +1,14 @@
 /** Builds a publishable folder from a workspace package, with types and with its workspace imports bundled. */
-import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { bundle } from '../bundle.ts';
+import { formatNotices } from '../licenses.ts';
+import { ROOT, read } from '../repository.ts';
 import type { Conditions, Published } from './published.ts';
 import { vendorPackage } from './vendored-packages.ts';
 
-const ROOT = fileURLToPath(new URL('../../../..', import.meta.url));
 const REPOSITORY_FILES = ['LICENSE', 'CHANGELOG.md'];
+const NOTICES = 'THIRD-PARTY-NOTICES.txt';
 
 type Manifest = {
   readonly version: string;
@@ -17,8 +18,7 @@ type Manifest = {
   readonly peerDependenciesMeta?: Readonly<Record<string, { readonly optional: boolean }>>;
 };
 
-export const readManifest = (directory: string): Manifest =>
-  JSON.parse(readFileSync(join(ROOT, directory, 'package.json'), 'utf8')) as Manifest;
+export const readManifest = (directory: string): Manifest => JSON.parse(read(`${directory}/package.json`));
 
 /** Resolves with the folder. */
 export async function buildPackage(what: Published, into: string): Promise<string> {
@@ -35,9 +35,9 @@ export async function buildPackage(what: Published, into: string): Promise<strin
     platform,
     dependencies: [...dependencies, ...peers, ...Object.keys(vendored)],
   };
-  await bundle(sources);
+  const inputs = await bundle(sources);
   if (isLibrary(what)) {
-    await bundle({ ...sources, format: 'cjs' });
+    inputs.push(...(await bundle({ ...sources, format: 'cjs' })));
     // Both formats share one set of types. Any compiler lets an ES module import CommonJS, but not the reverse.
     for (const entry of Object.keys(what.entries)) {
       writeFileSync(join(dist, `${entry}.d.ts`), `export * from './${entry}.cjs';\n`);
@@ -45,11 +45,20 @@ export async function buildPackage(what: Published, into: string): Promise<strin
   }
   const compiled: Record<string, string> = {};
   for (const [name, entry] of Object.entries(vendored)) {
-    Object.assign(compiled, await vendorPackage(name, entry, join(ROOT, from), dist));
+    const copy = await vendorPackage(name, entry, join(ROOT, from), dist);
+    Object.assign(compiled, copy.binaries);
+    inputs.push(...copy.inputs);
   }
-  for (const name of REPOSITORY_FILES) {
-    if (existsSync(join(ROOT, name))) cpSync(join(ROOT, name), join(directory, name));
-  }
+  // The console was bundled before, and has brought its notices.
+  const ofAssets = globSync('**/licenses.txt', { cwd: dist }).map((file) =>
+    readFileSync(join(dist, file), 'utf8'),
+  );
+  const notices = formatNotices(inputs) + ofAssets.sort().join('') || 'None.\n';
+  writeFileSync(
+    join(directory, NOTICES),
+    `# Third-party software in ${what.name}, with its dependencies\n\n${notices}`,
+  );
+  for (const name of REPOSITORY_FILES) cpSync(join(ROOT, name), join(directory, name));
   cpSync(join(ROOT, from, what.readme ?? 'README.md'), join(directory, 'README.md'));
   writeFileSync(
     join(directory, 'package.json'),
@@ -97,7 +106,7 @@ function publishedManifest(what: Published, compiled: Readonly<Record<string, st
     exports: what.exports,
     ...(isLibrary(what) && fieldsWithoutExports(what)),
     ...(what.bin && { bin: what.bin }),
-    files: ['dist', ...REPOSITORY_FILES],
+    files: ['dist', NOTICES, ...REPOSITORY_FILES],
     dependencies: pickVersions(what.dependencies, source.dependencies),
     ...(what.peers && { peerDependencies: pickVersions(what.peers, source.peerDependencies) }),
     ...(what.peers && source.peerDependenciesMeta && { peerDependenciesMeta: source.peerDependenciesMeta }),

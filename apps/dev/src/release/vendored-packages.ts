@@ -2,29 +2,16 @@
  * Vendors native packages that have an install script. npm and pnpm warn about such scripts, although none is needed
  * when the binaries come as separate packages. So the package's code is shipped without its script.
  */
-import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
-import { join, sep } from 'node:path';
+import { readdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { bundle } from '../bundle.ts';
 
-/** Bundles a dependency of `from` into `dist`. Returns its per-platform binary packages. */
-export async function vendorPackage(
-  name: string,
-  entry: string,
-  from: string,
-  dist: string,
-): Promise<Readonly<Record<string, string>>> {
-  const found = createRequire(join(from, 'package.json')).resolve(name);
-  const below = join('node_modules', name) + sep;
-  const source = found.slice(0, found.lastIndexOf(below) + below.length);
+/** Bundles a dependency of `from` into `dist`. Returns its per-platform binary packages, and the bundler's inputs. */
+export async function vendorPackage(name: string, entry: string, from: string, dist: string) {
+  const source = realpathSync(join(from, 'node_modules', name));
   const outDir = join(dist, name);
-  await bundle({
-    entries: { index: join(source, entry) },
-    outDir,
-    platform: 'node',
-    dependencies: [],
-  });
-  cpSync(join(source, 'LICENSE'), join(outDir, 'LICENSE'));
+  const entries = { index: join(source, entry) };
+  const inputs = await bundle({ entries, outDir, platform: 'node', dependencies: [] });
   const { version, optionalDependencies } = JSON.parse(readFileSync(join(source, 'package.json'), 'utf8'));
   // The package derives the names of its binary packages from this name.
   writeFileSync(join(outDir, 'package.json'), JSON.stringify({ name, version, type: 'module' }));
@@ -32,5 +19,5 @@ export async function vendorPackage(
     const code = readFileSync(join(dist, file), 'utf8');
     writeFileSync(join(dist, file), code.replaceAll(`from "${name}";`, `from "./${name}/index.js";`));
   }
-  return optionalDependencies;
+  return { binaries: optionalDependencies as Readonly<Record<string, string>>, inputs };
 }
