@@ -24,7 +24,8 @@ const alone = {
   leaseGrant: async () => ({ id: 1n, ttlSeconds: 60 }),
   txn: async ({ compare }: TxnRequest) => ({
     header,
-    responses: compare.length > 0 ? [found(kv)] : [found(kv), found()],
+    succeeded: true,
+    responses: compare.length > 0 ? [{ type: 'put' }, found(kv)] : [found(kv), found()],
   }),
   watch: () => ({ resume() {}, cancel() {} }),
 };
