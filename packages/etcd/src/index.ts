@@ -36,5 +36,13 @@ export { createRoutes, type Route, type StreamRoute, type UnaryRoute } from './r
 export { JSON_LINES } from './rpc/encoding.ts';
 export { type GrpcMethod, METHOD_ROWS, METHODS, type Method } from './rpc/methods.ts';
 export type { GrpcObserver } from './rpc/observer.ts';
-export { type Sample, SCAN_LIMITS, type ScanLimits, type Slice, scan, startingOver } from './scan.ts';
+export {
+  countFittingItems,
+  type Sample,
+  SCAN_LIMITS,
+  type ScanLimits,
+  type Slice,
+  scan,
+  startingOver,
+} from './scan.ts';
 export type { CallStream, StreamSession } from './streams/session.ts';

@@ -68,7 +68,7 @@ export function scan(
   let counts = options.counted === true;
   let isDone = false;
   const read = async (): Promise<Slice> => {
-    const size = options.keysOnly ? limits.scanItems : sliceItems(sample, limits);
+    const size = options.keysOnly ? limits.scanItems : countFittingItems(sample, limits);
     const request: RangeRequest = {
       key,
       ...(rangeEnd === undefined ? {} : { rangeEnd }),
@@ -100,7 +100,8 @@ export function scan(
   };
 }
 
-function sliceItems({ items, bytes }: Sample, limits: ScanLimits): number {
+/** Returns how many keys to ask for, so that a slice has about `sliceBytes`. */
+export function countFittingItems({ items, bytes }: Sample, limits: ScanLimits): number {
   if (items === 0) return limits.sliceItemsFirst;
   const fitting = Math.floor(limits.sliceBytes / Math.max(1, bytes / items));
   return Math.max(1, Math.min(limits.scanItems, fitting));

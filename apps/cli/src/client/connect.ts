@@ -142,11 +142,17 @@ async function readCredentials(globals: Globals, io: Io): Promise<ConnectSpec['c
     return { token };
   }
   if (user === '') return undefined;
-  const colon = user.indexOf(':');
-  if (password !== '') return { name: user, password };
-  if (colon >= 0) return { name: user.slice(0, colon), password: user.slice(colon + 1) };
+  const login = parseLogin(user, password);
+  if (login) return login;
   const { readPassword } = await import('../process/password-prompt.ts');
   return { name: user, password: await readPassword('Password: ', io) };
+}
+
+/** Takes the password from its flag, or else from behind a colon in `user`. Returns `undefined` if neither has one. */
+export function parseLogin(user: string, password: string): { name: string; password: string } | undefined {
+  if (password !== '') return { name: user, password };
+  const colon = user.indexOf(':');
+  return colon < 0 ? undefined : { name: user.slice(0, colon), password: user.slice(colon + 1) };
 }
 
 function debugLog(io: Io) {

@@ -15,11 +15,20 @@ export function memberListView(result: Members): View {
 }
 
 /** A response that lists the members, such as that of `member remove`. `text` is its simple format. */
-export function membersView(text: string, name: string, { header, members }: Members): View {
+export function membersView(
+  text: string,
+  name: string,
+  { header, members }: Members,
+  added?: MemberInfo,
+): View {
   return {
     simple: () => [text],
     fields: () => [headerFields(header), ...members.map(memberFieldLines)],
-    message: () => responseMessage(name, header, { members: members.map(memberFields) }),
+    message: () =>
+      responseMessage(name, header, {
+        member: added && memberFields(added),
+        members: members.map(memberFields),
+      }),
   };
 }
 
@@ -28,21 +37,15 @@ export function memberAddView(result: Members & { readonly member: MemberInfo },
   const peers = members.flatMap((one) =>
     one.peerUrls.map((url) => `${one.id === member.id ? name : one.name}=${url}`),
   );
-  return {
-    simple: () => [
-      `Member ${idText(member.id).padStart(16, ' ')} added to cluster ${idText(header.clusterId).padStart(16, ' ')}\n`,
-      `\nETCD_NAME="${name}"\nETCD_INITIAL_CLUSTER="${peers.join(',')}"\n`,
-      `ETCD_INITIAL_ADVERTISE_PEER_URLS="${member.peerUrls.join(',')}"\n`,
-      'ETCD_INITIAL_CLUSTER_STATE="existing"\n',
-    ],
-    fields: () => [headerFields(header), ...members.map(memberFieldLines)],
-    message: () =>
-      responseMessage('MemberAddResponse', header, {
-        member: memberFields(member),
-        members: members.map(memberFields),
-      }),
-  };
+  const text =
+    `Member ${padId(member.id)} added to cluster ${padId(header.clusterId)}\n` +
+    `\nETCD_NAME="${name}"\nETCD_INITIAL_CLUSTER="${peers.join(',')}"\n` +
+    `ETCD_INITIAL_ADVERTISE_PEER_URLS="${member.peerUrls.join(',')}"\n` +
+    'ETCD_INITIAL_CLUSTER_STATE="existing"\n';
+  return membersView(text, 'MemberAddResponse', result, member);
 }
+
+export const padId = (id: bigint): string => idText(id).padStart(16, ' ');
 
 function memberTable(members: readonly MemberInfo[]): TableView {
   return {

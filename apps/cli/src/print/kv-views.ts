@@ -12,48 +12,83 @@ import type {
 } from '@muster/kv';
 import { type GoValue, goQuote, hexEscaped, omitEmpty } from './go-text.ts';
 import { headerFields, headerJson, responseMessage } from './header.ts';
-import type { SimpleStyle, Text, View } from './printer.ts';
+import type { MessageView, SimpleStyle, Text, View } from './printer.ts';
 
 type GetStyle = { readonly valueOnly: boolean; readonly countOnly: boolean };
 
-export function putView(result: WithHeader<PutResult>): View {
+/** The result of a call that can also be an operation of a transaction. */
+type OperationView = Required<Pick<View, 'simple' | 'fields' | 'message'>>;
+
+export function putView({ header, prevKv }: WithHeader<PutResult>): OperationView {
   return {
-    simple: (style) => ['OK\n', ...(result.prevKv ? pairLines(result.prevKv, style) : [])],
-    fields: () => [headerFields(result.header), ...(result.prevKv ? [kvFields('Prev', result.prevKv)] : [])],
-    message: () => ({ name: 'PutResponse', fields: putFields(result, headerJson(result.header)) }),
+    simple: (style) => ['OK\n', ...(prevKv ? pairLines(prevKv, style) : [])],
+    fields: () => [headerFields(header), ...(prevKv ? [kvFields('Prev', prevKv)] : [])],
+    message: () => responseMessage('PutResponse', header, { prev_kv: prevKv && kvJson(prevKv) }),
   };
 }
 
-export function getView(result: WithHeader<RangeResult>, get: GetStyle): View {
+export function getView(
+  { header, kvs, more, count }: WithHeader<RangeResult>,
+  get?: GetStyle,
+): OperationView {
+  const showValue = (kv: KeyValue, style: SimpleStyle) => [shown(kv.value, style), '\n'];
+  const show = get?.valueOnly ? showValue : pairLines;
+  const countLine = `"Count" : ${count}\n`;
   return {
-    simple: (style) => (get.countOnly ? [] : rangeLines(result, style, get.valueOnly)),
+    simple: (style) => (get?.countOnly ? [] : kvs.flatMap((kv) => show(kv, style))),
     fields: () =>
-      get.countOnly ? [`"Count" : ${result.count}\n`] : [rangeFieldLines(result, result.header)],
-    message: () => ({ name: 'RangeResponse', fields: rangeFields(result, headerJson(result.header)) }),
+      get?.countOnly
+        ? [countLine]
+        : [headerFields(header), ...kvs.map((kv) => kvFields('', kv)), `"More" : ${more}\n`, countLine],
+    message: () => responseMessage('RangeResponse', header, { kvs: kvs.map(kvJson), more, count }),
   };
 }
 
-export function deleteView(result: WithHeader<DeleteRangeResult>): View {
+export function deleteView({ header, deleted, prevKvs }: WithHeader<DeleteRangeResult>): OperationView {
   return {
-    simple: (style) => deleteLines(result, style),
-    fields: () => [deleteFieldLines(result, result.header)],
-    message: () => ({ name: 'DeleteRangeResponse', fields: deleteFields(result, headerJson(result.header)) }),
+    simple: (style) => [`${deleted}\n`, ...prevKvs.flatMap((kv) => pairLines(kv, style))],
+    fields: () => [
+      headerFields(header),
+      `"Deleted" : ${deleted}\n`,
+      ...prevKvs.map((kv) => kvFields('Prev', kv)),
+    ],
+    message: () => responseMessage('DeleteRangeResponse', header, { deleted, prev_kvs: prevKvs.map(kvJson) }),
   };
 }
 
-export function txnView(result: WithHeader<TxnResult>): View {
+export function txnView({ header, succeeded, responses }: WithHeader<TxnResult>): OperationView {
+  const operations = responses.map(operationView);
+  // Go prints a oneof as a field with its name, which contains a field named after the chosen case.
+  const toOneof = ({ name, fields }: MessageView) => ({
+    Response: { [`Response${name.replace(/Response$/, '')}`]: fields },
+  });
   return {
     simple: (style) => [
-      result.succeeded ? 'SUCCESS\n' : 'FAILURE\n',
-      ...result.responses.flatMap((op) => ['\n', ...opLines(op, style)]),
+      succeeded ? 'SUCCESS\n' : 'FAILURE\n',
+      ...operations.flatMap((one) => ['\n', ...one.simple(style)]),
     ],
     fields: () => [
-      headerFields(result.header),
-      `"Succeeded" : ${result.succeeded}\n`,
-      ...result.responses.map((op) => opFieldLines(op, result.header)),
+      headerFields(header),
+      `"Succeeded" : ${succeeded}\n`,
+      ...operations.flatMap((one) => one.fields()),
     ],
-    message: () => ({ name: 'TxnResponse', fields: txnFields(result, headerJson(result.header)) }),
+    message: () =>
+      responseMessage('TxnResponse', header, {
+        succeeded,
+        responses: operations.map((one) => toOneof(one.message())),
+      }),
   };
+}
+
+function operationView(op: ResponseOp): OperationView {
+  if (op.type === 'put') return putView(withHeader(op.put));
+  if (op.type === 'deleteRange') return deleteView(withHeader(op.deleteRange));
+  return op.type === 'range' ? getView(withHeader(op.range)) : txnView(withHeader(op.txn));
+}
+
+/** Headers inside a transaction carry nothing but the revision. */
+function withHeader<T extends { readonly revision: number }>(result: T): WithHeader<T> {
+  return { ...result, header: { clusterId: 0n, memberId: 0n, revision: result.revision, raftTerm: 0 } };
 }
 
 /** One watch response. Without events it is a progress notification. */
@@ -93,45 +128,6 @@ function shown(bytes: Uint8Array, style: SimpleStyle): string | Uint8Array {
   return style.hex ? hexEscaped(bytes) : bytes;
 }
 
-function rangeLines(result: RangeResult, style: SimpleStyle, valueOnly = false): Text {
-  return result.kvs.flatMap((kv) => (valueOnly ? [shown(kv.value, style), '\n'] : pairLines(kv, style)));
-}
-
-function deleteLines(result: DeleteRangeResult, style: SimpleStyle): Text {
-  return [`${result.deleted}\n`, ...result.prevKvs.flatMap((kv) => pairLines(kv, style))];
-}
-
-function opLines(op: ResponseOp, style: SimpleStyle): Text {
-  if (op.type === 'put') return ['OK\n', ...(op.put.prevKv ? pairLines(op.put.prevKv, style) : [])];
-  if (op.type === 'deleteRange') return deleteLines(op.deleteRange, style);
-  if (op.type === 'range') return rangeLines(op.range, style);
-  return op.txn.responses.flatMap((inner) => opLines(inner, style));
-}
-
-/** Headers inside a transaction carry nothing but the revision. */
-function inner(revision: number): ResponseHeader {
-  return { clusterId: 0n, memberId: 0n, revision, raftTerm: 0 };
-}
-
-function opFieldLines(op: ResponseOp, outer: ResponseHeader): string {
-  if (op.type === 'put') {
-    return headerFields(inner(op.put.revision)) + (op.put.prevKv ? kvFields('Prev', op.put.prevKv) : '');
-  }
-  if (op.type === 'deleteRange') return deleteFieldLines(op.deleteRange, inner(op.deleteRange.revision));
-  if (op.type === 'range') return rangeFieldLines(op.range, inner(op.range.revision));
-  return op.txn.responses.map((one) => opFieldLines(one, outer)).join('');
-}
-
-function rangeFieldLines(result: RangeResult, header: ResponseHeader): string {
-  const kvs = result.kvs.map((kv) => kvFields('', kv)).join('');
-  return `${headerFields(header)}${kvs}"More" : ${result.more}\n"Count" : ${result.count}\n`;
-}
-
-function deleteFieldLines(result: DeleteRangeResult, header: ResponseHeader): string {
-  const kvs = result.prevKvs.map((kv) => kvFields('Prev', kv)).join('');
-  return `${headerFields(header)}"Deleted" : ${result.deleted}\n${kvs}`;
-}
-
 function eventFieldLines(event: Event): string {
   const prev = event.prevKv ? kvFields('Prev', event.prevKv) : '';
   return `"Type" : ${event.type === 'put' ? 'PUT' : 'DELETE'}\n${prev}${kvFields('', event.kv)}`;
@@ -162,38 +158,4 @@ function eventFields(event: Event): GoValue {
     kv: kvJson(event.kv),
     prev_kv: event.prevKv && kvJson(event.prevKv),
   });
-}
-
-type HeaderJson = GoValue | undefined;
-type Members = { [name: string]: GoValue };
-
-function putFields(result: PutResult, header: HeaderJson): Members {
-  return omitEmpty({ header, prev_kv: result.prevKv && kvJson(result.prevKv) });
-}
-
-function rangeFields(result: RangeResult, header: HeaderJson): Members {
-  return omitEmpty({ header, kvs: result.kvs.map(kvJson), more: result.more, count: result.count });
-}
-
-function deleteFields(result: DeleteRangeResult, header: HeaderJson): Members {
-  return omitEmpty({ header, deleted: result.deleted, prev_kvs: result.prevKvs.map(kvJson) });
-}
-
-function txnFields(result: TxnResult, header: HeaderJson): Members {
-  return omitEmpty({ header, succeeded: result.succeeded, responses: result.responses.map(opFields) });
-}
-
-/** Go prints a oneof as a field with its name, which contains a field named after the chosen case. */
-function opFields(op: ResponseOp): GoValue {
-  if (op.type === 'put') {
-    return { Response: { ResponsePut: putFields(op.put, headerJson(inner(op.put.revision))) } };
-  }
-  if (op.type === 'range') {
-    return { Response: { ResponseRange: rangeFields(op.range, headerJson(inner(op.range.revision))) } };
-  }
-  if (op.type === 'deleteRange') {
-    const header = headerJson(inner(op.deleteRange.revision));
-    return { Response: { ResponseDeleteRange: deleteFields(op.deleteRange, header) } };
-  }
-  return { Response: { ResponseTxn: txnFields(op.txn, headerJson(inner(op.txn.revision))) } };
 }

@@ -1,3 +1,4 @@
+import { parseLogin } from '../../client/connect.ts';
 import type { Call, Run } from '../../parser/command.ts';
 import { doneView } from '../../print/header.ts';
 import type { Text } from '../../print/printer.ts';
@@ -23,11 +24,9 @@ async function newUser(
   io: Io,
 ): Promise<{ readonly name: string; readonly password: string }> {
   if (flags['no-password']) return { name: given, password: '' };
-  if (flags['new-user-password'] !== '') return { name: given, password: flags['new-user-password'] };
-  const colon = given.indexOf(':');
-  if (colon === 0) throw badArgs('empty user name is not allowed');
-  if (colon > 0) return { name: given.slice(0, colon), password: given.slice(colon + 1) };
-  return { name: given, password: await newPassword(given, flags.interactive, io) };
+  const login = parseLogin(given, flags['new-user-password']);
+  if (given !== '' && login?.name === '') throw badArgs('empty user name is not allowed');
+  return login ?? { name: given, password: await newPassword(given, flags.interactive, io) };
 }
 
 async function newPassword(name: string, interactive: boolean, io: Io): Promise<string> {

@@ -1,7 +1,12 @@
-import { idText } from '@muster/base';
 import { parseMemberId } from '../../flags/numbers.ts';
 import type { Call, Run } from '../../parser/command.ts';
-import { type Members, memberAddView, memberListView, membersView } from '../../print/cluster-views.ts';
+import {
+  type Members,
+  memberAddView,
+  memberListView,
+  membersView,
+  padId,
+} from '../../print/cluster-views.ts';
 import { badArgs, Failure, onlyArg } from '../../process/failure.ts';
 import type { MEMBER_ADD_FLAGS, MEMBER_LIST_FLAGS, MEMBER_UPDATE_FLAGS } from './definitions.ts';
 
@@ -10,9 +15,10 @@ export const memberAdd: Run<typeof MEMBER_ADD_FLAGS> = async (call) => {
   if (name === undefined) throw badArgs('member name not provided');
   if (call.args.length > 1) throw badArgs('too many arguments');
   const peerUrls = parsePeerUrls(call.flags['peer-urls']);
-  const { api, options } = await call.connect();
   const request = { peerUrls, ...(call.flags.learner && { isLearner: true }) };
-  await call.printer.print(memberAddView(await api.memberAdd(request, options(call.signal)), name));
+  await call.printer.print(
+    memberAddView(await call.send((api, options) => api.memberAdd(request, options)), name),
+  );
 };
 
 export const memberList: Run<typeof MEMBER_LIST_FLAGS> = async (call) => {
@@ -20,9 +26,10 @@ export const memberList: Run<typeof MEMBER_LIST_FLAGS> = async (call) => {
   if (consistency !== 'l' && consistency !== 's') {
     throw badArgs(`unknown consistency flag ${JSON.stringify(consistency)}, expected l or s`);
   }
-  const { api, options } = await call.connect();
   const request = { linearizable: consistency === 'l' };
-  await call.printer.print(memberListView(await api.memberList(request, options(call.signal))));
+  await call.printer.print(
+    memberListView(await call.send((api, options) => api.memberList(request, options))),
+  );
 };
 
 export const memberRemove: Run = (call) =>
@@ -50,12 +57,8 @@ async function change(
   const text = onlyArg(call.args, 'member ID is not provided');
   const id = parseMemberId(text);
   const result = await act(id);
-  const line = `Member ${padded(id)} ${done} cluster ${padded(result.header.clusterId)}\n`;
+  const line = `Member ${padId(id)} ${done} cluster ${padId(result.header.clusterId)}\n`;
   await call.printer.print(membersView(line, message, result));
-}
-
-function padded(id: bigint): string {
-  return idText(id).padStart(16, ' ');
 }
 
 /** Checks only the scheme, with the message of etcd's client. The server validates the rest. */

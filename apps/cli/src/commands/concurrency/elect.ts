@@ -7,7 +7,6 @@ import { aborted } from '../../process/pause.ts';
 import type { ELECT_FLAGS } from './definitions.ts';
 
 const ELECTION_TTL_SECONDS = 60;
-const PLAIN = { valueOnly: false, countOnly: false };
 
 export const elect: Run<typeof ELECT_FLAGS> = async (call) => {
   const [name, proposal] = call.args;
@@ -45,5 +44,5 @@ async function campaign(call: Call<typeof ELECT_FLAGS>, name: string, proposal: 
 
 function printLeader(call: Call<typeof ELECT_FLAGS>, { header, kv }: Won): Promise<void> {
   const result = { header, revision: header.revision ?? 0, kvs: [kv], more: false, count: 1 };
-  return call.printer.print(getView(result, PLAIN));
+  return call.printer.print(getView(result));
 }

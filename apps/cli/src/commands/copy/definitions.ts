@@ -2,7 +2,8 @@ import { bool, int, string } from '../../flags/flag.ts';
 import { FORMATS } from '../../flags/globals.ts';
 import { type Command, verb } from '../../parser/command.ts';
 
-const DESTINATION_FLAGS = {
+/** Flags of commands that write to a second cluster. */
+export const DESTINATION_FLAGS = {
   'dest-cacert': string('Verify certificates of TLS enabled secure servers using this CA bundle', '', {
     file: true,
   }),

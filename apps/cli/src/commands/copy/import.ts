@@ -271,7 +271,7 @@ class Importer {
       () => revision,
       async () => Math.max(revision, (await sourceState(this.#source, signal)).compacted),
     );
-    for await (const kvs of pagesByKey(this.#source, this.#range, at, signal))
+    for await (const { kvs } of pagesByKey(this.#source, this.#range, at, signal))
       yield* kvs.filter((kv) => kv.modRevision <= revision);
   }
 

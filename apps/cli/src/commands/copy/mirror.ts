@@ -9,8 +9,8 @@ import type { MIRROR_FLAGS } from './definitions.ts';
 import { connectDestination } from './destination.ts';
 import { byKey, byRevision, toOperation } from './replay.ts';
 import { withRetries } from './retries.ts';
+import { pagesByKey } from './source.ts';
 
-const PAGE_KEYS = 1_000;
 const REPORT_MS = 30_000;
 
 type MirrorCall = Call<typeof MIRROR_FLAGS>;
@@ -61,23 +61,15 @@ function renamer(flags: MirrorCall['flags']): (key: Uint8Array) => Uint8Array {
 /** Copies all keys page by page at one revision, and returns that revision. */
 async function copyAll(mirror: Mirror, { flags }: MirrorCall): Promise<number> {
   const { source, target, signal } = mirror;
-  const range = prefixRange(flags.prefix);
-  let { key } = range;
   let revision = 0;
-  for (;;) {
-    const page = await source.api.range(
-      { key, rangeEnd: range.rangeEnd, limit: PAGE_KEYS, ...(revision > 0 && { revision }) },
-      source.options(signal),
-    );
-    revision ||= page.header.revision ?? 0;
+  for await (const page of pagesByKey(source, prefixRange(flags.prefix), 0, signal)) {
+    revision = page.revision;
     for (const kv of page.kvs) {
       await target.api.put({ key: mirror.rename(kv.key), value: kv.value }, target.options(signal));
       mirror.count++;
     }
-    const last = page.kvs.at(-1);
-    if (!page.more || !last) return revision;
-    key = Buffer.concat([last.key, Uint8Array.of(0)]);
   }
+  return revision;
 }
 
 async function follow(mirror: Mirror, prefix: string, startRevision: number): Promise<void> {

@@ -76,7 +76,7 @@ test('the larger the values, the fewer keys a page asks for', async () => {
   );
   const client = clientOf(all);
   const keys: string[] = [];
-  for await (const kvs of pagesByKey(client, everything, 9_999, signal)) {
+  for await (const { kvs } of pagesByKey(client, everything, 9_999, signal)) {
     keys.push(...kvs.map((kv) => Buffer.from(kv.key).toString()));
   }
   assert.deepEqual(

@@ -1,41 +1,23 @@
 import { rawBytes } from '@muster/base';
 import { KvError } from '@muster/contract';
+import { countFittingItems, SCAN_LIMITS, type Slice, scan } from '@muster/etcd';
 import type { KeyValue } from '@muster/kv';
 import type { EtcdClient } from '../../client/connect.ts';
 import { watchMessages } from '../../client/watch-iterator.ts';
 
-/** About how many bytes one page of keys brings. */
-const PAGE_BYTES = 4 * 1024 * 1024;
-const PAGE_KEYS_FIRST = 100;
-const PAGE_KEYS_MAX = 10_000;
+/** etcd counts the whole range for each page, so pages are larger than a server's own. */
+const PAGE_LIMITS = { ...SCAN_LIMITS, sliceBytes: 4 * 1024 * 1024, sliceItemsFirst: 100, scanItems: 10_000 };
 
 export type KeyRange = { readonly key: Uint8Array; readonly rangeEnd: Uint8Array };
 
-/** How many keys to ask for next, so that a page has about `PAGE_BYTES`. */
-function nextLimit(kvs: readonly KeyValue[]): number {
-  const bytes = kvs.reduce((sum, kv) => sum + kv.key.length + kv.value.length, 0);
-  const fitting = bytes === 0 ? PAGE_KEYS_MAX : Math.floor((PAGE_BYTES * kvs.length) / bytes);
-  return Math.max(1, Math.min(PAGE_KEYS_MAX, fitting));
-}
-
-/** Pages in the order of keys, all of one revision. */
-export async function* pagesByKey(
+/** Pages in the order of keys, all of one revision. With revision 0, that is the current one. */
+export function pagesByKey(
   client: EtcdClient,
-  range: KeyRange,
+  span: KeyRange,
   revision: number,
   signal: AbortSignal,
-): AsyncGenerator<readonly KeyValue[]> {
-  let { key } = range;
-  let limit = PAGE_KEYS_FIRST;
-  for (;;) {
-    const request = { key, rangeEnd: range.rangeEnd, limit, revision };
-    const { kvs, more } = await client.api.range(request, client.options(signal));
-    if (kvs.length > 0) yield kvs;
-    const last = kvs.at(-1);
-    if (!more || !last) return;
-    key = Buffer.concat([last.key, Uint8Array.of(0)]);
-    limit = nextLimit(kvs);
-  }
+): AsyncIterable<Slice> {
+  return scan(client.api, { span, revision }, PAGE_LIMITS, client.options(signal));
 }
 
 /**
@@ -49,7 +31,7 @@ export async function* pagesByCreation(
   after: number,
   signal: AbortSignal,
 ): AsyncGenerator<readonly KeyValue[]> {
-  let limit = PAGE_KEYS_FIRST;
+  let limit = PAGE_LIMITS.sliceItemsFirst;
   let from = after + 1;
   for (;;) {
     const { kvs, more } = await client.api.range(
@@ -63,7 +45,8 @@ export async function* pagesByCreation(
     if (whole.length > 0) yield whole;
     if (!more) return;
     from = last.createRevision;
-    limit = whole.length === 0 ? limit * 2 : nextLimit(kvs);
+    const bytes = kvs.reduce((sum, kv) => sum + kv.key.length + kv.value.length, 0);
+    limit = whole.length === 0 ? limit * 2 : countFittingItems({ items: kvs.length, bytes }, PAGE_LIMITS);
   }
 }
 

@@ -6,7 +6,7 @@ import { isSame, keyText } from './change.ts';
 const EXAMPLES_MAX = 20;
 const SLASH = 0x2f;
 
-type Pages = AsyncIterable<readonly KeyValue[]>;
+type Pages = AsyncIterable<{ readonly kvs: readonly KeyValue[] }>;
 
 /** A key as the source (`theirs`) and the destination (`ours`) have it. */
 export type Pair = {
@@ -42,7 +42,7 @@ export async function* pairKeys(source: Pages, target: Pages, without: Uint8Arra
 }
 
 async function* iterateKeys(pages: Pages, without: Uint8Array): AsyncGenerator<KeyValue, undefined> {
-  for await (const kvs of pages) for (const kv of kvs) if (!equalBytes(kv.key, without)) yield kv;
+  for await (const { kvs } of pages) for (const kv of kvs) if (!equalBytes(kv.key, without)) yield kv;
 }
 
 /**
