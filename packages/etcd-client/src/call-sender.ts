@@ -130,7 +130,7 @@ function recordCallFailure(
   const isLate =
     failure.code === GrpcCode.DEADLINE_EXCEEDED || (!mayRetry && failure.message === ERRORS.TIMEOUT.text);
   if (!isLate || caller === undefined) recordFailure(channel, failure, signal);
-  else if (timeoutMs >= CLIENT_LIMITS.silenceMs && !failure.notSent) channel.doubt();
+  else if (timeoutMs >= CLIENT_LIMITS.silenceMs && !failure.notSent) channel.probe();
 }
 
 /** Updates an endpoint's health. A member that cannot serve or misses the deadline is avoided until it answers again. */

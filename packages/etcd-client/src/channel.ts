@@ -100,7 +100,7 @@ export class EndpointChannel {
   #isSilent = false;
   #stall: Timer | undefined;
   #isStalled = false;
-  #isDoubted = false;
+  #needsProbe = false;
   #progress = 0;
   #hasEpoch = false;
 
@@ -163,16 +163,16 @@ export class EndpointChannel {
   }
 
   /** Records a failure that may be the caller's own doing, so that the member is checked. */
-  doubt(): void {
-    this.#isDoubted = true;
+  probe(): void {
+    this.#needsProbe = true;
     this.#onChange();
   }
 
-  /** Whether `doubt` has been called since this was last asked. */
-  takeDoubt(): boolean {
-    const isDoubted = this.#isDoubted;
-    this.#isDoubted = false;
-    return isDoubted;
+  /** Whether `probe` has been called since this was last asked. */
+  consumeProbe(): boolean {
+    const needsProbe = this.#needsProbe;
+    this.#needsProbe = false;
+    return needsProbe;
   }
 
   /** Ends the open streams like a lost connection, so that their watches move to another endpoint. */
@@ -183,7 +183,7 @@ export class EndpointChannel {
   }
 
   /** Whether calls have waited in silence since this was last asked. */
-  takeSilence(): boolean {
+  consumeTimeout(): boolean {
     const isSilent = this.#isSilent;
     this.#isSilent = false;
     return isSilent;

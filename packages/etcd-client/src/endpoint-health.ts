@@ -92,8 +92,8 @@ export class EndpointHealthChecker {
   /** Call this whenever a connection or an endpoint's health has changed. */
   review(): void {
     for (const [channel, known] of this.#known) {
-      if (channel.takeSilence()) void this.#checkSilent(channel, known);
-      if (channel.takeDoubt()) void checkDoubted(channel, known);
+      if (channel.consumeTimeout()) void this.#checkSilent(channel, known);
+      if (channel.consumeProbe()) void probeMember(channel, known);
       if (channel.takeStall()) this.#stalls.check(channel, () => this.#othersThan(channel));
       if (!channel.ready || known.connection === channel.connection) continue;
       known.connection = channel.connection;
@@ -274,7 +274,7 @@ async function tryRead(channel: EndpointChannel): Promise<void> {
 }
 
 /** Lets a probe decide whether a member has failed. One probe runs at a time. */
-async function checkDoubted(channel: EndpointChannel, known: Known): Promise<void> {
+async function probeMember(channel: EndpointChannel, known: Known): Promise<void> {
   if (known.isProbed || !channel.healthy) return;
   known.isProbed = true;
   await probe(channel).catch((thrown) => recordFailure(channel, asFailure(thrown), undefined));

@@ -41,7 +41,7 @@ function rig(request: Partial<WatchRequest> = {}, budget = new MemoryBudget()) {
     detach: () => asked.push('detach'),
     wantProgress: () => asked.push('progress'),
     replaced: () => asked.push('replaced'),
-    doubt: (_: RemoteWatch, revision: number) => asked.push(`doubt ${revision}`),
+    checkStore: (_: RemoteWatch, revision: number) => asked.push(`check ${revision}`),
   };
   const watch: RemoteWatch = new RemoteWatch({ key: utf8('k'), ...request }, sink, undefined, owner, clock);
   return { clock, told, asked, state, watch };
@@ -175,9 +175,9 @@ test('on another stream it notices another store, by its name or because it has 
   const nameless = rig();
   nameless.watch.created(header(10));
   nameless.watch.created(header(3));
-  assert.deepEqual(nameless.asked, ['doubt 10']);
+  assert.deepEqual(nameless.asked, ['check 10']);
   nameless.watch.created({ ...header(11), clusterId: 2n });
-  assert.deepEqual(nameless.asked, ['doubt 10', 'replaced']);
+  assert.deepEqual(nameless.asked, ['check 10', 'replaced']);
 });
 
 test('an answer about progress that overtakes events, as old servers send it, costs none of them', () => {

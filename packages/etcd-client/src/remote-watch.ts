@@ -28,7 +28,7 @@ export type WatchOwner = {
    * Finds out why a server without an epoch is behind `revision`, which the watch has seen. Either the member lags or
    * the store was replaced.
    */
-  doubt(watch: RemoteWatch, revision: number): void;
+  checkStore(watch: RemoteWatch, revision: number): void;
 };
 
 /** The estimated memory of an event, without its keys and values. */
@@ -168,7 +168,8 @@ export class RemoteWatch implements WatchHandle {
     const revision = header.revision ?? 0;
     this.#store ??= formatEpoch(header);
     if (this.#store !== formatEpoch(header)) return this.#owner.replaced(this);
-    if (header.epoch === undefined && revision < this.#newestSeen) this.#owner.doubt(this, this.#newestSeen);
+    if (header.epoch === undefined && revision < this.#newestSeen)
+      this.#owner.checkStore(this, this.#newestSeen);
     this.#seen(header);
     this.#partial = [];
     if (this.#expected === 0) this.#expected = revision + 1;

@@ -99,7 +99,7 @@ export class WatchClient {
       detach() {},
       wantProgress() {},
       replaced() {},
-      doubt() {},
+      checkStore() {},
     };
     const watch = new RemoteWatch(request, sink, options, nobody, this.#sender.clock);
     this.#sender.clock.defer(() => watch.canceled(NO_HEADER, 0, ERRORS.TOO_MANY_REQUESTS.text));
@@ -246,15 +246,15 @@ class WatchGroup implements WatchOwner, WatchStreams {
     this.#finish(watch, ERRORS.FOREIGN_EPOCH.text);
   }
 
-  doubt(watch: RemoteWatch, revision: number): void {
-    void this.#settleDoubt(watch, revision);
+  checkStore(watch: RemoteWatch, revision: number): void {
+    void this.#checkRevision(watch, revision);
   }
 
   /**
-   * Concurrent doubts share one linearizable read. It is retried until it succeeds, or else the watch could stay silent
+   * Concurrent checks share one linearizable read. It is retried until it succeeds, or else the watch could stay silent
    * forever.
    */
-  async #settleDoubt(watch: RemoteWatch, revision: number): Promise<void> {
+  async #checkRevision(watch: RemoteWatch, revision: number): Promise<void> {
     const { key } = watch.request;
     while (this.#all.has(watch)) {
       this.#newest ??= this.#sender

@@ -66,7 +66,12 @@ export interface Client extends AsyncDisposable {
   readonly kv: Kv;
   readonly leases: Leases;
   readonly services: Services;
-  /** Watches a key, a prefix or a range for changes. */
+  /**
+   * Watches a key, a prefix or a range for changes.
+   *
+   * @example
+   * for await (const change of muster.watch({ prefix: 'flags/' })) console.log(change);
+   */
   watch<T = string>(selector: WatchSelector, options?: WatchOptions<T>): Watch<T>;
   /** Returns a live view of the members and the leader. */
   cluster(): ClusterView;

@@ -18,7 +18,8 @@ export type Probe = (url: string, done: (result: ProbeResult) => void) => Off;
 type RetainingSourceOptions = {
   readonly clock: Clock;
   readonly prng: Chance;
-  readonly probe: Probe;
+  /** Without a probe, nothing is retained. */
+  readonly probe: Probe | undefined;
   /** Opens the whole service if the source has a filter, because an instance may come back outside the filter. */
   readonly unfiltered?: (() => Promise<Source>) | undefined;
 };
@@ -113,7 +114,8 @@ export class RetainingSource implements Source {
   /** Retains an instance that is missing from the source, if it was serving. */
   retain({ trusted: _, ...instance }: Instance): void {
     const { url } = instance;
-    if (url === undefined || !isServing(instance)) return;
+    const { probe } = this.#options;
+    if (!probe || url === undefined || !isServing(instance)) return;
     if ((this.#vacant.get(url) ?? Number.NEGATIVE_INFINITY) > this.#options.clock.nowMs()) return;
     this.#dropAt(url);
     const retained: Retained = { instance, missed: PROBES_MISSED_MAX - 1, cancel() {} };
@@ -121,7 +123,7 @@ export class RetainingSource implements Source {
     this.#urls.set(instanceIdentity(instance), url);
     this.#dropped.delete(instanceIdentity(instance));
     this.#merged = undefined;
-    this.#probe(url, retained);
+    this.#probe(probe, url, retained);
     this.#unfiltered ??= this.#options.unfiltered?.().then(
       (whole) => this.#follow(whole),
       () => undefined,
@@ -145,8 +147,8 @@ export class RetainingSource implements Source {
     }
   }
 
-  #probe(url: string, retained: Retained): void {
-    const { clock, prng, probe } = this.#options;
+  #probe(probe: Probe, url: string, retained: Retained): void {
+    const { clock, prng } = this.#options;
     retained.cancel = probe(url, (result) => {
       const missed = result === 'accepted' ? 0 : retained.missed + 1;
       if (result === 'refused' || missed >= PROBES_MISSED_MAX) return this.#dropAt(url);
@@ -154,7 +156,7 @@ export class RetainingSource implements Source {
       retained.missed = missed;
       // All callers saw the expiry at the same moment, and must not keep probing in step.
       const timer = clock.schedule(PROBE_INTERVAL_MS * (0.5 + prng.float()), () =>
-        this.#probe(url, retained),
+        this.#probe(probe, url, retained),
       );
       retained.cancel = () => clock.cancel(timer);
     });

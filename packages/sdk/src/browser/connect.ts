@@ -9,6 +9,9 @@ import { followVisibility } from './visibility.ts';
 /**
  * Creates a client for browsers. Its socket pauses while the page is hidden and then resumes where it stopped. The
  * first working endpoint is preferred, so list the page's origin first.
+ *
+ * @example
+ * const muster = connect({ auth: { token: async () => (await fetch('/token')).text() } });
  */
 export function connect(options: ConnectOptions = {}): Client {
   checkConnectOptions(options);

@@ -131,6 +131,10 @@ export type TxnResult = {
 /**
  * The key-value API. Reads, and writes with `ifRevision`, are retried on other members until the deadline. Other writes
  * are retried only if they cannot have been applied, or if `idempotent` is set.
+ *
+ * @example
+ * await muster.kv.put('app/greeting', 'hello');
+ * const entry = await muster.kv.get('app/greeting');
  */
 export interface Kv {
   /** Resolves with `null` if the key does not exist. */

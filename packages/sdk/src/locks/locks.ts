@@ -47,6 +47,9 @@ export interface Locks {
   /**
    * Runs a function while holding the named lock, and resolves with its result. Without a function it resolves with the
    * lock, which you release with `release()` or `await using`.
+   *
+   * @example
+   * await muster.lock('migration', { wait: '30s' }, ({ signal }) => migrate(signal));
    */
   lock<T>(name: string, run: Run<T>): Promise<T>;
   lock<T>(name: string, options: LockOptions, run: Run<T>): Promise<T>;
@@ -58,6 +61,9 @@ export interface Locks {
    * Runs a function in one of the processes that call this. If the leader dies or loses its leadership, another process
    * takes over, and the former leader campaigns again once its function has returned. Resolves with the result if the
    * function returns while leading, and with `undefined` if the client is closed or the signal fires.
+   *
+   * @example
+   * await muster.leader('scheduler', ({ signal }) => runJobsUntil(signal));
    */
   leader<T>(name: string, run: Run<T>): Promise<T | undefined>;
   leader<T>(name: string, options: LeaderOptions, run: Run<T>): Promise<T | undefined>;

@@ -1,4 +1,3 @@
-/** Calls by name for one client: `fetch`, the dispatcher, and load balancing on views. */
 import {
   type Call,
   type CallOptions,
@@ -25,6 +24,7 @@ import type { Dispatch, Integration, SendFetch } from './integrations/integratio
 import { releaseOlderClients } from './process/hot-reload.ts';
 import { detached } from './process/trace-context.ts';
 
+/** Calls by name for one client: `fetch`, the dispatcher, and load balancing on views. */
 export class CallsByName {
   readonly fetch: Fetch;
   readonly #integrations: readonly Integration[];
@@ -41,12 +41,12 @@ export class CallsByName {
     this.#integrations = integrations;
     this.#namespace = namespace;
     this.#views = new ViewManager((...what) => detached(() => client.services.discover(...what)), options);
-    this.#called = new CalledServices(this.#views, restClient.timeoutMs({}), () => {
+    const describeTrouble = () => {
       const status = client.status();
-      return (
-        ('cause' in status ? `: ${status.cause}` : '') + integrations.map((one) => one.advise?.()).join('')
-      );
-    });
+      const advice = integrations.map((one) => one.advise?.() ?? '').join('');
+      return 'cause' in status ? `: ${status.cause}${advice}` : advice;
+    };
+    this.#called = new CalledServices(this.#views, restClient.timeoutMs({}), describeTrouble);
     this.#dispatch = this.#createDispatch((call, { origin }) =>
       this.start(parseService(origin) as string, call),
     );
@@ -100,9 +100,7 @@ export class CallsByName {
       on: (event: string, listener: (value: never) => void) => {
         checkEvent('a view', event, 'change', 'stale', 'suspects');
         const own = listener as (value: unknown) => void;
-        return event === 'suspects'
-          ? (retaining?.suspects.add(own) ?? (() => {}))
-          : view.on(event as 'change', own);
+        return event === 'suspects' ? retaining.suspects.add(own) : view.on(event as 'change', own);
       },
       fetch: this.#createViewFetch(name, pool, { namespace: this.#namespace, name, ...how }),
       pick: ({ affinity } = {}) => pool.pick(affinity),

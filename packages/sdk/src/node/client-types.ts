@@ -42,11 +42,20 @@ export interface Services {
   /**
    * Registers an instance and resolves at the first confirmation. It retries through outages, and rejects if the
    * registry refuses.
+   *
+   * @example
+   * await muster.services.register({ name: 'orders', server: createServer(handler).listen(0) });
    */
   register(options: RegisterOptions): Promise<Registration>;
   /** Lists the names of all services that have instances. */
   names(): Promise<readonly string[]>;
-  /** Returns a live view of a service once the first snapshot is complete. `*` selects all services. */
+  /**
+   * Returns a live view of a service once the first snapshot is complete. `*` selects all services.
+   *
+   * @example
+   * const orders = await muster.services.discover('orders', { version: '^2' });
+   * orders.on('change', () => console.log(orders.instances.map(({ url }) => url)));
+   */
   discover(name: string, options?: DiscoverOptions): Promise<ServiceView>;
 }
 
@@ -56,6 +65,9 @@ export interface Client extends Omit<CommonClient, 'services'>, Locks {
   /**
    * Fetches by service name: `http://orders.muster/orders/7` goes to an instance of `orders`, or rejects with
    * `NO_INSTANCE`. Other URLs are fetched as usual.
+   *
+   * @example
+   * const response = await muster.fetch('http://orders.muster/orders/7', { affinity: 'customer-42' });
    */
   readonly fetch: Fetch;
   /** An undici `Dispatcher` that routes by service name. It works with undici 6 and later. */
@@ -71,11 +83,18 @@ export interface Client extends Omit<CommonClient, 'services'>, Locks {
   /**
    * Makes the global `fetch` and Node's global agents route by service name, until the client is closed or the returned
    * function is called.
+   *
+   * @example
+   * muster.install();
+   * await axios.get('http://orders.muster/orders/7');
    */
   install(): Off;
   /**
    * Follows the JSON at `config/<name>` and validates it with any Standard Schema (zod, valibot, arktype). Rejects with
    * `INVALID_CONFIG` if neither the current value nor an earlier version is valid.
+   *
+   * @example
+   * const shop = await muster.config('shop', z.object({ currency: z.string() }));
    */
   config<T>(name: string, schema: StandardSchema<T>): Promise<LiveConfig<T>>;
 }

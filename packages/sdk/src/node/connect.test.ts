@@ -174,14 +174,14 @@ test('a call whose `await` was forgotten says which, and the line that made it',
   const put = muster.kv.put('lamp', 'on');
   const said = (call: string) =>
     new RegExp(`^MusterError: ${call}: the client was closed. Is an await missing\\?`);
-  const saidOf = (call: string) => (error: Error) => {
+  const expectNamed = (call: string) => (error: Error) => {
     assert.match(error.stack ?? '', said(call));
     assert.match(error.stack ?? '', /connect\.test\.ts/);
     return true;
   };
   const checks = Promise.all([
-    assert.rejects(register, saidOf('register.*')),
-    assert.rejects(discover, saidOf('discover.*')),
+    assert.rejects(register, expectNamed('register.*')),
+    assert.rejects(discover, expectNamed('discover.*')),
     assert.rejects(put, said('POST /v1/put.*lamp.*')),
   ]);
   await muster.close();

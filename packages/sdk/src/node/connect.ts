@@ -62,6 +62,9 @@ export type ConnectOptions = CommonOptions & {
  * Creates a client for Node. It returns at once and connects on first use. Without `endpoints`, it finds the registry
  * through the environment or the project's `musterd`, and takes credentials from the environment. With `endpoints` it
  * reads only MUSTER_NAMESPACE and MUSTER_ZONE, so that a password never goes to an unintended server.
+ *
+ * @example
+ * await using muster = connect({ endpoints: 'http://127.0.0.1:2379', zone: 'eu-1' });
  */
 export function connect(given: ConnectOptions = {}): Client {
   if (typeof given === 'string') {

@@ -217,7 +217,7 @@ const RACES: Record<string, Row[]> = {
   ],
 };
 
-function textOf(action: Action): string {
+function formatAction(action: Action): string {
   switch (action.type) {
     case 'put': {
       const { leaseId, ttl, ...fields } = action.body;
@@ -250,7 +250,7 @@ for (const [name, rows] of Object.entries(RACES)) {
     const session = new RegistrationSession({ document: {}, ttlSeconds: 15, prng, newLeaseId });
     for (const [i, row] of rows.entries()) {
       if (typeof row === 'number') nowMs += row;
-      else assert.deepEqual([i, ...session.handle(row[0], nowMs).map(textOf)], [i, ...row.slice(1)]);
+      else assert.deepEqual([i, ...session.handle(row[0], nowMs).map(formatAction)], [i, ...row.slice(1)]);
     }
   });
 }

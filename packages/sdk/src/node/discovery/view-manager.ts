@@ -20,13 +20,6 @@ export type ViewManagerOptions = Pick<ServicePoolOptions, 'zone' | 'namespace' |
   readonly logger: Logger;
 };
 
-/** Closing the pool closes the other two. `retaining` is absent if the program does not call the service. */
-type OpenView = {
-  readonly view: InternalView;
-  readonly pool: ServicePool;
-  readonly retaining?: RetainingSource | undefined;
-};
-
 /** Opens the views of a client together with their calls, and keeps the `cacheFile` up to date. */
 export class ViewManager {
   readonly #options: ViewManagerOptions & ServicePoolOptions;
@@ -43,22 +36,19 @@ export class ViewManager {
     this.#discover = cache ? withCache(discover, cache, restClient.endpoints, logger) : discover;
   }
 
-  /** Resolves when the instances are known. */
-  async open(name: string, how: DiscoverOptions): Promise<OpenView> {
+  /** Resolves when the instances are known. Closing the pool closes the view. */
+  async open(name: string, how: DiscoverOptions) {
     validate(() => checkValues({ ...INSTANCE_FILTERS, ...(name !== '*' && NAME_FIELDS) }, { ...how, name }));
     const view = await this.#discover(name, how);
     const { signal: _, calls: isCalled, ...filter } = how;
     const saved = await this.#options.cache?.load(name, filter);
     const hasFilter = Object.values(filter).some((value) => value !== undefined);
     const unfiltered = hasFilter ? () => this.#discoverLive(name, { calls: false }) : undefined;
-    const { pool, retaining }: Omit<OpenView, 'view'> =
-      isCalled && name !== '*'
-        ? this.#createRetainingPool(name, view, unfiltered)
-        : { pool: this.#createPool(name, view) };
+    const { pool, retaining } = this.#createPool(name, view, isCalled === true && name !== '*', unfiltered);
     // The registry has not removed instances that it does not know, or that had expired before.
     if (saved && isSameCluster(this.#options.restClient.endpoints, saved))
       for (const one of findMissing(view, saved))
-        if (one.suspect || !isSameStore(view, saved)) retaining?.retain(one);
+        if (one.suspect || !isSameStore(view, saved)) retaining.retain(one);
     this.#keepSaved(name, filter, view, retaining);
     return { view, pool, retaining };
   }
@@ -75,7 +65,7 @@ export class ViewManager {
       throw error;
     });
     await shared.catchUp(name, this.#options.restClient);
-    return this.#createRetainingPool(name, shared.getSource(name)).pool;
+    return this.#createPool(name, shared.getSource(name), true).pool;
   }
 
   /** Saves what is pending, and then ends all calls and probes. */
@@ -84,17 +74,13 @@ export class ViewManager {
     for (const pool of this.#pools) void pool.close();
   }
 
-  #createPool(name: string, source: Source): ServicePool {
-    const pool = new ServicePool(name, source, this.#options);
+  #createPool(name: string, source: Source, retains: boolean, unfiltered?: () => Promise<Source>) {
+    const { prng, restClient, logger } = this.#options;
+    const probe = retains ? this.#probe : undefined;
+    const retaining = new RetainingSource(source, { clock: nodeClock, prng, probe, unfiltered });
+    const pool = new ServicePool(name, retaining, this.#options);
     this.#pools.add(pool);
     pool.closed.add(() => this.#pools.delete(pool));
-    return pool;
-  }
-
-  #createRetainingPool(name: string, source: Source, unfiltered?: () => Promise<Source>) {
-    const { prng, restClient, logger } = this.#options;
-    const retaining = new RetainingSource(source, { clock: nodeClock, prng, probe: this.#probe, unfiltered });
-    const pool = this.#createPool(name, retaining);
     let wasTrusting = false;
     retaining.suspects.add((suspects) => {
       const isTrusting = suspects.some(({ trusted }) => trusted);

@@ -85,11 +85,11 @@ test('a renewal gets through a load balancer although a frozen member holds ever
 
 test('new connections use the certificate files as they are now, unless those are half replaced', async (t) => {
   const [first, second] = [new CertificateAuthority('first'), new CertificateAuthority('second')];
-  const contextOf = (authority: CertificateAuthority) => {
+  const issueContext = (authority: CertificateAuthority) => {
     const { cert, key } = authority.issue({ name: 'member' });
     return { ca: readFileSync(authority.cert), cert: readFileSync(cert), key: readFileSync(key) };
   };
-  const server = createHttpsServer({ ...contextOf(first), requestCert: true }, ({ socket }, answer) =>
+  const server = createHttpsServer({ ...issueContext(first), requestCert: true }, ({ socket }, answer) =>
     answer.setHeader('connection', 'close').end((socket as TLSSocket).getPeerCertificate().subject.CN),
   ).listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -114,7 +114,7 @@ test('new connections use the certificate files as they are now, unless those ar
   assert.equal(await shown(), 'renewed');
   copyFileSync(next.key, key);
   copyFileSync(second.cert, first.cert);
-  server.setSecureContext(contextOf(second));
+  server.setSecureContext(issueContext(second));
   assert.equal(await shown(), 'next');
 });
 

@@ -14,18 +14,14 @@ type Interceptor = (request: ClientRequest, options: AgentCallOptions) => boolea
 /** A request for a forward proxy has its whole URL as its path. */
 const ABSOLUTE_FORM = /^(https?:)\/\/([^/?#]*)(.*)$/is;
 
-function send(
-  start: StartCall,
-  service: string,
-  scheme: Scheme,
-  options: AgentCallOptions,
-  request: ClientRequest,
-  path: string,
-): void {
-  const own = scheme === 'https' ? { ...options, ...https.globalAgent.options } : options;
-  const call = new AgentCall(request, own as AgentCallOptions, scheme, path);
-  start(service, call);
-  call.waitIfUnconnected();
+/** Returns what starts the real call, at once or when no mock has answered. */
+function createSender(start: StartCall, service: string, scheme: Scheme, options: AgentCallOptions) {
+  return (request: ClientRequest, path: string): void => {
+    const own = scheme === 'https' ? { ...options, ...https.globalAgent.options } : options;
+    const call = new AgentCall(request, own as AgentCallOptions, scheme, path);
+    start(service, call);
+    call.waitIfUnconnected();
+  };
 }
 
 function createInterceptor(start: StartCall): Interceptor {
@@ -43,12 +39,9 @@ function createInterceptor(start: StartCall): Interceptor {
     if (host !== last?.host) last = { host, service: parseService(`http://${host}`)?.toLowerCase() };
     const { service } = last;
     if (service === undefined) return false;
-    const scheme = protocol.length === 'http:'.length ? 'http' : 'https';
-    if (areSocketsMocked()) {
-      requestPastMocks(request, options, `${protocol}//${host}${path}`, (...real) =>
-        send(start, service, scheme, options, ...real),
-      );
-    } else send(start, service, scheme, options, request, path);
+    const send = createSender(start, service, protocol.length === 'http:'.length ? 'http' : 'https', options);
+    if (areSocketsMocked()) requestPastMocks(request, options, `${protocol}//${host}${path}`, send);
+    else send(request, path);
     return true;
   };
 }
@@ -70,7 +63,7 @@ export function createAgent(start: StartCall): http.Agent {
     const scheme = isFromHttps(options) ? 'https' : 'http';
     const service = parseService(`${scheme}://${options.host}`)?.toLowerCase();
     if (service === undefined) return { http, https }[scheme].globalAgent.createConnection(options, done);
-    return connectPastMocks((...real) => send(start, service, scheme, options, ...real));
+    return connectPastMocks(createSender(start, service, scheme, options));
   };
   return Object.create(http.globalAgent, {
     // Those two would take this port for https too, and so miss a mock.
