@@ -17,7 +17,7 @@ import type { ViewManagerOptions } from './discovery/view-manager.ts';
 import { agent, createAgent } from './integrations/agent/name-agent.ts';
 import { bun } from './integrations/bun/bun.ts';
 import { deno } from './integrations/deno/deno.ts';
-import { jest } from './integrations/jest/main-context.ts';
+import { jestContext } from './integrations/jest/main-context.ts';
 import { mocks } from './integrations/mocks/mock-relay.ts';
 import { next } from './integrations/next/next-fetch.ts';
 import { tracing } from './integrations/tracing/call-span.ts';
@@ -39,7 +39,7 @@ import { createUndiciTransport } from './transport/undici-transport.ts';
 const CLIENT_NAME_MAX = 200;
 
 /** The earlier ones wrap the later ones. */
-const INTEGRATIONS = [jest, next, bun, deno, mocks, tracing, agent];
+const INTEGRATIONS = [jestContext, next, bun, deno, mocks, tracing, agent];
 
 export type ConnectOptions = CommonOptions & {
   /** TLS settings for connections to the registry's members. They are not used for instances. */

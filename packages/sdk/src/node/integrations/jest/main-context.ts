@@ -47,7 +47,8 @@ const inOtherContext: Integration = {
   },
 };
 
-export const jest: Integration = main.Object === Object ? {} : inOtherContext;
+/** Jest declares the name `jest` in every CommonJS module, which the bundle is. */
+export const jestContext: Integration = main.Object === Object ? {} : inOtherContext;
 
 /** `fetch` would turn an error of this context into text. It gets one of its own, with the same code and the original as its cause. */
 function convertErrors(handler: Dispatcher.DispatchHandler): void {
