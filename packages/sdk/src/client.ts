@@ -20,9 +20,9 @@ import { CONSOLE, SlowCallWarnings } from './transport/slow-call-warnings.ts';
 import { SseFallback } from './transport/sse-fallback.ts';
 import { createTokens, type Tokens } from './transport/tokens.ts';
 import type { Transport } from './transport/transport.ts';
-import { CLIENT_PARTS } from './watch/client-parts.ts';
 import { type ClusterView, LiveClusterView } from './watch/cluster-view.ts';
 import { KvWatch, type Watch, type WatchOptions, type WatchSelector } from './watch/kv-watch.ts';
+import { SOCKET_CONTEXTS } from './watch/socket-context.ts';
 import type { KeyMapClass } from './watch/watch-session.ts';
 
 export type ConnectOptions = {
@@ -169,7 +169,7 @@ export function createClient(options: ConnectOptions, platform: Platform) {
     close: () => (closing ??= close()),
     [Symbol.asyncDispose]: () => client.close(),
   };
-  CLIENT_PARTS.set(client, shared);
+  SOCKET_CONTEXTS.set(client, shared);
   const watchOnAnySocket: Client['watch'] = (selector, how) =>
     watch(selector, how, channels.pickConnection());
   return { client, restClient, watchOnAnySocket };

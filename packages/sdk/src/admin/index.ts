@@ -13,7 +13,7 @@ import { MusterError } from '../core/errors.ts';
 import { checkOptions } from '../core/options.ts';
 import { CALL_OPTIONS, type CallOptions, parseJsonBody } from '../transport/rest-client.ts';
 import type { HttpRequest, HttpResponse } from '../transport/transport.ts';
-import { CLIENT_PARTS } from '../watch/client-parts.ts';
+import { SOCKET_CONTEXTS } from '../watch/socket-context.ts';
 
 /** Parameters that are `undefined` are left out. */
 export type Query = Readonly<Record<string, string | number | boolean | undefined>>;
@@ -65,7 +65,7 @@ export async function send<T>(
   options: CallOptions & { readonly retry?: boolean } = {},
 ): Promise<ApiResponse<T>> {
   checkOptions('send', options, { retry: 1, ...CALL_OPTIONS });
-  const { restClient } = CLIENT_PARTS.get(client) ?? {};
+  const { restClient } = SOCKET_CONTEXTS.get(client) ?? {};
   if (!restClient) throw new MusterError('BAD_REQUEST', 'expected a client from connect()');
   const encoded = encodeRequest(request);
   // The SDK's own calls never use PUT, but here the caller has chosen the method.

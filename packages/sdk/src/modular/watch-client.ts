@@ -17,8 +17,8 @@ import { Endpoints, splitEndpoints } from '../transport/endpoints.ts';
 import { SseFallback } from '../transport/sse-fallback.ts';
 import { createTokens, type TokenAuth, type TokenFunction } from '../transport/tokens.ts';
 import type { Transport } from '../transport/transport.ts';
-import { CLIENT_PARTS, type ClientParts } from '../watch/client-parts.ts';
 import { KvWatch, type Watch, type WatchOptions, type WatchSelector } from '../watch/kv-watch.ts';
+import { SOCKET_CONTEXTS, type SocketContext } from '../watch/socket-context.ts';
 
 type Sockets = Pick<Transport, 'openSocket'>;
 
@@ -42,8 +42,8 @@ export interface WatchClient extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-function getParts(client: WatchClient): ClientParts {
-  const found = CLIENT_PARTS.get(client);
+function getContext(client: WatchClient): SocketContext {
+  const found = SOCKET_CONTEXTS.get(client);
   if (found && !('kv' in client)) return found;
   throw new MusterError('BAD_REQUEST', 'expected a client from createWatchClient()');
 }
@@ -92,7 +92,7 @@ export function createWatchClient(options: WatchClientOptions = {}): WatchClient
     },
     [Symbol.asyncDispose]: () => client.close(),
   };
-  CLIENT_PARTS.set(client, { connection, clock, namespace, firstReads });
+  SOCKET_CONTEXTS.set(client, { connection, clock, namespace, firstReads });
   return client;
 }
 
@@ -117,7 +117,7 @@ export function watch<T = string>(
   selector: WatchSelector,
   options: WatchOptions<T> = {},
 ): Watch<T> {
-  return new KvWatch(selector, options, getParts(client));
+  return new KvWatch(selector, options, getContext(client));
 }
 
 /** Returns a live view of a service, like `services.discover` of the full client. */
@@ -126,8 +126,8 @@ export function discover(
   name: string,
   filter: DiscoverOptions = {},
 ): Promise<ServiceView> {
-  const parts = getParts(client);
-  return parts.firstReads.guard(discoverOver(name, filter, parts));
+  const context = getContext(client);
+  return context.firstReads.guard(discoverOver(name, filter, context));
 }
 
 /** Reads a key, or resolves with `null` if it does not exist. There is no deadline other than `signal`. */

@@ -7,7 +7,7 @@ import { checkOptions } from '../core/options.ts';
 import { randomId } from '../core/random-id.ts';
 import type { Instance } from '../services/service-view.ts';
 import { CONSOLE } from '../transport/slow-call-warnings.ts';
-import { CLIENT_PARTS, type ClientParts } from '../watch/client-parts.ts';
+import { SOCKET_CONTEXTS, type SocketContext } from '../watch/socket-context.ts';
 import { type InstanceTls, parseInstanceTls } from './calls/instance-tls.ts';
 import { listServices } from './calls/service-names.ts';
 import { CallsByName } from './calls-by-name.ts';
@@ -147,7 +147,7 @@ function buildClient(
     close: () => (closing ??= close()),
     [Symbol.asyncDispose]: () => client.close(),
   };
-  CLIENT_PARTS.set(client, CLIENT_PARTS.get(common) as ClientParts);
+  SOCKET_CONTEXTS.set(client, SOCKET_CONTEXTS.get(common) as SocketContext);
   return client;
 }
 

@@ -18,7 +18,7 @@ import type { Entry } from '../kv/entry.ts';
 import type { WatchClient } from '../modular/watch-client.ts';
 import { type DiscoverOptions, FILTER_OPTIONS, type Instance } from '../services/service-view.ts';
 import type { TokenAuth, TokenFunction } from '../transport/tokens.ts';
-import { CLIENT_PARTS } from '../watch/client-parts.ts';
+import { SOCKET_CONTEXTS } from '../watch/socket-context.ts';
 import { type LiveResult, LiveStore, LOADING, type Open } from './live-store.ts';
 import { keySource, serviceSource } from './sources.ts';
 
@@ -45,7 +45,7 @@ export type MusterProviderProps = { readonly children?: ReactNode } & (
 export function MusterProvider(props: MusterProviderProps): ReactElement {
   const { client, options = {}, children, ...others } = props;
   const [stray] = Object.keys(others);
-  if (stray || (client && (props.options || !CLIENT_PARTS.has(client)))) {
+  if (stray || (client && (props.options || !SOCKET_CONTEXTS.has(client)))) {
     const expected = `either client={connect(…)} from this package, or options={{ ${stray ?? 'endpoints'}: … }}`;
     throw new MusterError('BAD_REQUEST', `MusterProvider: expected ${expected}`);
   }

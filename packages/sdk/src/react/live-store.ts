@@ -2,7 +2,7 @@ import type { Timer } from '@muster/base';
 import { MusterError, toMusterError } from '../core/errors.ts';
 import { Listeners, type Off } from '../core/events.ts';
 import { WAIT_WARN_MS } from '../core/limits.ts';
-import { CLIENT_PARTS, type ClientParts } from '../watch/client-parts.ts';
+import { SOCKET_CONTEXTS, type SocketContext } from '../watch/socket-context.ts';
 
 /** What a hook returns. The object stays the same until one of its fields changes. */
 export type LiveResult<T> = {
@@ -31,7 +31,7 @@ export type Source<T> = {
 };
 
 /** Subscribes, and calls `changed` whenever `read` may give something new, but never before it has returned. */
-export type Open<T> = (parts: ClientParts, changed: () => void) => Source<T>;
+export type Open<T> = (context: SocketContext, changed: () => void) => Source<T>;
 
 type Closable = { close(): Promise<void> };
 
@@ -51,7 +51,7 @@ export class LiveStore {
   }
 
   subscribe<T>(id: string, open: Open<T>, listener: () => void): Off {
-    const query = this.#queries.get(id) ?? new Query<unknown>(() => this.#parts(), open);
+    const query = this.#queries.get(id) ?? new Query<unknown>(() => this.#context(), open);
     this.#queries.set(id, query);
     query.users++;
     const off = query.listeners.add(listener);
@@ -62,9 +62,11 @@ export class LiveStore {
     };
   }
 
-  #parts(): ClientParts {
+  #context(): SocketContext {
     const given = this.#client;
-    return CLIENT_PARTS.get(typeof given === 'function' ? (this.#own ??= given()) : given) as ClientParts;
+    return SOCKET_CONTEXTS.get(
+      typeof given === 'function' ? (this.#own ??= given()) : given,
+    ) as SocketContext;
   }
 
   #release(id: string, query: Query<unknown>): void {
@@ -82,16 +84,16 @@ class Query<T> {
   result: LiveResult<T> = LOADING;
   users = 0;
   readonly listeners = new Listeners<void>();
-  #live: { readonly parts: ClientParts; readonly source: Source<T>; readonly off: Off } | undefined;
+  #live: { readonly context: SocketContext; readonly source: Source<T>; readonly off: Off } | undefined;
   /** This is set during an interruption, which becomes an error when the timer has run out. */
   #timer: Timer | undefined;
   #isOverdue = false;
 
-  constructor(getParts: () => ClientParts, open: Open<T>) {
+  constructor(getContext: () => SocketContext, open: Open<T>) {
     const changed = () => this.#update();
     try {
-      const parts = getParts();
-      this.#live = { parts, source: open(parts, changed), off: parts.connection.onStatus(changed) };
+      const context = getContext();
+      this.#live = { context, source: open(context, changed), off: context.connection.onStatus(changed) };
       changed();
     } catch (thrown) {
       this.result = { ...LOADING, isLoading: false, error: toMusterError(thrown) };
@@ -101,19 +103,19 @@ class Query<T> {
   close(): void {
     const live = this.#live;
     this.#live = undefined;
-    if (this.#timer) live?.parts.clock.cancel(this.#timer);
+    if (this.#timer) live?.context.clock.cancel(this.#timer);
     live?.off();
     live?.source.close();
   }
 
   #update(): void {
     if (!this.#live) return;
-    const { parts, source } = this.#live;
+    const { context, source } = this.#live;
     const { data, cause, error: refusal } = source.read();
     const before = this.result;
     // A hidden page has closed its socket on purpose.
-    this.#time(parts, cause !== undefined && parts.connection.status.state !== 'paused');
-    let error = refusal ?? (this.#isOverdue ? (interruption(parts, cause) ?? before.error) : undefined);
+    this.#time(context, cause !== undefined && context.connection.status.state !== 'paused');
+    let error = refusal ?? (this.#isOverdue ? (interruption(context, cause) ?? before.error) : undefined);
     if (error?.message === before.error?.message) error = before.error;
     const isStale = data !== undefined && cause !== undefined;
     if (data === before.data && error === before.error && isStale === before.isStale) return;
@@ -121,7 +123,7 @@ class Query<T> {
     this.listeners.emit();
   }
 
-  #time({ clock }: ClientParts, isInterrupted: boolean): void {
+  #time({ clock }: SocketContext, isInterrupted: boolean): void {
     if (isInterrupted) {
       this.#timer ??= clock.schedule(WAIT_WARN_MS, () => {
         this.#isOverdue = true;
@@ -136,7 +138,7 @@ class Query<T> {
 }
 
 /** Returns `undefined` if nothing has failed, as while a large snapshot arrives. */
-function interruption({ connection }: ClientParts, cause: string | undefined): MusterError | undefined {
+function interruption({ connection }: SocketContext, cause: string | undefined): MusterError | undefined {
   const failure = connection.lastFailure;
   if (failure?.problem) return MusterError.fromProblem(failure.problem);
   const text = failure ? `cannot connect to ${failure.endpoint}: ${failure.cause}` : cause;

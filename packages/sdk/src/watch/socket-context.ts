@@ -5,7 +5,7 @@ import type { RestClient } from '../transport/rest-client.ts';
 import type { SlowCallWarnings } from '../transport/slow-call-warnings.ts';
 
 /** What the entry points that take a client as an argument need of it. */
-export type ClientParts = {
+export type SocketContext = {
   readonly connection: Connection;
   /** A client of `createWatchClient` has none. */
   readonly restClient?: RestClient;
@@ -15,5 +15,5 @@ export type ClientParts = {
   readonly slowCalls?: SlowCallWarnings;
 };
 
-/** Maps each client to its parts. */
-export const CLIENT_PARTS = /* @__PURE__ */ new WeakMap<object, ClientParts>();
+/** Maps each client to its context. */
+export const SOCKET_CONTEXTS = /* @__PURE__ */ new WeakMap<object, SocketContext>();
