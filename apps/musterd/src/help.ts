@@ -9,7 +9,8 @@ export function helpText(): string {
 
   musterd run NAME -- COMMAND ...    Run a program as an instance of service NAME: it gets a PORT, is registered when
                                      the port answers, and drained and deregistered when it is told to end.
-  musterd url NAME                   Print the URL of a healthy instance.
+                                     Flags describe it: --version, --zone, --address, --meta and more.
+  musterd url NAME                   Print the URL of a healthy instance. Filters narrow the choice: --zone, --version.
   musterd ctl VERB ...               etcdctl's verbs and more: get, put, watch, service list. musterd ctl --help
   musterd server [FLAGS]             Run a single member, for production.
   musterd gateway [FLAGS]            Serve the registry in front of any etcd v3 cluster.

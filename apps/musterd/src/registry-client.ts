@@ -125,7 +125,7 @@ const LOGIN =
   'MUSTER_USER and MUSTER_PASSWORD (or MUSTER_PASSWORD_FILE, or the flags --user and --password-file)';
 
 /** Returns advice for a refused login, permission or certificate, and `undefined` for other errors. */
-export async function refusalText(
+export async function describeRefusal(
   error: unknown,
   service: string,
   permission: Permission,
@@ -148,14 +148,14 @@ export async function refusalText(
     case 'DEADLINE':
     case 'CONNECTION_LOST':
     case 'CONNECT_FAILED':
-      return certificateText();
+      return describeTlsFailure();
     default:
       return undefined;
   }
 }
 
 /** Diagnoses TLS problems. The probe uses a dummy token, because a login that times out hides its cause. */
-async function certificateText(): Promise<string | undefined> {
+async function describeTlsFailure(): Promise<string | undefined> {
   const { MUSTER_ENDPOINTS: members = '', MUSTER_CERT: own } = process.env;
   if (!members.includes('https:')) return undefined;
   await using client = connect({ auth: { token: 'none' } });
@@ -183,7 +183,7 @@ function formatServiceKeys(service: string): string {
 }
 
 /** Lists the services among the first 1000 keys. Returns none if that fails, such as for lack of permission. */
-export async function firstServices(muster: Client, timeout: number): Promise<readonly string[]> {
+export async function listFirstServices(muster: Client, timeout: number): Promise<readonly string[]> {
   const prefix = formatServiceKeys('');
   try {
     const { items } = await muster.kv.list({ prefix }, { keysOnly: true, pageSize: 1000, timeout });

@@ -9,7 +9,7 @@ import { createHealthCheck } from '@muster/sdk/health-check';
 import { Failure } from './failure.ts';
 import { addressTowards, answers, freePort, isFinishing } from './ports.ts';
 import { Program } from './process-group.ts';
-import { checkPermission, openRegistry, type Registry, refusalText } from './registry-client.ts';
+import { checkPermission, describeRefusal, openRegistry, type Registry } from './registry-client.ts';
 import { parseRunOptions, type RunOptions } from './run-options.ts';
 import { onStop } from './stop-signals.ts';
 
@@ -42,13 +42,13 @@ export async function run(args: readonly string[]): Promise<void> {
   const port = options.port ?? (await freePort(0)) ?? 0;
   // A closed terminal must not crash this process and orphan the program.
   process.stderr.on('error', () => {});
-  const program = new Program(withPort(options.command, port), { ...process.env, PORT: String(port) });
+  const program = new Program(substitutePort(options.command, port), { ...process.env, PORT: String(port) });
   const ended = new AbortController();
   const registration = register(registry, options, port, ended.signal);
   const stop = passSignals(program, options.name, () => {
     // A program that is still starting must not be registered while it shuts down.
     if (!registration.current) ended.abort();
-    return drained(registration.current, options.lingerMs, program.ended);
+    return waitForDrain(registration.current, options.lingerMs, program.ended);
   });
   const how = await program.ended;
   ended.abort();
@@ -65,7 +65,7 @@ export async function run(args: readonly string[]): Promise<void> {
 }
 
 /** Substitutes `$PORT`. An argument with spaces is taken to be a script that expands the variable itself. */
-function withPort(command: readonly string[], port: number): string[] {
+function substitutePort(command: readonly string[], port: number): string[] {
   return command.map((one) => (/\s/.test(one) ? one : one.replace(/\$(PORT\b|\{PORT\})/g, String(port))));
 }
 
@@ -76,7 +76,7 @@ async function checkAccess(registry: Registry, name: string): Promise<void> {
   try {
     await checkPermission(muster, name, 'readwrite', LOGIN_TIMEOUT_MS);
   } catch (error) {
-    const refusal = await refusalText(error, name, 'readwrite');
+    const refusal = await describeRefusal(error, name, 'readwrite');
     if (refusal === undefined) return;
     await muster.close();
     throw new Failure(`${name} was not started, because it cannot be registered: ${refusal}`);
@@ -114,7 +114,7 @@ async function findHost(hosts: readonly string[], port: number): Promise<string 
   return hosts.find((_, i) => answering[i]);
 }
 
-type Registering = { current: Registration | undefined; settled: Promise<void> };
+type PendingRegistration = { current: Registration | undefined; settled: Promise<void> };
 
 /** Registers the program as soon as it listens. If that fails, the program keeps running. */
 function register(
@@ -122,8 +122,8 @@ function register(
   { name, id, fields, scheme, ttlSeconds }: RunOptions,
   port: number,
   signal: AbortSignal,
-): Registering {
-  const registering: Registering = { current: undefined, settled: Promise.resolve() };
+): PendingRegistration {
+  const registering: PendingRegistration = { current: undefined, settled: Promise.resolve() };
   const go = async () => {
     const wait = <T>(ask: () => Promise<T | undefined>, slowMs: number, why: () => string) => {
       const slow = () => say(`${name} is not registered yet, after ${slowMs / 1000} s: ${why()}`);
@@ -179,7 +179,7 @@ function register(
   };
   registering.settled = go().catch(async (error: Error) => {
     if (signal.aborted) return;
-    const why = (await refusalText(error, name, 'readwrite')) ?? error.message;
+    const why = (await describeRefusal(error, name, 'readwrite')) ?? error.message;
     say(`${name} is not registered: ${why}`);
   });
   return registering;
@@ -212,7 +212,7 @@ async function until<T>(
 }
 
 /** Resolves when callers have turned to others. The program stays registered until it has ended. */
-function drained(
+function waitForDrain(
   registration: Registration | undefined,
   linger: number,
   programEnded: Promise<unknown>,

@@ -12,10 +12,10 @@ import { MusterError } from '@muster/sdk';
 import { Failure } from './failure.ts';
 import {
   checkPermission,
-  firstServices,
+  describeRefusal,
+  listFirstServices,
   openRegistry,
   parseCommand,
-  refusalText,
 } from './registry-client.ts';
 
 const COMMAND = {
@@ -51,13 +51,13 @@ export async function url(args: readonly string[]): Promise<void> {
     if (chosen === undefined) {
       if (view.all.length === 0 && Object.keys(filter).length > 0)
         throw new Failure(`no instance of ${name} at ${members.join(', ')} passes the filters`);
-      const others = view.all.length === 0 ? await firstServices(muster, TIMEOUT_MS) : [];
+      const others = view.all.length === 0 ? await listFirstServices(muster, TIMEOUT_MS) : [];
       throw new Failure(describeNoInstance(name, view.all.length, members, others));
     }
     process.stdout.write(`${chosen.url}\n`);
   } catch (error) {
     if (!(error instanceof MusterError)) throw error;
-    const refusal = await refusalText(error, name, 'read');
+    const refusal = await describeRefusal(error, name, 'read');
     if (refusal !== undefined) throw new Failure(refusal);
     const isSilent = error.code === 'ABORTED' || error.code === 'DEADLINE' || error.code === 'CONNECT_FAILED';
     const hint = isSilent ? 'is musterd running, and is MUSTER_ENDPOINTS correct?' : error.message;

@@ -97,13 +97,14 @@ test('where sockets are refused, subscriptions go on over event streams, and it 
   await send({ t: 'hello', v: 1 });
   const [welcome] = heard.splice(0);
   assert.ok(welcome?.t === 'welcome' && welcome.epoch === 'e1' && welcome.rev === 7);
-  await send({ t: 'sub', id: 's1', sel: { service: { name: 'a', tag: ['x', 'y'] } }, from: 'e1.3' });
+  const service = { name: 'a', tag: ['x', 'y'], metadata: { team: 'a,b' } };
+  await send({ t: 'sub', id: 's1', sel: { service }, from: 'e1.3' });
   await send({ t: 'sub', id: 's2', sel: { kv: { prefixBase64: 'YQ==', keysOnly: true } }, snapshot: true });
   await send({ t: 'sub', id: 's3', sel: { cluster: {} } });
   assert.deepEqual(
     transport.streams.map(({ url }) => url.pathname + url.search),
     [
-      '/muster/v1/watch?service=a&tag=x&tag=y&since=e1.3',
+      '/muster/v1/watch?service=a&tag=x&tag=y&meta.team=a%2Cb&since=e1.3',
       '/muster/v1/watch?prefixB64=YQ%3D%3D&keysOnly=true&snapshot=true',
       '/muster/v1/watch?cluster=true',
     ],

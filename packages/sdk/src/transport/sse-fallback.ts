@@ -176,10 +176,9 @@ function toQuery({ sel, from, snapshot }: SubFrame): URLSearchParams {
   const query = new URLSearchParams();
   const members = 'kv' in sel ? sel.kv : 'service' in sel ? sel.service : { cluster: true };
   for (const [name, value] of Object.entries(members)) {
-    if (name === 'metadata')
-      for (const pair of Object.entries(value ?? {})) query.append(`meta.${pair[0]}`, `${pair[1]}`);
-    else if (value !== undefined)
+    if (name !== 'metadata')
       for (const one of [value].flat()) query.append(PARAMETERS[name] ?? name, String(one));
+    else for (const [key, one] of Object.entries(value)) query.append(`meta.${key}`, String(one));
   }
   if (from !== undefined) query.set('since', from);
   if (snapshot) query.set('snapshot', 'true');

@@ -19,7 +19,7 @@ export type InstanceChange = {
 };
 
 /** The changes that lead from the `known` instances of one service, by id, to its present ones. */
-export function differences(
+export function findChanges(
   known: ReadonlyMap<string, InstanceDocument>,
   present: readonly InstanceDocument[],
 ): InstanceChange[] {

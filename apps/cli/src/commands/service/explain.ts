@@ -3,12 +3,12 @@ import type { Call, Run } from '../../parser/command.ts';
 import { listView } from '../../print/printer.ts';
 import type { EXPLAIN_FLAGS } from './definitions.ts';
 import type { InstanceDocument } from './documents.ts';
-import { onlyService, readSome, toJson } from './service.ts';
+import { readServiceName, readSome, toJson } from './service.ts';
 
 /** Uses a fresh balancer, so that the wording matches the SDK's `explain()`. */
 export const serviceExplain: Run<typeof EXPLAIN_FLAGS> = async (call: Call<typeof EXPLAIN_FLAGS>) => {
   const { zone } = call.flags;
-  const documents = await readSome(call, onlyService(call.args, 'explain'));
+  const documents = await readSome(call, readServiceName(call.args, 'explain'));
   const balancer = new Balancer({
     clock: { nowMs: () => performance.now() },
     prng: { float: Math.random },

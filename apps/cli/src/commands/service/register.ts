@@ -23,7 +23,7 @@ import type { Call, Run } from '../../parser/command.ts';
 import { badArgs, errorText, Failure } from '../../process/failure.ts';
 import { aborted, pause } from '../../process/pause.ts';
 import type { DRAIN_FLAGS } from './definitions.ts';
-import { onlyService, readNamespace } from './service.ts';
+import { readNamespace, readServiceName } from './service.ts';
 
 /** The pause between attempts to restore a lost registration. */
 const RETRY_MS = 1000;
@@ -67,7 +67,7 @@ export const serviceRegister: Run<Flags> = async (call) => {
 };
 
 function readRegistration(call: Call): Registration & { readonly name: InstanceId } {
-  const service = onlyService(call.args, 'register');
+  const service = readServiceName(call.args, 'register');
   const given = readFieldFlags(REGISTRATION_FIELDS, call.flags);
   const variables = readVariables(REGISTRATION_FIELDS, call.io.env, given, call.globals.endpoints);
   const { namespace: _, id = randomBytes(8).toString('hex'), ...fields } = { ...variables, ...given };

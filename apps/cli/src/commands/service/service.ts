@@ -21,7 +21,7 @@ import { listView, rowText } from '../../print/printer.ts';
 import { badArgs, Failure, onlyArg } from '../../process/failure.ts';
 import {
   decodeInstanceDocument,
-  differences,
+  findChanges,
   type InstanceChange,
   type InstanceDocument,
 } from './documents.ts';
@@ -82,7 +82,7 @@ export async function warnWithoutProber(call: Call): Promise<boolean> {
 }
 
 export const serviceShow: Run<Flags> = async (call) => {
-  const instances = await readSome(call, onlyService(call.args, 'show'), readFilter(call));
+  const instances = await readSome(call, readServiceName(call.args, 'show'), readFilter(call));
   const hasChecks = instances.some((one) => one.check);
   const rows = instances.map((one) => toCells(one, hasChecks));
   const json = () => instances.map(toJson);
@@ -93,7 +93,7 @@ export const serviceShow: Run<Flags> = async (call) => {
 const COLUMNS = ['INSTANCE', 'ADDRESS', 'STATUS', 'HEALTH', 'ZONE', 'VERSION', 'LEASE'];
 
 export const servicePick: Run<Flags> = async (call) => {
-  const service = onlyService(call.args, 'pick');
+  const service = readServiceName(call.args, 'pick');
   const filter = readFilter(call);
   const picked = pickServing((await read(call, service, filter)).instances, filter, Math.random());
   if (!picked)
@@ -134,7 +134,7 @@ export function toJson(one: InstanceDocument): GoValue {
 
 /** Prints the current instances as `added`, then each change. If a compaction overtakes it, it prints the difference. */
 export const serviceWatch: Run<Flags> = async (call) => {
-  const service = onlyService(call.args, 'watch');
+  const service = readServiceName(call.args, 'watch');
   const [namespace, filter] = [readNamespace(call), readFilter(call)];
   const matches = instanceMatcher(filter);
   const known = new Map<string, InstanceDocument>();
@@ -151,7 +151,7 @@ export const serviceWatch: Run<Flags> = async (call) => {
     const { header, instances } = await read(call, service, filter);
     const head = ['CHANGE', ...COLUMNS, ...(instances.some((one) => one.check) ? ['CHECK'] : [])];
     if (isFirst && call.printer.format === 'simple') call.io.out(`${head.join(', ')}\n`);
-    for (const change of differences(known, instances)) await tell(change);
+    for (const change of findChanges(known, instances)) await tell(change);
     for await (const { type, kv } of eventsAfter(
       call,
       servicesPrefix(namespace, service),
@@ -177,7 +177,7 @@ async function* eventsAfter(call: Call, prefix: string, revision: number): Async
   }
 }
 
-export function onlyService(args: readonly string[], action: string): string {
+export function readServiceName(args: readonly string[], action: string): string {
   const name = onlyArg(args, `service ${action} command needs a service as its argument`);
   checkValues(NAME_FIELDS, { name });
   return name;
