@@ -61,7 +61,7 @@ test('undoing the drain of an absent instance keeps the rest of its override', a
   await send('PUT', instance('absent'), AT);
   await send('PATCH', instance('absent'), { status: 'draining', weight: 3 });
   await ctl('deregister', 'absent', 'a');
-  await assert.rejects(ctl('deregister', 'absent', 'a/override'), /no instance a\/override/);
+  await assert.rejects(ctl('deregister', 'absent', 'a/override'), /id: expected .* got "a\/override"/);
   await ctl('drain', '--undo', 'absent', 'a');
   assert.deepEqual(await (await get(`${key('absent')}/override`)).json(), { weight: 3 });
 });
@@ -69,18 +69,18 @@ test('undoing the drain of an absent instance keeps the rest of its override', a
 test('neither registers a wildcard address', async () => {
   for (const at of [{ url: 'http://0.0.0.0:8080' }, { url: 'grpc://[::]:80' }, { address: '::', port: 80 }])
     await assert.rejects(send('PUT', instance('nowhere'), at), /a wildcard address/);
-  await assert.rejects(send('PUT', instance('nowhere'), { url: 'http://a:0' }), /port .* instead of 0/);
+  await assert.rejects(send('PUT', instance('nowhere'), { url: 'http://a:0' }), /without .* port 0/);
   await assert.rejects(ctl('register', 'nowhere', '--address=0.0.0.0'), /a wildcard address/);
 });
 
 test('musterctl refuses the namespaces and metadata that REST refuses', async () => {
   const register = (...flags: string[]) => ctl('register', 'odd', '--address=10.0.0.1', ...flags);
   for (const namespace of ['', 'a/b', 'A b'])
-    await assert.rejects(register(`--namespace=${namespace}`), /a namespace begins with/);
+    await assert.rejects(register(`--namespace=${namespace}`), /a namespace that begins with/);
   for (const pairs of [[`a=${'x'.repeat(4097)}`], Array.from({ length: 65 }, (_, i) => `${i}=x`)])
     await assert.rejects(
       register(...pairs.map((pair) => `--meta=${pair}`)),
-      /--meta: expected at most 64 names/,
+      /metadata: expected up to 64 names/,
     );
 });
 
