@@ -54,10 +54,7 @@ export async function buildPackage(what: Published, into: string): Promise<strin
     readFileSync(join(dist, file), 'utf8'),
   );
   const notices = formatNotices(inputs) + ofAssets.sort().join('') || 'None.\n';
-  writeFileSync(
-    join(directory, NOTICES),
-    `# Third-party software in ${what.name}, with its dependencies\n\n${notices}`,
-  );
+  writeFileSync(join(directory, NOTICES), `# Third-party software bundled in ${what.name}\n\n${notices}`);
   for (const name of REPOSITORY_FILES) cpSync(join(ROOT, name), join(directory, name));
   cpSync(join(ROOT, from, what.readme ?? 'README.md'), join(directory, 'README.md'));
   writeFileSync(
