@@ -66,12 +66,8 @@ export async function openFrontend(runtime: Runtime, options: FrontendOptions) {
   const v1 = createV1(shared);
   const gateway = createGateway({ ...shared, originPolicy, v1, staticFiles });
   const connections = connectionsThatFit(limits.connections, descriptorLimit(), log.warn.bind(log));
-  const http = {
-    request: gateway.listener,
-    fastPath: gateway.fastPath,
-    upgrade: gateway.upgrade,
-    shouldUpgrade: gateway.serverOptions.shouldUpgradeCallback,
-  };
+  const { listener: request, fastPath, upgrade, shouldUpgrade } = gateway;
+  const http = { request, fastPath, upgrade, shouldUpgrade };
   const failReadiness = (): void => {
     http.request = failingReadiness(gateway.listener, role);
   };

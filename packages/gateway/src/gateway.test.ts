@@ -593,10 +593,10 @@ test('requests that come at once are answered over many event-loop iterations, a
 test('a fault while a request is routed ends its connection, and not the process', async (t) => {
   const originPolicy = new OriginPolicy();
   const { gateway, errors } = testGateway({ originPolicy });
-  const { listener: request, fastPath, upgrade, serverOptions } = gateway;
+  const { listener: request, fastPath, upgrade, shouldUpgrade } = gateway;
   const port = await ClientPort.open({
     urls: ['http://127.0.0.1:0'],
-    http: { request, fastPath, upgrade, shouldUpgrade: serverOptions.shouldUpgradeCallback },
+    http: { request, fastPath, upgrade, shouldUpgrade },
     connectionLimiter: new ConnectionLimiter(100),
     limits: gatewayLimits(),
   });

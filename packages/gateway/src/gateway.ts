@@ -6,8 +6,7 @@ import { getScheduler, inLane, MemoryBudget } from '@muster/admission';
 import type { Log, Prng } from '@muster/base';
 import type { ConcurrencyApi } from '@muster/kv';
 import { Hono } from 'hono';
-import { BodyDeadline } from './http/body-deadline.ts';
-import { etcdCors, NOT_EMBEDDED, preflightHeaders } from './http/cors.ts';
+import { getEtcdCors, NOT_EMBEDDED, preflightHeaders } from './http/cors.ts';
 import { abortOnError, withErrorBoundary } from './http/error-boundary.ts';
 import type { FastPathResponder, RequestHead } from './http/exchange.ts';
 import { honoListener } from './http/invalid-host.ts';
@@ -25,7 +24,7 @@ import { type OpsOptions, opsRoutes, pageNotFound } from './ops/routes.ts';
 import { fileResponse, type StaticFile } from './ops/static-file.ts';
 import type { RatePolicy } from './rate/rate-policy.ts';
 import { fastPathAdapter } from './v1/fast-path.ts';
-import { type V1Handler, v1Handler } from './v1/http-handler.ts';
+import { v1Handler } from './v1/http-handler.ts';
 import type { V1 } from './v1/index.ts';
 import { EtcdJson } from './v3/etcd-json.ts';
 import { EtcdHttpHandler } from './v3/http-handler.ts';
@@ -66,13 +65,8 @@ export type Gateway = {
   readonly fastPath: (req: RequestHead, body: Buffer, res: FastPathResponder) => boolean;
   /** Handles Node's `upgrade` event. */
   readonly upgrade: (req: IncomingMessage, socket: Duplex, head: Buffer) => void;
-  /** The options that make `http.createServer` enforce the gateway's limits. */
-  readonly serverOptions: {
-    readonly maxHeaderSize: number;
-    readonly headersTimeout: number;
-    readonly requestTimeout: number;
-    readonly shouldUpgradeCallback: (req: IncomingMessage) => boolean;
-  };
+  /** Implements Node's `shouldUpgradeCallback`. */
+  readonly shouldUpgrade: (req: IncomingMessage) => boolean;
   /**
    * Ends all streams and resolves when they are closed; calls in progress still get their responses. Clients are told
    * to reconnect to other servers, spread over `withinMs` (a few seconds by default). Pass 0 if there are no others.
@@ -83,9 +77,8 @@ export type Gateway = {
 };
 
 export function createGateway(given: GatewayOptions): Gateway {
-  const budget = given.budget ?? new MemoryBudget();
-  const options = { ...given, budget };
-  const { clock, limits, log, v1, etcdJson = true } = options;
+  const options = { ...given, budget: given.budget ?? new MemoryBudget() };
+  const { clock, limits, budget, log, v1, etcdJson = true } = options;
   const json = new EtcdJson({
     ...options,
     observer: options.metrics,
@@ -97,44 +90,38 @@ export function createGateway(given: GatewayOptions): Gateway {
     options.rate,
     options.authEnabled,
   );
-  const cors = etcdCors(checks.originPolicy.everyone);
   const serveV1 = v1Handler(v1.app, checks, options.prng);
-  const app = composeApp(serveV1, otherRoutes(options, cors, checks), log);
-  const sockets = new UpgradeHandler({ clock, json, etcdJson, limits, checks, v1, log });
-  const bodyDeadline = new BodyDeadline(clock, limits.requestTimeoutMs);
-  const tracking = { bodyDeadline, requests: new OpenRequests(clock, budget) };
-  const v3 = etcdJson
-    ? new EtcdHttpHandler(json, { ...tracking, clock, checks, cors, bufferedBytes: limits.bufferedBytes })
-    : undefined;
+  const others = routeOtherPaths(options, checks);
+  // The other routes are not mounted, because hono would then match their middleware for `/v1` too.
+  const app = new Hono({ getPath })
+    .all('/v1/*', (c) => serveV1(c.req.raw, nodeEnv(c), toResponse))
+    .notFound((c) => others.fetch(c.req.raw, c.env))
+    .onError((error) => reportInternalError(log, error));
+  const sockets = new UpgradeHandler({ ...options, json: etcdJson ? json : undefined, checks });
+  const requests = new OpenRequests(clock, budget, limits.requestTimeoutMs);
+  const v3 = etcdJson ? new EtcdHttpHandler(json, checks, requests) : undefined;
   const fastV1 = fastPathAdapter(serveV1, log);
   const fastPath: Gateway['fastPath'] = (req, body, res) =>
     req.url?.startsWith('/v1/') ? fastV1(req, body, res) : v3?.fastPath(req, body, res) === true;
+  const upgrade: Gateway['upgrade'] = (req, socket, head) => {
+    req.url = normalizeTarget(req.url as string);
+    sockets.upgrade(req, socket, head);
+  };
+  const pipelining = { budget, clock, stalledMs: limits.requestTimeoutMs };
+  const serveInOrder = (listener: Gateway['listener']) =>
+    serializePipelined(withErrorBoundary(log, listener, undefined), pipelining);
   return {
     app,
     checks,
-    listener: makeListener({ ...options, ...tracking }, app, v3),
+    listener: serveInOrder(routeByPath(options, requests, app, v3)),
     guard: (other) =>
-      inOrder(options, (req, res) => {
-        tracking.requests.add(req, res);
-        bodyDeadline.add(req);
+      serveInOrder((req, res) => {
+        requests.add(req, res);
         other(req, res);
       }),
     fastPath: withErrorBoundary(log, fastPath, true),
-    upgrade: withErrorBoundary(
-      log,
-      (req, socket, head) => {
-        req.url = normalizeTarget(req.url as string);
-        sockets.upgrade(req, socket, head);
-      },
-      undefined,
-    ),
-    serverOptions: {
-      maxHeaderSize: limits.headerBytes,
-      headersTimeout: limits.headersTimeoutMs,
-      // A watch's request body stays open. `BodyDeadline` limits all other bodies.
-      requestTimeout: 0,
-      shouldUpgradeCallback: isWebSocketUpgrade,
-    },
+    upgrade: withErrorBoundary(log, upgrade, undefined),
+    shouldUpgrade: isWebSocketUpgrade,
     drain(withinMs) {
       sockets.drain();
       json.drain();
@@ -142,26 +129,15 @@ export function createGateway(given: GatewayOptions): Gateway {
     },
     close() {
       sockets.close();
-      bodyDeadline.close();
+      requests.bodyDeadline.close();
       options.rate?.close();
     },
   };
 }
 
-/** The other routes are not mounted, because hono would then match their middleware for `/v1` too. */
-function composeApp(serveV1: V1Handler, others: Hono, log: Log<'error'>): Hono {
-  return new Hono({ getPath })
-    .all('/v1/*', (c) => serveV1(c.req.raw, nodeEnv(c), toResponse))
-    .notFound((c) => others.fetch(c.req.raw, c.env))
-    .onError((error) => internalError(log, error));
-}
-
 /** Serves health, metrics, the OpenAPI document and the dashboard. */
-function otherRoutes(
-  options: GatewayOptions,
-  cors: ReturnType<typeof etcdCors>,
-  checks: RequestChecks,
-): Hono {
+function routeOtherPaths(options: GatewayOptions, checks: RequestChecks): Hono {
+  const { originPolicy } = checks;
   const { staticFiles, log, v1 } = options;
   const app = new Hono({ getPath });
   app.use(async (c, next) => {
@@ -172,34 +148,33 @@ function otherRoutes(
     if (isPreflight) c.res = new Response(null, { status: 200 });
     else await next();
     const vary = c.res.headers.get('vary');
-    setHeaders(c.res.headers, cors(c.req.header('origin')));
+    setHeaders(c.res.headers, getEtcdCors(c.req.header('origin'), originPolicy.everyone));
     if (vary !== null && vary !== c.res.headers.get('vary')) c.res.headers.append('vary', vary);
     if (isPreflight) setHeaders(c.res.headers, preflightHeaders(c.req.raw.headers));
     // etcd's paths serve nothing that a page could embed.
-    const isShown =
-      !isEtcdPath(c.req.path) && !checks.originPolicy.isEmbedderKnown(head.headers, head.socket);
+    const isShown = !isEtcdPath(c.req.path) && !originPolicy.isEmbedderKnown(head.headers, head.socket);
     if (isShown) setHeaders(c.res.headers, NOT_EMBEDDED);
     return undefined;
   });
   app.all('/openapi.json', (c) => v1.app.fetch(c.req.raw, c.env));
-  app.route('/', opsRoutes(options, checks.originPolicy));
+  app.route('/', opsRoutes(options, originPolicy));
   if (staticFiles !== undefined) {
     app.get('*', async (c, next) => {
       const file = await staticFiles(c.req.path);
       return file === undefined ? next() : fileResponse(file, c.req.raw.headers);
     });
   }
-  app.notFound((c) => singleSlashes(c.req.raw) ?? pageNotFound());
-  return app.onError((error) => internalError(log, error));
+  app.notFound((c) => redirectDoubleSlashes(c.req.raw) ?? pageNotFound());
+  return app.onError((error) => reportInternalError(log, error));
 }
 
-function internalError(log: Log<'error'>, error: Error): Response {
+function reportInternalError(log: Log<'error'>, error: Error): Response {
   log.error({ err: error }, 'a request failed with an internal error');
   return new Response('internal error\n', { status: 500, headers: { 'Content-Type': 'text/plain' } });
 }
 
 /** Redirects a path with doubled slashes, as Go's servers do. Clients whose base URL ends in a slash rely on that. */
-function singleSlashes(request: Request): Response | undefined {
+function redirectDoubleSlashes(request: Request): Response | undefined {
   const path = getPath(request);
   const single = path.replace(/\/{2,}/g, '/');
   if (single === path) return undefined;
@@ -207,21 +182,15 @@ function singleSlashes(request: Request): Response | undefined {
   return new Response(null, { status: 307, headers: { Location: single + new URL(request.url).search } });
 }
 
-type ListenerOptions = GatewayOptions & {
-  readonly budget: MemoryBudget;
-  readonly bodyDeadline: BodyDeadline;
-  readonly requests: OpenRequests;
-};
-
-function makeListener(
-  options: ListenerOptions,
+function routeByPath(
+  { clock, log }: GatewayOptions,
+  requests: OpenRequests,
   app: Hono,
   v3: EtcdHttpHandler | undefined,
 ): Gateway['listener'] {
-  const { clock, log, bodyDeadline, requests } = options;
   const rest = honoListener(app);
   const queue = getScheduler(clock).queues.request;
-  const route: Gateway['listener'] = (req, res) => {
+  return (req, res) => {
     const target = normalizeTarget(req.url as string);
     if (target !== req.url) req.url = target;
     // `OPTIONS *` addresses the whole server. HAProxy uses it as a health check.
@@ -236,14 +205,8 @@ function makeListener(
     }
     const invalid = targetError(target);
     if (invalid !== undefined)
-      return send(
-        res,
-        400,
-        ['Content-Type', 'application/problem+json'],
-        JSON.stringify(toProblem(badRequest(invalid))),
-      );
+      return send(res, 400, PROBLEM_TYPE, JSON.stringify(toProblem(badRequest(invalid))));
     requests.add(req, res);
-    bodyDeadline.add(req);
     const client = URGENT.test(req.url as string) ? inLane(getClientId(req), 'health') : getClientId(req);
     const withdraw = queue.submit(client, () =>
       req.destroyed ? undefined : void rest(req, res).catch((error) => abortOnError(log, req, error)),
@@ -251,19 +214,8 @@ function makeListener(
     // A closed request counts against no limit, and clients can abandon them faster than they are started.
     if (withdraw !== undefined) req.once('close', withdraw);
   };
-  return inOrder(options, route);
 }
 
-function inOrder(
-  { clock, limits, budget, log }: GatewayOptions & { readonly budget: MemoryBudget },
-  route: Gateway['listener'],
-): Gateway['listener'] {
-  return serializePipelined(withErrorBoundary(log, route, undefined), {
-    budget,
-    clock,
-    stalledMs: limits.requestTimeoutMs,
-  });
-}
-
+const PROBLEM_TYPE = ['Content-Type', 'application/problem+json'];
 /** Health checks do not wait behind the other requests of their address, because load balancers treat a slow server as a dead one. */
 const URGENT = /^\/(health|livez|readyz|version)\b/;

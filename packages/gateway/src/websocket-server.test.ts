@@ -9,7 +9,6 @@ import { OriginPolicy } from './http/origin-policy.ts';
 import { RequestChecks } from './http/request-checks.ts';
 import { gatewayLimits } from './limits/gateway-limits.ts';
 import type { V1 } from './v1/index.ts';
-import type { EtcdJson } from './v3/etcd-json.ts';
 import { UpgradeHandler } from './websocket-server.ts';
 
 /** Asks for a socket on a path that is not served, unless a handler is given. */
@@ -17,8 +16,8 @@ function refused(acceptSocket?: V1['acceptSocket']) {
   const clock = new ManualClock();
   const server = new UpgradeHandler({
     clock,
-    json: { bodies: { budget: new MemoryBudget() } } as EtcdJson,
-    etcdJson: false,
+    json: undefined,
+    budget: new MemoryBudget(),
     limits: gatewayLimits(),
     checks: new RequestChecks(new OriginPolicy()),
     v1: { acceptSocket: acceptSocket ?? (() => assert.fail()) },

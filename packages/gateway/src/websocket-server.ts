@@ -1,7 +1,7 @@
 import { type IncomingMessage, STATUS_CODES } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { headerCharge, LIMITS, Limiter, type MemoryBudget } from '@muster/admission';
-import type { Clock } from '@muster/base';
+import type { Clock, Log } from '@muster/base';
 import { WATCH_PROTOCOL } from '@muster/contract';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { BEARER_PROTOCOL } from './http/credentials.ts';
@@ -11,66 +11,59 @@ import { type RequestChecks, RULES } from './http/request-checks.ts';
 import { parsePath } from './http/request-target.ts';
 import { UnfinishedMessage } from './http/websocket-memory.ts';
 import type { GatewayLimits } from './limits/gateway-limits.ts';
-import { lineFrames } from './outbox/framing.ts';
-import { Outboxes } from './outbox/outbox.ts';
 import type { V1 } from './v1/index.ts';
 import type { EtcdJson } from './v3/etcd-json.ts';
 import { etcdSocketPath } from './v3/paths.ts';
-import { type EtcdSocketDeps, serveEtcdSocket } from './v3/websocket.ts';
+import { serveEtcdSocket } from './v3/websocket.ts';
 
 type UpgradeHandlerDeps = {
   readonly clock: Clock;
-  readonly json: EtcdJson;
-  /** Whether etcd's paths are served. */
-  readonly etcdJson: boolean;
+  /** Absent if etcd's paths are not served. */
+  readonly json: EtcdJson | undefined;
+  readonly budget: MemoryBudget;
   readonly limits: GatewayLimits;
   readonly checks: RequestChecks;
   readonly v1: Pick<V1, 'acceptSocket'>;
-  readonly log: { debug(fields: object, message: string): void };
+  readonly log: Log<'debug'>;
 };
 
 /** Handles WebSocket upgrades: runs the request checks, then passes the socket to its path's handler. */
 export class UpgradeHandler {
   readonly #deps: UpgradeHandlerDeps;
   readonly #etcd: WebSocketServer;
-  readonly #etcdDeps: EtcdSocketDeps;
   readonly #own: WebSocketServer;
-  readonly #sockets = new Set<WebSocket>();
   readonly #limiter: Limiter;
   #draining = false;
 
   constructor(deps: UpgradeHandlerDeps) {
     this.#deps = deps;
     this.#limiter = new Limiter({ ...LIMITS.webSockets, capacity: deps.limits.sockets }, deps.clock);
-    const { bodyBytes, frameBytes, bufferedBytes } = deps.limits;
-    this.#etcdDeps = { json: deps.json, outboxes: new Outboxes(deps.clock, lineFrames), bufferedBytes };
     // A message on etcd's paths is a request body.
-    this.#etcd = webSocketServer(bodyBytes, BEARER_PROTOCOL);
-    this.#own = webSocketServer(frameBytes, WATCH_PROTOCOL);
+    this.#etcd = createServer(deps.limits.bodyBytes, BEARER_PROTOCOL);
+    this.#own = createServer(deps.limits.frameBytes, WATCH_PROTOCOL);
   }
 
   upgrade(req: IncomingMessage, socket: Duplex, head: Buffer): void {
+    const { clock, json, checks, v1, log } = this.#deps;
     // A client may disconnect before the handshake completes.
     socket.on('error', () => socket.destroy());
-    const etcdPath = this.#deps.etcdJson ? etcdSocketPath(req.url ?? '') : undefined;
+    const etcdPath = json && etcdSocketPath(req.url ?? '');
     const path = parsePath(req.url ?? '');
     const rules = etcdPath === undefined ? RULES.v1Socket : RULES.v3Socket;
     // An upgrade counts as a request, because on etcd's paths each socket is one call.
     const refusal =
-      this.#deps.checks.check(rules, req, path).refusal ??
-      this.#unavailable(req, etcdPath !== undefined || path === '/v1/watch');
+      checks.check(rules, req, path).refusal ??
+      this.#findRefusal(req, etcdPath !== undefined || path === '/v1/watch');
     if (refusal !== undefined) {
-      this.#deps.log.debug({ url: req.url, origin: req.headers.origin, ...refusal }, 'socket refused');
-      return refuse(socket, refusal, this.#deps.clock);
+      log.debug({ url: req.url, origin: req.headers.origin, ...refusal }, 'socket refused');
+      return refuse(socket, refusal, clock);
     }
     (etcdPath === undefined ? this.#own : this.#etcd).handleUpgrade(req, socket, head, (ws) => {
       this.#track(ws, req);
-      if (etcdPath === undefined) return this.#deps.v1.acceptSocket(ws, req);
-      socket.on(
-        'data',
-        probeIfUnanswered(req.socket, this.#deps.clock, () => ws.ping()),
-      );
-      serveEtcdSocket(this.#etcdDeps, ws, req, etcdPath);
+      if (json === undefined || etcdPath === undefined) return v1.acceptSocket(ws, req);
+      const onInput = probeIfUnanswered(req.socket, clock, () => ws.ping());
+      socket.on('data', onInput);
+      serveEtcdSocket(json, ws, req, etcdPath);
     });
   }
 
@@ -80,10 +73,10 @@ export class UpgradeHandler {
   }
 
   close(): void {
-    for (const ws of this.#sockets) ws.terminate();
+    for (const ws of [...this.#etcd.clients, ...this.#own.clients]) ws.terminate();
   }
 
-  #unavailable(req: IncomingMessage, isServed: boolean): Refusal | undefined {
+  #findRefusal(req: IncomingMessage, isServed: boolean): Refusal | undefined {
     if (!isServed) return { status: 404, text: '404 page not found\n' };
     if (this.#draining) return { status: 503, text: 'the server is stopping\n' };
     if (this.#limiter.admits(getClientId(req).address)) return undefined;
@@ -95,13 +88,9 @@ export class UpgradeHandler {
     const { address } = getClientId(req);
     // `ws` closes a socket after a bad frame, and reports it even if its handler has turned the socket away.
     ws.on('error', () => {});
-    this.#sockets.add(ws);
     this.#limiter.take(address);
-    ws.on('close', () => {
-      this.#sockets.delete(ws);
-      this.#limiter.release(address);
-    });
-    const { budget } = this.#deps.json.bodies;
+    ws.on('close', () => this.#limiter.release(address));
+    const { budget } = this.#deps;
     chargeMessages(ws, req, budget);
     const charge = headerCharge(req.rawHeaders, req.url);
     if (charge === 0) return;
@@ -135,10 +124,9 @@ export function isWebSocketUpgrade(req: IncomingMessage): boolean {
   return /\bwebsocket\b/i.test(req.headers.upgrade ?? '') && !PLAIN.test(req.url ?? '');
 }
 
-function webSocketServer(maxPayload: number, protocol: string): WebSocketServer {
+function createServer(maxPayload: number, protocol: string): WebSocketServer {
   return new WebSocketServer({
     noServer: true,
-    clientTracking: false,
     perMessageDeflate: false,
     maxPayload,
     handleProtocols: (offered) => offered.has(protocol) && protocol,

@@ -57,7 +57,15 @@ export function testGateway(options: Partial<GatewayOptions> = {}): {
 
 export async function startServer(options: Partial<GatewayOptions> = {}): Promise<TestServer> {
   const { gateway, api, errors } = testGateway(options);
-  const server = createServer(gateway.serverOptions, gateway.listener);
+  const limits = options.limits ?? gatewayLimits();
+  // These are the client port's settings.
+  const serverOptions = {
+    maxHeaderSize: limits.headerBytes,
+    headersTimeout: limits.headersTimeoutMs,
+    requestTimeout: 0,
+    shouldUpgradeCallback: gateway.shouldUpgrade,
+  };
+  const server = createServer(serverOptions, gateway.listener);
   server.on('upgrade', gateway.upgrade);
   await listen(server);
   const { port } = server.address() as AddressInfo;

@@ -11,19 +11,20 @@ const METHODS = 'POST, GET, OPTIONS, PUT, DELETE';
 const HEADERS = 'accept, content-type, authorization';
 const NONE: RawHeaders = [];
 
-/** Returns a function from a request's `Origin` to CORS headers. With `everyone`, all responses get them. */
-export function etcdCors(everyone: boolean): (origin: string | undefined) => RawHeaders {
-  const headersFor = (origin: string): RawHeaders => [
-    'Access-Control-Allow-Headers',
-    HEADERS,
-    'Access-Control-Allow-Methods',
-    METHODS,
-    'Access-Control-Allow-Origin',
-    origin,
-  ];
-  const forEveryone = headersFor('*');
-  if (everyone) return () => forEveryone;
-  return (origin) => (origin === undefined ? NONE : [...headersFor(origin), 'Vary', 'Origin']);
+const allowOrigin = (origin: string): RawHeaders => [
+  'Access-Control-Allow-Headers',
+  HEADERS,
+  'Access-Control-Allow-Methods',
+  METHODS,
+  'Access-Control-Allow-Origin',
+  origin,
+];
+const FOR_EVERYONE = allowOrigin('*');
+
+/** Returns the CORS headers for a request's `Origin`. With `everyone`, all responses get them. */
+export function getEtcdCors(origin: string | undefined, everyone: boolean): RawHeaders {
+  if (everyone) return FOR_EVERYONE;
+  return origin === undefined ? NONE : [...allowOrigin(origin), 'Vary', 'Origin'];
 }
 
 /** Keeps pages of other origins from embedding the response as an image or in a frame. */

@@ -1,25 +1,27 @@
-import type { ServerResponse } from 'node:http';
-import type { BudgetShare, ClientId } from '@muster/admission';
+import type { BudgetShare, ClientId, MemoryBudget } from '@muster/admission';
 import type { Caller } from '@muster/kv';
 
 /** A client that awaits an HTTP response. Its reads are charged to its budget and stop when it disconnects. */
 export class HttpCaller implements Caller {
   readonly connection: unknown;
   readonly address: string | undefined;
-  /** Set when the client was cut off for exceeding its budget. */
-  cut = false;
-  readonly #res: Pick<ServerResponse, 'destroyed'>;
+  readonly #res: { readonly destroyed: boolean };
   readonly #share: BudgetShare;
+  #isEvicted = false;
 
-  constructor({ connection, address }: ClientId, res: Pick<ServerResponse, 'destroyed'>, share: BudgetShare) {
-    this.connection = connection;
-    this.address = address;
+  /** `cut` is called if the client is cut off for exceeding its budget. */
+  constructor(client: ClientId, res: { readonly destroyed: boolean }, budget: MemoryBudget, cut: () => void) {
+    this.connection = client.connection;
+    this.address = client.address;
     this.#res = res;
-    this.#share = share;
+    this.#share = budget.share(client, () => {
+      this.#isEvicted = true;
+      cut();
+    });
   }
 
   get aborted(): boolean {
-    return this.cut || this.#res.destroyed;
+    return this.#isEvicted || this.#res.destroyed;
   }
 
   hold(bytes: number): void {

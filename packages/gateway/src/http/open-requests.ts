@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { BudgetShare, MemoryBudget } from '@muster/admission';
 import { type Clock, InFlightMap } from '@muster/base';
 import type { Context } from 'hono';
-import type { RequestHead } from './exchange.ts';
+import { BodyDeadline } from './body-deadline.ts';
 import { nodeEnv } from './node-bindings.ts';
 import { getClientId } from './request-body.ts';
 
@@ -22,11 +22,11 @@ const PROBED_AT: ReadonlySet<number> = new Set([20, 25, 100, 105]);
 const TINY_CHUNKS = 100;
 const TINY_CHUNK_BYTES = 16;
 
-type Open = {
+type OpenRequest = {
   readonly id: number;
   readonly req: IncomingMessage;
   readonly res: ServerResponse;
-  readonly stream: boolean;
+  readonly kind: 'unary' | 'stream';
   share: BudgetShare | undefined;
   polls: number;
   pieces: number;
@@ -38,29 +38,24 @@ type Open = {
  * responses are written in many ways and nearly all are finished before the next poll.
  */
 export class OpenRequests {
+  readonly bodyDeadline: BodyDeadline;
   readonly #clock: Clock;
   readonly #budget: MemoryBudget;
-  readonly #open = new InFlightMap<Open>();
+  readonly #open = new InFlightMap<OpenRequest>();
   #added = 0;
   #isPolling = false;
 
-  constructor(clock: Clock, budget: MemoryBudget) {
+  constructor(clock: Clock, budget: MemoryBudget, bodyTimeoutMs: number) {
+    this.bodyDeadline = new BodyDeadline(clock, bodyTimeoutMs);
     this.#clock = clock;
     this.#budget = budget;
   }
 
-  add(req: IncomingMessage, res: ServerResponse): void {
-    this.#add(req, res, false);
-  }
-
-  /** A stream accounts for its own output. Its unread input is charged here. */
-  addStream(req: IncomingMessage, res: ServerResponse): void {
-    this.#add(req, res, true);
-  }
-
-  #add(req: IncomingMessage, res: ServerResponse, stream: boolean): void {
+  /** A stream accounts for its own output, and its body has no deadline. Its unread input is charged here. */
+  add(req: IncomingMessage, res: ServerResponse, kind: OpenRequest['kind'] = 'unary'): void {
+    if (kind === 'unary') this.bodyDeadline.add(req);
     const id = this.#added++;
-    this.#open.set(id, { id, req, res, stream, share: undefined, polls: 0, pieces: 0, bytes: 0 });
+    this.#open.set(id, { id, req, res, kind, share: undefined, polls: 0, pieces: 0, bytes: 0 });
     res.once('close', () => this.#remove(id));
     if (!this.#isPolling) this.#schedule();
   }
@@ -74,16 +69,17 @@ export class OpenRequests {
     });
   }
 
-  #poll(open: Open): void {
+  #poll(open: OpenRequest): void {
     const { id, req, res } = open;
     // A pipelined request that is still queued gets no `close` event when its connection ends.
     if (req.socket.destroyed) return this.#remove(id);
     if (++open.polls === COUNTED_FROM) countPieces(open);
-    if (PROBED_AT.has(open.polls)) probeClient(open, res);
+    if (PROBED_AT.has(open.polls)) probeClient(open);
     // `readBody` leaves the body of a request under /v1 here.
     const { rawBody } = req as { readonly rawBody?: Buffer };
-    const bytes = (open.stream ? 0 : res.writableLength) + req.readableLength + (rawBody?.length ?? 0);
-    if (bytes > SHORT_BYTES) open.share ??= this.#budget.share(getClientId(req), () => abortResponse(req));
+    const bytes =
+      (open.kind === 'stream' ? 0 : res.writableLength) + req.readableLength + (rawBody?.length ?? 0);
+    if (bytes > SHORT_BYTES) open.share ??= this.#budget.share(getClientId(req), () => req.socket.destroy());
     open.share?.hold(bytes > SHORT_BYTES ? bytes : 0);
   }
 
@@ -93,7 +89,7 @@ export class OpenRequests {
   }
 }
 
-function countPieces(open: Open): void {
+function countPieces(open: OpenRequest): void {
   // A `data` listener would start consuming a body that no handler reads yet.
   if (open.req.complete || open.req.readableFlowing !== true) return;
   open.req.on('data', (piece: Buffer) => {
@@ -107,16 +103,12 @@ function countPieces(open: Open): void {
  * chunks, but a write fails at once. Clients ignore 102 (Processing), whereas undici's `fetch` fails on an unexpected
  * 100 (Continue): see `findings/undici-unexpected-continue.sh`.
  */
-function probeClient({ req, pieces, bytes }: Open, res: ServerResponse): void {
+function probeClient({ req, res, pieces, bytes }: OpenRequest): void {
   if (pieces < TINY_CHUNKS || bytes > pieces * TINY_CHUNK_BYTES) return;
   if (!req.complete && !res.headersSent && req.httpVersion === '1.1') res.writeProcessing();
 }
 
 /** Aborts a response by destroying its HTTP/2 stream or its HTTP/1.1 connection. */
-export function abortResponse(req: RequestHead): void {
-  req.socket.destroy();
-}
-
 export function abortResponseIn(c: Context): void {
   nodeEnv(c).incoming?.socket.destroy();
 }

@@ -111,7 +111,7 @@ for (const [transport, line, applying] of PATHS) {
         request: (req, res) =>
           transport === 'fast path' ? res.destroy() : gateway.listener(certified(req), res),
         upgrade: (req, socket, head) => gateway.upgrade(certified(req), socket, head),
-        shouldUpgrade: gateway.serverOptions.shouldUpgradeCallback,
+        shouldUpgrade: gateway.shouldUpgrade,
       },
       connectionLimiter: new ConnectionLimiter(100),
       limits: gatewayLimits(),

@@ -7,7 +7,7 @@ import { PROBE_KEY } from '../rate/rate-exempt.ts';
 /** `reason` is empty when the member is healthy. */
 export type Health = { readonly ok: boolean; readonly reason: string };
 
-export type ProbeOptions = CallOptions & { readonly isEnablingAuth?: (() => boolean) | undefined };
+type ProbeOptions = CallOptions & { readonly isEnablingAuth?: (() => boolean) | undefined };
 
 type HealthQuery = {
   /** Alarms to ignore, such as `NOSPACE`. */
@@ -21,15 +21,13 @@ export const ALARMS = ['NOSPACE', 'CORRUPT'] as const;
 
 const PROBE = { key: new TextEncoder().encode(PROBE_KEY), keysOnly: true, limit: 1 } as const;
 
-const enablingAuth = () =>
-  new KvError('UNAVAILABLE', {
-    remote: { code: GrpcCode.UNAVAILABLE, text: 'authentication is being enabled' },
-  });
+const ENABLING_AUTH = { code: GrpcCode.UNAVAILABLE, text: 'authentication is being enabled' };
 
 async function read(api: EtcdApi, serializable: boolean, options: ProbeOptions): Promise<void> {
   const answer = await permitted(api.range({ ...PROBE, serializable }, options));
   // Probes use the server's own permissions, so they pass where a client's read would not.
-  if (!serializable && options.isEnablingAuth?.()) throw enablingAuth();
+  if (!serializable && options.isEnablingAuth?.())
+    throw new KvError('UNAVAILABLE', { remote: ENABLING_AUTH });
   if (answer !== undefined || serializable) return;
   try {
     // This call needs a quorum but no login.
@@ -50,7 +48,7 @@ export async function checkHealth(api: EtcdApi, query: HealthQuery, options: Pro
       .filter((name) => !excluded.has(name));
     const status = await permitted(api.status(options));
     // The member's own disk error is more informative than the alarm's name.
-    const trouble = excluded.has('NOSPACE') || !status ? undefined : diskError(status);
+    const trouble = excluded.has('NOSPACE') || !status ? undefined : findDiskError(status);
     if (trouble !== undefined) return unhealthy(`ALARM NOSPACE: ${trouble}`);
     for (const name of ALARMS) {
       if (raised.includes(name)) return unhealthy(`ALARM ${name}`);
@@ -64,14 +62,14 @@ export async function checkHealth(api: EtcdApi, query: HealthQuery, options: Pro
 }
 
 /** Finds the disk error that a Muster member adds to etcd's usual status errors. */
-function diskError({ errors }: StatusResult): string | undefined {
+function findDiskError({ errors }: StatusResult): string | undefined {
   return errors.find((error) => !error.startsWith('memberID:') && !error.startsWith('etcdserver: '));
 }
 
 const unhealthy = (reason: string): Health => ({ ok: false, reason });
 
 /** Resolves if the check passes, and rejects with the reason otherwise. */
-export type Check = (api: EtcdApi, options: ProbeOptions) => Promise<void>;
+type Check = (api: EtcdApi, options: ProbeOptions) => Promise<void>;
 
 const serializableRead: Check = (api, options) => read(api, true, options);
 
@@ -84,7 +82,7 @@ const dataCorruption: Check = async (api, options) => {
 
 const ownDisk: Check = async (api, options) => {
   const status = await permitted(api.status(options));
-  const trouble = status && diskError(status);
+  const trouble = status && findDiskError(status);
   if (trouble !== undefined) throw new Error(trouble);
 };
 
@@ -92,34 +90,37 @@ const nonLearner: Check = async (api, options) => {
   if ((await permitted(api.status(options)))?.isLearner) throw new Error('not supported for learner');
 };
 
-export const LIVEZ_CHECKS: ReadonlyMap<string, Check> = new Map([['serializable_read', serializableRead]]);
-export const READYZ_CHECKS: ReadonlyMap<string, Check> = new Map([
-  ['data_corruption', dataCorruption],
-  ['serializable_read', serializableRead],
-  ['linearizable_read', linearizableRead],
-  ['non_learner', nonLearner],
-  ['disk', ownDisk],
-]);
+export type Checks = readonly (readonly [name: string, check: Check])[];
+
+export const CHECKS_BY_PATH: Readonly<Record<string, Checks>> = {
+  '/livez': [['serializable_read', serializableRead]],
+  '/readyz': [
+    ['data_corruption', dataCorruption],
+    ['serializable_read', serializableRead],
+    ['linearizable_read', linearizableRead],
+    ['non_learner', nonLearner],
+    ['disk', ownDisk],
+  ],
+};
 
 type ChecksQuery = { readonly verbose: boolean; readonly exclude: readonly string[] };
 
 /** Runs the checks concurrently. `text` is the response body; it lists them on failure or with `verbose`. */
 export async function runChecks(
-  checks: ReadonlyMap<string, Check>,
-  api: EtcdApi,
+  checks: Checks,
   query: ChecksQuery,
-  options: ProbeOptions,
+  run: (name: string, check: Check) => Promise<void>,
 ): Promise<{ readonly ok: boolean; readonly text: string }> {
   let ok = true;
-  const wanted = [...checks].filter(([check]) => !query.exclude.includes(check));
+  const wanted = checks.filter(([name]) => !query.exclude.includes(name));
   const lines = await Promise.all(
-    wanted.map(async ([check, run]) => {
+    wanted.map(async ([name, check]) => {
       try {
-        await run(api, options);
-        return `[+]${check} ok\n`;
+        await run(name, check);
+        return `[+]${name} ok\n`;
       } catch (thrown) {
         ok = false;
-        return `[-]${check} failed: ${(thrown as Error).message}\n`;
+        return `[-]${name} failed: ${(thrown as Error).message}\n`;
       }
     }),
   );

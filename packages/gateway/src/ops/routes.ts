@@ -5,19 +5,11 @@ import { type Clock, utf8 } from '@muster/base';
 import { isNamespace, permitted } from '@muster/contract';
 import type { EtcdApi } from '@muster/kv';
 import type { Registry } from '@muster/registry';
-import { type Context, Hono } from 'hono';
+import { type Context, type Handler, Hono } from 'hono';
 import { staticCredentials } from '../http/credentials.ts';
 import { getRequestHead, nodeEnv } from '../http/node-bindings.ts';
 import type { OriginPolicy } from '../http/origin-policy.ts';
-import {
-  ALARMS,
-  type Check,
-  checkHealth,
-  LIVEZ_CHECKS,
-  type ProbeOptions,
-  READYZ_CHECKS,
-  runChecks,
-} from './health.ts';
+import { ALARMS, CHECKS_BY_PATH, type Checks, checkHealth, runChecks } from './health.ts';
 import type { Metrics } from './metrics.ts';
 import { SharedProbes } from './shared-probes.ts';
 
@@ -62,7 +54,7 @@ export function opsRoutes(deps: OpsOptions, originPolicy: OriginPolicy): Hono {
   const app = new Hono();
   const probes = new SharedProbes(clock);
   app.get('/health', async (c) => {
-    if (c.req.method !== 'GET') return onlyGet();
+    if (c.req.method !== 'GET') return refuseMethod();
     const query = {
       exclude: ALARMS.filter((name) => c.req.queries('exclude')?.includes(name)),
       serializable: c.req.query('serializable') === 'true',
@@ -78,27 +70,35 @@ export function opsRoutes(deps: OpsOptions, originPolicy: OriginPolicy): Hono {
     c.header('Access-Control-Expose-Headers', 'X-Store-Epoch');
     return next();
   });
-  checkRoutes(app, api, probes, 'livez', LIVEZ_CHECKS, options);
-  checkRoutes(app, api, probes, 'readyz', READYZ_CHECKS, options);
+  const answer = async (c: Context, checks: Checks): Promise<Response> => {
+    const query = { verbose: c.req.query('verbose') !== undefined, exclude: c.req.queries('exclude') ?? [] };
+    const results = runChecks(checks, query, (name, check) => probes.run(name, () => check(api, options)));
+    const { ok, text } = await probes.queued(c, results);
+    return c.body(text, ok ? 200 : 503, TEXT);
+  };
+  for (const [path, checks] of Object.entries(CHECKS_BY_PATH)) {
+    app.get(path, (c) => (c.req.method === 'GET' ? answer(c, checks) : refuseMethod()));
+    app.get(`${path}/:check`, (c) => {
+      if (c.req.method !== 'GET') return refuseMethod();
+      const named = checks.filter(([name]) => name === c.req.param('check'));
+      return named.length === 0 ? pageNotFound() : answer(c, named);
+    });
+  }
   app.get('/version', (c) => {
-    if (c.req.method !== 'GET') return onlyGet();
+    if (c.req.method !== 'GET') return refuseMethod();
     const { server, cluster, storage } = version();
     return c.json({ etcdserver: server, etcdcluster: cluster, storage });
   });
-  app.all('/debug/vars', async (c) =>
-    c.json(
-      await probes.queued(
-        c,
-        probes.run('vars', () => vars(api)),
-      ),
-    ),
-  );
-  app.all('/metrics', metricsHandler(deps, originPolicy, probes));
-  for (const path of ['/health', '/livez', '/readyz', '/version']) app.all(path, onlyGet);
+  app.all('/debug/vars', async (c) => {
+    const vars = probes.run('vars', () => readVars(api));
+    return c.json(await probes.queued(c, vars));
+  });
+  app.all('/metrics', serveMetrics(deps, originPolicy, probes));
+  for (const path of ['/health', '/livez', '/readyz', '/version']) app.all(path, refuseMethod);
   return app;
 }
 
-function metricsHandler(deps: OpsOptions, originPolicy: OriginPolicy, probes: SharedProbes) {
+function serveMetrics(deps: OpsOptions, originPolicy: OriginPolicy, probes: SharedProbes): Handler {
   const { metrics } = deps;
   const counts = new ServiceCounts(deps.registry);
   const encoded = new WeakMap<Promise<string>, Promise<Uint8Array>>();
@@ -106,7 +106,7 @@ function metricsHandler(deps: OpsOptions, originPolicy: OriginPolicy, probes: Sh
     const { headers, socket } = getRequestHead(c.req.raw, nodeEnv(c));
     const named = c.req.queries('ns')?.flatMap((list) => list.split(',').filter((ns) => ns !== ''));
     if (named?.every(isNamespace) === false)
-      return plain(400, 'ns: names of namespaces expected, such as ns=default,staging\n');
+      return respondWithText(400, 'ns: names of namespaces expected, such as ns=default,staging\n');
     const counted = counts.text({
       namespaces: originPolicy.mayBeForeign(headers, socket) ? [] : named && [...new Set(named)],
       // Without users, made-up credentials would all be accepted, and each would get its own watches.
@@ -141,35 +141,8 @@ function identifyScraper(authorization: string | undefined) {
   }
 }
 
-function checkRoutes(
-  app: Hono,
-  api: EtcdApi,
-  probes: SharedProbes,
-  name: string,
-  own: ReadonlyMap<string, Check>,
-  options: ProbeOptions,
-): void {
-  const checks = new Map<string, Check>();
-  for (const [check, run] of own) checks.set(check, (...args) => probes.run(check, () => run(...args)));
-  const answer = async (c: Context, selected: ReadonlyMap<string, Check>): Promise<Response> => {
-    const query = {
-      verbose: c.req.query('verbose') !== undefined,
-      exclude: c.req.queries('exclude') ?? [],
-    };
-    const { ok, text } = await probes.queued(c, runChecks(selected, api, query, options));
-    return c.body(text, ok ? 200 : 503, TEXT);
-  };
-  app.get(`/${name}`, (c) => (c.req.method === 'GET' ? answer(c, checks) : onlyGet()));
-  app.get(`/${name}/:check`, (c) => {
-    if (c.req.method !== 'GET') return onlyGet();
-    const check = c.req.param('check');
-    const run = checks.get(check);
-    return run === undefined ? pageNotFound() : answer(c, new Map([[check, run]]));
-  });
-}
-
 /** Implements `/debug/vars`: Raft's status as etcd shows it, and Node's memory usage under Go's names. */
-async function vars(api: EtcdApi): Promise<Readonly<Record<string, object>>> {
+async function readVars(api: EtcdApi): Promise<Readonly<Record<string, object>>> {
   const { rss, heapTotal, heapUsed } = process.memoryUsage();
   const memstats = { Alloc: heapUsed, HeapAlloc: heapUsed, HeapSys: heapTotal, Sys: rss };
   const status = await permitted(api.status(OPTIONS));
@@ -188,16 +161,16 @@ async function vars(api: EtcdApi): Promise<Readonly<Record<string, object>>> {
   };
 }
 
-function onlyGet(): Response {
-  return plain(405, 'Method Not Allowed\n', { Allow: 'GET' });
+function refuseMethod(): Response {
+  return respondWithText(405, 'Method Not Allowed\n', { Allow: 'GET' });
 }
 
 /** etcd's response to an unknown path. */
 export function pageNotFound(): Response {
-  return plain(404, '404 page not found\n');
+  return respondWithText(404, '404 page not found\n');
 }
 
-function plain(status: number, text: string, headers: Record<string, string> = {}): Response {
+function respondWithText(status: number, text: string, headers: Record<string, string> = {}): Response {
   return new Response(text, {
     status,
     headers: { ...TEXT, 'X-Content-Type-Options': 'nosniff', ...headers },

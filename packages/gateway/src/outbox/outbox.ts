@@ -67,18 +67,14 @@ export class Outboxes {
   readonly #clock: Clock;
   /** @internal */
   readonly framing: Framing;
-  #root = new Run();
+  /** @internal */
+  root = new Run();
   #waiting: Outbox[] = [];
   #pausedUntilMs = 0;
 
   constructor(clock: Clock, framing: Framing = joined) {
     this.#clock = clock;
     this.framing = framing;
-  }
-
-  /** @internal */
-  get root(): Run {
-    return this.#root;
   }
 
   /** @internal */
@@ -94,14 +90,14 @@ export class Outboxes {
     this.#clock.schedule(APART_MS, () => {
       run();
       // No flush is due that would drop the pieces of a stream that has ended or is quiet.
-      if (this.#waiting.length === 0) this.#root = new Run();
+      if (this.#waiting.length === 0) this.root = new Run();
     });
   }
 
   #flush(): void {
     const waiting = this.#waiting;
     this.#waiting = [];
-    this.#root = new Run();
+    this.root = new Run();
     const startMs = this.#clock.nowMs();
     for (const outbox of waiting) outbox.announce();
     for (const outbox of waiting) outbox.flush();

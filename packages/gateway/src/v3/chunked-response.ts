@@ -1,9 +1,9 @@
-import { abortedWhen, type MemoryBudget, type Scheduler } from '@muster/admission';
+import { abortedWhen } from '@muster/admission';
 import { drainedOrClosed, type Steps } from '@muster/base';
 import type { TextParts } from '@muster/etcd';
 import type { RequestHead, Responder } from '../http/exchange.ts';
-import { abortResponse } from '../http/open-requests.ts';
 import { getClientId } from '../http/request-body.ts';
+import type { EtcdJson } from './etcd-json.ts';
 
 /**
  * Writes the body of a long response in time slices, no faster than the client reads. Only one part of the text exists
@@ -13,15 +13,15 @@ export async function sendParts(
   req: RequestHead,
   res: Responder,
   { texts, heldBytes }: TextParts,
-  shared: { readonly scheduler: Scheduler; readonly budget: MemoryBudget },
+  { scheduler, deps }: EtcdJson,
 ): Promise<void> {
   const clientId = getClientId(req);
-  const share = shared.budget.share(clientId, () => abortResponse(req));
+  const share = deps.budget.share(clientId, () => req.socket.destroy());
   const caller = abortedWhen(clientId, () => res.destroyed);
   share.hold(heldBytes);
   while (!res.destroyed) {
-    if (shared.scheduler.shouldYield) await shared.scheduler.yield(caller);
-    const written = shared.scheduler.run(writeUntilFull(res, texts), caller);
+    if (scheduler.shouldYield) await scheduler.yield(caller);
+    const written = scheduler.run(writeUntilFull(res, texts), caller);
     if (written instanceof Promise ? await written : written) {
       res.end();
       break;

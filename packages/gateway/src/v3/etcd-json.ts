@@ -26,6 +26,8 @@ import { etcdToken } from '../http/credentials.ts';
 import { firstValue } from '../http/node-bindings.ts';
 import type { BodyOptions } from '../http/request-body.ts';
 import type { GatewayLimits } from '../limits/gateway-limits.ts';
+import { apart, httpChunks, lineFrames } from '../outbox/framing.ts';
+import { Outboxes } from '../outbox/outbox.ts';
 import { BlockedCalls } from './blocked-calls.ts';
 import { errorBody } from './error-bodies.ts';
 import { snapshotChunks } from './snapshot-chunks.ts';
@@ -72,7 +74,7 @@ function routesByPath(deps: EtcdJsonDeps): Map<string, JsonRoute> {
   return byPath;
 }
 
-/** What the HTTP handler and the WebSocket handler of etcd's JSON API share: routes, limits and metrics. */
+/** What the HTTP handler and the WebSocket handler of etcd's JSON API share: routes, limits, outboxes and metrics. */
 export class EtcdJson {
   /** The routes by exact path, without a query. */
   readonly routes: ReadonlyMap<string, JsonRoute>;
@@ -80,16 +82,24 @@ export class EtcdJson {
   /** Schedules the encoding of long responses. */
   readonly scheduler: Scheduler;
   readonly bodies: BodyOptions;
-  readonly #deps: EtcdJsonDeps;
+  /** `chunks` write ready-made HTTP chunks directly to a socket, `lines` through Node's response, `frames` to a WebSocket. */
+  readonly outboxes: Readonly<Record<'chunks' | 'lines' | 'frames', Outboxes>>;
+  readonly deps: EtcdJsonDeps;
   readonly #blocked: BlockedCalls;
 
   constructor(deps: EtcdJsonDeps) {
+    const { clock, limits, budget } = deps;
     this.routes = routesByPath(deps);
     this.streams = new JsonStreams(deps);
-    this.scheduler = getScheduler(deps.clock);
-    this.bodies = { maxBytes: deps.limits.bodyBytes, clock: deps.clock, budget: deps.budget };
-    this.#deps = deps;
-    this.#blocked = new BlockedCalls(deps.clock, deps.limits.streams);
+    this.scheduler = getScheduler(clock);
+    this.bodies = { maxBytes: limits.bodyBytes, clock, budget };
+    this.outboxes = {
+      chunks: new Outboxes(clock, httpChunks),
+      lines: new Outboxes(clock, apart),
+      frames: new Outboxes(clock, lineFrames),
+    };
+    this.deps = deps;
+    this.#blocked = new BlockedCalls(clock, limits.streams);
   }
 
   /**
@@ -97,7 +107,7 @@ export class EtcdJson {
    * signal in `options` that fires when the client is gone.
    */
   async unary({ method, call }: UnaryRoute, body: Buffer, options: CallOptions): Promise<Reply> {
-    const { clock, observer } = this.#deps;
+    const { clock, observer } = this.deps;
     const { response } = method;
     const startedMs = clock.nowMs();
     observer.grpcStarted(method);
@@ -130,20 +140,20 @@ export class EtcdJson {
 
   #decode(method: Method, body: Buffer): unknown {
     const json = parseFirst(body);
-    this.#deps.observer.grpcReceived(method, 0);
+    this.deps.observer.grpcReceived(method, 0);
     return method.request.fromJson(json);
   }
 
   *#decodeInSteps(method: Method, body: Buffer): Steps<unknown> {
     const json = yield* parseFirstInSteps(body);
-    this.#deps.observer.grpcReceived(method, 0);
+    this.deps.observer.grpcReceived(method, 0);
     const { request } = method;
     return request.fromJsonInSteps ? yield* request.fromJsonInSteps(json) : request.fromJson(json);
   }
 
   failure(thrown: unknown): Reply {
     const error = toGrpcStatus(thrown);
-    if (error.fault !== undefined) this.#deps.onFault(error.fault);
+    if (error.fault !== undefined) this.deps.onFault(error.fault);
     return { status: httpStatusOfGrpc(error.code), body: errorBody(error) };
   }
 

@@ -1,21 +1,17 @@
 /** Serves etcd's JSON API directly on Node's HTTP objects. A framework in between would cost throughput. */
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { MemoryBudget } from '@muster/admission';
-import type { Clock } from '@muster/base';
 import { GrpcCode, httpStatusOfGrpc } from '@muster/contract';
 import {
   GrpcStatus,
   type JsonLine,
-  type JsonValue,
   messageTooLarge,
-  type StreamRoute,
   toGrpcStatus,
   tooManyRequests,
   type UnaryRoute,
 } from '@muster/etcd';
 import type { BodyDeadline } from '../http/body-deadline.ts';
-import type { RawHeaders } from '../http/cors.ts';
+import { getEtcdCors, type RawHeaders } from '../http/cors.ts';
 import type { RequestHead, Responder } from '../http/exchange.ts';
 import { probeIfUnanswered } from '../http/liveness-probe.ts';
 import type { OpenRequests } from '../http/open-requests.ts';
@@ -23,12 +19,11 @@ import { TEXT_TYPE } from '../http/reply.ts';
 import { type BodyFailure, getClientId, readRequestBody } from '../http/request-body.ts';
 import { type RequestChecks, RULES } from '../http/request-checks.ts';
 import { parsePath } from '../http/request-target.ts';
-import { apart, httpChunks } from '../outbox/framing.ts';
-import { Outbox, Outboxes } from '../outbox/outbox.ts';
+import { Outbox } from '../outbox/outbox.ts';
 import { errorBody, streamErrorBody } from './error-bodies.ts';
 import { callOptions, type EtcdJson, type Reply } from './etcd-json.ts';
 import { decodePath, NO_SUCH_CALL } from './paths.ts';
-import type { JsonStream, LineOutput } from './streams.ts';
+import type { JsonStream, JsonStreamRoute, LineOutput } from './streams.ts';
 import { GRPC_TYPE, HttpUnaryCall, JSON_TYPE, send } from './unary-call.ts';
 
 /** JSON allows this between messages. */
@@ -36,27 +31,15 @@ const SPACE = Buffer.from(' ');
 
 const POST_ONLY = new GrpcStatus(GrpcCode.UNIMPLEMENTED, 'Method Not Allowed');
 
-type HandlerOptions = {
-  readonly clock: Clock;
-  readonly checks: RequestChecks;
-  /** Returns the CORS headers for a request's `Origin`. */
-  readonly cors: (origin: string | undefined) => RawHeaders;
-  readonly bodyDeadline: BodyDeadline;
-  readonly requests: OpenRequests;
-  /** The number of unsent bytes per stream at which backpressure starts. */
-  readonly bufferedBytes: number;
-};
-
 export class EtcdHttpHandler {
   readonly #json: EtcdJson;
-  readonly #options: HandlerOptions;
-  readonly #outboxes: StreamOutboxes;
+  readonly #checks: RequestChecks;
+  readonly #requests: OpenRequests;
 
-  constructor(json: EtcdJson, options: HandlerOptions) {
+  constructor(json: EtcdJson, checks: RequestChecks, requests: OpenRequests) {
     this.#json = json;
-    this.#options = options;
-    const { clock } = options;
-    this.#outboxes = { chunks: new Outboxes(clock, httpChunks), lines: new Outboxes(clock, apart) };
+    this.#checks = checks;
+    this.#requests = requests;
   }
 
   /** Serves a unary call whose body is at hand. It returns false, without any effect, if `handle` must serve it. */
@@ -73,7 +56,7 @@ export class EtcdHttpHandler {
   /** Serves one request whose path satisfies `isEtcdPath`. */
   handle(req: IncomingMessage, res: ServerResponse): void {
     const cors = this.#admit(req, res);
-    if (cors === undefined) return this.#options.bodyDeadline.add(req.resume());
+    if (cors === undefined) return this.#requests.bodyDeadline.add(req.resume());
     const { routes } = this.#json;
     const target = req.url as string;
     const route = routes.get(target) ?? routes.get(decodePath(target) ?? '');
@@ -82,7 +65,7 @@ export class EtcdHttpHandler {
         ? this.#unary(req, res, cors, route)
         : this.#stream(req, res, cors, route);
     }
-    this.#options.bodyDeadline.add(req);
+    this.#requests.bodyDeadline.add(req);
     const path = decodePath(target);
     if (path === '/v3' || path === '/v3beta')
       return send(res, 307, [...cors, ...TEXT_TYPE, 'Location', `${path}/`], '');
@@ -92,9 +75,9 @@ export class EtcdHttpHandler {
 
   /** Returns the CORS headers of the response, or `undefined` if it has sent a refusal. */
   #admit(req: RequestHead, res: Responder): RawHeaders | undefined {
-    const { refusal } = this.#options.checks.check(RULES.v3, req, parsePath(req.url as string));
+    const { refusal } = this.#checks.check(RULES.v3, req, parsePath(req.url as string));
     if (refusal && refusal.reason !== 'rate') return void send(res, refusal.status, TEXT_TYPE, refusal.text);
-    const cors = this.#options.cors(req.headers.origin);
+    const cors = getEtcdCors(req.headers.origin, this.#checks.originPolicy.everyone);
     if (refusal === undefined) return cors;
     const headers = [...cors, ...JSON_TYPE, 'Retry-After', refusal.retryAfter as string];
     return void send(res, refusal.status, headers, errorBody(tooManyRequests()));
@@ -102,27 +85,17 @@ export class EtcdHttpHandler {
 
   #unary(req: IncomingMessage, res: ServerResponse, cors: RawHeaders, route: UnaryRoute): void {
     const exchange = new HttpUnaryCall(this.#json, req, res, cors);
-    this.#options.bodyDeadline.add(req);
-    this.#options.requests.add(req, res);
+    this.#requests.add(req, res);
     const { bodies } = this.#json;
     readRequestBody(req, bodies, (body) => {
-      if ('why' in body) return exchange.reply(bodyError(body, bodies.maxBytes));
-      exchange.run(
-        route,
-        toBuffer(body),
-        route.method.duration === 'blocking' ? goneSignal(req, res) : undefined,
-      );
+      if ('why' in body) return exchange.reply(refuseBody(body, bodies.maxBytes));
+      const signal = route.method.duration === 'blocking' ? abortWhenGone(req, res) : undefined;
+      exchange.run(route, Buffer.from(body.buffer, body.byteOffset, body.length), signal);
     });
   }
 
-  #stream(
-    req: IncomingMessage,
-    res: ServerResponse,
-    cors: RawHeaders,
-    route: StreamRoute<JsonValue, JsonLine>,
-  ): void {
-    const { budget } = this.#json.bodies;
-    const output = new HttpOutput(req, res, cors, this.#outboxes, { ...this.#options, budget });
+  #stream(req: IncomingMessage, res: ServerResponse, cors: RawHeaders, route: JsonStreamRoute): void {
+    const output = new HttpOutput(req, res, cors, this.#json, this.#requests.bodyDeadline);
     let call: JsonStream | undefined;
     try {
       const options = callOptions(req.headers);
@@ -131,29 +104,23 @@ export class EtcdHttpHandler {
       output.refuse(toGrpcStatus(thrown));
     }
     if (call === undefined) return;
-    const open = call;
-    this.#options.requests.addStream(req, res);
-    output.onRoom = () => open.room();
+    this.#requests.add(req, res, 'stream');
+    output.onRoom = () => call.room();
     req.on('data', (chunk: Buffer) => {
-      if (!open.push(chunk, () => req.resume())) req.pause();
+      if (!call.push(chunk, () => req.resume())) req.pause();
     });
     // Flow control keeps the unread input of HTTP/2 short.
-    if (req.httpVersionMajor === 1)
-      req.on(
-        'data',
-        probeIfUnanswered(req.socket, this.#options.clock, () => output.probe()),
-      );
-    req.on('end', () => open.endInput());
-    req.on('error', () => open.close());
-    res.on('close', () => open.close());
+    if (req.httpVersionMajor === 1) {
+      const onInput = probeIfUnanswered(req.socket, this.#json.deps.clock, () => output.probe());
+      req.on('data', onInput);
+    }
+    req.on('end', () => call.endInput());
+    req.on('error', () => call.close());
+    res.on('close', () => call.close());
   }
 }
 
-function toBuffer(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-}
-
-function goneSignal({ socket }: IncomingMessage, res: ServerResponse): AbortSignal {
+function abortWhenGone({ socket }: IncomingMessage, res: ServerResponse): AbortSignal {
   const gone = new AbortController();
   const leave = (): void => gone.abort();
   // Node cannot respond to a client that has half-closed, but emits `close` only later.
@@ -167,27 +134,18 @@ function goneSignal({ socket }: IncomingMessage, res: ServerResponse): AbortSign
 }
 
 /** Builds the response to a body that was refused. */
-function bodyError(failure: BodyFailure, maxBytes: number): Reply {
+function refuseBody(failure: BodyFailure, maxBytes: number): Reply {
   if (failure.why === 'crowded') return { status: 429, body: errorBody(tooManyRequests()) };
   return { status: 413, body: errorBody(messageTooLarge(failure.length, maxBytes)) };
 }
-
-type StreamOutboxes = {
-  /** These write ready-made HTTP chunks directly to the socket. */
-  readonly chunks: Outboxes;
-  /** These write through Node's response object. */
-  readonly lines: Outboxes;
-};
-
-type HttpOutputOptions = HandlerOptions & { readonly budget: MemoryBudget };
 
 /** One stream's response. Nothing is sent before the first line, as in etcd. */
 class HttpOutput implements LineOutput {
   readonly #req: IncomingMessage;
   readonly #res: ServerResponse;
   readonly #cors: RawHeaders;
-  readonly #outboxes: StreamOutboxes;
-  readonly #options: HttpOutputOptions;
+  readonly #json: EtcdJson;
+  readonly #bodyDeadline: BodyDeadline;
   /** Set once the response headers are sent. */
   #outbox: Outbox | undefined;
   onRoom: () => void = () => {};
@@ -196,14 +154,14 @@ class HttpOutput implements LineOutput {
     req: IncomingMessage,
     res: ServerResponse,
     cors: RawHeaders,
-    outboxes: StreamOutboxes,
-    options: HttpOutputOptions,
+    json: EtcdJson,
+    bodyDeadline: BodyDeadline,
   ) {
     this.#req = req;
     this.#res = res;
     this.#cors = cors;
-    this.#outboxes = outboxes;
-    this.#options = options;
+    this.#json = json;
+    this.#bodyDeadline = bodyDeadline;
   }
 
   send(line: JsonLine): boolean {
@@ -242,20 +200,18 @@ class HttpOutput implements LineOutput {
     const res = this.#res;
     res.writeHead(200, [...this.#cors, ...GRPC_TYPE]);
     res.flushHeaders();
-    const { budget, bufferedBytes } = this.#options;
-    const client = { budget, clientId: getClientId(this.#req) };
-    const options = { limitBytes: bufferedBytes, onRoom: () => this.onRoom(), client };
+    const { deps, outboxes } = this.#json;
+    const client = { budget: deps.budget, clientId: getClientId(this.#req) };
+    const options = { limitBytes: deps.limits.bufferedBytes, onRoom: () => this.onRoom(), client };
     // HTTP/1.0 and HTTP/2 have no chunks, and a departed client has no socket. Those cases go through Node.
     const socket = res.chunkedEncoding ? res.socket : null;
     return socket === null
-      ? new Outbox(this.#outboxes.lines, res, options)
-      : new Outbox(this.#outboxes.chunks, socket, options);
+      ? new Outbox(outboxes.lines, res, options)
+      : new Outbox(outboxes.chunks, socket, options);
   }
 
   /** Discards the rest of the request body after the response has ended, until the body deadline. */
   #release(): void {
-    if (this.#req.complete) return;
-    this.#options.bodyDeadline.add(this.#req);
-    this.#req.resume();
+    if (!this.#req.complete) this.#bodyDeadline.add(this.#req.resume());
   }
 }

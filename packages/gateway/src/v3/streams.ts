@@ -29,9 +29,11 @@ export interface LineOutput extends Pick<CallStream<JsonLine>, 'send' | 'end'> {
   refuse(error: GrpcStatus): void;
 }
 
+export type JsonStreamRoute = StreamRoute<JsonValue, JsonLine>;
+
 /** One streaming call as a handler hands it over. */
 type StreamStart = {
-  readonly route: StreamRoute<JsonValue, JsonLine>;
+  readonly route: JsonStreamRoute;
   readonly output: LineOutput;
   readonly options: CallOptions;
   readonly clientId: ClientId;
@@ -99,10 +101,7 @@ export class JsonStream implements CallStream<JsonLine> {
   #resumeBody: (() => void) | undefined;
 
   constructor(deps: StreamDeps, { route, output, options, clientId }: StreamStart, onClose: () => void) {
-    this.options = {
-      ...options,
-      caller: abortedWhen(clientId, () => this.#closed),
-    };
+    this.options = { ...options, caller: abortedWhen(clientId, () => this.#closed) };
     this.#deps = deps;
     this.#method = route.method;
     this.#output = output;

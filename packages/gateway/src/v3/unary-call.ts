@@ -33,11 +33,8 @@ export class HttpUnaryCall {
       const clientId = getClientId(this.#req);
       const known = withSource(route, callOptions(this.#req.headers), this.#req.socket.remoteAddress);
       let isRepeatable = true;
-      const share = budget.share(clientId, () => {
-        caller.cut = true;
-        this.reply(json.failure(evicted(isRepeatable)));
-      });
-      const caller = new HttpCaller(clientId, this.#res, share);
+      const cut = () => this.reply(json.failure(evicted(isRepeatable)));
+      const caller = new HttpCaller(clientId, this.#res, budget, cut);
       const charged = chargedRoute(route, body.length, budget, caller);
       const call: UnaryRoute['call'] = (request, given) => {
         isRepeatable = route.method.repeatable(request);
@@ -47,7 +44,7 @@ export class HttpUnaryCall {
       const options = signal === undefined ? { caller, ...known } : { caller, signal, ...known };
       json.unary({ type: 'unary', method: route.method, call }, body, options).then((answer) =>
         batch.run(() => {
-          share.hold(0);
+          caller.hold(0);
           this.reply(answer);
         }),
       );
@@ -64,8 +61,7 @@ export class HttpUnaryCall {
     if (typeof body === 'string') return send(res, status, headers, body);
     if (res.destroyed || res.headersSent) return;
     res.writeHead(status, [...headers]);
-    const { scheduler, bodies } = this.#json;
-    sendParts(this.#req, res, body, { scheduler, budget: bodies.budget }).catch((thrown) => {
+    sendParts(this.#req, res, body, this.#json).catch((thrown) => {
       this.#json.failure(thrown);
       res.destroy();
     });

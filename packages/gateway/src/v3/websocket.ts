@@ -21,7 +21,7 @@ import type { WebSocket } from 'ws';
 import { etcdSocketToken } from '../http/credentials.ts';
 import { HttpCaller } from '../http/http-caller.ts';
 import { getClientId } from '../http/request-body.ts';
-import { Outbox, type Outboxes } from '../outbox/outbox.ts';
+import { Outbox } from '../outbox/outbox.ts';
 import { errorBody, streamErrorBody } from './error-bodies.ts';
 import { type EtcdJson, withSource } from './etcd-json.ts';
 import { NO_SUCH_CALL } from './paths.ts';
@@ -29,34 +29,19 @@ import type { JsonStream, LineOutput } from './streams.ts';
 
 const NEWLINE = Buffer.from('\n');
 
-/** The state that all etcd sockets of a gateway share. */
-export type EtcdSocketDeps = {
-  readonly json: EtcdJson;
-  /** These must use the `lineFrames` framing. */
-  readonly outboxes: Outboxes;
-  /** The number of unsent bytes per stream at which backpressure starts. */
-  readonly bufferedBytes: number;
-};
-
 /** Serves one open socket, which came with `request`. `path` has no query. */
-export function serveEtcdSocket(
-  deps: EtcdSocketDeps,
-  ws: WebSocket,
-  request: IncomingMessage,
-  path: string,
-): void {
-  const { json } = deps;
+export function serveEtcdSocket(json: EtcdJson, ws: WebSocket, request: IncomingMessage, path: string): void {
   const token = etcdSocketToken(request.headers);
   const options = token === undefined ? {} : { token };
   // A protocol error, such as a malformed or oversized frame, closes only this socket.
   ws.on('error', () => ws.terminate());
   const route = json.routes.get(path);
-  if (route === undefined) return sendLast(ws, Buffer.from(errorBody(NO_SUCH_CALL)));
+  if (route === undefined) return sendLast(ws, errorBody(NO_SUCH_CALL));
   if (route.type === 'unary') {
     const known = withSource(route, options, request.socket.remoteAddress);
     return serveUnary(json, ws, route, known, getClientId(request));
   }
-  const output = new SocketOutput(ws, request, deps);
+  const output = new SocketOutput(ws, request, json);
   const call = json.streams.open({ route, output, options, clientId: getClientId(request) });
   if (call === undefined) return;
   output.call = call;
@@ -82,7 +67,7 @@ function serveUnary(
   const refuse = (error: GrpcStatus): void => {
     answered = true;
     input.clear();
-    sendLast(ws, Buffer.from(errorBody(error)));
+    sendLast(ws, errorBody(error));
   };
   const input = new Collector(
     maxBytes,
@@ -104,34 +89,23 @@ function serveUnary(
     input.clear();
     const gone = new AbortController();
     ws.on('close', () => gone.abort());
-    const share = budget.share(clientId, () => ws.terminate());
-    const caller = new HttpCaller(
-      clientId,
-      {
-        get destroyed() {
-          return ws.readyState !== ws.OPEN;
-        },
+    const response = {
+      get destroyed() {
+        return ws.readyState !== ws.OPEN;
       },
-      share,
-    );
+    };
+    const caller = new HttpCaller(clientId, response, budget, () => ws.terminate());
+    const call = { ...options, caller, ...(route.method.duration === 'blocking' && { signal: gone.signal }) };
     json
-      .unary(
-        chargedRoute(route, bytes.length, budget, clientId),
-        Buffer.from(bytes),
-        route.method.duration === 'blocking'
-          ? { ...options, caller, signal: gone.signal }
-          : { ...options, caller },
-      )
+      .unary(chargedRoute(route, bytes.length, budget, clientId), Buffer.from(bytes), call)
       .then(({ body }) =>
-        typeof body === 'string'
-          ? sendLast(ws, Buffer.from(body))
-          : sendFragments(ws, body, caller, json.scheduler),
+        typeof body === 'string' ? sendLast(ws, body) : sendFragments(ws, body, caller, json.scheduler),
       )
       .catch((thrown) => {
         json.failure(thrown);
         ws.terminate();
       })
-      .finally(() => share.hold(0));
+      .finally(() => caller.hold(0));
   });
 }
 
@@ -148,12 +122,12 @@ async function sendFragments(
     await new Promise((sent) => ws.send(text, { fin: false }, sent));
     if (scheduler.shouldYield) await scheduler.yield(caller);
   }
-  sendLast(ws, Buffer.alloc(0));
+  sendLast(ws, '');
 }
 
 /** Sends one frame and drops the connection, without a closing handshake, as etcd's proxy does. */
-function sendLast(ws: WebSocket, frame: Buffer): void {
-  ws.send(frame, { binary: false }, () => ws.terminate());
+function sendLast(ws: WebSocket, text: string): void {
+  ws.send(text, () => ws.terminate());
 }
 
 class SocketOutput implements LineOutput {
@@ -161,13 +135,13 @@ class SocketOutput implements LineOutput {
   readonly #outbox: Outbox;
   call: JsonStream | undefined;
 
-  constructor(ws: WebSocket, request: IncomingMessage, { json, outboxes, bufferedBytes }: EtcdSocketDeps) {
+  constructor(ws: WebSocket, request: IncomingMessage, { outboxes, deps }: EtcdJson) {
     this.#ws = ws;
-    this.#outbox = new Outbox(outboxes, request.socket, {
-      limitBytes: bufferedBytes,
+    this.#outbox = new Outbox(outboxes.frames, request.socket, {
+      limitBytes: deps.limits.bufferedBytes,
       onRoom: () => this.call?.room(),
       isOpen: () => ws.readyState === ws.OPEN,
-      client: { budget: json.bodies.budget, clientId: getClientId(request) },
+      client: { budget: deps.budget, clientId: getClientId(request) },
     });
   }
 
@@ -179,10 +153,10 @@ class SocketOutput implements LineOutput {
   end(error?: GrpcStatus): void {
     this.#outbox.flush();
     if (error === undefined) this.#ws.terminate();
-    else sendLast(this.#ws, Buffer.from(streamErrorBody(error)));
+    else sendLast(this.#ws, streamErrorBody(error));
   }
 
   refuse(error: GrpcStatus): void {
-    sendLast(this.#ws, Buffer.from(errorBody(error)));
+    sendLast(this.#ws, errorBody(error));
   }
 }

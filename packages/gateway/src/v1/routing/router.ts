@@ -75,12 +75,14 @@ export class V1Request<Op extends OperationId> {
     validator.parameters('header', (name) => hono.req.header(name));
     validator.parameters('path', (name) => (name === 'key' ? undefined : hono.req.param(name)));
     const timeout = hono.req.header('x-timeout');
-    this.#caller = callerIn(hono, context);
+    const { incoming, outgoing } = nodeEnv(hono);
+    this.#caller =
+      outgoing && new HttpCaller(clientIdIn(hono), outgoing, context.budget, () => abortResponseIn(hono));
     const call = context.callOptions(
       timeout === undefined ? undefined : parseDurationMs(timeout),
       bearerToken(hono.req.header('authorization')),
       hono.req.header('x-store-epoch'),
-      nodeEnv(hono).incoming?.socket.remoteAddress,
+      incoming?.socket.remoteAddress,
       this.#caller,
     );
     this.serializable = (this.query as { readonly consistency?: string }).consistency === 'serializable';
@@ -269,18 +271,6 @@ export class V1Router {
 const getEnv = (c: Context): Partial<V1Env> => c.env ?? {};
 
 const respond = (c: Context, reply: Reply): Response => (getEnv(c).respond ?? toResponse)(reply);
-
-function callerIn(c: Context, { budget }: V1Context): HttpCaller | undefined {
-  const { outgoing } = nodeEnv(c);
-  if (outgoing === undefined) return undefined;
-  const clientId = clientIdIn(c);
-  const share = budget.share(clientId, () => {
-    caller.cut = true;
-    abortResponseIn(c);
-  });
-  const caller = new HttpCaller(clientId, outgoing, share);
-  return caller;
-}
 
 /** Converts an OpenAPI path to hono's syntax. `{key}` becomes a wildcard, because keys may contain slashes. */
 export function honoPath(path: string): string {
