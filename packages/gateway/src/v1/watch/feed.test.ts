@@ -67,8 +67,6 @@ function setup(budget = new MemoryBudget()) {
     const outlet: FeedSink = {
       readyForRevision: () => true,
       hasRoom,
-      snapshotPages: new Limiter({ concurrency: 1 }),
-      clientId: { address, connection: {} },
       subscribed() {},
       snapshot: (_rev, items) => told.push(`snapshot of ${JSON.parse(items).length}`),
       revision: ({ rev }) => told.push(rev),
@@ -77,7 +75,8 @@ function setup(budget = new MemoryBudget()) {
       end: ({ code }) => told.push(code),
       replaced() {},
     };
-    const all = { from: undefined, snapshot: false, coalesce: false, call: {}, ...options };
+    const client = { clientId: { address, connection: {} }, snapshotPages: new Limiter({ concurrency: 1 }) };
+    const all = { from: undefined, snapshot: false, coalesce: false, call: {}, ...client, ...options };
     const feed = new Feed(context, counted(selection), outlet, all);
     feed.start(await context.epoch({}));
     return { feed, told, outlet };

@@ -24,10 +24,6 @@ export interface FeedSink {
   readyForRevision(behind: number): boolean;
   /** Whether the send buffer has room. */
   readonly hasRoom: boolean;
-  /** Feeds that share a send buffer share this, so that only one page of a snapshot is in memory at a time. */
-  readonly snapshotPages: Limiter;
-  /** The client whose budget is charged. */
-  readonly clientId: ClientId;
   /** `newest` is the store's revision, if that is ahead of `rev`. */
   subscribed(mode: 'resume' | 'snapshot', rev: number, newest?: number): void;
   snapshot(rev: number, items: string, more: boolean, replace: boolean): void;
@@ -49,6 +45,10 @@ export type FeedOptions = {
   readonly snapshot: boolean;
   readonly coalesce: boolean;
   readonly call: CallOptions;
+  /** Feeds that share a send buffer share this, so that only one page of a snapshot is in memory at a time. */
+  readonly snapshotPages: Limiter;
+  /** The client whose budget is charged. */
+  readonly clientId: ClientId;
 };
 
 type Pending = { readonly revisions: readonly EncodedRevision[]; readonly at: number; readonly last: number };
@@ -102,7 +102,7 @@ export class Feed {
     this.#selection = selection;
     this.#sink = sink;
     this.#options = options;
-    this.#held = context.budget.share(sink.clientId, () => this.#evicted());
+    this.#held = context.budget.share(options.clientId, () => this.#evicted());
   }
 
   /** All events up to this revision have reached the sink. It is `undefined` during a snapshot. */
@@ -192,7 +192,7 @@ export class Feed {
     const length = span.key.length + (span.rangeEnd?.length ?? 0) + shape.length;
     const bytes = keyCharge(length) + headerCharge([this.#options.call.token ?? '']);
     if (bytes === 0 || this.#closed) return true;
-    this.#retained ??= this.#context.budget.share(this.#sink.clientId, () => this.#end(EVICTED));
+    this.#retained ??= this.#context.budget.share(this.#options.clientId, () => this.#end(EVICTED));
     return this.#retained.hold(bytes);
   }
 
@@ -202,12 +202,10 @@ export class Feed {
 
   #watch(startRevision: number): void {
     const { span, filters, prevKv } = this.#selection;
-    const request = { ...span, startRevision, filters, prevKv };
-    this.#handle = this.#context.api.watch(
-      request,
-      (response) => this.#take(response, startRevision),
-      this.#context.watchCall({ ...this.#options.call, caller: { ...this.#sink.clientId, aborted: false } }),
-    );
+    const { call, clientId } = this.#options;
+    const options = this.#context.watchCall({ ...call, caller: { ...clientId, aborted: false } });
+    const take = (response: WatchResponse) => this.#take(response, startRevision);
+    this.#handle = this.#context.api.watch({ ...span, startRevision, filters, prevKv }, take, options);
   }
 
   #take(response: WatchResponse, startRevision: number): boolean | 'later' {
@@ -241,7 +239,7 @@ export class Feed {
       return this.#deliver({ revisions, at: 0, last: batch.lastRevision });
     this.#encoding = encoding;
     this.#encodingBytes = 0;
-    const rest = scheduler.queues.feed.advance(this.#sink.clientId, this.#encode());
+    const rest = scheduler.queues.feed.advance(this.#options.clientId, this.#encode());
     if (rest === undefined) return this.#pending === undefined;
     rest.then(() => this.pump()).catch((thrown) => this.#end(KvError.from(thrown)));
     // The first steps may have been too much for the budget.
@@ -415,10 +413,8 @@ export class Feed {
       keptBytes = bytes;
       hold(0);
     };
-    const owner = Object.assign(
-      abortedWhen(this.#sink.clientId, () => this.#closed),
-      { hold },
-    );
+    const client = abortedWhen(this.#options.clientId, () => this.#closed);
+    const owner = Object.assign(client, { hold });
     this.#abort = new AbortController();
     const call = { ...this.#options.call, caller: owner, signal: this.#abort.signal };
     const source =
@@ -445,7 +441,7 @@ export class Feed {
     };
     hold(0);
     try {
-      while (await this.#sink.snapshotPages.run(undefined, () => sendSlice().finally(() => hold(0)))) {}
+      while (await this.#options.snapshotPages.run(undefined, () => sendSlice().finally(() => hold(0)))) {}
     } finally {
       this.#held.hold(0);
       this.#abort = undefined;

@@ -1,6 +1,6 @@
 /** One subscription as an HTTP response: Server-Sent Events or newline-delimited JSON. */
 
-import { type BudgetShare, type ClientId, LIMITS, Limiter } from '@muster/admission';
+import type { BudgetShare } from '@muster/admission';
 import type { Timer } from '@muster/base';
 import type { GapReason, KvError, StreamFrame } from '@muster/contract';
 import { toProblem } from '../../http/problem-details.ts';
@@ -18,9 +18,10 @@ export type StreamFormat = 'sse' | 'ndjson';
 type StreamRequest = FeedOptions & {
   readonly format: StreamFormat;
   readonly selection: Selection | 'cluster';
-  readonly clientId: ClientId;
+  readonly epoch: string;
   /** Aborts the response and drops its buffered data. */
   readonly cut: () => void;
+  readonly onClosed: () => void;
 };
 
 /** Tells an EventSource how long to wait before it reconnects. */
@@ -51,38 +52,19 @@ export function streamHeaders(format: StreamFormat, epoch: string): ReplyHeaders
   });
 }
 
-/** Tracks open streams, so that they can be drained at shutdown. */
-export interface StreamOwner {
-  add(stream: HttpWatch): void;
-  remove(stream: HttpWatch): void;
-}
-
 export class HttpWatch implements FeedSink {
   readonly #context: V1Context;
   readonly #request: StreamRequest;
-  readonly #owner: StreamOwner;
-  readonly #epoch: string;
   readonly #release: () => void;
   readonly feed: Feed | ClusterFeed;
   #sink: ReadableStreamDefaultController<Uint8Array> | undefined;
-  readonly snapshotPages = new Limiter(LIMITS.snapshotPages);
-  readonly clientId: ClientId;
   /** Accounts for bytes that are queued but not yet handed to Node. */
   readonly #unsent: BudgetShare;
   #heartbeat: Timer | undefined;
 
-  constructor(
-    context: V1Context,
-    cluster: ClusterWatch,
-    owner: StreamOwner,
-    epoch: string,
-    request: StreamRequest,
-  ) {
+  constructor(context: V1Context, cluster: ClusterWatch, request: StreamRequest) {
     this.#context = context;
-    this.#owner = owner;
-    this.#epoch = epoch;
     this.#request = request;
-    this.clientId = request.clientId;
     this.#unsent = context.budget.share(request.clientId, () => {
       this.#stop();
       request.cut();
@@ -111,7 +93,7 @@ export class HttpWatch implements FeedSink {
       },
       new ByteLengthQueuingStrategy({ highWaterMark: this.#context.limits.bufferedBytes }),
     );
-    return { status: 200, headers: streamHeaders(this.#request.format, this.#epoch), body };
+    return { status: 200, headers: streamHeaders(this.#request.format, this.#request.epoch), body };
   }
 
   /** Sends an `end` frame with the reason and closes the stream. */
@@ -135,7 +117,7 @@ export class HttpWatch implements FeedSink {
 
   subscribed(mode: 'resume' | 'snapshot', rev: number, newest?: number): void {
     this.#frame(
-      { t: 'subd', mode, rev, ...(newest && { newest }), epoch: this.#epoch },
+      { t: 'subd', mode, rev, ...(newest && { newest }), epoch: this.#request.epoch },
       mode === 'resume' ? rev : undefined,
     );
   }
@@ -146,7 +128,7 @@ export class HttpWatch implements FeedSink {
   }
 
   revision(encoded: EncodedRevision): void {
-    const key = this.#request.format === 'sse' ? `sse ${this.#epoch}` : 'ndjson';
+    const key = this.#request.format === 'sse' ? `sse ${this.#request.epoch}` : 'ndjson';
     const frames = encoded.frames(key, (members, isLast) =>
       Buffer.from(this.#text('ev', members, isLast ? encoded.rev : undefined)),
     );
@@ -167,11 +149,10 @@ export class HttpWatch implements FeedSink {
 
   #start(controller: ReadableStreamDefaultController<Uint8Array>): void {
     this.#sink = controller;
-    this.#owner.add(this);
     // An immediate first write tells the client and any proxies that the stream is open.
     if (this.#request.format === 'sse') this.#write(`retry: ${RETRY_MS}\n\n`);
     this.#scheduleHeartbeat();
-    this.feed.start(this.#epoch);
+    this.feed.start(this.#request.epoch);
     // A bookmark tells a resuming client that it has caught up, even if nothing has changed.
     if (this.#request.from) this.#context.clock.defer(() => this.feed.requestProgress());
   }
@@ -204,7 +185,8 @@ export class HttpWatch implements FeedSink {
   /** Formats one frame. `members` is its JSON object without `t` and the opening brace. */
   #text(t: StreamFrame['t'], members: string, cursorRevision?: number): string {
     if (this.#request.format === 'ndjson') return `{"t":"${t}",${members}\n`;
-    const id = cursorRevision === undefined ? '' : `id: ${formatCursor(this.#epoch, cursorRevision)}\n`;
+    const id =
+      cursorRevision === undefined ? '' : `id: ${formatCursor(this.#request.epoch, cursorRevision)}\n`;
     return `${id}event: ${EVENT_NAMES[t]}\ndata: {${members}\n\n`;
   }
 
@@ -220,6 +202,6 @@ export class HttpWatch implements FeedSink {
     this.feed.close();
     if (this.#heartbeat) this.#context.clock.cancel(this.#heartbeat);
     this.#release();
-    this.#owner.remove(this);
+    this.#request.onClosed();
   }
 }

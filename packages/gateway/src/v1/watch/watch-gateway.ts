@@ -1,7 +1,8 @@
 /** Accepts, tracks and drains the sockets and streams of `/v1/watch`. */
 
 import type { IncomingMessage } from 'node:http';
-import { deferred } from '@muster/base';
+import { LIMITS, Limiter } from '@muster/admission';
+import { type Deferred, deferred } from '@muster/base';
 import { CloseCode, encodeFrame, type GoawayReason, KvError } from '@muster/contract';
 import type { WebSocket } from 'ws';
 import { abortResponseIn } from '../../http/open-requests.ts';
@@ -17,25 +18,23 @@ import { parseCursor } from '../params/cursors.ts';
 import { parseQueryKey, parseQuerySpan, SPAN_PARAMETERS } from '../params/keys.ts';
 import { parseFilter } from '../routes/services.ts';
 import type { V1Request } from '../routing/router.ts';
-import { HttpWatch, type StreamFormat, type StreamOwner, streamHeaders } from './http-stream.ts';
+import { HttpWatch, type StreamFormat, streamHeaders } from './http-stream.ts';
 import type { RenewalBatcher } from './renewal-batcher.ts';
 import { kvSelection, type Selection, serviceSelection } from './selection.ts';
 import { type SessionDeps, WsSession } from './ws-session.ts';
 
 type WatchRequest = V1Request<'watch'>;
 
-export class WatchGateway implements StreamOwner {
+export class WatchGateway {
   readonly #context: V1Context;
-  readonly #cluster: ClusterWatch;
   readonly #sessionDeps: SessionDeps;
   readonly #sessions = new Set<WsSession>();
   /** Maps each stream to the function that removes it from the observers. */
   readonly #streams = new Map<HttpWatch, (isLost: boolean) => void>();
-  #draining: { readonly done: Promise<void>; readonly resolve: () => void } | undefined;
+  #draining: Deferred<void> | undefined;
 
   constructor(context: V1Context, cluster: ClusterWatch, renewals: RenewalBatcher) {
     this.#context = context;
-    this.#cluster = cluster;
     const onClosed = (session: WsSession): void => {
       this.#sessions.delete(session);
       this.#settle();
@@ -79,19 +78,22 @@ export class WatchGateway implements StreamOwner {
     const epoch = this.#context.getEpoch(header);
     // A stream starts when it is created, and that of a HEAD response would never be read or cancelled.
     if (request.hono.req.raw.method === 'HEAD') return emptyReply(200, streamHeaders(format, epoch));
-    const clientId = clientIdIn(request.hono);
-    const stream = new HttpWatch(this.#context, this.#cluster, this, epoch, {
+    const stream: HttpWatch = new HttpWatch(this.#context, this.#sessionDeps.cluster, {
       format,
+      epoch,
       selection,
       from,
       // Clients take the 200 for the start, but a watch at a frozen member begins seconds later.
       startRevision: getRevision(header) + 1,
       snapshot: query.snapshot === true,
       coalesce: query.coalesce === 'key',
-      call: request.call,
-      clientId,
+      call,
+      clientId: clientIdIn(request.hono),
+      snapshotPages: new Limiter(LIMITS.snapshotPages),
       cut: () => abortResponseIn(request.hono),
+      onClosed: () => this.#remove(stream),
     });
+    this.#streams.set(stream, () => {});
     const response = stream.response();
     // Any page may link here, and a browser tab that shows the stream calls nobody.
     const calls = query.calls === true && request.header('sec-fetch-mode') !== 'navigate';
@@ -103,11 +105,7 @@ export class WatchGateway implements StreamOwner {
     return response;
   }
 
-  add(stream: HttpWatch): void {
-    this.#streams.set(stream, () => {});
-  }
-
-  remove(stream: HttpWatch): void {
+  #remove(stream: HttpWatch): void {
     // A stream does not tell whether its client has finished or will reconnect.
     this.#streams.get(stream)?.(true);
     this.#streams.delete(stream);
@@ -119,16 +117,15 @@ export class WatchGateway implements StreamOwner {
    * closed. New sockets and streams are refused from now on.
    */
   drain(reason: GoawayReason, withinMs = this.#context.limits.goawayJitterMs): Promise<void> {
-    if (this.#draining) return this.#draining.done;
-    const { promise: done, resolve } = deferred<void>();
-    this.#draining = { done, resolve };
+    if (this.#draining) return this.#draining.promise;
+    this.#draining = deferred();
     const { clock, prng } = this.#context;
     for (const session of this.#sessions) session.goaway(reason, withinMs);
     for (const stream of this.#streams.keys()) {
       clock.schedule(prng.int(0, withinMs), () => stream.end(new KvError('STOPPED')));
     }
     this.#settle();
-    return done;
+    return this.#draining.promise;
   }
 
   #settle(): void {

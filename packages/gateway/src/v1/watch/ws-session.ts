@@ -115,6 +115,7 @@ export class WsSession {
       snapshotPages: new Limiter(LIMITS.snapshotPages),
       clientId,
       call: () => this.#call(),
+      send: (frame) => this.#data(frame),
       onProgress: (id, rev) => this.#progressed(id, rev),
       onEnded: (id) => this.#forget(id, true),
       onRefused: () => this.#close(CloseCode.UNAUTHENTICATED, 'not logged in any more'),
@@ -470,9 +471,6 @@ export class WsSession {
     for (const timer of [this.#heartbeat, this.#bookmarkTimer, this.#closeTimer]) {
       if (timer) this.#context.clock.cancel(timer);
     }
-    this.#heartbeat = undefined;
-    this.#bookmarkTimer = undefined;
-    this.#closeTimer = undefined;
   }
 }
 

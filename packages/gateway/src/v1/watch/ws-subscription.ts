@@ -1,7 +1,7 @@
 /** The subscriptions of a WebSocket, with their credit-based flow control. */
 
 import type { ClientId, Limiter } from '@muster/admission';
-import { encodeFrame, type GapReason, type KvError, type ServerFrame, type SubFrame } from '@muster/contract';
+import type { GapReason, KvError, ServerFrame, SubFrame } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { toProblem } from '../../http/problem-details.ts';
 import { textFrame } from '../../outbox/framing.ts';
@@ -22,6 +22,7 @@ export type SessionHooks = {
   readonly clientId: ClientId;
   /** Returns call options with the client's latest token. */
   call(): CallOptions;
+  send(frame: ServerFrame): void;
   onProgress(id: string, rev: number): void;
   onEnded(id: string): void;
   /** The client has no login, and needs one by now. */
@@ -51,7 +52,7 @@ export class SocketSubscription implements FeedSink {
     this.#window = Math.min(frame.credit ?? creditDefault, credit);
     const { sel } = frame;
     if ('cluster' in sel) {
-      this.feed = this.#clusterFeed();
+      this.feed = this.#openClusterFeed();
       return;
     }
     const selection =
@@ -63,6 +64,8 @@ export class SocketSubscription implements FeedSink {
       snapshot: frame.snapshot === true,
       coalesce: frame.coalesce === 'key',
       call: hooks.call(),
+      clientId: hooks.clientId,
+      snapshotPages: hooks.snapshotPages,
     });
   }
 
@@ -84,14 +87,6 @@ export class SocketSubscription implements FeedSink {
     this.feed.pump();
   }
 
-  get snapshotPages(): Limiter {
-    return this.#hooks.snapshotPages;
-  }
-
-  get clientId(): ClientId {
-    return this.#hooks.clientId;
-  }
-
   get hasRoom(): boolean {
     return this.#hooks.outbox.hasRoom;
   }
@@ -100,7 +95,7 @@ export class SocketSubscription implements FeedSink {
     if (this.#outstanding.length < this.#window) return this.hasRoom;
     if (!this.#toldLag) {
       this.#toldLag = true;
-      this.#send({ t: 'lag', id: this.id, behind });
+      this.#hooks.send({ t: 'lag', id: this.id, behind });
     }
     return false;
   }
@@ -115,7 +110,7 @@ export class SocketSubscription implements FeedSink {
 
   subscribed(mode: 'resume' | 'snapshot', rev: number, newest?: number): void {
     this.resumesFrom = undefined;
-    this.#send({ t: 'subd', id: this.id, mode, rev, ...(newest && { newest }) });
+    this.#hooks.send({ t: 'subd', id: this.id, mode, rev, ...(newest && { newest }) });
   }
 
   snapshot(rev: number, items: string, more: boolean, replace: boolean): void {
@@ -127,7 +122,7 @@ export class SocketSubscription implements FeedSink {
   gap(reason: GapReason, from: string, to: number): void {
     this.#outstanding = [];
     this.#toldLag = false;
-    this.#send({ t: 'gap', id: this.id, reason, from, to });
+    this.#hooks.send({ t: 'gap', id: this.id, reason, from, to });
   }
 
   progress(rev: number): void {
@@ -135,7 +130,7 @@ export class SocketSubscription implements FeedSink {
   }
 
   end(error: KvError): void {
-    this.#send({ t: 'end', id: this.id, problem: toProblem(error) });
+    this.#hooks.send({ t: 'end', id: this.id, problem: toProblem(error) });
     this.#hooks.onEnded(this.id);
   }
 
@@ -143,21 +138,17 @@ export class SocketSubscription implements FeedSink {
     this.#hooks.onReplaced();
   }
 
-  #clusterFeed(): ClusterFeed {
+  #openClusterFeed(): ClusterFeed {
     let isSubscribed = false;
     return new ClusterFeed(this.#hooks.cluster, this, {
       call: this.#hooks.call,
       onState: (state) => {
         if (!isSubscribed) this.subscribed('snapshot', state.revision);
         isSubscribed = true;
-        this.#send({ t: 'cluster', id: this.id, ...state });
+        this.#hooks.send({ t: 'cluster', id: this.id, ...state });
       },
       // The socket's watches outlive their token, so only this subscription ends.
       onRefused: (error) => (error.code === 'USER_EMPTY' ? this.#hooks.onRefused() : this.end(error)),
     });
-  }
-
-  #send(frame: ServerFrame): void {
-    this.#hooks.outbox.push(textFrame(encodeFrame(frame)));
   }
 }
