@@ -18,7 +18,7 @@ import { listPrometheusTargets } from './routes/prometheus.ts';
 import { REPORT_HANDLERS } from './routes/reports.ts';
 import { SERVICE_HANDLERS } from './routes/services.ts';
 import { batch, txn } from './routes/txn.ts';
-import { type Handlers, V1Router } from './routing/router.ts';
+import { createRouter, type Handlers } from './routing/router.ts';
 import { RenewalBatcher } from './watch/renewal-batcher.ts';
 import { WatchGateway } from './watch/watch-gateway.ts';
 
@@ -50,7 +50,7 @@ export function createV1(deps: V1Deps): V1 {
   const sampler = new StatusSampler(context, deps);
   const watch = new WatchGateway(context, cluster, new RenewalBatcher(context, deps.rate));
   const documentHeaders = { 'content-type': 'application/json', 'cache-control': 'no-cache' };
-  const router = new V1Router(context, document, {
+  const app = createRouter(context, document, {
     ...STATELESS_HANDLERS,
     watch: (_, request) => watch.stream(request),
     listMembers: (_, request) => listMembers(context, cluster, request),
@@ -58,7 +58,7 @@ export function createV1(deps: V1Deps): V1 {
     getDocument: () => ({ status: 200, headers: headerMap(documentHeaders), body: [document.json] }),
   });
   return {
-    app: router.app,
+    app,
     acceptSocket: (ws, request) => watch.accept(ws, request),
     document,
     longPolls: context,

@@ -18,6 +18,8 @@ export type ClusterListener = {
   onRefused(error: KvError): void;
 };
 
+type HealthSources = Pick<V1Deps, 'memberHealth' | 'probe'>;
+
 const PROBE_TIMEOUT_MS = 1000;
 /** This many listeners are notified at a time, because each has its permission checked first. */
 const NOTIFY_BATCH = 64;
@@ -45,8 +47,7 @@ async function probeUrl(clientUrl: string): Promise<boolean> {
  */
 export class ClusterWatch {
   readonly #context: V1Context;
-  readonly #memberHealth: V1Deps['memberHealth'];
-  readonly #probe: (clientUrl: string) => Promise<boolean>;
+  readonly #sources: HealthSources;
   /** Maps each listener to the last state it was sent, as JSON. */
   readonly #listeners = new Map<ClusterListener, string>();
   /** Polls use this listener's token if the gateway has no login of its own. Any other token must be left to expire. */
@@ -57,10 +58,9 @@ export class ClusterWatch {
   #polledAtMs = Number.NEGATIVE_INFINITY;
   #timer: Timer | undefined;
 
-  constructor(context: V1Context, deps: Pick<V1Deps, 'memberHealth' | 'probe'>) {
+  constructor(context: V1Context, sources: HealthSources) {
     this.#context = context;
-    this.#memberHealth = deps.memberHealth;
-    this.#probe = async (url) => (await deps.probe?.(url)) ?? probeUrl(url);
+    this.#sources = sources;
   }
 
   /** Returns a state that is at most one poll interval old. The caller must already be authorized. */
@@ -91,7 +91,9 @@ export class ClusterWatch {
   #leave(listener: ClusterListener): void {
     this.#listeners.delete(listener);
     if (this.#lender === listener) [this.#lender] = this.#listeners.keys();
-    if (this.#listeners.size === 0) this.#stop();
+    if (this.#listeners.size > 0 || !this.#timer) return;
+    this.#context.clock.cancel(this.#timer);
+    this.#timer = undefined;
   }
 
   /** Runs before every update: the user may have been deleted, or authentication enabled, in the meantime. */
@@ -117,7 +119,10 @@ export class ClusterWatch {
         .catch((error) => (isRefusal(error) ? this.#borrowToken() : this.#notifyUnknown()))
         // The next poll tries again.
         .catch(() => {})
-        .then(() => this.#again());
+        .then(() => {
+          this.#timer = undefined;
+          this.#schedule();
+        });
     });
   }
 
@@ -153,16 +158,6 @@ export class ClusterWatch {
     }
   }
 
-  #again(): void {
-    this.#timer = undefined;
-    this.#schedule();
-  }
-
-  #stop(): void {
-    if (this.#timer) this.#context.clock.cancel(this.#timer);
-    this.#timer = undefined;
-  }
-
   #poll(token: string | undefined): Promise<ClusterState> {
     this.#polling ??= this.#read(token).finally(() => {
       this.#polling = undefined;
@@ -188,7 +183,7 @@ export class ClusterWatch {
       api.memberList({ linearizable: false }, call),
     ]);
     const self = status.header.memberId;
-    const members = await Promise.all(list.members.map((m) => this.#member(m, status.leader, self)));
+    const members = await Promise.all(list.members.map((m) => this.#describeMember(m, status.leader, self)));
     members.sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : a.id < b.id ? -1 : 1));
     const state: ClusterState = {
       members,
@@ -200,7 +195,7 @@ export class ClusterWatch {
     return state;
   }
 
-  async #member(info: MemberInfo, leader: bigint, self: bigint): Promise<MemberResource> {
+  async #describeMember(info: MemberInfo, leader: bigint, self: bigint): Promise<MemberResource> {
     return {
       id: idToHex(info.id),
       name: info.name,
@@ -208,16 +203,16 @@ export class ClusterWatch {
       clientUrls: [...info.clientUrls],
       learner: info.isLearner,
       leader: info.id === leader,
-      health: info.id === self ? 'up' : await this.#health(info),
+      health: info.id === self ? 'up' : await this.#checkHealth(info),
     };
   }
 
-  async #health(info: MemberInfo): Promise<MemberResource['health']> {
-    const known = this.#memberHealth?.(info.id);
+  async #checkHealth(info: MemberInfo): Promise<MemberResource['health']> {
+    const known = this.#sources.memberHealth?.(info.id);
     if (known !== undefined) return known ? 'up' : 'down';
     const url = info.clientUrls[0];
     if (url === undefined) return 'unknown';
-    return (await this.#probe(url)) ? 'up' : 'down';
+    return ((await this.#sources.probe?.(url)) ?? (await probeUrl(url))) ? 'up' : 'down';
   }
 
   #publish(state: ClusterState): void {

@@ -30,13 +30,14 @@ const SOURCE = new URL('../gen/openapi.json', import.meta.url);
 
 export class OpenApiDocument {
   readonly root: Raw;
-  readonly operations: ReadonlyMap<string, Operation>;
+  readonly operations = new Map<string, Operation>();
   readonly json: string;
 
   constructor(json: string) {
     this.root = JSON.parse(json) as Raw;
     this.json = json;
-    this.operations = new Map(this.#readOperations().map((operation) => [operation.id, operation]));
+    for (const [path, item] of Object.entries(this.root.paths as Record<string, Raw>))
+      for (const method of METHODS) if (item[method]) this.#addOperation(path, method, item);
   }
 
   listMethods(path: string): string[] {
@@ -53,30 +54,22 @@ export class OpenApiDocument {
     return at;
   }
 
-  #readOperations(): Operation[] {
-    const found: Operation[] = [];
-    for (const [path, item] of Object.entries(this.root.paths as Record<string, Raw>)) {
-      for (const method of METHODS) {
-        if (item[method]) found.push(this.#readOperation(path, method, item, item[method] as Raw));
-      }
-    }
-    return found;
-  }
-
-  #readOperation(path: string, method: string, item: Raw, raw: Raw): Operation {
+  #addOperation(path: string, method: string, item: Raw): void {
+    const raw = item[method] as Raw;
+    const id = raw.operationId as string;
     const listed = [item.parameters, raw[SHORTHANDS], raw.parameters].flatMap(
       (list) => (list as Raw[]) ?? [],
     );
     const body = raw.requestBody === undefined ? undefined : this.resolve(raw.requestBody);
     const content = (body?.content ?? {}) as Record<string, { readonly schema: JsonSchema }>;
-    return {
-      id: raw.operationId as string,
+    this.operations.set(id, {
+      id,
       path,
       method,
       parameters: listed.map((parameter) => this.resolve(parameter) as unknown as Parameter),
       bodyRequired: body?.required === true,
       bodySchemas: Object.fromEntries(Object.entries(content).map(([type, { schema }]) => [type, schema])),
-    };
+    });
   }
 }
 

@@ -25,22 +25,27 @@ export function formatCursor(epoch: string, revision: number, page?: PagePositio
   return `${at}.${toBase64Url(page.position)}${page.skip === 0 ? '' : `.${page.skip}`}`;
 }
 
+/** What a position depends on. `criteria` is whatever else decides which keys a listing has, and their order. */
+type PagedRead = {
+  readonly span: Required<KeySpan>;
+  readonly criteria: readonly unknown[];
+  readonly revision: number;
+  readonly serializable: boolean;
+  readonly call: CallOptions;
+};
+
 /** Encodes `at` compactly. A long key becomes its prefix and the number of keys between that prefix and the key. */
-export async function pagePosition(
+export async function encodePosition(
   context: V1Context,
-  span: KeySpan,
-  revision: number,
+  read: PagedRead,
   at: Uint8Array,
-  serializable: boolean,
-  call: CallOptions,
 ): Promise<PagePosition> {
-  if (at.length <= POSITION_BYTES_MAX) return { position: at, skip: 0 };
-  const position = at.subarray(0, POSITION_BYTES_MAX);
-  const key = later(position, span.key);
-  const { count } = await context.api.range(
-    { key, rangeEnd: at, revision, serializable, countOnly: true },
-    call,
-  );
+  const prefix = at.subarray(0, POSITION_BYTES_MAX);
+  const position = concatBytes(computeChecksum(read), prefix);
+  if (at.length <= POSITION_BYTES_MAX) return { position, skip: 0 };
+  const { span, revision, serializable, call } = read;
+  const between = { key: later(prefix, span.key), rangeEnd: at };
+  const { count } = await context.api.range({ ...between, revision, serializable, countOnly: true }, call);
   if (count > context.limits.scanItemsTotal) {
     throw new KvError('UNPROCESSABLE', {
       detail: `more than ${context.limits.scanItemsTotal} keys begin with the same ${POSITION_BYTES_MAX} bytes: use a longer prefix`,
@@ -49,50 +54,37 @@ export async function pagePosition(
   return { position, skip: count };
 }
 
-/** Four bytes that tell selections apart. `rest` is whatever else decides which keys a listing has, and their order. */
-export function selectionChecksum(span: Required<KeySpan>, rest: readonly unknown[]): Uint8Array {
-  const sum = crc32c(span.rangeEnd, crc32c(span.key, crc32c(utf8(JSON.stringify([span.key.length, rest])))));
-  return Uint8Array.of(sum >>> 24, sum >>> 16, sum >>> 8, sum);
-}
-
-/** A position means nothing in another selection, so a cursor's position begins with the checksum of its own. */
-export function withChecksum(page: PagePosition, checksum: Uint8Array): PagePosition {
-  return { ...page, position: concatBytes(checksum, page.position) };
-}
-
-/** The inverse of `withChecksum`. Throws BAD_REQUEST if the position has another checksum. */
-export function withoutChecksum(page: PagePosition, checksum: Uint8Array): PagePosition {
-  if (equalBytes(page.position.subarray(0, checksum.length), checksum))
-    return { ...page, position: page.position.subarray(checksum.length) };
-  throw badRequest(
-    'the cursor belongs to another selection: repeat the prefix or range, order, delimiter and filters of the first page, or omit the cursor',
-  );
-}
-
-/** The inverse of `pagePosition`. */
-export async function keyAtPosition(
+/** The inverse of `encodePosition`. Rejects with BAD_REQUEST if the position has another checksum. */
+export async function decodePosition(
   context: V1Context,
-  span: Required<KeySpan>,
-  revision: number,
+  read: PagedRead,
   { position, skip }: PagePosition,
-  serializable: boolean,
-  call: CallOptions,
 ): Promise<Uint8Array> {
-  let key = later(position, span.key);
+  const { span, revision, serializable, call } = read;
+  const checksum = computeChecksum(read);
+  if (!equalBytes(position.subarray(0, checksum.length), checksum))
+    throw badRequest(
+      'the cursor belongs to another selection: repeat the prefix or range, order, delimiter and filters of the first page, or omit the cursor',
+    );
+  let key = later(position.subarray(checksum.length), span.key);
   if (skip === 0) return key;
-  const options = {
-    span: { key: key, rangeEnd: span.rangeEnd },
-    revision,
-    serializable,
-    keysOnly: true,
-    limit: Math.min(skip, context.limits.scanItemsTotal) + 1,
-  };
+  const limit = Math.min(skip, context.limits.scanItemsTotal) + 1;
+  const options = { span: { ...span, key }, revision, serializable, keysOnly: true, limit };
   let seen = 0;
   for await (const { kvs } of scan(context.api, options, context.limits, call)) {
     seen += kvs.length;
     key = kvs.at(-1)?.key ?? key;
   }
   return seen > skip ? key : keyAfter(key);
+}
+
+/** A position means nothing in another selection, so it begins with these four bytes, which tell selections apart. */
+function computeChecksum({ span, criteria }: PagedRead): Uint8Array {
+  const sum = crc32c(
+    span.rangeEnd,
+    crc32c(span.key, crc32c(utf8(JSON.stringify([span.key.length, criteria])))),
+  );
+  return Uint8Array.of(sum >>> 24, sum >>> 16, sum >>> 8, sum);
 }
 
 const later = (a: Uint8Array, b: Uint8Array): Uint8Array => (compareBytes(a, b) < 0 ? b : a);

@@ -1,6 +1,7 @@
 /** ETags and conditional requests (RFC 9110 sections 8.8.3 and 13.1). */
-import { createHash, type Hash } from 'node:crypto';
-import { binaryString } from '@muster/base';
+import { createHash } from 'node:crypto';
+import { binaryString, type Steps } from '@muster/base';
+import type { KeyValue } from '@muster/kv';
 import { badRequest } from '../../http/problem-details.ts';
 
 /** A key's strong ETag includes the epoch, because another store reuses the same revisions. */
@@ -16,18 +17,20 @@ export function jsonEtag(etag: string): string {
 const FORM = /-json$/;
 const KEY_TAG = /^([1-9][0-9]{0,15})(?:-([A-Za-z0-9_-]{1,64}))?$/;
 
+/** One step hashes this many keys, or ends with one that is longer than this. */
+const HASHED_KEYS = 128;
+const HASHED_KEY_BYTES = 1024;
+
 /** Hashes the (key, modRevision) pairs of a selection. The ETag is weak, because the response's encoding may vary. */
-export class SelectionEtag {
-  readonly #hash: Hash = createHash('sha1');
-
-  add(key: Uint8Array, modRevision: number): void {
+export function* hashSelection(pairs: Pick<KeyValue, 'key' | 'modRevision'>[], epoch: string): Steps<string> {
+  const hash = createHash('sha1');
+  for (const [i, { key, modRevision }] of pairs.entries()) {
     // The number of `update` calls dominates the cost, so each pair gets only one.
-    this.#hash.update(`${binaryString(key)}\0${modRevision}\n`, 'latin1');
+    hash.update(`${binaryString(key)}\0${modRevision}\n`, 'latin1');
+    // A sorted page is limited by its number of keys only, and each may be very long.
+    if (key.length > HASHED_KEY_BYTES || (i + 1) % HASHED_KEYS === 0) yield;
   }
-
-  text(epoch: string): string {
-    return `W/"${this.#hash.update(epoch).digest('base64url').slice(0, 20)}"`;
-  }
+  return `W/"${hash.update(epoch).digest('base64url').slice(0, 20)}"`;
 }
 
 /** A parsed If-Match or If-None-Match header. */

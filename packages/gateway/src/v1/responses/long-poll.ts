@@ -1,6 +1,6 @@
 /** Conditional GET, optionally as a long poll that waits for a change. */
 
-import { deferred, type Timer } from '@muster/base';
+import { deferred, onAbort, type Timer } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { toCancelError } from '@muster/etcd';
 import type { CallOptions, ResponseHeader, WatchHandle, WatchResponse } from '@muster/kv';
@@ -18,7 +18,7 @@ export type ReadResult = {
   respond(): Reply | Promise<Reply>;
 };
 
-type Conditional = {
+type ConditionalGet = {
   /** Returns the keys to watch. Most requests do not wait, and never need them. */
   readonly getSpan: () => KeySpan;
   readonly read: () => Promise<ReadResult>;
@@ -34,23 +34,15 @@ type Conditional = {
 };
 
 /** Responds at once or when the selection changes, or with 304 if it does not change in time. */
-export async function respondConditionally(context: V1Context, request: Conditional): Promise<Reply> {
+export async function respondConditionally(context: V1Context, request: ConditionalGet): Promise<Reply> {
   const first = await request.read();
   const { since, ifNoneMatch, call } = request;
-  if (since) {
-    if (!(await isOfStore(context, since, first.header, request.getSpan().key, call))) {
-      throw foreignCursor(since, context.getEpoch(first.header));
-    }
-    return waitForChange(context, request, since.revision, withoutBody(first), () => true);
-  }
-  if (!ifNoneMatch && request.fromNow) {
-    return waitForChange(context, request, getRevision(first.header), withoutBody(first), () => true);
-  }
+  if (since && !(await isOfStore(context, since, first.header, request.getSpan().key, call)))
+    throw foreignCursor(since, context.getEpoch(first.header));
+  if (since || (!ifNoneMatch && request.fromNow)) return waitForChange(context, request, withoutBody(first));
   if (!ifNoneMatch || matchesNone(ifNoneMatch, first.etag)) return first.respond();
   if (request.waitMs === undefined) return notModified(context, first);
-  return waitForChange(context, request, getRevision(first.header), withoutBody(first), (result) =>
-    matchesNone(ifNoneMatch, result.etag),
-  );
+  return waitForChange(context, request, withoutBody(first), ifNoneMatch);
 }
 
 /** What a long poll keeps while it waits. Thousands of them must not each hold a copy of a large value. */
@@ -60,30 +52,25 @@ function withoutBody({ header, etag, respond }: ReadResult): ReadSummary {
   return etag === undefined ? { header, respondMissing: respond } : { header, etag };
 }
 
+/** A change to a state that has one of the `known` ETags does not count. */
 async function waitForChange(
   context: V1Context,
-  request: Conditional,
-  revision: number,
+  request: ConditionalGet,
   first: ReadSummary,
-  changed: (result: ReadResult) => boolean,
+  known: EtagList = [],
 ): Promise<Reply> {
   const release = context.takeStream(request.call);
   const waitMs = Math.min(request.waitMs ?? 0, context.limits.longPollSeconds * 1000);
   // Jitter keeps long polls that started together from ending together.
   const deadline = context.clock.nowMs() + waitMs + context.prng.float() * (waitMs / 16);
-  const change = new NextChange(
-    context,
-    request,
-    { epoch: context.getEpoch(first.header), after: revision, upTo: getRevision(first.header) },
-    deadline,
-  );
+  const change = new NextChange(context, request, first.header, deadline);
   let last = first;
   /** Returns the response if the selection has changed. It has its own function so that nothing else outlives it. */
   const readAgain = async (isSure: boolean): Promise<Reply | undefined> => {
     const result = await yieldAndRead(context, request);
     const mayDiffer = isSure || result.etag !== last.etag;
     last = withoutBody(result);
-    return mayDiffer && changed(result) ? result.respond() : undefined;
+    return mayDiffer && matchesNone(known, result.etag) ? result.respond() : undefined;
   };
   const nextChange = () => {
     // What the last read has read is not kept.
@@ -117,7 +104,7 @@ async function waitForChange(
 }
 
 /** One write may wake thousands of polls. */
-async function yieldAndRead(context: V1Context, request: Conditional): Promise<ReadResult> {
+async function yieldAndRead(context: V1Context, request: ConditionalGet): Promise<ReadResult> {
   const { scheduler } = context;
   if (scheduler.shouldYield) await scheduler.yield(request.call.caller);
   return request.read();
@@ -144,8 +131,7 @@ class NextChange {
   readonly #watch: (startRevision: number) => WatchHandle;
   #handle: WatchHandle;
   #timer: Timer;
-  readonly #signal: AbortSignal | undefined;
-  readonly #forget: () => void;
+  readonly #forget: readonly (() => void)[];
   hasReadHistory: boolean;
   #isOverdue = false;
   #dirty = false;
@@ -156,17 +142,19 @@ class NextChange {
 
   constructor(
     context: V1Context,
-    { getSpan, call, signal, since }: Conditional,
-    history: { readonly epoch: string; readonly after: number; readonly upTo: number },
+    { getSpan, call, signal, since }: ConditionalGet,
+    firstRead: ResponseHeader,
     deadlineMs: number,
   ) {
     this.#context = context;
-    this.#signal = signal();
-    this.hasReadHistory = history.after >= history.upTo;
+    const epoch = context.getEpoch(firstRead);
+    const upTo = getRevision(firstRead);
+    const after = since?.revision ?? upTo;
+    this.hasReadHistory = after >= upTo;
     const take = (response: WatchResponse): boolean => {
       if (response.type === 'events') this.#note();
       if (response.type === 'progress') {
-        this.hasReadHistory ||= getRevision(response.header) >= history.upTo;
+        this.hasReadHistory ||= getRevision(response.header) >= upTo;
         // The watch of a stand-alone gateway may be at a member that lags behind the one that answered the read.
         if (!this.hasReadHistory) this.#handle.requestProgress();
         else if (this.#isOverdue) this.#end('timeout');
@@ -174,14 +162,14 @@ class NextChange {
       if (response.type === 'created' && this.#gap === 'closing') this.#noteGap('closed');
       if (response.type === 'canceled') {
         if (response.compactRevision > 0 && !since) this.#noteGap('open');
-        else this.#end(toCancelError(response, history.epoch));
+        else this.#end(toCancelError(response, epoch));
       }
       // One batch sets the bit, so the watch is paused instead of reading more history.
       return response.type !== 'events';
     };
     this.#watch = (startRevision) =>
       context.api.watch({ ...getSpan(), startRevision }, take, context.watchCall(call));
-    this.#handle = this.#watch(history.after + 1);
+    this.#handle = this.#watch(after + 1);
     if (!this.hasReadHistory) this.#handle.requestProgress();
     const { clock, limits } = context;
     this.#timer = clock.schedule(deadlineMs - clock.nowMs(), () => {
@@ -189,10 +177,9 @@ class NextChange {
       this.#isOverdue = true;
       this.#timer = clock.schedule(call.timeoutMs ?? limits.deadlineMs, () => this.#end('timeout'));
     });
-    this.#forget = context.onRelease(() => this.#end('timeout'));
-    this.#signal?.addEventListener('abort', this.#onAbort);
+    const giveUp = () => this.#end('timeout');
     // The client may have left during the first read.
-    if (this.#signal?.aborted) this.#onAbort();
+    this.#forget = [context.onRelease(giveUp), onAbort(signal(), giveUp)];
   }
 
   /**
@@ -224,11 +211,8 @@ class NextChange {
   close(): void {
     this.#handle.cancel();
     this.#context.clock.cancel(this.#timer);
-    this.#forget();
-    this.#signal?.removeEventListener('abort', this.#onAbort);
+    for (const forget of this.#forget) forget();
   }
-
-  readonly #onAbort = (): void => this.#end('timeout');
 
   #note(): void {
     this.#dirty = true;

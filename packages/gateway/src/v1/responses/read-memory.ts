@@ -2,16 +2,17 @@ import type { MemoryBudget } from '@muster/admission';
 import { KvError } from '@muster/contract';
 import type { Caller, CallOptions } from '@muster/kv';
 
-type ChargedCall = CallOptions & { readonly caller: Caller };
+/** Charges the bytes that an unfinished result has gained. Throws if the client has left or has been evicted. */
+export type Hold = (bytes: number) => void;
 
 /**
- * Runs `gather`, which collects the results of several reads and tells `keep` what it adds. That is charged whenever
+ * Runs `gather`, which collects the results of several reads and tells `hold` what it adds. That is charged whenever
  * its call is. If the client is evicted, the call is over, and this throws TOO_MANY_REQUESTS.
  */
 export async function withReadMemory<T>(
   budget: MemoryBudget,
   call: CallOptions,
-  gather: (call: ChargedCall, keep: (bytes: number) => void) => Promise<T>,
+  gather: (call: CallOptions, hold: Hold) => Promise<T>,
 ): Promise<T> {
   const { address = '', connection = call } = call.caller ?? {};
   let isEvicted = false;
@@ -25,8 +26,13 @@ export async function withReadMemory<T>(
     },
     hold: (bytes) => void (isEvicted || share.hold(keptBytes + bytes)),
   };
+  const hold: Hold = (bytes) => {
+    keptBytes += bytes;
+    caller.hold?.(0);
+    if (caller.aborted) throw new KvError('CANCELED');
+  };
   try {
-    return await gather({ ...call, caller }, (bytes) => void (keptBytes += bytes));
+    return await gather({ ...call, caller }, hold);
   } catch (error) {
     throw isEvicted ? new KvError('TOO_MANY_REQUESTS') : error;
   } finally {

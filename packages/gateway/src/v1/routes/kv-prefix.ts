@@ -1,15 +1,7 @@
 /** Selections of keys: `/v1/kv?prefix=`. */
 
-import {
-  binaryString,
-  compareBytes,
-  fromBinaryString,
-  keyAfter,
-  prefixEnd,
-  type Steps,
-  utf8,
-} from '@muster/base';
-import { type EntryResource, type KeyPage, KvError } from '@muster/contract';
+import { binaryString, compareBytes, fromBinaryString, keyAfter, prefixEnd, utf8 } from '@muster/base';
+import { type KeyPage, KvError } from '@muster/contract';
 import { countBytes, type Sample, scan, startingOver } from '@muster/etcd';
 import type { CallOptions, KeyValue, ResponseHeader, SortOrder, SortTarget } from '@muster/kv';
 import { badRequest } from '../../http/problem-details.ts';
@@ -19,18 +11,15 @@ import { keyName, toEntry } from '../json/kv-entries.ts';
 import { requireAllowedParams, requireValues } from '../params/allowed-params.ts';
 import {
   type Cursor,
+  decodePosition,
+  encodePosition,
   foreignCursor,
   formatCursor,
   isOfStore,
-  keyAtPosition,
   type PagePosition,
-  pagePosition,
   parseCursor,
-  selectionChecksum,
-  withChecksum,
-  withoutChecksum,
 } from '../params/cursors.ts';
-import { parsePrefer, SelectionEtag } from '../params/etags.ts';
+import { hashSelection, parsePrefer } from '../params/etags.ts';
 import {
   ALL_KEYS,
   type KeySpan,
@@ -41,7 +30,7 @@ import {
 } from '../params/keys.ts';
 import { json, storeHeaders } from '../responses/json-response.ts';
 import { type ReadResult, respondConditionally } from '../responses/long-poll.ts';
-import { withReadMemory } from '../responses/read-memory.ts';
+import { type Hold, withReadMemory } from '../responses/read-memory.ts';
 import { lazyMap, streamedJson } from '../responses/streamed-json.ts';
 import { refusePreconditions } from '../routing/preconditions.ts';
 import type { V1Request } from '../routing/router.ts';
@@ -52,6 +41,15 @@ import { parseLongPoll } from './wait-params.ts';
 const SLICE_BYTES = 256 * 1024;
 
 type ListRequest = V1Request<'listKeys'>;
+/** One attempt to read a page. `cursor` is absent for the first page. */
+type PageRead = {
+  readonly query: ListRequest['query'];
+  readonly span: Required<KeySpan>;
+  readonly cursor: Cursor | undefined;
+  readonly sample: Sample;
+  readonly serializable: boolean;
+  readonly call: CallOptions;
+};
 
 export async function listKeys(context: V1Context, request: ListRequest): Promise<Reply> {
   const { query } = request;
@@ -60,7 +58,7 @@ export async function listKeys(context: V1Context, request: ListRequest): Promis
   if (key) return getKey(context, request, key);
   checkCombination(query);
   const cursor = query.cursor === undefined ? undefined : parseCursor(query.cursor);
-  const attempt = (sample: Sample) => readListing(context, request, span, cursor, sample);
+  const attempt = (sample: Sample) => readListing(context, request, { span, cursor, sample });
   const isCurrent = cursor === undefined && !query.at;
   const read = () => (isCurrent ? startingOver(context.limits, attempt) : attempt({ items: 0, bytes: 0 }));
   return respondConditionally(context, { getSpan: () => span, read, ...parseLongPoll(request) });
@@ -85,17 +83,14 @@ export async function deleteKeys(context: V1Context, request: V1Request<'deleteK
   if (query.dryRun) {
     requireAllowedParams(query, 'dryRun', [...SPAN_PARAMETERS, 'all', 'dryRun']);
     const { header, count } = await context.api.range({ ...target, countOnly: true }, request.call);
-    return json(
-      { deleted: count, revision: getRevision(header), dryRun: true },
-      200,
-      storeHeaders(context, header),
-    );
+    const body = { deleted: count, revision: getRevision(header), dryRun: true };
+    return json(body, 200, storeHeaders(context, header));
   }
   const result = await context.api.deleteRange({ ...target, prevKv: query.prev === true }, request.call);
   const headers = storeHeaders(context, result.header);
   if (parsePrefer(request.header('prefer')).minimal) return emptyReply(204, headers);
   const { deleted, prevKvs } = result;
-  const prev = { prev: lazyMap(prevKvs, (kv) => toEntry(kv, query.encoding ?? 'auto')) };
+  const prev = { prev: lazyMap(prevKvs, (kv) => toEntry(kv, query.encoding)) };
   const body = { deleted, revision: getRevision(result.header), ...(query.prev && prev) };
   return streamedJson(context, request.hono, body, countBytes(prevKvs), headers);
 }
@@ -119,10 +114,6 @@ function checkCombination(query: ListRequest['query']): void {
   requireValues(query.encoding, query.keysOnly !== true, 'one of encoding and keysOnly');
 }
 
-/** One step hashes this many keys, or ends with one that is longer than this. */
-const HASHED_KEYS = 128;
-const HASHED_KEY_BYTES = 1024;
-
 type Page = {
   readonly header: ResponseHeader;
   readonly revision: number;
@@ -137,53 +128,32 @@ type Page = {
 async function readListing(
   context: V1Context,
   request: ListRequest,
-  span: Required<KeySpan>,
-  cursor: Cursor | undefined,
-  sample: Sample,
+  listing: Pick<PageRead, 'span' | 'cursor' | 'sample'>,
 ): Promise<ReadResult> {
-  const isLocal = request.serializable;
-  const page = await context.readAt(isLocal, request.call, (serializable, call) => {
-    const how = { serializable, call, sample };
-    return cursor
-      ? readNextPage(context, request, span, cursor, how)
-      : readPage(context, request, span, undefined, how);
-  });
-  request.call.caller?.hold?.(countPageBytes(page));
-  const tag = (await context.inSlices(request.call, computeEtag(page))).text(context.getEpoch(page.header));
-  const position =
-    page.next && (await pagePosition(context, span, page.revision, page.next, isLocal, request.call));
-  const next = position && withChecksum(position, computeChecksum(request, span));
-  return { header: page.header, etag: tag, respond: () => pageResponse(context, request, page, next, tag) };
+  const { query, call } = request;
+  const first = { ...listing, query, call, serializable: request.serializable };
+  const page = await context.readAt(first.serializable, call, (serializable, call) =>
+    readOwnPage(context, { ...first, serializable, call }),
+  );
+  call.caller?.hold?.(countPageBytes(page));
+  const pairs = [
+    ...page.kvs,
+    ...(page.prefixes ?? []).map((key) => ({ key, modRevision: 0 })),
+    // `more` and `count` are part of the body, and can change while the page's keys stay the same.
+    { key: utf8(page.more ? 'more' : 'count'), modRevision: page.count },
+  ];
+  const etag = await context.inSlices(call, hashSelection(pairs, context.getEpoch(page.header)));
+  const next = page.next && (await encodePosition(context, toPagedRead(first, page.revision), page.next));
+  return { header: page.header, etag, respond: () => respondWithPage(context, request, page, next, etag) };
 }
 
-function computeChecksum({ query }: ListRequest, span: Required<KeySpan>): Uint8Array {
-  const { order, delimiter, minModRevision, minCreateRevision, maxCreateRevision } = query;
-  return selectionChecksum(span, [
-    order === 'desc',
-    delimiter,
-    minModRevision,
-    minCreateRevision,
-    maxCreateRevision,
-  ]);
+function toPagedRead(read: PageRead, revision: number) {
+  const { order, delimiter, minModRevision, minCreateRevision, maxCreateRevision } = read.query;
+  const criteria = [order === 'desc', delimiter, minModRevision, minCreateRevision, maxCreateRevision];
+  return { ...read, criteria, revision };
 }
 
-/** A sorted page is limited by its number of keys only, and each may be very long. */
-function* computeEtag(page: Page): Steps<SelectionEtag> {
-  const etag = new SelectionEtag();
-  for (const [i, { key, modRevision }] of page.kvs.entries()) {
-    etag.add(key, modRevision);
-    if (key.length > HASHED_KEY_BYTES || (i + 1) % HASHED_KEYS === 0) yield;
-  }
-  for (const [i, prefix] of (page.prefixes ?? []).entries()) {
-    etag.add(prefix, 0);
-    if (prefix.length > HASHED_KEY_BYTES || (i + 1) % HASHED_KEYS === 0) yield;
-  }
-  // `more` and `count` are part of the body, and can change while the page's keys stay the same.
-  etag.add(utf8(page.more ? 'more' : 'count'), page.count);
-  return etag;
-}
-
-function pageResponse(
+function respondWithPage(
   context: V1Context,
   request: ListRequest,
   page: Page,
@@ -192,22 +162,18 @@ function pageResponse(
 ): Reply {
   const { query } = request;
   const epoch = context.getEpoch(page.header);
-  const headers = storeHeaders(context, page.header, page.revision);
-  headers.set('etag', etag);
+  const headers = storeHeaders(context, page.header, page.revision).set('etag', etag);
   const body: KeyPage = {
     revision: page.revision,
     cursor: formatCursor(epoch, page.revision),
     count: page.count,
-    items: lazyMap(
-      page.kvs,
-      (kv): EntryResource => toEntry(kv, query.encoding ?? 'auto', query.keysOnly === true),
-    ),
-    ...(page.prefixes ? prefixLists(page.prefixes) : {}),
+    items: lazyMap(page.kvs, (kv) => toEntry(kv, query.encoding, query.keysOnly)),
+    ...(page.prefixes ? encodePrefixes(page.prefixes) : {}),
     ...(page.more ? { more: true } : {}),
   };
   if (next) {
     body.nextCursor = formatCursor(epoch, page.revision, next);
-    headers.set('link', `<${nextUrl(request, body.nextCursor)}>; rel="next"`);
+    headers.set('link', `<${formatNextUrl(request, body.nextCursor)}>; rel="next"`);
   }
   return streamedJson(context, request.hono, body, countPageBytes(page), headers);
 }
@@ -216,7 +182,7 @@ function countPageBytes({ kvs, prefixes = [] }: Page): number {
   return prefixes.reduce((sum, prefix) => sum + prefix.length, countBytes(kvs));
 }
 
-function prefixLists(groups: readonly Uint8Array[]): Pick<KeyPage, 'prefixes' | 'prefixesBase64'> {
+function encodePrefixes(groups: readonly Uint8Array[]): Pick<KeyPage, 'prefixes' | 'prefixesBase64'> {
   const prefixes: string[] = [];
   const prefixesBase64: string[] = [];
   for (const name of groups.map(keyName)) {
@@ -226,52 +192,39 @@ function prefixLists(groups: readonly Uint8Array[]): Pick<KeyPage, 'prefixes' | 
   return prefixesBase64.length === 0 ? { prefixes } : { prefixes, prefixesBase64 };
 }
 
-function nextUrl(request: ListRequest, cursor: string): string {
+function formatNextUrl(request: ListRequest, cursor: string): string {
   const kept = request.url.query
     .split('&')
     .filter((pair) => pair !== '' && !/^(cursor|since|wait|at)=/.test(pair));
   return `${request.url.path}?${[...kept, `cursor=${cursor}`].join('&')}`;
 }
 
-type ReadOptions = { readonly serializable: boolean; readonly call: CallOptions; readonly sample: Sample };
-
 /** A cursor from another store is reported as FOREIGN_EPOCH, whether or not its revision is readable here. */
-async function readNextPage(
-  context: V1Context,
-  request: ListRequest,
-  span: Required<KeySpan>,
-  cursor: Cursor,
-  how: ReadOptions,
-): Promise<Page> {
-  const read = readPage(context, request, span, cursor, how);
-  const header = await read.then(
-    (page) => page.header,
+async function readOwnPage(context: V1Context, read: PageRead): Promise<Page> {
+  const { span, cursor, serializable, call } = read;
+  const page = readPage(context, read);
+  if (cursor === undefined) return page;
+  const header = await page.then(
+    ({ header }) => header,
     (error) => {
-      if (how.serializable && KvError.from(error).code === 'FUTURE_REVISION') throw error;
-      return context.newest(span.key, how.call);
+      if (serializable && KvError.from(error).code === 'FUTURE_REVISION') throw error;
+      return context.newest(span.key, call);
     },
   );
-  if (await isOfStore(context, cursor, header, span.key, how.call)) return read;
+  if (await isOfStore(context, cursor, header, span.key, call)) return page;
   throw foreignCursor(cursor, context.getEpoch(header));
 }
 
-async function readPage(
-  context: V1Context,
-  request: ListRequest,
-  span: Required<KeySpan>,
-  cursor: Cursor | undefined,
-  { serializable, call, sample }: ReadOptions,
-): Promise<Page> {
-  const { query } = request;
+async function readPage(context: V1Context, read: PageRead): Promise<Page> {
+  const { query, span, cursor, sample, serializable, call } = read;
   const descending = query.order === 'desc';
-  const position = cursor?.page && withoutChecksum(cursor.page, computeChecksum(request, span));
   const from =
-    position && (await keyAtPosition(context, span, cursor.revision, position, serializable, call));
+    cursor?.page && (await decodePosition(context, toPagedRead(read, cursor.revision), cursor.page));
   const rest = from === undefined ? span : descending ? { ...span, rangeEnd: from } : { ...span, key: from };
   const revision = cursor?.revision ?? query.at ?? 0;
   const limit = query.limit ?? context.limits.pageItemsDefault;
   const filter = query.minModRevision === undefined ? {} : { minModRevision: query.minModRevision };
-  const { minCreateRevision, maxCreateRevision } = query;
+  const { minCreateRevision, maxCreateRevision, keysOnly = false } = query;
   if (query.countOnly || (query.sort !== undefined && query.sort !== 'key')) {
     const result = await context.api.range(
       {
@@ -282,7 +235,7 @@ async function readPage(
         revision,
         serializable,
         countOnly: query.countOnly === true,
-        keysOnly: query.keysOnly === true,
+        keysOnly,
         limit,
         sortTarget: (query.sort ?? 'key') as SortTarget,
         sortOrder: (descending ? 'descend' : 'ascend') as SortOrder,
@@ -291,29 +244,13 @@ async function readPage(
     );
     return { ...result, revision: revision || getRevision(result.header) };
   }
-  const options = {
-    span: rest,
-    revision,
-    serializable,
-    keysOnly: query.keysOnly === true,
-    descending,
-    sample,
-    ...filter,
-  };
-  return withReadMemory(context.budget, call, (charged, keep) => {
-    const hold = (bytes: number): void => {
-      keep(bytes);
-      charged.caller.hold?.(0);
-      if (charged.caller.aborted) throw new KvError('CANCELED');
-    };
-    return query.delimiter === undefined
+  const options = { span: rest, revision, serializable, keysOnly, descending, sample, ...filter };
+  return withReadMemory(context.budget, call, (charged, hold) =>
+    query.delimiter === undefined
       ? readPlain(context, { ...options, limit, counted: true }, charged, hold)
-      : readGrouped(context, query, options, limit, charged, hold);
-  });
+      : readGrouped(context, query, options, limit, charged, hold),
+  );
 }
-
-/** Charges the bytes that an unfinished page has gained. Throws if the client has left or has been evicted. */
-type Hold = (bytes: number) => void;
 
 async function readPlain(
   context: V1Context,
@@ -381,12 +318,8 @@ async function readGrouped(
     if (calls > limits.scanItemsTotal)
       throw new KvError('UNPROCESSABLE', { detail: 'too many keys: use a longer prefix' });
     const left = limit - kvs.length - groups.length;
-    const { value: slice } = await scan(
-      context.api,
-      { ...options, span: at, revision, limit: Math.min(left, most) },
-      limits,
-      call,
-    ).next();
+    const sliceOptions = { ...options, span: at, revision, limit: Math.min(left, most) };
+    const { value: slice } = await scan(context.api, sliceOptions, limits, call).next();
     if (!slice) throw new KvError('INTERNAL', { detail: 'a scan ended without a slice' });
     revision = slice.revision;
     const before = bytes;

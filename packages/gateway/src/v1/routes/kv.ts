@@ -14,7 +14,7 @@ import { badRequest, problemResponse } from '../../http/problem-details.ts';
 import { emptyReply, type Reply, type ReplyHeaders, setHeaders } from '../../http/reply.ts';
 import { getRevision, type V1Context } from '../context/context.ts';
 import { jsonErrorSteps } from '../json/json-check.ts';
-import { detectContentType, type Encoding, keyName, toEntry } from '../json/kv-entries.ts';
+import { detectContentType, keyName, toEntry } from '../json/kv-entries.ts';
 import { mediaType } from '../openapi/validate.ts';
 import { requireAllowedParams, requireValues } from '../params/allowed-params.ts';
 import { jsonEtag, keyEtag, matchRevisions, namesStore, parsePrefer } from '../params/etags.ts';
@@ -34,6 +34,7 @@ type DeleteKeyRequest = V1Request<'deleteKey'> | V1Request<'deleteKeys'> | V1Req
 /** The parameter that makes a write return values. */
 export const PREV = 'prev=true';
 const KEY_PARAMETERS = ['key', 'keyB64', 'at', 'consistency', 'encoding', 'wait', 'since'];
+const DELETE_PARAMETERS = ['key', 'keyB64', 'prev', 'encoding', 'dryRun'];
 
 export function getEntry(context: V1Context, request: V1Request<'getEntry'>): Promise<Reply> {
   return readKey(context, request, requireQueryKey(request.query), true);
@@ -54,12 +55,10 @@ function readKey(context: V1Context, request: KeyRequest, key: Uint8Array, asJso
       context.api.range({ key, revision, serializable }, call),
     );
     const kv = kvs[0];
-    if (!kv) return { header, respond: () => missing(context, request, header) };
-    const respond = () =>
-      context.decoding(kv, request.call, () =>
-        keyResponse(context, header, kv, asJson, query.encoding ?? 'auto', request),
-      );
+    if (!kv) return { header, respond: () => respondNotFound(context, request, header) };
     const etag = keyEtag(context.getEpoch(header), kv.modRevision);
+    const respond = () =>
+      context.decoding(kv, request.call, () => respondWithKey(context, request, header, kv, asJson));
     return { header, etag: asJson ? jsonEtag(etag) : etag, respond };
   };
   return respondConditionally(context, { getSpan: () => ({ key }), read, ...parseLongPoll(request) });
@@ -107,12 +106,12 @@ async function writeKey(
   const conditions = readPreconditions(request) && (await toConditions(context, request, key));
   const { compare = [], call = request.call } = conditions ?? {};
   const isSure = compare.length === 0;
-  const write = (lease: bigint): Promise<PutDone> => {
+  const write = (lease: bigint): Promise<PutOutcome> => {
     const put: PutRequest = { key, value, lease, prevKv: true };
     if (isSure) return putUnconditionally(context, put, query.prev === true, call);
     return writeIf(context, key, { type: 'put', put }, compare, call).then(({ header, response }) => ({
       header,
-      prev: response.type === 'put' ? response.put.prevKv : undefined,
+      prevKv: response.type === 'put' ? response.put.prevKv : undefined,
     }));
   };
   const wanted = parseLease(query);
@@ -120,20 +119,18 @@ async function writeKey(
     'ttlSeconds' in wanted
       ? await underImplicitLease(context, key, write, { ...wanted, isSure, call: request.call })
       : { lease: wanted.lease, written: await write(wanted.lease) };
-  const former = written.hidden ? written.former : written.prev;
+  const former = written.prevKv ?? written.hidden?.former;
   if (former?.lease !== lease) await revokePrevious(context, key, former, request.call);
-  if (query.prev && !written.hidden) await context.yieldAfterWrite(written.prev, request.call);
-  return putResponse(context, request, key, lease, written);
+  if (query.prev) await context.yieldAfterWrite(written.prevKv, request.call);
+  return respondToPut(context, request, key, lease, written);
 }
 
-type PutDone =
-  | { readonly header: ResponseHeader; readonly prev: KeyValue | undefined; readonly hidden?: false }
+type PutOutcome = {
+  readonly header: ResponseHeader;
+  readonly prevKv?: KeyValue | undefined;
   /** The caller may write the key but not read it, so only the previous lease is known. */
-  | {
-      readonly header: ResponseHeader;
-      readonly former: { readonly lease: bigint } | undefined;
-      readonly hidden: true;
-    };
+  readonly hidden?: { readonly former: { readonly lease: bigint } | undefined };
+};
 
 /** Writes unconditionally. Returns the previous entry if the caller may read it; `isAsked` requires that permission. */
 async function putUnconditionally(
@@ -141,16 +138,15 @@ async function putUnconditionally(
   put: PutRequest,
   isAsked: boolean,
   call: CallOptions,
-): Promise<PutDone> {
+): Promise<PutOutcome> {
   try {
-    const { header, prevKv } = await context.api.put(put, call);
-    return { header, prev: prevKv };
+    return await context.api.put(put, call);
   } catch (error) {
     if (isAsked || KvError.from(error).code !== 'PERMISSION_DENIED') throw error;
   }
   const former = await readLeaseLocally(context, put.key, call);
   const { header } = await context.api.put({ ...put, prevKv: false }, call);
-  return { header, former, hidden: true };
+  return { header, hidden: { former } };
 }
 
 export async function deleteKey(
@@ -159,13 +155,7 @@ export async function deleteKey(
   key: Uint8Array,
 ): Promise<Reply> {
   requireKeySize(key, context.limits.keyBytes);
-  requireAllowedParams(request.query, 'the deletion of one key', [
-    'key',
-    'keyB64',
-    'prev',
-    'encoding',
-    'dryRun',
-  ]);
+  requireAllowedParams(request.query, 'the deletion of one key', DELETE_PARAMETERS);
   requireValues(request.query.encoding, request.query.prev === true, PREV);
   const { compare, call } = await toConditions(context, request, key);
   const op: RequestOp = { type: 'deleteRange', deleteRange: { key, prevKv: request.query.prev === true } };
@@ -177,30 +167,23 @@ export async function deleteKey(
   const headers = storeHeaders(context, header);
   if (parsePrefer(request.header('prefer')).minimal) return emptyReply(204, headers);
   await context.yieldAfterWrite(result.prevKvs[0], request.call);
-  const encoding = request.query.encoding ?? 'auto';
-  return json(
-    {
-      deleted: result.deleted,
-      revision: getRevision(header),
-      ...(request.query.prev ? { prev: result.prevKvs.map((kv) => toEntry(kv, encoding)) } : {}),
-    },
-    200,
-    headers,
-  );
+  const prev = request.query.prev && {
+    prev: result.prevKvs.map((kv) => toEntry(kv, request.query.encoding)),
+  };
+  return json({ deleted: result.deleted, revision: getRevision(header), ...prev }, 200, headers);
 }
 
-function keyResponse(
+function respondWithKey(
   context: V1Context,
+  { query, call, hono }: KeyRequest,
   header: ResponseHeader,
   kv: KeyValue,
   asJson: boolean,
-  encoding: Encoding,
-  { call, hono }: KeyRequest,
 ): Reply | Promise<Reply> {
   const headers = keyHeaders(context, header, kv, kv.lease);
   if (asJson) {
     headers.set('etag', jsonEtag(headers.get('etag') as string));
-    const entry = toEntry(kv, encoding);
+    const entry = toEntry(kv, query.encoding);
     if (kv.value.length <= SHORT_BYTES) return json(entry, 200, headers);
     // As a string, the value takes up to two bytes for each of its own.
     return streamedJson(context, hono, entry, 2 * kv.value.length, headers);
@@ -215,9 +198,14 @@ function keyResponse(
 }
 
 /** A caller without read permission does not learn `createRevision` and `version`. */
-type State = Pick<PutResource, 'modRevision' | 'createRevision' | 'version'>;
+type KeyRevisions = Pick<PutResource, 'modRevision' | 'createRevision' | 'version'>;
 
-function keyHeaders(context: V1Context, header: ResponseHeader, kv: State, lease: bigint): ReplyHeaders {
+function keyHeaders(
+  context: V1Context,
+  header: ResponseHeader,
+  kv: KeyRevisions,
+  lease: bigint,
+): ReplyHeaders {
   const headers = storeHeaders(context, header);
   headers.set('etag', keyEtag(context.getEpoch(header), kv.modRevision));
   headers.set('x-mod-revision', String(kv.modRevision));
@@ -227,19 +215,17 @@ function keyHeaders(context: V1Context, header: ResponseHeader, kv: State, lease
   return headers;
 }
 
-function putResponse(
+function respondToPut(
   context: V1Context,
   request: PutKeyRequest,
   key: Uint8Array,
   lease: bigint,
-  written: PutDone,
+  { header, prevKv: prev, hidden }: PutOutcome,
 ): Reply {
-  const { header } = written;
   const revision = getRevision(header);
-  const prev = written.hidden ? undefined : written.prev;
   // The members are assigned, because spreading optional ones costs as much as serializing them all.
   const body = keyName(key) as PutResource;
-  if (!written.hidden) {
+  if (!hidden) {
     body.createRevision = prev?.createRevision ?? revision;
     body.version = (prev?.version ?? 0) + 1;
   }
@@ -247,9 +233,9 @@ function putResponse(
   const headers = keyHeaders(context, header, body, lease);
   if (parsePrefer(request.header('prefer')).minimal) return emptyReply(204, headers);
   if (lease !== 0n) body.lease = idToHex(lease);
-  if (!written.hidden) body.created = prev === undefined;
+  if (!hidden) body.created = prev === undefined;
   body.revision = revision;
-  if (request.query.prev && prev) body.prev = toEntry(prev, request.query.encoding ?? 'auto');
+  if (request.query.prev && prev) body.prev = toEntry(prev, request.query.encoding);
   return json(body, body.created ? 201 : 200, headers);
 }
 
@@ -276,11 +262,8 @@ async function writeIf(
   const result = await context.api.txn({ compare, success: [op], failure }, call);
   const response = result.responses[0] as ResponseOp;
   if (result.succeeded) return { header: result.header, response };
-  throw preconditionFailed(
-    context,
-    response.type === 'range' ? response.range.kvs[0] : undefined,
-    result.header,
-  );
+  const current = response.type === 'range' ? response.range.kvs[0] : undefined;
+  throw preconditionFailed(context, current, result.header);
 }
 
 type Conditions = {
@@ -292,30 +275,30 @@ type Conditions = {
 /** Translates If-Match and If-None-Match into the compares of a transaction. */
 async function toConditions(
   context: V1Context,
-  request: { header(name: string): string | undefined; readonly call: CallOptions },
+  request: PutKeyRequest | DeleteKeyRequest,
   key: Uint8Array,
 ): Promise<Conditions> {
   const { match, none } = readPreconditions(request) ?? {};
   const epoch = namesStore(match) || namesStore(none) ? await context.epoch(request.call) : undefined;
   const call = epoch === undefined ? request.call : { ...request.call, epoch };
   const compare: Compare[] = [];
-  const version = (result: 'equal' | 'greater'): Compare => ({
-    key,
-    target: 'version',
-    result,
-    operand: { kind: 'version', number: 0 },
-  });
-  if (match === '*') compare.push(version('greater'));
+  if (match === '*') compare.push(ifExists(key, true));
   else if (match) {
     const number = await chooseRevision(context, key, matchRevisions(match, epoch), call);
     compare.push(ifModRevision(key, number));
   }
-  if (none === '*') compare.push(version('equal'));
+  if (none === '*') compare.push(ifExists(key, false));
   else if (none) {
     for (const number of matchRevisions(none, epoch, true))
       compare.push({ ...ifModRevision(key, number), result: 'notEqual' });
   }
   return { compare, call };
+}
+
+/** Holds if the key exists, or with false if it does not. */
+export function ifExists(key: Uint8Array, exists: boolean): Compare {
+  const result = exists ? 'greater' : 'equal';
+  return { key, target: 'version', result, operand: { kind: 'version', number: 0 } };
 }
 
 /** A compare takes one revision. If several are acceptable, this picks the key's current one. */
@@ -336,7 +319,7 @@ function notFound(revision: number): KvError {
   return new KvError('KEY_NOT_FOUND', { detail: 'there is no such key', extra: { revision } });
 }
 
-function missing(context: V1Context, request: KeyRequest, header: ResponseHeader): Reply {
+function respondNotFound(context: V1Context, request: KeyRequest, header: ResponseHeader): Reply {
   const reply = problemResponse(notFound(getRevision(header)), about(request.hono));
   setHeaders(reply.headers, storeHeaders(context, header).fields);
   return reply;

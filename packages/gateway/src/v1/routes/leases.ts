@@ -1,6 +1,6 @@
 /** `/v1/leases`. An expired lease is reported as 410, where etcd answers with a TTL of 0 or -1. */
 import { sortInSteps } from '@muster/base';
-import { idToHex, KvError, leaseIdFromHex, parseSeconds } from '@muster/contract';
+import { idToHex, KvError, leaseIdFromHex, type Problem, parseSeconds } from '@muster/contract';
 import { ITEM_BYTES, LEASE_ID_BYTES } from '@muster/etcd';
 import type { CallOptions, ResponseHeader } from '@muster/kv';
 import { badRequest, toProblem } from '../../http/problem-details.ts';
@@ -17,7 +17,6 @@ const RENEWED_AT_ONCE = 50;
 /** A batch of this size costs little more than any request, so it need not wait behind its address's other work. */
 const SMALL_BATCH = 16;
 
-type Problem = ReturnType<typeof toProblem>;
 type Renewal = { readonly id: bigint; readonly ttl: number; readonly problem?: Problem | undefined };
 
 export const LEASE_HANDLERS = {

@@ -20,6 +20,7 @@ import { namedLease, toKeySpan, valueBytes } from '../params/keys.ts';
 import { storeHeaders } from '../responses/json-response.ts';
 import { lazy, lazyMap, streamedJson } from '../responses/streamed-json.ts';
 import type { V1Request } from '../routing/router.ts';
+import { ifExists } from './kv.ts';
 
 const TXN_DEPTH_MAX = 16;
 
@@ -28,7 +29,7 @@ export async function txn(context: V1Context, request: V1Request<'txn'>): Promis
     return { body, asked: yield* toTxn(body, { pointer: '', depth: 1, texts }) };
   });
   const result = await context.api.txn(asked, request.call);
-  const resource = txnResult(result, request.query.encoding ?? 'auto', body);
+  const resource = toTxnResult(result, request.query.encoding ?? 'auto', body);
   const headers = storeHeaders(context, result.header);
   return streamedJson(context, request.hono, resource, txnBytes(result), headers);
 }
@@ -41,7 +42,7 @@ export async function batch(context: V1Context, request: V1Request<'batch'>): Pr
   const encoding = request.query.encoding ?? 'auto';
   const body: BatchResultResource = {
     revision: getRevision(result.header),
-    results: result.responses.map((response, i) => opResult(response, encoding, ops[i], result.revision)),
+    results: result.responses.map((response, i) => toOpResult(response, encoding, ops[i], result.revision)),
   };
   const headers = storeHeaders(context, result.header);
   return streamedJson(context, request.hono, body, txnBytes(result), headers);
@@ -95,17 +96,10 @@ function toCompare(compare: TxnCompareResource): Compare {
     const id = leaseIdFromHex(compare.lease) as bigint;
     return { ...span, result, target: 'lease', operand: { kind: 'lease', id } };
   }
-  if (compare.exists !== undefined) {
-    const exists = compare.exists === (result !== 'notEqual');
-    const operand = { kind: 'version', number: 0 } as const;
-    return { ...span, result: exists ? 'greater' : 'equal', target: 'version', operand };
-  }
-  return {
-    ...span,
-    result,
-    target: 'value',
-    operand: { kind: 'value', bytes: valueBytes(compare) as Uint8Array },
-  };
+  if (compare.exists !== undefined)
+    return { ...span, ...ifExists(span.key, compare.exists === (result !== 'notEqual')) };
+  const bytes = valueBytes(compare) as Uint8Array;
+  return { ...span, result, target: 'value', operand: { kind: 'value', bytes } };
 }
 
 function toOp(op: TxnOpResource, position: BodyPosition): RequestOp {
@@ -134,13 +128,11 @@ function toOp(op: TxnOpResource, position: BodyPosition): RequestOp {
     return { type: 'range', range };
   }
   const doomed = op.delete as NonNullable<TxnOpResource['delete']>;
-  return {
-    type: 'deleteRange',
-    deleteRange: { ...toKeySpan(doomed), ...(doomed.prev ? { prevKv: true } : {}) },
-  };
+  const deleteRange = { ...toKeySpan(doomed), ...(doomed.prev ? { prevKv: true } : {}) };
+  return { type: 'deleteRange', deleteRange };
 }
 
-function txnResult(
+function toTxnResult(
   result: TxnResult,
   encoding: Encoding,
   request: TxnRequestResource | undefined,
@@ -151,13 +143,13 @@ function txnResult(
   return {
     succeeded: result.succeeded,
     revision,
-    results: result.responses.map((response, i) => opResult(response, encoding, ops?.[i], revision)),
+    results: result.responses.map((response, i) => toOpResult(response, encoding, ops?.[i], revision)),
   };
 }
 
 const previous = (kv: KeyValue, encoding: Encoding) => lazy(() => toEntry(kv, encoding));
 
-function opResult(
+function toOpResult(
   response: ResponseOp,
   encoding: Encoding,
   op: TxnOpResource | undefined,
@@ -177,6 +169,6 @@ function opResult(
       return { delete: { deleted, ...(prevKvs.length > 0 && { prev }) } };
     }
     case 'txn':
-      return { txn: txnResult(response.txn, encoding, op?.txn, revision) };
+      return { txn: toTxnResult(response.txn, encoding, op?.txn, revision) };
   }
 }

@@ -188,84 +188,81 @@ type Handler<Op extends OperationId> = (context: V1Context, request: V1Request<O
 /** Every operation of the document must have a handler. */
 export type Handlers = { readonly [Op in OperationId]: Handler<Op> };
 
-export class V1Router {
-  /** A request matches at most one handler, which spares it hono's chain of middleware. */
-  readonly app = new Hono({ getPath, router: new PathRouter() });
-  readonly #context: V1Context;
-  readonly #document: OpenApiDocument;
-  readonly #paths = new PathRouter<string>();
-
-  constructor(context: V1Context, document: OpenApiDocument, handlers: Handlers) {
-    this.#context = context;
-    this.#document = document;
-    for (const id of Object.keys(handlers) as OperationId[]) this.#add(id, handlers);
-    this.app.notFound((c) => respond(c, this.#unmatched(c)));
-    // The gateway logs internal errors, whereas hono would print them.
-    this.app.onError((error) => Promise.reject(error));
+/** A request matches at most one handler, which spares it hono's chain of middleware. */
+export function createRouter(context: V1Context, document: OpenApiDocument, handlers: Handlers): Hono {
+  const app = new Hono({ getPath, router: new PathRouter() });
+  const paths = new PathRouter<string>();
+  for (const id of Object.keys(handlers) as OperationId[]) {
+    const operation = document.operations.get(id) as Operation;
+    const { method, path } = operation;
+    const validator = new OperationValidator(operation, document);
+    paths.add('ALL', honoPath(path), path);
+    app.on(
+      method.toUpperCase(),
+      honoPath(path),
+      serveOperation(context, validator, handlers[id] as Handler<OperationId>),
+    );
   }
+  app.notFound((c) => respond(c, refuseUnmatched(c, document, paths)));
+  // The gateway logs internal errors, whereas hono would print them.
+  return app.onError((error) => Promise.reject(error));
+}
 
-  #add<Op extends OperationId>(id: Op, handlers: Handlers): void {
-    const handler: Handler<Op> = handlers[id];
-    const operation = this.#document.operations.get(id) as Operation;
-    const validator = new OperationValidator(operation, this.#document);
-    const { method, path, parameters } = operation;
-    this.#paths.add('ALL', honoPath(path), path);
-    const route = `${method.toUpperCase()} ${path}`;
-    const unsupported = unsupportedPreconditions(operation);
-    const variesByNamespace = method === 'get' && parameters.some(({ name }) => name === 'X-Namespace');
-    this.app.on(method.toUpperCase(), honoPath(path), async (c) => {
-      let request: V1Request<Op> | undefined;
-      let reply: Reply;
-      try {
-        refusePreconditions(c.req, route, unsupported);
-        request = new V1Request<Op>(c, this.#context, validator);
-        if (request.call.epoch !== undefined) await this.#requireEpoch(request.call.epoch, request.call);
-        reply = await handler(this.#context, request);
-        if (variesByNamespace) varyBy(reply.headers, 'X-Namespace');
-      } catch (error) {
-        reply = this.#failed(c, error);
-      } finally {
-        request?.over();
-      }
-      return respond(c, reply);
-    });
-  }
-
-  /** Answers 405 with `Allow` on the document's paths, and 404 elsewhere. */
-  #unmatched(c: Context): Reply {
-    const [matches] = this.#paths.match('ALL', c.req.path);
-    const path = matches[0]?.[0];
-    if (path === undefined) {
-      const detail = `there is nothing at ${c.req.path}; see /openapi.json`;
-      return problemResponse(new KvError('NOT_FOUND', { detail }), about(c));
+function serveOperation(context: V1Context, validator: OperationValidator, handler: Handler<OperationId>) {
+  const { method, path, parameters } = validator.operation;
+  const route = `${method.toUpperCase()} ${path}`;
+  const unsupported = unsupportedPreconditions(validator.operation);
+  const variesByNamespace = method === 'get' && parameters.some(({ name }) => name === 'X-Namespace');
+  return async (c: Context): Promise<Response> => {
+    let request: V1Request<OperationId> | undefined;
+    let reply: Reply;
+    try {
+      refusePreconditions(c.req, route, unsupported);
+      request = new V1Request(c, context, validator);
+      if (request.call.epoch !== undefined) await requireEpoch(context, request.call);
+      reply = await handler(context, request);
+      if (variesByNamespace) varyBy(reply.headers, 'X-Namespace');
+    } catch (error) {
+      reply = reportFailure(context, c, error);
+    } finally {
+      request?.over();
     }
-    const allow = this.#document.listMethods(path);
-    const detail = `${c.req.method} is not allowed on ${path}: use ${allow.join(', ')}`;
-    return problemResponse(new KvError('METHOD_NOT_ALLOWED', { detail }), about(c), {
-      allow: [...allow, ...(allow.includes('GET') ? ['HEAD'] : [])].join(', '),
-    });
-  }
+    return respond(c, reply);
+  };
+}
 
-  /** etcd knows no epochs, so the gateway checks. A Muster store checks again, in case it is replaced meanwhile. */
-  async #requireEpoch(asked: string, call: CallOptions): Promise<void> {
-    const epoch = await this.#context.epoch(call);
-    if (asked === epoch) return;
-    throw new KvError('FOREIGN_EPOCH', { detail: `X-Store-Epoch: ${asked} given, this store is ${epoch}` });
+/** Answers 405 with `Allow` on the document's paths, and 404 elsewhere. */
+function refuseUnmatched(c: Context, document: OpenApiDocument, paths: PathRouter<string>): Reply {
+  const [matches] = paths.match('ALL', c.req.path);
+  const path = matches[0]?.[0];
+  if (path === undefined) {
+    const detail = `there is nothing at ${c.req.path}; see /openapi.json`;
+    return problemResponse(new KvError('NOT_FOUND', { detail }), about(c));
   }
+  const allow = document.listMethods(path);
+  const detail = `${c.req.method} is not allowed on ${path}: use ${allow.join(', ')}`;
+  return problemResponse(new KvError('METHOD_NOT_ALLOWED', { detail }), about(c), {
+    allow: [...allow, ...(allow.includes('GET') ? ['HEAD'] : [])].join(', '),
+  });
+}
 
-  #failed(c: Context, thrown: unknown): Reply {
-    const error = withSchemeAdvice(withAdvice(KvError.from(thrown)), c.req.header('authorization'));
-    // The cached epoch may be stale, so the next request fetches it.
-    if (error.code === 'FOREIGN_EPOCH') this.#context.forgetEpoch();
-    if (error.isFault) {
-      this.#context.log.warn(
-        { err: error.cause ?? error, path: c.req.path, method: c.req.method },
-        'request failed',
-      );
-    }
-    const { etag } = (error.extra?.current as { etag?: string } | null | undefined) ?? {};
-    return problemResponse(error, about(c), etag === undefined ? {} : { etag });
-  }
+/** etcd knows no epochs, so the gateway checks. A Muster store checks again, in case it is replaced meanwhile. */
+async function requireEpoch(context: V1Context, call: CallOptions): Promise<void> {
+  const epoch = await context.epoch(call);
+  if (call.epoch === epoch) return;
+  throw new KvError('FOREIGN_EPOCH', {
+    detail: `X-Store-Epoch: ${call.epoch} given, this store is ${epoch}`,
+  });
+}
+
+function reportFailure(context: V1Context, c: Context, thrown: unknown): Reply {
+  const error = withSchemeAdvice(withAdvice(KvError.from(thrown)), c.req.header('authorization'));
+  // The cached epoch may be stale, so the next request fetches it.
+  if (error.code === 'FOREIGN_EPOCH') context.forgetEpoch();
+  if (error.isFault)
+    context.log.warn({ err: error.cause ?? error, path: c.req.path, method: c.req.method }, 'request failed');
+  const { etag } = (error.extra?.current as { etag?: string } | null | undefined) ?? {};
+  return problemResponse(error, about(c), etag === undefined ? {} : { etag });
 }
 
 const getEnv = (c: Context): Partial<V1Env> => c.env ?? {};
