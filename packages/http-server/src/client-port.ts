@@ -109,7 +109,7 @@ export class ClientPort {
   static async open(options: ListenOptions): Promise<ClientPort> {
     const port = new ClientPort(options);
     try {
-      for (const urls of byAddress(options.urls)) await port.#listen(urls);
+      for (const urls of groupByAddress(options.urls)) await port.#listen(urls);
     } catch (error) {
       port.destroy();
       throw error;
@@ -171,20 +171,16 @@ export class ClientPort {
     return async () => {
       for (const [server, at] of bound) {
         assert(at !== null, 'a port is suspended while it listens');
-        await bind(
-          server,
-          typeof at === 'string' ? { path: at } : { host: at.address, port: at.port },
-          reusePort,
-        );
+        const address = typeof at === 'string' ? { path: at } : { host: at.address, port: at.port };
+        await bind(server, address, reusePort);
       }
     };
   }
 
   /** Binds URLs of one address: with TLS, without, or both. */
   async #listen(urls: readonly string[]): Promise<void> {
-    const secure = urls.some(wantsTls) ? this.#answering(this.#tlsServer()) : undefined;
-    const server =
-      secure !== undefined && urls.every(wantsTls) ? secure : this.#answering(this.#plainServer(secure));
+    const secure = urls.some(wantsTls) ? this.#createTlsServer() : undefined;
+    const server = secure !== undefined && urls.every(wantsTls) ? secure : this.#createPlainServer(secure);
     if (secure !== undefined && secure !== server) {
       this.#behind.push(secure);
       // This event makes Node track the server's connections and enforce its timeouts.
@@ -194,7 +190,7 @@ export class ClientPort {
     this.#servers.push(server);
   }
 
-  #answering(server: Server): Server {
+  #addListeners(server: Server): Server {
     const { http, connectionLimiter } = this.#options;
     const inputs = this.#inputs;
     server.on('request', (req, res) => {
@@ -249,9 +245,9 @@ export class ClientPort {
   }
 
   /** Dispatches each connection by its first bytes. TLS connections go to `secure`, if it is given. */
-  #plainServer(secure: Server | undefined): Server {
+  #createPlainServer(secure: Server | undefined): Server {
     const server = createHttpServer(this.#httpOptions());
-    const serveHttp1 = this.#http1(takeListener(server, 'connection'));
+    const serveHttp1 = this.#createHttp1Reader(takeListener(server, 'connection'));
     server.on('connection', (socket: Socket) => {
       if (!this.#admit(socket)) return;
       this.#undecided.add(socket);
@@ -267,11 +263,11 @@ export class ClientPort {
         else refuseBadRequest({ code: 'ERR_HTTP_REQUEST_TIMEOUT' }, socket);
       });
     });
-    return server;
+    return this.#addListeners(server);
   }
 
   /** Dispatches each connection by ALPN. A client without ALPN gets HTTP/1.1. */
-  #tlsServer(): Server {
+  #createTlsServer(): Server {
     const { tls, limits } = this.#options;
     assert(tls !== undefined, 'a URL with TLS has an identity');
     const server = createHttpsServer({
@@ -280,17 +276,17 @@ export class ClientPort {
       ALPNProtocols: this.#options.http1Only ? ['http/1.1'] : ['h2', 'http/1.1'],
       handshakeTimeout: limits.headersTimeoutMs,
     });
-    const serveHttp1 = this.#http1(takeListener(server, 'secureConnection'));
+    const serveHttp1 = this.#createHttp1Reader(takeListener(server, 'secureConnection'));
     const serve = (socket: TLSSocket): void => {
       if (socket.alpnProtocol === 'h2') this.#serveHttp2(socket);
       else this.#inputs.serve(socket, serveHttp1);
     };
     acceptTls(server, tls, serve, { admit: (socket) => this.#admit(socket), budget: this.#budget });
-    return server;
+    return this.#addListeners(server);
   }
 
   /** Returns the reader of HTTP/1.1 connections, which tries the fast path before `parse`. */
-  #http1(parse: (socket: Socket) => void): (socket: Socket) => void {
+  #createHttp1Reader(parse: (socket: Socket) => void): (socket: Socket) => void {
     const { http, limits, connectionLimiter } = this.#options;
     const passOn = (socket: Socket): void => {
       parse(socket);
@@ -351,14 +347,10 @@ export class ClientPort {
 
   #admit(socket: Socket): boolean {
     if (this.#sockets.has(socket)) return true;
-    if (this.#closing) {
-      socket.destroy();
-      return false;
-    }
     // The socket has no other error listener between two owners or after a refusal, and an unhandled error ends the
     // process.
     socket.on('error', () => {});
-    if (!this.#options.connectionLimiter.admit(socket)) {
+    if (this.#closing || !this.#options.connectionLimiter.admit(socket)) {
       socket.destroy();
       return false;
     }
@@ -372,7 +364,7 @@ export class ClientPort {
 const wantsTls = (url: string): boolean => url.startsWith('https:') || url.startsWith('unixs:');
 
 /** URLs that name one address with both schemes are served by one port, as in etcd. */
-function byAddress(urls: readonly string[]): readonly (readonly string[])[] {
+function groupByAddress(urls: readonly string[]): readonly (readonly string[])[] {
   const groups = new Map<string, string[]>();
   for (const url of urls) {
     const address = bindAddress(url);

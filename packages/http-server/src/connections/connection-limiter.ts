@@ -120,19 +120,10 @@ export class ConnectionLimiter {
       this.#refusals?.add('connections', `idle connections were closed to make room: ${REMEDY}`, fields);
       return true;
     }
-    if (free > 0) {
-      this.#refusals?.add(
-        'address',
-        `a connection was refused, its address holds its share of the connections: ${REMEDY}`,
-        fields,
-      );
-    } else {
-      this.#refusals?.add(
-        'connections',
-        `a connection was refused, the connection limit is reached: ${REMEDY}`,
-        fields,
-      );
-    }
+    const why =
+      free > 0 ? 'its address holds its share of the connections' : 'the connection limit is reached';
+    const text = `a connection was refused, ${why}: ${REMEDY}`;
+    this.#refusals?.add(free > 0 ? 'address' : 'connections', text, fields);
     return false;
   }
 

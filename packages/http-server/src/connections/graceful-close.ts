@@ -1,6 +1,5 @@
 import { Server } from 'node:net';
 import { setImmediate as nextIteration } from 'node:timers/promises';
-import { deferred } from '@muster/base';
 
 /** The least time that idle connections stay open after the server has stopped listening. */
 const LINGER_MS = 200;
@@ -25,12 +24,8 @@ export async function closeServers(
   sweep: () => void,
   lingerMs = 0,
 ): Promise<void> {
-  const closed = servers.map((server) => {
-    const done = deferred<void>();
-    // The HTTP server's own `close` would close idle connections at once.
-    Server.prototype.close.call(server, () => done.resolve());
-    return done.promise;
-  });
+  // The HTTP server's own `close` would close idle connections at once.
+  const closed = servers.map((server) => new Promise((done) => Server.prototype.close.call(server, done)));
   // Timers run before I/O. Wait for the next read, so that a request that has just arrived is served.
   const sweepSoon = () => setImmediate(sweep);
   let sweeping: NodeJS.Timeout | undefined;

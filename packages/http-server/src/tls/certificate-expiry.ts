@@ -22,10 +22,7 @@ type LoadedCertificate = Omit<CertificateFile, 'bytes'> & { readonly certificate
 
 type Dated = ListDates & { readonly file: string; readonly kind: keyof typeof WHAT };
 
-type Watched = Dated & {
-  said: State;
-  saidMs: number;
-};
+type WatchedDates = Dated & { said: State; saidMs: number };
 
 const WHAT = {
   own: 'our certificate',
@@ -40,7 +37,7 @@ const REMEDY = {
 } as const;
 
 export class ExpiryMonitor {
-  readonly #watched: readonly Watched[];
+  readonly #watched: readonly WatchedDates[];
   readonly #name: string;
   readonly #log: Log;
 
@@ -50,11 +47,8 @@ export class ExpiryMonitor {
     const all = files.flatMap(parseCertificates);
     const own = all.filter(({ kind }) => kind === 'own');
     const authorities = all.filter(({ kind }) => kind === 'authority');
-    this.#watched = [...[...own, ...thatMatter(authorities, own)].map(readDates), ...lists].map((dated) => ({
-      ...dated,
-      said: 'valid',
-      saidMs: -Infinity,
-    }));
+    const dates = [...[...own, ...selectSigners(authorities, own)].map(readDates), ...lists];
+    this.#watched = dates.map((dated) => ({ ...dated, said: 'valid', saidMs: -Infinity }));
   }
 
   /** Logs new problems at once and repeats lasting ones daily. It is cheap enough to call on new connections. */
@@ -94,17 +88,10 @@ function getState({ fromMs: from, toMs: to }: Dated, nowMs: number): State {
   return to - nowMs < Math.min(SOON_MS, SOON_SHARE * (to - from)) ? 'expires soon' : 'valid';
 }
 
+/** Skips an unreadable certificate in a bundle, as OpenSSL does. */
 function parseCertificates({ file, kind, bytes }: CertificateFile): LoadedCertificate[] {
   const found = bytes.toString('latin1').match(PEM) ?? [];
-  return found.flatMap((pem) => {
-    const certificate = parsed(pem);
-    return certificate === undefined ? [] : [{ file, kind, certificate }];
-  });
-}
-
-/** Skips an unreadable certificate in a bundle, as OpenSSL does. */
-function parsed(pem: string): X509Certificate | undefined {
-  return orElse(() => new X509Certificate(pem), undefined);
+  return found.flatMap((pem) => orElse(() => [{ file, kind, certificate: new X509Certificate(pem) }], []));
 }
 
 const PEM = /-----BEGIN CERTIFICATE-----[\s\S]*?-----END CERTIFICATE-----/g;
@@ -113,10 +100,7 @@ const PEM = /-----BEGIN CERTIFICATE-----[\s\S]*?-----END CERTIFICATE-----/g;
  * A bundle may contain old or unrelated authorities. This selects those that signed our certificates, or else the one
  * that expires last.
  */
-function thatMatter(
-  authorities: readonly LoadedCertificate[],
-  own: readonly LoadedCertificate[],
-): readonly LoadedCertificate[] {
+function selectSigners(authorities: LoadedCertificate[], own: LoadedCertificate[]): LoadedCertificate[] {
   const signers = authorities.filter((a) => own.some((o) => o.certificate.checkIssued(a.certificate)));
   const end = ({ certificate }: LoadedCertificate): number => Date.parse(certificate.validTo);
   return signers.length > 0 ? signers : authorities.toSorted((a, b) => end(b) - end(a)).slice(0, 1);

@@ -3,16 +3,17 @@
 import { constants, X509Certificate } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import {
+  type ConnectionOptions,
   createSecureContext,
   type PeerCertificate,
   type SecureContext,
   type SecureContextOptions,
   type SecureVersion,
   type TLSSocket,
+  type TlsOptions,
 } from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
-import type { Log } from '@muster/base';
-import { LogThrottle } from '@muster/base';
+import { type Log, LogThrottle, orElse } from '@muster/base';
 import { StartRefused } from '../process/start-refused.ts';
 import { AddressCheck } from './address-check.ts';
 import { tlsReason } from './alerts.ts';
@@ -71,7 +72,7 @@ type Contents = { readonly [Role in keyof TlsFiles]?: Buffer };
 const GROUPS = [['crl'], ['ca'], ['cert', 'key'], ['clientCert', 'clientKey']] as const;
 
 /** The server and client contexts, built from the same contents. */
-type Loaded = {
+type SecureContexts = {
   readonly contents: Contents;
   readonly server: SecureContextOptions;
   readonly client: SecureContext;
@@ -95,7 +96,7 @@ export class TlsIdentity {
   readonly #name: string;
   readonly #files: TlsFiles;
   readonly #log: Log;
-  #loaded: Loaded;
+  #loaded: SecureContexts;
   #edition = 0;
   #lookedMs = -Infinity;
   /** The fingerprint of the files that were tried last, so that a failure is logged once. */
@@ -120,10 +121,7 @@ export class TlsIdentity {
   }
 
   /** Options for `tls.createServer`. `admits` verifies clients after the handshake, when it can log who they are. */
-  get serverOptions(): SecureContextOptions & {
-    readonly requestCert: boolean;
-    readonly rejectUnauthorized: false;
-  } {
+  get serverOptions(): TlsOptions {
     const { requireCertificate } = this.policy;
     return { ...this.#loaded.server, requestCert: requireCertificate, rejectUnauthorized: false };
   }
@@ -137,12 +135,7 @@ export class TlsIdentity {
   }
 
   /** Options for `tls.connect`, without the address. */
-  get clientOptions(): {
-    readonly secureContext: SecureContext;
-    readonly rejectUnauthorized: boolean;
-    readonly minVersion: SecureVersion;
-    readonly checkServerIdentity: typeof checkHost;
-  } {
+  get clientOptions(): ConnectionOptions {
     this.refresh();
     return {
       secureContext: this.#loaded.client,
@@ -296,15 +289,16 @@ export class TlsIdentity {
     return Object.fromEntries(named.map((role) => [role, read(this.#files[role] as string)]));
   }
 
-  #load(contents: Contents): Loaded {
+  #load(contents: Contents): SecureContexts {
     const { cert, key, clientCert, clientKey, ca, crl } = contents;
     const { requireCertificate, cipherSuites, minVersion, maxVersion } = this.policy;
     const certificates = (['ca', 'cert', 'clientCert'] as const).flatMap((role): CertificateFile[] => {
       const [file, bytes] = [this.#files[role], contents[role]];
       return file && bytes ? [{ file, kind: role === 'ca' ? 'authority' : 'own', bytes }] : [];
     });
-    const trusted = ca && checkedAuthorities(this.#files.ca ?? '', ca);
-    const lists = crl === undefined ? [] : revocationLists(this.#files.crl ?? '', crl);
+    const { ca: caFile = '', crl: crlFile = '' } = this.#files;
+    const trusted = ca && checkAuthorities(caFile, ca);
+    const lists = crl === undefined ? [] : revocationLists(crlFile, crl);
     const common: SecureContextOptions = {
       minVersion,
       ...(maxVersion === undefined ? {} : { maxVersion }),
@@ -329,19 +323,9 @@ export class TlsIdentity {
         (pem) => new X509Certificate(`${pem}\n`),
       );
       const revocations = new Revocations(lists);
-      const dated = revocations.lists.map((list) => ({
-        ...list,
-        file: this.#files.crl ?? '',
-        kind: 'list' as const,
-      }));
-      return {
-        contents,
-        server,
-        client,
-        authorities,
-        revocations,
-        validity: new ExpiryMonitor(certificates, dated, this.#name, this.#log),
-      };
+      const dated = revocations.lists.map((list) => ({ ...list, file: crlFile, kind: 'list' as const }));
+      const validity = new ExpiryMonitor(certificates, dated, this.#name, this.#log);
+      return { contents, server, client, authorities, revocations, validity };
     } catch (error) {
       const files = Object.values(this.#files).join(', ');
       throw new StartRefused(`${files}: ${tlsReason(error as Error)}`);
@@ -350,7 +334,7 @@ export class TlsIdentity {
 }
 
 /** Node accepts any text as a list of authorities, and then trusts only the certificates that it could read. */
-function checkedAuthorities(file: string, bytes: Buffer): Buffer {
+function checkAuthorities(file: string, bytes: Buffer): Buffer {
   const count = (pattern: RegExp): number => bytes.toString('latin1').match(pattern)?.length ?? 0;
   const ends = count(/-----END [A-Z0-9 ]*CERTIFICATE-----/g);
   if (ends > 0 && ends === count(/-----BEGIN [A-Z0-9 ]*CERTIFICATE-----/g)) return bytes;
@@ -425,17 +409,14 @@ function describeRemote(socket: Remote): Readonly<Record<string, unknown>> {
 
 /** Changes whenever a file does. It follows symbolic links, because Kubernetes renews a secret by replacing one. */
 function fingerprint(files: TlsFiles): string {
+  const describe = (file: string): string => {
+    const stat = statSync(file, { bigint: true });
+    // Tools that copy a file can preserve its mtime, but not its ctime.
+    return `${stat.ino}/${stat.mtimeNs}/${stat.ctimeNs}/${stat.size}`;
+  };
+  // Reading the file reports the reason for a failure.
   return Object.values(files)
-    .map((file) => {
-      try {
-        const stat = statSync(file, { bigint: true });
-        // Tools that copy a file can preserve its mtime, but not its ctime.
-        return `${stat.ino}/${stat.mtimeNs}/${stat.ctimeNs}/${stat.size}`;
-      } catch {
-        // Reading the file reports the reason.
-        return 'none';
-      }
-    })
+    .map((file) => orElse(() => describe(file), 'none'))
     .join(' ');
 }
 

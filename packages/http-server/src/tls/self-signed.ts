@@ -1,7 +1,7 @@
 /** Certificates for `--auto-tls`: X.509 version 3 in DER (RFC 5280), signed with their own key (ECDSA, P-256). */
 import { generateKeyPairSync, randomBytes, sign } from 'node:crypto';
 import { isIP } from 'node:net';
-import { assert, concatBytes } from '@muster/base';
+import { assert, concatBytes, utf8 } from '@muster/base';
 import { encodePem } from './pem.ts';
 
 type SelfSigned = {
@@ -50,7 +50,7 @@ export function selfSigned(hosts: readonly string[], years: number, nowMs: numbe
   const algorithm = der(TAG.sequence, oid(OID.ecdsaWithSha256));
   const name = der(
     TAG.sequence,
-    der(TAG.set, der(TAG.sequence, oid(OID.organization), der(TAG.utf8, ascii('muster')))),
+    der(TAG.set, der(TAG.sequence, oid(OID.organization), der(TAG.utf8, utf8('muster')))),
   );
   const serial = randomBytes(16);
   // DER requires a positive serial number without a leading zero byte.
@@ -74,7 +74,7 @@ export function selfSigned(hosts: readonly string[], years: number, nowMs: numbe
 
 function extensions(hosts: readonly string[]): Uint8Array[] {
   const names = hosts.map((host) =>
-    isIP(host) === 0 ? der(TAG.dnsName, ascii(host)) : der(TAG.ipAddress, addressBytes(host)),
+    isIP(host) === 0 ? der(TAG.dnsName, utf8(host)) : der(TAG.ipAddress, addressBytes(host)),
   );
   // Bit 0, digitalSignature; the last seven bits are not used.
   const usage = der(TAG.bits, Uint8Array.of(7, 0x80));
@@ -115,8 +115,8 @@ function oid([first = 0, second = 0, ...rest]: readonly number[]): Uint8Array {
 function time(ms: number): Uint8Array {
   const digits = `${new Date(ms).toISOString().slice(0, 19).replace(/[-:T]/g, '')}Z`;
   return Number(digits.slice(0, 4)) < GENERALIZED_FROM_YEAR
-    ? der(TAG.utcTime, ascii(digits.slice(2)))
-    : der(TAG.generalizedTime, ascii(digits));
+    ? der(TAG.utcTime, utf8(digits.slice(2)))
+    : der(TAG.generalizedTime, utf8(digits));
 }
 
 /** The 4 or 16 bytes of an IP address. */
@@ -128,8 +128,4 @@ function addressBytes(ip: string): Uint8Array {
   const [before, after] = [groups(head), groups(tail ?? '')];
   const all = [...before, ...Array<string>(8 - before.length - after.length).fill('0'), ...after];
   return Uint8Array.from(all.flatMap((group) => [parseInt(group, 16) >> 8, parseInt(group, 16) & 0xff]));
-}
-
-function ascii(text: string): Uint8Array {
-  return new TextEncoder().encode(text);
 }
