@@ -30,7 +30,7 @@ function listFeatures({ initialCorruptCheck, compactHashCheckMs }: Config): Metr
 export function addMemberMetrics({ config, runtime }: Startup, data: MemberData, opened: OpenMember): void {
   const { metrics, clock } = runtime;
   const { member, api } = opened;
-  metrics.addSource({ sample: () => sample(config, data, opened) });
+  metrics.addSource(() => sample(config, data, opened));
   const keys = new KeyTotal(api, clock);
   metrics.addGauge('etcd_debugging_mvcc_keys_total', 'Keys in the store.', () => keys.read());
   metrics.identify({
@@ -53,7 +53,7 @@ function sample(
   { quotaBytes }: Config,
   { parts, logBytes }: MemberData,
   { member, transport }: OpenMember,
-): ReturnType<MetricsSource['sample']> {
+): ReturnType<MetricsSource> {
   const { counters } = member;
   const size = member.engine.size();
   const peers = transport.peerStats();

@@ -24,6 +24,8 @@ const CLIENT_VERSION = /^\d{1,4}\.\d{1,4}$/;
 
 type Labels = Record<(typeof LABELS)[number], string>;
 
+export type LabelledValues = [labels: Record<string, string>, value: number][];
+
 /** Every call updates these plain numbers. They become labelled metrics only when scraped. */
 class MethodCount {
   readonly labels: Labels;
@@ -86,12 +88,7 @@ export class GrpcMetrics {
   }
 
   /** `read` is called at each scrape, and returns the total for each set of labels. */
-  addCounter(
-    name: string,
-    help: string,
-    labelNames: readonly string[],
-    read: () => [Record<string, string>, number][],
-  ): void {
+  addCounter(name: string, help: string, labelNames: readonly string[], read: () => LabelledValues): void {
     new Counter({
       name,
       help,

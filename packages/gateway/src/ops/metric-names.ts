@@ -63,62 +63,36 @@ export const SAMPLED = {
 
 export type SampledName = keyof typeof SAMPLED;
 
-export type HistogramSpec = {
-  readonly help: string;
-  readonly buckets: readonly number[];
-  readonly labels?: readonly string[];
-};
-
-const doubling = (first: number, count: number): number[] =>
-  Array.from({ length: count }, (_, i) => first * 2 ** i);
+/** Each of the `count` buckets is twice as large as the one before. */
+function histogram(help: string, first: number, count: number, labelNames: readonly string[] = []) {
+  return { help, labelNames, buckets: Array.from({ length: count }, (_, i) => first * 2 ** i) };
+}
 
 /** These values are recorded one by one with `Metrics.observe`. */
 export const HISTOGRAMS = {
-  etcd_disk_wal_fsync_duration_seconds: {
-    help: 'Durations of syncs of the write-ahead log.',
-    buckets: doubling(0.001, 14),
-  },
-  etcd_disk_backend_commit_duration_seconds: {
-    help: 'Durations of commits of the storage backend.',
-    buckets: doubling(0.001, 14),
-  },
-  etcd_disk_backend_snapshot_duration_seconds: {
-    help: 'Durations of writing a snapshot.',
-    buckets: doubling(0.01, 17),
-  },
-  etcd_disk_backend_defrag_duration_seconds: {
-    help: 'Durations of defragmentations.',
-    buckets: doubling(0.1, 13),
-  },
-  etcd_mvcc_hash_duration_seconds: {
-    help: 'Durations of hashing the whole store.',
-    buckets: doubling(0.01, 15),
-  },
-  etcd_mvcc_hash_rev_duration_seconds: {
-    help: 'Durations of hashing a revision.',
-    buckets: doubling(0.01, 15),
-  },
-  etcd_network_peer_round_trip_time_seconds: {
-    help: 'Round trips to peers.',
-    labels: ['To'],
-    buckets: doubling(0.0001, 16),
-  },
-  etcd_debugging_lease_ttl_total: {
-    help: 'TTLs of granted leases, in seconds.',
-    buckets: doubling(1, 24),
-  },
-  etcd_debugging_mvcc_db_compaction_total_duration_milliseconds: {
-    help: 'Durations of compactions, in milliseconds.',
-    buckets: doubling(100, 14),
-  },
-  etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds: {
-    help: 'Durations of the pauses of compactions, in milliseconds.',
-    buckets: doubling(1, 12),
-  },
-  etcd_snap_fsync_duration_seconds: {
-    help: 'Durations of syncs of snapshots.',
-    buckets: doubling(0.001, 14),
-  },
-} as const satisfies Record<string, HistogramSpec>;
+  etcd_disk_wal_fsync_duration_seconds: histogram('Durations of syncs of the write-ahead log.', 0.001, 14),
+  etcd_disk_backend_commit_duration_seconds: histogram(
+    'Durations of commits of the storage backend.',
+    0.001,
+    14,
+  ),
+  etcd_disk_backend_snapshot_duration_seconds: histogram('Durations of writing a snapshot.', 0.01, 17),
+  etcd_disk_backend_defrag_duration_seconds: histogram('Durations of defragmentations.', 0.1, 13),
+  etcd_mvcc_hash_duration_seconds: histogram('Durations of hashing the whole store.', 0.01, 15),
+  etcd_mvcc_hash_rev_duration_seconds: histogram('Durations of hashing a revision.', 0.01, 15),
+  etcd_network_peer_round_trip_time_seconds: histogram('Round trips to peers.', 0.0001, 16, ['To']),
+  etcd_debugging_lease_ttl_total: histogram('TTLs of granted leases, in seconds.', 1, 24),
+  etcd_debugging_mvcc_db_compaction_total_duration_milliseconds: histogram(
+    'Durations of compactions, in milliseconds.',
+    100,
+    14,
+  ),
+  etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds: histogram(
+    'Durations of the pauses of compactions, in milliseconds.',
+    1,
+    12,
+  ),
+  etcd_snap_fsync_duration_seconds: histogram('Durations of syncs of snapshots.', 0.001, 14),
+};
 
 export type HistogramName = keyof typeof HISTOGRAMS;

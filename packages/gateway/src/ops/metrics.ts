@@ -3,20 +3,14 @@ import { limiterStats, type RefusalReason } from '@muster/admission';
 import type { Clock } from '@muster/base';
 import { type GrpcMethod, METHODS } from '@muster/etcd';
 import { Counter, collectDefaultMetrics, Gauge, Histogram, type Metric, Registry } from 'prom-client';
-import { GrpcMetrics } from './grpc-metrics.ts';
-import {
-  HISTOGRAMS,
-  type HistogramName,
-  type HistogramSpec,
-  SAMPLED,
-  type SampledName,
-} from './metric-names.ts';
+import { GrpcMetrics, type LabelledValues } from './grpc-metrics.ts';
+import { HISTOGRAMS, type HistogramName, SAMPLED, type SampledName } from './metric-names.ts';
 
-/** A part of the server that is asked for its values at each scrape. */
-export interface MetricsSource {
-  /** Returns current values, and totals for counters. An omitted name keeps another source's value, or 0. */
-  sample(): Partial<Readonly<Record<SampledName, number>>>;
-}
+/**
+ * A part of the server that is asked for its values at each scrape. It returns current values, and totals for counters.
+ * An omitted name keeps another source's value, or 0.
+ */
+export type MetricsSource = () => Partial<Readonly<Record<SampledName, number>>>;
 
 /** Constant labels of a server, as etcd shows them. */
 export type MetricsIdentity = {
@@ -51,6 +45,7 @@ const REST_SHARE = 10;
 /** Locks and elections block by design. */
 const MAY_WAIT: ReadonlySet<string> = new Set(['v3lockpb.Lock', 'v3electionpb.Election']);
 
+/** These maintenance operations last as long as their call. */
 const MAINTENANCE: Readonly<Record<string, HistogramName>> = {
   Defragment: 'etcd_disk_backend_defrag_duration_seconds',
   Snapshot: 'etcd_disk_backend_snapshot_duration_seconds',
@@ -79,23 +74,21 @@ export class Metrics extends GrpcMetrics {
   readonly #healthSuccess: Counter;
   readonly #healthFailures: Counter;
   readonly #slowCall: MetricsOptions['slowCall'];
-  readonly #slowSeconds: number;
   /** The collection that has been requested but has not started. */
   #next: Promise<string> | undefined;
   #rest: Promise<void> | undefined;
-  #sampled: Partial<Readonly<Record<SampledName, number>>> = {};
+  #sampled: ReturnType<MetricsSource> = {};
 
   constructor(options: MetricsOptions = {}) {
     super(options.extensive ?? false);
     this.#slowCall = options.slowCall;
-    this.#slowSeconds = options.slowCall?.seconds ?? Number.POSITIVE_INFINITY;
     const registers = [this.registry];
     for (const metric of processMetrics()) this.registry.registerMetric(metric);
     if (options.member ?? true) this.#addMember();
     const counter = (name: string, help: string): Counter => new Counter({ name, help, registers });
     this.#healthSuccess = counter('etcd_server_health_success', 'Health checks that passed.');
     this.#healthFailures = counter('etcd_server_health_failures', 'Health checks that failed.');
-    this.#sources.push({ sample: () => this.#grpcSample() });
+    this.#sources.push(() => this.#sampleGrpc());
     this.#addFileLimits();
   }
 
@@ -135,7 +128,7 @@ export class Metrics extends GrpcMetrics {
     // Lazy scrapes need a newer collection.
     this.#next = undefined;
     const started = performance.now();
-    this.#sampled = Object.assign({}, ...this.#sources.map((source) => source.sample()));
+    this.#sampled = Object.assign({}, ...this.#sources.map((source) => source()));
     const text = this.registry.metrics().then((most) => `${most}\n${this.handledText()}`);
     this.#rest = text.then(
       () => pause(REST_SHARE * (performance.now() - started)),
@@ -150,10 +143,11 @@ export class Metrics extends GrpcMetrics {
 
   override grpcHandled(method: GrpcMethod, code: number, seconds: number): void {
     super.grpcHandled(method, code, seconds);
-    if (code === 0) this.#observeMaintenance(method, seconds);
-    if (seconds > this.#slowSeconds && method.type === 'unary' && !MAY_WAIT.has(method.service)) {
-      this.#slowCall?.report(method, code, seconds);
-    }
+    const histogram = method.service === METHODS.defragment.service && MAINTENANCE[method.method];
+    if (code === 0 && histogram) this.observe(histogram, seconds);
+    const slow = this.#slowCall;
+    if (slow && seconds > slow.seconds && method.type === 'unary' && !MAY_WAIT.has(method.service))
+      slow.report(method, code, seconds);
   }
 
   /** Registers the gauges that identify this server. Call it once. */
@@ -196,11 +190,8 @@ export class Metrics extends GrpcMetrics {
 
   /** Reports the limiters that use `clock`, under their names in `LIMITS`. */
   addLimiters(clock: Clock): void {
-    const read = (field: 'admitted' | 'refused') =>
-      [...limiterStats(clock)].map(([limiter, stats]): [{ limiter: string }, number] => [
-        { limiter },
-        stats[field],
-      ]);
+    const read = (field: 'admitted' | 'refused'): LabelledValues =>
+      [...limiterStats(clock)].map(([limiter, stats]) => [{ limiter }, stats[field]]);
     const refused = 'Requests that a limiter has refused because their client had used up its quota.';
     this.addCounter('muster_limiter_refused_total', refused, ['limiter'], () => read('refused'));
     new Gauge({
@@ -215,28 +206,25 @@ export class Metrics extends GrpcMetrics {
   }
 
   #addMember(): void {
-    for (const name of Object.keys(SAMPLED) as SampledName[]) this.#addSampled(name);
-    for (const name of Object.keys(HISTOGRAMS) as HistogramName[]) {
-      const { help, buckets, labels = [] }: HistogramSpec = HISTOGRAMS[name];
-      const options = { name, help, buckets: [...buckets], labelNames: [...labels] };
-      this.#histograms.set(name, new Histogram({ ...options, registers: [this.registry] }));
+    for (const [name, { kind, help }] of Object.entries(SAMPLED)) {
+      const read = (): number => this.#sampled[name as SampledName] ?? 0;
+      if (kind === 'gauge') this.addGauge(name, help, read);
+      else this.addCounter(name, help, [], () => [[{}, read()]]);
     }
+    for (const [name, spec] of Object.entries(HISTOGRAMS))
+      this.#histograms.set(
+        name as HistogramName,
+        new Histogram({ name, ...spec, registers: [this.registry] }),
+      );
   }
 
-  #grpcSample(): ReturnType<MetricsSource['sample']> {
+  #sampleGrpc(): ReturnType<MetricsSource> {
     return {
       etcd_network_client_grpc_received_bytes_total: this.receivedBytes,
       etcd_network_client_grpc_sent_bytes_total: this.sentBytes,
       etcd_debugging_mvcc_watch_stream_total: this.callsInFlight(METHODS.watch),
       etcd_disk_defrag_inflight: Math.min(1, this.callsInFlight(METHODS.defragment)),
     };
-  }
-
-  /** These maintenance operations last as long as their call. */
-  #observeMaintenance({ service, method }: GrpcMethod, seconds: number): void {
-    if (service !== METHODS.defragment.service) return;
-    const histogram = MAINTENANCE[method];
-    if (histogram !== undefined) this.observe(histogram, seconds);
   }
 
   /** Repeats two process metrics under etcd's names. */
@@ -248,12 +236,5 @@ export class Metrics extends GrpcMetrics {
       });
     copy('os_fd_used', 'Open file descriptors.', 'process_open_fds');
     copy('os_fd_limit', 'File descriptors that may be open.', 'process_max_fds');
-  }
-
-  #addSampled(name: SampledName): void {
-    const { kind, help } = SAMPLED[name];
-    const read = (): number => this.#sampled[name] ?? 0;
-    if (kind === 'gauge') this.addGauge(name, help, read);
-    else this.addCounter(name, help, [], () => [[{}, read()]]);
   }
 }

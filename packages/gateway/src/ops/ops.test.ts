@@ -167,10 +167,8 @@ const PUT: GrpcMethod = { type: 'unary', service: 'etcdserverpb.KV', method: 'Pu
 test("/metrics under etcd's names", async () => {
   const metrics = new Metrics();
   let leader = 1;
-  metrics.addSource({
-    sample: () => ({ etcd_server_has_leader: leader, etcd_server_leader_changes_seen_total: 3 }),
-  });
-  metrics.addSource({ sample: () => ({ etcd_mvcc_db_total_size_in_bytes: 4096 }) });
+  metrics.addSource(() => ({ etcd_server_has_leader: leader, etcd_server_leader_changes_seen_total: 3 }));
+  metrics.addSource(() => ({ etcd_mvcc_db_total_size_in_bytes: 4096 }));
   metrics.observe('etcd_disk_wal_fsync_duration_seconds', 0.003);
   metrics.observeRoundTrip('2b', 0.001);
   metrics.identify({
@@ -236,7 +234,7 @@ test('health is told to those who are no user', async (t) => {
 test('many who scrape at a time share one collection, and everybody sees what was before they asked', async () => {
   const metrics = new Metrics();
   let collected = 0;
-  metrics.addSource({ sample: () => ({ etcd_mvcc_put_total: ++collected }) });
+  metrics.addSource(() => ({ etcd_mvcc_put_total: ++collected }));
   assert.match(await metrics.scrape(), /^etcd_mvcc_put_total 1$/m);
   const texts = await Promise.all(Array.from({ length: 50 }, () => metrics.scrape()));
   assert.equal(collected, 2);

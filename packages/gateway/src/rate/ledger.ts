@@ -25,14 +25,8 @@ const RECONNECT_MS_MAX = 2000;
 const CALM_MS = 2000;
 
 /** Succeeds even if Redis is unreachable. Each server counts locally until it is back. */
-export async function openLedger({
-  clock,
-  max,
-  windowMs,
-  redisUrl,
-  role,
-  log,
-}: LedgerOptions): Promise<OpenLedger> {
+export async function openLedger(options: LedgerOptions): Promise<OpenLedger> {
+  const { clock, max, windowMs, redisUrl, role, log } = options;
   const budget = { points: max, duration: windowMs / 1000, keyPrefix: `${KEY_PREFIX}:${role}` };
   const memory = new RateLimiterMemory(budget);
   if (redisUrl === undefined || redisUrl === '') return { ledger: memory, close: () => {} };

@@ -7,10 +7,7 @@ import type { CallOptions } from '@muster/kv';
 import { type LedgerOptions, openLedger } from './ledger.ts';
 import { RATE_EXEMPT_CALLS } from './rate-exempt.ts';
 
-type RateCaller = {
-  readonly address: string | undefined;
-  readonly token: string | undefined;
-};
+type RateCaller = { readonly address: string | undefined; readonly token: string | undefined };
 
 type KnownCaller = RateCaller & { readonly user: string | undefined };
 
@@ -58,28 +55,27 @@ const TOKEN_CHARS_MAX = 64;
 export class RatePolicy {
   readonly windowMs: number;
   readonly #limiter: RateLimiter;
-  readonly close: () => void;
-  readonly #findUser: (token: string) => string | undefined;
-  readonly #authEnabled: (() => boolean) | undefined;
-  readonly #refusals: Pick<Refusals, 'add'> | undefined;
+  readonly #options: RatePolicyOptions;
 
-  constructor({ clock, ledger, max, windowMs, findUser, authEnabled, refusals, close }: RatePolicyOptions) {
+  constructor(options: RatePolicyOptions) {
+    const { clock, ledger, max, windowMs } = options;
+    const hashing: Ledger = { consume: (key, points) => ledger.consume(digestKey(key), points) };
     this.windowMs = windowMs;
-    this.close = close ?? (() => {});
-    this.#findUser = findUser ?? (() => undefined);
-    this.#limiter = new RateLimiter(
-      clock,
-      { consume: (key, points) => ledger.consume(digestKey(key), points) },
-      max,
-      windowMs,
-    );
-    this.#authEnabled = authEnabled;
-    this.#refusals = refusals;
+    this.#limiter = new RateLimiter(clock, hashing, max, windowMs);
+    this.#options = options;
+  }
+
+  close(): void {
+    this.#options.close?.();
   }
 
   /** Charges an HTTP request. */
   take({ address, token }: RateCaller, path: string): TightestVerdict {
-    const caller = { address, token, user: token === undefined ? undefined : this.#findUser(token) };
+    const caller = {
+      address,
+      token,
+      user: token === undefined ? undefined : this.#options.findUser?.(token),
+    };
     const verdict = this.#charge(caller, path);
     if (!verdict.ok) this.#report(caller, verdict);
     return verdict;
@@ -90,8 +86,12 @@ export class RatePolicy {
     { source: address, token, certificateName }: CallOptions,
     path: string,
   ): boolean | ((request: unknown) => boolean) {
-    const certified = this.#authEnabled?.() ? certificateName : undefined;
-    const caller = { address, token, user: token === undefined ? certified : this.#findUser(token) };
+    const certified = this.#options.authEnabled?.() ? certificateName : undefined;
+    const caller = {
+      address,
+      token,
+      user: token === undefined ? certified : this.#options.findUser?.(token),
+    };
     const verdict = this.#charge(caller, path);
     if (verdict.ok) return true;
     const refuse = (): false => {
@@ -104,29 +104,26 @@ export class RatePolicy {
 
   /** Charges a DNS query. The source of a datagram can be forged, so it must not use up the budget of that address's calls. */
   admitQuery(address: string, transport: 'udp' | 'tcp'): boolean {
-    const verdict = this.#of(
-      'address',
-      `${transport === 'udp' ? 'udp:' : ''}${clientAddress(address)}`,
-      false,
-    );
+    const who = `${transport === 'udp' ? 'udp:' : ''}${clientAddress(address)}`;
+    const verdict = this.#debit('address', who, false);
     if (!verdict.ok) this.#report({ address, token: undefined, user: undefined }, verdict);
     return verdict.ok;
   }
 
   #charge({ address, token, user }: KnownCaller, path: string): TightestVerdict {
     const exempt = RENEWALS.test(path) || LOGINS.test(path);
-    let verdict = this.#of('address', clientAddress(address), exempt);
-    if (token !== undefined) verdict = tighter(verdict, this.#of('token', shortened(token), exempt));
-    if (user !== undefined) verdict = tighter(verdict, this.#of('user', user, exempt));
+    let verdict = this.#debit('address', clientAddress(address), exempt);
+    if (token !== undefined) verdict = pickTighter(verdict, this.#debit('token', shorten(token), exempt));
+    if (user !== undefined) verdict = pickTighter(verdict, this.#debit('user', user, exempt));
     return verdict;
   }
 
   #report({ address, user }: KnownCaller, { by }: TightestVerdict, remedy = ''): void {
     const text = `a request was refused: more than --rate-limit from one ${by}${remedy}`;
-    this.#refusals?.add('rate', text, { from: address, ...(user !== undefined && { user }) });
+    this.#options.refusals?.add('rate', text, { from: address, ...(user !== undefined && { user }) });
   }
 
-  #of(by: TightestVerdict['by'], who: string, exempt: boolean): TightestVerdict {
+  #debit(by: TightestVerdict['by'], who: string, exempt: boolean): TightestVerdict {
     const { ok, left, resetMs } = this.#limiter.take(`${by}:${who}`, exempt);
     return { ok, left, resetMs, by, max: this.#limiter.max };
   }
@@ -138,7 +135,7 @@ const RENEWALS =
 
 const LOGINS = /^\/(?:etcdserverpb\.Auth\/Authenticate|v3(?:beta)?\/auth\/authenticate|v1\/auth\/login)$/;
 
-function tighter(a: TightestVerdict, b: TightestVerdict): TightestVerdict {
+function pickTighter(a: TightestVerdict, b: TightestVerdict): TightestVerdict {
   if (a.ok !== b.ok) return a.ok ? b : a;
   return b.left < a.left ? b : a;
 }
@@ -146,6 +143,6 @@ function tighter(a: TightestVerdict, b: TightestVerdict): TightestVerdict {
 /** Keys are hashed because they may be long or contain credentials. */
 const digestKey = (key: string): string => createHash('sha256').update(key).digest('base64url');
 
-function shortened(token: string): string {
+function shorten(token: string): string {
   return token.length <= TOKEN_CHARS_MAX ? token : digestKey(token);
 }

@@ -3,6 +3,7 @@ import type { Clock } from '@muster/base';
 import { isScopedToken, KvError } from '@muster/contract';
 import { METHOD_ROWS } from '@muster/etcd';
 import type { CallOptions, ConcurrencyApi, CreateTokenRequest, EtcdApi, TxnRequest } from '@muster/kv';
+import { badRequest } from '../http/problem-details.ts';
 import type { Issuers } from './issuers.ts';
 import { described, explained, ONLY_READS } from './refusals.ts';
 import { ScopedWatches } from './scoped-watches.ts';
@@ -19,7 +20,7 @@ type Layer = { readonly api: EtcdApi; readonly issuers: Issuers; readonly checke
  */
 const READS: Readonly<Record<string, (request: never) => readonly Span[] | undefined>> = {
   range: (request: Span) => [request],
-  txn: (request: TxnRequest) => spansOfTxn(request, []),
+  txn: (request: TxnRequest) => collectSpans(request, []),
   status: () => [],
   authStatus: () => [],
 };
@@ -33,7 +34,7 @@ export function withScopedTokens<Api extends EtcdApi>(api: Api, issuers: Issuers
   const watches = new ScopedWatches(api, issuers, layer.checker, clock);
   // Calls are looked up when they are made, because the test kit replaces one.
   const inner: Record<string, Call> = Object.create(api, {
-    createToken: { value: tokenMaker(layer, clock) },
+    createToken: { value: makeCreateToken(layer, clock) },
   });
   const calls: Record<string, unknown> = {};
   for (const [name, { servedBy, takesRequest }] of METHOD_ROWS) {
@@ -43,10 +44,10 @@ export function withScopedTokens<Api extends EtcdApi>(api: Api, issuers: Issuers
     calls[name] = takesRequest
       ? (request: unknown, options?: CallOptions) =>
           isScopedToken(options?.token)
-            ? scoped(layer, name, [request], options, call)
+            ? callScoped(layer, name, [request], options, call)
             : call(request, options)
       : (options?: CallOptions) =>
-          isScopedToken(options?.token) ? scoped(layer, name, [], options, call) : call(options);
+          isScopedToken(options?.token) ? callScoped(layer, name, [], options, call) : call(options);
   }
   const streams: Pick<EtcdApi, 'watch' | 'snapshot'> = {
     watch: (request, sink, options) =>
@@ -69,7 +70,7 @@ export function withScopedRecipes(remote: ConcurrencyApi, recipes: ConcurrencyAp
   return Object.fromEntries(calls);
 }
 
-async function scoped(
+async function callScoped(
   { issuers, checker }: Layer,
   name: string,
   request: [unknown?],
@@ -93,23 +94,23 @@ async function scoped(
 }
 
 async function* scopedSnapshot(layer: Layer, options: CallOptions): ReturnType<EtcdApi['snapshot']> {
-  const passedOn = await scoped(layer, 'snapshot', [], options, async (passed) => passed);
+  const passedOn = await callScoped(layer, 'snapshot', [], options, async (passed) => passed);
   yield* layer.api.snapshot(passedOn as CallOptions);
 }
 
 /** Covers all compares and both branches, since the outcome of a compare reveals something about its keys. */
-function spansOfTxn({ compare, success, failure }: TxnRequest, spans: Span[]): Span[] | undefined {
+function collectSpans({ compare, success, failure }: TxnRequest, spans: Span[]): Span[] | undefined {
   for (const one of compare) spans.push(one);
   for (const op of [...success, ...failure]) {
     if (op.type === 'range') spans.push(op.range);
-    else if (op.type !== 'txn' || spansOfTxn(op.txn, spans) === undefined) return undefined;
+    else if (op.type !== 'txn' || collectSpans(op.txn, spans) === undefined) return undefined;
   }
   return spans;
 }
 
-function tokenMaker({ api, issuers, checker }: Layer, clock: Clock): EtcdApi['createToken'] {
+function makeCreateToken({ api, issuers, checker }: Layer, clock: Clock): EtcdApi['createToken'] {
   return async (request, options = {}) => {
-    const { prefixes, ttlSeconds } = checked(request);
+    const { prefixes, ttlSeconds } = checkTokenRequest(request);
     const header = await requireReadable(api, prefixes, options);
     // Only Muster's members send an epoch. They make their tokens themselves, so that those are valid everywhere.
     if (issuers.kind === 'gateway' && header.epoch !== undefined)
@@ -133,22 +134,19 @@ function withUpgradeAdvice(thrown: unknown): never {
   throw new KvError('UNIMPLEMENTED', { detail: 'the members are too old for scoped tokens: upgrade them' });
 }
 
-function checked({ prefixes, ttlSeconds }: CreateTokenRequest): CreateTokenRequest {
-  const refuse = (detail: string): never => {
-    throw new KvError('BAD_REQUEST', { detail });
-  };
+function checkTokenRequest({ prefixes, ttlSeconds }: CreateTokenRequest): CreateTokenRequest {
   const { prefixes: most, ttlMaxSeconds } = TOKEN_LIMITS;
   const distinct = [...new Set(prefixes)];
   if (distinct.length === 0 || distinct.includes(''))
-    refuse(
+    throw badRequest(
       'the token would allow nothing, or everything: name at least one service or prefix, and no empty one',
     );
   if (distinct.length > most)
-    refuse(
+    throw badRequest(
       `${distinct.length} services and prefixes given, at most ${most} fit into a token: use wider prefixes`,
     );
   if (ttlSeconds < 1 || ttlSeconds > ttlMaxSeconds)
-    refuse(
+    throw badRequest(
       `ttl: ${ttlSeconds} s given, expected 1 s to ${ttlMaxSeconds / 3600} h: renew the token before it ends`,
     );
   return { prefixes: distinct, ttlSeconds };
