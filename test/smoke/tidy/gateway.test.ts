@@ -15,6 +15,7 @@ test('every limit of the gateway is read, so that a flag that sets it has an eff
     .filter((path) =>
       /^packages\/(gateway|daemon|registry|etcd)\/src\/.*(?<!\.test|\/(gateway-)?limits)\.ts$/.test(path),
     )
+    .concat('packages/http-server/src/client-port.ts')
     .map((path) => read(path))
     .join('\n');
   assert.deepEqual(
