@@ -12,22 +12,22 @@ import type { KnownService } from './cached-service.ts';
 import type { Credentials } from './login.ts';
 import { ServiceCache } from './service-cache.ts';
 
-const idsOf = ({ snapshot }: KnownService) =>
+const listIds = ({ snapshot }: KnownService) =>
   runSteps(snapshot.instances({})).entries.map(({ value }) => value.id);
 
-async function setup(apiOf = (m: SimMember, _: SimCluster): EtcdApi => m.api, servicesMax?: number) {
+async function setup(chooseApi = (m: SimMember, _: SimCluster): EtcdApi => m.api, servicesMax?: number) {
   const cluster = new SimCluster(3, 1);
   const member = await cluster.elect();
-  const api = apiOf(member, cluster);
+  const api = chooseApi(member, cluster);
   const context = { api, clock: cluster.clock, prng: new Prng(1), log: { debug() {}, warn() {} } };
   const catalog = new Catalog(context);
   const cache = new ServiceCache(context, catalog, servicesMax);
-  const keyOf = (service: string, id: string) => instanceKey({ ns: 'default', service, id });
+  const toKey = (service: string, id: string) => instanceKey({ ns: 'default', service, id });
   const internal: CallOptions = { internal: true };
   const put = (service: string, id: string, to = member.api) =>
-    cluster.wait(to.put({ key: keyOf(service, id), value: utf8('{"url":"http://a"}') }, internal));
+    cluster.wait(to.put({ key: toKey(service, id), value: utf8('{"url":"http://a"}') }, internal));
   const remove = (service: string, id: string) =>
-    cluster.wait(member.api.deleteRange({ key: keyOf(service, id) }, internal));
+    cluster.wait(member.api.deleteRange({ key: toKey(service, id) }, internal));
   const ask = (service: string, credentials?: Credentials) =>
     cache.read({ ns: 'default', service, credentials });
   const read = (service: string, credentials?: Credentials) =>
@@ -35,7 +35,7 @@ async function setup(apiOf = (m: SimMember, _: SimCluster): EtcdApi => m.api, se
   const follow = (service: string, credentials?: Credentials) => {
     const seen: string[] = [];
     const subscription = cache.subscribe({ ns: 'default', service, credentials }, (state) =>
-      seen.push(state instanceof KvError ? state.code : idsOf(state).join()),
+      seen.push(state instanceof KvError ? state.code : listIds(state).join()),
     );
     return { seen, subscription };
   };
@@ -58,7 +58,7 @@ test('a service is answered without the store until it changes, and its revision
   assert.equal(range.mock.callCount(), 0);
   const { header } = await remove('orders', 'b');
   const second = await read('orders');
-  assert.deepEqual([idsOf(second), second.changedAt], [['a'], header.revision]);
+  assert.deepEqual([listIds(second), second.changedAt], [['a'], header.revision]);
 });
 
 test('a subscriber is told of changes only, and costs no call while there are none', async (t) => {
@@ -89,15 +89,15 @@ test('without a quorum the last state is served, and a service is never said to 
   const { seen } = follow('orders');
   await loseQuorum();
   const known = ask('orders') as KnownService;
-  assert.deepEqual([idsOf(known), known.isCurrent], [['a'], false]);
-  assert.deepEqual(idsOf(await read('billing')), ['a']);
+  assert.deepEqual([listIds(known), known.isCurrent], [['a'], false]);
+  assert.deepEqual(listIds(await read('billing')), ['a']);
   assert.equal(await codeOf(read('unknown')), 'NO_LEADER');
   for (const other of cluster.members) if (other !== member) cluster.start(other);
   await cluster.run(10_000);
   await put('orders', 'b');
   await cluster.run(200);
   assert.deepEqual([seen, (await read('orders')).isCurrent], [['a,b'], true]);
-  assert.deepEqual(idsOf(await read('unknown')), []);
+  assert.deepEqual(listIds(await read('unknown')), []);
 });
 
 test('each user sees what the store permits, until the permission or the password ends', async () => {
@@ -137,7 +137,7 @@ test('the first read after a pause knows that an outage or a password has ended'
   for (const other of cluster.members) if (other !== member) cluster.start(other);
   await cluster.run(10_000);
   await put('orders', 'b');
-  assert.deepEqual(idsOf(await read('orders', ann)), ['a', 'b']);
+  assert.deepEqual(listIds(await read('orders', ann)), ['a', 'b']);
   const root = await login(cluster, member, 'root');
   await cluster.wait(member.api.userChangePassword({ name: 'ann', password: 'new' }, root));
   await cluster.run(10_000);
@@ -197,5 +197,5 @@ test('peek neither waits nor begins to follow, and only a young state is returne
   assert.equal(cache.read(query, 1000), first);
   await cluster.run(1000);
   assert.equal(cache.peek(query, 1000), undefined);
-  assert.deepEqual(idsOf(await cluster.wait(Promise.resolve(cache.read(query, 1000)))), ['a', 'b']);
+  assert.deepEqual(listIds(await cluster.wait(Promise.resolve(cache.read(query, 1000)))), ['a', 'b']);
 });

@@ -31,7 +31,7 @@ function setup(t: TestContext) {
   const log = { debug() {}, info() {}, warn: (_: unknown, text: string) => void warnings.push(text) };
   const context = { api: store as EtcdApi, clock, prng: new Prng(1), log };
   const writer = new Registry(context);
-  const nameOf = (id: string, ns = 'default') => ({ ns, service: 'db', id });
+  const toName = (id: string, ns = 'default') => ({ ns, service: 'db', id });
   const run = async (ms: number, stepMs = 50) => {
     for (let left = ms; left > 0; left -= stepMs) {
       await setImmediate();
@@ -42,10 +42,10 @@ function setup(t: TestContext) {
   const register = (id: string, put: InstancePut = {}, ns?: string) => {
     const check = parseCheck({ tcp: true, ...put.check }) as StoredCheck;
     const whole = { address: id, port: 1, permanent: true, ...put, check };
-    return writer.register(nameOf(id, ns), whole.permanent ? whole : { ...whole, ttl: 3600 }, {});
+    return writer.register(toName(id, ns), whole.permanent ? whole : { ...whole, ttl: 3600 }, {});
   };
   const shown = async (id: string, ns = 'default') => {
-    const [kv] = (await store.range({ key: instanceKey(nameOf(id, ns)) })).kvs;
+    const [kv] = (await store.range({ key: instanceKey(toName(id, ns)) })).kvs;
     return decodeInstance(kv ?? assert.fail('not registered'), ns) ?? assert.fail();
   };
   const start = (name: string, probe: Probe, changes: Partial<EtcdApi> = {}) => {
@@ -72,7 +72,7 @@ function setup(t: TestContext) {
       return seen.join(' ');
     };
   };
-  return { clock, store, writer, warnings, nameOf, run, register, shown, start, revision, scripted };
+  return { clock, store, writer, warnings, toName, run, register, shown, start, revision, scripted };
 }
 
 test('5,000 checks every 10 s are spread evenly, and write nothing while nothing changes', async (t) => {
@@ -99,8 +99,8 @@ test('5,000 checks every 10 s are spread evenly, and write nothing while nothing
 });
 
 test('the prober reads no instance that has no check', async (t) => {
-  const { store, writer, nameOf, run, register, start } = setup(t);
-  for (let i = 0; i < 50; i++) await writer.register(nameOf(`leased${i}`), { url: 'http://a', ttl: 60 }, {});
+  const { store, writer, toName, run, register, start } = setup(t);
+  for (let i = 0; i < 50; i++) await writer.register(toName(`leased${i}`), { url: 'http://a', ttl: 60 }, {});
   await register('a');
   const read = new Set<string>();
   const range: EtcdApi['range'] = async (request) => {
@@ -159,10 +159,10 @@ test('a check that cannot run says so, and neither takes calls away nor brings t
 });
 
 test('registering again keeps the verdict unless the address changes', async (t) => {
-  const { scripted, register, shown, writer, nameOf, revision } = setup(t);
+  const { scripted, register, shown, writer, toName, revision } = setup(t);
   const feed = await scripted({ metadata: { a: '1', b: '2' } });
   await feed(PASS);
-  await writer.patchOverride(nameOf('a'), { weight: 3 }, {});
+  await writer.patchOverride(toName('a'), { weight: 3 }, {});
   const before = await revision();
   assert.equal((await register('a', { metadata: { b: '2', a: '1' } })).written, false);
   assert.equal(await revision(), before);
@@ -174,20 +174,20 @@ test('registering again keeps the verdict unless the address changes', async (t)
 });
 
 test("a heartbeat cannot hide the verdict, nor the verdict the owner's report", async (t) => {
-  const { scripted, shown, writer, nameOf } = setup(t);
+  const { scripted, shown, writer, toName } = setup(t);
   const feed = await scripted({ permanent: false, check: { failures: 1, passes: 1 } });
   await feed(PASS, FAIL);
-  await writer.heartbeat(nameOf('a'), { health: 'passing' }, {});
+  await writer.heartbeat(toName('a'), { health: 'passing' }, {});
   assert.equal((await shown('a')).health, 'critical');
-  await writer.heartbeat(nameOf('a'), { health: 'critical' }, {});
+  await writer.heartbeat(toName('a'), { health: 'critical' }, {});
   assert.equal(await feed(PASS), 'critical');
-  await writer.heartbeat(nameOf('a'), { health: 'passing' }, {});
+  await writer.heartbeat(toName('a'), { health: 'passing' }, {});
   assert.equal((await shown('a')).health, 'passing');
   assert.ok((await shown('a')).leaseId);
 });
 
 test('a check ends with its instance, its lease or its removal, and leaves no key', async (t) => {
-  const { store, writer, nameOf, run, register, start } = setup(t);
+  const { store, writer, toName, run, register, start } = setup(t);
   let probes = 0;
   const checks = start('one', async () => ({ ...PASS, reason: `probe ${++probes}` }));
   await register('a');
@@ -195,8 +195,8 @@ test('a check ends with its instance, its lease or its removal, and leaves no ke
   const { lease } = await register('c', { permanent: false });
   await run(500);
   assert.equal(checks.size, 3);
-  await writer.deregister(nameOf('a'), undefined, {});
-  await writer.register(nameOf('b'), { permanent: true }, {});
+  await writer.deregister(toName('a'), undefined, {});
+  await writer.register(toName('b'), { permanent: true }, {});
   await store.leaseRevoke({ id: lease });
   probes = 0;
   await run(20_000, 500);
