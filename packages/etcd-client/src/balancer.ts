@@ -1,7 +1,9 @@
 import type { Clock } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
-import { CallFailure } from './call-failure.ts';
+import { CallFailure, canceled, deadlineExceeded } from './call-failure.ts';
 import type { EndpointChannel } from './channel.ts';
+import { CLIENT_LIMITS } from './limits.ts';
+import type { ConnectOptions } from './options.ts';
 
 /**
  * Picks the endpoint for each call. It rotates over the healthy endpoints or, if sticky, keeps one while it is healthy.
@@ -17,16 +19,11 @@ export class Balancer {
   #cursor = 0;
   #closed = false;
 
-  constructor(
-    clock: Clock,
-    dialTimeoutMs: number,
-    sticky: boolean,
-    allows: (channel: EndpointChannel) => boolean,
-  ) {
+  constructor(clock: Clock, options: ConnectOptions, allows: (channel: EndpointChannel) => boolean) {
     this.#allows = allows;
     this.#clock = clock;
-    this.#sticky = sticky;
-    this.#dialTimeoutMs = dialTimeoutMs;
+    this.#sticky = options.balance === 'sticky';
+    this.#dialTimeoutMs = options.dialTimeoutMs ?? CLIENT_LIMITS.dialTimeoutMs;
   }
 
   get size(): number {
@@ -86,7 +83,7 @@ export class Balancer {
     const endMs = this.#clock.nowMs() + Math.min(timeoutMs ?? this.#dialTimeoutMs, this.#dialTimeoutMs);
     for (;;) {
       if (this.#closed) throw new CallFailure(GrpcCode.CANCELLED, 'the client is closed', true);
-      if (signal?.aborted) throw new CallFailure(GrpcCode.CANCELLED, 'context canceled', true);
+      if (signal?.aborted) throw canceled(true);
       const channel = this.pick();
       if (channel) return channel;
       const leftMs = endMs - this.#clock.nowMs();
@@ -96,9 +93,7 @@ export class Balancer {
   }
 
   #unreachable(timeoutMs: number | undefined): CallFailure {
-    if (timeoutMs !== undefined && timeoutMs < this.#dialTimeoutMs) {
-      return new CallFailure(GrpcCode.DEADLINE_EXCEEDED, 'context deadline exceeded', true);
-    }
+    if (timeoutMs !== undefined && timeoutMs < this.#dialTimeoutMs) return deadlineExceeded(true);
     const urls = this.#channels
       .map(({ endpoint, ready }) =>
         ready ? `${endpoint.url} (not known to serve this cluster)` : endpoint.url,

@@ -50,6 +50,14 @@ export class CallFailure extends Error {
   }
 }
 
+export const canceled = (notSent = false) => new CallFailure(GrpcCode.CANCELLED, 'context canceled', notSent);
+
+export const deadlineExceeded = (notSent = false) =>
+  new CallFailure(GrpcCode.DEADLINE_EXCEEDED, 'context deadline exceeded', notSent);
+
+export const connectionDropped = () =>
+  new CallFailure(GrpcCode.UNAVAILABLE, 'Connection dropped', false, true);
+
 /** grpc-js uses these texts for calls that were never sent, or that the server refused without reading. */
 const NOT_SENT =
   /^(No connection established|Name resolution failed|Stream refused by server|Channel closed before)/;

@@ -3,7 +3,7 @@ import { ERRORS, GrpcCode } from '@muster/contract';
 import type { Method } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 import type { Balancer } from './balancer.ts';
-import { CallFailure } from './call-failure.ts';
+import { CallFailure, canceled, deadlineExceeded } from './call-failure.ts';
 import type { EndpointChannel, Sending } from './channel.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import type { TokenProvider } from './token-provider.ts';
@@ -57,12 +57,11 @@ export class CallSender {
       let channel: EndpointChannel | undefined;
       try {
         const left = leftMs();
-        if (left !== undefined && left <= 0) throw deadline();
+        if (left !== undefined && left <= 0) throw deadlineExceeded(true);
         channel = await this.balancer.ready(left, options?.signal);
-        token = await this.tokens.of(options);
+        token = await this.tokens.get(options);
         // The first try of a write is always made, because it may undo what an earlier call did for that client.
-        if (tries > 1 && options?.caller?.aborted)
-          throw new CallFailure(GrpcCode.CANCELLED, 'context canceled', true);
+        if (tries > 1 && options?.caller?.aborted) throw canceled(true);
         const sending = {
           token,
           // `lasting` is not passed on, because etcd would refuse the call during a mere election.
@@ -87,7 +86,7 @@ export class CallSender {
           continue;
         }
         const mayMove = failure.byUnfitMember && ++refusals < this.balancer.size;
-        const again = mayMove || this.#again(repeatable, failure, options);
+        const again = mayMove || this.#mayTryAgain(repeatable, failure, options);
         if (!channel || tries >= CLIENT_LIMITS.triesMax || !again) throw failure.toKvError();
         const left = leftMs() ?? Number.POSITIVE_INFINITY;
         if (left <= CLIENT_LIMITS.retryPauseMs) throw failure.toKvError();
@@ -96,7 +95,7 @@ export class CallSender {
     }
   }
 
-  #again(repeatable: boolean, failure: CallFailure, options: CallOptions | undefined): boolean {
+  #mayTryAgain(repeatable: boolean, failure: CallFailure, options: CallOptions | undefined): boolean {
     // Repeating it for a gateway's client would multiply a flood of logins.
     if (failure.isLoginRefusal && options?.caller !== undefined) return false;
     if (failure.byLearner) return this.balancer.size > 1;
@@ -112,8 +111,6 @@ export class CallSender {
     await sleep(this.clock, CLIENT_LIMITS.retryPauseMs * (0.9 + this.prng.float() * 0.2), signal);
   }
 }
-
-const deadline = () => new CallFailure(GrpcCode.DEADLINE_EXCEEDED, 'context deadline exceeded', true);
 
 /**
  * A gateway's client chooses its timeout, and can make a call slow, for example by waiting for a lock. Its timeout
@@ -134,11 +131,7 @@ function recordCallFailure(
 }
 
 /** Updates an endpoint's health. A member that cannot serve or misses the deadline is avoided until it answers again. */
-export function recordFailure(
-  channel: EndpointChannel,
-  failure: CallFailure,
-  signal: AbortSignal | undefined,
-): void {
+export function recordFailure(channel: EndpointChannel, failure: CallFailure, signal?: AbortSignal): void {
   if (signal?.aborted || failure.isLoginRefusal) return;
   const late = failure.code === GrpcCode.DEADLINE_EXCEEDED && !failure.notSent;
   if (failure.unavailable || failure.byLearner || failure.byUnfitMember || late) channel.failed();

@@ -11,16 +11,15 @@ type IdentityListener = Parameters<experimental.CertificateProvider['addIdentity
 export class CertificateProvider implements experimental.CertificateProvider {
   readonly #caListeners = new Set<CaListener>();
   readonly #identityListeners = new Set<IdentityListener>();
-  #tls: ClientTls;
+  #tls: ClientTls = {};
 
   constructor(tls: ClientTls) {
-    check(tls);
-    this.#tls = tls;
+    this.renew(tls);
   }
 
-  /** Replaces the certificates. Throws and keeps the old ones if the new ones are invalid. */
+  /** Throws OpenSSL's error and keeps the old certificates if the PEM data is invalid or the key does not match. */
   renew(tls: ClientTls): void {
-    check(tls);
+    createSecureContext({ ca: tls.ca, cert: tls.cert, key: tls.key });
     this.#tls = tls;
     for (const listener of this.#caListeners) listener(this.#ca());
     for (const listener of this.#identityListeners) listener(this.#identity());
@@ -72,14 +71,4 @@ function defaultAuthorities(): string {
   if (getCACertificates !== undefined) return getCACertificates('default').join('\n');
   const extra = process.env.NODE_EXTRA_CA_CERTS;
   return [...rootCertificates, ...(extra ? [readFileSync(extra, 'utf8')] : [])].join('\n');
-}
-
-/** Throws OpenSSL's error if the PEM data is invalid or the key does not match the certificate. */
-function check({ ca, cert, key }: ClientTls): void {
-  const pem = (text: string | Uint8Array) => Buffer.from(text);
-  createSecureContext({
-    ...(ca === undefined ? {} : { ca: pem(ca) }),
-    ...(cert === undefined ? {} : { cert: pem(cert) }),
-    ...(key === undefined ? {} : { key: pem(key) }),
-  });
 }

@@ -120,7 +120,6 @@ test('a write that waits for its turn at a frozen member may go to another, and 
     {
       clock: new NodeClock(),
       certificates: new CertificateProvider({}),
-      serverName: undefined,
       keepaliveTimeMs: 0,
       keepaliveTimeoutMs: 0,
       createLimiter: () => turns,

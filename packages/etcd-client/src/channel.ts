@@ -14,10 +14,11 @@ import { type Clock, deferred, type Steps, type Timer } from '@muster/base';
 import { ANY_EPOCH, EPOCH_METADATA, GrpcCode, KvError } from '@muster/contract';
 import { type Codec, encode, METHODS, type Method } from '@muster/etcd';
 import type { Caller, RangeRequest, ResponseHeader, TxnRequest } from '@muster/kv';
-import { CallFailure, classifyFailure } from './call-failure.ts';
+import { CallFailure, canceled, classifyFailure } from './call-failure.ts';
 import type { CertificateProvider } from './certificate-provider.ts';
 import type { Endpoint } from './endpoint.ts';
 import { CLIENT_LIMITS } from './limits.ts';
+import type { ConnectOptions } from './options.ts';
 
 /** grpc-js always sends a server name in its TLS hello, and Node 26 refuses to send an IP address as one. */
 const NO_SERVER_NAME = 'unnamed.muster.invalid';
@@ -29,8 +30,8 @@ export const PROBE = { key: Uint8Array.of(0), countOnly: true } as const;
 
 /** The metadata, deadline and signal of one attempt at a call. */
 export type Sending = {
-  readonly token: string | undefined;
-  readonly requireLeader: boolean;
+  readonly token?: string | undefined;
+  readonly requireLeader?: boolean | undefined;
   /** If set, only the store with this epoch accepts the call. */
   readonly epoch?: string | undefined;
   /** The deadline in milliseconds from now, if there is one. */
@@ -57,16 +58,18 @@ export type CallLimiter = <A>(
   send: (sending: Sending) => Promise<A>,
 ) => Promise<A>;
 
-export type ChannelSettings = {
-  readonly createLimiter?: (() => CallLimiter) | undefined;
-  readonly onConnection?: (() => void) | undefined;
+type ChannelSettings = Omit<ConnectOptions, 'endpoints'> & {
   readonly clock: Clock;
   readonly certificates: CertificateProvider;
-  /** The name that the servers' certificates are checked against, instead of the endpoint's own. */
-  readonly serverName: string | undefined;
-  readonly keepaliveTimeMs: number;
-  readonly keepaliveTimeoutMs: number;
 };
+
+/**
+ * A reason to check a member: calls have waited there in `silence`, those that need the leader `stall` without
+ * `progress`, or one had a `timeout`.
+ */
+type Symptom = 'silence' | 'stall' | 'timeout';
+
+export type ChangeListener = (channel: EndpointChannel, symptom?: Symptom) => void;
 
 /** etcd's own clients send this metadata, and servers count requests by it. */
 const CLIENT_API_VERSION = '3.5';
@@ -82,7 +85,7 @@ export class EndpointChannel {
   readonly endpoint: Endpoint;
   readonly #client: Client;
   readonly #clock: Clock;
-  readonly #onChange: () => void;
+  readonly #onChange: ChangeListener;
   readonly #onConnection: ChannelSettings['onConnection'];
   readonly #limiter: CallLimiter | undefined;
   /** How often the reads have been abandoned. */
@@ -97,25 +100,25 @@ export class EndpointChannel {
   readonly #calls = new Set<OpenCall>();
   #silence: Timer | undefined;
   #hasAnswered = false;
-  #isSilent = false;
   #stall: Timer | undefined;
-  #isStalled = false;
-  #needsProbe = false;
   #progress = 0;
   #hasEpoch = false;
 
-  constructor(endpoint: Endpoint, settings: ChannelSettings, onChange: () => void) {
+  constructor(endpoint: Endpoint, settings: ChannelSettings, onChange: ChangeListener) {
     this.endpoint = endpoint;
     this.#clock = settings.clock;
     this.#onChange = onChange;
     this.#onConnection = settings.onConnection;
     this.#limiter = settings.createLimiter?.();
-    const name = settings.serverName ?? endpoint.host ?? '';
+    const name = settings.tls?.serverName ?? endpoint.host ?? '';
     const address = endpoint.secure && isIP(name) !== 0 ? name : undefined;
     this.#client = new Client(
       endpoint.target,
       endpoint.secure ? settings.certificates.credentials(address) : credentials.createInsecure(),
-      { ...channelOptions(settings), ...(address && { 'grpc.ssl_target_name_override': NO_SERVER_NAME }) },
+      {
+        ...buildChannelOptions(settings),
+        ...(address && { 'grpc.ssl_target_name_override': NO_SERVER_NAME }),
+      },
     );
     this.#follow();
   }
@@ -159,20 +162,12 @@ export class EndpointChannel {
   failed(): void {
     if (this.#hasFailed) return;
     this.#hasFailed = true;
-    this.#onChange();
+    this.#onChange(this);
   }
 
-  /** Records a failure that may be the caller's own doing, so that the member is checked. */
+  /** Records a timeout that may be the caller's own doing, so that the member is checked. */
   probe(): void {
-    this.#needsProbe = true;
-    this.#onChange();
-  }
-
-  /** Whether `probe` has been called since this was last asked. */
-  consumeProbe(): boolean {
-    const needsProbe = this.#needsProbe;
-    this.#needsProbe = false;
-    return needsProbe;
+    this.#onChange(this, 'timeout');
   }
 
   /** Ends the open streams like a lost connection, so that their watches move to another endpoint. */
@@ -180,20 +175,6 @@ export class EndpointChannel {
     const details = 'Connection dropped';
     for (const stream of this.#streams)
       stream.destroy(Object.assign(new Error(details), { code: GrpcCode.UNAVAILABLE, details }));
-  }
-
-  /** Whether calls have waited in silence since this was last asked. */
-  consumeTimeout(): boolean {
-    const isSilent = this.#isSilent;
-    this.#isSilent = false;
-    return isSilent;
-  }
-
-  /** Returns whether calls that need the leader have waited without `progress` since this was last asked. */
-  takeStall(): boolean {
-    const isStalled = this.#isStalled;
-    this.#isStalled = false;
-    return isStalled;
   }
 
   /** Fails reads of keys, renewals and the calls that wait for a permit, so that they move to another endpoint. */
@@ -231,9 +212,7 @@ export class EndpointChannel {
       this.#stall = undefined;
       if (![...this.#calls].some((call) => call.needsLeader)) return;
       this.#expectProgress();
-      if (this.#progress !== before) return;
-      this.#isStalled = true;
-      this.#onChange();
+      if (this.#progress === before) this.#onChange(this, 'stall');
     });
   }
 
@@ -243,10 +222,10 @@ export class EndpointChannel {
     this.#silence = this.#clock.schedule(CLIENT_LIMITS.silenceMs, () => {
       this.#silence = undefined;
       if (this.#calls.size === 0) return;
-      this.#isSilent = !this.#hasAnswered;
+      const isSilent = !this.#hasAnswered;
       this.#cancelUnwanted();
       this.#listen();
-      if (this.#isSilent) this.#onChange();
+      if (isSilent) this.#onChange(this, 'silence');
     });
   }
 
@@ -315,7 +294,7 @@ export class EndpointChannel {
           else resolve(answers.decodeInSlices(bytes as Buffer, this.#clock, sending.caller));
         },
       );
-      answers.of(call);
+      answers.listenTo(call);
       const abort = () => call.cancel();
       signal?.addEventListener('abort', abort, { once: true });
       const open: OpenCall = {
@@ -341,7 +320,7 @@ export class EndpointChannel {
       buildMetadata(sending),
       buildCallOptions(sending),
     );
-    return answers.of(call);
+    return answers.listenTo(call);
   }
 
   duplex<Q, A>(method: Method<Q, A>, sending: Sending): ClientDuplexStream<Q, A> {
@@ -355,7 +334,7 @@ export class EndpointChannel {
     );
     this.#streams.add(call);
     call.once('status', () => this.#streams.delete(call));
-    return answers.of(call);
+    return answers.listenTo(call);
   }
 
   /** Keeps grpc-js connecting, and updates `ready` at each change of state. */
@@ -374,12 +353,10 @@ export class EndpointChannel {
     const changed = ready !== this.#ready || isRefused;
     this.#hasFailedToConnect ||= isRefused;
     this.#ready = ready;
-    if (changed) this.#onChange();
+    if (changed) this.#onChange(this);
     channel.watchConnectivityState(state, Number.POSITIVE_INFINITY, () => this.#follow());
   }
 }
-
-const canceled = () => new CallFailure(GrpcCode.CANCELLED, 'context canceled');
 
 /** True for the short calls that no member answers alone. Locks are left out, because they wait by design. */
 function needsLeader<Q, A>(method: Method<Q, A>, request: Q): boolean {
@@ -407,7 +384,7 @@ class ResponseDecoder<A> {
   }
 
   /** Listens for the call's response metadata. */
-  of<C extends { on(event: 'metadata', listener: (metadata: Metadata) => void): unknown }>(call: C): C {
+  listenTo<C extends { on(event: 'metadata', listener: (metadata: Metadata) => void): unknown }>(call: C): C {
     call.on('metadata', (metadata) => {
       this.#epoch = metadata.get(EPOCH_METADATA)[0]?.toString();
     });
@@ -461,11 +438,10 @@ function buildCallOptions({ timeoutMs }: Sending): GrpcCallOptions {
   return timeoutMs === undefined ? {} : { deadline: Date.now() + Math.min(timeoutMs, TIMEOUT_MS_MAX) };
 }
 
-function channelOptions({
-  serverName,
-  keepaliveTimeMs,
-  keepaliveTimeoutMs,
-}: ChannelSettings): ChannelOptions {
+function buildChannelOptions(settings: ChannelSettings): ChannelOptions {
+  const { keepaliveTimeMs = CLIENT_LIMITS.keepaliveTimeMs } = settings;
+  const { keepaliveTimeoutMs = CLIENT_LIMITS.keepaliveTimeoutMs } = settings;
+  const serverName = settings.tls?.serverName;
   const pings = keepaliveTimeMs > 0;
   return {
     'grpc.max_receive_message_length': -1,

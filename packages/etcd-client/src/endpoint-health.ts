@@ -4,14 +4,14 @@ import { METHODS, type WatchMessage } from '@muster/etcd';
 import type { ResponseHeader } from '@muster/kv';
 import { classifyFailure } from './call-failure.ts';
 import { asFailure, recordFailure } from './call-sender.ts';
-import { type EndpointChannel, PROBE } from './channel.ts';
+import { type ChangeListener, type EndpointChannel, PROBE } from './channel.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import { probe, StallDetector } from './stall-detector.ts';
 
 /** Clusters that were founded with equal flags have equal ids, and only their epochs differ. */
 type Store = Pick<ResponseHeader, 'clusterId' | 'epoch'>;
 
-type Known = {
+type EndpointState = {
   /** The connection that `state` is about, by `EndpointChannel.connection`. */
   connection: number | undefined;
   state: 'asked' | 'answered' | 'silent';
@@ -26,7 +26,7 @@ type Known = {
   isProbed: boolean;
 };
 
-const SENDING = { token: undefined, requireLeader: false, timeoutMs: CLIENT_LIMITS.checkTimeoutMs };
+const SENDING = { timeoutMs: CLIENT_LIMITS.checkTimeoutMs };
 
 /**
  * Decides which of several endpoints get calls, with requests of its own, so that no caller's write has to find out.
@@ -38,7 +38,7 @@ export class EndpointHealthChecker {
   readonly #onChange: () => void;
   readonly #report: (text: string) => void;
   readonly #stalls: StallDetector;
-  #known = new Map<EndpointChannel, Known>();
+  #known = new Map<EndpointChannel, EndpointState>();
   #home: Store | undefined;
   /** Until this fires, the first choice waits for endpoints that could change it. */
   #patience: Timer | undefined;
@@ -64,10 +64,10 @@ export class EndpointHealthChecker {
     else if (this.#home === undefined) {
       this.#patience ??= this.#clock.schedule(CLIENT_LIMITS.firstChoiceMs, () => {
         this.#endPatience();
-        this.review();
+        this.#review();
       });
     }
-    this.review();
+    this.#review();
   }
 
   close(): void {
@@ -89,12 +89,17 @@ export class EndpointHealthChecker {
     );
   }
 
-  /** Call this whenever a connection or an endpoint's health has changed. */
-  review(): void {
+  /** Call this whenever a connection or an endpoint's health has changed, or may have. */
+  readonly notice: ChangeListener = (channel, symptom) => {
+    const known = this.#known.get(channel);
+    if (known && symptom === 'silence') void this.#checkSilent(channel, known);
+    if (known && symptom === 'timeout') void probeMember(channel, known);
+    if (known && symptom === 'stall') this.#stalls.check(channel, () => this.#othersThan(channel));
+    this.#review();
+  };
+
+  #review(): void {
     for (const [channel, known] of this.#known) {
-      if (channel.consumeTimeout()) void this.#checkSilent(channel, known);
-      if (channel.consumeProbe()) void probeMember(channel, known);
-      if (channel.takeStall()) this.#stalls.check(channel, () => this.#othersThan(channel));
       if (!channel.ready || known.connection === channel.connection) continue;
       known.connection = channel.connection;
       known.state = 'asked';
@@ -130,7 +135,7 @@ export class EndpointHealthChecker {
     const best = stores.filter((store) => votes(store) === most);
     // A joining member has no epoch until it has received the state.
     const first = best.find(({ clusterId, epoch }) => clusterId === best[0]?.clusterId && epoch) ?? best[0];
-    const isOpen = ([channel, { state }]: [EndpointChannel, Known]) =>
+    const isOpen = ([channel, { state }]: [EndpointChannel, EndpointState]) =>
       channel.ready ? state === 'asked' : !channel.hasFailedToConnect;
     const hasMajority = votes(first) > channels.length / 2;
     if (hasMajority || ![...this.#known].some(isOpen)) this.#endPatience();
@@ -138,13 +143,13 @@ export class EndpointHealthChecker {
     if (hasMajority || this.#home === undefined) this.#home = first;
     else if (votes(this.#home) === 0) {
       // The cluster has a new epoch, or has been restored or founded anew, perhaps with fewer members.
-      const isHeir = ([channel, { belongs, isReported, store }]: [EndpointChannel, Known]) =>
+      const isHeir = ([channel, { belongs, isReported, store }]: [EndpointChannel, EndpointState]) =>
         this.#getStore(channel) && (belongs || (!isReported && store?.clusterId === this.#home?.clusterId));
       this.#home = [...this.#known].find(isHeir)?.[1].store ?? this.#home;
     }
   }
 
-  #compare(channel: EndpointChannel, known: Known): void {
+  #compare(channel: EndpointChannel, known: EndpointState): void {
     const [store, home] = [this.#getStore(channel), this.#home];
     if (store === undefined || home === undefined) return;
     if (isSame(store, home)) {
@@ -181,13 +186,13 @@ export class EndpointHealthChecker {
         !channel.healthy && tryRead(channel),
       ]).then(() => {
         known.isBusy = false;
-        this.review();
+        this.#review();
       });
     }
   }
 
   /** A frozen member keeps its connection open, and pings may be sent only every few seconds. */
-  async #checkSilent(channel: EndpointChannel, known: Known): Promise<void> {
+  async #checkSilent(channel: EndpointChannel, known: EndpointState): Promise<void> {
     if (channel.healthy) {
       if (known.isBusy) return;
       known.isBusy = true;
@@ -198,7 +203,7 @@ export class EndpointHealthChecker {
     if (!channel.healthy && hasOther) channel.abandonReads();
   }
 
-  async #identify(channel: EndpointChannel, known: Known): Promise<void> {
+  async #identify(channel: EndpointChannel, known: EndpointState): Promise<void> {
     const { connection } = channel;
     const store = await askForStore(channel);
     if (connection !== channel.connection) return;
@@ -207,7 +212,7 @@ export class EndpointHealthChecker {
       known.state = 'answered';
       if (!isSame(store, this.#home)) known.foreignAnswers++;
     } else if (known.state === 'asked') known.state = 'silent';
-    this.review();
+    this.#review();
   }
 }
 
@@ -228,7 +233,7 @@ export function refusedConnections(
   };
 }
 
-const unknown = (): Known => ({
+const unknown = (): EndpointState => ({
   connection: undefined,
   state: 'asked',
   store: undefined,
@@ -254,7 +259,7 @@ function askForStore(channel: EndpointChannel): Promise<Store | undefined> {
       call.cancel();
     });
     call.on('error', (error: ServiceError) => {
-      recordFailure(channel, classifyFailure(error), undefined);
+      recordFailure(channel, classifyFailure(error));
       resolve(undefined);
     });
     call.on('end', () => resolve(undefined));
@@ -269,14 +274,14 @@ async function tryRead(channel: EndpointChannel): Promise<void> {
     await channel.unary(METHODS.range, PROBE, { ...SENDING, requireLeader: true });
     channel.succeeded();
   } catch (thrown) {
-    recordFailure(channel, asFailure(thrown), undefined);
+    recordFailure(channel, asFailure(thrown));
   }
 }
 
 /** Lets a probe decide whether a member has failed. One probe runs at a time. */
-async function probeMember(channel: EndpointChannel, known: Known): Promise<void> {
+async function probeMember(channel: EndpointChannel, known: EndpointState): Promise<void> {
   if (known.isProbed || !channel.healthy) return;
   known.isProbed = true;
-  await probe(channel).catch((thrown) => recordFailure(channel, asFailure(thrown), undefined));
+  await probe(channel).catch((thrown) => recordFailure(channel, asFailure(thrown)));
   known.isProbed = false;
 }

@@ -3,7 +3,13 @@ import { type Clock, type Deferred, deferred, IntegerMap, type Timer } from '@mu
 import { GrpcCode } from '@muster/contract';
 import { METHODS } from '@muster/etcd';
 import type { CallOptions, WithHeader } from '@muster/kv';
-import { CallFailure, classifyFailure } from './call-failure.ts';
+import {
+  CallFailure,
+  canceled,
+  classifyFailure,
+  connectionDropped,
+  deadlineExceeded,
+} from './call-failure.ts';
 import type { CallSender } from './call-sender.ts';
 import type { EndpointChannel, Sending } from './channel.ts';
 import { CLIENT_LIMITS, type ClientCounts } from './limits.ts';
@@ -80,9 +86,7 @@ class KeepAliveStream {
     this.#onEnd = onEnd;
     stream.on('data', (answer: Renewal) => this.#take(answer));
     stream.on('error', (error: ServiceError) => this.#end(classifyFailure(error)));
-    stream.on('end', () =>
-      this.#end(new CallFailure(GrpcCode.UNAVAILABLE, 'Connection dropped', false, true)),
-    );
+    stream.on('end', () => this.#end(connectionDropped()));
   }
 
   renew(id: bigint, { timeoutMs, signal }: Sending): Promise<Renewal> {
@@ -101,14 +105,13 @@ class KeepAliveStream {
   }
 
   close(): void {
-    this.#end(new CallFailure(GrpcCode.CANCELLED, 'context canceled'));
+    this.#end(canceled());
   }
 
   /** An abandoned request stays in the queue, so that its response is not mistaken for that of a later request. */
   #within(answer: Deferred<Renewal>, timeoutMs: number | undefined, signal: AbortSignal | undefined) {
-    const late = () =>
-      answer.reject(new CallFailure(GrpcCode.DEADLINE_EXCEEDED, 'context deadline exceeded'));
-    const abort = () => answer.reject(new CallFailure(GrpcCode.CANCELLED, 'context canceled'));
+    const late = () => answer.reject(deadlineExceeded());
+    const abort = () => answer.reject(canceled());
     const timer = timeoutMs === undefined ? undefined : this.#clock.schedule(timeoutMs, late);
     signal?.addEventListener('abort', abort, { once: true });
     return answer.promise.finally(() => {

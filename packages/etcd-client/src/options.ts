@@ -5,14 +5,14 @@ import type { ClientCounts } from './limits.ts';
 /** Certificates and keys are in PEM format. */
 export type ClientTls = {
   /** The authorities that server certificates must come from. Default: those that Node trusts. */
-  readonly ca?: string | Uint8Array;
+  readonly ca?: string | Buffer | undefined;
   /** The client certificate, for servers that ask for one. It requires `key`. */
-  readonly cert?: string | Uint8Array;
-  readonly key?: string | Uint8Array;
+  readonly cert?: string | Buffer | undefined;
+  readonly key?: string | Buffer | undefined;
   /** Accepts any server certificate. Use it only for tests and repairs. */
   readonly insecureSkipVerify?: boolean;
   /** The name that the servers' certificates are checked against, instead of each endpoint's own. */
-  readonly serverName?: string;
+  readonly serverName?: string | undefined;
 };
 
 /** Either a user name and password to log in with, or a fixed token that cannot be renewed. */
@@ -20,16 +20,13 @@ export type ClientCredentials =
   | { readonly name: string; readonly password: string }
   | { readonly token: string };
 
-/** Where the client writes what it does: pino's shape, fields first. */
-export type ClientLog = Log<'debug' | 'warn'>;
-
 export type ConnectOptions = {
   /** At least one address, as `http://host:port`, `https://host:port` or `host:port`. */
   readonly endpoints: readonly string[];
   /** Used for `https` endpoints. */
   readonly tls?: ClientTls;
   /** The identity for calls that have no token of their own. */
-  readonly credentials?: ClientCredentials;
+  readonly credentials?: ClientCredentials | undefined;
   /**
    * `round-robin`, the default, spreads calls over all members, as etcd's own clients do. `sticky` keeps one member
    * while it is healthy, so that new watches and serializable reads see the client's earlier writes.
@@ -70,5 +67,6 @@ export type ConnectOptions = {
   readonly counts?: ClientCounts;
   readonly clock?: Clock;
   readonly prng?: Prng;
-  readonly log?: ClientLog;
+  /** Where the client writes what it does: pino's shape, fields first. */
+  readonly log?: Log<'debug' | 'warn'>;
 };

@@ -5,56 +5,20 @@ import type { CallOptions, ConcurrencyApi, EtcdApi, RangeRequest } from '@muster
 import { Balancer } from './balancer.ts';
 import { CallSender } from './call-sender.ts';
 import { CertificateProvider } from './certificate-provider.ts';
-import { type ChannelSettings, EndpointChannel } from './channel.ts';
+import { EndpointChannel } from './channel.ts';
 import { isSecure, parseEndpoint } from './endpoint.ts';
 import { EndpointHealthChecker, refusedConnections } from './endpoint-health.ts';
 import { KeepAlives } from './lease-keep-alives.ts';
-import { CLIENT_LIMITS } from './limits.ts';
 import type { ClientTls, ConnectOptions } from './options.ts';
 import { remoteApi, remoteConcurrency } from './remote-api.ts';
 import { streamed } from './server-stream.ts';
 import { TokenProvider } from './token-provider.ts';
 import { WatchClient } from './watch-client.ts';
 
-/** A client of a remote cluster. */
-export type RemoteEtcd = {
-  readonly api: EtcdApi;
-  readonly concurrency: ConcurrencyApi;
-  /** Streams a range's result in parts; only the last has a header. etcd has this call since 3.7. */
-  rangeStream(request: RangeRequest, options?: CallOptions): AsyncIterable<RangePart>;
-  /** The endpoints in use, as given or as `sync` found them. */
-  readonly endpoints: readonly string[];
-  /** Whether a connection to any of them is open. */
-  readonly connected: boolean;
-  /**
-   * Returns an API that calls only this member, for status, hashKv, defragment, snapshot and alarms. It lives until
-   * `close`.
-   */
-  direct(endpoint: string): EtcdApi;
-  /**
-   * Returns whether a URL that the cluster has named may be used. If all the given endpoints have TLS, it must have it
-   * too, or logins and values would travel in clear text.
-   */
-  mayUse(url: string): boolean;
-  /**
-   * Takes the endpoints from the cluster's member list: the client URLs of started voters that `mayUse` accepts. If no
-   * endpoint is connected, it rejects and adds the given ones again, because the members may have moved.
-   */
-  sync(): Promise<readonly string[]>;
-  /**
-   * Sets the certificates for new connections; open ones are unaffected. Throws and keeps the old ones if these are
-   * invalid.
-   */
-  renewTls(tls: Pick<ClientTls, 'ca' | 'cert' | 'key'>): void;
-  /** Ends calls and watches with `context canceled`. Idempotent. */
-  close(): void;
-};
-
 type Access = {
   readonly balancer: Balancer;
   readonly sender: CallSender;
   readonly api: EtcdApi;
-  readonly concurrency: ConcurrencyApi;
   close(): void;
 };
 
@@ -63,14 +27,16 @@ type Access = {
  * Throws a `TypeError` for a malformed endpoint, and OpenSSL's error for invalid certificates.
  */
 export function connectEtcd(options: ConnectOptions): RemoteEtcd {
-  return new RemoteCluster(options);
+  return new RemoteEtcd(options);
 }
 
-class RemoteCluster implements RemoteEtcd {
+/** A client of a remote cluster. */
+export class RemoteEtcd {
+  readonly api: EtcdApi;
+  readonly concurrency: ConcurrencyApi;
   readonly #options: ConnectOptions;
   readonly #clock: Clock;
   readonly #prng: Prng;
-  readonly #settings: ChannelSettings;
   readonly #certificates: CertificateProvider;
   readonly #channels = new Map<string, EndpointChannel>();
   readonly #checks: EndpointHealthChecker;
@@ -85,15 +51,6 @@ class RemoteCluster implements RemoteEtcd {
     this.#clock = options.clock ?? nodeClock;
     this.#prng = options.prng ?? new Prng(crypto.randomUUID());
     this.#certificates = new CertificateProvider(options.tls ?? {});
-    this.#settings = {
-      clock: this.#clock,
-      certificates: this.#certificates,
-      serverName: options.tls?.serverName,
-      createLimiter: options.createLimiter,
-      onConnection: options.onConnection,
-      keepaliveTimeMs: options.keepaliveTimeMs ?? CLIENT_LIMITS.keepaliveTimeMs,
-      keepaliveTimeoutMs: options.keepaliveTimeoutMs ?? CLIENT_LIMITS.keepaliveTimeoutMs,
-    };
     if (options.endpoints.length === 0) throw new TypeError('endpoints: expected at least one');
     const { log, onForeignEndpoint = (text: string) => log?.warn({}, text) } = options;
     this.#isRefused = refusedConnections(options.refusal, onForeignEndpoint);
@@ -103,41 +60,46 @@ class RemoteCluster implements RemoteEtcd {
       onForeignEndpoint,
       (from, to) => this.#main.balancer.pass(from, to),
     );
-    this.#main = this.#access((channel) => this.#checks.allows(channel));
+    this.#main = this.#createAccess((channel) => this.#checks.allows(channel));
+    this.api = this.#main.api;
+    this.concurrency = remoteConcurrency(this.#main.sender);
     this.#use(options.endpoints);
     this.#syncLater();
   }
 
-  get api(): EtcdApi {
-    return this.#main.api;
-  }
-
-  get concurrency(): ConcurrencyApi {
-    return this.#main.concurrency;
-  }
-
+  /** The endpoints in use, as given or as `sync` found them. */
   get endpoints(): readonly string[] {
     return this.#main.balancer.channels.map(({ endpoint }) => endpoint.url);
   }
 
+  /** Whether a connection to any of them is open. */
   get connected(): boolean {
     return this.#main.balancer.channels.some(({ ready }) => ready);
   }
 
+  /** Streams a range's result in parts; only the last has a header. etcd has this call since 3.7. */
   rangeStream(request: RangeRequest, options?: CallOptions): AsyncIterable<RangePart> {
     return streamed(this.#main.sender, METHODS.rangeStream, request, options);
   }
 
+  /**
+   * Returns an API that calls only this member, for status, hashKv, defragment, snapshot and alarms. It lives until
+   * `close`.
+   */
   direct(endpoint: string): EtcdApi {
     let access = this.#direct.get(endpoint);
     if (!access) {
-      access = this.#access(() => true);
-      access.balancer.use([this.#channel(endpoint)]);
+      access = this.#createAccess(() => true);
+      access.balancer.use([this.#getChannel(endpoint)]);
       this.#direct.set(endpoint, access);
     }
     return access.api;
   }
 
+  /**
+   * Takes the endpoints from the cluster's member list: the client URLs of started voters that `mayUse` accepts. If no
+   * endpoint is connected, it rejects and adds the given ones again, because the members may have moved.
+   */
   async sync(): Promise<readonly string[]> {
     const { members } = await this.api
       .memberList({ linearizable: true }, { internal: true })
@@ -160,14 +122,23 @@ class RemoteCluster implements RemoteEtcd {
     return this.endpoints;
   }
 
+  /**
+   * Returns whether a URL that the cluster has named may be used. If all the given endpoints have TLS, it must have it
+   * too, or logins and values would travel in clear text.
+   */
   mayUse(url: string): boolean {
     return isSecure(url) || !this.#options.endpoints.every(isSecure);
   }
 
+  /**
+   * Sets the certificates for new connections; open ones are unaffected. Throws and keeps the old ones if these are
+   * invalid.
+   */
   renewTls(tls: Pick<ClientTls, 'ca' | 'cert' | 'key'>): void {
     this.#certificates.renew({ ...this.#options.tls, ...tls });
   }
 
+  /** Ends calls and watches with `context canceled`. Idempotent. */
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
@@ -177,27 +148,17 @@ class RemoteCluster implements RemoteEtcd {
     for (const channel of this.#channels.values()) channel.close();
   }
 
-  #access(allows: (channel: EndpointChannel) => boolean): Access {
-    const { balance, counts, dialTimeoutMs = CLIENT_LIMITS.dialTimeoutMs } = this.#options;
-    const balancer = new Balancer(
-      this.#clock,
-      dialTimeoutMs,
-      balance === 'sticky',
-      (channel) => allows(channel) && !this.#isRefused(channel),
-    );
-    const sender = new CallSender(
-      balancer,
-      new TokenProvider(balancer, this.#options, this.#clock),
-      this.#clock,
-      this.#prng,
-    );
+  #createAccess(allows: (channel: EndpointChannel) => boolean): Access {
+    const isUsable = (channel: EndpointChannel) => allows(channel) && !this.#isRefused(channel);
+    const balancer = new Balancer(this.#clock, this.#options, isUsable);
+    const tokens = new TokenProvider(balancer, this.#options, this.#clock);
+    const sender = new CallSender(balancer, tokens, this.#clock, this.#prng);
     const watches = new WatchClient(sender, this.#options);
-    const keepAlives = new KeepAlives(sender, counts);
+    const keepAlives = new KeepAlives(sender, this.#options.counts);
     return {
       balancer,
       sender,
       api: remoteApi(sender, watches, keepAlives),
-      concurrency: remoteConcurrency(sender),
       close() {
         watches.close();
         keepAlives.close();
@@ -208,7 +169,7 @@ class RemoteCluster implements RemoteEtcd {
 
   /** Replaces the endpoints; connections to those that stay are kept. */
   #use(urls: readonly string[]): void {
-    const channels = urls.map((url) => this.#channel(url));
+    const channels = urls.map((url) => this.#getChannel(url));
     this.#checks.use(channels);
     this.#main.balancer.use(channels, this.#prng.int(0, channels.length - 1));
     for (const [url, channel] of this.#channels) {
@@ -218,12 +179,12 @@ class RemoteCluster implements RemoteEtcd {
     }
   }
 
-  #channel(url: string): EndpointChannel {
-    let channel = this.#channels.get(url);
-    if (!channel) {
-      channel = new EndpointChannel(parseEndpoint(url), this.#settings, () => this.#checks.review());
-      this.#channels.set(url, channel);
-    }
+  #getChannel(url: string): EndpointChannel {
+    const known = this.#channels.get(url);
+    if (known) return known;
+    const settings = { ...this.#options, clock: this.#clock, certificates: this.#certificates };
+    const channel = new EndpointChannel(parseEndpoint(url), settings, this.#checks.notice);
+    this.#channels.set(url, channel);
     return channel;
   }
 

@@ -1,4 +1,5 @@
 import type { ClientReadableStream, ServiceError } from '@grpc/grpc-js';
+import { onAbort } from '@muster/base';
 import type { Method } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 import { classifyFailure } from './call-failure.ts';
@@ -14,40 +15,34 @@ export async function* streamed<Q, T>(
   request: Q,
   options: CallOptions | undefined,
 ): AsyncGenerator<T, void, undefined> {
-  const { stream, first, iterator } = await sender.attempt(
-    method.repeatable(request),
-    options,
-    (channel, sending) => opened(channel.serverStream(method, request, sending), options?.signal),
-  );
-  const { signal } = options ?? {};
-  const abort = () => stream.cancel();
-  signal?.addEventListener('abort', abort, { once: true });
+  let stream: ClientReadableStream<T> | undefined;
+  const stopListening = onAbort(options?.signal, () => stream?.cancel());
   try {
+    const { first, iterator } = await sender.attempt(
+      method.repeatable(request),
+      options,
+      (channel, sending) => {
+        stream = channel.serverStream(method, request, sending);
+        return readFirst(stream);
+      },
+    );
     for (let next = first; !next.done; next = await iterator.next()) yield next.value;
   } catch (error) {
-    throw asServiceFailure(error);
+    const isStatus = error instanceof Error && 'code' in error && 'details' in error;
+    throw isStatus ? classifyFailure(error as ServiceError).toKvError() : error;
   } finally {
-    signal?.removeEventListener('abort', abort);
-    stream.cancel();
+    stopListening();
+    stream?.cancel();
   }
 }
 
-async function opened<M>(stream: ClientReadableStream<M>, signal: AbortSignal | undefined) {
-  const abort = () => stream.cancel();
-  signal?.addEventListener('abort', abort, { once: true });
+async function readFirst<T>(stream: ClientReadableStream<T>) {
   // An error after the last read, such as that of a cancellation, would otherwise be unhandled.
   stream.on('error', () => {});
-  const iterator = stream[Symbol.asyncIterator]() as AsyncIterator<M, undefined>;
+  const iterator = stream[Symbol.asyncIterator]() as AsyncIterator<T, undefined>;
   try {
-    return { stream, iterator, first: await iterator.next() };
+    return { iterator, first: await iterator.next() };
   } catch (error) {
     throw classifyFailure(error as ServiceError);
-  } finally {
-    signal?.removeEventListener('abort', abort);
   }
-}
-
-function asServiceFailure(error: unknown): unknown {
-  const isStatus = error instanceof Error && 'code' in error && 'details' in error;
-  return isStatus ? classifyFailure(error as ServiceError).toKvError() : error;
 }

@@ -1,9 +1,8 @@
 import type { ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
 import { getScheduler } from '@muster/admission';
-import type { Clock, Timer } from '@muster/base';
-import { IntegerMap } from '@muster/base';
+import { type Clock, IntegerMap, type Timer } from '@muster/base';
 import type { WatchMessage, WatchStreamRequest } from '@muster/etcd';
-import { type CallFailure, classifyFailure } from './call-failure.ts';
+import { type CallFailure, classifyFailure, connectionDropped } from './call-failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import type { RemoteWatch } from './remote-watch.ts';
 
@@ -77,9 +76,7 @@ export class SharedWatchStream {
       upstream.enqueue({ connection: stream }, () => stream.resume());
     });
     stream.on('error', (error: ServiceError) => this.#end(classifyFailure(error)));
-    stream.on('end', () =>
-      this.#end(classifyFailure({ code: 14, details: 'Connection dropped' } as ServiceError)),
-    );
+    stream.on('end', () => this.#end(connectionDropped()));
   }
 
   get size(): number {
@@ -249,9 +246,7 @@ export class SharedWatchStream {
 
   #end(failure: CallFailure): void {
     if (this.#closed) return;
-    this.#closed = true;
-    if (this.#progressTimer) this.#clock.cancel(this.#progressTimer);
-    this.#stream.cancel();
+    this.close();
     this.#hooks.onEnd(failure, [...this.#entries.keys()]);
   }
 }

@@ -64,7 +64,7 @@ export class StallDetector {
  * yet, and so is answered as soon as an election ends. It has no token, which could have expired at this member.
  */
 export async function probe(channel: EndpointChannel, signal?: AbortSignal): Promise<EndpointChannel> {
-  const sending = { token: undefined, requireLeader: false, timeoutMs: CLIENT_LIMITS.checkTimeoutMs, signal };
+  const sending = { timeoutMs: CLIENT_LIMITS.checkTimeoutMs, signal };
   try {
     await channel.unary(METHODS.range, PROBE, sending);
   } catch (thrown) {

@@ -4,7 +4,7 @@ import { METHODS } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 import type { Balancer } from './balancer.ts';
 import { CallFailure } from './call-failure.ts';
-import type { EndpointChannel, Sending } from './channel.ts';
+import type { EndpointChannel } from './channel.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import type { ClientCredentials, ConnectOptions } from './options.ts';
 
@@ -57,14 +57,14 @@ export class TokenProvider {
   }
 
   /** Returns the token to send, if any. Rejects with a `CallFailure`. */
-  async of(options: CallOptions | undefined): Promise<string | undefined> {
+  async get(options: CallOptions | undefined): Promise<string | undefined> {
     if (options?.token !== undefined && options.token !== '') return sendable(options.token);
     if (this.#credentials === undefined) return undefined;
     if ('token' in this.#credentials) return sendable(this.#credentials.token);
     if (this.#token !== undefined) return this.#token;
     if (this.#refusal !== undefined && this.#clock.nowMs() < this.#refusal.untilMs)
       throw this.#refusal.failure;
-    this.#getting ??= this.#get(this.#credentials).finally(() => {
+    this.#getting ??= this.#fetchToken(this.#credentials).finally(() => {
       this.#getting = undefined;
     });
     return this.#getting;
@@ -82,13 +82,11 @@ export class TokenProvider {
   }
 
   /** Logs in, trying other members while one is unavailable. */
-  async #get(credentials: UserCredentials): Promise<string> {
+  async #fetchToken(credentials: UserCredentials): Promise<string> {
     for (let tries = 1; ; tries++) {
       const channel = await this.#balancer.ready(undefined, undefined);
       try {
-        const timeoutMs = CLIENT_LIMITS.dialTimeoutMs;
-        const sending = { token: undefined, requireLeader: false, timeoutMs };
-        this.#token = await this.#logIn(channel, credentials, sending);
+        this.#token = await this.#logIn(channel, credentials);
         return this.#token;
       } catch (thrown) {
         if (!(thrown instanceof CallFailure)) throw thrown;
@@ -104,7 +102,8 @@ export class TokenProvider {
   }
 
   /** While authentication is off, returns a token, possibly empty, that the server will refuse once it is on. */
-  async #logIn(channel: EndpointChannel, credentials: UserCredentials, sending: Sending): Promise<string> {
+  async #logIn(channel: EndpointChannel, credentials: UserCredentials): Promise<string> {
+    const sending = { timeoutMs: CLIENT_LIMITS.dialTimeoutMs };
     try {
       return (await channel.unary(METHODS.authenticate, credentials, sending)).token;
     } catch (thrown) {

@@ -37,7 +37,7 @@ function silentClient(limiter = new Limiter({}), options: Partial<ConnectOptions
     prng: new Prng('watches'),
     clock,
     balancer: { ready: () => channel },
-    tokens: { of: () => undefined, renewable: () => false },
+    tokens: { get: () => undefined, renewable: () => false },
   };
   const client = new WatchClient(sender as never, options);
   const ends: string[] = [];

@@ -16,68 +16,51 @@ import { WatchCoalescer, type WatchStreams } from './watch-coalescer.ts';
 const NO_LEADER = new CallFailure(GrpcCode.UNAVAILABLE, ERRORS.NO_LEADER.text);
 const REOPEN = { firstMs: CLIENT_LIMITS.watchReopenFirstMs, maxMs: CLIENT_LIMITS.watchReopenMaxMs };
 
-type WatchSettings = Pick<
-  ConnectOptions,
-  'log' | 'counts' | 'watchesAwaitMembers' | 'watchesOverlap' | 'coalesceWatches'
->;
-
 /** Manages all watches on a remote cluster. Watches with the same metadata share streams. */
 export class WatchClient {
-  readonly #sender: CallSender;
-  readonly #settings: WatchSettings;
+  readonly sender: CallSender;
+  readonly settings: Partial<ConnectOptions>;
+  readonly spares: (watch: RemoteWatch) => boolean;
+  readonly budget = new MemoryBudget(CLIENT_LIMITS.heldBytesTotal);
+  readonly watchLimiter: Limiter;
+  readonly coalescer: WatchCoalescer | undefined;
   readonly #groups = new Map<string, WatchGroup>();
-  readonly #spares: (watch: RemoteWatch) => boolean;
-  readonly #budget = new MemoryBudget(CLIENT_LIMITS.heldBytesTotal);
   /** A group counts against the address of its first watch. */
   readonly #groupLimiter: Limiter;
-  readonly #watchLimiter: Limiter;
-  readonly #coalescer: WatchCoalescer | undefined;
   #unshared = 0;
 
-  constructor(sender: CallSender, settings: WatchSettings) {
+  constructor(sender: CallSender, settings: Partial<ConnectOptions>) {
+    const { clock } = sender;
     const { counts = CLIENT_LIMITS } = settings;
-    this.#sender = sender;
-    this.#groupLimiter = new Limiter(
-      { ...LIMITS.upstreamTokens, capacity: counts.streamGroups },
-      sender.clock,
-    );
-    this.#watchLimiter = new Limiter({ ...LIMITS.upstreamWatches, capacity: counts.watches }, sender.clock);
-    this.#spares = sparesCrowdedRange(sender.clock);
-    this.#coalescer = settings.coalesceWatches ? new WatchCoalescer(this.#budget) : undefined;
-    this.#settings = settings;
+    this.sender = sender;
+    this.settings = settings;
+    this.spares = sparesCrowdedRange(clock);
+    this.watchLimiter = new Limiter({ ...LIMITS.upstreamWatches, capacity: counts.watches }, clock);
+    this.coalescer = settings.coalesceWatches ? new WatchCoalescer(this.budget) : undefined;
+    this.#groupLimiter = new Limiter({ ...LIMITS.upstreamTokens, capacity: counts.streamGroups }, clock);
   }
 
   watch(request: WatchRequest, sink: WatchSink, options: CallOptions | undefined): WatchHandle {
     const key = this.#groupKey(request, options);
     let group = this.#groups.get(key);
     const address = options?.caller?.address;
-    if (!this.#watchLimiter.admits(address) || (!group && !this.#groupLimiter.admits(address)))
+    if (!this.watchLimiter.admits(address) || (!group && !this.#groupLimiter.admits(address)))
       return this.#refuse(request, sink, options);
     if (!group) {
-      const made: WatchGroup = new WatchGroup(
-        this.#sender,
-        this.#spares,
-        this.#coalescer,
-        this.#budget,
-        this.#watchLimiter,
-        options,
-        this.#settings,
-        () => {
-          // A new group can have replaced this one since it became empty.
-          if (this.#groups.get(key) !== made) return;
-          this.#groups.delete(key);
-          this.#groupLimiter.release(address);
-        },
-      );
-      this.#groups.set(key, made);
+      group = new WatchGroup(this, options, () => {
+        // A new group can have replaced this one since it became empty.
+        if (this.#groups.get(key) !== group) return;
+        this.#groups.delete(key);
+        this.#groupLimiter.release(address);
+      });
+      this.#groups.set(key, group);
       this.#groupLimiter.take(address);
-      group = made;
     }
     return group.watch(request, sink, options);
   }
 
   close(): void {
-    this.#coalescer?.close();
+    this.coalescer?.close();
     for (const group of [...this.#groups.values()]) group.close();
   }
 
@@ -94,15 +77,15 @@ export class WatchClient {
 
   #refuse(request: WatchRequest, sink: WatchSink, options: CallOptions | undefined): WatchHandle {
     const nobody: WatchOwner = {
-      budget: this.#budget,
+      budget: this.budget,
       attach() {},
       detach() {},
       wantProgress() {},
       replaced() {},
       checkStore() {},
     };
-    const watch = new RemoteWatch(request, sink, options, nobody, this.#sender.clock);
-    this.#sender.clock.defer(() => watch.canceled(NO_HEADER, 0, ERRORS.TOO_MANY_REQUESTS.text));
+    const watch = new RemoteWatch(request, sink, options, nobody, this.sender.clock);
+    this.sender.clock.defer(() => watch.canceled(NO_HEADER, 0, ERRORS.TOO_MANY_REQUESTS.text));
     return watch;
   }
 }
@@ -111,14 +94,11 @@ export class WatchClient {
 class WatchGroup implements WatchOwner, WatchStreams {
   readonly budget: MemoryBudget;
   readonly #sender: CallSender;
-  readonly #spares: (watch: RemoteWatch) => boolean;
-  readonly #coalescer: WatchCoalescer | undefined;
+  readonly #client: WatchClient;
   readonly #options: CallOptions;
   /** The client whose permits open the streams. Without a token there is none, because the group is everybody's. */
   readonly #opener: Caller | undefined;
-  readonly #settings: WatchSettings;
   readonly #onEmpty: () => void;
-  readonly #watchLimiter: Limiter;
   /** Each watch with the stream that it was last added to. */
   readonly #all = new Map<RemoteWatch, SharedWatchStream | undefined>();
   /** Those made by `duplicate`. They count against no address, because the watches that they serve do. */
@@ -135,21 +115,10 @@ class WatchGroup implements WatchOwner, WatchStreams {
   #lostMs: number | undefined;
   #timer: Timer | undefined;
 
-  constructor(
-    sender: CallSender,
-    spares: (watch: RemoteWatch) => boolean,
-    coalescer: WatchCoalescer | undefined,
-    budget: MemoryBudget,
-    watchLimiter: Limiter,
-    options: CallOptions | undefined,
-    settings: WatchSettings,
-    onEmpty: () => void,
-  ) {
-    this.#sender = sender;
-    this.#spares = spares;
-    this.#coalescer = coalescer;
-    this.budget = budget;
-    this.#watchLimiter = watchLimiter;
+  constructor(client: WatchClient, options: CallOptions | undefined, onEmpty: () => void) {
+    this.#client = client;
+    this.#sender = client.sender;
+    this.budget = client.budget;
     const { token, requireLeader, caller } = options ?? {};
     if (token && caller)
       this.#opener = abortedWhen(
@@ -160,14 +129,13 @@ class WatchGroup implements WatchOwner, WatchStreams {
       ...(token === undefined ? {} : { token }),
       ...(requireLeader === undefined ? {} : { requireLeader }),
     };
-    this.#settings = settings;
     this.#onEmpty = onEmpty;
   }
 
   watch(request: WatchRequest, sink: WatchSink, options: CallOptions | undefined): RemoteWatch {
     const watch = new RemoteWatch(request, sink, options, this, this.#sender.clock);
     this.#all.set(watch, undefined);
-    this.#watchLimiter.take(options?.caller?.address);
+    this.#client.watchLimiter.take(options?.caller?.address);
     options?.signal?.addEventListener('abort', () => watch.cancel(), { once: true });
     if (options?.signal?.aborted) watch.cancel();
     else this.attach(watch);
@@ -194,7 +162,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
 
   detach(watch: RemoteWatch): void {
     this.#findStream(watch)?.remove(watch);
-    this.#coalescer?.remove(watch);
+    this.#client.coalescer?.remove(watch);
     if (watch.done) this.#forget(watch);
     this.#waiting.delete(watch);
     this.#sweep();
@@ -203,19 +171,14 @@ class WatchGroup implements WatchOwner, WatchStreams {
   wantProgress(watch: RemoteWatch): void {
     const stream = this.#findStream(watch);
     if (stream?.has(watch)) stream.requestProgress();
-    else this.#coalescer?.wantProgress(watch);
+    else this.#client.coalescer?.wantProgress(watch);
   }
 
   duplicate(watch: RemoteWatch, sink: WatchSink): RemoteWatch {
     // The copy may outlive the client's connection, and must not keep that in memory.
     const caller = { address: watch.options?.caller?.address, connection: this, aborted: false };
-    const copy = new RemoteWatch(
-      { ...watch.request, startRevision: 0 },
-      sink,
-      { caller },
-      this,
-      this.#sender.clock,
-    );
+    const request = { ...watch.request, startRevision: 0 };
+    const copy = new RemoteWatch(request, sink, { caller }, this, this.#sender.clock);
     this.#copies.add(copy);
     const stream = this.#findStream(watch);
     this.#all.set(copy, stream);
@@ -246,26 +209,15 @@ class WatchGroup implements WatchOwner, WatchStreams {
     this.#finish(watch, ERRORS.FOREIGN_EPOCH.text);
   }
 
-  checkStore(watch: RemoteWatch, revision: number): void {
-    void this.#checkRevision(watch, revision);
-  }
-
   /**
    * Concurrent checks share one linearizable read. It is retried until it succeeds, or else the watch could stay silent
    * forever.
    */
-  async #checkRevision(watch: RemoteWatch, revision: number): Promise<void> {
-    const { key } = watch.request;
+  async checkStore(watch: RemoteWatch, revision: number): Promise<void> {
+    const options = { ...this.#options, timeoutMs: CLIENT_LIMITS.dialTimeoutMs };
     while (this.#all.has(watch)) {
       this.#newest ??= this.#sender
-        .unary(
-          METHODS.range,
-          { key, keysOnly: true },
-          {
-            ...this.#options,
-            timeoutMs: CLIENT_LIMITS.dialTimeoutMs,
-          },
-        )
+        .unary(METHODS.range, { key: watch.request.key, keysOnly: true }, options)
         .then(
           ({ header }) => header.revision ?? 0,
           () => undefined,
@@ -290,7 +242,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
     let token: string | undefined;
     try {
       channel = await this.#sender.balancer.ready(undefined, this.#abort.signal);
-      token = await this.#sender.tokens.of(this.#options);
+      token = await this.#sender.tokens.get(this.#options);
       const sending = { token, requireLeader: Boolean(this.#options.requireLeader) };
       await this.#startWithPermit(channel, sending);
       this.#opening = false;
@@ -327,7 +279,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
           this.#lostMs = undefined;
           channel.succeeded();
         },
-        onAdvanced: (watch, header) => this.#coalescer?.advanced(watch, this, header, sending.token),
+        onAdvanced: (watch, header) => this.#client.coalescer?.advanced(watch, this, header, sending.token),
         onCanceled: (watch, answer) => {
           if (this.#movesOn(answer)) {
             // This member is cut off from the cluster, and another one might still have a leader.
@@ -349,7 +301,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
         },
       },
     );
-    if (this.#options.requireLeader === 'lasting') stream.overlaps = this.#settings.watchesOverlap;
+    if (this.#options.requireLeader === 'lasting') stream.overlaps = this.#client.settings.watchesOverlap;
     this.#streams.set(stream, channel);
     for (const watch of this.#waiting) {
       if (stream.size >= CLIENT_LIMITS.watchesPerStream) break;
@@ -366,7 +318,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
    * permanent.
    */
   #failed(failure: CallFailure, affected: readonly RemoteWatch[], token: string | undefined): void {
-    for (const watch of affected) this.#coalescer?.remove(watch, failure);
+    for (const watch of affected) this.#client.coalescer?.remove(watch, failure);
     const watches = affected.filter(({ done }) => !done);
     if (this.#renews(failure, token)) {
       for (const watch of watches) this.attach(watch);
@@ -379,7 +331,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
       failure.code === GrpcCode.INTERNAL ||
       (failure.byLearner && this.#sender.balancer.size > 1);
     const now = this.#sender.clock.nowMs();
-    const awaitsMembers = !lasting || this.#settings.watchesAwaitMembers;
+    const awaitsMembers = !lasting || this.#client.settings.watchesAwaitMembers;
     this.#lostMs = awaitsMembers && !noLeader ? undefined : (this.#lostMs ?? now);
     const patienceMs = lasting ? CLIENT_LIMITS.watchLostMs : CLIENT_LIMITS.electionMs;
     const lost = now - (this.#lostMs ?? now) >= patienceMs;
@@ -387,7 +339,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
       for (const watch of watches) this.#finish(watch, failure.toKvError().message);
       return;
     }
-    this.#settings.log?.debug(
+    this.#client.settings.log?.debug(
       { error: failure.message, watches: watches.length },
       'a stream of watches is opened again',
     );
@@ -421,7 +373,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
   }
 
   #canceled(watch: RemoteWatch, answer: WatchMessage, stream: SharedWatchStream): void {
-    this.#coalescer?.remove(watch);
+    this.#client.coalescer?.remove(watch);
     if (watch.done) return;
     const reason = answer.cancelReason ?? '';
     // The reason for a refusal is a gRPC status formatted as one line.
@@ -434,7 +386,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
       return;
     }
     const isCrowdedOut = !answer.created && reason === ERRORS.TOO_MANY_REQUESTS.text;
-    if (isCrowdedOut && this.#spares(watch)) return this.attach(watch);
+    if (isCrowdedOut && this.#client.spares(watch)) return this.attach(watch);
     this.#forget(watch);
     watch.canceled(answer.header, answer.compactRevision ?? 0, reason);
     this.#sweep();
@@ -458,9 +410,9 @@ class WatchGroup implements WatchOwner, WatchStreams {
   }
 
   #forget(watch: RemoteWatch): void {
-    this.#coalescer?.remove(watch);
+    this.#client.coalescer?.remove(watch);
     if (this.#all.delete(watch) && !this.#copies.delete(watch))
-      this.#watchLimiter.release(watch.options?.caller?.address);
+      this.#client.watchLimiter.release(watch.options?.caller?.address);
   }
 
   #sweep(): void {
