@@ -1,5 +1,5 @@
 /** Reads a range of keys in slices of bounded size, all of them at one revision. */
-import { concatBytes } from '@muster/base';
+import { keyAfter } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions, EtcdApi, KeyValue, RangeRequest, ResponseHeader } from '@muster/kv';
 
@@ -89,7 +89,7 @@ export function scan(
     const last = kvs.at(-1);
     if (!more || !last || left <= 0) isDone = true;
     else if (options.descending) rangeEnd = last.key;
-    else key = concatBytes(last.key, Uint8Array.of(0));
+    else key = keyAfter(last.key);
     return { header, revision, kvs, more, count };
   };
   return {

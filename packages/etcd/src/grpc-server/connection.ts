@@ -15,11 +15,11 @@ export class GrpcConnection {
   readonly source: string | undefined;
   /** Identifies the client that the connection's calls are charged to. */
   readonly clientId: ClientId;
+  /** The common name of the client's certificate, if the certificate was verified. */
+  readonly certificateName: string | undefined;
   readonly #http2: Http2Connection;
   readonly #clock: Clock;
   readonly #limits: GrpcLimits;
-  #certificateName: string | undefined;
-  #certificateRead = false;
   #calls = 0;
   #lastPingMs = Number.NEGATIVE_INFINITY;
   #strikes = 0;
@@ -31,23 +31,15 @@ export class GrpcConnection {
   constructor(http2: Http2Connection, clock: Clock, limits: GrpcLimits) {
     this.#http2 = http2;
     this.clientId = http2.clientId;
-    this.source = http2.socket.remoteAddress;
+    const socket = http2.socket as TLSSocket;
+    this.source = socket.remoteAddress;
+    this.certificateName = socket.authorized ? readCommonName(socket) : undefined;
     this.#clock = clock;
     this.#limits = limits;
     this.#lastHeardMs = clock.nowMs();
     http2.on('ping', () => this.#pinged());
     http2.once('close', () => this.#stopTimer());
     if (limits.keepAlivePingMs > 0) this.#askAfter(limits.keepAlivePingMs);
-  }
-
-  /** The common name of the client's certificate, if the certificate was verified. */
-  get certificateName(): string | undefined {
-    if (!this.#certificateRead) {
-      this.#certificateRead = true;
-      const socket = this.#http2.socket as Partial<TLSSocket>;
-      if (socket.authorized === true) this.#certificateName = commonName(socket as TLSSocket);
-    }
-    return this.#certificateName;
   }
 
   callOpened(): void {
@@ -108,8 +100,8 @@ export class GrpcConnection {
  * A certificate without a common name gives '', which matches no user, as in etcd. With several names the last wins, as
  * in Go.
  */
-function commonName(socket: TLSSocket): string {
-  const name: unknown = socket.getPeerCertificate().subject?.CN;
+function readCommonName(socket: TLSSocket): string {
+  const name: unknown = socket.getPeerCertificate()?.subject?.CN;
   const last: unknown = Array.isArray(name) ? name.at(-1) : name;
   return typeof last === 'string' ? last : '';
 }

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { getScheduler, headerCharge, LIMITS, Limiter, MemoryBudget } from '@muster/admission';
-import type { Clock } from '@muster/base';
+import type { Clock, Log } from '@muster/base';
 import { EPOCH_METADATA, GrpcCode } from '@muster/contract';
 import type { GrpcHandler, Http2Connection, RequestHeaders, ServerStream } from '@muster/http-server';
 import type { CallOptions, ConcurrencyApi, EtcdApi } from '@muster/kv';
@@ -44,7 +44,7 @@ export type GrpcServerOptions = {
   readonly observer?: GrpcObserver;
   /** Returns the store's epoch, which gateways ask for; see `EPOCH_METADATA`. */
   readonly epoch?: () => string | undefined;
-  readonly log?: { warn(fields: Readonly<Record<string, unknown>>, message: string): void };
+  readonly log?: Log<'warn'>;
 };
 
 /** Further watches on one stream are refused. */
@@ -57,14 +57,12 @@ export class GrpcServer implements GrpcHandler {
   readonly #routes: ReadonlyMap<string, GrpcRoute>;
   readonly #services: ReadonlySet<string>;
   readonly #connections = new WeakMap<Http2Connection, GrpcConnection>();
-  readonly #refuse: GrpcServerOptions['refuse'];
-  readonly #admit: GrpcServerOptions['admit'];
+  readonly #options: GrpcServerOptions;
   #closing = false;
 
   constructor(options: GrpcServerOptions & Services) {
     const { clock, health, limits, budget, observer, log } = options;
-    this.#refuse = options.refuse;
-    this.#admit = options.admit;
+    this.#options = options;
     const all: GrpcLimits = { ...GRPC_LIMITS, ...limits };
     this.#host = {
       clock,
@@ -80,12 +78,7 @@ export class GrpcServer implements GrpcHandler {
     };
     const watchLimits = { watchesPerStream: WATCHES_MAX, fragmentBytes: all.messageBytes };
     const own =
-      'routes' in options
-        ? options.routes
-        : createRoutes(
-            { api: options.api, concurrency: options.concurrency, clock, ...watchLimits },
-            PROTOBUF_FRAMES,
-          );
+      'routes' in options ? options.routes : createRoutes({ ...options, ...watchLimits }, PROTOBUF_FRAMES);
     const routes = [...own, ...healthRoutes(health ?? (() => 'serving'))];
     this.#routes = new Map(routes.map((route) => [route.method.path, route]));
     this.#services = new Set(routes.map((route) => route.method.service));
@@ -123,7 +116,7 @@ export class GrpcServer implements GrpcHandler {
       if (!this.#host.limiter.admits(connection.clientId.address)) {
         throw new GrpcStatus(GrpcCode.RESOURCE_EXHAUSTED, 'grpc: too many calls are open');
       }
-      const refusal = this.#refuse?.(headers, stream.connection.socket);
+      const refusal = this.#options.refuse?.(headers, stream.connection.socket);
       if (refusal !== undefined) throw new GrpcStatus(GrpcCode.PERMISSION_DENIED, refusal);
       const named = this.#findRoute(headers[':path'] ?? '');
       const options = readCallOptions(headers, connection.certificateName, connection.source);
@@ -142,7 +135,7 @@ export class GrpcServer implements GrpcHandler {
   }
 
   #admitted(route: GrpcRoute, caller: CallOptions): GrpcRoute {
-    const verdict = this.#admit?.(caller, route.method.path) ?? true;
+    const verdict = this.#options.admit?.(caller, route.method.path) ?? true;
     if (verdict === true) return route;
     if (verdict === false || route.type !== 'unary') throw tooManyRequests();
     return {
@@ -178,8 +171,5 @@ export class GrpcServer implements GrpcHandler {
 /** As in etcd, any subtype is read as protobuf. gRPC-Web is another protocol, which expects its status in the body. */
 const GRPC_TYPE = /^application\/grpc(?:$|[+;])/;
 
-const describeError = (error: unknown): string => {
-  const cause = error instanceof Error ? error.cause : undefined;
-  if (cause instanceof Error) return cause.message;
-  return error instanceof Error ? error.message : String(error);
-};
+const describeError = ({ cause, message }: Error): string =>
+  cause instanceof Error ? cause.message : message;

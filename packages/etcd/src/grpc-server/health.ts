@@ -19,31 +19,24 @@ export function healthRoutes(health: HealthSource): Route<Uint8Array, Buffer>[] 
         return { status: health() };
       },
     },
-    { type: 'stream', method: METHODS.healthWatch, open: (stream) => new HealthWatch(stream, health) },
+    { type: 'stream', method: METHODS.healthWatch, open: (stream) => watchHealth(stream, health) },
   ];
 }
 
 /** Sends the current status once, then stays open until the server stops. */
-class HealthWatch implements StreamSession<Uint8Array> {
-  readonly ready = true;
-  readonly #stream: CallStream<Buffer>;
-  readonly #health: HealthSource;
-  #asked = false;
-
-  constructor(stream: CallStream<Buffer>, health: HealthSource) {
-    this.#stream = stream;
-    this.#health = health;
-  }
-
-  message(bytes: Uint8Array): void {
-    if (this.#asked) return;
-    this.#asked = true;
-    const { service } = METHODS.healthWatch.request.read(bytes);
-    const status = service === '' ? this.#health() : 'serviceUnknown';
-    this.#stream.send(encodeFramed(METHODS.healthWatch.response, { status }));
-  }
-
-  inputEnded(): void {}
-  room(): void {}
-  close(): void {}
+function watchHealth(stream: CallStream<Buffer>, health: HealthSource): StreamSession<Uint8Array> {
+  let isAsked = false;
+  return {
+    ready: true,
+    message(bytes) {
+      if (isAsked) return;
+      isAsked = true;
+      const { service } = METHODS.healthWatch.request.read(bytes);
+      const status = service === '' ? health() : 'serviceUnknown';
+      stream.send(encodeFramed(METHODS.healthWatch.response, { status }));
+    },
+    inputEnded() {},
+    room() {},
+    close() {},
+  };
 }

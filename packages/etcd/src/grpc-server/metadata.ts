@@ -1,4 +1,5 @@
 /** Reads a call's gRPC metadata from its HTTP/2 headers. */
+import { isUtf8 } from 'node:buffer';
 import { ANY_EPOCH, EPOCH_METADATA, GrpcCode } from '@muster/contract';
 import type { RequestHeaders } from '@muster/http-server';
 import type { CallOptions } from '@muster/kv';
@@ -30,7 +31,7 @@ export function readCallOptions(
   if (certificateName !== undefined) options.certificateName = certificateName;
   if (source !== undefined) options.source = source;
   const version = headers['client-api-version'];
-  if (version !== undefined && !isUtf8(version)) {
+  if (version !== undefined && !isValidText(version)) {
     throw new GrpcStatus(GrpcCode.INVALID_ARGUMENT, 'etcdserver: invalid client api version');
   }
   return options;
@@ -49,14 +50,5 @@ function parseTimeoutMs(text: string): number {
 }
 
 /** Header bytes arrive as Latin-1 text. */
-function isUtf8(header: string): boolean {
-  if (ASCII.test(header)) return true;
-  try {
-    strict.decode(Buffer.from(header, 'latin1'));
-    return true;
-  } catch {
-    return false;
-  }
-}
+const isValidText = (header: string): boolean => ASCII.test(header) || isUtf8(Buffer.from(header, 'latin1'));
 const ASCII = /^[\x20-\x7e]*$/;
-const strict = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });

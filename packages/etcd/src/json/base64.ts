@@ -1,3 +1,4 @@
+import { EMPTY_BYTES } from '@muster/base';
 import { invalidArgument } from '../messages/status.ts';
 
 /**
@@ -6,7 +7,7 @@ import { invalidArgument } from '../messages/status.ts';
  */
 export function decodeBase64(text: string): Uint8Array {
   const length = text.length;
-  if (length === 0) return EMPTY;
+  if (length === 0) return EMPTY_BYTES;
   if ((length & 3) === 0) {
     const bytes = Buffer.from(text, 'base64');
     // Node skips invalid characters, so only valid text yields the expected length.
@@ -21,7 +22,6 @@ export function decodeBase64(text: string): Uint8Array {
 }
 
 const BARE_OR_URL = /^(?:[A-Za-z0-9+/]+|[A-Za-z0-9_-]+)(={0,2})$/;
-const EMPTY = new Uint8Array(0);
 const SCRATCH = Buffer.alloc(64);
 const PAD = 0x3d;
 const FOREIGN = /[-_\u0080-\uffff]/;

@@ -34,20 +34,17 @@ const POINTER_BYTES = 8;
 
 export function longRangeJson(result: WithHeader<RangeResult>): TextParts | undefined {
   if (isShort(result.kvs)) return undefined;
-  return inParts(enclose(openWithHeader(result.header), rangeMembers(result)), countBytes(result.kvs));
+  return inParts(openWithHeader(result.header), rangeMembers(result), countBytes(result.kvs));
 }
 
 export function longDeleteRangeJson(result: WithHeader<DeleteRangeResult>): TextParts | undefined {
   if (isShort(result.prevKvs)) return undefined;
-  return inParts(
-    enclose(openWithHeader(result.header), deleteRangeMembers(result)),
-    countBytes(result.prevKvs),
-  );
+  return inParts(openWithHeader(result.header), deleteRangeMembers(result), countBytes(result.prevKvs));
 }
 
 export function longTxnJson(result: WithHeader<TxnResult>): TextParts | undefined {
   if (isShortTxn(result, isShort)) return undefined;
-  return inParts(enclose(openWithHeader(result.header), txnMembers(result)), txnBytes(result));
+  return inParts(openWithHeader(result.header), txnMembers(result), txnBytes(result));
 }
 
 /** Encodes a response whose last field is a list of keys. `toJson` writes the fields before it. */
@@ -58,7 +55,7 @@ export function longKeysJson<T extends { readonly keys: readonly Uint8Array[] }>
   if (areFewKeys(result.keys)) return undefined;
   const keys = list('keys', result.keys, (key) => `"${encodeBase64(key)}"`);
   const heldBytes = sum(result.keys, (key) => ITEM_BYTES + key.length);
-  return inParts(enclose(toJson({ ...result, keys: [] }).slice(0, -1), keys), heldBytes);
+  return inParts(toJson({ ...result, keys: [] }).slice(0, -1), keys, heldBytes);
 }
 
 export function longLeasesJson({
@@ -67,7 +64,7 @@ export function longLeasesJson({
 }: WithHeader<{ readonly leases: readonly bigint[] }>): TextParts | undefined {
   if (leases.length <= SHORT_ITEMS) return undefined;
   const ids = list('leases', leases, (id) => `{"ID":"${id}"}`);
-  return inParts(enclose(openWithHeader(header), ids), leases.length * LEASE_ID_BYTES);
+  return inParts(openWithHeader(header), ids, leases.length * LEASE_ID_BYTES);
 }
 
 /** Adds a list to the JSON object `before`. The store holds the items anyway, so only the list is charged. */
@@ -77,33 +74,27 @@ export function longListJson<T>(
   items: readonly T[],
   json: (item: T) => string,
 ): TextParts {
-  return inParts(enclose(before.slice(0, -1), list(name, items, json)), items.length * POINTER_BYTES);
+  return inParts(before.slice(0, -1), list(name, items, json), items.length * POINTER_BYTES);
 }
 
 function isShort(kvs: readonly KeyValue[]): boolean {
   return kvs.length <= SHORT_ITEMS && countBytes(kvs) <= SHORT_BYTES + SHORT_ITEMS * ITEM_BYTES;
 }
 
-function inParts(texts: Iterable<string>, heldBytes: number): TextParts {
-  return { texts: joined(texts), heldBytes };
+function inParts(opening: string, members: Iterable<string>, heldBytes: number): TextParts {
+  return { texts: joinObject(opening, members), heldBytes };
 }
 
-/** Joins small texts into parts of about `PART_CHARS`. */
-function* joined(texts: Iterable<string>): Generator<string, void> {
-  let part = '';
-  for (const text of texts) {
+/** Joins the small texts of a JSON object into parts of about `PART_CHARS`, and closes the object. */
+function* joinObject(opening: string, members: Iterable<string>): Generator<string, void> {
+  let part = opening;
+  for (const text of members) {
     part += text;
     if (part.length < PART_CHARS) continue;
     yield part;
     part = '';
   }
-  yield part;
-}
-
-function* enclose(opening: string, members: Iterable<string>): Generator<string> {
-  yield opening;
-  yield* members;
-  yield '}';
+  yield `${part}}`;
 }
 
 function* list<T>(name: string, items: readonly T[], json: (item: T) => string): Generator<string> {

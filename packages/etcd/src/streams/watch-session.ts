@@ -205,9 +205,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
 
   /** Tells the client that its watch was not created. */
   #refuse(cancelReason: string): void {
-    this.#withHeader((header) =>
-      this.#send({ header, watchId: NO_WATCH_ID, created: true, canceled: true, cancelReason }),
-    );
+    this.#sendWithHeader({ watchId: NO_WATCH_ID, created: true, canceled: true, cancelReason });
   }
 
   #cancel(watchId: bigint): void {
@@ -215,7 +213,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
     if (watcher === undefined) return;
     watcher.handle?.cancel();
     this.#forget(watcher);
-    this.#withHeader((header) => this.#send({ header, watchId, canceled: true }));
+    this.#sendWithHeader({ watchId, canceled: true });
   }
 
   /** The response waits until every watch is up to date, so it never overtakes the events of one that lags. */
@@ -448,22 +446,21 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
   }
 
   /** Fetches a header from the store's status for a response that no watch produces. Requests wait meanwhile. */
-  #withHeader(answer: (header: ResponseHeader) => void): void {
+  #sendWithHeader(message: Omit<WatchMessage, 'header'>): void {
     this.#busy = true;
     const { asksAsClient } = this.#encoding;
+    const answer = (header: ResponseHeader): void => {
+      if (this.#closed) return;
+      this.#send({ header, ...message });
+      this.#answered();
+    };
     this.#backend.api.status({ ...(asksAsClient && this.#options), internal: true }).then(
-      (status) => this.#answerWith(status.header, answer),
+      (status) => answer(status.header),
       (thrown) => {
-        if (asksAsClient && this.#lastHeader !== undefined) this.#answerWith(this.#lastHeader, answer);
+        if (asksAsClient && this.#lastHeader !== undefined) answer(this.#lastHeader);
         else if (!this.#closed) this.#stream.end(toGrpcStatus(thrown));
       },
     );
-  }
-
-  #answerWith(header: ResponseHeader, answer: (header: ResponseHeader) => void): void {
-    if (this.#closed) return;
-    answer(header);
-    this.#answered();
   }
 }
 
