@@ -5,7 +5,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { type Clock, hex, setRecent, sleep, utf8 } from '@muster/base';
-import { isRefusal, KvError, permitted } from '@muster/contract';
+import { isRefusal, KvError, permitted, unless } from '@muster/contract';
 import type { FoundIssuer, Issuer, Issuers } from '@muster/gateway';
 import {
   ALL_PERMISSIONS,
@@ -235,10 +235,6 @@ export class EtcdIssuers implements Issuers {
     this.#enrolling = done.catch(() => {});
     return done;
   }
-}
-
-function unless<T>(code: KvError['code'], asked: Promise<T>): Promise<T | undefined> {
-  return asked.catch((thrown) => (KvError.from(thrown).code === code ? undefined : Promise.reject(thrown)));
 }
 
 /** A refusal of the gateway's own login must not look like one of the client's token. */

@@ -16,6 +16,11 @@ export async function permitted<T>(asked: Promise<T>): Promise<T | undefined> {
   }
 }
 
+/** Resolves with `undefined` if the call fails with this code. */
+export function unless<T>(code: KvError['code'], asked: Promise<T>): Promise<T | undefined> {
+  return asked.catch((thrown) => (KvError.from(thrown).code === code ? undefined : Promise.reject(thrown)));
+}
+
 /** Explains NO_SPACE, with its remedy. */
 export const NO_SPACE_REMEDY =
   'the store has reached --quota-backend-bytes (alarm NOSPACE): compact it, delete what is not needed, and run `musterctl alarm disarm`';

@@ -1,4 +1,4 @@
-export { isAuthError, isRefusal, NO_SPACE_REMEDY, permitted } from './auth-errors.ts';
+export { isAuthError, isRefusal, NO_SPACE_REMEDY, permitted, unless } from './auth-errors.ts';
 export { ifAbsent, ifLease, ifModRevision } from './compares.ts';
 export {
   type ConfigVersion,

@@ -7,7 +7,7 @@ import { after, describe, test } from 'node:test';
 import { StartRefused } from '@muster/http-server/start-refused';
 import { decodeJwt, SignJWT } from 'jose';
 import { bcryptHasher, openAuthPorts } from './auth-ports.ts';
-import { tokenOptions } from './token-options.ts';
+import { parseTokenOptions } from './token-options.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'muster-auth-'));
 after(() => rmSync(directory, { recursive: true }));
@@ -173,8 +173,8 @@ describe('signed tokens', () => {
 });
 
 test("the flag is read as etcd's, and what it cannot mean is refused", () => {
-  assert.deepEqual(tokenOptions('simple'), { type: 'simple' });
-  assert.deepEqual(tokenOptions('jwt,pub-key=a,priv-key=b,sign-method=RS256'), {
+  assert.deepEqual(parseTokenOptions('simple'), { type: 'simple' });
+  assert.deepEqual(parseTokenOptions('jwt,pub-key=a,priv-key=b,sign-method=RS256'), {
     type: 'jwt',
     method: 'RS256',
     publicKeyFile: 'a',
@@ -194,6 +194,6 @@ test("the flag is read as etcd's, and what it cannot mean is refused", () => {
     'jwt,pub-key=a,pub-key=b,sign-method=RS256',
     'jwt,pub-key',
   ]) {
-    assert.throws(() => tokenOptions(text), StartRefused, text);
+    assert.throws(() => parseTokenOptions(text), StartRefused, text);
   }
 });

@@ -3,7 +3,7 @@ import { availableParallelism } from 'node:os';
 import type { Refusals } from '@muster/admission';
 import type { AuthPorts, MemberLog, PasswordHasher } from '@muster/member';
 import type { Config } from '../config/config.ts';
-import { tokenOptions } from './token-options.ts';
+import { parseTokenOptions } from './token-options.ts';
 
 const LETTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz';
 
@@ -13,7 +13,7 @@ export async function openAuthPorts(
   log: MemberLog,
   refusals?: Refusals,
 ): Promise<AuthPorts> {
-  const options = tokenOptions(config.token);
+  const options = parseTokenOptions(config.token);
   const common = {
     passwords: bcryptHasher(config.bcryptCost),
     legacy: config.legacy,

@@ -5,7 +5,7 @@ import { KvError } from '@muster/contract';
 import { StartRefused } from '@muster/http-server/start-refused';
 import type { SignedTokens, TokenClaims } from '@muster/member';
 import { errors, jwtVerify, SignJWT } from 'jose';
-import type { SignMethod, TokenOptions } from './token-options.ts';
+import type { JwtOptions } from './token-options.ts';
 
 /** The size of the cache that saves verifying a token's signature on every call. */
 const VERIFIED_MAX = 8192;
@@ -20,21 +20,19 @@ type Keys = { readonly verifying: KeyObject; readonly signing: KeyObject | undef
  * ignores. Issuing needs a private key.
  */
 export class JwtTokens implements SignedTokens {
-  readonly #method: SignMethod;
+  readonly #options: JwtOptions;
   readonly #keys: Keys;
-  readonly #ttlMs: number;
   readonly #verified = new Map<string, Verified>();
 
-  private constructor(method: SignMethod, keys: Keys, ttlMs: number) {
-    this.#method = method;
+  private constructor(options: JwtOptions, keys: Keys) {
+    this.#options = options;
     this.#keys = keys;
-    this.#ttlMs = ttlMs;
   }
 
   /** Reads the keys and checks that they belong together. Throws `StartRefused`. */
-  static async open(options: Extract<TokenOptions, { readonly type: 'jwt' }>): Promise<JwtTokens> {
+  static async open(options: JwtOptions): Promise<JwtTokens> {
     const keys = await readKeys(options);
-    const tokens = new JwtTokens(options.method, keys, options.ttlMs);
+    const tokens = new JwtTokens(options, keys);
     try {
       const tried = keys.signing && (await tokens.sign({ username: 'root', revision: 1 }));
       if (tried !== undefined && (await tokens.verify(tried)) === undefined) {
@@ -52,9 +50,9 @@ export class JwtTokens implements SignedTokens {
       const detail = 'this member has no private key to sign tokens with';
       throw new KvError('AUTH_FAILED', { detail });
     }
-    const exp = Math.ceil((Date.now() + this.#ttlMs) / 1000);
+    const exp = Math.ceil((Date.now() + this.#options.ttlMs) / 1000);
     const token = await new SignJWT({ username, revision, muster_epoch: epoch })
-      .setProtectedHeader({ alg: this.#method, typ: 'JWT' })
+      .setProtectedHeader({ alg: this.#options.method, typ: 'JWT' })
       .setExpirationTime(exp)
       .sign(signing);
     const claims = { username, revision, ...(epoch !== undefined && { epoch }) };
@@ -73,17 +71,15 @@ export class JwtTokens implements SignedTokens {
   async verify(token: string): Promise<TokenClaims | undefined> {
     if (!COMPACT_FORM.test(token)) return undefined;
     try {
-      const { payload } = await jwtVerify(token, this.#keys.verifying, { algorithms: [this.#method] });
+      const { payload } = await jwtVerify(token, this.#keys.verifying, {
+        algorithms: [this.#options.method],
+      });
       const { username, revision, exp, muster_epoch: epoch } = payload;
       if (typeof username !== 'string' || !Number.isSafeInteger(revision)) return undefined;
       if (epoch !== undefined && typeof epoch !== 'string') return undefined;
       const claims = { username, revision: revision as number, ...(epoch !== undefined && { epoch }) };
-      setRecent(
-        this.#verified,
-        token,
-        { claims, endMs: exp === undefined ? Number.POSITIVE_INFINITY : exp * 1000 },
-        VERIFIED_MAX,
-      );
+      const endMs = exp === undefined ? Number.POSITIVE_INFINITY : exp * 1000;
+      setRecent(this.#verified, token, { claims, endMs }, VERIFIED_MAX);
       return claims;
     } catch (error) {
       if (error instanceof errors.JOSEError) return undefined;
@@ -92,35 +88,24 @@ export class JwtTokens implements SignedTokens {
   }
 }
 
-async function readKeys(options: Extract<TokenOptions, { readonly type: 'jwt' }>): Promise<Keys> {
-  const { method, publicKeyFile, privateKeyFile } = options;
+async function readKeys({ method, publicKeyFile, privateKeyFile }: JwtOptions): Promise<Keys> {
   if (method.startsWith('HS')) {
-    const secret = createSecretKey(await readKeyFile('priv-key', privateKeyFile as string));
-    return { verifying: secret, signing: secret };
+    const secret = await readKey('priv-key', privateKeyFile, createSecretKey);
+    return { verifying: secret as KeyObject, signing: secret };
   }
-  const signing =
-    privateKeyFile === undefined
-      ? undefined
-      : parsed('priv-key', privateKeyFile, createPrivateKey, await readKeyFile('priv-key', privateKeyFile));
-  const verifying =
-    publicKeyFile === undefined
-      ? createPublicKey(signing as KeyObject)
-      : parsed('pub-key', publicKeyFile, createPublicKey, await readKeyFile('pub-key', publicKeyFile));
-  return { verifying, signing };
+  const signing = await readKey('priv-key', privateKeyFile, createPrivateKey);
+  const verifying = await readKey('pub-key', publicKeyFile, createPublicKey);
+  return { verifying: verifying ?? createPublicKey(signing as KeyObject), signing };
 }
 
-async function readKeyFile(option: string, path: string): Promise<Buffer> {
+/** Returns `undefined` without a path. An error names the file but reveals none of its content. */
+async function readKey(option: string, path: string | undefined, parse: (content: Buffer) => KeyObject) {
+  if (path === undefined) return undefined;
+  const content = await readFile(path).catch(({ message }: Error) => {
+    throw new StartRefused(`--auth-token: cannot read ${option}: ${message}`);
+  });
   try {
-    return await readFile(path);
-  } catch (error) {
-    throw new StartRefused(`--auth-token: cannot read ${option}: ${(error as Error).message}`);
-  }
-}
-
-/** The error names the file but reveals none of its content. */
-function parsed(option: string, path: string, parse: (pem: Buffer) => KeyObject, pem: Buffer): KeyObject {
-  try {
-    return parse(pem);
+    return parse(content);
   } catch {
     throw new StartRefused(`--auth-token: ${option} ${path} holds no key that can be read; expected PEM`);
   }

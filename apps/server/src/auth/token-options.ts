@@ -2,15 +2,9 @@ import { goDurationMs } from '@muster/base';
 import { StartRefused } from '@muster/http-server/start-refused';
 
 /** The parsed value of `--auth-token`. */
-export type TokenOptions =
-  | { readonly type: 'simple' }
-  | {
-      readonly type: 'jwt';
-      readonly method: SignMethod;
-      readonly publicKeyFile: string | undefined;
-      readonly privateKeyFile: string | undefined;
-      readonly ttlMs: number;
-    };
+type TokenOptions = { readonly type: 'simple' } | JwtOptions;
+
+export type JwtOptions = Readonly<ReturnType<typeof parseJwtOptions>>;
 
 const SIGN_METHODS = [
   'RS256',
@@ -27,14 +21,13 @@ const SIGN_METHODS = [
   'HS512',
   'EdDSA',
 ] as const;
-export type SignMethod = (typeof SIGN_METHODS)[number];
 
 /** This matches etcd. */
 const JWT_TTL_MS = 5 * 60_000;
 const JWT_OPTIONS = ['pub-key', 'priv-key', 'sign-method', 'ttl'];
 
 /** Reads `simple` or `jwt,pub-key=..,priv-key=..,sign-method=..,ttl=..`. Throws `StartRefused`. */
-export function tokenOptions(text: string): TokenOptions {
+export function parseTokenOptions(text: string): TokenOptions {
   const [type, ...pairs] = text.split(',');
   const options = new Map<string, string>();
   for (const pair of pairs) {
@@ -46,10 +39,10 @@ export function tokenOptions(text: string): TokenOptions {
   }
   if (type === 'simple') return { type };
   if (type !== 'jwt') throw refused(text, `unknown type "${type}"; expected simple or jwt`);
-  return jwtOptions(text, options);
+  return parseJwtOptions(text, options);
 }
 
-function jwtOptions(text: string, options: ReadonlyMap<string, string>): TokenOptions {
+function parseJwtOptions(text: string, options: ReadonlyMap<string, string>) {
   for (const name of options.keys()) {
     if (!JWT_OPTIONS.includes(name)) {
       throw refused(text, `unknown option "${name}"; expected one of ${JWT_OPTIONS.join(', ')}`);
@@ -72,7 +65,7 @@ function jwtOptions(text: string, options: ReadonlyMap<string, string>): TokenOp
   const ttlMs = ttl === undefined ? JWT_TTL_MS : goDurationMs(ttl);
   if (ttlMs === undefined || ttlMs <= 0)
     throw refused(text, `ttl is "${ttl}"; expected a duration such as 10m`);
-  return { type: 'jwt', method, publicKeyFile, privateKeyFile, ttlMs };
+  return { type: 'jwt', method, publicKeyFile, privateKeyFile, ttlMs } as const;
 }
 
 function refused(text: string, why: string): StartRefused {

@@ -7,17 +7,17 @@ import { StartRefused } from '@muster/http-server/start-refused';
 import type { MemberInfo } from '@muster/kv';
 import { parsePeerAddress } from '@muster/peer';
 import type { Config } from '../config/config.ts';
-import { type AskMember, joinedCluster } from './join.ts';
+import { type AskMember, joinedCluster, type Membership } from './join.ts';
 import { resolved } from './peer-urls.ts';
 
 /** The ids that a data directory records. */
 export type Identity = { readonly memberId: bigint; readonly clusterId: bigint };
 
-/** A new cluster. Every founding member computes the same ids and members. */
-type FoundedCluster = Identity & { readonly members: readonly MemberInfo[] };
-
-/** The cluster that the flags describe. Throws `StartRefused` when they contradict each other. */
-export async function foundedCluster(config: Config): Promise<FoundedCluster> {
+/**
+ * The new cluster that the flags describe. Every founding member computes the same ids and members. Throws
+ * `StartRefused` when the flags contradict each other.
+ */
+export async function foundedCluster(config: Config): Promise<Membership> {
   const own = await checkedCluster(config);
   const members = [...config.initialCluster].map(([name, peerUrls]) => ({
     id: computeMemberId(peerUrls, config.initialClusterToken),
@@ -103,15 +103,14 @@ export async function join(config: Config, ask: AskMember, stored?: Identity): P
     );
   }
   await checkedCluster(config);
-  const { memberId, clusterId, members } = await joinedCluster(config, ask);
-  if (stored !== undefined && !sameIdentity(stored, { memberId, clusterId })) {
+  const { members, ...identity } = await joinedCluster(config, ask);
+  if (stored !== undefined && !sameIdentity(stored, identity)) {
     throw new StartRefused(
-      `data directory ${config.dataDir} belongs to member ${idText(stored.memberId)} of cluster ` +
-        `${idText(stored.clusterId)}, which never got any data, but the flags describe member ${idText(memberId)} of ` +
-        `cluster ${idText(clusterId)}; expected an empty --data-dir`,
+      `data directory ${config.dataDir} belongs to ${identityText(stored)}, which never got any data, but the flags ` +
+        `describe ${identityText(identity)}; expected an empty --data-dir`,
     );
   }
-  return { identity: { memberId, clusterId }, founding: [], joining: members };
+  return { identity, founding: [], joining: members };
 }
 
 /** URLs may be written with host names on one side and addresses on the other. */

@@ -3,17 +3,13 @@
 import { idText } from '@muster/base';
 import { StartRefused } from '@muster/http-server/start-refused';
 import type { MemberInfo } from '@muster/kv';
-import type { ClusterInfo } from '@muster/peer';
-import { speaksWith } from '@muster/peer';
+import { type ClusterInfo, speaksWith } from '@muster/peer';
 import type { Config } from '../config/config.ts';
 import { LostMember } from './lost-member.ts';
 import { sameUrls } from './peer-urls.ts';
 
-type JoinedCluster = {
-  readonly memberId: bigint;
-  readonly clusterId: bigint;
-  readonly members: readonly MemberInfo[];
-};
+/** A cluster, and the id of this member in it. */
+export type Membership = Pick<ClusterInfo, 'clusterId' | 'members'> & { readonly memberId: bigint };
 
 /** Asks the member that listens at a peer URL. */
 export type AskMember = (peerUrl: string) => Promise<ClusterInfo>;
@@ -22,7 +18,7 @@ export type AskMember = (peerUrl: string) => Promise<ClusterInfo>;
  * Asks the other members of `--initial-cluster` one after another until a response matches the flags. Throws
  * `StartRefused` with etcd's message if none does.
  */
-export async function joinedCluster(config: Config, ask: AskMember): Promise<JoinedCluster> {
+export async function joinedCluster(config: Config, ask: AskMember): Promise<Membership> {
   const others = [...config.initialCluster].filter(([name]) => name !== config.name);
   const urls = others.flatMap(([, peerUrls]) => peerUrls).sort();
   let refusal = new StartRefused(
@@ -39,7 +35,7 @@ export async function joinedCluster(config: Config, ask: AskMember): Promise<Joi
   throw refusal;
 }
 
-async function matched(config: Config, info: ClusterInfo): Promise<JoinedCluster | StartRefused> {
+async function matched(config: Config, info: ClusterInfo): Promise<Membership | StartRefused> {
   if (!speaksWith(info)) {
     return new StartRefused(
       `incompatible with current running cluster: its member of version ${info.serverVersion} speaks peer protocol ` +

@@ -1,7 +1,7 @@
 /** Changes the membership through the running members, as root if authentication is enabled. */
 import { readFileSync } from 'node:fs';
 import { connectEtcd } from '@muster/etcd-client';
-import type { MemberInfo } from '@muster/kv';
+import type { EtcdApi, MemberInfo } from '@muster/kv';
 
 const TIMEOUT_MS = 5_000;
 
@@ -17,15 +17,11 @@ export function clusterAdmin(
   env: Readonly<Record<string, string | undefined>>,
   rootPassword: string | undefined,
 ): ClusterAdmin {
-  const asked = async <T>(call: (api: ReturnType<typeof connectEtcd>['api']) => Promise<T>): Promise<T> => {
+  const asked = async <T>(call: (api: EtcdApi) => Promise<T>): Promise<T> => {
     const remote = connectEtcd({
       endpoints: (env.MUSTER_ENDPOINTS || 'http://127.0.0.1:2379').split(','),
-      tls: {
-        ...file('ca', env.MUSTER_CACERT),
-        ...file('cert', env.MUSTER_CERT),
-        ...file('key', env.MUSTER_KEY),
-      },
-      ...(rootPassword !== undefined && { credentials: { name: 'root', password: rootPassword } }),
+      tls: { ca: read(env.MUSTER_CACERT), cert: read(env.MUSTER_CERT), key: read(env.MUSTER_KEY) },
+      credentials: rootPassword === undefined ? undefined : { name: 'root', password: rootPassword },
       dialTimeoutMs: TIMEOUT_MS,
     });
     try {
@@ -43,6 +39,4 @@ export function clusterAdmin(
   };
 }
 
-function file(name: 'ca' | 'cert' | 'key', path: string | undefined) {
-  return path ? { [name]: readFileSync(path, 'utf8') } : {};
-}
+const read = (path: string | undefined) => (path ? readFileSync(path, 'utf8') : undefined);

@@ -1,6 +1,6 @@
 /** Automates an operator's steps after the first start, and after a new member has caught up. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { KvError } from '@muster/contract';
+import { KvError, unless } from '@muster/contract';
 import type { Logger } from '@muster/daemon/logger';
 import type { EtcdApi } from '@muster/kv';
 
@@ -59,34 +59,19 @@ async function enableWithRoot(api: EtcdApi, password: string): Promise<void> {
   await api.authEnable(INTERNAL);
 }
 
-async function unless(code: string, call: Promise<unknown>): Promise<void> {
-  try {
-    await call;
-  } catch (error) {
-    if (KvError.from(error).code !== code) throw error;
-  }
-}
-
 /** Learners that have caught up become voters. Each member tries, and the leader decides. */
-export function promoteLearners(api: EtcdApi, log: Logger): void {
-  let isBusy = false;
-  const look = async (): Promise<void> => {
-    const { members } = await api.memberList({ linearizable: false }, INTERNAL);
-    for (const { id, isLearner, name } of members) {
-      if (!isLearner || name === '') continue;
-      await api.memberPromote({ id }, INTERNAL);
-      log.info({ name }, 'the new member has caught up, and votes from now on');
+export async function promoteLearners(api: EtcdApi, log: Logger): Promise<never> {
+  for (;;) {
+    await delay(LOOK_EVERY_MS, undefined, { ref: false });
+    try {
+      const { members } = await api.memberList({ linearizable: false }, INTERNAL);
+      for (const { id, isLearner, name } of members) {
+        if (!isLearner || name === '') continue;
+        await api.memberPromote({ id }, INTERNAL);
+        log.info({ name }, 'the new member has caught up, and votes from now on');
+      }
+    } catch {
+      // The learner still lags, or another member was faster. The next round checks again.
     }
-  };
-  const timer = setInterval(() => {
-    if (isBusy) return;
-    isBusy = true;
-    // The learner still lags, or another member was faster. The next round checks again.
-    look()
-      .catch(() => {})
-      .finally(() => {
-        isBusy = false;
-      });
-  }, LOOK_EVERY_MS);
-  timer.unref();
+  }
 }
