@@ -2,20 +2,12 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { Clock } from '@muster/base';
 import { misused } from '@muster/daemon/command-line';
-import { readClientPolicy } from '@muster/daemon/flags';
+import { readClientLimits, readClientPolicy } from '@muster/daemon/flags';
 import { createRuntime, openFrontend } from '@muster/daemon/frontend';
 import type { Logger } from '@muster/daemon/logger';
 import { logLoweredLimits } from '@muster/daemon/lowered-limits';
-import {
-  DEFAULT_LIMITS,
-  type GatewayLimits,
-  gatewayLimits,
-  Metrics,
-  withScopedRecipes,
-  withScopedTokens,
-} from '@muster/gateway';
+import { Metrics, withScopedRecipes, withScopedTokens } from '@muster/gateway';
 import { ClientPort, TlsIdentity } from '@muster/http-server';
-import { fitHeapEvenly } from '@muster/http-server/heap';
 import { createConcurrency } from '@muster/kv';
 import { EtcdIssuers } from './etcd-issuers.ts';
 import { type FlagValues, wantsTls } from './flags.ts';
@@ -25,21 +17,15 @@ import { withClusterLimits } from './upstream-limits.ts';
 /** The time for clients to connect elsewhere. Each client adds a millisecond, so that they do not all come at once. */
 const DRAIN_MIN_MS = 500;
 
-type RunningGateway = {
-  readonly addresses: readonly string[];
-  /** Fails `/readyz`, sends clients elsewhere, finishes running requests, and disconnects from the cluster. */
-  stop(): Promise<void>;
-};
-
 /** Starts serving whether or not the cluster is reachable yet. If it throws, the caller must end the process. */
-export async function startGateway(values: FlagValues, log: Logger): Promise<RunningGateway> {
+export async function startGateway(values: FlagValues, log: Logger) {
   const urls = values['listen-urls'];
-  const limits = readLimits(values);
+  const limits = readClientLimits(values, { bodyBytes: 2 * values['max-request-bytes'] });
   logLoweredLimits(log, limits, countsFor);
   const runtime = createRuntime(readClientPolicy(values, urls), log, new Metrics({ member: false }));
   const { clock, metrics, budget } = runtime;
   const upstream = new Upstream(values, clock, log);
-  await upstream.start();
+  await upstream.poll();
   const { remote } = upstream;
   const { api, concurrency, issuers } = createApis(upstream, clock);
   const frontend = await openFrontend(runtime, {
@@ -69,6 +55,7 @@ export async function startGateway(values: FlagValues, log: Logger): Promise<Run
   );
   return {
     addresses: port.addresses,
+    /** Fails `/readyz`, sends clients elsewhere, finishes running requests, and disconnects from the cluster. */
     async stop() {
       failReadiness();
       await delay(values['shutdown-delay']);
@@ -93,20 +80,6 @@ function createApis({ remote, tokenRemote, user }: Upstream, clock: Clock) {
   // Observing through ranges and watches lets the gateway charge and pace it like those.
   const observe: typeof recipes.observe = (request, options) => recipes.observe(request, options);
   return { api, issuers, concurrency: withScopedRecipes({ ...remote.concurrency, observe }, recipes) };
-}
-
-function readLimits(values: FlagValues): GatewayLimits {
-  const bodyBytes = values['max-request-bytes'] * 2;
-  const valueBytes = values['max-request-bytes'];
-  return gatewayLimits({
-    catalogBytes: fitHeapEvenly(DEFAULT_LIMITS.catalogBytes),
-    bodyBytes,
-    valueBytes,
-    keyBytes: Math.min(DEFAULT_LIMITS.keyBytes, valueBytes),
-    connections: values['max-connections'],
-    sockets: values['max-sockets'],
-    streams: values['max-streams'],
-  });
 }
 
 function loadIdentity(values: FlagValues, log: Logger): TlsIdentity | undefined {

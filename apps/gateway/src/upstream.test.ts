@@ -20,7 +20,7 @@ test('renewed authorities are used while the key file is unusable', async (t) =>
   const renewals = t.mock.method(upstream.remote, 'renewTls').mock;
   copyFileSync(next.issue({ name: 'other' }).key, key);
   copyFileSync(next.cert, old.cert);
-  await upstream.start();
+  await upstream.poll();
   const used = renewals.calls.findLast(({ error }) => error === undefined)?.arguments[0];
   assert.deepEqual([used?.ca, used?.key], [readFileSync(next.cert), formerKey]);
 });
@@ -53,8 +53,8 @@ for (const [version, warnings] of [
     const upstream = new Upstream(line.values, new NodeClock(), log as unknown as Logger);
     t.after(() => upstream.close());
     t.mock.method(upstream.remote.api, 'status', async () => ({ version }));
-    await upstream.start();
-    await upstream.start();
+    await upstream.poll();
+    await upstream.poll();
     assert.equal(warned.filter((text) => text.includes('upgrade etcd')).length, warnings);
   });
 }

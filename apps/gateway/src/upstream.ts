@@ -1,18 +1,11 @@
 /** Connects to the cluster behind the gateway, and tracks its version and reachability. */
 
 import { readFileSync } from 'node:fs';
-import type { RequestOptions } from 'node:https';
 import type { Clock, Timer } from '@muster/base';
 import { isAuthError } from '@muster/contract';
 import { misused } from '@muster/daemon/command-line';
 import type { Logger } from '@muster/daemon/logger';
-import {
-  CLIENT_LIMITS,
-  type ClientTls,
-  type ConnectOptions,
-  connectEtcd,
-  type RemoteEtcd,
-} from '@muster/etcd-client';
+import { CLIENT_LIMITS, type ClientTls, connectEtcd, type RemoteEtcd } from '@muster/etcd-client';
 import type { VersionInfo } from '@muster/gateway';
 import { tlsReason } from '@muster/http-server';
 import { fitHeap, fitHeapSteeply, heapMib } from '@muster/http-server/heap';
@@ -67,19 +60,24 @@ export class Upstream {
     this.#log = log;
     this.#values = values;
     this.#pems = readPems(values);
-    const options = {
-      ...connectOptions(values, this.#pems),
-      clock,
-      log,
-      createLimiter: () => memberLimits(clock),
-    };
+    if ((values.cert === '') !== (values.key === ''))
+      throw misused('--cert and --key must be given together');
     const credentials = readCredentials(values);
     const tokenCredentials = readTokenCredentials(values);
     this.user = credentials?.name;
     const connect = (credentials: Login | undefined) =>
       connectEtcd({
-        ...options,
-        ...(credentials && { credentials }),
+        endpoints: values.endpoints,
+        balance: values.balance,
+        dialTimeoutMs: values['dial-timeout'],
+        keepaliveTimeMs: values['keepalive-time'],
+        keepaliveTimeoutMs: values['keepalive-timeout'],
+        autoSyncMs: values['auto-sync-interval'],
+        tls: this.#tls,
+        credentials,
+        clock,
+        log,
+        createLimiter: () => memberLimits(clock),
         onConnection: () => this.onConnection(),
         counts: { watches: COUNTS.watches, streamGroups: COUNTS.tokensWithStreams },
         coalesceWatches: true,
@@ -103,11 +101,6 @@ export class Upstream {
     return this.#reachable === true;
   }
 
-  /** Starts polling. Resolves after the first poll, even if that failed. */
-  async start(): Promise<void> {
-    await this.#look();
-  }
-
   /**
    * Reports whether one member responds. A demand for credentials counts as a response. The result is `undefined` for a
    * URL that must not get the gateway's login.
@@ -126,9 +119,8 @@ export class Upstream {
   async inspect(clientUrls: readonly string[], call: CallOptions) {
     const url = clientUrls.find((one) => this.remote.mayUse(one));
     if (url === undefined) throw new Error('the member has no client URL that may be used');
-    const { 'server-name': servername, 'insecure-skip-tls-verify': isUnverified } = this.#values;
-    const pems = this.#pems as Pick<RequestOptions, keyof Pems>;
-    const tls = { ...pems, ...(servername !== '' && { servername }), rejectUnauthorized: !isUnverified };
+    const { serverName, insecureSkipVerify, ...pems } = this.#tls;
+    const tls = { ...pems, servername: serverName, rejectUnauthorized: !insecureSkipVerify };
     const [status, metrics] = await Promise.all([
       this.remote.direct(url).status(call),
       scrapeMember(url, { ...tls, signal: AbortSignal.timeout(PROBE_TIMEOUT_MS) }).catch(() => undefined),
@@ -143,7 +135,13 @@ export class Upstream {
     this.tokenRemote.close();
   }
 
-  async #look(): Promise<void> {
+  get #tls(): ClientTls {
+    const { 'server-name': name, 'insecure-skip-tls-verify': insecureSkipVerify } = this.#values;
+    return { ...this.#pems, serverName: name || undefined, insecureSkipVerify };
+  }
+
+  /** Reads the cluster's status, now and from then on. Resolves after the first attempt, even if that failed. */
+  async poll(): Promise<void> {
     this.#renewTls();
     try {
       const { version, storageVersion } = await this.remote.api.status({ timeoutMs: LOOK_TIMEOUT_MS });
@@ -165,7 +163,7 @@ export class Upstream {
       this.#reachable = isAuthError(error);
     }
     if (this.#closed) return;
-    this.#timer = this.#clock.schedule(LOOK_MS, () => void this.#look());
+    this.#timer = this.#clock.schedule(LOOK_MS, () => void this.poll());
   }
 
   /** The version is absent if the cluster requires a login for it. */
@@ -201,22 +199,9 @@ const fingerprintPems = (pems: Pems): string => [pems.ca, pems.cert, pems.key].m
 
 function readPems({ cacert, cert, key }: FlagValues): Pems {
   return {
-    ...(cacert === '' ? {} : { ca: pem(cacert) }),
-    ...(cert === '' ? {} : { cert: pem(cert) }),
-    ...(key === '' ? {} : { key: pem(key) }),
-  };
-}
-
-function connectOptions(values: FlagValues, pems: Pems): ConnectOptions {
-  const tls = buildTls(values, pems);
-  return {
-    endpoints: values.endpoints,
-    balance: values.balance,
-    dialTimeoutMs: values['dial-timeout'],
-    keepaliveTimeMs: values['keepalive-time'],
-    keepaliveTimeoutMs: values['keepalive-timeout'],
-    autoSyncMs: values['auto-sync-interval'],
-    tls,
+    ...(cacert === '' ? {} : { ca: readPem(cacert) }),
+    ...(cert === '' ? {} : { cert: readPem(cert) }),
+    ...(key === '' ? {} : { key: readPem(key) }),
   };
 }
 
@@ -237,19 +222,7 @@ function readCredentials({ user, password }: Pick<FlagValues, 'user' | 'password
   return { name: user, password };
 }
 
-function buildTls(values: FlagValues, pems: Pems): ClientTls {
-  if ((values.cert === '') !== (values.key === '')) {
-    throw misused('--cert and --key must be given together');
-  }
-  const serverName = values['server-name'];
-  return {
-    ...pems,
-    ...(serverName === '' ? {} : { serverName }),
-    insecureSkipVerify: values['insecure-skip-tls-verify'],
-  };
-}
-
-function pem(file: string): Buffer {
+function readPem(file: string): Buffer {
   try {
     return readFileSync(file);
   } catch (error) {

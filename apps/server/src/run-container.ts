@@ -27,9 +27,9 @@ export async function runContainer(argv: readonly string[], program: string): Pr
       password = takeBitnamiVariables(env);
       openToOthers(flags, env);
     },
-    onServing: (_, { inside }, log) => {
+    onServing: (_, { api }, log) => {
       if (password === undefined) return;
-      void secure(inside.api, password, log, isStrict).then(() => {
+      void secure(api, password, log, isStrict).then(() => {
         isSecured = true;
       });
     },
@@ -43,7 +43,7 @@ export async function runContainer(argv: readonly string[], program: string): Pr
         const { autoJoin } = await import('./container/auto-join.ts');
         return autoJoin(context, await admin(password));
       },
-      onStarted: ({ inside }, log) => promoteLearners(inside.api, log),
+      onStarted: ({ api }, log) => void promoteLearners(api, log),
       onDataRejected: archiveData,
     }),
   });

@@ -68,7 +68,7 @@ async function start(argv: readonly string[], options: RunOptions): Promise<void
       ? exitWithLostData(error, logger, onDataRejected && (() => onDataRejected(config)))
       : lifecycle.fatal(error);
   // Importing these late keeps --help, --version and refused starts fast.
-  const [compose, { openStorage }] = await Promise.all([
+  const [{ startServer }, { openStorage }] = await Promise.all([
     import('./compose/server.ts'),
     import('./compose/storage.ts'),
   ]);
@@ -81,7 +81,7 @@ async function start(argv: readonly string[], options: RunOptions): Promise<void
   };
   let server: Server;
   try {
-    server = await compose.Server.start({
+    server = await startServer({
       config,
       logger,
       openStorage,
@@ -107,8 +107,8 @@ async function start(argv: readonly string[], options: RunOptions): Promise<void
   if (leaving !== undefined) return leave(leaving);
   server.serving().then(
     () => {
-      logger.info({ addresses: server.clientAddresses }, 'ready to serve client requests');
-      onServing?.(server.clientAddresses, server, logger);
+      logger.info({ addresses: server.port.addresses }, 'ready to serve client requests');
+      onServing?.(server.port.addresses, server, logger);
     },
     () => {},
   );

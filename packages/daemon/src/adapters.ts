@@ -1,5 +1,6 @@
 /** The listeners through which programs without the SDK find services. Each is loaded only if its flag is given. */
 import { isIPv4, isIPv6 } from 'node:net';
+import { hostname } from 'node:os';
 import type { AdapterContext, Listener } from '@muster/adapters/context';
 import type { XdsOptions } from '@muster/adapters/xds';
 import type { Gateway, Metrics, openRatePolicy, V1 } from '@muster/gateway';
@@ -103,8 +104,20 @@ export async function openAdapters(values: AdapterValues, host: Host): Promise<P
 
 /** Each resolves with `undefined` if it was not asked for. */
 const ADAPTERS: Record<string, (values: AdapterValues, host: Host) => Promise<Listener | undefined>> = {
-  'health checks': async ({ 'health-check-networks': networks, 'health-check-user': user }, host) =>
-    networks.length === 0 ? undefined : (await import('./prober.ts')).openProber(networks, user, host),
+  /** The server stands for election until it is closed. Its `addresses` are the networks. */
+  'health checks': async ({ 'health-check-networks': networks, 'health-check-user': credentials }, host) => {
+    if (networks.length === 0) return undefined;
+    const { HealthChecks } = await import('@muster/registry/health-checks');
+    const { probeWithin } = await import('./probe.ts');
+    const { registry, clock, metrics } = host;
+    const probe = probeWithin(parseNetworks(networks.join()), clock);
+    const name = `${hostname()}, process ${process.pid}`;
+    const checks = new HealthChecks(registry.context, { name, probe, credentials });
+    const help = 'Whether this server runs the health checks: 1 or 0.';
+    metrics.addGauge('muster_health_check_prober', help, () => Number(checks.isElected));
+    metrics.addGauge('muster_health_checks', 'Health checks that this server runs.', () => checks.size);
+    return { addresses: networks, close: () => checks.close() };
+  },
 
   DNS: async ({ 'listen-dns': addresses, 'dns-user': user }, host) => {
     if (addresses.length === 0) return undefined;

@@ -3,11 +3,13 @@
 import {
   DEFAULT_LIMITS,
   defaultClientBytes,
+  type GatewayLimits,
+  gatewayLimits,
   isRedisUrl,
   listensOnLoopback,
   normalOrigin,
 } from '@muster/gateway';
-import { fitHeap } from '@muster/http-server/heap';
+import { fitHeap, fitHeapEvenly } from '@muster/http-server/heap';
 import { type Flag, flag, type ParsedFlags } from './command-line.ts';
 import { BadValue, parseNames, parsePositive, parseUnsigned } from './flag-values.ts';
 
@@ -87,4 +89,21 @@ export function readClientPolicy(values: ParsedFlags<typeof CLIENT_FLAGS>, liste
     rate: { perSecond: values['rate-limit'], redisUrl: values['redis-url'] },
     clientBytes: values['max-client-bytes'] || defaultClientBytes(),
   };
+}
+
+/** Completes a program's `own` limits with those that both programs derive alike. A value and its key must fit a body. */
+export function readClientLimits(
+  values: ParsedFlags<typeof CLIENT_FLAGS> & { readonly 'max-request-bytes': number },
+  own: Partial<GatewayLimits> & Pick<GatewayLimits, 'bodyBytes'>,
+): GatewayLimits {
+  const valueBytes = Math.min(values['max-request-bytes'], own.bodyBytes);
+  return gatewayLimits({
+    catalogBytes: fitHeapEvenly(DEFAULT_LIMITS.catalogBytes),
+    connections: values['max-connections'],
+    sockets: values['max-sockets'],
+    streams: values['max-streams'],
+    valueBytes,
+    keyBytes: Math.min(DEFAULT_LIMITS.keyBytes, valueBytes),
+    ...own,
+  });
 }

@@ -15,7 +15,7 @@ await inspector.post('Profiler.enable');
 await inspector.post('Profiler.startPreciseCoverage', { callCount: true });
 
 // V8 counts calls only in code that is loaded after coverage has started.
-const { Server } = await import('../../../apps/server/src/compose/server.ts');
+const { startServer } = await import('../../../apps/server/src/compose/server.ts');
 const { openStorage } = await import('../../../apps/server/src/compose/storage.ts');
 const { readCommandLine } = await import('../../../apps/server/src/config/command-line.ts');
 const { buildConfig } = await import('../../../apps/server/src/config/config.ts');
@@ -27,7 +27,7 @@ const flags = [
   `--listen-client-urls=${url}`,
   `--advertise-client-urls=${url}`,
 ];
-const server = await Server.start({
+const server = await startServer({
   config: { ...buildConfig(readCommandLine(flags, {})), listenPeerUrls: [] },
   logger: createLogger({ level: 'error', format: 'console', outputs: ['stderr'] }),
   openStorage,

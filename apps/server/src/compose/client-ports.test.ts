@@ -8,7 +8,7 @@ import type { GrpcHandler, HttpHandler } from '@muster/http-server';
 import { ConnectionLimiter, encodeFields } from '@muster/http-server';
 import { readCommandLine } from '../config/command-line.ts';
 import { buildConfig, type Config } from '../config/config.ts';
-import { ClientPorts } from './client-ports.ts';
+import { openClientPorts } from './client-ports.ts';
 
 const http: HttpHandler = {
   request: (req, res) => void res.end(`answer to ${req.url}`),
@@ -34,7 +34,7 @@ async function withPorts(
 ): Promise<void> {
   const advertise = '--advertise-client-urls=http://127.0.0.1:1';
   const config = buildConfig(readCommandLine([...flags, advertise], {}));
-  const ports = await ClientPorts.open({
+  const ports = await openClientPorts({
     config: { ...config, ...changes },
     http,
     grpc,

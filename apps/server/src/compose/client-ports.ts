@@ -2,8 +2,7 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { TLSSocket } from 'node:tls';
-import type { MemoryBudget } from '@muster/admission';
-import { LIMITS } from '@muster/admission';
+import { LIMITS, type MemoryBudget } from '@muster/admission';
 import { isLoopback } from '@muster/contract';
 import {
   ClientPort,
@@ -26,72 +25,44 @@ type ClientPortsOptions = {
 /** The paths that `--listen-metrics-urls` serves. */
 const METRICS_PATH = /^\/(metrics|health|(livez|readyz)(\/[a-z_]+)?)(\?|$)/;
 
-export class ClientPorts {
-  readonly #ports: readonly ClientPort[];
-
-  private constructor(ports: readonly ClientPort[]) {
-    this.#ports = ports;
+/** Binds every URL, or none. Throws `StartRefused`. The result's methods are those of `ClientPort`, for all of them. */
+export async function openClientPorts({ config, http, grpc, ...shared }: ClientPortsOptions) {
+  const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = config;
+  const common = { ...shared, reusePort: config.socketReusePort, limits: config.gateway };
+  const wanted = [
+    { urls: listenClientUrls, http: listenClientHttpUrls.length === 0 ? http : undefined, grpc },
+    { urls: listenClientHttpUrls, http, grpc: undefined },
+    {
+      urls: listenMetricsUrls,
+      http: metricsOnly(http, config),
+      grpc: undefined,
+      connectionLimiter: new ConnectionLimiter(LIMITS.metricsConnections.capacity),
+      priority: 'monitoring' as const,
+    },
+  ].filter(({ urls }) => urls.length > 0);
+  const ports: ClientPort[] = [];
+  try {
+    for (const one of wanted) ports.push(await ClientPort.open({ ...common, ...one }));
+  } catch (error) {
+    for (const port of ports) port.destroy();
+    throw error;
   }
-
-  /** Binds every URL, or none. Throws `StartRefused`. */
-  static async open({
-    config,
-    http,
-    grpc,
-    tls,
-    connectionLimiter,
-    budget,
-  }: ClientPortsOptions): Promise<ClientPorts> {
-    const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = config;
-    const common = {
-      tls,
-      connectionLimiter,
-      budget,
-      reusePort: config.socketReusePort,
-      limits: config.gateway,
-    };
-    const wanted = [
-      { urls: listenClientUrls, http: listenClientHttpUrls.length === 0 ? http : undefined, grpc },
-      { urls: listenClientHttpUrls, http, grpc: undefined },
-      {
-        urls: listenMetricsUrls,
-        http: metricsOnly(http, config),
-        grpc: undefined,
-        connectionLimiter: new ConnectionLimiter(LIMITS.metricsConnections.capacity),
-        priority: 'monitoring' as const,
-      },
-    ].filter(({ urls }) => urls.length > 0);
-    const ports: ClientPort[] = [];
-    try {
-      for (const one of wanted) ports.push(await ClientPort.open({ ...common, ...one }));
-    } catch (error) {
-      for (const port of ports) port.destroy();
-      throw error;
-    }
-    return new ClientPorts(ports);
-  }
-
-  /** All bound addresses, beginning with those of the client URLs. */
-  get addresses(): readonly string[] {
-    return this.#ports.flatMap((port) => port.addresses);
-  }
-
-  /** See `ClientPort.suspend`. */
-  suspend(): () => Promise<void> {
-    const resumes = this.#ports.map((port) => port.suspend());
-    return async () => {
-      for (const resume of resumes) await resume();
-    };
-  }
-
-  async acceptBacklog(): Promise<void> {
-    await Promise.all(this.#ports.map((port) => port.acceptBacklog()));
-  }
-
-  /** See `ClientPort.close`. */
-  async close(graceMs: number, lingerMs = 0): Promise<void> {
-    await Promise.all(this.#ports.map((port) => port.close(graceMs, lingerMs)));
-  }
+  return {
+    /** All bound addresses, beginning with those of the client URLs. */
+    addresses: ports.flatMap((port) => port.addresses),
+    suspend(): () => Promise<void> {
+      const resumes = ports.map((port) => port.suspend());
+      return async () => {
+        for (const resume of resumes) await resume();
+      };
+    },
+    async acceptBacklog(): Promise<void> {
+      await Promise.all(ports.map((port) => port.acceptBacklog()));
+    },
+    async close(graceMs: number, lingerMs = 0): Promise<void> {
+      await Promise.all(ports.map((port) => port.close(graceMs, lingerMs)));
+    },
+  };
 }
 
 /** It copies nothing else from `http`, because these URLs often lack the TLS that protects the store. */

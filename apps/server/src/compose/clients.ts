@@ -5,15 +5,18 @@ import { ENVELOPE_BYTES, GrpcServer } from '@muster/etcd/grpc-server';
 import { withScopedTokens } from '@muster/gateway';
 import type { TlsIdentity } from '@muster/http-server';
 import { createConcurrency, txnItemsMax } from '@muster/kv';
+import type { Member } from '@muster/member';
 import { memberIssuers } from '../auth/member-issuers.ts';
-import { findDashboardDir } from '../config/config.ts';
+import { type Config, findDashboardDir } from '../config/config.ts';
 import { ETCD_CLUSTER_VERSION, ETCD_STORAGE_VERSION, ETCD_VERSION } from '../config/version.ts';
-import { ClientPorts } from './client-ports.ts';
+import { openClientPorts } from './client-ports.ts';
 import { COUNTS } from './count-limits.ts';
 import type { OpenMember } from './member.ts';
 import { ownMetrics } from './member-metrics.ts';
 import { askOthers } from './other-gateways.ts';
 import type { Startup } from './startup.ts';
+
+export type Clients = Readonly<Awaited<ReturnType<typeof serveClients>>>;
 
 /** Serves the member's API over HTTP and gRPC. `failReadiness` fails the health checks of both. */
 export async function serveClients(
@@ -25,6 +28,7 @@ export async function serveClients(
   const api = withScopedTokens(local, memberIssuers(member, local), clock);
   // HTTP and gRPC share this, because a client may retry a lock over the other protocol.
   const concurrency = createConcurrency(api, clock);
+  const epoch = () => member.machine.epoch;
   const frontend = await openFrontend(runtime, {
     role: 'member',
     api,
@@ -33,7 +37,7 @@ export async function serveClients(
     etcdJson: config.etcdJson,
     authEnabled: () => api.authEnabled,
     isEnablingAuth: () => api.isEnablingAuth,
-    epoch: () => member.machine.epoch,
+    epoch,
     findUser: (token) => api.findUser(token),
     memberUrls: () => member.machine.members().flatMap(({ clientUrls }) => clientUrls),
     memberHealth: (id) => id === member.id || member.isConnected(id),
@@ -53,21 +57,17 @@ export async function serveClients(
       return isReady && !api.isEnablingAuth ? 'serving' : 'notServing';
     },
     refuse: (headers, socket) => gateway.checks.refuseCall(headers, socket),
-    admit: (caller, path) => gateway.checks.admitCall(caller, path, config.grpc.isTrustedGateway),
+    admit: (caller, path) => gateway.checks.admitCall(caller, path, config.isTrustedGateway),
     limits: {
       messageBytes: config.maxRequestBytes + ENVELOPE_BYTES,
       txnItems: txnItemsMax(config.maxTxnOps),
       calls: COUNTS.grpcCalls,
-      concurrentStreams: config.grpc.maxConcurrentStreams,
-      keepAliveMinMs: config.grpc.keepAliveMinMs,
-      keepAlivePingMs: config.grpc.keepAliveIntervalMs,
-      keepAliveTimeoutMs: config.grpc.keepAliveTimeoutMs,
+      ...config.grpc,
     },
   };
-  const epoch = () => member.machine.epoch;
   const tracked = registry.trackWatches();
   const grpc = new GrpcServer({ ...settings, api: tracked, concurrency, clock, budget, log, epoch });
-  const port = await ClientPorts.open({ config, http, grpc, tls, connectionLimiter, budget });
+  const port = await openClientPorts({ config, http, grpc, tls, connectionLimiter, budget });
   undo.push(() => port.close(0));
   const adapters = await frontend.serveAdapters(config.adapters, tls, settings);
   undo.push(() => adapters.close(0));
@@ -76,4 +76,17 @@ export async function serveClients(
     frontend.failReadiness();
   };
   return { registry, gateway, v1, port, adapters, failReadiness };
+}
+
+/** Sends clients elsewhere, transfers leadership, and finishes running requests. */
+export async function closeClients(config: Config, member: Member, clients: Clients): Promise<void> {
+  const { gateway, port, adapters } = clients;
+  const { shutdownMs, shutdownDelayMs } = config;
+  const isAlone = member.machine.members().length === 1;
+  // A removed member learns of no more changes, so its watches must move at once.
+  const drained = gateway.drain(isAlone || member.removed ? 0 : undefined);
+  await new Promise<void>((resolve) => member.transferLeadership(resolve));
+  await port.acceptBacklog();
+  await Promise.all([drained, port.close(shutdownMs, shutdownDelayMs), adapters.close(shutdownMs)]);
+  gateway.close();
 }

@@ -5,7 +5,7 @@ import type { Member, Observation } from '@muster/member';
 import type { Config } from '../config/config.ts';
 import { FEATURES } from '../config/flag-values.ts';
 import { ETCD_CLUSTER_VERSION, ETCD_VERSION, MUSTER_VERSION } from '../config/version.ts';
-import { KeyTotal } from '../monitoring/key-total.ts';
+import { createKeyCounter } from '../monitoring/key-total.ts';
 import type { MemberData } from './data.ts';
 import type { OpenMember } from './member.ts';
 import type { Startup } from './startup.ts';
@@ -31,8 +31,7 @@ export function addMemberMetrics({ config, runtime }: Startup, data: MemberData,
   const { metrics, clock } = runtime;
   const { member, api } = opened;
   metrics.addSource(() => sample(config, data, opened));
-  const keys = new KeyTotal(api, clock);
-  metrics.addGauge('etcd_debugging_mvcc_keys_total', 'Keys in the store.', () => keys.read());
+  metrics.addGauge('etcd_debugging_mvcc_keys_total', 'Keys in the store.', createKeyCounter(api, clock));
   metrics.identify({
     serverId: idText(member.id),
     serverVersion: ETCD_VERSION,

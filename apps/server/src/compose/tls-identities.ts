@@ -2,19 +2,14 @@
 import { X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { orElse } from '@muster/base';
 import type { Logger } from '@muster/daemon/logger';
 import { selfSigned, TlsIdentity } from '@muster/http-server';
 import type { Config } from '../config/config.ts';
 import type { TlsConfig } from '../config/config-tls.ts';
 
-type TlsIdentities = {
-  /** `undefined` if the port does not use TLS. */
-  readonly client: TlsIdentity | undefined;
-  readonly peer: TlsIdentity | undefined;
-};
-
-/** Reads the files, and makes those that `--auto-tls` asks for. Throws `StartRefused`. */
-export function openTls(config: Config, logger: Logger): TlsIdentities {
+/** Reads the files, and makes those that `--auto-tls` asks for. A port without TLS gets `undefined`. Throws `StartRefused`. */
+export function openTls(config: Config, logger: Logger) {
   const { clientTls, peerTls } = config;
   const clientUrls = [
     ...config.listenClientUrls,
@@ -59,10 +54,5 @@ export function ensureCertificate(directory: string, hosts: readonly string[], y
 }
 
 function isUsable(path: string): boolean {
-  if (!existsSync(path)) return false;
-  try {
-    return Date.parse(new X509Certificate(readFileSync(path)).validTo) > Date.now();
-  } catch {
-    return false;
-  }
+  return orElse(() => Date.parse(new X509Certificate(readFileSync(path)).validTo) > Date.now(), false);
 }

@@ -14,7 +14,7 @@ import {
   type MemberFlag,
   toEnvName,
 } from './flag-table.ts';
-import { helpText, PROGRAM } from './help.ts';
+import { flagsRefused, helpText, PROGRAM } from './help.ts';
 import { IGNORED, IGNORED_BOOLEANS, REFUSED } from './unsupported-flags.ts';
 
 export { requireNode } from '@muster/daemon/runtime';
@@ -55,7 +55,7 @@ export function readCommandLine(argv: readonly string[], env: Environment): Comm
       warnings.push(`environment variable ${variable} is shadowed by flag --${name}`);
     } else {
       values[name] = parseValue(FLAGS[name], text, (shown, { message }) =>
-        refused(`invalid value "${shown}" for ${variable}: ${message}`),
+        flagsRefused(`invalid value "${shown}" for ${variable}: ${message}`),
       );
     }
   }
@@ -114,7 +114,7 @@ function listVariables(): readonly (readonly [string, FlagName])[] {
 /** The last of a repeated flag counts. */
 function readArguments(argv: readonly string[], warnings: string[]): Source {
   const texts = new Map<FlagName, string>();
-  for (const [name, text] of scanArguments(argv, takesValue, refused)) {
+  for (const [name, text] of scanArguments(argv, takesValue, flagsRefused)) {
     if (tableName(name) !== undefined) texts.set(tableName(name) as FlagName, text);
     else if (Object.hasOwn(IGNORED, name))
       warnings.push(`flag --${name} has no effect here: ${IGNORED[name]}`);
@@ -175,10 +175,6 @@ function suggestion(name: string, opening: string): string {
   return near === undefined ? '' : `${opening}${near}?`;
 }
 
-function refused(message: string): StartRefused {
-  return new StartRefused(`error verifying flags, ${message}. See '${PROGRAM} --help'.`);
-}
-
 /** Formats a refusal for standard error. */
 export function refusalText(refusal: StartRefused, program = PROGRAM): string {
   const hint = refusal.hint === '' ? '' : `${refusal.hint}\n`;
@@ -186,5 +182,3 @@ export function refusalText(refusal: StartRefused, program = PROGRAM): string {
   const rest = refusal.usage ? `${helpText(program)}\n${refusal.message}\n${hint}` : '';
   return `${refusal.message}\n${hint}${rest}`.replaceAll(PROGRAM, program);
 }
-
-export { refused as flagsRefused };

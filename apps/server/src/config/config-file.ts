@@ -1,42 +1,35 @@
 /** Reads `--config-file`. Its YAML keys are flag names, except for etcd's two TLS sections. */
 import { readFileSync } from 'node:fs';
 import { parseDuration, parsePositiveDuration } from '@muster/daemon/flag-values';
-import { StartRefused } from '@muster/http-server/start-refused';
 import { parseDocument } from 'yaml';
 import { FLAGS, type FlagName } from './flag-table.ts';
+import { flagsRefused } from './help.ts';
 
 /** Maps the keys of `client-transport-security` and `peer-transport-security` to flags. */
-const SECURITY: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  'client-transport-security': {
-    'cert-file': 'cert-file',
-    'key-file': 'key-file',
-    'client-cert-file': 'client-cert-file',
-    'client-key-file': 'client-key-file',
-    'client-cert-auth': 'client-cert-auth',
-    'trusted-ca-file': 'trusted-ca-file',
-    'crl-file': 'client-crl-file',
-    'allowed-cn': 'client-cert-allowed-cn',
-    'allowed-cns': 'client-cert-allowed-cn',
-    'allowed-hostname': 'client-cert-allowed-hostname',
-    'allowed-hostnames': 'client-cert-allowed-hostname',
-    'auto-tls': 'auto-tls',
-  },
+const SECURITY: Readonly<Record<string, Readonly<Record<string, FlagName>>>> = {
+  'client-transport-security': mapSecurityKeys('client', ''),
   'peer-transport-security': {
-    'cert-file': 'peer-cert-file',
-    'key-file': 'peer-key-file',
-    'client-cert-file': 'peer-client-cert-file',
-    'client-key-file': 'peer-client-key-file',
-    'client-cert-auth': 'peer-client-cert-auth',
-    'trusted-ca-file': 'peer-trusted-ca-file',
-    'crl-file': 'peer-crl-file',
-    'allowed-cn': 'peer-cert-allowed-cn',
-    'allowed-cns': 'peer-cert-allowed-cn',
-    'allowed-hostname': 'peer-cert-allowed-hostname',
-    'allowed-hostnames': 'peer-cert-allowed-hostname',
-    'auto-tls': 'peer-auto-tls',
+    ...mapSecurityKeys('peer', 'peer-'),
     'skip-client-san-verification': 'peer-skip-client-san-verification',
   },
 };
+
+function mapSecurityKeys(port: 'client' | 'peer', prefix: '' | 'peer-'): Record<string, FlagName> {
+  return {
+    'cert-file': `${prefix}cert-file`,
+    'key-file': `${prefix}key-file`,
+    'client-cert-file': `${prefix}client-cert-file`,
+    'client-key-file': `${prefix}client-key-file`,
+    'client-cert-auth': `${prefix}client-cert-auth`,
+    'trusted-ca-file': `${prefix}trusted-ca-file`,
+    'crl-file': `${port}-crl-file`,
+    'allowed-cn': `${port}-cert-allowed-cn`,
+    'allowed-cns': `${port}-cert-allowed-cn`,
+    'allowed-hostname': `${port}-cert-allowed-hostname`,
+    'allowed-hostnames': `${port}-cert-allowed-hostname`,
+    'auto-tls': `${prefix}auto-tls`,
+  };
+}
 
 /** Returns each key's value as flag text, omitting keys without a value. Throws `StartRefused`. */
 export function readConfigFile(path: string): ReadonlyMap<string, string> {
@@ -103,6 +96,4 @@ function toFlagText(name: string, value: string | number | boolean): string {
   return typeof value === 'number' && isTime && value !== 0 ? `${value}ns` : String(value);
 }
 
-function badFile(path: string, why: string): StartRefused {
-  return new StartRefused(`error verifying flags, ${path}: ${why}. See 'muster-server --help'.`);
-}
+const badFile = (path: string, why: string) => flagsRefused(`${path}: ${why}`);

@@ -2,8 +2,8 @@
 import { isLoopback } from '@muster/contract';
 import type { TlsIdentityOptions } from '@muster/http-server';
 import { StartRefused } from '@muster/http-server/start-refused';
-import { flagsRefused } from './command-line.ts';
 import { CLIENT_URL_FLAGS, type FlagValues } from './flag-table.ts';
+import { flagsRefused } from './help.ts';
 
 export type TlsConfig = {
   readonly files: TlsIdentityOptions['files'];

@@ -495,7 +495,7 @@ heartbeat-intervall: 3
     assert.deepEqual(config.listenClientUrls, ['https://127.0.0.1:2', 'https://127.0.0.1:3']);
     assert.equal(config.membership.strictReconfig, false);
     assert.equal(config.grpc.keepAliveMinMs, 7000);
-    assert.equal(config.grpc.keepAliveIntervalMs, 3_600_000);
+    assert.equal(config.grpc.keepAlivePingMs, 3_600_000);
     assert.deepEqual(config.clientTls?.files, { cert: 'c.pem', key: 'k.pem', ca: 'ca.pem' });
     assert.deepEqual(config.logOutputs, ['stderr', '/tmp/x']);
     assert.deepEqual(line.warnings.slice(1), [

@@ -2,14 +2,15 @@ import { fileURLToPath } from 'node:url';
 import { goDurationMs, orElse } from '@muster/base';
 import type { AdapterValues } from '@muster/daemon/adapters';
 import { BadValue, parseUnsigned } from '@muster/daemon/flag-values';
-import { readClientPolicy } from '@muster/daemon/flags';
-import { DEFAULT_LIMITS, type GatewayLimits, gatewayLimits } from '@muster/gateway';
-import { fitHeapEvenly } from '@muster/http-server/heap';
+import { readClientLimits, readClientPolicy } from '@muster/daemon/flags';
+import type { GrpcLimits } from '@muster/etcd/grpc-server';
+import { DEFAULT_LIMITS, type GatewayLimits } from '@muster/gateway';
 import { StartRefused } from '@muster/http-server/start-refused';
-import { type CommandLine, flagsRefused } from './command-line.ts';
+import type { CommandLine } from './command-line.ts';
 import { readTlsConfig } from './config-tls.ts';
 import { CLIENT_URL_FLAGS, FLAGS } from './flag-table.ts';
 import { parseUrls } from './flag-values.ts';
+import { flagsRefused } from './help.ts';
 
 /** A member's validated configuration. Times are in milliseconds and sizes in bytes. */
 export type Config = Readonly<ReturnType<typeof buildConfig>>;
@@ -39,10 +40,10 @@ export function buildConfig(line: CommandLine, warnings: string[] = []) {
   checkSizes(line, warnings);
   return {
     name: values.name,
-    dataDir: values['data-dir'] === '' ? `${values.name}.muster` : values['data-dir'],
+    dataDir: values['data-dir'] || `${values.name}.muster`,
     listenPeerUrls: values['listen-peer-urls'],
     /** By default the WAL is inside the data directory. */
-    walDir: values['wal-dir'] === '' ? undefined : values['wal-dir'],
+    walDir: values['wal-dir'] || undefined,
     listenClientUrls: values['listen-client-urls'],
     /** If any are given, they serve HTTP and `listenClientUrls` serve only gRPC. */
     listenClientHttpUrls: values['listen-client-http-urls'],
@@ -84,7 +85,8 @@ export function buildConfig(line: CommandLine, warnings: string[] = []) {
       bcryptCost: checkBcryptCost(values['bcrypt-cost']),
       legacy: values['legacy-auth'],
     },
-    grpc: readGrpcSettings(line),
+    isTrustedGateway: values['trusted-gateways'],
+    grpc: readGrpcLimits(line),
     ...readCorruptionChecks(line, warnings),
     metrics: values.metrics,
     ...readClientPolicy(values, [...values['listen-client-urls'], ...values['listen-client-http-urls']]),
@@ -92,7 +94,7 @@ export function buildConfig(line: CommandLine, warnings: string[] = []) {
     etcdJson: values['enable-grpc-gateway'],
     gateway: readGatewayLimits(line),
     adapters: values as AdapterValues,
-    dashboardDir: values['dashboard-dir'] === '' ? undefined : values['dashboard-dir'],
+    dashboardDir: values['dashboard-dir'] || undefined,
     ...readLogging(line),
     shutdownMs: values['shutdown-timeout'],
     shutdownDelayMs: values['shutdown-delay'],
@@ -104,12 +106,7 @@ function readGatewayLimits({ values, given }: CommandLine): GatewayLimits {
   const bodyBytes = given.has('max-body-bytes')
     ? values['max-body-bytes']
     : Math.max(values['max-body-bytes'], 2 * values['max-request-bytes']);
-  const valueBytes = Math.min(values['max-request-bytes'], bodyBytes);
-  return gatewayLimits({
-    catalogBytes: fitHeapEvenly(DEFAULT_LIMITS.catalogBytes),
-    connections: values['max-connections'],
-    sockets: values['max-sockets'],
-    streams: values['max-streams'],
+  return readClientLimits(values, {
     subscriptionsPerSocket: values['max-subscriptions'],
     frameBytes: values['max-frame-bytes'],
     bodyBytes,
@@ -118,9 +115,7 @@ function readGatewayLimits({ values, given }: CommandLine): GatewayLimits {
     headersTimeoutMs: values['headers-timeout'],
     requestTimeoutMs: values['body-timeout'],
     heartbeatMs: values['socket-heartbeat-interval'],
-    // These have no flag, and must fit within the limits that have one.
-    valueBytes,
-    keyBytes: Math.min(DEFAULT_LIMITS.keyBytes, valueBytes),
+    // This has no flag, and must fit within the limit that has one.
     outFrameBytes: Math.min(DEFAULT_LIMITS.outFrameBytes, values['max-buffered-bytes']),
   });
 }
@@ -130,14 +125,11 @@ function readDiscovery({ values }: CommandLine) {
   return domain === '' ? undefined : { domain, name: values['discovery-srv-name'] };
 }
 
-function readGrpcSettings({ values }: CommandLine) {
+function readGrpcLimits({ values }: CommandLine): Partial<GrpcLimits> {
   return {
-    isTrustedGateway: values['trusted-gateways'],
-    maxConcurrentStreams: Math.min(values['max-concurrent-streams'], STREAMS_MAX),
-    /** Clients that ping more often are disconnected. */
+    concurrentStreams: Math.min(values['max-concurrent-streams'], STREAMS_MAX),
     keepAliveMinMs: values['grpc-keepalive-min-time'],
-    /** The idle time before a client is pinged, and the timeout of that ping. 0 disables either. */
-    keepAliveIntervalMs: values['grpc-keepalive-interval'],
+    keepAlivePingMs: values['grpc-keepalive-interval'],
     keepAliveTimeoutMs: values['grpc-keepalive-timeout'],
   };
 }
@@ -224,13 +216,9 @@ function checkBootstrap({ values, given }: CommandLine): void {
 
 function checkBindUrl(url: string): void {
   if (url.startsWith('unix')) return;
-  const host = parseHost(url);
+  const host = url.replace(/^[^:]*:\/\//, '').replace(/:\d+$/, '');
   const isIp = host.startsWith('[') || /^\d{1,3}(\.\d{1,3}){3}$/.test(host);
   if (host !== 'localhost' && !isIp) throw flagsRefused(`expected IP in URL for binding (${url})`);
-}
-
-function parseHost(url: string): string {
-  return url.replace(/^[^:]*:\/\//, '').replace(/:\d+$/, '');
 }
 
 function checkTimes(heartbeatMs: number, electionMs: number): void {
@@ -309,7 +297,7 @@ function parseAutoCompaction(mode: string, retention: string): AutoCompaction {
   if (mode !== 'periodic' && mode !== 'revision') {
     throw flagsRefused(`unknown auto-compaction-mode "${mode}"`);
   }
-  const whole = wholeNumber(retention);
+  const whole = orElse(() => parseUnsigned(retention), undefined);
   if (whole === 0) return { mode: 'off' };
   if (mode === 'revision') {
     if (whole !== undefined) return { mode, retentionRevisions: whole };
@@ -323,10 +311,6 @@ function parseAutoCompaction(mode: string, retention: string): AutoCompaction {
     throw new StartRefused(`error parsing CompactionRetention: time: invalid duration "${retention}"`);
   }
   return retentionMs === 0 ? { mode: 'off' } : { mode, retentionMs };
-}
-
-function wholeNumber(text: string): number | undefined {
-  return orElse(() => parseUnsigned(text), undefined);
 }
 
 /** Defaults to the dashboard that was built with this installation. */

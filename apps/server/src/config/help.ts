@@ -1,7 +1,13 @@
+import { StartRefused } from '@muster/http-server/start-refused';
 import { FLAG_GROUPS, type MemberFlag, toEnvName } from './flag-table.ts';
 
 /** The program's name, unless another program embeds it. */
 export const PROGRAM = 'muster-server';
+
+/** Words a mistake in the configuration as etcd does, and points to the help. */
+export function flagsRefused(message: string): StartRefused {
+  return new StartRefused(`error verifying flags, ${message}. See '${PROGRAM} --help'.`);
+}
 
 export function helpText(program = PROGRAM): string {
   const lines = [

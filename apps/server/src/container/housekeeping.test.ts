@@ -3,7 +3,7 @@ import { type TestContext, test } from 'node:test';
 import { createLogger, type Logger } from '@muster/daemon/logger';
 import type { EtcdApi } from '@muster/kv';
 import { freePorts } from '../../../../test/support/ports.ts';
-import { Server } from '../compose/server.ts';
+import { startServer } from '../compose/server.ts';
 import { readCommandLine } from '../config/command-line.ts';
 import { buildConfig } from '../config/config.ts';
 import { memoryStorage } from '../testing/memory-storage.ts';
@@ -19,7 +19,7 @@ const log = {
 async function start(t: TestContext): Promise<EtcdApi> {
   const url = `http://127.0.0.1:${await freePorts(1)}`;
   const flags = [`--listen-client-urls=${url}`, `--advertise-client-urls=${url}`, '--bcrypt-cost=4'];
-  const server = await Server.start({
+  const server = await startServer({
     config: { ...buildConfig(readCommandLine(flags, {})), listenPeerUrls: [] },
     logger: createLogger({ level: 'error', format: 'console', outputs: ['stderr'] }),
     openStorage: memoryStorage(),
@@ -28,7 +28,7 @@ async function start(t: TestContext): Promise<EtcdApi> {
   });
   t.after(() => server.stop());
   await server.serving();
-  return server.inside.api;
+  return server.api;
 }
 
 for (const [what, earlier] of [

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { deferred } from '@muster/base';
 import { NodeClock } from '@muster/http-server/clock';
 import type { EtcdApi } from '@muster/kv';
-import { KeyTotal } from './key-total.ts';
+import { createKeyCounter } from './key-total.ts';
 
 const header = { clusterId: 1n, memberId: 1n, revision: 1, raftTerm: 1 };
 const counted = (count: number) => ({ header, revision: 1, kvs: [], more: false, count });
@@ -12,12 +12,12 @@ test('no scrape waits for a long count, and all that come meanwhile share it', a
   const first = deferred<number>();
   let asked = 0;
   const range: EtcdApi['range'] = async () => counted(++asked === 1 ? await first.promise : 7);
-  const total = new KeyTotal({ range }, new NodeClock());
-  assert.deepEqual(await Promise.all([total.read(), total.read()]), [Number.NaN, Number.NaN]);
+  const total = createKeyCounter({ range }, new NodeClock());
+  assert.deepEqual(await Promise.all([total(), total()]), [Number.NaN, Number.NaN]);
   assert.equal(asked, 1);
   first.resolve(5);
-  assert.equal(await total.read(), 5);
-  assert.equal(await total.read(), 7);
+  assert.equal(await total(), 5);
+  assert.equal(await total(), 7);
 });
 
 test('a count that fails leaves the last one', async () => {
@@ -26,8 +26,8 @@ test('a count that fails leaves the last one', async () => {
     if (fails) throw new Error('stopped');
     return counted(3);
   };
-  const total = new KeyTotal({ range }, new NodeClock());
-  assert.equal(await total.read(), 3);
+  const total = createKeyCounter({ range }, new NodeClock());
+  assert.equal(await total(), 3);
   fails = true;
-  assert.equal(await total.read(), 3);
+  assert.equal(await total(), 3);
 });

@@ -1,5 +1,4 @@
-import type { Clock } from '@muster/base';
-import { LogThrottle } from '@muster/base';
+import { type Clock, LogThrottle } from '@muster/base';
 import type { Logger } from '@muster/daemon/logger';
 import type { GrpcMethod } from '@muster/gateway';
 

@@ -9,7 +9,7 @@ import {
 } from '@muster/contract';
 import { createLogger } from '@muster/daemon/logger';
 import type { LocalApi } from '@muster/member';
-import { Server } from '../compose/server.ts';
+import { type Server, startServer } from '../compose/server.ts';
 import { readCommandLine } from '../config/command-line.ts';
 import { buildConfig } from '../config/config.ts';
 import { type HeldPort, holdPort } from './held-port.ts';
@@ -46,7 +46,7 @@ export class TestMember {
   }
 
   async register(instance: string, { ttl = '1h', ...description }: Description): Promise<void> {
-    const { api } = this.#running.inside;
+    const { api } = this.#running;
     const key = toInstanceKey(instance);
     const { url, address, port } = description;
     if (url === undefined && (address === undefined || port === undefined)) {
@@ -74,7 +74,7 @@ export class TestMember {
   }
 
   async expire(instance: string): Promise<void> {
-    const { api } = this.#running.inside;
+    const { api } = this.#running;
     const { kvs } = await api.range(REGISTRATIONS, INTERNAL);
     const leases = new Map<string, bigint>();
     for (const { key, lease } of kvs) {
@@ -89,7 +89,7 @@ export class TestMember {
   }
 
   async advance(time: number | string): Promise<void> {
-    const { api, member } = this.#running.inside;
+    const { api, member } = this.#running;
     const over = member.lessor.skip(toMilliseconds('advance', time));
     // The member may have revoked some of them already.
     await Promise.allSettled(over.map((id) => api.leaseRevoke({ id }, INTERNAL)));
@@ -97,7 +97,7 @@ export class TestMember {
 
   async cut(): Promise<void> {
     if (this.#resume !== undefined) return;
-    this.#resume = this.#running.inside.port.suspend();
+    this.#resume = this.#running.port.suspend();
     this.#port = await holdPort(this.#port.port);
   }
 
@@ -110,7 +110,7 @@ export class TestMember {
   }
 
   async compact(): Promise<void> {
-    const { api, member } = this.#running.inside;
+    const { api, member } = this.#running;
     const { currentRevision: revision, compactRevision } = member.machine;
     if (revision > compactRevision) await api.compact({ revision, physical: true }, INTERNAL);
   }
@@ -132,7 +132,7 @@ export class TestMember {
 
   async #start(): Promise<void> {
     const flags = [`--listen-client-urls=${this.url}`, `--advertise-client-urls=${this.url}`];
-    this.#server = await Server.start({
+    this.#server = await startServer({
       // There are no other members to listen to.
       config: { ...buildConfig(readCommandLine(flags, {})), listenPeerUrls: [] },
       logger: createLogger({ level: 'error', format: 'console', outputs: ['stderr'] }),
@@ -144,7 +144,7 @@ export class TestMember {
         }),
       onRemoved: () => {},
     });
-    this.#keepOut(this.#server.inside.api);
+    this.#keepOut(this.#server.api);
     this.#port.release();
     await this.#server.serving();
   }
