@@ -82,7 +82,8 @@ export class GrpcConnection {
   }
 
   #ask(): void {
-    this.#timer = this.#clock.schedule(this.#limits.keepAliveTimeoutMs, () => this.#http2.destroy());
+    const { keepAliveTimeoutMs: timeoutMs } = this.#limits;
+    if (timeoutMs > 0) this.#timer = this.#clock.schedule(timeoutMs, () => this.#http2.destroy());
     this.#http2.ping(() => {
       this.#stopTimer();
       this.heard();

@@ -29,7 +29,7 @@ export const GRPC_LIMITS = {
   keepAliveIdleMinMs: 2 * HOUR_MS,
   /** The server pings a connection that has been silent for this long; 0 turns that off. */
   keepAlivePingMs: 2 * HOUR_MS,
-  /** The time that the client has to answer the ping. */
+  /** The time that the client has to answer the ping; 0 is no limit. */
   keepAliveTimeoutMs: 20 * SECOND_MS,
 };
 

@@ -462,6 +462,15 @@ describe('keepalive', () => {
     await rig.close();
   });
 
+  test('without a timeout, a client that answers late is kept', async () => {
+    const clock = new ManualClock();
+    const rig = await startGrpc({ clock, limits: { keepAlivePingMs: 1000, keepAliveTimeoutMs: 0 } });
+    await exchange(rig.session, PUT, put('a'));
+    clock.advance(60_000); // in one event-loop iteration: no acknowledgement can have come
+    assert.equal((await exchange(rig.session, PUT, put('a'))).status, 0);
+    await rig.close();
+  });
+
   test('a client that does not answer is cut off', async () => {
     const clock = new ManualClock();
     const rig = await startGrpc({ clock, limits: { keepAlivePingMs: 1000, keepAliveTimeoutMs: 100 } });
