@@ -1,4 +1,4 @@
-import type { CallOptions, WithHeader } from './etcd-api.ts';
+import type { ParameterlessCall, UnaryCall } from './etcd-api.ts';
 
 /** A user, and the auth revision at which the user was identified. */
 export type Identity = { readonly username: string; readonly authRevision: number };
@@ -23,58 +23,37 @@ export type Permission = {
  * it, so only bcrypt hashes are replicated. `hashedPassword` is such a hash too.
  */
 export interface AuthApi {
-  authEnable(options?: CallOptions): Promise<WithHeader<unknown>>;
-  authDisable(options?: CallOptions): Promise<WithHeader<unknown>>;
-  authStatus(
-    options?: CallOptions,
-  ): Promise<WithHeader<{ readonly enabled: boolean; readonly authRevision: number }>>;
-  authenticate(
-    request: { readonly name: string; readonly password: string },
-    options?: CallOptions,
-  ): Promise<WithHeader<{ readonly token: string }>>;
+  authEnable: ParameterlessCall;
+  authDisable: ParameterlessCall;
+  authStatus: ParameterlessCall<{ readonly enabled: boolean; readonly authRevision: number }>;
+  authenticate: UnaryCall<{ readonly name: string; readonly password: string }, { readonly token: string }>;
   /**
    * Issues a token that can only read and watch the keys under `prefixes`, and only while the caller may. This is Muster's
    * extension, which `withScopedTokens` of the gateway package adds to a store: etcd answers UNIMPLEMENTED.
    */
-  createToken(
-    request: CreateTokenRequest,
-    options?: CallOptions,
-  ): Promise<WithHeader<{ readonly token: string; readonly expiresAtSeconds: number }>>;
-  userAdd(request: UserAddRequest, options?: CallOptions): Promise<WithHeader<unknown>>;
-  userGet(
-    request: { readonly name: string },
-    options?: CallOptions,
-  ): Promise<WithHeader<{ readonly roles: readonly string[] }>>;
-  userList(options?: CallOptions): Promise<WithHeader<{ readonly users: readonly string[] }>>;
-  userDelete(request: { readonly name: string }, options?: CallOptions): Promise<WithHeader<unknown>>;
-  userChangePassword(
-    request: { readonly name: string; readonly password: string; readonly hashedPassword?: string },
-    options?: CallOptions,
-  ): Promise<WithHeader<unknown>>;
-  userGrantRole(
-    request: { readonly user: string; readonly role: string },
-    options?: CallOptions,
-  ): Promise<WithHeader<unknown>>;
-  userRevokeRole(
-    request: { readonly name: string; readonly role: string },
-    options?: CallOptions,
-  ): Promise<WithHeader<unknown>>;
-  roleAdd(request: { readonly name: string }, options?: CallOptions): Promise<WithHeader<unknown>>;
-  roleGet(
-    request: { readonly role: string },
-    options?: CallOptions,
-  ): Promise<WithHeader<{ readonly permissions: readonly Permission[] }>>;
-  roleList(options?: CallOptions): Promise<WithHeader<{ readonly roles: readonly string[] }>>;
-  roleDelete(request: { readonly role: string }, options?: CallOptions): Promise<WithHeader<unknown>>;
+  createToken: UnaryCall<CreateTokenRequest, { readonly token: string; readonly expiresAtSeconds: number }>;
+  userAdd: UnaryCall<UserAddRequest>;
+  userGet: UnaryCall<{ readonly name: string }, { readonly roles: readonly string[] }>;
+  userList: ParameterlessCall<{ readonly users: readonly string[] }>;
+  userDelete: UnaryCall<{ readonly name: string }>;
+  userChangePassword: UnaryCall<{
+    readonly name: string;
+    readonly password: string;
+    readonly hashedPassword?: string;
+  }>;
+  userGrantRole: UnaryCall<{ readonly user: string; readonly role: string }>;
+  userRevokeRole: UnaryCall<{ readonly name: string; readonly role: string }>;
+  roleAdd: UnaryCall<{ readonly name: string }>;
+  roleGet: UnaryCall<{ readonly role: string }, { readonly permissions: readonly Permission[] }>;
+  roleList: ParameterlessCall<{ readonly roles: readonly string[] }>;
+  roleDelete: UnaryCall<{ readonly role: string }>;
   /** Without a `permission` it fails with `permission not given`. */
-  roleGrantPermission(
-    request: { readonly name: string; readonly permission: Permission | undefined },
-    options?: CallOptions,
-  ): Promise<WithHeader<unknown>>;
-  roleRevokePermission(
-    request: { readonly role: string; readonly key: Uint8Array; readonly rangeEnd?: Uint8Array },
-    options?: CallOptions,
-  ): Promise<WithHeader<unknown>>;
+  roleGrantPermission: UnaryCall<{ readonly name: string; readonly permission: Permission | undefined }>;
+  roleRevokePermission: UnaryCall<{
+    readonly role: string;
+    readonly key: Uint8Array;
+    readonly rangeEnd?: Uint8Array;
+  }>;
 }
 
 export type CreateTokenRequest = { readonly prefixes: readonly string[]; readonly ttlSeconds: number };

@@ -25,31 +25,25 @@ export interface EtcdApi extends CoreApi, AuthApi, AdminApi {
    * Revokes a lease only if no key is attached to it, and fails with CONFLICT otherwise. A separate check followed by a
    * revoke could delete a key attached in between. This is Muster's extension: against etcd it is UNIMPLEMENTED.
    */
-  leaseRevokeUnused(request: { readonly id: bigint }, options?: CallOptions): Promise<WithHeader<unknown>>;
+  leaseRevokeUnused: UnaryCall<{ readonly id: bigint }>;
 }
 
 /** Data, leases, watches, and the status of the member and its cluster. */
 export interface CoreApi {
-  range(request: RangeRequest, options?: CallOptions): Promise<WithHeader<RangeResult>>;
-  put(request: PutRequest, options?: CallOptions): Promise<WithHeader<PutResult>>;
-  deleteRange(request: DeleteRangeRequest, options?: CallOptions): Promise<WithHeader<DeleteRangeResult>>;
-  txn(request: TxnRequest, options?: CallOptions): Promise<WithHeader<TxnResult>>;
+  range: UnaryCall<RangeRequest, RangeResult>;
+  put: UnaryCall<PutRequest, PutResult>;
+  deleteRange: UnaryCall<DeleteRangeRequest, DeleteRangeResult>;
+  txn: UnaryCall<TxnRequest, TxnResult>;
   /** `physical` waits until the removal is done and committed. */
-  compact(request: CompactRequest, options?: CallOptions): Promise<WithHeader<unknown>>;
+  compact: UnaryCall<CompactRequest>;
 
-  leaseGrant(request: LeaseGrantRequest, options?: CallOptions): Promise<WithHeader<LeaseGrantResult>>;
-  leaseRevoke(request: { readonly id: bigint }, options?: CallOptions): Promise<WithHeader<unknown>>;
+  leaseGrant: UnaryCall<LeaseGrantRequest, LeaseGrantResult>;
+  leaseRevoke: UnaryCall<{ readonly id: bigint }>;
   /** An unknown or expired lease answers `ttlSeconds: 0`, not an error. */
-  leaseKeepAlive(
-    request: { readonly id: bigint },
-    options?: CallOptions,
-  ): Promise<WithHeader<{ readonly id: bigint; readonly ttlSeconds: number }>>;
+  leaseKeepAlive: UnaryCall<{ readonly id: bigint }, { readonly id: bigint; readonly ttlSeconds: number }>;
   /** An unknown lease answers `ttlSeconds: -1`, not an error. */
-  leaseTimeToLive(
-    request: { readonly id: bigint; readonly keys?: boolean },
-    options?: CallOptions,
-  ): Promise<WithHeader<LeaseTimeToLiveResult>>;
-  leaseLeases(options?: CallOptions): Promise<WithHeader<{ readonly leases: readonly bigint[] }>>;
+  leaseTimeToLive: UnaryCall<{ readonly id: bigint; readonly keys?: boolean }, LeaseTimeToLiveResult>;
+  leaseLeases: ParameterlessCall<{ readonly leases: readonly bigint[] }>;
 
   /**
    * Starts one watch. The sink gets `created` first, in a later event-loop iteration, never from inside this call. Nothing
@@ -62,45 +56,48 @@ export interface CoreApi {
     options?: CallOptions,
   ): Promise<WithHeader<{ readonly members: readonly MemberInfo[] }>>;
   /** Describes the responding member. Works on a learner and without a leader. */
-  status(options?: CallOptions): Promise<WithHeader<StatusResult>>;
-  alarm(
-    request: AlarmRequest,
-    options?: CallOptions,
-  ): Promise<WithHeader<{ readonly alarms: readonly Alarm[] }>>;
-  hash(options?: CallOptions): Promise<WithHeader<{ readonly hash: number }>>;
+  status: ParameterlessCall<StatusResult>;
+  alarm: UnaryCall<AlarmRequest, { readonly alarms: readonly Alarm[] }>;
+  hash: ParameterlessCall<{ readonly hash: number }>;
   /** `revision` 0 is the current one. */
-  hashKv(request: { readonly revision: number }, options?: CallOptions): Promise<WithHeader<HashKvResult>>;
+  hashKv: UnaryCall<{ readonly revision: number }, HashKvResult>;
   /** Hands leadership to a voter; resolves when it leads. */
-  moveLeader(request: { readonly targetId: bigint }, options?: CallOptions): Promise<WithHeader<unknown>>;
+  moveLeader: UnaryCall<{ readonly targetId: bigint }>;
 }
 
 /** Membership changes and maintenance. With authentication on, all of these require the root role. */
 export interface AdminApi {
   /** Adds a voter or learner. Its id is derived from its peer URLs, the cluster's token and the time. */
-  memberAdd(
-    request: { readonly peerUrls: readonly string[]; readonly isLearner?: boolean },
-    options?: CallOptions,
-  ): Promise<WithHeader<{ readonly member: MemberInfo; readonly members: readonly MemberInfo[] }>>;
-  memberRemove(request: { readonly id: bigint }, options?: CallOptions): Promise<WithHeader<MembersResult>>;
+  memberAdd: UnaryCall<
+    { readonly peerUrls: readonly string[]; readonly isLearner?: boolean },
+    { readonly member: MemberInfo; readonly members: readonly MemberInfo[] }
+  >;
+  memberRemove: UnaryCall<{ readonly id: bigint }, MembersResult>;
   /** Replaces the peer URLs. */
-  memberUpdate(
-    request: { readonly id: bigint; readonly peerUrls: readonly string[] },
-    options?: CallOptions,
-  ): Promise<WithHeader<MembersResult>>;
+  memberUpdate: UnaryCall<{ readonly id: bigint; readonly peerUrls: readonly string[] }, MembersResult>;
   /** A learner that has caught up becomes a voter. */
-  memberPromote(request: { readonly id: bigint }, options?: CallOptions): Promise<WithHeader<MembersResult>>;
+  memberPromote: UnaryCall<{ readonly id: bigint }, MembersResult>;
   /** Returns the responding member's unused storage to the file system. */
-  defragment(options?: CallOptions): Promise<WithHeader<unknown>>;
+  defragment: ParameterlessCall;
   /**
    * Streams a consistent backup of the responding member in etcd's file format, followed by its checksum. Errors are
    * thrown from `next()`. The iterator may be abandoned with `return()`.
    */
   snapshot(options?: CallOptions): AsyncIterable<SnapshotChunk>;
-  downgrade(
-    request: { readonly action: 'validate' | 'enable' | 'cancel' | number; readonly version: string },
-    options?: CallOptions,
-  ): Promise<WithHeader<{ readonly version: string }>>;
+  downgrade: UnaryCall<
+    { readonly action: 'validate' | 'enable' | 'cancel' | number; readonly version: string },
+    { readonly version: string }
+  >;
 }
+
+/** A call with one request and one response. Without a `Result`, the response has only a header. */
+export type UnaryCall<Request, Result = unknown> = (
+  request: Request,
+  options?: CallOptions,
+) => Promise<WithHeader<Result>>;
+
+/** A unary call whose request has no fields. */
+export type ParameterlessCall<Result = unknown> = (options?: CallOptions) => Promise<WithHeader<Result>>;
 
 export type MembersResult = { readonly members: readonly MemberInfo[] };
 
@@ -283,32 +280,20 @@ export type HashKvResult = {
  */
 export interface ConcurrencyApi {
   /** Resolves when the lock is held. `lease` 0n means a new, unrenewed 60 s lease. Aborting removes the key. */
-  lock(
-    request: { readonly name: Uint8Array; readonly lease: bigint },
-    options?: CallOptions,
-  ): Promise<WithHeader<{ readonly key: Uint8Array }>>;
-  unlock(request: { readonly key: Uint8Array }, options?: CallOptions): Promise<WithHeader<unknown>>;
-  campaign(
-    request: { readonly name: Uint8Array; readonly lease: bigint; readonly value: Uint8Array },
-    options?: CallOptions,
-  ): Promise<WithHeader<{ readonly leader: LeaderKey }>>;
-  proclaim(
-    request: { readonly leader: LeaderKey | undefined; readonly value: Uint8Array },
-    options?: CallOptions,
-  ): Promise<WithHeader<unknown>>;
-  leader(
-    request: { readonly name: Uint8Array },
-    options?: CallOptions,
-  ): Promise<WithHeader<{ readonly kv: KeyValue }>>;
+  lock: UnaryCall<{ readonly name: Uint8Array; readonly lease: bigint }, { readonly key: Uint8Array }>;
+  unlock: UnaryCall<{ readonly key: Uint8Array }>;
+  campaign: UnaryCall<
+    { readonly name: Uint8Array; readonly lease: bigint; readonly value: Uint8Array },
+    { readonly leader: LeaderKey }
+  >;
+  proclaim: UnaryCall<{ readonly leader: LeaderKey | undefined; readonly value: Uint8Array }>;
+  leader: UnaryCall<{ readonly name: Uint8Array }, { readonly kv: KeyValue }>;
   /** Yields the leader, once there is one, then each change of leader or value, until the signal aborts. */
   observe(
     request: { readonly name: Uint8Array },
     options?: CallOptions,
   ): AsyncIterable<WithHeader<{ readonly kv: KeyValue }>>;
-  resign(
-    request: { readonly leader: LeaderKey | undefined },
-    options?: CallOptions,
-  ): Promise<WithHeader<unknown>>;
+  resign: UnaryCall<{ readonly leader: LeaderKey | undefined }>;
 }
 
 export type LeaderKey = {
