@@ -25,10 +25,10 @@ import {
  */
 export function createConcurrency(api: EtcdApi, clock?: Clock): ConcurrencyApi {
   const queue = new WaitQueue(api, clock);
-  const contenders = new Contenders(api, queue, clock);
+  const context = { api, queue, clock };
   return {
     async lock(request, options = {}) {
-      const { entry, header } = await contenders.first(request, options);
+      const { entry, header } = await contend(context, request, options);
       return { header, key: entry.key };
     },
     async unlock({ key }, options = {}) {
@@ -36,7 +36,7 @@ export function createConcurrency(api: EtcdApi, clock?: Clock): ConcurrencyApi {
       return { header };
     },
     async campaign(request, options = {}) {
-      const { entry } = await contenders.first(request, options);
+      const { entry } = await contend(context, request, options);
       const { key, createRevision, lease, header } = entry;
       return { header, leader: { name: request.name, key, rev: createRevision, lease } };
     },
@@ -66,73 +66,64 @@ export function createConcurrency(api: EtcdApi, clock?: Clock): ConcurrencyApi {
 
 const KEY_GONE: ReadonlySet<string> = new Set(['SESSION_EXPIRED', 'ELECTION_NOT_LEADER']);
 
-/** Takes the calls of `lock` and `campaign` from entering the queue to holding or leaving it. */
-class Contenders {
-  readonly #api: EtcdApi;
-  readonly #queue: WaitQueue;
-  readonly #clock: Clock | undefined;
+/** What the calls of `lock` and `campaign` need, from entering the queue to holding or leaving it. */
+type QueueContext = { readonly api: EtcdApi; readonly queue: WaitQueue; readonly clock: Clock | undefined };
 
-  constructor(api: EtcdApi, queue: WaitQueue, clock: Clock | undefined) {
-    this.#api = api;
-    this.#queue = queue;
-    this.#clock = clock;
-  }
-
-  /**
-   * Joins the queue and waits to be first. A retry finds the key of the call that it replaces, which another member may
-   * be about to remove. It then joins again, at the end.
-   */
-  async first(
-    request: QueueRequest,
-    given: CallOptions,
-  ): Promise<{ readonly entry: QueueEntry; readonly header: ResponseHeader }> {
-    const options = { ...given, login: { isProven: false } };
-    let entry = await this.#queue.enter(request, options);
-    options.login.isProven = true;
-    for (;;) {
-      try {
-        return { entry, header: await this.#acquire(entry, request.value, options) };
-      } catch (lost) {
-        if (entry.created || !KEY_GONE.has(KvError.from(lost).code)) throw lost;
-        entry = await this.#queue.enter(request, options).catch((error) => {
-          throw KvError.from(error).code === 'LEASE_NOT_FOUND' ? lost : error;
-        });
-      }
-    }
-  }
-
-  /** Waits until the entry is first. If that fails for any reason, it leaves the queue. */
-  async #acquire(
-    entry: QueueEntry,
-    value: Uint8Array | undefined,
-    options: CallOptions,
-  ): Promise<ResponseHeader> {
-    let waiting = !entry.first;
+/**
+ * Joins the queue and waits to be first. A retry finds the key of the call that it replaces, which another member may
+ * be about to remove. It then joins again, at the end.
+ */
+async function contend(
+  context: QueueContext,
+  request: QueueRequest,
+  given: CallOptions,
+): Promise<{ readonly entry: QueueEntry; readonly header: ResponseHeader }> {
+  const options = { ...given, login: { isProven: false } };
+  let entry = await context.queue.enter(request, options);
+  options.login.isProven = true;
+  for (;;) {
     try {
-      throwIfAborted(options.signal);
-      if (value && !entry.hasValue) await proclaim(this.#api, entry, value, options);
-      const header = waiting ? await this.#queue.waitUntilFirst(entry, options) : entry.header;
-      waiting = false;
-      if (!entry.created && entry.hasValue) await this.#queue.adopt(entry, options);
-      await this.#pollDisconnects();
-      throwIfAborted(options.signal);
-      this.#queue.hold(entry);
-      return header;
-    } catch (error) {
-      mark('kv: wait-in-a-queue-given-up');
-      // What the lease held before this call stays held.
-      if (entry.created || waiting) await this.#queue.leave(entry, options);
-      else await this.#queue.endCall(entry);
-      throw error;
+      return { entry, header: await acquire(context, entry, request.value, options) };
+    } catch (lost) {
+      if (entry.created || !KEY_GONE.has(KvError.from(lost).code)) throw lost;
+      entry = await context.queue.enter(request, options).catch((error) => {
+        throw KvError.from(error).code === 'LEASE_NOT_FOUND' ? lost : error;
+      });
     }
   }
+}
 
-  /** Waits through a full iteration of the event loop, so that any disconnect that has already arrived is noticed. */
-  async #pollDisconnects(): Promise<void> {
-    const clock = this.#clock;
-    if (clock === undefined) return;
-    await new Promise<void>((resolve) => clock.defer(() => clock.defer(resolve)));
+/** Waits until the entry is first. If that fails for any reason, it leaves the queue. */
+async function acquire(
+  { api, queue, clock }: QueueContext,
+  entry: QueueEntry,
+  value: Uint8Array | undefined,
+  options: CallOptions,
+): Promise<ResponseHeader> {
+  let waiting = !entry.first;
+  try {
+    throwIfAborted(options.signal);
+    if (value && !entry.hasValue) await proclaim(api, entry, value, options);
+    const header = waiting ? await queue.waitUntilFirst(entry, options) : entry.header;
+    waiting = false;
+    if (!entry.created && entry.hasValue) await queue.adopt(entry, options);
+    await pollDisconnects(clock);
+    throwIfAborted(options.signal);
+    queue.hold(entry);
+    return header;
+  } catch (error) {
+    mark('kv: wait-in-a-queue-given-up');
+    // What the lease held before this call stays held.
+    if (entry.created || waiting) await queue.leave(entry, options);
+    else await queue.endCall(entry);
+    throw error;
   }
+}
+
+/** Waits through a full iteration of the event loop, so that any disconnect that has already arrived is noticed. */
+async function pollDisconnects(clock: Clock | undefined): Promise<void> {
+  if (clock === undefined) return;
+  await new Promise<void>((resolve) => clock.defer(() => clock.defer(resolve)));
 }
 
 async function proclaim(

@@ -104,39 +104,33 @@ export function lastBefore(prefix: Uint8Array, createRevision: number): RangeReq
   };
 }
 
-const createdAt = (key: Uint8Array, revision: number): Compare => ({
-  key,
-  target: 'create',
-  result: 'equal',
-  operand: { kind: 'create', number: revision },
-});
+function compareNumber(
+  key: Uint8Array,
+  target: 'create' | 'version',
+  result: 'equal' | 'greater',
+  number: number,
+): Compare {
+  return { key, target, result, operand: { kind: target, number } };
+}
+
+const createdAt = (key: Uint8Array, revision: number) => compareNumber(key, 'create', 'equal', revision);
+const writtenOnce = (key: Uint8Array) => compareNumber(key, 'version', 'equal', 1);
 
 /** A transaction that runs `op` only if `key` is still the one that was created at `revision`. */
 export function ifCreatedAt(key: Uint8Array, revision: number, op: RequestOp): TxnRequest {
   return { compare: [createdAt(key, revision)], success: [op], failure: [] };
 }
 
-const writtenOnce = (key: Uint8Array): Compare => ({
-  key,
-  target: 'version',
-  result: 'equal',
-  operand: { kind: 'version', number: 1 },
-});
+/** A nested transaction with one compare. */
+function branchOn(compare: Compare, success: readonly RequestOp[], failure: readonly RequestOp[]): RequestOp {
+  return { type: 'txn', txn: { compare: [compare], success, failure } };
+}
 
 const read = (range: RangeRequest): RequestOp => ({ type: 'range', range });
 
 /** Reads `key` if it exists. Only otherwise does it run `first`, which has to scan the whole queue. */
 function readOneOr(key: Uint8Array, first: RequestOp): RequestOp {
-  const isThere: Compare = {
-    key,
-    target: 'create',
-    result: 'greater',
-    operand: { kind: 'create', number: 0 },
-  };
-  return {
-    type: 'txn',
-    txn: { compare: [isThere], success: [read({ key, keysOnly: true })], failure: [first] },
-  };
+  return branchOn(compareNumber(key, 'create', 'greater', 0), [read({ key, keysOnly: true })], [first]);
 }
 
 function rangeOf(result: TxnResult, index: number): readonly KeyValue[] {
@@ -294,10 +288,7 @@ export class WaitQueue {
       type: 'put',
       put: { key, value: EMPTY_BYTES, ignoreValue: true, ignoreLease: true },
     };
-    const once: RequestOp = {
-      type: 'txn',
-      txn: { compare: [writtenOnce(key)], success: [rewrite], failure: [] },
-    };
+    const once = branchOn(writtenOnce(key), [rewrite], []);
     const { succeeded } = await this.#api.txn(ifCreatedAt(key, createRevision, once), uncancelable(options));
     if (!succeeded) throw new KvError('SESSION_EXPIRED');
   }
@@ -369,21 +360,9 @@ export class WaitQueue {
     if (ownLease) return this.#retry(options, (quiet) => this.#api.leaseRevoke({ id: lease }, quiet));
     if (!created) mark('kv: entry-of-a-shared-lease-left');
     const remove: RequestOp = { type: 'deleteRange', deleteRange: { key } };
-    const nobodyBefore: Compare = {
-      key: prefix,
-      rangeEnd: prefixEnd(prefix),
-      target: 'create',
-      result: 'greater',
-      operand: { kind: 'create', number: createRevision - 1 },
-    };
-    const unlessFirst: RequestOp = {
-      type: 'txn',
-      txn: { compare: [nobodyBefore], success: [], failure: [remove] },
-    };
-    const unlessAdopted: RequestOp = {
-      type: 'txn',
-      txn: { compare: [writtenOnce(key)], success: [remove], failure: [] },
-    };
+    const notOlder = compareNumber(prefix, 'create', 'greater', createRevision - 1);
+    const unlessFirst = branchOn({ ...notOlder, rangeEnd: prefixEnd(prefix) }, [], [remove]);
+    const unlessAdopted = branchOn(writtenOnce(key), [remove], []);
     return this.#retry(options, async (quiet) => {
       const ifThere = (op: RequestOp) => this.#api.txn(ifCreatedAt(key, createRevision, op), quiet);
       // A compare of a range costs a scan of the queue even in a branch that is not taken, so it is sent only if needed.
