@@ -6,7 +6,7 @@
 import { hex, IntegerMap, mark, type Steps, utf8TextOrUndefined } from '@muster/base';
 import { idToHex, KvError } from '@muster/contract';
 import type { Identity, Origin } from '../api/auth-api.ts';
-import type { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from '../api/types.ts';
+import type { PutRequest, RequestOp, TxnRequest } from '../api/types.ts';
 import type { Command } from '../commands/commands.ts';
 import type { LeaseTable } from '../lease/lease-table.ts';
 import type { AuthStore } from './auth-store.ts';
@@ -78,20 +78,17 @@ export function checkLease(auth: AuthStore, origin: Origin, leases: LeaseTable, 
 
 export function checkTxn(auth: AuthStore, origin: Origin, leases: LeaseTable, txn: TxnRequest): void {
   const permissions = permissionsOf(auth, origin);
-  if (permissions !== undefined) requireTxn(permissions, leases, txn, new IntegerMap());
+  if (permissions !== undefined) requireTxn(permissions, leases, txn);
 }
 
 /** Throws if the origin is not permitted to run the command. Any kind that is not listed requires the root role. */
 export function checkCommand(auth: AuthStore, origin: Origin, leases: LeaseTable, command: Command): void {
   if (!auth.enabled || origin === 'internal') return;
   switch (command.type) {
-    case 'put': {
-      const permissions = permissionsOf(auth, origin);
-      return permissions && requirePut(permissions, leases, command.put);
-    }
+    case 'put':
     case 'deleteRange': {
       const permissions = permissionsOf(auth, origin);
-      return permissions && requireDeleteRange(permissions, command.deleteRange);
+      return permissions && requireOp(permissions, leases, command);
     }
     case 'txn':
       return checkTxn(auth, origin, leases, command.txn);
@@ -124,20 +121,12 @@ function requirePut(
   if (prevKv) requireRead(permissions, key);
 }
 
-function requireDeleteRange(
-  permissions: KeyPermissions,
-  { key, rangeEnd, prevKv }: DeleteRangeRequest,
-): void {
-  requireWrite(permissions, key, rangeEnd);
-  if (prevKv) requireRead(permissions, key, rangeEnd);
-}
-
 /** Checks all compares and both branches at any depth. Otherwise a denial would reveal which branch was chosen. */
 function requireTxn(
   permissions: KeyPermissions,
   leases: LeaseTable,
   txn: TxnRequest,
-  checked: IntegerMap<bigint, true>,
+  checked = new IntegerMap<bigint, true>(),
 ): void {
   for (const { key, rangeEnd } of txn.compare) requireRead(permissions, key, rangeEnd);
   for (const op of txn.success) requireOp(permissions, leases, op, checked);
@@ -148,15 +137,19 @@ function requireOp(
   permissions: KeyPermissions,
   leases: LeaseTable,
   op: RequestOp,
-  checked: IntegerMap<bigint, true>,
+  checked?: IntegerMap<bigint, true>,
 ): void {
   switch (op.type) {
     case 'range':
       return requireRead(permissions, op.range.key, op.range.rangeEnd);
     case 'put':
       return requirePut(permissions, leases, op.put, checked);
-    case 'deleteRange':
-      return requireDeleteRange(permissions, op.deleteRange);
+    case 'deleteRange': {
+      const { key, rangeEnd, prevKv } = op.deleteRange;
+      requireWrite(permissions, key, rangeEnd);
+      if (prevKv) requireRead(permissions, key, rangeEnd);
+      return;
+    }
     case 'txn':
       return requireTxn(permissions, leases, op.txn, checked);
     case 'none':

@@ -1,6 +1,7 @@
 import { binaryString, fromBinaryString } from '@muster/base';
 import type { Permission } from '../api/auth-api.ts';
 import { AFTER_ALL_KEYS, IntervalSet } from '../intervals/interval-set.ts';
+import { keyRange } from '../intervals/key-range.ts';
 import { watchRange } from '../watch/watch-filter.ts';
 
 /** What one user may do with keys. */
@@ -135,8 +136,5 @@ function interval(key: Uint8Array, rangeEnd?: Uint8Array): [start: string, end: 
 
 /** Whether a permission may be granted on this range: newer etcd refuses those that hold no key. */
 export function isPermissionRange(key: Uint8Array, rangeEnd?: Uint8Array): boolean {
-  if (key.length === 0) return false;
-  if (rangeEnd === undefined || rangeEnd.length === 0) return true;
-  if (rangeEnd.length === 1 && rangeEnd[0] === 0) return true;
-  return binaryString(key) < binaryString(rangeEnd);
+  return key.length > 0 && keyRange(key, rangeEnd).kind !== 'empty';
 }

@@ -3,7 +3,7 @@
  * estimate sees one member's state, so it must never affect what a command does.
  */
 
-import type { PutRequest, TxnRequest } from '../api/types.ts';
+import type { Compare, DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from '../api/types.ts';
 import type { Command } from '../commands/commands.ts';
 import { keyRange } from '../intervals/key-range.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
@@ -23,11 +23,15 @@ type CommandWork = { operations: number; bytes: number; readonly reads: OpenRead
 /** Counts a command's operations, compares and their bytes at all depths, and lists the reads whose size only the state can tell. */
 export function workOf(command: Command): CommandWork {
   const work: CommandWork = { operations: 0, bytes: 0, reads: [] };
+  addCommand(work, command);
+  return work;
+}
+
+function addCommand(work: CommandWork, command: Command | RequestOp): void {
   if (command.type === 'put') addPut(work, command.put);
   else if (command.type === 'deleteRange') addRange(work, command.deleteRange, false);
   else if (command.type === 'txn') addTxn(work, command.txn);
   else if (command.type === 'leaseRevoke') work.reads.push({ lease: command.id });
-  return work;
 }
 
 /** An overwritten value is read once at most, but a kept one can be copied again and again. */
@@ -36,11 +40,7 @@ function addPut(work: CommandWork, { key, value, ignoreValue }: PutRequest): voi
   if (ignoreValue) work.reads.push({ key, values: true });
 }
 
-function addRange(
-  work: CommandWork,
-  { key, rangeEnd }: { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array | undefined },
-  values: boolean,
-): void {
+function addRange(work: CommandWork, { key, rangeEnd }: DeleteRangeRequest | Compare, values: boolean): void {
   work.bytes += key.length;
   if (rangeEnd?.length) work.reads.push({ key, rangeEnd, values });
   else if (values) work.reads.push({ key, isCompared: true });
@@ -52,13 +52,8 @@ function addTxn(work: CommandWork, { compare, success, failure }: TxnRequest): v
     addRange(work, each, each.target === 'value');
     if (each.operand?.kind === 'value') work.bytes += each.operand.bytes.length;
   }
-  for (const branch of [success, failure]) {
-    for (const op of branch) {
-      if (op.type === 'put') addPut(work, op.put);
-      else if (op.type === 'deleteRange') addRange(work, op.deleteRange, false);
-      else if (op.type === 'txn') addTxn(work, op.txn);
-    }
-  }
+  for (const op of success) addCommand(work, op);
+  for (const op of failure) addCommand(work, op);
 }
 
 /** Returns the weight of the records that `reads` visit now, or `Infinity` as soon as it exceeds one step. */

@@ -1,7 +1,7 @@
 /** Estimates what a command adds to the store, which `StateMachine.quotaAllows` compares with the room below the quota. */
 import type { Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { PutRequest, RequestOp, TxnRequest } from '../api/types.ts';
+import type { PutRequest, RequestOp } from '../api/types.ts';
 import type { Command } from '../commands/commands.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
 
@@ -15,12 +15,13 @@ const LEASE_GRANT_COST = 64;
  * Estimates the bytes that a command adds to the store, apart from the values that it keeps. It is 0
  * for commands that a full store still accepts.
  */
-export function commandCost(command: Command): number {
+export function commandCost(command: Command | RequestOp): number {
   switch (command.type) {
     case 'put':
-      return putCost(command.put);
+      return PUT_COST + command.put.key.length + (command.put.value?.length ?? 0);
     case 'txn':
-      return txnCost(command.txn);
+      // The more expensive branch counts.
+      return Math.max(opsCost(command.txn.success), opsCost(command.txn.failure));
     case 'leaseGrant':
       return LEASE_GRANT_COST;
     default:
@@ -28,21 +29,9 @@ export function commandCost(command: Command): number {
   }
 }
 
-function putCost(put: PutRequest): number {
-  return PUT_COST + put.key.length + (put.value?.length ?? 0);
-}
-
-/** The cost of the more expensive branch. */
-function txnCost({ success, failure }: TxnRequest): number {
-  return Math.max(opsCost(success), opsCost(failure));
-}
-
 function opsCost(ops: readonly RequestOp[]): number {
   let cost = 0;
-  for (const op of ops) {
-    if (op.type === 'put') cost += putCost(op.put);
-    else if (op.type === 'txn') cost += txnCost(op.txn);
-  }
+  for (const op of ops) cost += commandCost(op);
   return cost;
 }
 
