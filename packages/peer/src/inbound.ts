@@ -1,6 +1,5 @@
 import type { Socket } from 'node:net';
-import type { Timer } from '@muster/base';
-import { idText, LogThrottle } from '@muster/base';
+import { idText, LogThrottle, type Timer } from '@muster/base';
 import type { PeerMessage } from '@muster/member';
 import type { NodeId } from '@muster/raft';
 import { checkQuery } from './cluster-info.ts';

@@ -80,7 +80,7 @@ export class Outbound {
   #duplicateSinceMs: number | undefined;
   #ping = { number: 0, sentMs: 0 };
   #roundTripMs: number | undefined;
-  #sent = { bytes: 0, messages: 0, dropped: 0 };
+  readonly #totals = { sentBytes: 0, sentMessages: 0, droppedMessages: 0 };
 
   constructor(peer: NodeId, urls: readonly string[], env: PeerEnv) {
     this.peer = peer;
@@ -128,15 +128,8 @@ export class Outbound {
   }
 
   stats(): PeerStats {
-    const state = this.#state;
-    return {
-      peer: this.peer,
-      connected: state.at === 'up',
-      sentBytes: this.#sent.bytes,
-      sentMessages: this.#sent.messages,
-      droppedMessages: this.#sent.dropped,
-      roundTripMs: this.#roundTripMs,
-    };
+    const connected = this.#state.at === 'up';
+    return { peer: this.peer, connected, ...this.#totals, roundTripMs: this.#roundTripMs };
   }
 
   /** Adds the message to a batch that is written in a microtask. Returns false if the message was dropped. */
@@ -215,7 +208,7 @@ export class Outbound {
   }
 
   #drop(): boolean {
-    this.#sent.dropped++;
+    this.#totals.droppedMessages++;
     return false;
   }
 
@@ -229,8 +222,8 @@ export class Outbound {
     const bytes = frame.length - BATCH_OVERHEAD;
     queue.batch = undefined;
     queue.batchMessages = 0;
-    this.#sent.bytes += frame.length;
-    this.#sent.messages += messages;
+    this.#totals.sentBytes += frame.length;
+    this.#totals.sentMessages += messages;
     link.write(frame, () => {
       queue.bytes -= bytes;
       queue.messages -= messages;

@@ -1,5 +1,4 @@
-import type { Timer } from '@muster/base';
-import { idText } from '@muster/base';
+import { idText, type Timer } from '@muster/base';
 import type { SnapshotMessage, SnapshotSink } from '@muster/member';
 import type { NodeId } from '@muster/raft';
 import { decodeRaftMessage, encodeRaftMessage } from './codec.ts';

@@ -1,10 +1,8 @@
 import { createServer, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer, Server as TlsServer } from 'node:tls';
-import type { Clock, Log, Prng, Timer } from '@muster/base';
-import { assert, idText } from '@muster/base';
-import type { TlsIdentity } from '@muster/http-server';
-import { acceptTls } from '@muster/http-server';
-import type { PeerEvent, PeerMessage, PeerTransport, SnapshotFiles, SnapshotMessage } from '@muster/member';
+import { assert, idText, type Timer } from '@muster/base';
+import { acceptTls, type TlsIdentity } from '@muster/http-server';
+import type { PeerEvent, PeerMessage, PeerTransport, SnapshotMessage } from '@muster/member';
 import type { NodeId } from '@muster/raft';
 import { encodeClusterInfo } from './cluster-info.ts';
 import type { PeerCounters, PeerEnv } from './env.ts';
@@ -16,7 +14,7 @@ import { Outbound, type PeerStats } from './outbound.ts';
 import type { PeerAddress } from './peer-url.ts';
 import { SnapshotSender } from './snapshot-sender.ts';
 
-type TcpPeerTransportOptions = {
+type TcpPeerTransportOptions = Pick<PeerEnv, 'clock' | 'prng' | 'log' | 'snapshots'> & {
   readonly clusterId: bigint;
   /** This member's id. */
   readonly id: NodeId;
@@ -28,12 +26,8 @@ type TcpPeerTransportOptions = {
   readonly listen: readonly PeerAddress[];
   /** Where this process says that it can be reached. Peers try that if its URLs in their table do not answer. */
   readonly advertised?: readonly string[];
-  readonly clock: Clock;
-  readonly prng: Prng;
-  readonly snapshots: SnapshotFiles;
   /** Required if any address uses TLS. */
   readonly tls?: TlsIdentity;
-  readonly log: Log;
   readonly limits?: Partial<PeerLimits>;
   /** Called when a peer refuses this process because another one runs as the same member. */
   readonly onDuplicateId?: (reason: string) => void;
@@ -91,7 +85,10 @@ export class TcpPeerTransport implements PeerTransport {
         return this.#outbound.has(sender) ? 'member' : 'unknown';
       },
       processAt: (member) => this.#outbound.get(member)?.processId,
-      clusterInfo: () => this.#clusterInfo(),
+      clusterInfo: () => {
+        const { members, removed } = this.#cluster;
+        return encodeClusterInfo({ clusterId, serverVersion, members, removed: [...removed] });
+      },
       addUnknownPeer: (sender, urls) => this.#addUnknownPeer(sender, urls.filter(this.#env.mayDial)),
       onSender: ({ from, urls }, address) => {
         this.#outbound.get(from)?.claim(urls);
@@ -278,12 +275,6 @@ export class TcpPeerTransport implements PeerTransport {
     this.#unknownPeers.delete(id);
     outbound?.close('removed', () => {});
     this.#senders.get(id)?.abort('the peer was removed');
-  }
-
-  #clusterInfo(): Uint8Array {
-    const { clusterId, serverVersion } = this.#env.self;
-    const { members, removed } = this.#cluster;
-    return encodeClusterInfo({ clusterId, serverVersion, members, removed: [...removed] });
   }
 
   #scheduleTick(): void {

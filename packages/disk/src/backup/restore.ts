@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { MemberInfo } from '@muster/kv';
-import { encodeRaftMeta, RAFT_META_KEY, type Wal, type WalError } from '@muster/member';
+import { encodeRaftMeta, RAFT_META_KEY } from '@muster/member';
 import { BoltDamaged } from '../bolt/format.ts';
 import type { BoltFile } from '../bolt/reader.ts';
 import { fileSource } from '../bolt/source.ts';
@@ -148,7 +148,7 @@ async function fill(path: string, plan: Plan): Promise<number> {
     }
     const { wal } = await openWal(directory.walPath);
     try {
-      await resetWal(wal, index);
+      await called((done) => wal.reset(index, TERM, { term: TERM, vote: 0n, commit: index }, done));
     } finally {
       await new Promise<void>((done) => wal.close(done));
     }
@@ -161,11 +161,6 @@ async function fill(path: string, plan: Plan): Promise<number> {
   } finally {
     await directory.close();
   }
-}
-
-function resetWal(wal: Wal, index: number): Promise<void> {
-  const hardState = { term: TERM, vote: 0n, commit: index };
-  return called((done) => wal.reset(index, TERM, hardState, done as (error?: WalError) => void));
 }
 
 async function fillEngine(engine: LmdbEngine, index: number, plan: Plan): Promise<number> {

@@ -9,6 +9,7 @@ import {
   LEAF,
   metaPage,
   PAGE_HEADER_BYTES,
+  type PageHeader,
   writePageHeader,
 } from './format.ts';
 
@@ -59,7 +60,7 @@ export class BoltWriter {
   add(key: Uint8Array, value: Uint8Array): void {
     assert(this.#tree, 'an entry outside of a bucket');
     assert(key.length > 0 && key.length <= KEY_BYTES_MAX, () => `a key of ${key.length} bytes`);
-    this.#tree.add(key, value, 0);
+    this.#tree.add({ key, value, flags: 0 });
   }
 
   endBucket(): void {
@@ -89,7 +90,7 @@ export class BoltWriter {
   finish(): Buffer {
     assert(!this.#tree, 'the last bucket is not ended');
     const tree = new Tree((flags, elements) => this.#page(flags, elements));
-    for (const { key, value, flags } of this.#buckets) tree.add(key, value, flags);
+    for (const bucket of this.#buckets) tree.add(bucket);
     const root = tree.finish();
     const meta = { pageSize: PAGE_BYTES, root, pages: this.#nextPage };
     return Buffer.concat([
@@ -131,10 +132,6 @@ class Tree {
     this.#makePage = makePage;
   }
 
-  add(key: Uint8Array, value: Uint8Array, flags: number): void {
-    this.#add(0, { key, value, flags });
-  }
-
   /** Returns the root's page. */
   finish(): number {
     for (let level = 0; ; level++) {
@@ -145,22 +142,13 @@ class Tree {
     }
   }
 
-  #add(level: number, element: Element): void {
-    const node = this.#level(level);
+  add(element: Element, level = 0): void {
+    const node = (this.#levels[level] ??= { elements: [], bytes: PAGE_HEADER_BYTES });
     const bytes = ELEMENT_BYTES + element.key.length + (level === 0 ? element.value.length : 0);
     const isFull = node.bytes + bytes > PAGE_BYTES || node.elements.length >= COUNT_MAX;
     if (isFull && node.elements.length >= (level === 0 ? 1 : CHILDREN_MIN)) this.#close(level);
     node.elements.push(element);
     node.bytes += bytes;
-  }
-
-  #level(level: number): Node {
-    let node = this.#levels[level];
-    if (!node) {
-      node = { elements: [], bytes: PAGE_HEADER_BYTES };
-      this.#levels.push(node);
-    }
-    return node;
   }
 
   /** Writes the level's current page and enters it in the level above. */
@@ -171,7 +159,7 @@ class Tree {
     page.writeBigUInt64LE(BigInt(this.#makePage(level === 0 ? LEAF : BRANCH, node.elements)), 0);
     node.elements = [];
     node.bytes = PAGE_HEADER_BYTES;
-    this.#add(level + 1, { key, value: page, flags: 0 });
+    this.add({ key, value: page, flags: 0 }, level + 1);
   }
 }
 
@@ -181,11 +169,7 @@ function pageLength(flags: number, elements: readonly Element[]): number {
   return length;
 }
 
-function encodePage(
-  page: Buffer,
-  header: { readonly id: number; readonly flags: number; readonly overflow: number },
-  elements: readonly Element[],
-): void {
+function encodePage(page: Buffer, header: Omit<PageHeader, 'count'>, elements: readonly Element[]): void {
   const isLeaf = header.flags === LEAF;
   writePageHeader(page, { ...header, count: elements.length });
   let at = PAGE_HEADER_BYTES;
