@@ -155,7 +155,7 @@ export class StoreApi extends RefusingAdmin implements EtcdApi {
 
   async leaseLeases() {
     this.#begin();
-    return { leases: this.machine.leases.list().map(({ id }) => id), ...this.#now() };
+    return { leases: [...this.machine.leases.all()].map(({ id }) => id), ...this.#now() };
   }
 
   watch(request: WatchRequest, sink: WatchSink) {

@@ -26,7 +26,7 @@ export type {
   LeaseCheckpoint,
   LeaseTable,
 } from './lease/lease-table.ts';
-export { hashKvOfView, storeHashOfView } from './mvcc/store-hash.ts';
+export { hashKvSteps, storeHashSteps } from './mvcc/store-hash.ts';
 export { createConcurrency } from './recipes/concurrency.ts';
 export type { ApplyResult } from './state-machine/applier.ts';
 export { type OpenRead, workOf } from './state-machine/command-work.ts';

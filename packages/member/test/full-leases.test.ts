@@ -18,10 +18,7 @@ const grant = (cluster: SimCluster, m: SimMember, id: bigint, ttlSeconds: number
   cluster.wait(codeOf(m.api.leaseGrant({ id, ttlSeconds }, options)));
 
 const ids = (m: SimMember) =>
-  m.member?.machine.leases
-    .list()
-    .map(({ id }) => Number(id))
-    .sort((a, b) => a - b);
+  [...m.member!.machine.leases.all()].map(({ id }) => Number(id)).sort((a, b) => a - b);
 
 test('a client without permissions that grants leases without end keeps nobody from registering', async (t) => {
   expectMarks(t, 'member: unused-lease-ends-for-a-new-one');

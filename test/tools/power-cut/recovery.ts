@@ -117,10 +117,7 @@ function recoverMember(directory: DataDir, request: RecoveryRequest): Promise<Re
         hash: machine.storeHash(),
         revision: machine.currentRevision,
         keys: keysDigest(machine),
-        leases: machine.leases
-          .list()
-          .map(({ id }) => id.toString())
-          .sort(),
+        leases: [...machine.leases.all()].map(({ id }) => id.toString()).sort(),
       },
       snapshots: await checkedSnapshots(directory, engine),
     };

@@ -53,11 +53,7 @@ export type Lease = {
   readonly incarnation?: number;
 };
 
-export type LeaseCheckpoint = {
-  readonly id: bigint;
-  readonly remainingTtlSeconds: number;
-  readonly incarnation?: number;
-};
+export type LeaseCheckpoint = Omit<Lease, 'ttlSeconds'>;
 
 /**
  * The granted leases and the keys attached to each. It has no clock: the leader decides when a lease expires. The
@@ -93,18 +89,16 @@ export class LeaseTable {
     return this.#leases.has(id);
   }
 
-  /** Lists the leases loaded at startup by id, then the others in the order they were granted. */
-  list(): Lease[] {
-    return [...this.#leases.values()];
-  }
-
-  /** Like `list`, but lazy: leases may be granted and revoked during the iteration. */
+  /**
+   * Lists the leases loaded at startup by id, then the others in the order they were granted. Leases may be granted and
+   * revoked during the iteration.
+   */
   all(): Iterable<Lease> {
     return this.#leases.values();
   }
 
   /**
-   * Lists the ids in the order of `list`. A lease that exists throughout is included. One that is granted between the
+   * Lists the ids in the order of `all`. A lease that exists throughout is included. One that is granted between the
    * steps is not, so no id appears twice.
    */
   *idsInSteps(): Steps<bigint[]> {

@@ -37,7 +37,7 @@ test('ids of the whole signed range are kept apart, and survive a restart', () =
   }
   h.seal();
   h.crash();
-  const found = h.machine.leases.list().map((lease) => lease.id);
+  const found = [...h.machine.leases.all()].map((lease) => lease.id);
   assert.deepEqual(found.sort(), [...ids].sort());
   for (const id of ids) assert.deepEqual(keys(h, id), [`key of ${id}`]);
   assert.equal(h.get('key of -1'), 'key of -1=@3 l-1');

@@ -115,5 +115,5 @@ test('a step of a hash ends after one large value or key, however few records it
   for (let i = 0; i < 10; i++) h.delete(`${i}${large}`);
   const meta = { currentRevision: h.machine.currentRevision, compactRevision: -1 };
   // The search for a live key passes the ten deleted ones, and then all thirty changes are hashed.
-  assert.ok([...hashKvSteps(h.engine, meta, 0)].length >= 40);
+  assert.ok([...hashKvSteps(h.engine, 0, meta)].length >= 40);
 });

@@ -34,8 +34,8 @@ const revisionBytes = new Uint8Array(32);
  */
 export function* hashKvSteps(
   reader: EngineReader,
-  meta: Pick<StoreMeta, 'currentRevision' | 'compactRevision'>,
   revision: number,
+  meta: Pick<StoreMeta, 'currentRevision' | 'compactRevision'> = readStoreMeta(reader),
 ): Steps<HashKvResult> {
   const { currentRevision, compactRevision } = meta;
   const at = revision <= 0 ? currentRevision : revision;
@@ -78,13 +78,11 @@ function recordHash(hash: number, key: Uint8Array, record: Uint8Array): number {
   return hashChange(record, crc32c(key, hash));
 }
 
-/** Runs `hashKvSteps` on a view, with the revisions stored in that view. */
-export function hashKvOfView(view: EngineReader, revision: number): Steps<HashKvResult> {
-  return hashKvSteps(view, readStoreMeta(view), revision);
-}
-
 /** Hashes everything that is replicated. Members at the same applied index get the same hash. */
-export function* storeHashSteps(reader: EngineReader, meta: StoreMeta): Steps<number> {
+export function* storeHashSteps(
+  reader: EngineReader,
+  meta: StoreMeta = readStoreMeta(reader),
+): Steps<number> {
   const { compactRevision, currentRevision } = meta;
   const hash = yield* hashChanges(reader, { compactRevision, at: currentRevision }, recordHash);
   // Compaction progress differs between members, so it is left out.
@@ -103,10 +101,6 @@ export function* storeHashSteps(reader: EngineReader, meta: StoreMeta): Steps<nu
     }
   }
   return all;
-}
-
-export function storeHashOfView(view: EngineReader): Steps<number> {
-  return storeHashSteps(view, readStoreMeta(view));
 }
 
 function endsStep(meter: WorkMeter, key: Uint8Array, record: Uint8Array): boolean {

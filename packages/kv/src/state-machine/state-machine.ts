@@ -331,7 +331,7 @@ export class StateMachine {
    * running member hashes a view of the engine instead, in steps (`hashKvSteps`).
    */
   hashKv(revision: number): HashKvResult {
-    return runSteps(hashKvSteps(this.#engine, this.#meta(), revision));
+    return runSteps(hashKvSteps(this.#engine, revision, this.#meta()));
   }
 
   /** Hashes the whole replicated state in one blocking pass. Members at the same applied index get the same hash. */

@@ -223,7 +223,7 @@ function checkAll(h: Harness, model: StoreModel): void {
     assert.equal(rangeText(h.machine.range(request)), model.range(request));
   }
   checkEvents(h, model, Math.max(0, model.compactRevision), '\0', '\0');
-  const leases = h.machine.leases.list().map((lease) => [lease.id, lease.ttlSeconds] as const);
+  const leases = [...h.machine.leases.all()].map((lease) => [lease.id, lease.ttlSeconds] as const);
   assert.deepEqual(new Map(leases), model.leases);
   for (const [id] of leases) assert.deepEqual(h.machine.leases.keysOf(id).map(utf8Text), model.keysOf(id));
 }

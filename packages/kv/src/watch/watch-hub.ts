@@ -20,7 +20,7 @@ import { matchWeight, RevisionMatcher, USUAL_OVERLAPS } from './revision-matcher
 import { type WatchRange, watchOptions, watchRange, withoutPrevKv } from './watch-filter.ts';
 import { type WatchGroup, WatchGroups } from './watch-groups.ts';
 import { DEFAULT_WATCH_LIMITS, overlapVictims, THINNING_REST_MS, type WatchLimits } from './watch-limits.ts';
-import { Watcher, type WatcherOwner } from './watcher.ts';
+import { Watcher } from './watcher.ts';
 import { WorkQueue } from './work-queue.ts';
 
 export type { HistoryQuery, HistorySource } from './catch-up.ts';
@@ -65,7 +65,7 @@ export type WatchStats = {
  * on a handle. A sink may call any handle or `watch`; `resume` counts only after the sink has returned false.
  * A refused watch (empty range, negative start, too many) gets a lone `canceled` with no `created` before it.
  */
-export class WatchHub implements WatcherOwner, ChangeListener {
+export class WatchHub implements ChangeListener {
   readonly #source: HistorySource;
   readonly #clock: Clock;
   readonly #header: (revision: number) => ResponseHeader;

@@ -3,6 +3,7 @@ import { assert } from '@muster/base';
 import type { Origin } from '../api/auth-api.ts';
 import type { WatchHandle, WatchSink } from '../api/etcd-api.ts';
 import type { WatchGroup } from './watch-groups.ts';
+import type { WatchHub } from './watch-hub.ts';
 
 /**
  * - `refused`: only waits for its `canceled`
@@ -14,17 +15,9 @@ import type { WatchGroup } from './watch-groups.ts';
  */
 type WatcherState = 'refused' | 'lagging' | 'stalled' | 'synced' | 'future' | 'closed';
 
-/** The hub's operations that a handle calls. */
-export type WatcherOwner = {
-  readonly newestRevision: number;
-  cancel(watcher: Watcher): void;
-  resume(watcher: Watcher): void;
-  requestProgress(watcher: Watcher): void;
-};
-
 /** One watcher: a cursor and a few flags, never a buffer. Its fields are the hub's; a holder sees a WatchHandle. */
 export class Watcher implements WatchHandle {
-  readonly owner: WatcherOwner;
+  readonly owner: WatchHub;
   readonly sink: WatchSink;
   /** The user who watches. */
   readonly holder: Origin;
@@ -57,7 +50,7 @@ export class Watcher implements WatchHandle {
   slot = -1;
 
   constructor(
-    owner: WatcherOwner,
+    owner: WatchHub,
     sink: WatchSink,
     target: WatchGroup<Watcher> | string,
     at: Pick<Watcher, 'createdRevision' | 'next' | 'progressFloor' | 'startCompacted' | 'client'>,

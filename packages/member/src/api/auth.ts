@@ -204,10 +204,7 @@ function checkLength(name: string): void {
 }
 
 /** Decodes a key range as UTF-8 for a log message. */
-function rangeFields(range: { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array }): {
-  readonly key: string;
-  readonly rangeEnd?: string;
-} {
+function rangeFields(range: Pick<Permission, 'key' | 'rangeEnd'>): Record<string, string> {
   const key = utf8Text(range.key);
   const { rangeEnd = EMPTY_BYTES } = range;
   return rangeEnd.length === 0 ? { key } : { key, rangeEnd: utf8Text(rangeEnd) };

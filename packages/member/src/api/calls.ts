@@ -401,8 +401,7 @@ export class Calls {
         } else resolve(outcome.result as Result<T>);
       };
       const wantsLate = options.onLateApply !== undefined;
-      const client = options.caller;
-      const write = { origin, client, wantsLate, keptBytes };
+      const write = { origin, client: options.caller, wantsLate, keptBytes };
       try {
         this.member.proposer.submit(command, options.timeoutMs, done, write);
       } catch (error) {
@@ -454,9 +453,8 @@ export class Calls {
 
   /** Call this inside `forward`, which bounds how many such calls wait. */
   async callLeader<T extends 'keepAlive' | 'timeToLive' | 'learnerReady'>(
-    call: MemberCall,
+    call: MemberCall & { readonly type: T },
     options: CallOptions,
-    type: T,
     deadlineMs: number,
   ): Promise<Extract<MemberAnswer, { type: T }>> {
     this.admit(options);
@@ -466,8 +464,8 @@ export class Calls {
       this.member.memberCalls.callLeader(call, timeoutMs, (answer, error) => {
         stop();
         if (error) reject(error);
-        else if (answer?.type !== type)
-          reject(new KvError('INTERNAL', { detail: `${type} answered ${answer?.type}` }));
+        else if (answer?.type !== call.type)
+          reject(new KvError('INTERNAL', { detail: `${call.type} answered ${answer?.type}` }));
         else resolve(answer as Extract<MemberAnswer, { type: T }>);
       });
     });

@@ -86,7 +86,7 @@ export function clusterService(calls: Calls) {
       if (!learner.isLearner) throw new KvError('MEMBER_NOT_LEARNER');
       if (!isStarted(learner)) throw new KvError('LEARNER_NOT_READY');
       const { ready } = await calls.forward(options, (deadlineMs) =>
-        calls.callLeader({ type: 'learnerReady', id }, options, 'learnerReady', deadlineMs),
+        calls.callLeader({ type: 'learnerReady', id }, options, deadlineMs),
       );
       if (!ready) throw new KvError('LEARNER_NOT_READY');
       return change({ type: 'memberPromote', id }, options, checkPromote);

@@ -64,9 +64,9 @@ export class LeaseEviction {
   }
 
   async #next(): Promise<bigint | undefined> {
-    const { clock } = this.#calls.member;
+    const { clock, scheduler } = this.#calls.member;
     for (let isLast = false; ; ) {
-      const id = await this.#takeFound();
+      const id = await scheduler.run(this.#takeFound());
       if (id !== undefined || isLast || clock.nowMs() < this.#searchAgainMs) return id;
       isLast = await this.#searched();
     }
@@ -87,11 +87,7 @@ export class LeaseEviction {
   }
 
   /** Returns the next candidate that still holds no key. */
-  #takeFound(): bigint | undefined | Promise<bigint | undefined> {
-    return this.#calls.member.scheduler.run(this.#stillUnused());
-  }
-
-  *#stillUnused(): Steps<bigint | undefined> {
+  *#takeFound(): Steps<bigint | undefined> {
     for (let looked = 1; ; looked++) {
       const id = this.#found.pop();
       if (id === undefined || this.#leases.isUnused(id)) return id;

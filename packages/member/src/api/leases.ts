@@ -62,11 +62,7 @@ export function leaseService(calls: Calls) {
 
     async leaseKeepAlive({ id }, options = {}) {
       const permit = () => permitRenewal(calls, id, options);
-      const { ttlSeconds } = await calls.forward(options, (deadlineMs) =>
-        withCurrentPermissions(calls, options, permit, (client) =>
-          calls.callLeader({ type: 'keepAlive', id, ...client }, options, 'keepAlive', deadlineMs),
-        ),
-      );
+      const { ttlSeconds } = await askLeader(calls, { type: 'keepAlive', id }, options, permit);
       return calls.withHeader({ id, ttlSeconds });
     },
 
@@ -76,11 +72,8 @@ export function leaseService(calls: Calls) {
       if (listed === undefined)
         return calls.withHeader({ id, ttlSeconds: -1, grantedTtlSeconds: 0, keys: [] });
       const permit = () => calls.permit(options, checkUser);
-      const { ttlSeconds, grantedTtlSeconds } = await calls.forward(options, (deadlineMs) =>
-        withCurrentPermissions(calls, options, permit, (client) =>
-          calls.callLeader({ type: 'timeToLive', id, ...client }, options, 'timeToLive', deadlineMs),
-        ),
-      );
+      const call = { type: 'timeToLive', id } as const;
+      const { ttlSeconds, grantedTtlSeconds } = await askLeader(calls, call, options, permit);
       const keys = grantedTtlSeconds === 0 ? [] : listed;
       return calls.withHeader({ id, ttlSeconds, grantedTtlSeconds, keys });
     },
@@ -119,24 +112,27 @@ function permitRenewal(calls: Calls, id: bigint, options: CallOptions): Promise<
  * Calls the leader in the name of the client that `permit` returns. If the leader refuses that client, this member
  * catches up and checks again. A read barrier before every call would make renewals wait for slow writes.
  */
-async function withCurrentPermissions<T>(
+function askLeader<T extends LeaseCall['type']>(
   calls: Calls,
+  call: LeaseCall & { readonly type: T },
   options: CallOptions,
   permit: () => Promise<Origin>,
-  ask: (client: Pick<LeaseCall, 'origin'>) => Promise<T>,
-): Promise<T> {
-  for (let retries = 0; ; retries++) {
-    const origin = await permit();
-    const isNamed = origin !== 'internal' && calls.member.options.transport.oldestProtocol() >= ORIGIN_SINCE;
-    try {
-      return await ask(isNamed ? { origin } : {});
-    } catch (error) {
-      const { code } = KvError.from(error);
-      const isAuthError = UNIDENTIFIED.has(code) || code === 'PERMISSION_DENIED';
-      if (!isAuthError || retries === STALE_PERMISSIONS_RETRIES) throw error;
+) {
+  const { transport } = calls.member.options;
+  return calls.forward(options, async (deadlineMs) => {
+    for (let retries = 0; ; retries++) {
+      const origin = await permit();
+      const isNamed = origin !== 'internal' && transport.oldestProtocol() >= ORIGIN_SINCE;
+      try {
+        return await calls.callLeader<T>(isNamed ? { ...call, origin } : call, options, deadlineMs);
+      } catch (error) {
+        const { code } = KvError.from(error);
+        const isAuthError = UNIDENTIFIED.has(code) || code === 'PERMISSION_DENIED';
+        if (!isAuthError || retries === STALE_PERMISSIONS_RETRIES) throw error;
+      }
+      await calls.barrier(options);
     }
-    await calls.barrier(options);
-  }
+  });
 }
 
 /**

@@ -7,7 +7,7 @@ import {
   checkUser,
   type EtcdApi,
   type StatusResult,
-  storeHashOfView,
+  storeHashSteps,
 } from '@muster/kv';
 import { NONE } from '@muster/raft';
 import type { StorageMaintenance } from '../host/ports.ts';
@@ -108,7 +108,7 @@ function storageCalls(calls: Calls, maintenance: StorageMaintenance | undefined)
   };
   return {
     async hash(options = {}) {
-      const hash = await queued(options, () => hashView(calls.member, storeHashOfView, options));
+      const hash = await queued(options, () => hashView(calls.member, storeHashSteps, options));
       return calls.withHeader({ hash });
     },
 

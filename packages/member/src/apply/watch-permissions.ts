@@ -1,5 +1,5 @@
 import { KvError } from '@muster/contract';
-import { type AuthStore, type Origin, watchReason } from '@muster/kv';
+import { type AuthStore, type Identity, type Origin, watchReason } from '@muster/kv';
 import type { MemberState } from '../state/member-state.ts';
 
 /** The auth revision of a holder who was never identified: a certificate's name while authentication was off. */
@@ -30,8 +30,7 @@ export function reasonAgainstWatch(
  * Returns whether another user has the holder's name by now. The deletion of a user ends no watch if a snapshot stands for
  * it, or if authentication is off at the time.
  */
-function isReplaced(auth: AuthStore, holder: Origin): boolean {
-  if (!auth.enabled || typeof holder !== 'object' || holder.authRevision === ANY_USER_OF_THE_NAME)
-    return false;
+function isReplaced(auth: AuthStore, holder: Identity): boolean {
+  if (holder.authRevision === ANY_USER_OF_THE_NAME) return false;
   return (auth.user(holder.username)?.addedAt ?? 0) > holder.authRevision;
 }

@@ -84,7 +84,7 @@ describe('lessor', () => {
     assert.deepEqual(lessor.skip(20_000), [1n, 2n]);
     tick();
     while (log.length > 0) applyNext();
-    assert.deepEqual(leases.list(), []);
+    assert.deepEqual([...leases.all()], []);
   });
 
   test('very many leases cost nothing while none of them has anything to do', (t) => {
@@ -185,7 +185,7 @@ describe('lessor', () => {
       if (log.length > 0) applyNext();
       pass(100);
     }
-    assert.ok(leases.list().every((lease) => lease.remainingTtlSeconds > 0));
+    assert.ok([...leases.all()].every((lease) => lease.remainingTtlSeconds > 0));
   });
 
   test('leases without keys are served round-robin by granter, and by the magnitude of their TTL', () => {

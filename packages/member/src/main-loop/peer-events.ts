@@ -1,5 +1,5 @@
 import { mark, orElse } from '@muster/base';
-import { type ConfChangeStep, decodeConfChange, type Message, type NodeId } from '@muster/raft';
+import { decodeConfChange, type Message, type NodeId } from '@muster/raft';
 import type { PeerEvent, PeerMessage } from '../host/ports.ts';
 import type { Member } from './member.ts';
 
@@ -49,12 +49,9 @@ function onRaftMessage(member: Member, message: Message): void {
   // Responses carry the store's epoch, so reads wait for it. The follower will ask again.
   if (message.type === 'readIndex' && !member.epoch.settled) return;
   if (message.type === 'propose' && message.entries[0]?.type === 'config') {
-    member.leadership.beforeChange(stepsOf(message.entries[0].data));
+    const { data } = message.entries[0];
+    // A change that cannot be decoded has no steps. Raft refuses it.
+    member.leadership.beforeChange(orElse(() => decodeConfChange(data).steps, []));
   }
   member.raft.step(message);
-}
-
-/** A change that cannot be decoded has no steps. Raft refuses it. */
-function stepsOf(change: Uint8Array): readonly ConfChangeStep[] {
-  return orElse(() => decodeConfChange(change).steps, []);
 }

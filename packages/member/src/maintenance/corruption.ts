@@ -1,14 +1,13 @@
 import { sleep, type Timer } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { HashKvResult } from '@muster/kv';
+import { FIRST_REVISION } from '@muster/kv/storage';
 import type { NodeId } from '@muster/raft';
 import type { MemberLog } from '../host/ports.ts';
 import type { Requesting } from '../requests/requests.ts';
 import { type Answer, mismatchedMembers } from './hash-mismatch.ts';
 import { hashKeys } from './hashing.ts';
 
-/** An empty store has this revision. */
-const FIRST_REVISION = 1;
 /** How long a member may take to hash its data for another. */
 const HASH_TIMEOUT_MS = 60_000;
 /** A member that has not reached the revision is asked again after this time, up to this many times. */

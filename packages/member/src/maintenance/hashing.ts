@@ -1,7 +1,7 @@
 import { abortedWhen, whileWanted } from '@muster/admission';
 import type { Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
-import { type CallOptions, type EngineView, type HashKvResult, hashKvOfView } from '@muster/kv';
+import { type CallOptions, type EngineView, type HashKvResult, hashKvSteps } from '@muster/kv';
 import type { MemberState } from '../state/member-state.ts';
 
 /**
@@ -33,5 +33,5 @@ export function hashKeys(
   revision: number,
   call: CallOptions = {},
 ): Promise<HashKvResult> {
-  return hashView(member, (view) => hashKvOfView(view, revision), call);
+  return hashView(member, (view) => hashKvSteps(view, revision), call);
 }

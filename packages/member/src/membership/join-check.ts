@@ -1,6 +1,6 @@
 import { mark, orElse } from '@muster/base';
 import type { NodeId } from '@muster/raft';
-import { decodeAnswer, encodeCall, type MemberAnswer } from '../requests/member-call-codec.ts';
+import { decodeAnswer, encodeCall } from '../requests/member-call-codec.ts';
 import type { MemberState } from '../state/member-state.ts';
 
 /** The voters of the cluster as of a log index. */
@@ -91,7 +91,8 @@ export class JoinCheck {
   /** Returns whether the response belongs to this check's request. */
   onResponse(from: NodeId, id: number, body: Uint8Array): boolean {
     if (id !== this.#requestId) return false;
-    const answer = this.#isAsking ? decoded(body) : undefined;
+    // A malformed response is ignored, so that the peer is asked again.
+    const answer = this.#isAsking ? orElse(() => decodeAnswer(body), undefined) : undefined;
     if (answer?.type !== 'isKnown') return true;
     if (answer.known && this.admitted) {
       this.#ignore(from);
@@ -140,11 +141,6 @@ export class JoinCheck {
     this.#state = 'admitted';
     this.start();
   }
-}
-
-/** Returns `undefined` for a malformed response, so that the peer is asked again. */
-function decoded(body: Uint8Array): MemberAnswer | undefined {
-  return orElse(() => decodeAnswer(body), undefined);
 }
 
 function refusalText({ id, applied }: MemberState, from: NodeId): string {

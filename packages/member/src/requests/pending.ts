@@ -80,10 +80,6 @@ export class PendingWrites {
     return write;
   }
 
-  #expectLate(sequence: number, write: Pick<PendingWrite, 'done' | 'proposedInTerm'>): void {
-    setRecent(this.#overdue, sequence, write, this.#countMax);
-  }
-
   /** Passes the outcome of an applied command to the request that waits for it. */
   complete(sequence: number, outcome: ApplyOutcome): void {
     this.unapplied.delete(sequence);
@@ -133,7 +129,8 @@ export class PendingWrites {
       this.take(write.sequence);
       count++;
       const { sequence, done, proposedInTerm, wantsLate, sawLeaderLoss } = write;
-      if (wantsLate && proposedInTerm > 0) this.#expectLate(sequence, { done, proposedInTerm });
+      if (wantsLate && proposedInTerm > 0)
+        setRecent(this.#overdue, sequence, { done, proposedInTerm }, this.#countMax);
       done(undefined, new KvError(sawLeaderLoss ? 'TIMEOUT_LEADER_FAILURE' : 'TIMEOUT'));
     }
     return count;
