@@ -29,7 +29,7 @@ import { findRegistry } from './process/project.ts';
 import { interruptible, onWorkerDisconnect } from './process/shutdown-hooks.ts';
 import { detached } from './process/trace-context.ts';
 import { createProcessLocks } from './process-locks.ts';
-import { createRegister, type RegisterOptions } from './registration/register.ts';
+import { type RegisterOptions, registerInstance } from './registration/register.ts';
 import { withLocation } from './registration/register-options.ts';
 import { intervalMs } from './registration/validation.ts';
 import { explainFailure } from './transport/network-errors.ts';
@@ -114,8 +114,8 @@ function buildClient(
   const { locks, manager } = createProcessLocks({ kv, restClient, prng, logger, randomId, self, watch });
   const prepare = (given: RegisterOptions) =>
     INTEGRATIONS.reduce((what, one) => one.prepareRegistration?.(what, logger) ?? what, given);
-  const context = { client: common, namespace, logger };
-  const register = createRegister(common.services, restClient, context, prepare);
+  const register = async (given: RegisterOptions) =>
+    registerInstance(prepare(given), { client: common, restClient, namespace, logger });
   const offDisconnect = onWorkerDisconnect(() => client.close());
   let closing: Promise<void> | undefined;
   const close = async () => {

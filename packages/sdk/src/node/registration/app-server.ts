@@ -8,7 +8,7 @@ import { isWildcard } from '@muster/contract';
 import { abortable } from '../../core/abort.ts';
 import { MusterError } from '../../core/errors.ts';
 import { IDLE_CHECK_MS } from '../../core/limits.ts';
-import { interfaceWith } from './local-address.ts';
+import { findInterface } from './local-address.ts';
 
 /** A `Server` of `node:net`, `node:http`, `node:https` or `node:http2`. It is structural because some programs lack Node's types. */
 export type NodeServer = {
@@ -73,7 +73,7 @@ export class AppServer {
   async ownUrl(): Promise<string> {
     const bound = await this.bound();
     // In a container with IPv6 disabled, a server can listen on `::` although `::1` is unreachable.
-    const loopback = bound.family === 'IPv6' && interfaceWith('::1') ? '::1' : '127.0.0.1';
+    const loopback = bound.family === 'IPv6' && findInterface('::1') ? '::1' : '127.0.0.1';
     return this.urlAt(isWildcard(bound.address) ? loopback : bound.address, bound.port);
   }
 

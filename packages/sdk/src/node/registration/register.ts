@@ -1,45 +1,27 @@
 import { qualifyName } from '@muster/calls';
 import { checkValues, INSTANCE_FIELDS, parseUrlPort } from '@muster/contract';
-import type { Duration } from '../../core/duration.ts';
+import type { InternalClient } from '../../client.ts';
 import type { Logger } from '../../core/events.ts';
-import { DRAIN_MS, FINISH_MS, WAIT_WARN_MS } from '../../core/limits.ts';
-import { checkOptions } from '../../core/options.ts';
+import { WAIT_WARN_MS } from '../../core/limits.ts';
 import type {
   RegisterOptions as CommonOptions,
   Registration as CommonRegistration,
   InstanceDescription,
-  InternalRegistration,
-  InternalServices,
 } from '../../services/services.ts';
 import type { RestClient } from '../../transport/rest-client.ts';
-import { onShutdown, SIGNALS } from '../process/shutdown-hooks.ts';
 import { AppServer, type BunServer, type DenoServer, type NodeServer } from './app-server.ts';
-import { type DrainOptions, type DrainReport, GracefulShutdown, type Work } from './graceful-shutdown.ts';
+import {
+  type DrainOptions,
+  type DrainReport,
+  GracefulShutdown,
+  parseShutdownOptions,
+  type ShutdownOptions,
+} from './graceful-shutdown.ts';
 import { type Check, createHealthCheck } from './health-check.ts';
 import { serveName } from './misdirected.ts';
 import { resolveOptions, toRestCheck } from './register-options.ts';
-import { ServerUrl, type ServerUrlContext } from './server-url.ts';
-import { settingMs, validate } from './validation.ts';
-
-/**
- * Controls the shutdown on a signal. The instance is marked as `draining` and keeps serving until its callers have seen
- * that. Then it stops and is deregistered.
- */
-export type ShutdownOptions = {
-  /** The signals that start the shutdown. Default: SIGTERM and SIGINT. */
-  readonly signals?: readonly string[];
-  /** The longest wait for callers to see the drain. Default: 5 s. */
-  readonly drain?: Duration;
-  /**
-   * The minimum time to keep serving, for callers that send no acknowledgements. The default is 0, or 1 s if `server`
-   * or `stop` is given and some callers may not have seen the drain.
-   */
-  readonly linger?: Duration;
-  /** How long `server` may take to finish its requests in flight. Default: 20 s. */
-  readonly finish?: Duration;
-  /** Called after `server` has closed and before deregistering. Use it to finish other work. A second signal cuts it short. */
-  readonly stop?: () => void | Promise<void>;
-};
+import { ServerUrl } from './server-url.ts';
+import { validate } from './validation.ts';
 
 /** A field that is not given is read from its variable, such as MUSTER_ZONE, MUSTER_VERSION or MUSTER_ADDRESS. */
 export type RegisterOptions = Omit<CommonOptions, 'check'> & {
@@ -64,44 +46,44 @@ export interface Registration extends Omit<CommonRegistration, 'drain'> {
   drain(options?: DrainOptions): Promise<DrainReport>;
 }
 
-const SHUTDOWN_OPTIONS = { signals: 1, drain: 1, linger: 1, finish: 1, stop: 1 } as const;
+export type RegisterContext = {
+  readonly client: InternalClient;
+  readonly restClient: RestClient;
+  readonly namespace: string | undefined;
+  readonly logger: Logger;
+};
 
-export function createRegister(
-  services: InternalServices,
-  restClient: RestClient,
-  parts: Omit<ServerUrlContext, 'endpoints'> & { readonly namespace: string | undefined },
-  prepare: (given: RegisterOptions) => RegisterOptions,
-) {
-  const { logger } = parts;
-  return async (given: RegisterOptions): Promise<Registration> => {
-    const explicit = prepare(given);
-    const own = explicit.server && new AppServer(explicit.server);
-    const what = validate(() => resolveOptions(explicit, own, restClient.endpoints.urls));
-    // A permanent instance outlasts the process.
-    const { server: _, check: __, shutdown = what.permanent ? false : undefined, ...common } = what;
-    const times = parseShutdownTimes(shutdown);
-    const derived =
-      own && what.url === undefined
-        ? new ServerUrl(own, what, { ...parts, endpoints: restClient.endpoints })
-        : undefined;
-    let graceful: GracefulShutdown | undefined;
-    let current: InternalRegistration | undefined;
-    const warn = (text: string) => {
-      // A server that is being stopped is expected to fail its check.
-      if (current?.state !== 'draining' && current?.state !== 'gone')
-        logger.warn(`Muster: ${what.name} ${text}`);
-    };
-    const checked = toHealthOptions(what, own, warn);
-    const begin = async (served: (begun: InternalRegistration) => void) => {
-      const url = what.url ?? (derived && (await derived.first()));
-      const all = { ...common, ...(url !== undefined && { url }), ...checked };
-      return services.register(all, (begun) => {
-        current = begun;
-        served(begun);
-        graceful = setUpShutdown(begun, { restClient, shutdown, times, own });
+/** Adds what only Node can do to the common `register`: it derives the URL, runs the check and shuts down gracefully. */
+export async function registerInstance(
+  given: RegisterOptions,
+  context: RegisterContext,
+): Promise<Registration> {
+  const { client, restClient, namespace, logger } = context;
+  const own = given.server && new AppServer(given.server);
+  const what = validate(() => resolveOptions(given, own, restClient.endpoints.urls));
+  // A permanent instance outlasts the process.
+  const { server, check: _, shutdown = what.permanent ? false : undefined, ...common } = what;
+  const settings = parseShutdownOptions(shutdown || {});
+  const derived = own && what.url === undefined ? new ServerUrl(own, what, context) : undefined;
+  let graceful: GracefulShutdown | undefined;
+  let isLeaving = false;
+  // A server that is being stopped is expected to fail its check.
+  const warn = (text: string) => isLeaving || logger.warn(`Muster: ${what.name} ${text}`);
+  const checked = toHealthOptions(what, own, warn);
+  // The server accepts calls for the name from now on, and for as long as the registration lasts.
+  const port = what.port ?? parseUrlPort(what.url ?? '');
+  const endServing = serveName(qualifyName(namespace, what.name), server, port);
+  try {
+    const url = what.url ?? (derived && (await derived.first()));
+    const all = { ...common, ...(url !== undefined && { url }), ...checked };
+    const registration = await client.services.register(all, (begun) => {
+      begun.on('state', ({ state }) => {
+        if (state === 'gone') endServing(isLeaving);
+        isLeaving = state === 'draining' || state === 'gone';
       });
-    };
-    const registration = await serving(what, parts.namespace, begin);
+      graceful = new GracefulShutdown(begun, restClient, settings, own);
+      if (shutdown !== false) graceful.addHooks();
+    });
     warnOfLoss(registration, logger);
     const update = registration.update.bind(registration);
     derived?.follow(registration, update);
@@ -113,7 +95,10 @@ export function createRegister(
       },
       drain: (options?: DrainOptions) => (graceful as GracefulShutdown).drain(options),
     });
-  };
+  } finally {
+    // A registration that never began will not be `gone` either.
+    if (!graceful) endServing(false);
+  }
 }
 
 /** Returns the options by which the client runs the check, or the registry does for a permanent instance. */
@@ -131,24 +116,6 @@ function toHealthOptions(
   return { health, ...(check.interval !== undefined && { healthInterval: check.interval }) };
 }
 
-/** Lets the server accept calls for the name while `register` runs, and for as long as the registration lasts. */
-async function serving(
-  { name, server, url = '', port }: RegisterOptions,
-  namespace: string | undefined,
-  register: (served: (begun: InternalRegistration) => void) => Promise<InternalRegistration>,
-): Promise<InternalRegistration> {
-  const end = serveName(qualifyName(namespace, name), server, port ?? parseUrlPort(url));
-  let hasBegun = false;
-  return register((begun) => {
-    hasBegun = true;
-    let isDraining = false;
-    begun.on('state', ({ state }) => {
-      if (state === 'gone') end(isDraining);
-      isDraining = state === 'draining';
-    });
-  }).finally(() => hasBegun || end(false));
-}
-
 /** Warns if the instance is gone without being deregistered, or stays lost. A loss that is repaired at once is no news. */
 function warnOfLoss(registration: CommonRegistration, logger: Logger): void {
   const instance = `Muster: ${registration.name}/${registration.id}`;
@@ -161,58 +128,4 @@ function warnOfLoss(registration: CommonRegistration, logger: Logger): void {
     const warn = () => logger.warn([text, registration.lastError?.message].filter(Boolean).join('; '));
     late = setTimeout(warn, WAIT_WARN_MS).unref();
   });
-}
-
-type ShutdownTimes = {
-  readonly observersMs: number;
-  readonly lingerMs: number | undefined;
-  readonly finishMs: number;
-};
-
-function parseShutdownTimes(shutdown: RegisterOptions['shutdown']): ShutdownTimes {
-  const { drain = DRAIN_MS, linger, finish = FINISH_MS } = shutdown || {};
-  if (shutdown) checkOptions('shutdown', shutdown, SHUTDOWN_OPTIONS);
-  return {
-    observersMs: settingMs(drain, 'drain'),
-    lingerMs: linger === undefined ? undefined : settingMs(linger, 'linger'),
-    finishMs: settingMs(finish, 'finish'),
-  };
-}
-
-function setUpShutdown(
-  begun: InternalRegistration,
-  options: {
-    readonly restClient: RestClient;
-    readonly shutdown: RegisterOptions['shutdown'];
-    readonly times: ShutdownTimes;
-    readonly own: AppServer | undefined;
-  },
-): GracefulShutdown {
-  const { restClient, shutdown, times, own } = options;
-  const { signals = SIGNALS, stop } = shutdown || {};
-  const work: Work | undefined = own
-    ? {
-        announceEnd: () => own.announceEnd(),
-        stop: async () => {
-          await own.finish(times.finishMs);
-          await stop?.();
-        },
-      }
-    : stop && { stop };
-  const graceful = new GracefulShutdown(begun, restClient, work);
-  if (shutdown === false) return graceful;
-  let running = 0;
-  const leave = (cut?: AbortSignal) => {
-    running++;
-    return graceful.shutDown(times, cut).finally(() => running--);
-  };
-  const off = onShutdown(signals, leave);
-  const hook = { leave, off, steps: [signals, stop], isIdle: () => begun.state === 'gone' && running === 0 };
-  own?.beforeClose(hook);
-  begun.on('state', ({ state }) => {
-    if (state !== 'gone') return;
-    if (own) own.retire(hook);
-    else off();
-  });
-  return graceful;
 }

@@ -1,31 +1,30 @@
+import { sleep, waitAtMost } from '@muster/base';
 import { isLoopback, isWildcard } from '@muster/contract';
-import type { Client } from '../../client.ts';
 import { abortedError, closedError, toMusterError } from '../../core/errors.ts';
-import type { Logger } from '../../core/events.ts';
-import { ADDRESS_CHECK_MS, WAIT_WARN_MS } from '../../core/limits.ts';
+import {
+  ADDRESS_CHECK_MS,
+  ROUTE_LOOKUP_MS,
+  ROUTE_RETRY_MS,
+  WAIT_REPEAT_MS,
+  WAIT_WARN_MS,
+} from '../../core/limits.ts';
 import type { Registration } from '../../services/services.ts';
-import type { Endpoints } from '../../transport/endpoints.ts';
+import { nodeClock } from '../process/node-clock.ts';
 import type { AppServer, BoundAddress } from './app-server.ts';
-import { interfaceWith, localAddress } from './local-address.ts';
-import type { RegisterOptions } from './register.ts';
-
-export type ServerUrlContext = {
-  readonly client: Pick<Client, 'status'>;
-  readonly endpoints: Endpoints;
-  readonly logger: Logger;
-};
+import { findAddressTowards, findInterface } from './local-address.ts';
+import type { RegisterContext, RegisterOptions } from './register.ts';
 
 /** Derives the URL of a server, and keeps it true when the address of the host changes. */
 export class ServerUrl {
   readonly #own: AppServer;
   readonly #what: RegisterOptions;
-  readonly #context: ServerUrlContext;
+  readonly #context: RegisterContext;
   readonly #stopped = new AbortController();
   #bound: BoundAddress = { address: '', family: '', port: 0 };
   #host = '';
   #isMoving = false;
 
-  constructor(own: AppServer, what: RegisterOptions, context: ServerUrlContext) {
+  constructor(own: AppServer, what: RegisterOptions, context: RegisterContext) {
     this.#own = own;
     this.#what = what;
     this.#context = context;
@@ -49,9 +48,9 @@ export class ServerUrl {
       if (state === 'gone') this.stop();
       else if (state !== 'draining') void this.#move(update);
     });
-    if (isLoopback(this.#host) || !interfaceWith(this.#host)) return;
+    if (isLoopback(this.#host) || !findInterface(this.#host)) return;
     const timer = setInterval(() => {
-      if (interfaceWith(this.#host)) return;
+      if (findInterface(this.#host)) return;
       if (isWildcard(this.#bound.address)) return void this.#move(update);
       this.#warn(
         `is registered at ${this.#url()}, but this host has lost that address: listen on all addresses instead`,
@@ -84,25 +83,44 @@ export class ServerUrl {
     }
   }
 
+  /**
+   * For a server that listens on all addresses, resolves with the local address of a route to any member, which is a
+   * loopback address only if no other is found. It waits until there is a route.
+   */
   async #derive(signal: AbortSignal | undefined): Promise<string> {
     const { address, family } = this.#bound;
     if (!isWildcard(address)) return address;
-    const onSlow = (reasons: string) =>
-      this.#warn(
-        `is waiting for a route to the registry to learn its own address (${reasons}). Check the endpoints, or pass address or url.`,
-      );
-    const throwIfOver = () => {
+    const { endpoints } = this.#context.restClient;
+    let found: string | undefined;
+    const isSettled = () => found !== undefined && !isLoopback(found);
+    const reasons = new Map<string, string>();
+    const ask = async (endpoint: string) => {
+      try {
+        const local = await findAddressTowards(endpoint, family === 'IPv4');
+        if (!isSettled()) found = local;
+      } catch (error) {
+        reasons.set(endpoint, (error as Error).message);
+      }
+    };
+    let warnAtMs = nodeClock.nowMs() + WAIT_WARN_MS;
+    for (;;) {
+      for (const endpoint of new Set([endpoints.pick(), ...endpoints.urls])) {
+        if (isSettled() || signal?.aborted) break;
+        const answered = ask(endpoint).then(() => true);
+        if (!(await waitAtMost(nodeClock, ROUTE_LOOKUP_MS, answered))) endpoints.failed(endpoint);
+      }
+      if (found === undefined) await sleep(nodeClock, ROUTE_RETRY_MS, signal);
       if (signal?.aborted) throw abortedError(signal);
       if (this.#context.client.status().state === 'closed') throw closedError('the client');
       if (!this.#own.isListening) throw closedError('the server');
-    };
-    return localAddress({
-      endpoints: this.#context.endpoints,
-      isIpv4: family === 'IPv4',
-      signal,
-      onSlow,
-      throwIfOver,
-    });
+      if (found !== undefined) return found;
+      if (nodeClock.nowMs() < warnAtMs) continue;
+      warnAtMs += WAIT_REPEAT_MS;
+      const why = endpoints.urls.map((url) => `${url}: ${reasons.get(url) ?? 'no name server responds'}`);
+      this.#warn(
+        `is waiting for a route to the registry to learn its own address (${why.join('; ')}). Check the endpoints, or pass address or url.`,
+      );
+    }
   }
 
   #url(): string {
