@@ -75,6 +75,7 @@ export class Target {
   inFlight = 0;
   /** The reason for the last ejection. */
   ejectionReason = '';
+  ejectedUntilMs = 0;
   /** The number of requests since the last response, and the times of the first and the last of them. */
   #unanswered = 0;
   #firstAskedMs = 0;
@@ -84,7 +85,6 @@ export class Target {
   #errorRate = 0;
   readonly #lastError = { rate: 0, atMs: 0 };
   #ejectedAtMs = 0;
-  #ejectedUntilMs = 0;
   #ejections = 0;
   #failures = 0;
   /** Broken responses are counted apart, because the good headers of the next one must not excuse them. */
@@ -145,12 +145,8 @@ export class Target {
     return rate && rate * Math.exp((atMs - nowMs) / LATENCY_DECAY_MS);
   }
 
-  get ejectedUntilMs(): number {
-    return this.#ejectedUntilMs;
-  }
-
   isEjected(nowMs: number): boolean {
-    return nowMs < this.#ejectedUntilMs;
+    return nowMs < this.ejectedUntilMs;
   }
 
   /** Returns the average time until response headers. It decays, so that a slow instance is eventually tried again. */
@@ -236,7 +232,7 @@ export class Target {
     this.ejectionReason = ejectionReason;
     this.#lastError.rate = Math.max(this.#lastError.rate, ERROR_RATE.ejected);
     this.#ejectedAtMs = nowMs;
-    this.#ejectedUntilMs = nowMs + Math.min(EJECTION.firstMs * 2 ** this.#ejections++, EJECTION.maxMs);
+    this.ejectedUntilMs = nowMs + Math.min(EJECTION.firstMs * 2 ** this.#ejections++, EJECTION.maxMs);
     return true;
   }
 
@@ -244,7 +240,7 @@ export class Target {
     this.#failures = 0;
     this.#broken = 0;
     this.#ejections = 0;
-    this.#ejectedUntilMs = 0;
+    this.ejectedUntilMs = 0;
   }
 
   #measure(tookMs: number, nowMs: number): void {

@@ -14,8 +14,7 @@ import type { Off } from '../core/events.ts';
 import { checkEvent } from '../core/options.ts';
 import type { DiscoverOptions } from '../services/service-view.ts';
 import { warnOfDnsLookups } from './calls/dns-warning.ts';
-import { installDispatch } from './calls/global-dispatcher.ts';
-import { NameDispatcher } from './calls/name-dispatcher.ts';
+import { createNameDispatcher, installDispatch } from './calls/global-dispatcher.ts';
 import { isByName, parseService } from './calls/service-names.ts';
 import type { Fetch, ServiceView } from './client-types.ts';
 import { CalledServices } from './discovery/called-services.ts';
@@ -61,7 +60,7 @@ export class CallsByName {
 
   /** The dispatcher is created on first use, because it captures the global dispatcher at that moment. */
   get dispatcher(): Dispatcher {
-    return (this.#dispatcher ??= new NameDispatcher(this.#dispatch));
+    return (this.#dispatcher ??= createNameDispatcher(this.#dispatch));
   }
 
   /** Starts a call in `pool`, or else as soon as the instances of the service are known. */

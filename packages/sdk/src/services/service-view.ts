@@ -102,6 +102,8 @@ export function checkName(name: unknown): void {
 }
 
 export class LiveServiceView implements InternalView {
+  stale: Stale;
+  revision = 0;
   epoch = '';
   /** The refusal that has made the view stale, if any. */
   declare error: MusterError | undefined;
@@ -113,8 +115,6 @@ export class LiveServiceView implements InternalView {
   readonly #staleness = new Listeners<Stale>();
   readonly #ready: Deferred<void> = deferred();
   readonly #subscription: Subscription<WireInstance, ServiceEvent>;
-  #stale: Stale;
-  #revision = 0;
   /** These cache `all` and `instances` until the next change. */
   #all: readonly Instance[] | undefined;
   #toCall: readonly Instance[] | undefined;
@@ -124,7 +124,7 @@ export class LiveServiceView implements InternalView {
   constructor(name: string, filter: Omit<DiscoverOptions, 'signal'>, options: ServiceViewOptions) {
     this.#clock = options.clock;
     this.#anyStatus = filter.status !== undefined;
-    this.#stale = { since: new Date(this.#clock.wallMs()), cause: 'not loaded yet' };
+    this.stale = { since: new Date(this.#clock.wallMs()), cause: 'not loaded yet' };
     this.#ready.promise.catch(() => {});
     const ns = options.namespace !== undefined && { ns: options.namespace };
     this.#subscription = new Subscription(
@@ -138,7 +138,7 @@ export class LiveServiceView implements InternalView {
       {
         onBatch: (batch) => this.#onBatch(batch),
         onBookmark: (at) => {
-          this.#revision = at.rev;
+          this.revision = at.rev;
         },
         onStatus: (status, cause) => this.#onStatus(status, cause),
         onFailed: (error) => this.#onFailed(error),
@@ -157,14 +157,6 @@ export class LiveServiceView implements InternalView {
       instanceIdentity(a) < instanceIdentity(b) ? -1 : 1,
     );
     return this.#all;
-  }
-
-  get stale(): Stale {
-    return this.#stale;
-  }
-
-  get revision(): number {
-    return this.#revision;
   }
 
   /** Resolves when the first snapshot is complete. */
@@ -210,7 +202,7 @@ export class LiveServiceView implements InternalView {
         removed.push({ instance: before, reason });
       }
     }
-    this.#revision = batch.at.rev;
+    this.revision = batch.at.rev;
     this.epoch = batch.at.epoch;
     this.#subscription.consumed(batch);
     if (batch.synced) {
@@ -243,11 +235,11 @@ export class LiveServiceView implements InternalView {
 
   #setStale(cause: string | undefined): void {
     if (cause === undefined) this.error = undefined;
-    const before = this.#stale || undefined;
+    const before = this.stale || undefined;
     if (cause === before?.cause) return;
     const since = before?.since ?? new Date(this.#clock.wallMs());
-    this.#stale = cause === undefined ? false : { since, cause };
-    this.#staleness.emit(this.#stale);
+    this.stale = cause === undefined ? false : { since, cause };
+    this.#staleness.emit(this.stale);
   }
 }
 

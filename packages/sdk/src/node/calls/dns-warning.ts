@@ -19,14 +19,11 @@ const state = (shared[Symbol.for('muster.dns-warning')] ??= {
   onSocket: (message) => void (message as { socket: Socket }).socket.prependOnceListener('lookup', onLookup),
 });
 
-/** Watches the process's lookups until the returned function is called. It changes no result, only an error's message. */
+/** Watches the process's lookups until the returned function is called, once. It changes no result, only an error's message. */
 export function warnOfDnsLookups(logger: Logger): () => void {
   const { loggers, onSocket } = state;
   if (loggers.push(logger) === 1) subscribe(CHANNEL, onSocket);
-  let isWatching = true;
   return () => {
-    if (!isWatching) return;
-    isWatching = false;
     loggers.splice(loggers.lastIndexOf(logger), 1);
     if (loggers.length === 0) unsubscribe(CHANNEL, onSocket);
   };

@@ -2,17 +2,30 @@
 
 import type { Off } from '../../core/events.ts';
 import { DISPATCHER_OF_UNDICI_8 } from '../process/private-names.ts';
-import { Agent, type Dispatcher, getGlobalDispatcher, setGlobalDispatcher } from '../transport/undici.ts';
+import { Agent, Dispatcher, getGlobalDispatcher, setGlobalDispatcher } from '../transport/undici.ts';
 import { isByName } from './service-names.ts';
 
 type Dispatch = Dispatcher['dispatch'];
 
 /** Captures the current global dispatchers, and routes each handler to the one of its undici generation. */
-export function captureGlobalDispatch(): Dispatch {
+function captureGlobalDispatch(): Dispatch {
   const old = getGlobalDispatcher();
   const current =
     (globalThis as { [DISPATCHER_OF_UNDICI_8]?: Dispatcher })[DISPATCHER_OF_UNDICI_8] ?? new Agent();
   return (options, handler) => (handler.onRequestStart ? current : old).dispatch(options, handler);
+}
+
+/** Gives requests for `http://<service>.muster/…` to `byName`, and all other requests to the global dispatcher. */
+export function createNameDispatcher(byName: Dispatch): Dispatcher {
+  const others = captureGlobalDispatch();
+  const dispatch: Dispatch = (options, handler) =>
+    (isByName(options.origin) ? byName : others)(options, handler);
+  // Some libraries close any dispatcher that they are given, but this one lives as long as its client.
+  const ignore = (...values: unknown[]) => {
+    const done = values.find((value) => typeof value === 'function');
+    return done ? queueMicrotask(done as () => void) : Promise.resolve();
+  };
+  return Object.assign(new Dispatcher(), { dispatch, close: ignore, destroy: ignore });
 }
 
 /** The last entry of `installed` is the active one. Copies of the SDK share this, since a bundler may make one for each edit. */

@@ -3,13 +3,14 @@ import { instanceIdentity } from '@muster/contract';
 import { toMusterError } from '../../core/errors.ts';
 import { Listeners, type Logger, type Off } from '../../core/events.ts';
 import { CACHE_FALLBACK_MS, CONFIG_RETRY_MS } from '../../core/limits.ts';
-import { checkEvent } from '../../core/options.ts';
 import type { Diff, DiscoverOptions, Instance, InternalView, Stale } from '../../services/service-view.ts';
 import type { Endpoints } from '../../transport/endpoints.ts';
 import { nodeClock } from '../process/node-clock.ts';
 import type { CacheFile, Saved } from './cache-file.ts';
 
-export type Discover = (name: string, options: DiscoverOptions) => Promise<InternalView>;
+/** The application never gets such a view itself, but one that passes on to it. */
+export type View = Omit<InternalView, typeof Symbol.asyncDispose>;
+export type Discover = (name: string, options: DiscoverOptions) => Promise<View>;
 
 /** Returns a `discover` that starts from the file if the registry does not list the instances soon. */
 export function withCache(
@@ -29,21 +30,15 @@ export function withCache(
     const cached = sleep(nodeClock, waiting > 0 ? 0 : CACHE_FALLBACK_MS, settled.signal).then(() =>
       settled.signal.aborted ? undefined : cache.load(name, filter),
     );
-    const first = await Promise.race([
-      live,
-      cached.then<Saved | InternalView>((saved) => saved ?? live),
-    ]).finally(() => {
-      settled.abort(0);
-      off();
-    });
-    if (!('savedAt' in first)) return first;
-    const view = new CachedView(
-      first,
-      cache.path,
-      filter.status !== undefined,
-      isSameCluster(endpoints, first),
-      closed,
+    const first = await Promise.race([live, cached.then<Saved | View>((saved) => saved ?? live)]).finally(
+      () => {
+        settled.abort(0);
+        off();
+      },
     );
+    if (!('savedAt' in first)) return first;
+    const shown = toViewState(first, filter, cache.path);
+    const view = new CachedView(first, shown, isSameCluster(endpoints, first), closed);
     const saved = new Date(first.savedAt).toISOString();
     logger.warn(
       `Muster: the registry has not listed ${name} yet, so the instances saved at ${saved} in ${cache.path} are used`,
@@ -55,7 +50,7 @@ export function withCache(
 }
 
 /** Whether the view shows the store that the instances were saved from, and not one that was wiped or restored since. */
-export const isSameStore = (view: InternalView, { epoch, revision }: Saved): boolean =>
+export const isSameStore = (view: View, { epoch, revision }: Saved): boolean =>
   view.epoch === epoch && view.revision >= revision;
 
 /** A wiped store and another cluster, such as that of staging, differ only in their addresses. */
@@ -63,38 +58,32 @@ export const isSameCluster = ({ urls }: Endpoints, { endpoints }: Saved): boolea
   urls.some((url) => endpoints.includes(url));
 
 /** Returns the saved instances that the view lacks. */
-export function findMissing(view: InternalView, saved: Saved): readonly Instance[] {
+export function findMissing(view: View, saved: Saved): readonly Instance[] {
   const shown = new Set(view.all.map(instanceIdentity));
   return saved.instances.filter((instance) => !shown.has(instanceIdentity(instance)));
 }
 
+type ViewState = Omit<View, 'on' | 'close'>;
+
+function toViewState(saved: Saved, filter: DiscoverOptions, path: string): ViewState {
+  const all = saved.instances.map(({ suspect: _, trusted: __, ...instance }) => instance);
+  const instances = all.filter(({ status }) => filter.status !== undefined || status === 'up');
+  const stale = { since: new Date(saved.savedAt), cause: `the instances are those saved in ${path}` };
+  return { all, instances, stale, revision: saved.revision, epoch: saved.epoch };
+}
+
 /** Shows saved instances as a stale view until the live view has loaded, and is that view from then on. */
-class CachedView implements InternalView {
+class CachedView implements View {
   readonly #closed: AbortController;
   readonly #changes = new Listeners<Diff>();
   readonly #staleness = new Listeners<Stale>();
-  #shown: Pick<InternalView, 'instances' | 'all' | 'stale' | 'revision' | 'epoch'>;
-  #live: InternalView | undefined;
+  #shown: ViewState;
+  #live: View | undefined;
   readonly #saved: Saved;
   readonly #isOwnCluster: boolean;
 
-  constructor(
-    saved: Saved,
-    path: string,
-    anyStatus: boolean,
-    isOwnCluster: boolean,
-    closed: AbortController,
-  ) {
-    const { savedAt, epoch, revision, instances } = saved;
-    const all = instances.map(({ suspect: _, trusted: __, ...instance }) => instance);
-    const stale = { since: new Date(savedAt), cause: `the instances are those saved in ${path}` };
-    this.#shown = {
-      all,
-      instances: all.filter(({ status }) => anyStatus || status === 'up'),
-      stale,
-      revision,
-      epoch,
-    };
+  constructor(saved: Saved, shown: ViewState, isOwnCluster: boolean, closed: AbortController) {
+    this.#shown = shown;
     this.#saved = saved;
     this.#isOwnCluster = isOwnCluster;
     this.#closed = closed;
@@ -121,7 +110,6 @@ class CachedView implements InternalView {
   }
 
   on(event: 'change' | 'stale', listener: (value: never) => void): Off {
-    checkEvent('a view', event, 'change', 'stale');
     return (event === 'change' ? this.#changes : this.#staleness).add(listener as (value: unknown) => void);
   }
 
@@ -130,16 +118,8 @@ class CachedView implements InternalView {
     await this.#live?.close();
   }
 
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
-  }
-
   /** Resolves when the live view has taken over, or either was closed. A refusal may be mended, so it is retried. */
-  async follow(
-    first: Promise<InternalView>,
-    open: () => Promise<InternalView>,
-    logger: Logger,
-  ): Promise<void> {
+  async follow(first: Promise<View>, open: () => Promise<View>, logger: Logger): Promise<void> {
     const { signal } = this.#closed;
     for (let opening = first; ; opening = open()) {
       try {
@@ -155,7 +135,7 @@ class CachedView implements InternalView {
     }
   }
 
-  #switchTo(live: InternalView): void {
+  #switchTo(live: View): void {
     const saved = this.#saved;
     const before = new Map(this.all.map((instance) => [instanceIdentity(instance), instance]));
     const added = live.all.filter((instance) => !before.has(instanceIdentity(instance)));

@@ -1,7 +1,7 @@
 import { connect } from 'node:net';
 import { Limiter } from '@muster/admission';
 import { getErrorCode, INSTANCE_CONNECT_TIMEOUT_MS, type Probe, type ProbeResult } from '@muster/calls';
-import { parseUrl, parseUrlPort } from '@muster/contract';
+import { hostAndPort } from '@muster/contract';
 import { PROBE_CONCURRENCY } from '../../core/limits.ts';
 import { suppressedAtStart } from '../process/trace-context.ts';
 import { hangUp } from '../registration/health-probes.ts';
@@ -21,8 +21,7 @@ export function createTcpProbe(): Probe {
 }
 
 async function connectTo(url: string, signal: AbortSignal): Promise<ProbeResult> {
-  const host = parseUrl(url)?.hostname.replace(/^\[|\]$/g, '');
-  const port = parseUrlPort(url);
+  const { host, port } = hostAndPort({ url }) ?? {};
   if (!host || !port) return 'refused';
   const socket = suppressedAtStart(() =>
     connect({ host, port, signal, timeout: INSTANCE_CONNECT_TIMEOUT_MS }),

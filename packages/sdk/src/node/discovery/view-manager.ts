@@ -2,14 +2,21 @@ import type { Chance } from '@muster/base';
 import { RetainingSource, ServicePool, type ServicePoolOptions, type Source } from '@muster/calls';
 import { checkValues, INSTANCE_FILTERS, NAME_FIELDS } from '@muster/contract';
 import type { Logger } from '../../core/events.ts';
-import type { DiscoverOptions, InstanceFilter, InternalView } from '../../services/service-view.ts';
+import type { DiscoverOptions, InstanceFilter } from '../../services/service-view.ts';
 import type { RestClient } from '../../transport/rest-client.ts';
 import { createEmptyDescriber } from '../calls/service-names.ts';
 import { nodeClock } from '../process/node-clock.ts';
 import { validate } from '../registration/validation.ts';
 import { watchAddressReuse } from './address-reuse.ts';
 import type { CacheFile } from './cache-file.ts';
-import { type Discover, findMissing, isSameCluster, isSameStore, withCache } from './cached-view.ts';
+import {
+  type Discover,
+  findMissing,
+  isSameCluster,
+  isSameStore,
+  type View,
+  withCache,
+} from './cached-view.ts';
 import { SharedView } from './shared-view.ts';
 import { createTcpProbe } from './tcp-probe.ts';
 
@@ -93,7 +100,7 @@ export class ViewManager {
     return { pool, retaining };
   }
 
-  #keepSaved(name: string, filter: InstanceFilter, view: InternalView, retaining?: RetainingSource): void {
+  #keepSaved(name: string, filter: InstanceFilter, view: View, retaining?: RetainingSource): void {
     const { cache, restClient } = this.#options;
     if (!cache) return;
     const current = () => ({

@@ -1,6 +1,6 @@
 /** The span of a call by name. It follows https://opentelemetry.io/docs/specs/semconv/http/http-spans/. */
 import type { Call, CallSpan, Instance } from '@muster/calls';
-import { parseUrl, parseUrlPort } from '@muster/contract';
+import { hostAndPort } from '@muster/contract';
 import type { Attributes, Span, SpanKind, SpanStatusCode, Tracer } from '@opentelemetry/api';
 import { SPAN_KEY } from '../../process/private-names.ts';
 import {
@@ -86,12 +86,9 @@ class OpenTelemetrySpan implements CallSpan {
   }
 }
 
-function toAttributes({ id, url = '' }: Instance): Attributes {
-  return {
-    'muster.instance.id': id,
-    'network.peer.address': parseUrl(url)?.hostname.replace(/^\[|\]$/g, ''),
-    'network.peer.port': parseUrlPort(url),
-  };
+function toAttributes({ id, url }: Instance): Attributes {
+  const { host, port } = hostAndPort({ url }) ?? {};
+  return { 'muster.instance.id': id, 'network.peer.address': host, 'network.peer.port': port };
 }
 
 /** Returns a code such as `NO_INSTANCE` or `ECONNREFUSED`, or else a name such as `TimeoutError`. */
