@@ -3,7 +3,7 @@ import { credentialsFrom, readPassword, reloading } from '@muster/base';
 import { main } from '@muster/cli/main';
 import { findRegistry, type Registry } from '@muster/sdk/project';
 import { Failure } from './failure.ts';
-import { endpoints, foreignRegistryText } from './project.ts';
+import { describeForeign, endpoints } from './project.ts';
 
 const LOGIN = ['user', 'password', 'token'] as const;
 /** Settings that belong together. If a flag or musterctl variable sets one, `MUSTER_*` is ignored for its group. */
@@ -31,7 +31,7 @@ export async function ctl(args: readonly string[]): Promise<void> {
   process.argv.splice(2, process.argv.length, ...args);
   const guard = {
     onOpen: () => checkOwner(registry),
-    refusal: (url: string) => foreignRegistryText(registry, [url]),
+    refusal: (url: string) => describeForeign(registry, [url]),
   };
   const isLoginNamed = LOGIN.some((name) => isNamed(name, args, process.env));
   const credentials = isLoginNamed ? undefined : credentialsFrom(env.MUSTER_USER, password, token);
@@ -43,7 +43,7 @@ const secret = (name: string) =>
 
 /** Refuses to use another project's registry that has taken over this project's port. */
 function checkOwner(registry: Registry): void {
-  const foreign = foreignRegistryText(registry);
+  const foreign = describeForeign(registry);
   if (foreign) throw new Error(foreign);
   if (registry.notice) process.stderr.write(`warning: ${registry.notice}\n`);
 }

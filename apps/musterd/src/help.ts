@@ -1,5 +1,4 @@
-export function helpText(): string {
-  return `Muster, a service registry for the project in this folder.
+export const HELP = `Muster, a service registry for the project in this folder.
 
   musterd                            Serve one member with its console, until Ctrl-C. Data in .muster/.
     --ephemeral                      Keep no data.
@@ -23,4 +22,3 @@ Commands use the registry in MUSTER_ENDPOINTS, or else this project's, or else h
 set MUSTER_USER and MUSTER_PASSWORD (or MUSTER_PASSWORD_FILE), or MUSTER_TOKEN. For TLS, set MUSTER_CACERT,
 MUSTER_CERT and MUSTER_KEY. Programs started by \`musterd run\` inherit all of these.
 `;
-}

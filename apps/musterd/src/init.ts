@@ -5,39 +5,36 @@ import { fileURLToPath } from 'node:url';
 import { nearest } from '@muster/base';
 import { MUSTER_VERSION } from '@muster/server/version';
 import { Failure } from './failure.ts';
-import { isFromNpm } from './install-source.ts';
+import { readJson } from './project.ts';
 import { initXds, XDS_HELP } from './xds-bootstrap.ts';
 
 /** Templates for an installation from npm. */
 const OWN = new URL('../deploy/', import.meta.url);
-/** Templates for a checkout of the repository. `forNpm` rewrites the program's path in them. */
+/** Templates for a checkout of the repository. `rewriteForNpm` rewrites the program's path in them. */
 const SERVER = new URL('../../server/deploy/', import.meta.url);
 const CHECKOUT_PROGRAM = '/opt/muster/apps/server/src/main.ts';
 const NPM_PROGRAM = '/opt/muster/node_modules/musterd/dist/musterd.js server';
 
 const TARBALL = `musterd-${MUSTER_VERSION}.tgz`;
 
-/** Returns the `npm install` argument for this version, with instructions if that is a local tarball. */
-function packageToInstall(): { readonly name: string; readonly how: string; readonly beside: string } {
-  if (isFromNpm()) return { name: `musterd@${MUSTER_VERSION}`, how: '', beside: '' };
-  const how = `This musterd is not from npm: \`npm run release\`, in a clone of Muster's repository, makes ${TARBALL}.\n`;
-  return {
-    name: `./${TARBALL}`,
-    how,
-    beside: `${how}Copy it beside the Dockerfile, which takes it from there.\n`,
-  };
-}
+/** The argument of `npm install` for this version, and the instructions if that is a local tarball. */
+const PACKAGE = isFromNpm() ? `musterd@${MUSTER_VERSION}` : `./${TARBALL}`;
+const HOW_TO_MAKE = isFromNpm()
+  ? ''
+  : `This musterd is not from npm: \`npm run release\`, in a clone of Muster's repository, makes ${TARBALL}.\n`;
+const HOW_TO_COPY =
+  HOW_TO_MAKE && `${HOW_TO_MAKE}Copy it beside the Dockerfile, which takes it from there.\n`;
 
 type Target = {
   /** Where each file comes from. */
   readonly files: () => Readonly<Record<string, URL>>;
-  readonly next: (source: ReturnType<typeof packageToInstall>) => string;
+  readonly next: string;
 };
 
 const TARGETS: Readonly<Record<string, Target>> = {
   compose: {
     files: () => ({ Dockerfile: new URL('Dockerfile', OWN), 'compose.yaml': new URL('compose.yaml', OWN) }),
-    next: ({ beside }) => `${beside}Then: docker compose up --detach --build --wait
+    next: `${HOW_TO_COPY}Then: docker compose up --detach --build --wait
 compose.yaml has an example of a service of yours, which finds the members by MUSTER_ENDPOINTS.`,
   },
   systemd: {
@@ -45,10 +42,10 @@ compose.yaml has an example of a service of yours, which finds the members by MU
       'muster.service': new URL('muster.service', SERVER),
       'etcd.env': new URL('etcd.env', SERVER),
     }),
-    next: ({ name, how }) => `${how}Then, on each of three hosts:
+    next: `${HOW_TO_MAKE}Then, on each of three hosts:
   put its name and address into etcd.env, and its certificates where that file says
   (peers need an authority of their own: docs/operating/install.md in Muster's repository has the commands)
-  sudo npm install --prefix /opt/muster ${name}
+  sudo npm install --prefix /opt/muster ${PACKAGE}
   sudo useradd --system --home-dir /var/lib/muster --shell /usr/sbin/nologin muster
   sudo install -d -o muster -g muster -m 700 /var/lib/muster
   sudo cp etcd.env /etc/ && sudo cp muster.service /etc/systemd/system/
@@ -61,24 +58,21 @@ MUSTER_KEY: docs/operating/programs.md has an example.`,
       Dockerfile: new URL('Dockerfile', OWN),
       'kubernetes.yaml': new URL('kubernetes.yaml', OWN),
     }),
-    next: ({
-      beside,
-    }) => `${beside}Then: build the image, push it where your cluster finds it, name it in kubernetes.yaml, kubectl create namespace muster,
+    next: `${HOW_TO_COPY}Then: build the image, push it where your cluster finds it, name it in kubernetes.yaml, kubectl create namespace muster,
 make the secrets that the head of that file describes (without cert-manager as in docs/operating/install.md of
 Muster's repository), and: kubectl apply -f kubernetes.yaml`,
   },
   helm: {
     files: () => ({
       Dockerfile: new URL('Dockerfile', OWN),
-      ...filesBelow(new URL('chart/', OWN), 'muster'),
+      ...listFilesBelow(new URL('chart/', OWN), 'muster'),
     }),
-    next: ({ beside }) => `${beside}Then: build the image, push it where your cluster finds it, and:
+    next: `${HOW_TO_COPY}Then: build the image, push it where your cluster finds it, and:
 helm install my ./muster --set image.registry=YOUR.REGISTRY   (muster/README.md has all values)`,
   },
   alerts: {
     files: () => ({ 'muster-alerts.yaml': new URL('alerts.yaml', OWN) }),
-    next: () =>
-      "Then: list it under rule_files in Prometheus' configuration, and scrape /metrics of every member.",
+    next: "Then: list it under rule_files in Prometheus' configuration, and scrape /metrics of every member.",
   },
 };
 
@@ -104,12 +98,12 @@ export async function init(args: readonly string[]): Promise<void> {
   if (there.length > 0) throw new Failure(`nothing was written: ${there.join(' and ')} would be overwritten`);
   for (const [name, from] of Object.entries(files)) {
     mkdirSync(dirname(name), { recursive: true });
-    writeFileSync(name, forNpm(readFileSync(from, 'utf8')));
+    writeFileSync(name, rewriteForNpm(readFileSync(from, 'utf8')));
   }
-  process.stdout.write(`Written: ${names.join(', ')}.\n${target.next(packageToInstall())}\n`);
+  process.stdout.write(`Written: ${names.join(', ')}.\n${target.next}\n`);
 }
 
-function filesBelow(from: URL, into: string): Record<string, URL> {
+function listFilesBelow(from: URL, into: string): Record<string, URL> {
   const entries = readdirSync(fileURLToPath(from), { recursive: true, withFileTypes: true });
   const paths = entries
     .filter((entry) => entry.isFile())
@@ -117,11 +111,23 @@ function filesBelow(from: URL, into: string): Record<string, URL> {
   return Object.fromEntries(paths.map((path) => [join(into, path), new URL(path, from)]));
 }
 
-function forNpm(text: string): string {
+function rewriteForNpm(text: string): string {
   // The name in a package registry is known to be ours only if this program came from there.
   const fallback = isFromNpm() ? ` 2>/dev/null || echo musterd@${MUSTER_VERSION}` : '';
   return text
     .replace(CHECKOUT_PROGRAM, NPM_PROGRAM)
     .replace(/^Documentation=.*\n/m, '')
     .replace('ls /context/musterd-*.tgz', (command) => command + fallback);
+}
+
+type Lock = { readonly packages?: Readonly<Record<string, { readonly resolved?: string }>> };
+
+/** Whether this program came from a package registry, rather than from a tarball or a clone of the repository. */
+function isFromNpm(): boolean {
+  const [, modules, name] =
+    /^(.*[\\/]node_modules)[\\/]([^\\/]+)[\\/]dist[\\/]/.exec(fileURLToPath(import.meta.url)) ?? [];
+  if (modules === undefined) return false;
+  const lock = readJson<Lock>(join(modules, '.package-lock.json'));
+  // pnpm has the origin in the name of the folder.
+  return !/\bfile[:+]/.test(lock?.packages?.[`node_modules/${name}`]?.resolved ?? modules);
 }

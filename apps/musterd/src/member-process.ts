@@ -1,55 +1,35 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { deferred } from '@muster/base';
+import type { MemberPlan } from './cluster-plan.ts';
 
 const CHILD = fileURLToPath(new URL('./member.child.ts', import.meta.url));
 /** The delay before a dead member restarts: long enough to watch the others work without it. */
 const RESTART_MS = 5_000;
 
-type MemberOptions = {
-  readonly name: string;
-  /** The member's client URL. */
-  readonly url: string;
-  readonly flags: readonly string[];
-  readonly log: string;
-  readonly env: NodeJS.ProcessEnv;
-  /** Reports unexpected events, such as a crash. */
-  readonly say: (text: string) => void;
-};
-
 /** One member as a child process. When it dies after it has served, it is started again. */
 export class Member {
-  readonly name: string;
-  readonly url: string;
-  readonly log: string;
-  readonly #options: MemberOptions;
+  readonly plan: MemberPlan;
+  readonly #env: NodeJS.ProcessEnv;
   readonly #serving = deferred<boolean>();
   readonly #over = deferred<number>();
+  /** Resolves with true once the member is serving, or with false if it exits first. */
+  readonly serving = this.#serving.promise;
+  /** Its exit status, once it has ended for good. */
+  readonly over = this.#over.promise;
   #process: ChildProcess;
   #restart: NodeJS.Timeout | undefined;
   #hasServed = false;
   #stopping = false;
 
-  constructor(options: MemberOptions) {
-    this.#options = options;
-    this.name = options.name;
-    this.url = options.url;
-    this.log = options.log;
+  constructor(plan: MemberPlan, env: NodeJS.ProcessEnv) {
+    this.plan = plan;
+    this.#env = env;
     this.#process = this.#start();
   }
 
   get pid(): number | undefined {
     return this.#process.pid;
-  }
-
-  /** Resolves with true once the member is serving, or with false if it exits first. */
-  get serving(): Promise<boolean> {
-    return this.#serving.promise;
-  }
-
-  /** Its exit status, once it has ended for good. */
-  get over(): Promise<number> {
-    return this.#over.promise;
   }
 
   /** Starts a graceful shutdown. */
@@ -66,8 +46,8 @@ export class Member {
 
   #start(): ChildProcess {
     this.#restart = undefined;
-    const child = spawn(process.execPath, [CHILD, ...this.#options.flags], {
-      env: this.#options.env,
+    const child = spawn(process.execPath, [CHILD, ...this.plan.flags], {
+      env: this.#env,
       // Any output other than its log goes to the terminal.
       stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
       // Use a separate process group, so that Ctrl-C reaches only the parent, which stops the members.
@@ -85,7 +65,7 @@ export class Member {
   #ended(code: number, how: string): void {
     // Status 0 means that the member has left its cluster and must not restart.
     if (this.#stopping || !this.#hasServed || code === 0) return this.#finish(code);
-    this.#options.say(`${this.name} died (${how}) and starts again in ${RESTART_MS / 1000} s.`);
+    process.stdout.write(`${this.plan.name} died (${how}) and starts again in ${RESTART_MS / 1000} s.\n`);
     this.#restart = setTimeout(() => {
       this.#process = this.#start();
     }, RESTART_MS);

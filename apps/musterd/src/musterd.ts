@@ -2,7 +2,7 @@
 import { nearest, printableLines } from '@muster/base';
 import { useCompileCache } from '@muster/server/compile-cache';
 import { Failure } from './failure.ts';
-import { helpText } from './help.ts';
+import { HELP } from './help.ts';
 
 const COMMANDS: Readonly<Record<string, (args: readonly string[]) => Promise<void>>> = {
   run: async (args) => (await import('./run.ts')).run(args),
@@ -39,10 +39,10 @@ export async function musterd(argv: readonly string[]): Promise<void> {
   const [first = '', ...rest] = argv[0] === 'help' ? [...argv.slice(1), '--help'] : argv;
   useCompileCache();
   try {
-    if (/^(-h|--?help)$/.test(first)) process.stdout.write(helpText());
+    if (/^(-h|--?help)$/.test(first)) process.stdout.write(HELP);
     else if (Object.hasOwn(COMMANDS, first)) await COMMANDS[first]?.(rest);
     else if (first === '' || first.startsWith('-')) await (await import('./serve.ts')).serve(argv);
-    else throw new Failure(unknownText(first), 2);
+    else throw new Failure(describeUnknown(first), 2);
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
     // Help that was asked for is no error.
@@ -52,7 +52,7 @@ export async function musterd(argv: readonly string[]): Promise<void> {
   }
 }
 
-function unknownText(word: string): string {
+function describeUnknown(word: string): string {
   const own = [...Object.keys(COMMANDS), 'help'];
   // A correctly spelt `ctl` verb matches itself.
   const near = nearest(word, [...CTL_VERBS, ...own]);

@@ -125,7 +125,7 @@ export function endpoints(registry: Registry = findRegistry(process.env)): reado
 }
 
 /** Returns an error message if another project has taken the registry's port. */
-export function foreignRegistryText(registry: Registry, urls = endpoints(registry)): string | undefined {
+export function describeForeign(registry: Registry, urls = endpoints(registry)): string | undefined {
   for (const url of urls) {
     const text = URL.canParse(url) && registry.refusal(new URL(url).port);
     if (text)

@@ -3,9 +3,9 @@ import { resolve } from 'node:path';
 import { type Flags, formatFlags, parseLine, string } from '@muster/cli/service-flags';
 import { checkValues, DEFAULT_NAMESPACE, NAME_FIELDS, servicesPrefix } from '@muster/contract';
 import { type Client, type ConnectOptions, connect, MusterError } from '@muster/sdk';
-import { findRegistry } from '@muster/sdk/project';
+import { findRegistry, type Registry } from '@muster/sdk/project';
 import { Failure } from './failure.ts';
-import { endpoints, foreignRegistryText } from './project.ts';
+import { describeForeign, endpoints } from './project.ts';
 
 /** Each stands for the variable of its name, such as MUSTER_CACERT. */
 const REGISTRY_FLAGS = {
@@ -57,18 +57,10 @@ export function parseCommand<T>(
   }
 }
 
-export type Registry = {
-  /** Returns the current URLs. The project's registry may restart on another port. */
-  readonly members: () => readonly string[];
-  /** Returns an error message if another project has taken the registry's port. */
-  readonly foreign: () => string | undefined;
-  /** Says whose registry it is, if it is another project's. */
-  readonly notice: string | undefined;
-  readonly muster: Client;
-};
+export type OpenRegistry = Registry & { readonly muster: Client };
 
 /** Connects to the registry. The flags are copied into the environment, so that child programs use them too. */
-export async function openRegistry(given: FlagValues, options: ConnectOptions = {}): Promise<Registry> {
+export function openRegistry(given: FlagValues, options: ConnectOptions = {}): OpenRegistry {
   const { env } = process;
   const flags = given as Record<keyof typeof REGISTRY_FLAGS, string>;
   if (options.namespace) env.MUSTER_NAMESPACE = options.namespace;
@@ -84,14 +76,12 @@ export async function openRegistry(given: FlagValues, options: ConnectOptions = 
     const path = flags[name];
     if (path) env[`MUSTER_${name.toUpperCase().replace('-', '_')}`] = resolve(path);
   }
-  const found = findRegistry(env);
-  const members = () => endpoints(found);
-  const foreign = () => foreignRegistryText(found);
+  const registry = findRegistry(env);
   try {
     const muster = connect(options);
     // If the port is another project's, leave child programs to find the registry themselves.
-    if (!foreign()) env.MUSTER_ENDPOINTS = members().join(',');
-    return { members, foreign, notice: found.notice, muster };
+    if (!describeForeign(registry)) env.MUSTER_ENDPOINTS = endpoints(registry).join(',');
+    return { ...registry, muster };
   } catch (error) {
     if (error instanceof MusterError) throw new Failure(error.message, 2);
     throw error;

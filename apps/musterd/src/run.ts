@@ -9,7 +9,8 @@ import { createHealthCheck } from '@muster/sdk/health-check';
 import { Failure } from './failure.ts';
 import { addressTowards, answers, freePort, isFinishing } from './ports.ts';
 import { Program } from './process-group.ts';
-import { checkPermission, describeRefusal, openRegistry, type Registry } from './registry-client.ts';
+import { describeForeign, endpoints } from './project.ts';
+import { checkPermission, describeRefusal, type OpenRegistry, openRegistry } from './registry-client.ts';
 import { parseRunOptions, type RunOptions } from './run-options.ts';
 import { onStop } from './stop-signals.ts';
 
@@ -32,7 +33,7 @@ const say = (text: string) => void process.stderr.write(`musterd: ${text}\n`);
 
 export async function run(args: readonly string[]): Promise<void> {
   const options = parseRunOptions(args);
-  const registry = await openRegistry(options.flags);
+  const registry = openRegistry(options.flags);
   const { muster } = registry;
   await checkAccess(registry, options.name);
   if (options.port !== undefined && (await answers(`http://localhost:${options.port}`))) {
@@ -44,15 +45,24 @@ export async function run(args: readonly string[]): Promise<void> {
   process.stderr.on('error', () => {});
   const program = new Program(substitutePort(options.command, port), { ...process.env, PORT: String(port) });
   const ended = new AbortController();
-  const registration = register(registry, options, port, ended.signal);
+  let registration: Registration | undefined;
+  // If registering fails, the program keeps running.
+  const settled = register(registry, options, port, ended.signal).then(
+    (registered) => (registration = registered),
+    async (error: Error) => {
+      if (ended.signal.aborted) return;
+      const why = (await describeRefusal(error, options.name, 'readwrite')) ?? error.message;
+      say(`${options.name} is not registered: ${why}`);
+    },
+  );
   const stop = passSignals(program, options.name, () => {
     // A program that is still starting must not be registered while it shuts down.
-    if (!registration.current) ended.abort();
-    return waitForDrain(registration.current, options.lingerMs, program.ended);
+    if (!registration) ended.abort();
+    return waitForDrain(registration, options.lingerMs, program.ended);
   });
   const how = await program.ended;
   ended.abort();
-  const left = registration.settled.then(() => registration.current?.close()).then(() => muster.close());
+  const left = settled.then(() => registration?.close()).then(() => muster.close());
   await Promise.race([left, pause(LEAVE_TIMEOUT_MS), stop.hurried.then(() => pause(HURRIED_LEAVE_MS))]);
   if (stop.isAsked || typeof how === 'string') {
     const rest = `the processes that ${options.command[0]} left running`;
@@ -70,7 +80,7 @@ function substitutePort(command: readonly string[], port: number): string[] {
 }
 
 /** Fails before the program starts if the registry refuses the login, the permission or the certificate. */
-async function checkAccess(registry: Registry, name: string): Promise<void> {
+async function checkAccess(registry: OpenRegistry, name: string): Promise<void> {
   if ((await resolveAddresses(registry)).length === 0) return;
   const { muster } = registry;
   try {
@@ -84,10 +94,11 @@ async function checkAccess(registry: Registry, name: string): Promise<void> {
 }
 
 /** Returns this machine's addresses on the routes to the members that answer. Loopback addresses come last. */
-async function resolveAddresses({ members, foreign }: Registry): Promise<readonly string[]> {
-  if (foreign()) return [];
-  const found = (await Promise.all(members().map(addressTowards))).filter((one) => one !== undefined);
-  return [...new Set(found)].sort((a, b) => Number(isLoopback(a)) - Number(isLoopback(b)));
+async function resolveAddresses(registry: OpenRegistry): Promise<readonly string[]> {
+  if (describeForeign(registry)) return [];
+  const found = await Promise.all(endpoints(registry).map(addressTowards));
+  const addresses = new Set(found.filter((one) => one !== undefined));
+  return [...addresses].sort((a, b) => Number(isLoopback(a)) - Number(isLoopback(b)));
 }
 
 function formatUrl(scheme: string, address: string, port: number): string {
@@ -114,101 +125,83 @@ async function findHost(hosts: readonly string[], port: number): Promise<string 
   return hosts.find((_, i) => answering[i]);
 }
 
-type PendingRegistration = { current: Registration | undefined; settled: Promise<void> };
-
-/** Registers the program as soon as it listens. If that fails, the program keeps running. */
-function register(
-  registry: Registry,
-  { name, id, fields, scheme, ttlSeconds }: RunOptions,
+/** Waits for the registry, and then for the program. Resolves with the host at which that answers. */
+async function waitForHost(
+  registry: OpenRegistry,
+  { name, fields, scheme }: RunOptions,
   port: number,
   signal: AbortSignal,
-): PendingRegistration {
-  const registering: PendingRegistration = { current: undefined, settled: Promise.resolve() };
-  const go = async () => {
-    const wait = <T>(ask: () => Promise<T | undefined>, slowMs: number, why: () => string) => {
-      const slow = () => say(`${name} is not registered yet, after ${slowMs / 1000} s: ${why()}`);
-      return until(ask, slowMs, slow, signal);
-    };
-    const routes = await wait(
-      () => resolveAddresses(registry).then((all) => (all.length > 0 ? all : undefined)),
-      REGISTRY_SLOW_MS,
-      () => describeSilence(registry),
-    );
-    const hosts = listHosts(routes, fields);
-    let host = await wait(
-      // The second look finds a better address if the program began to listen during the first.
-      async () => (await findHost(hosts, port)) && findHost(hosts, port),
-      PROGRAM_SLOW_MS,
-      () =>
-        `nothing answers at ${hosts.map((one) => formatUrl(scheme, one, port)).join(' or ')}. Does it listen on the port that PORT says? --port names another, and '$PORT' needs quotes in a command, or your shell puts nothing there`,
-    );
-    const publish = (at: string) =>
-      fields.url ?? formatUrl(scheme, fields.address ?? at, fields.port ?? port);
-    /** A program that stops answering at its host may have a new address. */
-    const move = async () => {
-      if (isLoopback(host) || (await findHost([host], port))) return false;
-      const now = await findHost(listHosts(await resolveAddresses(registry), fields), port);
-      if (!registering.current || now === undefined || now === host || isLoopback(now)) return false;
-      if (publish(now) !== publish(host)) {
-        await registering.current.update({ url: publish(now) });
-        say(
-          `${name} has moved from ${publish(host)} to ${publish(now)}, because the address of this host has changed`,
-        );
+): Promise<string> {
+  /** Polls until `ask` returns a value. It says `why` once after `slowMs`, and throws when the signal aborts. */
+  const poll = async <T>(ask: () => Promise<T | undefined>, slowMs: number, why: () => string) => {
+    const slow = () => say(`${name} is not registered yet, after ${slowMs / 1000} s: ${why()}`);
+    const timer = setTimeout(slow, slowMs);
+    try {
+      for (;;) {
+        const answer = await ask();
+        signal.throwIfAborted();
+        if (answer !== undefined) return answer;
+        await pause(LOOK_EVERY_MS);
       }
-      host = now;
-      return true;
-    };
-    const { check = { tcp: true }, health = 'passing', ttl, ...description } = fields;
-    const probe = createHealthCheck(check as Check, async () => formatUrl(scheme, host, port));
-    registering.current = await registry.muster.services.register({
-      ...description,
-      name,
-      url: publish(host),
-      ...(id !== undefined && { id }),
-      ...(ttl !== undefined && { ttl: ttlSeconds * 1000 }),
-      ...(check.interval !== undefined && { healthInterval: check.interval as `${number}s` }),
-      health: async () => {
-        let probed = await probe();
-        if (probed === 'critical' && (await move())) probed = await probe();
-        return probed === 'passing' ? health : probed;
-      },
-      shutdown: false,
-      signal,
-    });
-    say(`${registering.current.id} is registered at ${publish(host)}`);
+    } finally {
+      clearTimeout(timer);
+    }
   };
-  registering.settled = go().catch(async (error: Error) => {
-    if (signal.aborted) return;
-    const why = (await describeRefusal(error, name, 'readwrite')) ?? error.message;
-    say(`${name} is not registered: ${why}`);
-  });
-  return registering;
-}
-
-function describeSilence({ members, foreign }: Registry): string {
-  return (
-    foreign() ?? `no registry answers at ${members().join(', ')}. Start one with: npx --no-install musterd`
+  const routes = await poll(
+    () => resolveAddresses(registry).then((all) => (all.length > 0 ? all : undefined)),
+    REGISTRY_SLOW_MS,
+    () =>
+      describeForeign(registry) ??
+      `no registry answers at ${endpoints(registry).join(', ')}. Start one with: npx --no-install musterd`,
+  );
+  const hosts = listHosts(routes, fields);
+  return poll(
+    // The second look finds a better address if the program began to listen during the first.
+    async () => (await findHost(hosts, port)) && findHost(hosts, port),
+    PROGRAM_SLOW_MS,
+    () =>
+      `nothing answers at ${hosts.map((one) => formatUrl(scheme, one, port)).join(' or ')}. Does it listen on the port that PORT says? --port names another, and '$PORT' needs quotes in a command, or your shell puts nothing there`,
   );
 }
 
-/** Polls until `ask` returns a value. Calls `slow` once after `slowMs`, and throws when the signal aborts. */
-async function until<T>(
-  ask: () => Promise<T | undefined>,
-  slowMs: number,
-  slow: () => void,
-  signal: AbortSignal,
-): Promise<T> {
-  const timer = setTimeout(slow, slowMs);
-  try {
-    for (;;) {
-      const answer = await ask();
-      signal.throwIfAborted();
-      if (answer !== undefined) return answer;
-      await pause(LOOK_EVERY_MS);
+/** Registers the program as soon as it listens. */
+async function register(registry: OpenRegistry, options: RunOptions, port: number, signal: AbortSignal) {
+  const { name, id, fields, scheme, ttlSeconds } = options;
+  let host = await waitForHost(registry, options, port, signal);
+  let registration: Registration | undefined;
+  const publish = (at: string) => fields.url ?? formatUrl(scheme, fields.address ?? at, fields.port ?? port);
+  /** A program that stops answering at its host may have a new address. */
+  const move = async () => {
+    if (isLoopback(host) || (await findHost([host], port))) return false;
+    const now = await findHost(listHosts(await resolveAddresses(registry), fields), port);
+    if (!registration || now === undefined || now === host || isLoopback(now)) return false;
+    const [from, to] = [publish(host), publish(now)];
+    if (to !== from) {
+      await registration.update({ url: to });
+      say(`${name} has moved from ${from} to ${to}, because the address of this host has changed`);
     }
-  } finally {
-    clearTimeout(timer);
-  }
+    host = now;
+    return true;
+  };
+  const { check = { tcp: true }, health = 'passing', ttl, ...description } = fields;
+  const probe = createHealthCheck(check as Check, async () => formatUrl(scheme, host, port));
+  registration = await registry.muster.services.register({
+    ...description,
+    name,
+    url: publish(host),
+    ...(id !== undefined && { id }),
+    ...(ttl !== undefined && { ttl: ttlSeconds * 1000 }),
+    ...(check.interval !== undefined && { healthInterval: check.interval as `${number}s` }),
+    health: async () => {
+      let probed = await probe();
+      if (probed === 'critical' && (await move())) probed = await probe();
+      return probed === 'passing' ? health : probed;
+    },
+    shutdown: false,
+    signal,
+  });
+  say(`${registration.id} is registered at ${publish(host)}`);
+  return registration;
 }
 
 /** Resolves when callers have turned to others. The program stays registered until it has ended. */

@@ -22,7 +22,7 @@ import {
   USUAL_PORT,
 } from './cluster-plan.ts';
 import { Failure } from './failure.ts';
-import { helpText } from './help.ts';
+import { HELP } from './help.ts';
 import { Member } from './member-process.ts';
 import { describePortUser, Project } from './project.ts';
 import { onStop } from './stop-signals.ts';
@@ -38,14 +38,14 @@ export async function serve(argv: readonly string[]): Promise<void> {
   } catch (error) {
     if (!(error instanceof StartRefused)) throw error;
     throw new Failure(
-      error.usage ? misuseText(error) : refusalText(error, 'musterd server').trimEnd(),
+      error.usage ? describeMisuse(error) : refusalText(error, 'musterd server').trimEnd(),
       error.exitCode,
     );
   }
 }
 
 /** Builds a short usage error, without the member's long list of flags. */
-function misuseText({ message, hint }: StartRefused): string {
+function describeMisuse({ message, hint }: StartRefused): string {
   const [, unknown] = /not defined: -(\S+)$/.exec(message) ?? [];
   const own = unknown && nearest(unknown, OWN_FLAGS);
   const meant = own ? `Did you mean --${own}?` : hint;
@@ -58,7 +58,7 @@ async function serveProject(options: ServeOptions): Promise<void> {
     throw new Failure('a config file describes a whole member: musterd server --config-file FILE', 2);
   }
   const line = readCommandLine(flags, process.env);
-  if (line.values.help) return say(helpText());
+  if (line.values.help) return say(HELP);
   if (line.values.version) return say(versionText().trimEnd());
   requireNode();
   const project = new Project();
@@ -81,8 +81,13 @@ async function serveProject(options: ServeOptions): Promise<void> {
     process.exitCode = await runUntilSignal(members, () => {
       // Write it again: a second `musterd` may have overwritten it meanwhile.
       project.write(running);
-      if (options.port !== undefined) say(portsText(plans));
-      say(banner(members, options, line, { directory: ephemeral ? undefined : project.directory, lastPort }));
+      if (options.port !== undefined) say(describePorts(plans));
+      say(
+        formatBanner(members, options, line, {
+          directory: ephemeral ? undefined : project.directory,
+          lastPort,
+        }),
+      );
     });
   } finally {
     project.leave();
@@ -95,7 +100,7 @@ function start(plans: readonly MemberPlan[], passing: string | undefined): Membe
   // If this process is killed, the members remove the temporary directory.
   const removed = passing === undefined ? {} : { MUSTERD_REMOVE: passing };
   const env = { ...process.env, NODE_COMPILE_CACHE: codeCache(), ...removed };
-  return plans.map((plan) => new Member({ ...plan, env, say }));
+  return plans.map((plan) => new Member(plan, env));
 }
 
 /** Calls `onServing` once all members serve. Resolves with the exit status when they have ended. */
@@ -110,7 +115,7 @@ async function runUntilSignal(members: readonly Member[], onServing: () => void)
   });
   // Unless they are ignored, SIGUSR1 opens Node's debugger to every local user, and the others end the process.
   for (const signal of ['SIGUSR1', 'SIGUSR2', 'SIGALRM'] as const) process.on(signal, () => {});
-  const slow = setTimeout(() => say(`Not serving yet. The log: ${members[0]?.log}`), SLOW_START_MS);
+  const slow = setTimeout(() => say(`Not serving yet. The log: ${members[0]?.plan.log}`), SLOW_START_MS);
   const serving = await Promise.all(members.map((member) => member.serving));
   clearTimeout(slow);
   if (!isStopping && serving.every(Boolean)) onServing();
@@ -120,7 +125,7 @@ async function runUntilSignal(members: readonly Member[], onServing: () => void)
 }
 
 /** `--port` names one port, but each member takes two. */
-function portsText(plans: readonly MemberPlan[]): string {
+function describePorts(plans: readonly MemberPlan[]): string {
   const clients = plans.map(({ url }) => parseUrlPort(url));
   const peers = plans.flatMap(({ peerPort }) => peerPort ?? []);
   const forPeers = peers.length > 0 ? `, and ${peers.join(', ')} for peers` : '';
@@ -128,17 +133,16 @@ function portsText(plans: readonly MemberPlan[]): string {
 }
 
 /** `directory` is where the data is kept, or `undefined` with --ephemeral. */
-type Before = { readonly directory: string | undefined; readonly lastPort: number | undefined };
+type ProjectState = { readonly directory: string | undefined; readonly lastPort: number | undefined };
 
 /** The startup message has four lines, plus more for an unusual port or a cluster. */
-function banner(
+function formatBanner(
   members: readonly Member[],
   options: ServeOptions,
   line: CommandLine,
-  { directory, lastPort }: Before,
+  { directory, lastPort }: ProjectState,
 ): string {
-  const [first] = members;
-  const url = first?.url ?? '';
+  const url = members[0]?.plan.url ?? '';
   const port = Number(new URL(url).port);
   const isUsual = port === USUAL_PORT;
   const data = line.given.has('data-dir') ? line.values['data-dir'] : directory && relative('', directory);
@@ -160,7 +164,7 @@ function banner(
   }
   if (members.length > 1) {
     lines.push('', 'Kill a member, and see on the page what the others do; it comes back by itself:');
-    for (const { name, pid, url } of members) lines.push(`  kill -9 ${pid}   # ${name}, ${url}`);
+    for (const { pid, plan } of members) lines.push(`  kill -9 ${pid}   # ${plan.name}, ${plan.url}`);
   }
   return lines.join('\n');
 }

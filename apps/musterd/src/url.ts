@@ -10,6 +10,7 @@ import {
 } from '@muster/contract';
 import { MusterError } from '@muster/sdk';
 import { Failure } from './failure.ts';
+import { describeForeign, endpoints } from './project.ts';
 import {
   checkPermission,
   describeRefusal,
@@ -36,11 +37,12 @@ export async function url(args: readonly string[]): Promise<void> {
   }));
   // Silence the SDK's warnings: this command reports errors itself.
   const logger = { info() {}, warn() {} };
-  const { members: found, foreign, notice, muster } = await openRegistry(flags, { ...scope, logger });
-  const members = found();
+  const registry = openRegistry(flags, { ...scope, logger });
+  const { notice, muster } = registry;
+  const members = endpoints(registry);
   if (notice) process.stderr.write(`${notice}\n`);
   try {
-    const elsewhere = foreign();
+    const elsewhere = describeForeign(registry);
     if (elsewhere) throw new Failure(elsewhere);
     // Probe first: this fails with a reason where `discover` would keep waiting.
     await checkPermission(muster, name, 'read', TIMEOUT_MS);
