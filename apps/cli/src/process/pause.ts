@@ -1,18 +1,9 @@
-import { setTimeout as sleep } from 'node:timers/promises';
-import { onAbort } from '@muster/base';
+import { onAbort, sleep } from '@muster/base';
+import { NodeClock } from '@muster/http-server/clock';
 
-/** Node's timers fire at once if their delay is longer than this. */
-const SLEEP_MS_MAX = 2 ** 31 - 1;
-
-/** Returns early, without an error, when the signal aborts. */
-export async function pause(ms: number, signal: AbortSignal): Promise<void> {
-  try {
-    let leftMs = ms;
-    for (; leftMs > SLEEP_MS_MAX; leftMs -= SLEEP_MS_MAX) await sleep(SLEEP_MS_MAX, undefined, { signal });
-    await sleep(leftMs, undefined, { signal });
-  } catch (error) {
-    if (!signal.aborted) throw error;
-  }
+/** Returns early, without an error, when the signal aborts. Otherwise even a pause of 0 lets the event loop turn. */
+export function pause(ms: number, signal: AbortSignal): Promise<void> {
+  return sleep(new NodeClock(), Math.max(ms, 1), signal);
 }
 
 /** Resolves when the signal aborts. */

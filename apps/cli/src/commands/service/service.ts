@@ -19,12 +19,7 @@ import type { Call, Run } from '../../parser/command.ts';
 import type { GoValue } from '../../print/go-text.ts';
 import { listView, rowText } from '../../print/printer.ts';
 import { badArgs, Failure, onlyArg } from '../../process/failure.ts';
-import {
-  decodeInstanceDocument,
-  findChanges,
-  type InstanceChange,
-  type InstanceDocument,
-} from './documents.ts';
+import { decodeInstanceDocument, type InstanceDocument } from './documents.ts';
 
 /** Returns the namespace that the flag or else the variable names. */
 export function readNamespace({ flags, io }: Call): string {
@@ -138,9 +133,14 @@ export const serviceWatch: Run<Flags> = async (call) => {
   const [namespace, filter] = [readNamespace(call), readFilter(call)];
   const matches = instanceMatcher(filter);
   const known = new Map<string, InstanceDocument>();
-  const tell = async ({ change, instance }: InstanceChange): Promise<void> => {
-    if (change === 'removed') known.delete(instance.id);
-    else known.set(instance.id, instance);
+  /** Prints how an instance has changed, if it has. Without `after`, it is gone or no longer passes the filters. */
+  const tell = async (id: string, after?: InstanceDocument): Promise<void> => {
+    const before = known.get(id);
+    const instance = after ?? before;
+    if (!instance || before?.kv.modRevision === after?.kv.modRevision) return;
+    if (after) known.set(id, after);
+    else known.delete(id);
+    const change = !after ? 'removed' : before ? 'changed' : 'added';
     const row = [change, ...toCells(instance)];
     await call.printer.print({
       simple: () => [rowText(row)],
@@ -151,23 +151,19 @@ export const serviceWatch: Run<Flags> = async (call) => {
     const { header, instances } = await read(call, service, filter);
     const head = ['CHANGE', ...COLUMNS, ...(instances.some((one) => one.check) ? ['CHECK'] : [])];
     if (isFirst && call.printer.format === 'simple') call.io.out(`${head.join(', ')}\n`);
-    for (const change of findChanges(known, instances)) await tell(change);
-    for await (const { type, kv } of eventsAfter(
-      call,
-      servicesPrefix(namespace, service),
-      header.revision ?? 0,
-    )) {
+    const present = new Set(instances.map(({ id }) => id));
+    for (const id of known.keys()) if (!present.has(id)) await tell(id);
+    for (const instance of instances) await tell(instance.id, instance);
+    const events = watchEventsAfter(call, servicesPrefix(namespace, service), header.revision ?? 0);
+    for await (const { type, kv } of events) {
       const instance = decodeInstanceDocument(kv, namespace);
-      const before = instance && known.get(instance.id);
-      if (instance && type === 'put' && matches(instance))
-        await tell({ change: before ? 'changed' : 'added', instance });
-      else if (before) await tell({ change: 'removed', instance: before });
+      if (instance) await tell(instance.id, type === 'put' && matches(instance) ? instance : undefined);
     }
   }
 };
 
 /** Ends when the command is stopped or the history is compacted. */
-async function* eventsAfter(call: Call, prefix: string, revision: number): AsyncGenerator<Event> {
+async function* watchEventsAfter(call: Call, prefix: string, revision: number): AsyncGenerator<Event> {
   const { api } = await call.connect();
   const request = { ...prefixRange(prefix), startRevision: revision + 1 };
   for await (const message of watchMessages(api, request, call.signal, { requireLeader: 'lasting' })) {
