@@ -2,11 +2,13 @@
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { constants } from 'node:os';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { onNpmGone } from './npm-gone.mjs';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
+/** Node 24 is one of the dependencies. */
 const NODE = join(ROOT, 'node_modules/node/bin/node');
 const PNPM = 'pnpm@10.34.9';
 const INSTALL_STAMP = join(ROOT, 'node_modules/.muster-install');
@@ -60,16 +62,16 @@ if (Number(process.versions.node.split('.')[0]) < 20) {
   process.exit(2);
 }
 
-const children = new Set();
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'])
-  process.on(signal, () => {
-    for (const child of children) child.kill(signal);
-  });
+/** The program that runs now. They run one after another. */
+let child;
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => child?.kill(signal));
 onNpmGone(() => process.kill(process.pid, 'SIGTERM'));
 
 try {
-  await prepare();
-  process.exitCode = await node([...(FLAGS[target] ?? []), PROGRAMS[target], ...extra]);
+  process.chdir(ROOT);
+  await install();
+  await buildDashboard();
+  process.exitCode = await run(NODE, [...(FLAGS[target] ?? []), PROGRAMS[target], ...extra]);
 } catch (error) {
   console.error(error.message);
   process.exitCode = 1;
@@ -87,12 +89,6 @@ function walk(path) {
   });
 }
 
-async function prepare() {
-  process.chdir(ROOT);
-  await install();
-  await buildDashboard();
-}
-
 /** Installs when there is nothing, or when the lockfile is not the one that was installed from. */
 async function install() {
   const wanted = hashFiles(['pnpm-lock.yaml', 'pnpm-workspace.yaml']);
@@ -100,7 +96,7 @@ async function install() {
   console.log('Installing dependencies (the first time takes a minute)...');
   // pnpm 10.34 notes the optional packages that it skipped, and goes on skipping one that has become required.
   rmSync(join(ROOT, 'node_modules/.modules.yaml'), { force: true });
-  const code = await command('npx', ['-y', PNPM, 'install', '--frozen-lockfile']);
+  const code = await run('npx', ['-y', PNPM, 'install', '--frozen-lockfile']);
   if (code !== 0)
     throw new Error(`The installation failed (${code}): see above. Is the npm registry reachable?`);
   if (!existsSync(NODE))
@@ -114,15 +110,8 @@ async function buildDashboard() {
   console.log('Building the dashboard...');
   rmSync(join(DASHBOARD, 'dist'), { recursive: true, force: true });
   const vite = join(DASHBOARD, 'node_modules/vite/bin/vite.js');
-  const code = await node([
-    vite,
-    'build',
-    DASHBOARD,
-    '--config',
-    join(DASHBOARD, 'vite.config.ts'),
-    '--logLevel',
-    'warn',
-  ]);
+  const config = join(DASHBOARD, 'vite.config.ts');
+  const code = await run(NODE, [vite, 'build', DASHBOARD, '--config', config, '--logLevel', 'warn']);
   if (code !== 0) throw new Error(`Building the dashboard failed (${code}): see above.`);
   mkdirSync(join(DASHBOARD, 'dist'), { recursive: true });
   writeFileSync(DASHBOARD_STAMP, wanted);
@@ -146,22 +135,14 @@ function hashFiles(files) {
   return hash.digest('hex');
 }
 
-/** Runs Node 24, which is one of the dependencies. Resolves with its exit code. */
-function node(args) {
-  return command(NODE, args);
-}
-
-function command(file, args) {
-  const child = spawn(file, args, { cwd: ROOT, stdio: 'inherit' });
-  children.add(child);
+/** Resolves with the program's exit code. */
+function run(file, args) {
+  child = spawn(file, args, { cwd: ROOT, stdio: 'inherit' });
   return new Promise((resolve) => {
     child.once('error', (error) => {
       console.error(`cannot run ${file}: ${error.message}`);
       resolve(127);
     });
-    child.once('close', (code, signal) => {
-      children.delete(child);
-      resolve(code ?? 128 + ({ SIGHUP: 1, SIGINT: 2, SIGKILL: 9, SIGTERM: 15 }[signal] ?? 0));
-    });
+    child.once('close', (code, signal) => resolve(code ?? 128 + constants.signals[signal]));
   });
 }
