@@ -64,7 +64,6 @@ export async function run({
       io.err(`warning: ${text}\n`),
     );
     const format = checkedFormat(globals, listFormats(verb));
-    const command = await verb.load();
     const dial = async (spec: ConnectSpec) => (connect ?? (await connector()).connectTo)(spec, globals, io);
     const open = async (endpoints: readonly string[] | undefined) =>
       dial({
@@ -91,7 +90,8 @@ export async function run({
       },
       dial: (spec) => kept(dial(spec)),
     };
-    await command(call);
+    const view = await verb.run(call);
+    if (view) await call.printer.print(view);
     return Exit.SUCCESS;
   } catch (error) {
     return report(error instanceof FieldError ? badArgs(error.message) : error, io, signal);

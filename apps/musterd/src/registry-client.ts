@@ -35,11 +35,7 @@ export function parseCommand<T>(
 ): T {
   const usage = `${command.name} ${command.usage}`;
   try {
-    const { args, values, help } = parseLine(
-      { ...command, load: async () => async () => {} },
-      REGISTRY_FLAGS,
-      argv,
-    );
+    const { args, values, help } = parseLine({ ...command, run: async () => {} }, REGISTRY_FLAGS, argv);
     const texts = [
       usage,
       command.summary,

@@ -2,7 +2,7 @@ import type { CallOptions, EtcdApi } from '@muster/kv';
 import type { ConnectSpec, EtcdClient } from '../client/connect.ts';
 import type { Flags, FlagValues } from '../flags/flag.ts';
 import type { Format, Globals } from '../flags/globals.ts';
-import type { Printer } from '../print/printer.ts';
+import type { Printer, View } from '../print/printer.ts';
 import type { Io } from '../process/io.ts';
 
 /** What a running command is given. */
@@ -24,9 +24,11 @@ export type Call<F extends Flags = Flags> = {
   dial(spec: ConnectSpec): Promise<EtcdClient>;
 };
 
-export type Run<F extends Flags = Record<never, never>> = (call: Call<F>) => Promise<void>;
+/** The code of a verb. A view that it returns is printed. */
+// biome-ignore lint/suspicious/noConfusingVoidType: a verb that prints by itself returns nothing
+export type Run<F extends Flags = Record<never, never>> = (call: Call<F>) => Promise<View | void>;
 
-/** A verb; `load` brings its code in when it runs. */
+/** A verb. One with much code, or with large dependencies, imports them when it runs. */
 export type Verb<F extends Flags = Flags> = {
   readonly name: string;
   readonly summary: string;
@@ -36,7 +38,7 @@ export type Verb<F extends Flags = Flags> = {
   readonly flags: F;
   /** The supported output formats. The default is all except `table`. */
   readonly formats?: readonly Format[];
-  load(): Promise<Run<F>>;
+  readonly run: Run<F>;
 };
 
 /** Verbs under one name. */

@@ -27,7 +27,7 @@ export const CHECK: Group = {
       usage: '[options]',
       flags: DATASCALE_FLAGS,
       formats: FORMATS,
-      load: async () => (await import('./datascale.ts')).checkDatascale,
+      run: async (call) => (await import('./datascale.ts')).checkDatascale(call),
     }),
     verb({
       name: 'perf',
@@ -35,7 +35,7 @@ export const CHECK: Group = {
       usage: '[options]',
       flags: PERF_FLAGS,
       formats: FORMATS,
-      load: async () => (await import('./perf.ts')).checkPerf,
+      run: async (call) => (await import('./perf.ts')).checkPerf(call),
     }),
   ],
 };

@@ -1,7 +1,8 @@
 import { rawBytes } from '@muster/base';
 import type { EtcdClient } from '../../client/connect.ts';
 import { formatDuration } from '../../flags/duration.ts';
-import type { Call, Run } from '../../parser/command.ts';
+import { bool, int } from '../../flags/flag.ts';
+import { type Call, verb } from '../../parser/command.ts';
 import {
   type EndpointHash,
   type EndpointHealth,
@@ -11,7 +12,6 @@ import {
   statusView,
 } from '../../print/cluster-views.ts';
 import { Exit, errorText, Failure } from '../../process/failure.ts';
-import type { CLUSTER_FLAGS, HASHKV_FLAGS } from './definitions.ts';
 
 /** Returns --endpoints, or with --cluster the client URLs of all members. */
 async function listEndpoints(
@@ -32,24 +32,61 @@ async function listEndpoints(
   });
 }
 
-export const endpointStatus: Run<typeof CLUSTER_FLAGS> = async (call) => {
-  const list: EndpointStatus[] = [];
-  const failed = await eachEndpoint(call, 'get the status of endpoint %s', async (endpoint, client) => {
-    list.push({ endpoint, status: await client.api.status(client.options(call.signal)) });
-  });
-  await call.printer.print(statusView(list));
-  if (failed !== undefined) throw new Failure('', Exit.ERROR);
-};
+const LISTS = ['simple', 'fields', 'json', 'table'] as const;
+export const CLUSTER_FLAGS = { cluster: bool('use all endpoints from the cluster member list') };
 
-export const endpointHashKv: Run<typeof HASHKV_FLAGS> = async (call) => {
-  const list: EndpointHash[] = [];
-  const failed = await eachEndpoint(call, 'get the hash of endpoint %s', async (endpoint, client) => {
-    const request = { revision: call.flags.rev };
-    list.push({ endpoint, hash: await client.api.hashKv(request, client.options(call.signal)) });
-  });
-  await call.printer.print(hashKvView(list));
-  if (failed !== undefined) throw new Failure(failed);
-};
+export const ENDPOINT_VERBS = [
+  verb({
+    name: 'hashkv',
+    summary: 'Prints the KV history hash for each endpoint in --endpoints',
+    flags: { ...CLUSTER_FLAGS, rev: int('maximum revision to hash (default: all revisions)') },
+    formats: LISTS,
+    async run(call) {
+      const list: EndpointHash[] = [];
+      const failed = await eachEndpoint(call, 'get the hash of endpoint %s', async (endpoint, client) => {
+        const request = { revision: call.flags.rev };
+        list.push({ endpoint, hash: await client.api.hashKv(request, client.options(call.signal)) });
+      });
+      await call.printer.print(hashKvView(list));
+      if (failed !== undefined) throw new Failure(failed);
+    },
+  }),
+  verb({
+    name: 'health',
+    summary: 'Checks the healthiness of endpoints specified in `--endpoints` flag',
+    flags: CLUSTER_FLAGS,
+    formats: LISTS,
+    /** Checks all endpoints in parallel. A healthy one answers a linearizable read and has no active alarm. */
+    async run(call) {
+      const endpoints = await listEndpoints(call);
+      const list = await Promise.all(endpoints.map((endpoint) => checkEndpointHealth(endpoint, call)));
+      if (call.printer.format === 'simple') {
+        for (const one of list) call.io.err(healthLine(one));
+      } else {
+        await call.printer.print(healthView(list));
+      }
+      if (list.some((one) => !one.health)) throw new Failure('unhealthy cluster');
+    },
+  }),
+  verb({
+    name: 'status',
+    summary: 'Prints out the status of endpoints specified in `--endpoints` flag',
+    description:
+      'The items in the simple lists are endpoint, ID, version, storage version, db size, in use, percentage not in ' +
+      'use, quota, is leader, is learner, raft term, raft index, raft applied index, errors, downgrade target ' +
+      'version, downgrade enabled.',
+    flags: CLUSTER_FLAGS,
+    formats: LISTS,
+    async run(call) {
+      const list: EndpointStatus[] = [];
+      const failed = await eachEndpoint(call, 'get the status of endpoint %s', async (endpoint, client) => {
+        list.push({ endpoint, status: await client.api.status(client.options(call.signal)) });
+      });
+      await call.printer.print(statusView(list));
+      if (failed !== undefined) throw new Failure('', Exit.ERROR);
+    },
+  }),
+];
 
 /** Runs `act` on each endpoint in order. Prints failures, as `doing` with the endpoint for `%s`, and returns the last one. */
 export async function eachEndpoint(
@@ -69,18 +106,6 @@ export async function eachEndpoint(
   }
   return failed;
 }
-
-/** Checks all endpoints in parallel. A healthy one answers a linearizable read and has no active alarm. */
-export const endpointHealth: Run<typeof CLUSTER_FLAGS> = async (call) => {
-  const endpoints = await listEndpoints(call);
-  const list = await Promise.all(endpoints.map((endpoint) => checkEndpointHealth(endpoint, call)));
-  if (call.printer.format === 'simple') {
-    for (const one of list) call.io.err(healthLine(one));
-  } else {
-    await call.printer.print(healthView(list));
-  }
-  if (list.some((one) => !one.health)) throw new Failure('unhealthy cluster');
-};
 
 function healthLine({ endpoint, health, took, error }: EndpointHealth): string {
   return health

@@ -1,5 +1,7 @@
+import { bool, string, strings } from '../../flags/flag.ts';
+import { FORMATS } from '../../flags/globals.ts';
 import { parseMemberId } from '../../flags/numbers.ts';
-import type { Call, Run } from '../../parser/command.ts';
+import { type Call, verb } from '../../parser/command.ts';
 import {
   type Members,
   memberAddView,
@@ -8,45 +10,74 @@ import {
   padId,
 } from '../../print/cluster-views.ts';
 import { badArgs, Failure, onlyArg } from '../../process/failure.ts';
-import type { MEMBER_ADD_FLAGS, MEMBER_LIST_FLAGS, MEMBER_UPDATE_FLAGS } from './definitions.ts';
 
-export const memberAdd: Run<typeof MEMBER_ADD_FLAGS> = async (call) => {
-  const [name] = call.args;
-  if (name === undefined) throw badArgs('member name not provided');
-  if (call.args.length > 1) throw badArgs('too many arguments');
-  const peerUrls = parsePeerUrls(call.flags['peer-urls']);
-  const request = { peerUrls, ...(call.flags.learner && { isLearner: true }) };
-  await call.printer.print(
-    memberAddView(await call.send((api, options) => api.memberAdd(request, options)), name),
-  );
-};
-
-export const memberList: Run<typeof MEMBER_LIST_FLAGS> = async (call) => {
-  const { consistency } = call.flags;
-  if (consistency !== 'l' && consistency !== 's') {
-    throw badArgs(`unknown consistency flag ${JSON.stringify(consistency)}, expected l or s`);
-  }
-  const request = { linearizable: consistency === 'l' };
-  await call.printer.print(
-    memberListView(await call.send((api, options) => api.memberList(request, options))),
-  );
-};
-
-export const memberRemove: Run = (call) =>
-  change(call, 'removed from', 'MemberRemoveResponse', (id) =>
-    call.send((api, options) => api.memberRemove({ id }, options)),
-  );
-
-export const memberPromote: Run = (call) =>
-  change(call, 'promoted in', 'MemberPromoteResponse', (id) =>
-    call.send((api, options) => api.memberPromote({ id }, options)),
-  );
-
-export const memberUpdate: Run<typeof MEMBER_UPDATE_FLAGS> = (call) =>
-  change(call, 'updated in', 'MemberUpdateResponse', (id) => {
-    const peerUrls = parsePeerUrls(call.flags['peer-urls']);
-    return call.send((api, options) => api.memberUpdate({ id, peerUrls }, options));
-  });
+export const MEMBER_VERBS = [
+  verb({
+    name: 'add',
+    summary: 'Adds a member into the cluster',
+    usage: '<memberName> [options]',
+    flags: {
+      learner: bool('indicates if the new member is raft learner'),
+      'peer-urls': strings('comma separated peer URLs for the new member'),
+    },
+    async run(call) {
+      const [name] = call.args;
+      if (name === undefined) throw badArgs('member name not provided');
+      if (call.args.length > 1) throw badArgs('too many arguments');
+      const peerUrls = parsePeerUrls(call.flags['peer-urls']);
+      const request = { peerUrls, ...(call.flags.learner && { isLearner: true }) };
+      return memberAddView(await call.send((api, options) => api.memberAdd(request, options)), name);
+    },
+  }),
+  verb({
+    name: 'list',
+    summary: 'Lists all members in the cluster',
+    flags: {
+      // Serializable, as in etcdctl 3.4, so that it works while an added but unstarted member breaks the quorum.
+      consistency: string('Linearizable(l) or Serializable(s)', 's', { choices: ['l', 's'] }),
+    },
+    formats: FORMATS,
+    async run(call) {
+      const { consistency } = call.flags;
+      if (consistency !== 'l' && consistency !== 's') {
+        throw badArgs(`unknown consistency flag ${JSON.stringify(consistency)}, expected l or s`);
+      }
+      const request = { linearizable: consistency === 'l' };
+      return memberListView(await call.send((api, options) => api.memberList(request, options)));
+    },
+  }),
+  verb({
+    name: 'promote',
+    summary: 'Promotes a non-voting member in the cluster',
+    usage: '<memberID>',
+    run: (call) =>
+      change(call, 'promoted in', 'MemberPromoteResponse', (id) =>
+        call.send((api, options) => api.memberPromote({ id }, options)),
+      ),
+  }),
+  verb({
+    name: 'remove',
+    summary: 'Removes a member from the cluster',
+    usage: '<memberID>',
+    run: (call) =>
+      change(call, 'removed from', 'MemberRemoveResponse', (id) =>
+        call.send((api, options) => api.memberRemove({ id }, options)),
+      ),
+  }),
+  verb({
+    name: 'update',
+    summary: 'Updates a member in the cluster',
+    usage: '<memberID> [options]',
+    flags: {
+      'peer-urls': strings('comma separated peer URLs for the updated member'),
+    },
+    run: (call) =>
+      change(call, 'updated in', 'MemberUpdateResponse', (id) => {
+        const peerUrls = parsePeerUrls(call.flags['peer-urls']);
+        return call.send((api, options) => api.memberUpdate({ id, peerUrls }, options));
+      }),
+  }),
+];
 
 async function change(
   call: Pick<Call, 'args' | 'printer'>,

@@ -1,40 +1,46 @@
 import { rawBytes } from '@muster/base';
 import { acquire } from '../../client/mutex.ts';
-import type { Run } from '../../parser/command.ts';
+import { int } from '../../flags/flag.ts';
+import { verb } from '../../parser/command.ts';
 import { runProgram } from '../../process/child.ts';
 import { badArgs, Failure } from '../../process/failure.ts';
 import { aborted } from '../../process/pause.ts';
-import type { LOCK_FLAGS } from './definitions.ts';
 
-/** Holds the lock while the program runs, or until the command is stopped; then gives it back. */
-export const lock: Run<typeof LOCK_FLAGS> = async (call) => {
-  const [name, ...program] = call.args;
-  if (name === undefined || name === '') {
-    throw badArgs('lock takes a lock name argument and an optional command to execute');
-  }
-  const client = await call.connect();
-  const wanted = { name: rawBytes(name), value: new Uint8Array(), ttlSeconds: call.flags.ttl };
-  const { session, won } = await acquire(client, wanted, call.signal);
-  try {
-    const { kv, header } = won;
-    if (program.length > 0) {
-      const variables = {
-        ETCD_LOCK_KEY: Buffer.from(kv.key).toString(),
-        ETCD_LOCK_REV: String(header.revision ?? 0),
-        // The SDK's fence. `ETCD_LOCK_REV` is as in etcdctl, and can exceed the fence of the next holder.
-        MUSTER_LOCK_FENCE: String(kv.createRevision),
-      };
-      const permit = { lost: session.released, marker: `ETCD_LOCK_KEY=${variables.ETCD_LOCK_KEY}` };
-      await runProgram(program as [string, ...string[]], variables, permit).catch((error) => {
-        if (!session.lost) throw error;
-      });
-    } else {
-      call.io.out(Buffer.concat([kv.key, Buffer.from('\n')]));
-      await aborted(session.ended);
+export const LOCK = verb({
+  name: 'lock',
+  summary: 'Acquires a named lock',
+  usage: '<lockname> [exec-command arg1 arg2 ...]',
+  flags: { ttl: int('timeout for session', 10) },
+  /** Holds the lock while the program runs, or until the command is stopped; then gives it back. */
+  async run(call) {
+    const [name, ...program] = call.args;
+    if (name === undefined || name === '') {
+      throw badArgs('lock takes a lock name argument and an optional command to execute');
     }
-    if (session.lost) throw new Failure('session expired');
-  } finally {
-    // Revoking the lease deletes the lock's key.
-    await session.close();
-  }
-};
+    const client = await call.connect();
+    const wanted = { name: rawBytes(name), value: new Uint8Array(), ttlSeconds: call.flags.ttl };
+    const { session, won } = await acquire(client, wanted, call.signal);
+    try {
+      const { kv, header } = won;
+      if (program.length > 0) {
+        const variables = {
+          ETCD_LOCK_KEY: Buffer.from(kv.key).toString(),
+          ETCD_LOCK_REV: String(header.revision ?? 0),
+          // The SDK's fence. `ETCD_LOCK_REV` is as in etcdctl, and can exceed the fence of the next holder.
+          MUSTER_LOCK_FENCE: String(kv.createRevision),
+        };
+        const permit = { lost: session.released, marker: `ETCD_LOCK_KEY=${variables.ETCD_LOCK_KEY}` };
+        await runProgram(program as [string, ...string[]], variables, permit).catch((error) => {
+          if (!session.lost) throw error;
+        });
+      } else {
+        call.io.out(Buffer.concat([kv.key, Buffer.from('\n')]));
+        await aborted(session.ended);
+      }
+      if (session.lost) throw new Failure('session expired');
+    } finally {
+      // Revoking the lease deletes the lock's key.
+      await session.close();
+    }
+  },
+});

@@ -11,44 +11,19 @@ import {
   planRestore,
   whyNotJson,
 } from '@muster/contract';
-import type { Call, Run } from '../../parser/command.ts';
+import { string } from '../../flags/flag.ts';
+import { type Call, verb } from '../../parser/command.ts';
 import { listView } from '../../print/printer.ts';
 import { badArgs, Exit, Failure } from '../../process/failure.ts';
-import type { WRITE_CONFIG_FLAGS } from './definitions.ts';
 import { loadConfig, writeConfig } from './versions.ts';
 
 type None = Record<never, never>;
 type WriteCall = Call<typeof WRITE_CONFIG_FLAGS>;
 
+const FORMATS = ['simple', 'json'] as const;
 /** The most names, and the most changed paths, listed on one line. */
 const LISTED_MAX = 20;
 const CHANGES_SHOWN = 3;
-
-export const configSet: Run<typeof WRITE_CONFIG_FLAGS> = async (call) => {
-  const [name, given, ...others] = call.args;
-  if (others.length > 0)
-    throw badArgs(`config set needs a name and JSON in one argument, got ${others.length} more`);
-  const checked = nameIn(name, 'set');
-  const text = given ?? rawText(await buffer(call.io.stdin)).trim();
-  const wrong = whyNotJson(text);
-  if (wrong) throw new Failure(`the value for ${checked} is not JSON: ${wrong}`, Exit.INVALID_INPUT);
-  const written = await writeConfig(call, checked, () => ({ text, by: author(call), note: call.flags.note }));
-  await say(call, checked, written);
-};
-
-export const configRollback: Run<typeof WRITE_CONFIG_FLAGS> = async (call) => {
-  const [name, version] = atMost(call, 2, 'rollback');
-  let passedOver: readonly number[] = [];
-  const written = await writeConfig(call, name, async (config) => {
-    const earlier = version === undefined ? await earlierThan(call, config) : undefined;
-    const to = earlier?.version ?? (await findVersion(call, config, version as string));
-    passedOver = earlier?.passedOver ?? [];
-    const wrong = whyNotJson(to.text);
-    if (wrong) throw new Failure(`version ${to.number} of ${name} is not JSON: ${wrong}`, Exit.INVALID_INPUT);
-    return planRestore(to, author(call), call.flags.note);
-  });
-  await say(call, name, written, passedOver);
-};
 
 async function say(
   call: WriteCall,
@@ -67,30 +42,6 @@ async function say(
   });
 }
 
-export const configGet: Run<None> = async (call) => {
-  const [name, version] = atMost(call, 2, 'get');
-  const config = await loadConfig(call, name);
-  const text = version === undefined ? config.text : (await findVersion(call, config, version)).text;
-  if (text === undefined) throw await missing(call, name);
-  await call.printer.print({
-    simple: () => [text.endsWith('\n') ? text : `${text}\n`],
-    json: () => ({ name, version: Number(version ?? config.versions.at(-1)?.number), text }),
-  });
-};
-
-export const configHistory: Run<None> = async (call) => {
-  const [name] = atMost(call, 1, 'history');
-  const { versions } = await loadConfig(call, name);
-  if (versions.length === 0) throw await missing(call, name);
-  const newestFirst = versions.map((version, i) => ({ version, former: versions[i - 1] })).reverse();
-  const rows = newestFirst.map(({ version, former }) => {
-    const { number, at = 'unknown', by = 'unknown', note = '' } = version;
-    return [String(number), at, by, changesIn(former, version), note];
-  });
-  const json = () => newestFirst.map(({ version: { number, ...said } }) => ({ version: number, ...said }));
-  await call.printer.print(listView(['VERSION', 'WHEN', 'WHO', 'CHANGED', 'NOTE'], rows, json));
-};
-
 function changesIn(former: ConfigVersion | undefined, { text }: ConfigVersion): string {
   if (!former) return '';
   const paths = jsonDifferences(former.text, text).map(({ path }) => path || 'all');
@@ -98,21 +49,119 @@ function changesIn(former: ConfigVersion | undefined, { text }: ConfigVersion): 
   return `${paths.slice(0, CHANGES_SHOWN).join(' ')}${more > 0 ? ` and ${more} more` : ''}`;
 }
 
-export const configDiff: Run<None> = async (call) => {
-  const [name, from, to] = atMost(call, 3, 'diff');
-  const config = await loadConfig(call, name);
-  const before =
-    from === undefined ? await findFormerVersion(call, config) : await findVersion(call, config, from);
-  const after = to === undefined ? config.text : (await findVersion(call, config, to)).text;
-  const found = jsonDifferences(before.text, after);
-  const line = (sign: string, path: string, json: string | undefined) =>
-    json === undefined ? [] : [`${sign} ${printable(path === '' ? json : `${path}: ${json}`)}\n`];
-  await call.printer.print({
-    simple: () =>
-      found.flatMap((one) => [...line('-', one.path, one.before), ...line('+', one.path, one.after)]),
-    json: () => found.map(({ path, before, after }) => ({ path, before, after })),
-  });
+const WRITE_CONFIG_FLAGS = {
+  by: string('Author of the change (default: the name in --user, or else the local user)'),
+  note: string('Reason for the change, shown in the history'),
 };
+
+export const CONFIG_VERBS = [
+  verb({
+    name: 'diff',
+    summary: 'Shows what has changed between two versions (default: the last change)',
+    usage: '<name> [<version> [<version>]]',
+    description: 'If only one version is given, it is compared with the current value.',
+    formats: FORMATS,
+    async run(call) {
+      const [name, from, to] = atMost(call, 3, 'diff');
+      const config = await loadConfig(call, name);
+      const before =
+        from === undefined ? await findFormerVersion(call, config) : await findVersion(call, config, from);
+      const after = to === undefined ? config.text : (await findVersion(call, config, to)).text;
+      const found = jsonDifferences(before.text, after);
+      const line = (sign: string, path: string, json: string | undefined) =>
+        json === undefined ? [] : [`${sign} ${printable(path === '' ? json : `${path}: ${json}`)}\n`];
+      return {
+        simple: () =>
+          found.flatMap((one) => [...line('-', one.path, one.before), ...line('+', one.path, one.after)]),
+        json: () => found.map(({ path, before, after }) => ({ path, before, after })),
+      };
+    },
+  }),
+  verb({
+    name: 'get',
+    summary: 'Prints the current value, or the given version',
+    usage: '<name> [<version>]',
+    formats: FORMATS,
+    async run(call) {
+      const [name, version] = atMost(call, 2, 'get');
+      const config = await loadConfig(call, name);
+      const text = version === undefined ? config.text : (await findVersion(call, config, version)).text;
+      if (text === undefined) throw await missing(call, name);
+      return {
+        simple: () => [text.endsWith('\n') ? text : `${text}\n`],
+        json: () => ({ name, version: Number(version ?? config.versions.at(-1)?.number), text }),
+      };
+    },
+  }),
+  verb({
+    name: 'history',
+    summary: 'Lists the versions that are kept, the newest first',
+    usage: '<name>',
+    formats: [...FORMATS, 'table'],
+    async run(call) {
+      const [name] = atMost(call, 1, 'history');
+      const { versions } = await loadConfig(call, name);
+      if (versions.length === 0) throw await missing(call, name);
+      const newestFirst = versions.map((version, i) => ({ version, former: versions[i - 1] })).reverse();
+      const rows = newestFirst.map(({ version, former }) => {
+        const { number, at = 'unknown', by = 'unknown', note = '' } = version;
+        return [String(number), at, by, changesIn(former, version), note];
+      });
+      const json = () =>
+        newestFirst.map(({ version: { number, ...said } }) => ({ version: number, ...said }));
+      return listView(['VERSION', 'WHEN', 'WHO', 'CHANGED', 'NOTE'], rows, json);
+    },
+  }),
+  verb({
+    name: 'rollback',
+    summary: 'Undoes the last change, or restores the given version',
+    usage: '<name> [<version>] [options]',
+    description:
+      'Each further rollback goes one version further back: after 1, 2 and 3 it gives 2, and then 1. Versions that are not ' +
+      'JSON are skipped. You can name any version that config history lists, including a later one.',
+    flags: WRITE_CONFIG_FLAGS,
+    formats: FORMATS,
+    async run(call) {
+      const [name, version] = atMost(call, 2, 'rollback');
+      let passedOver: readonly number[] = [];
+      const written = await writeConfig(call, name, async (config) => {
+        const earlier = version === undefined ? await earlierThan(call, config) : undefined;
+        const to = earlier?.version ?? (await findVersion(call, config, version as string));
+        passedOver = earlier?.passedOver ?? [];
+        const wrong = whyNotJson(to.text);
+        if (wrong)
+          throw new Failure(`version ${to.number} of ${name} is not JSON: ${wrong}`, Exit.INVALID_INPUT);
+        return planRestore(to, author(call), call.flags.note);
+      });
+      await say(call, name, written, passedOver);
+    },
+  }),
+  verb({
+    name: 'set',
+    summary: 'Writes JSON from an argument or from standard input',
+    usage: '<name> [<json>] [options]',
+    description:
+      'Writes the key config/<name>, which programs follow with muster.config(). They validate it and keep ' +
+      'the last value that matched their schema.',
+    flags: WRITE_CONFIG_FLAGS,
+    formats: FORMATS,
+    async run(call) {
+      const [name, given, ...others] = call.args;
+      if (others.length > 0)
+        throw badArgs(`config set needs a name and JSON in one argument, got ${others.length} more`);
+      const checked = nameIn(name, 'set');
+      const text = given ?? rawText(await buffer(call.io.stdin)).trim();
+      const wrong = whyNotJson(text);
+      if (wrong) throw new Failure(`the value for ${checked} is not JSON: ${wrong}`, Exit.INVALID_INPUT);
+      const written = await writeConfig(call, checked, () => ({
+        text,
+        by: author(call),
+        note: call.flags.note,
+      }));
+      await say(call, checked, written);
+    },
+  }),
+];
 
 /** Returns the version before the last change, or the last version if the key was deleted. */
 async function findFormerVersion(call: Call<None>, { name, text, versions }: Config): Promise<ConfigVersion> {

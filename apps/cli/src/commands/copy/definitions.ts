@@ -54,7 +54,7 @@ export const COPY_COMMANDS: readonly Command[] = [
       'an interrupted import resumes where it stopped.',
     flags: IMPORT_FLAGS,
     formats: FORMATS,
-    load: async () => (await import('./import.ts')).importCluster,
+    run: async (call) => (await import('./import.ts')).importCluster(call),
   }),
   verb({
     name: 'make-mirror',
@@ -62,6 +62,6 @@ export const COPY_COMMANDS: readonly Command[] = [
     usage: '[options] <destination>',
     flags: MIRROR_FLAGS,
     formats: FORMATS,
-    load: async () => (await import('./mirror.ts')).makeMirror,
+    run: async (call) => (await import('./mirror.ts')).makeMirror(call),
   }),
 ];

@@ -63,21 +63,21 @@ export const KV_COMMANDS = [
       "A value that begins with '-' goes after '--': put <key> -- <value>. Without a value, and without " +
       '--ignore-value, it is read from standard input.',
     flags: PUT_FLAGS,
-    load: async () => (await import('./kv.ts')).put,
+    run: async (call) => (await import('./kv.ts')).put(call),
   }),
   verb({
     name: 'get',
     summary: 'Gets the key or a range of keys',
     usage: '[options] <key> [range_end]',
     flags: GET_FLAGS,
-    load: async () => (await import('./kv.ts')).get,
+    run: async (call) => (await import('./kv.ts')).get(call),
   }),
   verb({
     name: 'del',
     summary: 'Removes the specified key or range of keys [key, range_end)',
     usage: '[options] <key> [range_end]',
     flags: DEL_FLAGS,
-    load: async () => (await import('./kv.ts')).del,
+    run: async (call) => (await import('./kv.ts')).del(call),
   }),
   verb({
     name: 'txn',
@@ -88,7 +88,7 @@ export const KV_COMMANDS = [
       'success, and the requests for failure. Comparisons test value, version, create, mod or lease ' +
       'with =, !=, < or >; requests are put, get and del with their flags.',
     flags: TXN_FLAGS,
-    load: async () => (await import('./txn.ts')).txn,
+    run: async (call) => (await import('./txn.ts')).txn(call),
   }),
   verb({
     name: 'watch',
@@ -99,7 +99,7 @@ export const KV_COMMANDS = [
       'ETCD_WATCH_VALUE in its environment. In interactive mode lines such as "watch [options] key" and "progress" ' +
       'are read from standard input.',
     flags: WATCH_FLAGS,
-    load: async () => (await import('./watch.ts')).watch,
+    run: async (call) => (await import('./watch.ts')).watch(call),
   }),
   verb({
     name: 'compaction',
@@ -107,6 +107,6 @@ export const KV_COMMANDS = [
     usage: '[options] <revision>',
     flags: COMPACTION_FLAGS,
     formats: FORMATS,
-    load: async () => (await import('./kv.ts')).compaction,
+    run: async (call) => (await import('./kv.ts')).compaction(call),
   }),
 ];

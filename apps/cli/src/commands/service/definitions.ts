@@ -37,14 +37,14 @@ export const SERVICE: Group = {
         'Nothing is written unless the whole file is valid, and only what differs is written.',
       flags: APPLY_FLAGS,
       formats: FORMATS,
-      load: async () => (await import('./apply.ts')).serviceApply,
+      run: async (call) => (await import('./apply.ts')).serviceApply(call),
     }),
     verb({
       name: 'deregister',
       summary: 'Removes an instance, no matter who registered it',
       usage: '<service> <instance>',
       flags: SERVICE_FLAGS,
-      load: async () => (await import('./register.ts')).serviceDeregister,
+      run: async (call) => (await import('./register.ts')).serviceDeregister(call),
     }),
     verb({
       name: 'drain',
@@ -52,7 +52,7 @@ export const SERVICE: Group = {
       usage: '<service> <instance>',
       flags: DRAIN_FLAGS,
       formats: FORMATS,
-      load: async () => (await import('./register.ts')).serviceDrain,
+      run: async (call) => (await import('./register.ts')).serviceDrain(call),
     }),
     verb({
       name: 'explain',
@@ -63,14 +63,14 @@ export const SERVICE: Group = {
         'fail or are slow for it, and where its last call went. Call explain() on its service view to see that.',
       flags: EXPLAIN_FLAGS,
       formats: FORMATS,
-      load: async () => (await import('./explain.ts')).serviceExplain,
+      run: async (call) => (await import('./explain.ts')).serviceExplain(call),
     }),
     verb({
       name: 'list',
       summary: 'Lists the services and how many instances they have',
       flags: LOOKUP_FLAGS,
       formats: FORMATS,
-      load: async () => (await import('./service.ts')).serviceList,
+      run: async (call) => (await import('./service.ts')).serviceList(call),
     }),
     verb({
       name: 'pick',
@@ -78,7 +78,7 @@ export const SERVICE: Group = {
       usage: '<service>',
       flags: LOOKUP_FLAGS,
       formats: ['simple', 'json'],
-      load: async () => (await import('./service.ts')).servicePick,
+      run: async (call) => (await import('./service.ts')).servicePick(call),
     }),
     verb({
       name: 'register',
@@ -89,7 +89,7 @@ export const SERVICE: Group = {
         'the instance expires after --ttl. With --permanent the command ends at once, and the instance stays.',
       flags: createFieldFlags(REGISTRATION_FIELDS),
       formats: ['simple'],
-      load: async () => (await import('./register.ts')).serviceRegister,
+      run: async (call) => (await import('./register.ts')).serviceRegister(call),
     }),
     verb({
       name: 'show',
@@ -97,7 +97,7 @@ export const SERVICE: Group = {
       usage: '<service>',
       flags: LOOKUP_FLAGS,
       formats: FORMATS,
-      load: async () => (await import('./service.ts')).serviceShow,
+      run: async (call) => (await import('./service.ts')).serviceShow(call),
     }),
     verb({
       name: 'watch',
@@ -105,7 +105,7 @@ export const SERVICE: Group = {
       usage: '<service>',
       flags: LOOKUP_FLAGS,
       formats: ['simple', 'json'],
-      load: async () => (await import('./service.ts')).serviceWatch,
+      run: async (call) => (await import('./service.ts')).serviceWatch(call),
     }),
   ],
 };

@@ -3,47 +3,17 @@ import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { SnapshotChunk } from '@muster/kv';
 import { fileErrorText } from '../../client/connect.ts';
-import type { Run } from '../../parser/command.ts';
+import { bool, int, string } from '../../flags/flag.ts';
+import { FORMATS } from '../../flags/globals.ts';
+import { verb } from '../../parser/command.ts';
 import { humanBytes } from '../../print/go-text.ts';
 import { badArgs, Exit, errorText, Failure, onlyArg } from '../../process/failure.ts';
 import type { Io } from '../../process/io.ts';
 import { bar, progressLine } from '../../process/progress.ts';
-import type { RESTORE_FLAGS } from './definitions.ts';
 
 const HASH_BYTES = 32;
 /** A database's size is a multiple of this, so the remainder is the hash. */
 const PAGE_UNIT = 512;
-
-/** Writes another file first, so that FILE exists only once it is complete, verified and synced. */
-export const snapshotSave: Run = async (call) => {
-  const path = onlyArg(call.args, 'snapshot save expects one argument');
-  const { endpoints } = call.globals;
-  if (endpoints.length !== 1) {
-    throw new Failure(
-      `snapshot must be requested to one selected node, not multiple [${endpoints.join(' ')}]`,
-      Exit.INTERRUPTED,
-    );
-  }
-  const { api } = await call.connect();
-  // Saves to the same FILE may overlap, so each needs a name of its own.
-  const part = `${path}.${randomBytes(4).toString('hex')}.part`;
-  const file = await open(part, 'wx', 0o600).catch((error: unknown) => {
-    throw new Failure(`could not open ${part} (${fileErrorText('open', part, error)})`, Exit.INTERRUPTED);
-  });
-  try {
-    await download(api.snapshot({ signal: call.signal }), file, call.io);
-    await file.sync();
-    await file.close();
-    await rename(part, path);
-    await syncFolder(dirname(path));
-  } catch (error) {
-    await file.close().catch(() => undefined);
-    await rm(part, { force: true });
-    if (error instanceof Failure) throw error;
-    throw new Failure(call.signal.aborted ? 'interrupted' : errorText(error), Exit.INTERRUPTED);
-  }
-  call.io.out(`Snapshot saved at ${path}\n`);
-};
 
 /** Writes the stream and checks it against the hash that ends it. */
 async function download(chunks: AsyncIterable<SnapshotChunk>, file: FileHandle, io: Io): Promise<void> {
@@ -85,21 +55,6 @@ async function syncFolder(path: string): Promise<void> {
   }
 }
 
-export const showSnapshotStatus: Run = async (call) => {
-  const path = onlyArg(call.args, 'snapshot status requires exactly one argument');
-  const { backupStatus } = await import('@muster/disk');
-  const { hash, revision, totalKeys, totalSize } = readStatus(backupStatus, path);
-  const row = [hash.toString(16), String(revision), String(totalKeys), humanBytes(totalSize)];
-  await call.printer.print({
-    simple: () => [`${row.join(', ')}\n`],
-    fields: () => [
-      `"Hash" : ${hash}\n"Revision" : ${revision}\n"Keys" : ${totalKeys}\n"Size" : ${totalSize}\n`,
-    ],
-    json: () => ({ hash, revision, totalKey: totalKeys, totalSize }),
-    table: () => ({ head: ['HASH', 'REVISION', 'TOTAL KEYS', 'TOTAL SIZE'], rows: [row] }),
-  });
-};
-
 function readStatus<T>(read: (path: string) => T, path: string): T {
   try {
     return read(path);
@@ -108,35 +63,124 @@ function readStatus<T>(read: (path: string) => T, path: string): T {
   }
 }
 
-export const snapshotRestore: Run<typeof RESTORE_FLAGS> = async (call) => {
-  const { args, flags } = call;
-  const path = onlyArg(args, 'snapshot restore requires exactly one argument');
-  const dataDir = flags['data-dir'] === '' ? `${flags.name}.etcd` : flags['data-dir'];
-  if (flags['bump-revision'] < 0) throw badArgs('--bump-revision: expected a positive number');
-  if (flags['bump-revision'] > 0 !== flags['mark-compacted']) {
-    throw badArgs('--mark-compacted required if --revision-bump');
-  }
-  const { parseInitialCluster, restoreBackup } = await import('@muster/disk');
-  const progress = progressLine(call.io);
-  try {
-    await restoreBackup({
-      snapshot: path,
-      name: flags.name,
-      initialCluster: parseInitialCluster(flags['initial-cluster']),
-      initialClusterToken: flags['initial-cluster-token'],
-      initialAdvertisePeerUrls: flags['initial-advertise-peer-urls'].split(','),
-      dataDir,
-      walDir: flags['wal-dir'] === '' ? undefined : flags['wal-dir'],
-      skipHashCheck: flags['skip-hash-check'],
-      ...(flags['bump-revision'] > 0 && { bumpRevision: flags['bump-revision'], markCompacted: true }),
-      onProgress: (records) => progress.update(`${records} records restored`),
-    });
-  } catch (error) {
-    throw fileFailure('open', path, error);
-  } finally {
-    progress.done();
-  }
-};
+export const SNAPSHOT_VERBS = [
+  verb({
+    name: 'restore',
+    summary: 'Restores a member snapshot to a Muster data directory',
+    usage: '<filename> [options]',
+    flags: {
+      'bump-revision': int('How much to increase the latest revision after restore'),
+      'data-dir': string('Path to the output data directory', '', { file: true }),
+      'initial-advertise-peer-urls': string(
+        "List of this member's peer URLs to advertise to the rest of the cluster",
+        'http://localhost:2380',
+      ),
+      'initial-cluster': string(
+        'Initial cluster configuration for restore bootstrap',
+        'default=http://localhost:2380',
+      ),
+      'initial-cluster-token': string(
+        'Initial cluster token for the etcd cluster during restore bootstrap',
+        'etcd-cluster',
+      ),
+      'mark-compacted': bool('Mark the latest revision after restore as the point of scheduled compaction'),
+      name: string('Human-readable name for this member', 'default'),
+      'skip-hash-check': bool(
+        'Ignore snapshot integrity hash value (required if copied from data directory)',
+      ),
+      'wal-dir': string('Path to the WAL directory (use --data-dir if none given)', '', {
+        file: true,
+      }),
+    },
+    formats: FORMATS,
+    async run(call) {
+      const { args, flags } = call;
+      const path = onlyArg(args, 'snapshot restore requires exactly one argument');
+      const dataDir = flags['data-dir'] === '' ? `${flags.name}.etcd` : flags['data-dir'];
+      if (flags['bump-revision'] < 0) throw badArgs('--bump-revision: expected a positive number');
+      if (flags['bump-revision'] > 0 !== flags['mark-compacted']) {
+        throw badArgs('--mark-compacted required if --revision-bump');
+      }
+      const { parseInitialCluster, restoreBackup } = await import('@muster/disk');
+      const progress = progressLine(call.io);
+      try {
+        await restoreBackup({
+          snapshot: path,
+          name: flags.name,
+          initialCluster: parseInitialCluster(flags['initial-cluster']),
+          initialClusterToken: flags['initial-cluster-token'],
+          initialAdvertisePeerUrls: flags['initial-advertise-peer-urls'].split(','),
+          dataDir,
+          walDir: flags['wal-dir'] === '' ? undefined : flags['wal-dir'],
+          skipHashCheck: flags['skip-hash-check'],
+          ...(flags['bump-revision'] > 0 && { bumpRevision: flags['bump-revision'], markCompacted: true }),
+          onProgress: (records) => progress.update(`${records} records restored`),
+        });
+      } catch (error) {
+        throw fileFailure('open', path, error);
+      } finally {
+        progress.done();
+      }
+    },
+  }),
+  verb({
+    name: 'save',
+    summary: 'Stores a member backend snapshot to a given file',
+    usage: '<filename>',
+    formats: FORMATS,
+    /** Writes another file first, so that FILE exists only once it is complete, verified and synced. */
+    async run(call) {
+      const path = onlyArg(call.args, 'snapshot save expects one argument');
+      const { endpoints } = call.globals;
+      if (endpoints.length !== 1) {
+        throw new Failure(
+          `snapshot must be requested to one selected node, not multiple [${endpoints.join(' ')}]`,
+          Exit.INTERRUPTED,
+        );
+      }
+      const { api } = await call.connect();
+      // Saves to the same FILE may overlap, so each needs a name of its own.
+      const part = `${path}.${randomBytes(4).toString('hex')}.part`;
+      const file = await open(part, 'wx', 0o600).catch((error: unknown) => {
+        throw new Failure(`could not open ${part} (${fileErrorText('open', part, error)})`, Exit.INTERRUPTED);
+      });
+      try {
+        await download(api.snapshot({ signal: call.signal }), file, call.io);
+        await file.sync();
+        await file.close();
+        await rename(part, path);
+        await syncFolder(dirname(path));
+      } catch (error) {
+        await file.close().catch(() => undefined);
+        await rm(part, { force: true });
+        if (error instanceof Failure) throw error;
+        throw new Failure(call.signal.aborted ? 'interrupted' : errorText(error), Exit.INTERRUPTED);
+      }
+      call.io.out(`Snapshot saved at ${path}\n`);
+    },
+  }),
+  verb({
+    name: 'status',
+    summary: 'Gets backend snapshot status of a given file',
+    usage: '<filename>',
+    description: 'The items in the simple list are hash, revision, total keys, total size.',
+    formats: ['simple', 'fields', 'json', 'table'],
+    async run(call) {
+      const path = onlyArg(call.args, 'snapshot status requires exactly one argument');
+      const { backupStatus } = await import('@muster/disk');
+      const { hash, revision, totalKeys, totalSize } = readStatus(backupStatus, path);
+      const row = [hash.toString(16), String(revision), String(totalKeys), humanBytes(totalSize)];
+      return {
+        simple: () => [`${row.join(', ')}\n`],
+        fields: () => [
+          `"Hash" : ${hash}\n"Revision" : ${revision}\n"Keys" : ${totalKeys}\n"Size" : ${totalSize}\n`,
+        ],
+        json: () => ({ hash, revision, totalKey: totalKeys, totalSize }),
+        table: () => ({ head: ['HASH', 'REVISION', 'TOTAL KEYS', 'TOTAL SIZE'], rows: [row] }),
+      };
+    },
+  }),
+];
 
 /** Words a missing file as etcdctl does, and returns other errors unchanged. */
 function fileFailure(operation: string, path: string, error: unknown): unknown {
