@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import { getErrorMessage } from '../api/errors.ts';
 import { logIn, loginPrompt, session } from '../api/session.ts';
-import { Dialog } from '../ui/dialog.tsx';
+import { Dialog, Field } from '../ui/dialog.tsx';
 import { Notice } from '../ui/states.tsx';
 
 /** It opens above the view, so that an ended session loses nothing that was typed. */
@@ -16,20 +16,15 @@ export function Login() {
   return (
     <Dialog title="Log in to Muster" onSubmit={submit} {...(isOptional && { onClose: close })}>
       <p class="muted">{session.value ? 'Your session has ended.' : 'This registry has users.'}</p>
-      <label class="field">
-        User
-        <input
-          name="name"
-          autocomplete="username"
-          autocapitalize="none"
-          defaultValue={session.value?.name}
-          required
-        />
-      </label>
-      <label class="field">
-        Password
-        <input name="password" type="password" autocomplete="current-password" required />
-      </label>
+      <Field
+        label="User"
+        name="name"
+        autocomplete="username"
+        autocapitalize="none"
+        defaultValue={session.value?.name}
+        required
+      />
+      <Field label="Password" name="password" type="password" autocomplete="current-password" required />
       {error !== undefined && <Notice tone="bad">{getErrorMessage(error)}</Notice>}
       <footer>
         <button type="submit" class="primary">

@@ -1,4 +1,4 @@
-import type { ComponentChildren } from 'preact';
+import type { ComponentChildren, ComponentProps } from 'preact';
 import { useId, useLayoutEffect, useRef } from 'preact/hooks';
 
 type DialogProps = {
@@ -35,5 +35,17 @@ export function Dialog({ title, onSubmit, onClose, children }: DialogProps) {
         {children}
       </form>
     </dialog>
+  );
+}
+
+type FieldProps = ComponentProps<'input'> & { readonly label: string; onText?(text: string): void };
+
+/** An input with its label. `onText` gets what was typed. */
+export function Field({ label, onText, ...input }: FieldProps) {
+  return (
+    <label class="field">
+      {label}
+      <input {...input} onInput={(event) => onText?.(event.currentTarget.value)} />
+    </label>
   );
 }

@@ -13,13 +13,9 @@ export function Notice({ tone, children }: { readonly tone: Tone; readonly child
   );
 }
 
-export function Empty({
-  title,
-  children,
-}: {
-  readonly title: string;
-  readonly children?: ComponentChildren;
-}) {
+type EmptyProps = { readonly title: string; readonly children?: ComponentChildren };
+
+export function Empty({ title, children }: EmptyProps) {
   return (
     <div class="empty">
       <p class="title">{title}</p>
@@ -27,6 +23,12 @@ export function Empty({
     </div>
   );
 }
+
+export const EmptyCard = (props: EmptyProps) => (
+  <div class="card">
+    <Empty {...props} />
+  </div>
+);
 
 type LoadedProps<T> = {
   readonly resource: Resource<T>;

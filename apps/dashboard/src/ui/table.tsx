@@ -2,6 +2,7 @@ import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { number } from './format.ts';
 import { route, setQuery } from './location.ts';
+import { Empty } from './states.tsx';
 
 export type Column<T> = {
   readonly title: string;
@@ -17,11 +18,14 @@ type TableProps<T> = {
   readonly rows: readonly T[];
   readonly getKey: (row: T) => string;
   readonly pageSize?: number;
+  /** It is shown instead of a table without rows. */
+  readonly empty?: string;
 };
 
 /** Shows one page of the rows, so that its cost does not grow with them. */
-export function Table<T>({ label, columns, rows, getKey, pageSize = 25 }: TableProps<T>) {
+export function Table<T>({ label, columns, rows, getKey, pageSize = 25, empty }: TableProps<T>) {
   const [wanted, setPage] = useState(0);
+  if (empty && rows.length === 0) return <Empty title={empty} />;
   const last = Math.max(0, Math.ceil(rows.length / pageSize) - 1);
   const page = Math.min(wanted, last);
   const shown = rows.slice(page * pageSize, (page + 1) * pageSize);

@@ -4,6 +4,7 @@ import { label } from '../../api/raw-names.ts';
 import { session } from '../../api/session.ts';
 import type { Read } from '../../store/reads.ts';
 import { ActionDialog } from '../../ui/action.tsx';
+import { Field } from '../../ui/dialog.tsx';
 import { createDraft } from '../../values/draft.ts';
 import { Editor, requireSucceeded, typedValue, useSeen } from '../../values/editor.tsx';
 import { jsonMistake } from '../../values/json-text.ts';
@@ -32,24 +33,15 @@ function useChange(now: Read<Config>, verb: string) {
     <>
       {conflict}
       <div class="fields">
-        <label class="field">
-          Note
-          <input
-            placeholder="The reason for the change"
-            value={note}
-            onInput={(event) => setNote(event.currentTarget.value)}
-          />
-        </label>
+        <Field label="Note" placeholder="The reason for the change" value={note} onText={setNote} />
         {!session.value && (
-          <label class="field">
-            Author
-            <input
-              placeholder="console"
-              value={author}
-              onInput={(event) => setAuthor(event.currentTarget.value)}
-              onChange={(event) => localStorage.setItem(STORED_AUTHOR, event.currentTarget.value)}
-            />
-          </label>
+          <Field
+            label="Author"
+            placeholder="console"
+            value={author}
+            onText={setAuthor}
+            onChange={(event) => localStorage.setItem(STORED_AUTHOR, event.currentTarget.value)}
+          />
         )}
       </div>
     </>

@@ -15,7 +15,7 @@ import { useKeys } from '../../store/reads.ts';
 import { Badge } from '../../ui/badge.tsx';
 import { Card, Facts, PageTitle } from '../../ui/layout.tsx';
 import { href, route, setQuery } from '../../ui/location.ts';
-import { Empty, Loaded, Notice } from '../../ui/states.tsx';
+import { EmptyCard, Loaded, Notice } from '../../ui/states.tsx';
 import { jsonMistake } from '../../values/json-text.ts';
 import { ValueCard } from '../../values/value.tsx';
 import { type Version, Versions } from '../../values/versions.tsx';
@@ -80,11 +80,9 @@ function Current({ config: { name, text, versions } }: { readonly config: Config
   const mistake = useMemo(() => (text === undefined ? undefined : jsonMistake(text)), [text]);
   if (text === undefined)
     return (
-      <div class="card">
-        <Empty
-          title={versions.length > 0 ? 'This configuration was deleted' : 'This configuration does not exist'}
-        />
-      </div>
+      <EmptyCard
+        title={versions.length > 0 ? 'This configuration was deleted' : 'This configuration does not exist'}
+      />
     );
   return (
     <>

@@ -6,7 +6,7 @@ import { configHref } from '../../store/links.ts';
 import { Pager, pageStart } from '../../store/pager.tsx';
 import { readableRanges, useKeys } from '../../store/reads.ts';
 import { Badge } from '../../ui/badge.tsx';
-import { Dialog } from '../../ui/dialog.tsx';
+import { Dialog, Field } from '../../ui/dialog.tsx';
 import { PageTitle } from '../../ui/layout.tsx';
 import { href, route } from '../../ui/location.ts';
 import { Empty, Loaded, Notice } from '../../ui/states.tsx';
@@ -94,10 +94,7 @@ function NewName({ onClose }: { readonly onClose: () => void }) {
   };
   return (
     <Dialog title="New configuration" onSubmit={submit} onClose={onClose}>
-      <label class="field">
-        Name
-        <input name="name" autocomplete="off" autocapitalize="none" spellcheck={false} required />
-      </label>
+      <Field label="Name" name="name" autocomplete="off" autocapitalize="none" spellcheck={false} required />
       {refusal && <Notice tone="bad">{refusal}</Notice>}
       <footer>
         <button type="submit" class="primary">

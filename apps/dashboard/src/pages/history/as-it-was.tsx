@@ -3,7 +3,7 @@ import type { History, HistoryDiff, Instance, ServiceDiff } from '@muster/contra
 import { count, number } from '../../ui/format.ts';
 import { Card } from '../../ui/layout.tsx';
 import { href, hrefWith, namespace, route } from '../../ui/location.ts';
-import { Empty, Loaded } from '../../ui/states.tsx';
+import { Loaded } from '../../ui/states.tsx';
 import { type Column, Table } from '../../ui/table.tsx';
 import { formatAddress } from '../services/condition.ts';
 import { InstanceBadges } from '../services/parts.tsx';
@@ -36,17 +36,14 @@ const INSTANCE_COLUMNS: readonly Column<Instance>[] = [
 export function ServicesAsTheyWere({ diff: { services, more } }: { readonly diff: HistoryDiff }) {
   return (
     <Card title="Services as they were">
-      {services.length === 0 ? (
-        <Empty title="No service was registered" />
-      ) : (
-        <Table
-          label="Services as they were"
-          columns={SERVICE_COLUMNS}
-          rows={services}
-          getKey={({ name }) => name}
-          pageSize={20}
-        />
-      )}
+      <Table
+        label="Services as they were"
+        columns={SERVICE_COLUMNS}
+        rows={services}
+        getKey={({ name }) => name}
+        pageSize={20}
+        empty="No service was registered"
+      />
       {more && (
         <p class="unlisted muted">
           Only {count(services.length, 'service')} are listed, beginning with those that differ.
@@ -70,17 +67,13 @@ export function InstancesAsTheyWere({ service, history, diff }: Props) {
       <Loaded resource={resource} what="the instances">
         {({ instances, next }) => (
           <>
-            {instances.length > 0 && (
-              <Table
-                label="Instances as they were"
-                columns={INSTANCE_COLUMNS}
-                rows={instances}
-                getKey={({ id }) => id}
-              />
-            )}
-            {instances.length === 0 && (
-              <Empty title={`${service} had no ${before?.instances ? 'further ' : ''}instance`} />
-            )}
+            <Table
+              label="Instances as they were"
+              columns={INSTANCE_COLUMNS}
+              rows={instances}
+              getKey={({ id }) => id}
+              empty={`${service} had no ${before?.instances ? 'further ' : ''}instance`}
+            />
             {(from || next) && (
               <div class="pager">
                 <span class="muted">In the order of their ids</span>

@@ -5,7 +5,7 @@ import { number } from '../../ui/format.ts';
 import { Card, PageTitle } from '../../ui/layout.tsx';
 import { hrefWith, namespace, route, setQuery } from '../../ui/location.ts';
 import { ServiceChoice } from '../../ui/service-choice.tsx';
-import { Empty, Loaded } from '../../ui/states.tsx';
+import { Empty, EmptyCard, Loaded } from '../../ui/states.tsx';
 import { useServices } from '../services/data.ts';
 import { InstancesAsTheyWere, ServicesAsTheyWere } from './as-it-was.tsx';
 import { ChangeTable, CountBadges, sumCounts } from './changes.tsx';
@@ -28,11 +28,9 @@ export function HistoryPage() {
     view = <Elsewhere title="This is not a revision">A revision is a whole number from 1.</Elsewhere>;
   else if (service === undefined && data && !data.etag)
     view = (
-      <div class="card">
-        <Empty title="Choose a service">
-          You may read the history of some services, but not of the whole namespace.
-        </Empty>
-      </div>
+      <EmptyCard title="Choose a service">
+        You may read the history of some services, but not of the whole namespace.
+      </EmptyCard>
     );
   return (
     <>
@@ -93,14 +91,12 @@ function Revision({ selection }: { readonly selection: Selection }) {
 /** Says why a revision cannot be shown. */
 function Elsewhere({ title, children }: { readonly title: string; readonly children: ComponentChildren }) {
   return (
-    <div class="card">
-      <Empty title={title}>
-        <p>{children}</p>
-        <a class="button" href={hrefWith(queryFor(undefined, ''))}>
-          Go to now
-        </a>
-      </Empty>
-    </div>
+    <EmptyCard title={title}>
+      <p>{children}</p>
+      <a class="button" href={hrefWith(queryFor(undefined, ''))}>
+        Go to now
+      </a>
+    </EmptyCard>
   );
 }
 
@@ -121,12 +117,10 @@ function Shown({
   if (history.steps.length === 0)
     return (
       <>
-        <div class="card">
-          <Empty title="No change is retained">
-            Each instance that registers, changes or leaves adds a step here.
-            {history.oldest > 1 && ` Changes up to revision ${number(history.oldest)} were compacted.`}
-          </Empty>
-        </div>
+        <EmptyCard title="No change is retained">
+          Each instance that registers, changes or leaves adds a step here.
+          {history.oldest > 1 && ` Changes up to revision ${number(history.oldest)} were compacted.`}
+        </EmptyCard>
         {diff.services.length > 0 && then}
       </>
     );
@@ -143,9 +137,7 @@ function Shown({
               <ChangeTable key={step.revision} label="What changed" of={step} />
             </Card>
           ) : (
-            <div class="card">
-              <Empty title="This is the oldest retained state" />
-            </div>
+            <EmptyCard title="This is the oldest retained state" />
           )}
           {then}
           {at !== undefined && (

@@ -7,6 +7,7 @@ import { type KeyEntry, label, rawMember, rawParam } from '../../api/raw-names.t
 import { keyHref } from '../../store/links.ts';
 import type { Read } from '../../store/reads.ts';
 import { ActionDialog } from '../../ui/action.tsx';
+import { Field } from '../../ui/dialog.tsx';
 import { createDraft } from '../../values/draft.ts';
 import { Editor, requireSucceeded, typedValue, useSeen } from '../../values/editor.tsx';
 
@@ -105,26 +106,22 @@ export function NewKey({ prefix, onClose }: { readonly prefix: string; readonly 
       onFailed={(error) => setTaken(getErrorCode(error) === 'PRECONDITION_FAILED' ? key : undefined)}
       onClose={onClose}
     >
-      <label class="field">
-        Key
-        <input
-          autocomplete="off"
-          autocapitalize="none"
-          spellcheck={false}
-          value={key}
-          onInput={(event) => setKey(event.currentTarget.value)}
-        />
-      </label>
+      <Field
+        label="Key"
+        autocomplete="off"
+        autocapitalize="none"
+        spellcheck={false}
+        value={key}
+        onText={setKey}
+      />
       <Editor draft={draft} original="" onChange={setDraft} offersHex />
-      <label class="field">
-        Expires after
-        <input
-          placeholder="Never, or a time such as 10m"
-          autocapitalize="none"
-          value={ttl}
-          onInput={(event) => setTtl(event.currentTarget.value.trim())}
-        />
-      </label>
+      <Field
+        label="Expires after"
+        placeholder="Never, or a time such as 10m"
+        autocapitalize="none"
+        value={ttl}
+        onText={(text) => setTtl(text.trim())}
+      />
       {taken === key && (
         <p>
           The key <a href={keyHref(key)}>{label(key)}</a> exists already. Edit it, or choose another name.

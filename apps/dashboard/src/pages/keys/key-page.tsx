@@ -9,7 +9,7 @@ import { TimeLeft } from '../../store/time-left.tsx';
 import { number } from '../../ui/format.ts';
 import { Card, Facts, PageTitle } from '../../ui/layout.tsx';
 import { href } from '../../ui/location.ts';
-import { Empty, Loaded } from '../../ui/states.tsx';
+import { EmptyCard, Loaded } from '../../ui/states.tsx';
 import { ValueCard } from '../../values/value.tsx';
 import { HistoryCard } from './history-card.tsx';
 import { DeleteKey, EditKey } from './key-dialogs.tsx';
@@ -45,13 +45,9 @@ export function KeyPage({ name }: { readonly name: string }) {
               {found ? (
                 <ValueCard name={name} value={found.value} />
               ) : (
-                <div class="card">
-                  <Empty title="This key does not exist">
-                    {maySome('read', name) && (
-                      <a href={prefixHref(name)}>Show the keys that begin with it.</a>
-                    )}
-                  </Empty>
-                </div>
+                <EmptyCard title="This key does not exist">
+                  {maySome('read', name) && <a href={prefixHref(name)}>Show the keys that begin with it.</a>}
+                </EmptyCard>
               )}
               <HistoryCard
                 name={name}

@@ -8,7 +8,7 @@ import { number } from '../../ui/format.ts';
 import { Card, PageTitle } from '../../ui/layout.tsx';
 import { href, namespace, route } from '../../ui/location.ts';
 import { ServiceChoice } from '../../ui/service-choice.tsx';
-import { Empty, Loaded, Notice } from '../../ui/states.tsx';
+import { EmptyCard, Loaded, Notice } from '../../ui/states.tsx';
 import { type Column, Filter, Table } from '../../ui/table.tsx';
 import { useServices } from '../services/data.ts';
 import { Diagram, describeState, type FindSummary } from './diagram.tsx';
@@ -109,17 +109,14 @@ function MapAndTable({
         </figcaption>
       </figure>
       <Card title="Calls" aside={<Filter label="Caller or service" />}>
-        {rows.length === 0 ? (
-          <Empty title="No caller or service has such a name" />
-        ) : (
-          <Table
-            key={search}
-            label="Calls"
-            columns={buildColumns(findSummary)}
-            rows={rows}
-            getKey={({ id }) => id}
-          />
-        )}
+        <Table
+          key={search}
+          label="Calls"
+          columns={buildColumns(findSummary)}
+          rows={rows}
+          getKey={({ id }) => id}
+          empty="No caller or service has such a name"
+        />
       </Card>
     </>
   );
@@ -149,11 +146,9 @@ function Name({ node: { kind, name } }: { readonly node: Node }) {
 
 function NoCalls({ focus }: { readonly focus: string | undefined }) {
   return (
-    <div class="card">
-      <Empty title={focus === undefined ? 'No calls are known' : `No calls to or from ${focus} are known`}>
-        A program appears here while it calls a service through the SDK in Node, or through xDS:
-        <pre>{`await muster.fetch('http://${focus ?? 'orders'}.muster/');`}</pre>
-      </Empty>
-    </div>
+    <EmptyCard title={focus === undefined ? 'No calls are known' : `No calls to or from ${focus} are known`}>
+      A program appears here while it calls a service through the SDK in Node, or through xDS:
+      <pre>{`await muster.fetch('http://${focus ?? 'orders'}.muster/');`}</pre>
+    </EmptyCard>
   );
 }

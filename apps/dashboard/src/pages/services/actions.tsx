@@ -5,6 +5,7 @@ import { signal } from '@preact/signals';
 import { useEffect, useState } from 'preact/hooks';
 import { may } from '../../api/permissions.ts';
 import { ActionDialog } from '../../ui/action.tsx';
+import { Field } from '../../ui/dialog.tsx';
 import { namespace } from '../../ui/location.ts';
 import { Notice } from '../../ui/states.tsx';
 
@@ -97,14 +98,12 @@ function InstanceDialog({
     >
       <p>{CONSEQUENCES[action]}</p>
       {action === 'Weight' && (
-        <label class="field">
-          Weight, or nothing for the instance's own
-          <input
-            inputMode="decimal"
-            value={weight}
-            onInput={(event) => setWeight(event.currentTarget.value)}
-          />
-        </label>
+        <Field
+          label="Weight, or nothing for the instance's own"
+          inputMode="decimal"
+          value={weight}
+          onText={setWeight}
+        />
       )}
       {isLast && action !== 'Resume' && (
         <Notice tone="warn">This is the last instance of {instance.service} that can be called.</Notice>

@@ -4,7 +4,7 @@ import { Badge } from '../../ui/badge.tsx';
 import { number } from '../../ui/format.ts';
 import { Card, Facts, PageTitle } from '../../ui/layout.tsx';
 import { href, namespace } from '../../ui/location.ts';
-import { Empty, Loaded } from '../../ui/states.tsx';
+import { EmptyCard, Loaded } from '../../ui/states.tsx';
 import { ActionButtons, PendingAction } from './actions.tsx';
 import { Callers, DrainProgress } from './callers.tsx';
 import { healthReason } from './condition.ts';
@@ -35,11 +35,9 @@ export function InstancePage({ service, id }: { readonly service: string; readon
               {instance ? (
                 <Details instance={instance} />
               ) : (
-                <div class="card">
-                  <Empty title="This instance is not registered">
-                    It appears here if it registers again.
-                  </Empty>
-                </div>
+                <EmptyCard title="This instance is not registered">
+                  It appears here if it registers again.
+                </EmptyCard>
               )}
             </div>
             <div class="stack">

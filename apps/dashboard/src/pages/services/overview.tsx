@@ -9,7 +9,7 @@ import { json } from '../../api/session.ts';
 import { number } from '../../ui/format.ts';
 import { PageTitle } from '../../ui/layout.tsx';
 import { href, namespace, route, setQuery } from '../../ui/location.ts';
-import { Empty, Loaded } from '../../ui/states.tsx';
+import { Empty, EmptyCard, Loaded } from '../../ui/states.tsx';
 import { type Column, Filter, Table } from '../../ui/table.tsx';
 import { sortedServices, toneOfService } from './condition.ts';
 import { useServices } from './data.ts';
@@ -108,12 +108,10 @@ function NoServices() {
   const ns = namespace.value;
   const url = `${endpoint.value}/v1/services/orders/instances/a${encodeQuery({ ns: ns === 'default' ? undefined : ns })}`;
   return (
-    <div class="card">
-      <Empty title="No service is registered">
-        A service appears here with its first instance. This registers one for a minute:
-        <pre>{`curl -X PUT '${url}' \\\n  -H 'content-type: application/json' \\\n  -d '{"url": "http://10.0.0.7:8080", "ttl": "1m"}'`}</pre>
-      </Empty>
-    </div>
+    <EmptyCard title="No service is registered">
+      A service appears here with its first instance. This registers one for a minute:
+      <pre>{`curl -X PUT '${url}' \\\n  -H 'content-type: application/json' \\\n  -d '{"url": "http://10.0.0.7:8080", "ttl": "1m"}'`}</pre>
+    </EmptyCard>
   );
 }
 
