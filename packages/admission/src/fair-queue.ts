@@ -1,3 +1,4 @@
+import { assert } from '@muster/base';
 import type { ClientId } from './client-id.ts';
 
 /** A flow skips one round for each such span of CPU time that it used. A small write takes about this long. */
@@ -39,8 +40,8 @@ class Fifo<T> implements Queue<T> {
     else this.#items.push(item);
   }
 
-  /** The FIFO must not be empty. */
   shift(): T {
+    assert(this.size > 0, 'an empty flow is still being served');
     const item = this.#items[this.#first] as T;
     this.#items[this.#first++] = undefined;
     if (this.#first > Math.max(this.size, GAP_MIN)) {
@@ -104,6 +105,7 @@ class RoundRobin<T> implements Queue<T> {
       this.size--;
       return item;
     }
+    assert(this.size === 0, 'the queue counts an item that no flow has');
     return undefined;
   }
 

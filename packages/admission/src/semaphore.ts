@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '@muster/base';
+import { assert, type Clock, type Timer } from '@muster/base';
 import type { ClientId } from './client-id.ts';
 import { FairQueue } from './fair-queue.ts';
 
@@ -67,6 +67,7 @@ export class Semaphore {
   }
 
   #take(): Release {
+    assert(this.#held < this.#permits, 'a permit beyond the limit was granted');
     const period = this.#current;
     period.held++;
     return () => {

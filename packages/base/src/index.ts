@@ -18,6 +18,7 @@ export {
 } from './bytes.ts';
 export { type Clock, longTimers, ManualClock, type Timer } from './clock.ts';
 export { binarySearch } from './collections/binary-search.ts';
+export { groupBy } from './collections/group-by.ts';
 export { InFlightMap } from './collections/in-flight-map.ts';
 export { IntegerMap } from './collections/integer-map.ts';
 export { addRecent, setRecent } from './collections/recent.ts';

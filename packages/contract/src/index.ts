@@ -77,7 +77,6 @@ export {
   DEFAULT_NAMESPACE,
   instanceOfKey,
   isNamespace,
-  isServiceKey,
   isServiceName,
   OVERRIDE_SUFFIX,
   serviceOfPrefix,

@@ -32,9 +32,6 @@ export function instanceOfKey(
   return namespace && service && id ? { namespace, service, id } : undefined;
 }
 
-/** Whether the key lies under the `servicesPrefix` of any namespace. */
-export const isServiceKey = (key: string): boolean => /^\/muster\/[^/]+\/services\//.test(key);
-
 /** Parses a `servicesPrefix`, where a whole namespace has the name `*`. Returns `undefined` for any other key. */
 export function serviceOfPrefix(key: string): { readonly ns: string; readonly name: string } | undefined {
   const [, ns, name = '*'] = /^\/muster\/([^/]+)\/services\/(?:([A-Za-z0-9][\w.-]*)\/)?$/.exec(key) ?? [];

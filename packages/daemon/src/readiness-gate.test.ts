@@ -4,8 +4,8 @@ import { connect } from 'node:http2';
 import { it } from 'node:test';
 import { gatewayLimits, Metrics } from '@muster/gateway';
 import { ClientPort } from '@muster/http-server';
-import { StoreApi } from '../../gateway/test/store-api.ts';
 import { createConcurrency } from '../../kv/src/index.ts';
+import { StoreApi } from '../../kv/test/store-api.ts';
 import { createRuntime, openFrontend } from './frontend.ts';
 import { createLogger } from './logger.ts';
 

@@ -11,7 +11,7 @@ import { type Codec, encodeFramed, type GrpcObserver, type Method } from '@muste
 import { ClientPort, ConnectionLimiter } from '@muster/http-server';
 import { NodeClock } from '@muster/http-server/clock';
 import { type ConcurrencyApi, createConcurrency } from '@muster/kv';
-import { StoreApi } from '../../gateway/test/store-api.ts';
+import { StoreApi } from '../../kv/test/store-api.ts';
 import type { GrpcLimits } from '../src/grpc-server/grpc-limits.ts';
 import { GrpcServer, type GrpcServerOptions } from '../src/grpc-server/grpc-server.ts';
 

@@ -8,8 +8,8 @@ import { KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { WebSocket } from 'ws';
 import { RealClock } from '../../../test/support/real-clock.ts';
+import { StoreApi } from '../../kv/test/store-api.ts';
 import { RawStream, startServer } from '../test/gateway-harness.ts';
-import { StoreApi } from '../test/store-api.ts';
 
 /** Each opens a stream, and returns the function that abandons it. */
 const CLIENTS: Record<string, (port: number) => Promise<() => void>> = {

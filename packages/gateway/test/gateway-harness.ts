@@ -7,11 +7,11 @@ import { Prng } from '@muster/base';
 import { createConcurrency, type EtcdApi } from '@muster/kv';
 import { Registry } from '@muster/registry';
 import { RealClock } from '../../../test/support/real-clock.ts';
+import { StoreApi } from '../../kv/test/store-api.ts';
 import { createGateway, type Gateway, type GatewayOptions } from '../src/gateway.ts';
 import { gatewayLimits } from '../src/limits/gateway-limits.ts';
 import { Metrics } from '../src/ops/metrics.ts';
 import { createV1 } from '../src/v1/index.ts';
-import { StoreApi } from './store-api.ts';
 
 const PORTS = { low: 21_630, high: 21_699 };
 let nextPort = PORTS.low + (process.pid % 40);

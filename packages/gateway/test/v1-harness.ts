@@ -10,10 +10,10 @@ import type { EtcdApi, WatchLimits } from '@muster/kv';
 import { Registry, type RegistryOptions } from '@muster/registry';
 import { WebSocket, WebSocketServer } from 'ws';
 import { RealClock } from '../../../test/support/real-clock.ts';
+import { StoreApi } from '../../kv/test/store-api.ts';
 import { type GatewayLimits, gatewayLimits } from '../src/limits/gateway-limits.ts';
 import { createV1, type V1, type V1Deps } from '../src/v1/index.ts';
 import { AnswerCheck } from './answer-check.ts';
-import { StoreApi } from './store-api.ts';
 
 export type TestV1 = {
   readonly v1: V1;

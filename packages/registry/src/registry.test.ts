@@ -3,7 +3,7 @@ import { type TestContext, test } from 'node:test';
 import { deferred, Prng } from '@muster/base';
 import type { ServiceEvent } from '@muster/contract';
 import { RealClock } from '../../../test/support/real-clock.ts';
-import { StoreApi } from '../../gateway/test/store-api.ts';
+import { StoreApi } from '../../kv/test/store-api.ts';
 import { Registry } from './registry.ts';
 
 const ORDERS = { ns: 'default', service: 'orders' };

@@ -11,7 +11,7 @@ import { etcdSocketToken } from '../../../packages/gateway/src/http/credentials.
 import { OriginPolicy } from '../../../packages/gateway/src/http/origin-policy.ts';
 import { gatewayLimits } from '../../../packages/gateway/src/limits/gateway-limits.ts';
 import { ask, startServer, type TestServer } from '../../../packages/gateway/test/gateway-harness.ts';
-import { StoreApi } from '../../../packages/gateway/test/store-api.ts';
+import { StoreApi } from '../../../packages/kv/test/store-api.ts';
 import { RealClock } from '../../support/real-clock.ts';
 import { until } from '../../support/until.ts';
 

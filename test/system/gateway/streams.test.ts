@@ -14,7 +14,7 @@ import {
   startServer,
   type TestServer,
 } from '../../../packages/gateway/test/gateway-harness.ts';
-import { StoreApi } from '../../../packages/gateway/test/store-api.ts';
+import { StoreApi } from '../../../packages/kv/test/store-api.ts';
 import { RealClock } from '../../support/real-clock.ts';
 import { until } from '../../support/until.ts';
 

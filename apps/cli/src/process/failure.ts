@@ -1,5 +1,5 @@
 import { printableLines } from '@muster/base';
-import { ERRORS, type ErrorCode, GrpcCode, KvError } from '@muster/contract';
+import { ERRORS, GrpcCode, KvError } from '@muster/contract';
 
 /** etcdctl's exit codes (docs/internals/etcd-behaviour.md#51-global-behaviour). */
 export const Exit = {
@@ -72,15 +72,4 @@ export function onlyArg(args: readonly string[], otherwise: string): string {
 /** Only Authenticate answers these: the client never got as far as the call. */
 export function isRefusedLogin(error: unknown): boolean {
   return error instanceof KvError && (error.code === 'AUTH_FAILED' || error.code === 'AUTH_NO_PASSWORD_USER');
-}
-
-/** Returns false if the call failed with `code`. */
-export async function unless(code: ErrorCode, call: Promise<unknown>): Promise<boolean> {
-  try {
-    await call;
-    return true;
-  } catch (error) {
-    if (error instanceof KvError && error.code === code) return false;
-    throw error;
-  }
 }

@@ -4,14 +4,10 @@ import { hrefWith, route } from '../ui/location.ts';
 /** The first key of the page, which the URL has as `start`. */
 export const pageStart = (): string | undefined => rawOfParams(route.value.query, 'start');
 
+type PagerProps = { readonly next: string | undefined; readonly more?: string };
+
 /** Pages through keys, whose number is not known. The browser's Back button goes to the previous page. */
-export function Pager({
-  next,
-  more = 'More follow.',
-}: {
-  readonly next: string | undefined;
-  readonly more?: string;
-}) {
+export function Pager({ next, more = 'More follow.' }: PagerProps) {
   const start = pageStart();
   if (start === undefined && next === undefined) return null;
   const first = { start: undefined, startB64: undefined };

@@ -47,13 +47,9 @@ export function Versions({ versions, current, param }: Props) {
   );
 }
 
-function OpenVersion({
-  version,
-  current,
-}: {
-  readonly version: Version;
-  readonly current: string | undefined;
-}) {
+type OpenVersionProps = { readonly version: Version; readonly current: string | undefined };
+
+function OpenVersion({ version, current }: OpenVersionProps) {
   const { value, before, action } = version;
   const choices = [
     before !== undefined && (['change', 'What changed', before, value ?? ''] as const),

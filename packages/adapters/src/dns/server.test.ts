@@ -11,7 +11,7 @@ import { instanceKey, Registry } from '@muster/registry';
 import { type Answer, decode, encode, streamEncode } from 'dns-packet';
 import { StoppedClock } from '../../../../test/support/stopped-clock.ts';
 import { until } from '../../../../test/support/until.ts';
-import { StoreApi } from '../../../gateway/test/store-api.ts';
+import { StoreApi } from '../../../kv/test/store-api.ts';
 import { openDns } from './server.ts';
 
 async function setup(

@@ -1,6 +1,6 @@
 /** DNS and Consul ignore the case of names, and Muster does not. */
+import { groupBy } from '@muster/base';
 import type { KnownService, ServiceCache, ServiceQuery, Snapshot } from '@muster/registry';
-import { groupBy } from './group-by.ts';
 
 /** A service whose name is new and not in lowercase is found after this time at most. */
 export const NAMES_MAX_AGE_MS = 200;

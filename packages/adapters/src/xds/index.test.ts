@@ -9,7 +9,7 @@ import { ConnectionLimiter } from '@muster/http-server';
 import { NodeClock } from '@muster/http-server/clock';
 import { Registry } from '@muster/registry';
 import { exchange, RawCall, unary } from '../../../etcd/test/grpc-harness.ts';
-import { StoreApi } from '../../../gateway/test/store-api.ts';
+import { StoreApi } from '../../../kv/test/store-api.ts';
 import { ADS, REQUEST, RESPONSE, summaryOf } from '../../test/xds-messages.ts';
 import { serveXds } from './index.ts';
 import { ASSIGNMENT } from './resources.ts';

@@ -2,12 +2,11 @@
 
 import { createHash } from 'node:crypto';
 import { create, type DescMessage, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
-import type { Steps } from '@muster/base';
+import { groupBy, type Steps } from '@muster/base';
 import type { Instance } from '@muster/contract';
 import { encodeFramed, type GrpcStatus } from '@muster/etcd';
 import type { Snapshot } from '@muster/registry';
 import { findEndpoint } from '../shared/endpoints.ts';
-import { groupBy } from '../shared/group-by.ts';
 import {
   ClusterLoadAssignmentSchema,
   ClusterSchema,

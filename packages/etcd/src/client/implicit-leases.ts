@@ -4,7 +4,7 @@
  * the key no longer uses it, without touching leases that clients granted.
  */
 import { crc32c, type Prng, utf8 } from '@muster/base';
-import { GrpcCode, idToHex, KvError } from '@muster/contract';
+import { GrpcCode, idToHex, KvError, unless } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import type { StoreContext } from './store-context.ts';
 
@@ -77,14 +77,9 @@ async function keptLease(
   // The response names the lease, so only a caller who may read the key keeps it.
   const former = await readLeaseLocally(context, key, call, false);
   if (former === undefined || !isImplicitLease(former.lease, key)) return undefined;
-  try {
-    const renewed = await context.api.leaseKeepAlive({ id: former.lease }, call);
-    return renewed.ttlSeconds === ttlSeconds ? former.lease : undefined;
-  } catch (error) {
-    // Keys that the caller cannot write are attached to the lease too.
-    if (KvError.from(error).code === 'PERMISSION_DENIED') return undefined;
-    throw error;
-  }
+  // Keys that the caller cannot write may be attached to the lease too.
+  const renewed = await unless('PERMISSION_DENIED', context.api.leaseKeepAlive({ id: former.lease }, call));
+  return renewed?.ttlSeconds === ttlSeconds ? former.lease : undefined;
 }
 
 /**

@@ -8,7 +8,7 @@ import { deferred, ManualClock, utf8 } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { NodeClock } from '@muster/http-server/clock';
 import { type CallOptions, type ConcurrencyApi, createConcurrency, type PutRequest } from '@muster/kv';
-import { StoreApi } from '../../../gateway/test/store-api.ts';
+import { StoreApi } from '../../../kv/test/store-api.ts';
 import { exchange, RawCall, type Rig, startGrpc, unary } from '../../test/grpc-harness.ts';
 import { encodeFramed } from '../protobuf/codec.ts';
 import { putRequest } from '../protobuf/kv-requests.ts';

@@ -10,7 +10,7 @@ import { NodeClock } from '@muster/http-server/clock';
 import type { CallOptions } from '@muster/kv';
 import { HTTP2_PREFACE, http2Fields, http2Frame } from '../../../../test/support/http2-frames.ts';
 import { until } from '../../../../test/support/until.ts';
-import { StoreApi } from '../../../gateway/test/store-api.ts';
+import { StoreApi } from '../../../kv/test/store-api.ts';
 import { RawCall, type Rig, startGrpc, unary } from '../../test/grpc-harness.ts';
 import { encodeFramed } from '../protobuf/codec.ts';
 import { watchRequest, watchResponse } from '../protobuf/watch.ts';

@@ -5,7 +5,7 @@ import { deferred, utf8, utf8Text } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { NodeClock } from '@muster/http-server/clock';
 import type { CallOptions, RangeRequest, SnapshotChunk } from '@muster/kv';
-import { StoreApi } from '../../../gateway/test/store-api.ts';
+import { StoreApi } from '../../../kv/test/store-api.ts';
 import { RawCall, startGrpc } from '../../test/grpc-harness.ts';
 import { encodeFramed } from '../protobuf/codec.ts';
 import type { RangePart } from '../protobuf/kv-responses.ts';

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { utf8, utf8Text } from '@muster/base';
 import { NodeClock } from '@muster/http-server/clock';
 import type { CallOptions, Event, ResponseHeader, WatchRequest, WatchSink } from '@muster/kv';
-import { StoreApi } from '../../../gateway/test/store-api.ts';
+import { StoreApi } from '../../../kv/test/store-api.ts';
 import { RawCall, type Rig, startGrpc } from '../../test/grpc-harness.ts';
 import { type WatchMessage, watchRequest, watchResponse } from '../protobuf/watch.ts';
 import { METHODS } from '../rpc/methods.ts';

@@ -6,8 +6,8 @@ import { KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { WebSocket } from 'ws';
 import { RealClock } from '../../../../test/support/real-clock.ts';
+import { StoreApi } from '../../../kv/test/store-api.ts';
 import { ask, startServer } from '../../test/gateway-harness.ts';
-import { StoreApi } from '../../test/store-api.ts';
 
 test('a login says where it comes from, whichever handler takes it, and believes no header', async () => {
   const sources: (string | undefined)[] = [];

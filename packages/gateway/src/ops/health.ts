@@ -1,6 +1,6 @@
 /** etcd's health endpoints: `/health`, `/livez` and `/readyz`. */
 
-import { GrpcCode, KvError, permitted } from '@muster/contract';
+import { GrpcCode, KvError, permitted, unless } from '@muster/contract';
 import type { CallOptions, EtcdApi, StatusResult } from '@muster/kv';
 import { PROBE_KEY } from '../rate/rate-exempt.ts';
 
@@ -29,13 +29,8 @@ async function read(api: EtcdApi, serializable: boolean, options: ProbeOptions):
   if (!serializable && options.isEnablingAuth?.())
     throw new KvError('UNAVAILABLE', { remote: ENABLING_AUTH });
   if (answer !== undefined || serializable) return;
-  try {
-    // This call needs a quorum but no login.
-    await api.authStatus(options);
-  } catch (thrown) {
-    // etcd before 3.5 lacks the call, but there the denied read has already reached a quorum.
-    if (KvError.from(thrown).code !== 'UNIMPLEMENTED') throw thrown;
-  }
+  // This call needs a quorum but no login. etcd before 3.5 lacks it, but there the denied read has already reached one.
+  await unless('UNIMPLEMENTED', api.authStatus(options));
 }
 
 /** Implements `/health`: checks the alarms, then the leader, then a read. */

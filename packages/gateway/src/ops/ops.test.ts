@@ -6,8 +6,8 @@ import type { GrpcMethod } from '@muster/etcd';
 import type { Alarm, AlarmRequest, RangeRequest, WithHeader } from '@muster/kv';
 import { collectGarbage } from '../../../../test/support/garbage.ts';
 import { RealClock } from '../../../../test/support/real-clock.ts';
+import { StoreApi } from '../../../kv/test/store-api.ts';
 import { startServer, testGateway } from '../../test/gateway-harness.ts';
-import { StoreApi } from '../../test/store-api.ts';
 import { tokenApi } from '../../test/token-api.ts';
 import { Metrics } from './metrics.ts';
 

@@ -3,8 +3,8 @@ import { type IncomingMessage, request } from 'node:http';
 import { afterEach, test } from 'node:test';
 import { MemoryBudget } from '@muster/admission';
 import { RealClock } from '../../../../test/support/real-clock.ts';
+import { StoreApi } from '../../../kv/test/store-api.ts';
 import { ask, startServer, type TestServer } from '../../test/gateway-harness.ts';
-import { StoreApi } from '../../test/store-api.ts';
 
 const VALUE = new Uint8Array(10_000).fill(7);
 const KEYS = 2000;

@@ -4,8 +4,8 @@ import { connect } from 'node:net';
 import { afterEach, test } from 'node:test';
 import type { Timer } from '@muster/base';
 import { RealClock } from '../../../../test/support/real-clock.ts';
+import { StoreApi } from '../../../kv/test/store-api.ts';
 import { ask, RawStream, startServer, type TestServer } from '../../test/gateway-harness.ts';
-import { StoreApi } from '../../test/store-api.ts';
 
 let server: TestServer;
 const streams: RawStream[] = [];

@@ -11,8 +11,8 @@ import { HTTP2_PREFACE, http2Fields, http2Frame } from '../../../../test/support
 import { GrpcServer } from '../../../etcd/src/grpc-server/index.ts';
 import { encodeFramed } from '../../../etcd/src/protobuf/codec.ts';
 import { METHODS } from '../../../etcd/src/rpc/methods.ts';
-import { StoreApi } from '../../../gateway/test/store-api.ts';
 import { createConcurrency } from '../../../kv/src/index.ts';
+import { StoreApi } from '../../../kv/test/store-api.ts';
 import { ClientPort, type HttpHandler } from '../client-port.ts';
 import { ConnectionLimiter } from '../connections/connection-limiter.ts';
 import { NodeClock } from '../process/node-clock.ts';

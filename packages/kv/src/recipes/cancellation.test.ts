@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { deferred, expectMarks, ManualClock, utf8, utf8Text } from '@muster/base';
 import { KvError } from '@muster/contract';
-import { StoreApi } from '../../../gateway/test/store-api.ts';
+import { StoreApi } from '../../test/store-api.ts';
 import type { CallOptions, EtcdApi } from '../api/etcd-api.ts';
 import type { TxnRequest } from '../api/types.ts';
 import { workOf } from '../state-machine/command-work.ts';

@@ -6,7 +6,7 @@ import { KvError } from '@muster/contract';
 import type { Scheduler } from 'fast-check';
 import { fc } from '../../../../test/support/fast-check.ts';
 import { SEED } from '../../../../test/support/stress.ts';
-import { StoreApi } from '../../../gateway/test/store-api.ts';
+import { StoreApi } from '../../test/store-api.ts';
 import type { EtcdApi } from '../api/etcd-api.ts';
 import { createConcurrency } from './concurrency.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { expectMarks, ManualClock, utf8, utf8Text } from '@muster/base';
 import { KvError } from '@muster/contract';
-import { StoreApi } from '../../../gateway/test/store-api.ts';
+import { StoreApi } from '../../test/store-api.ts';
 import type { ConcurrencyApi, LeaderKey } from '../api/etcd-api.ts';
 import type { TxnRequest, TxnResult } from '../api/types.ts';
 import { createConcurrency } from './concurrency.ts';

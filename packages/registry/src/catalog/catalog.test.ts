@@ -6,7 +6,7 @@ import { KvError } from '@muster/contract';
 import type { CallOptions, RangeRequest } from '@muster/kv';
 import { StoppedClock } from '../../../../test/support/stopped-clock.ts';
 import { countParses } from '../../../gateway/test/parses.ts';
-import { StoreApi } from '../../../gateway/test/store-api.ts';
+import { StoreApi } from '../../../kv/test/store-api.ts';
 import { decoded } from '../../test/oracle.ts';
 import { remote } from '../../test/remote.ts';
 import { instanceKey, serviceSpan } from '../store/instances.ts';

@@ -4,7 +4,7 @@ import { setImmediate } from 'node:timers/promises';
 import { ManualClock, Prng, utf8, utf8Text } from '@muster/base';
 import { type InstancePut, isServing, KvError, parseCheck, type StoredCheck } from '@muster/contract';
 import type { EtcdApi } from '@muster/kv';
-import { StoreApi } from '../../../gateway/test/store-api.ts';
+import { StoreApi } from '../../../kv/test/store-api.ts';
 import { Registry } from '../registry.ts';
 import { PROBER_ELECTION } from '../store/check-keys.ts';
 import { decodeInstance, instanceKey } from '../store/instances.ts';

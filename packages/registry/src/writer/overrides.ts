@@ -10,6 +10,7 @@ import {
   ifModRevision,
   KvError,
   type StoredInstance,
+  unless,
   withMembers,
 } from '@muster/contract';
 import type { StoreContext } from '@muster/etcd';
@@ -40,20 +41,17 @@ type StoredOverride = {
 
 export async function readOverride({ context, name, call }: Change): Promise<StoredOverride> {
   const key = overrideKey(name);
-  const read = async (as: CallOptions) => (await context.api.range({ key }, as)).kvs[0];
-  const denied = (error: unknown): 'denied' => {
-    if (KvError.from(error).code !== 'PERMISSION_DENIED') throw error;
-    return 'denied';
-  };
-  const own = await read(call).catch(denied);
+  const read = (as: CallOptions) => unless('PERMISSION_DENIED', context.api.range({ key }, as));
+  const own = await read(call);
   // The override also binds a caller who cannot read it. A remote cluster denies this second read too.
-  const kv = own === 'denied' ? await read({ ...call, internal: true }).catch(denied) : own;
-  if (kv === 'denied') {
+  const found = own ?? (await read({ ...call, internal: true }));
+  if (!found) {
     const detail = `through a stand-alone gateway or musterctl, this call needs the permission to read ${utf8Text(key)}`;
     throw new KvError('PERMISSION_DENIED', { detail });
   }
+  const [kv] = found.kvs;
   await (context.yieldToDecode(kv, call) ?? context.yieldToParse(kv, call));
-  const unchanged = own === 'denied' ? [] : [ifModRevision(key, kv?.modRevision)];
+  const unchanged = own ? [ifModRevision(key, kv?.modRevision)] : [];
   return { override: kv && decodeOverride(kv.value), unchanged };
 }
 

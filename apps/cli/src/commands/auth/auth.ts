@@ -1,7 +1,7 @@
-import { KvError } from '@muster/contract';
+import { unless } from '@muster/contract';
 import { verb } from '../../parser/command.ts';
 import { doneView, headerFields, responseMessage } from '../../print/header.ts';
-import { badArgs, unless } from '../../process/failure.ts';
+import { badArgs } from '../../process/failure.ts';
 
 export const AUTH_VERBS = [
   verb({
@@ -21,11 +21,8 @@ export const AUTH_VERBS = [
       if (call.args.length > 0) throw badArgs('auth enable command does not accept any arguments');
       const { api, options } = await call.connect();
       const enable = () => api.authEnable(options(call.signal));
-      let result: Awaited<ReturnType<typeof enable>>;
-      try {
-        result = await enable();
-      } catch (error) {
-        if (!(error instanceof KvError) || error.code !== 'ROOT_ROLE_MISSING') throw error;
+      let result = await unless('ROOT_ROLE_MISSING', enable());
+      if (!result) {
         await unless('ROLE_EXISTS', api.roleAdd({ name: 'root' }, options(call.signal)));
         await api.userGrantRole({ user: 'root', role: 'root' }, options(call.signal));
         result = await enable();

@@ -9,9 +9,9 @@ import {
   type ConfigVersion,
   configKey,
   ifModRevision,
-  KvError,
   planConfigWrite,
   readConfig,
+  unless,
 } from '@muster/contract';
 import type { KeyValue, RequestOp } from '@muster/kv';
 import type { Call } from '../../parser/command.ts';
@@ -39,14 +39,11 @@ export async function loadConfig(call: Call, name: string): Promise<Config> {
       return [found?.[0], records ?? []];
     },
     async readAt(key, revision) {
-      try {
-        return (await api.range({ key: rawBytes(key), revision }, options(call.signal))).kvs.map(
-          toConfigEntry,
-        )[0];
-      } catch (error) {
-        if (KvError.from(error).code !== 'COMPACTED') throw error;
-        return undefined;
-      }
+      const read = await unless(
+        'COMPACTED',
+        api.range({ key: rawBytes(key), revision }, options(call.signal)),
+      );
+      return read?.kvs.map(toConfigEntry)[0];
     },
   };
   return readConfig(reader, name);

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
+import { unless } from '@muster/contract';
 import type { EtcdClient } from '../../client/connect.ts';
-import { unless } from '../../process/failure.ts';
 
 const PASSWORD_BYTES = 24;
 /** This role needs no explicit permissions. */

@@ -1,4 +1,4 @@
-import { equalBytes, printableLines } from '@muster/base';
+import { equalBytes, groupBy, printableLines } from '@muster/base';
 import type { KeyValue } from '@muster/kv';
 
 /** A key before and after a write. Undefined means that it does not exist. */
@@ -21,11 +21,6 @@ export function keyText(key: Uint8Array): string {
 
 /** Groups keys that are sorted by create revision into the changes that create them. */
 export function creations(kvs: readonly KeyValue[]): Map<number, Change[]> {
-  const groups = new Map<number, Change[]>();
-  for (const kv of kvs) {
-    const group = groups.get(kv.createRevision) ?? [];
-    group.push({ key: kv.key, before: undefined, after: kv });
-    groups.set(kv.createRevision, group);
-  }
-  return groups;
+  const changes = kvs.map((after) => ({ key: after.key, before: undefined, after }));
+  return groupBy(changes, ({ after }) => after.createRevision);
 }

@@ -1,5 +1,5 @@
 import { IntegerMap, idText } from '@muster/base';
-import { KvError } from '@muster/contract';
+import { unless } from '@muster/contract';
 import type { EtcdClient } from '../../client/connect.ts';
 import { errorText } from '../../process/failure.ts';
 import { inParallel } from '../../process/parallel.ts';
@@ -175,13 +175,8 @@ export class ImportedLeases {
 
   /** Returns false if the destination has the lease already. */
   async #grant(id: bigint, ttlSeconds: number): Promise<boolean> {
-    try {
-      await this.#target.api.leaseGrant({ id, ttlSeconds }, this.#target.options(this.#signal));
-      return true;
-    } catch (error) {
-      if (error instanceof KvError && error.code === 'LEASE_EXISTS') return false;
-      throw error;
-    }
+    const granted = this.#target.api.leaseGrant({ id, ttlSeconds }, this.#target.options(this.#signal));
+    return (await unless('LEASE_EXISTS', granted)) !== undefined;
   }
 
   #each(ids: bigint[], work: (id: bigint) => Promise<unknown>): Promise<void> {

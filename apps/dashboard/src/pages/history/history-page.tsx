@@ -100,13 +100,9 @@ function Elsewhere({ title, children }: { readonly title: string; readonly child
   );
 }
 
-function Shown({
-  past: { history, diff },
-  selection: { service, at },
-}: {
-  readonly past: Past;
-  readonly selection: Selection;
-}) {
+type ShownProps = { readonly past: Past; readonly selection: Selection };
+
+function Shown({ past: { history, diff }, selection: { service, at } }: ShownProps) {
   const step = history.steps.findLast(({ revision }) => revision <= history.revision);
   const then =
     service === undefined ? (

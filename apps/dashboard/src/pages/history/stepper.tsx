@@ -73,13 +73,9 @@ export function Stepper({ history, at }: { readonly history: History; readonly a
   );
 }
 
-export function Timeline({
-  history: { steps, epoch },
-  current,
-}: {
-  readonly history: History;
-  readonly current: number | undefined;
-}) {
+type TimelineProps = { readonly history: History; readonly current: number | undefined };
+
+export function Timeline({ history: { steps, epoch }, current }: TimelineProps) {
   return (
     <Card title="Nearby changes">
       <ol class="timeline">

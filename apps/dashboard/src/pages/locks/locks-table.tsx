@@ -107,14 +107,10 @@ export function LocksTable(props: {
   );
 }
 
+type OtherKeysProps = { readonly entries: readonly KeyEntry[]; readonly onRevoke: OnRevoke };
+
 /** Keys whose library is not known, so nothing says which of them holds a lock. */
-export function OtherKeys({
-  entries,
-  onRevoke,
-}: {
-  readonly entries: readonly KeyEntry[];
-  readonly onRevoke: OnRevoke;
-}) {
+export function OtherKeys({ entries, onRevoke }: OtherKeysProps) {
   const columns: Column<{ readonly entry: KeyEntry }>[] = [
     { title: 'Key', cell: ({ entry }) => <a href={keyHref(entry.key)}>{label(entry.key)}</a> },
     ...entryColumns(onRevoke, () => true),

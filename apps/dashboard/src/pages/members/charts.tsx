@@ -10,14 +10,10 @@ const DECIMAL = Array.from({ length: 10 }, (_, power) =>
 const FRACTIONS = [0.1, 0.2, 0.5, ...DECIMAL];
 const BINARY = Array.from({ length: 32 }, (_, power) => 2 ** (power + 10));
 
+type ChartsProps = { readonly samples: readonly Sample[]; readonly rows: readonly Row[] };
+
 /** The charts of the cluster, with a line for each of `rows` where members differ. */
-export function Charts({
-  samples,
-  rows,
-}: {
-  readonly samples: readonly Sample[];
-  readonly rows: readonly Row[];
-}) {
+export function Charts({ samples, rows }: ChartsProps) {
   const times = samples.map(({ at }) => at);
   const started = rows.filter(({ clientUrls }) => clientUrls.length > 0);
   const each = (read: (id: string) => Values): Line[] =>

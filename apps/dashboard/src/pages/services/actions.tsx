@@ -42,14 +42,10 @@ function listActions({ malformed, override }: Instance): readonly Action[] {
   ];
 }
 
+type ActionButtonsProps = { readonly instance: Instance; readonly inRow?: boolean };
+
 /** In a row there is room only for the first. */
-export function ActionButtons({
-  instance,
-  inRow,
-}: {
-  readonly instance: Instance;
-  readonly inRow?: boolean;
-}) {
+export function ActionButtons({ instance, inRow }: ActionButtonsProps) {
   if (!may('write', { prefix: servicesPrefix(namespace.value, instance.service) + instance.id })) return null;
   return (
     <>
@@ -76,15 +72,9 @@ export function PendingAction({ serving }: { readonly serving: number }) {
   return pending.value ? <InstanceDialog {...pending.value} serving={serving} /> : null;
 }
 
-function InstanceDialog({
-  action,
-  instance,
-  serving,
-}: {
-  action: Action;
-  instance: Instance;
-  serving: number;
-}) {
+type InstanceDialogProps = { readonly action: Action; readonly instance: Instance; readonly serving: number };
+
+function InstanceDialog({ action, instance, serving }: InstanceDialogProps) {
   const [weight, setWeight] = useState(String(instance.weight));
   const isLast = serving === 1 && isServing(instance) && (action !== 'Weight' || weight === '0');
   const verb = { Weight: 'Set the weight', Maintenance: 'Begin maintenance' }[action as string] ?? action;

@@ -33,14 +33,10 @@ export function Callers({ service }: { readonly service: string }) {
   );
 }
 
+type DrainProgressProps = { readonly instance: Instance; readonly serving: number };
+
 /** Shows live which callers have seen that the instance is out of service. `serving` counts the instances that are not. */
-export function DrainProgress({
-  instance,
-  serving,
-}: {
-  readonly instance: Instance;
-  readonly serving: number;
-}) {
+export function DrainProgress({ instance, serving }: DrainProgressProps) {
   const resource = useObservers(namespace.value, instance.service, instance.modRevision);
   return (
     <Card title={`Drain of ${instance.id}`}>

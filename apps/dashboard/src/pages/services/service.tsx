@@ -98,13 +98,9 @@ function newestDrains(instances: readonly Instance[]): Instance[] {
   return drained.sort((a, b) => b.modRevision - a.modRevision).slice(0, DRAINS_SHOWN);
 }
 
-function Instances({
-  service,
-  instances,
-}: {
-  readonly service: string;
-  readonly instances: readonly Instance[];
-}) {
+type InstancesProps = { readonly service: string; readonly instances: readonly Instance[] };
+
+function Instances({ service, instances }: InstancesProps) {
   const search = route.value.query.get('q') ?? '';
   const sorted = useMemo(() => sortedInstances(instances), [instances]);
   const rows = useMemo(() => sorted.filter(matcher(search)), [sorted, search]);

@@ -5,6 +5,7 @@ import {
   KvError,
   type OpenApiOperations,
   parseDurationMs,
+  unless,
 } from '@muster/contract';
 import { callWhenDecoded, FREE_BYTES, LONG_REQUEST_BYTES, withAdvice } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
@@ -140,12 +141,8 @@ export class V1Request<Op extends OperationId> {
 
   /** Only the store can check a token, and `status` is its cheapest call that does. */
   async #requireLogin(): Promise<void> {
-    try {
-      await this.#context.api.status(this.#context.leaderlessCall(this.call));
-    } catch (error) {
-      // Some versions of etcd tell their status to root only. The refusal still shows that the login is valid.
-      if (KvError.from(error).code !== 'PERMISSION_DENIED') throw error;
-    }
+    // Some versions of etcd tell their status to root only. The refusal still shows that the login is valid.
+    await unless('PERMISSION_DENIED', this.#context.api.status(this.#context.leaderlessCall(this.call)));
   }
 
   /** Resolves with `undefined` if an optional body is absent. */

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { deferred } from '@muster/base';
 import { ERRORS, type StreamFrame } from '@muster/contract';
 import type { EtcdApi, WatchSink } from '@muster/kv';
-import type { StoreApi } from '../../../test/store-api.ts';
+import type { StoreApi } from '../../../../kv/test/store-api.ts';
 import { serveV1, testV1, Watcher } from '../../../test/v1-harness.ts';
 
 const EPOCH = 'abcdef0123456789';

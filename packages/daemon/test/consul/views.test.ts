@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startConsul } from '../../test/consul-harness.ts';
+import { startConsul } from './harness.ts';
 
 test('an instance has the fields and headers that clients read, on both ways through the port', async (t) => {
   const { get, put } = await startConsul(t);

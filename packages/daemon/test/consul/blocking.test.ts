@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import { KvError } from '@muster/contract';
 import { until } from '../../../../test/support/until.ts';
 import { gatewayLimits } from '../../../gateway/src/index.ts';
-import type { StoreApi } from '../../../gateway/test/store-api.ts';
-import { idsOf, startConsul } from '../../test/consul-harness.ts';
+import type { StoreApi } from '../../../kv/test/store-api.ts';
+import { idsOf, startConsul } from './harness.ts';
 
 const ORDERS = 'health/service/orders';
 

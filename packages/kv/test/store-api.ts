@@ -1,6 +1,7 @@
 /** EtcdApi over the real state machine and watch hub in memory: one member without a log. */
 import { type Clock, runSteps } from '@muster/base';
 import type { KvError } from '@muster/contract';
+import { RefusingAdmin } from '../../gateway/test/refusing-admin.ts';
 import {
   type Alarm,
   type AlarmRequest,
@@ -27,8 +28,7 @@ import {
   type WatchLimits,
   type WatchRequest,
   type WatchSink,
-} from '@muster/kv';
-import { RefusingAdmin } from './refusing-admin.ts';
+} from '../src/index.ts';
 
 type Result<T> = Extract<Extract<ApplyOutcome, { result: unknown }>['result'], { type: T }>;
 

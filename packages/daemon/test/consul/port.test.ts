@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { RealClock } from '../../../../test/support/real-clock.ts';
 import { OriginPolicy, openRatePolicy } from '../../../gateway/src/index.ts';
 import { READER, tokenApi } from '../../../gateway/test/token-api.ts';
-import { startConsul } from '../../test/consul-harness.ts';
+import { startConsul } from './harness.ts';
 
 const ORDERS = 'health/service/orders';
 const CONSUL_TOKEN = '6a1253d2-1785-24fd-91c2-f8e78c745511';

@@ -6,12 +6,12 @@ import { MemoryBudget, Refusals } from '@muster/admission';
 import { Prng, utf8 } from '@muster/base';
 import { ConnectionLimiter } from '@muster/http-server';
 import { type Credentials, instanceKey, Registry } from '@muster/registry';
-import { RealClock } from '../../../test/support/real-clock.ts';
-import { until } from '../../../test/support/until.ts';
-import { createV1, type GatewayOptions, gatewayLimits } from '../../gateway/src/index.ts';
-import { testGateway } from '../../gateway/test/gateway-harness.ts';
-import { StoreApi } from '../../gateway/test/store-api.ts';
-import { openConsul } from '../src/consul/port.ts';
+import { RealClock } from '../../../../test/support/real-clock.ts';
+import { until } from '../../../../test/support/until.ts';
+import { openConsul } from '../../../adapters/src/consul/port.ts';
+import { createV1, type GatewayOptions, gatewayLimits } from '../../../gateway/src/index.ts';
+import { testGateway } from '../../../gateway/test/gateway-harness.ts';
+import { StoreApi } from '../../../kv/test/store-api.ts';
 
 type Options = Partial<Pick<GatewayOptions, 'budget' | 'rate' | 'originPolicy' | 'limits'>> & {
   readonly wrap?: (api: StoreApi) => GatewayOptions['api'];

@@ -3,9 +3,9 @@ import { connect } from 'node:net';
 import { test } from 'node:test';
 import { MemoryBudget } from '@muster/admission';
 import { until } from '../../../../test/support/until.ts';
-import { startConsul } from '../../test/consul-harness.ts';
-import { Bodies } from './bodies.ts';
-import { checks, type View } from './views.ts';
+import { Bodies } from '../../../adapters/src/consul/bodies.ts';
+import { checks, type View } from '../../../adapters/src/consul/views.ts';
+import { startConsul } from './harness.ts';
 
 /** Returns a view that notes each service that it encodes. */
 function noting(encoded: string[], view = checks({})): View {
