@@ -52,6 +52,10 @@ export class MemoryEngine implements Engine {
 
   put(table: Table, key: Uint8Array, value: Uint8Array): void {
     assert(this.#suspended === undefined, 'a write while the open unit is suspended');
+    this.#set(table, key, value);
+  }
+
+  #set(table: Table, key: Uint8Array, value: Uint8Array): void {
     this.#open.push({ table, key, before: this.#table(table).set(key, value) });
     this.#openBytes += key.length + value.length;
   }
@@ -79,7 +83,7 @@ export class MemoryEngine implements Engine {
     this.#suspended = undefined;
     for (const { table, key, after } of suspended) {
       if (after === undefined) this.delete(table, key);
-      else this.put(table, key, after);
+      else this.#set(table, key, after);
     }
   }
 
