@@ -6,7 +6,7 @@ import {
   INSTANCE_FIELDS,
   type InstancePut,
   parseRegistration,
-  parseUrl,
+  parseUrlPort,
   REGISTRATION_FIELDS,
   readVariables,
 } from '@muster/contract';
@@ -36,6 +36,8 @@ const FIELDS = {
 } satisfies Fields;
 /** These hold for whatever else the program registers or calls. The others describe only the instance of `run`. */
 const INHERITED = ['namespace', 'address', 'zone', 'version'];
+/** A parsed URL no longer shows a port that is the default of its scheme. */
+const HAS_PORT = /^[^/]+\/\/[^/?#]*:\d+(?:[/?#]|$)/;
 
 const COMMAND = {
   name: 'musterd run',
@@ -77,10 +79,11 @@ export function parseRunOptions(args: readonly string[]) {
     const { namespace: _, id, listenPort, scheme, linger = 0, ...fields } = values as Values;
     // The check is for the program's own port, which may not be known yet.
     const { ttlSeconds } = parseRegistration({ ...fields, url: 'http://localhost' });
-    const url = parseUrl(fields.url ?? '');
-    const port = listenPort ?? fields.port ?? (Number(url?.port) || undefined);
+    const { url = '' } = fields;
+    const port = listenPort ?? fields.port ?? (HAS_PORT.test(url) ? parseUrlPort(url) : undefined);
     // A URL with another port may be that of a proxy, which ends TLS.
-    const spoken = scheme ?? (url && port === Number(url.port) ? url.protocol.slice(0, -1) : 'http');
+    const spoken =
+      scheme ?? (port && port === parseUrlPort(url) ? new URL(url).protocol.slice(0, -1) : 'http');
     return { name, command, flags, id, fields, ttlSeconds, port, scheme: spoken, lingerMs: linger * 1000 };
   });
 }
