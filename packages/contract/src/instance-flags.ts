@@ -24,8 +24,12 @@ const OVERRULED_BY: Readonly<Record<string, readonly string[]>> = {
 };
 /** Kubernetes and Docker's links set MUSTER_PORT=tcp://10.0.0.1:2379 beside a service that is named muster. */
 const SERVICE_LINK = /^(tcp|udp|sctp):\/\//;
-/** A comma begins the next item of a map only if a name follows. `\,` never does. */
-const SEPARATORS = { list: /(?<!\\),/, map: /(?<!\\),(?=[^,=]+=)/ };
+/** A comma begins the next item of a map only if a name follows, or a check's switch. `\,` never does. */
+const SEPARATORS = {
+  list: /(?<!\\),/,
+  map: /(?<!\\),(?=[^,=]+=)/,
+  check: /(?<!\\),(?=[^,=]+=|(?:tcp|tls|grpc)(?:,|$))/,
+};
 
 /** Returns the variable of a field, which is named after its flag: MUSTER_ZONE, MUSTER_META, and MUSTER_TAGS for a list. */
 export function formatVariable(name: string, { flag = name, type }: Field): string {
@@ -40,7 +44,7 @@ export function parseFieldTexts({ type }: Field, texts: readonly string[]): unkn
   if (type === 'words') return texts.flatMap((text) => text.split(','));
   if (type !== 'map' && type !== 'check') return parseScalar(last);
   const entries = texts
-    .flatMap((text) => splitItems(text, 'map'))
+    .flatMap((text) => splitItems(text, type))
     .map((item): [string, unknown] => {
       const [, name, value] = /^([^=]+)=(.*)$/s.exec(item) ?? [];
       if (name === undefined || value === undefined) return [item, true];
