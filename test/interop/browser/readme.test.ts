@@ -53,7 +53,7 @@ describe('the README', { skip: skipWithout('chromium', 'curl', 'dig', 'jq') }, (
 
   before(async () => {
     plan = await planStart();
-    env = { ...plainEnv(), MUSTER_ENDPOINTS: plan.endpoints.join() };
+    env = { ...plainEnv(), MUSTER_ENDPOINTS: withOwnPorts(find(/^export MUSTER_ENDPOINTS=(.*)$/m)) };
     children.push(spawnStart(plan));
     await runInClone(join(cwd, '../a clone'), find(/^npm run release\n(CLONE=[^`]+)/m));
     for (const [, name, code] of README.matchAll(
