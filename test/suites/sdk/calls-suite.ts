@@ -139,7 +139,7 @@ export function callsSuite(startCluster: StartCluster): void {
     // A name that cannot be one is refused, and nothing else of this client hears of it.
     await assert.rejects(muster.fetch('http://_x.muster/'), {
       code: 'BAD_REQUEST',
-      message: /a service name/,
+      message: /a service's name/,
     });
     await assert.rejects(muster.services.discover('billing', { zone: '' }), { code: 'BAD_REQUEST' });
     assert.equal((await muster.fetch('http://billing.muster/')).status, 200);
