@@ -21,14 +21,18 @@ export function drainsSuite(startCluster: StartCluster): void {
     await cluster?.close();
   });
 
-  const register = (name: string) => muster.services.register({ name, url: 'http://a/', shutdown: false });
+  const register = (name: string, { services } = muster) =>
+    services.register({ name, url: 'http://a/', shutdown: false });
 
   /** Connected to another member than the instance that it calls, but to the same gateway. */
   const caller = (service: string, name: string, member = 1) =>
     startCaller(service, name, cluster.endpoints[cluster.isGateways ? 0 : member] as string);
 
-  test('a drain returns when a caller that stood still for three seconds has seen it', async () => {
-    const registration = await register('orders');
+  test('a drain returns when a caller that stood still for three seconds has seen it', async (t) => {
+    // One retry could move a client with two gateways to the one that does not know the callers.
+    const client = connect({ endpoints: cluster.endpoints.slice(0, 1) });
+    t.after(() => client.close());
+    const registration = await register('orders', client);
     const [slow] = await Promise.all([caller('orders', 'slow'), caller('orders', 'fast', 2)]);
     slow.process.kill('SIGSTOP');
     const startedAt = performance.now();
