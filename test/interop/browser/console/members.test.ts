@@ -150,7 +150,9 @@ describe('the members in the console', NEEDS_CHROMIUM, () => {
     await first?.stop('SIGKILL');
     // This page has yet to load the view's code, which its server can no longer send.
     await elsewhere.getByRole('link', { name: 'Members', exact: true }).click();
-    await elsewhere.waitForURL(`${second?.clientUrl}/ui/#/members`);
+    // It passes over a member that is slow to answer, so either of the others will do.
+    const views = [second, third].map((member) => `${member?.clientUrl}/ui/#/members`);
+    await elsewhere.waitForURL(({ href }) => views.includes(href));
     await elsewhere.close();
     await roles;
     await page.getByText('m1 is down. The cluster has a quorum, but stops if one more fails.').waitFor();
