@@ -94,9 +94,10 @@ test('without its cluster: unhealthy, then healthy again; stopped in order', opt
   await gateway.start();
   try {
     assert.deepEqual(await (await fetch(`${gateway.url}/health`)).json(), { health: 'true', reason: '' });
-    const metrics = await (await fetch(`${gateway.url}/metrics`)).text();
-    assert.match(metrics, /^muster_gateway_cluster_reachable 1$/m);
-    assert.doesNotMatch(metrics, /etcd_server_has_leader/);
+    // The gauge shows the gateway's last poll, and on a busy machine the first one misses the short dial timeout.
+    const scrape = async () => (await fetch(`${gateway.url}/metrics`)).text();
+    while (!/^muster_gateway_cluster_reachable 1$/m.test(await scrape()));
+    assert.doesNotMatch(await scrape(), /etcd_server_has_leader/);
     await member?.stop();
     const health = await fetch(`${gateway.url}/health`);
     assert.equal(health.status, 503);
