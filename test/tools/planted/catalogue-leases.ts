@@ -76,7 +76,7 @@ export const LEASES: readonly Planted[] = [
     edits: [
       {
         file: LESSOR,
-        find: 'if (!lease || !deadline || deadline.revoking || isExpired(deadline, now)) return done(0, undefined);',
+        find: 'if (!lease || !deadline || deadline.revoking || this.#isExpired(deadline, now)) return done(0, undefined);',
         replace: 'if (!lease || !deadline) return done(0, undefined);',
       },
       {

@@ -37,12 +37,19 @@ function harness() {
       tick();
     }
   };
-  return { counters, clock, leases, log, lessor, applyNext, pass, tick };
+  /** Lets time pass in which the leader runs, but does not look for expired leases. */
+  const passUnticked = (ms: number) => {
+    for (let left = ms; left > 0; left -= 100) {
+      clock.advance(100);
+      lessor.remainingSeconds(1n);
+    }
+  };
+  return { counters, clock, leases, log, lessor, applyNext, pass, passUnticked, tick };
 }
 
 describe('lessor', () => {
   test('the leader lists leases by what is left of them, another member by id', () => {
-    const { leases, lessor, clock } = harness();
+    const { leases, lessor, passUnticked } = harness();
     for (const [id, ttl] of [
       [1n, 100],
       [2n, 50],
@@ -53,7 +60,7 @@ describe('lessor', () => {
     assert.deepEqual(lessor.byExpiry(ids), ids);
     lessor.promote();
     assert.deepEqual(lessor.byExpiry(ids), [3n, 2n, 1n]);
-    clock.advance(20_000);
+    passUnticked(20_000);
     lessor.renew(3n, () => {});
     assert.deepEqual(lessor.byExpiry(ids), [2n, 3n, 1n]);
   });
@@ -128,10 +135,10 @@ describe('lessor', () => {
 
   test('a lease whose time is over is not renewed, whether its end is on its way or only due', (t) => {
     expectMarks(t, 'member: renewal-comes-too-late');
-    const { leases, log, lessor, applyNext, clock, tick } = harness();
+    const { leases, log, lessor, applyNext, passUnticked, tick } = harness();
     leases.grant(1n, 5);
     lessor.promote();
-    clock.advance(6000);
+    passUnticked(6000);
     const answers: number[] = [];
     const renew = () => lessor.renew(1n, (ttl) => answers.push(ttl));
     renew();
@@ -189,15 +196,15 @@ describe('lessor', () => {
   });
 
   test('leases without keys are served round-robin by granter, and by the magnitude of their TTL', () => {
-    const { leases, log, lessor, clock, tick } = harness();
+    const { leases, log, lessor, passUnticked, tick } = harness();
     lessor.promote();
     const grant = (id: bigint, ttlSeconds: number, granter: string) =>
       lessor.onGranted(id, leases.grant(id, ttlSeconds).ttlSeconds, granter);
     for (let id = 3n; id < 3000n; id++) grant(id, 8, 'ann');
     grant(1n, 8, 'bob');
-    clock.advance(6000);
+    passUnticked(6000);
     grant(2n, 2, 'ann');
-    clock.advance(2000);
+    passUnticked(2000);
     tick();
     const first = log.slice(0, 3).map(({ command }) => command.type === 'leaseRevoke' && command.id);
     assert.deepEqual(first, [3n, 1n, 2n]);
@@ -238,6 +245,82 @@ describe('lessor', () => {
     applyNext();
     lessor.onRevoked(1n);
     assert.equal(lessor.remainingSeconds(1n), -1);
+  });
+});
+
+describe('the lessor after an outage', () => {
+  /** A new leader with the leases 1 to 200, of 15 s each. */
+  function inherited() {
+    const made = harness();
+    for (let id = 1n; id <= 200n; id++) made.leases.grant(id, 15);
+    made.lessor.promote();
+    const pass = (ms: number) => {
+      for (let left = ms; left > 0; left -= 100) {
+        made.pass(100);
+        while (made.log.length > 0) made.applyNext();
+      }
+    };
+    const renew = (id: bigint) => {
+      let answer: number | undefined;
+      made.lessor.renew(id, (ttl) => (answer = ttl));
+      return answer;
+    };
+    return { ...made, pass, renew };
+  }
+
+  test('waits while holders keep returning late, renews them without a write, and then ends the rest', () => {
+    const { leases, pass, renew } = inherited();
+    for (let id = 1n; id <= 40n; id++) {
+      pass(1000);
+      assert.equal(renew(id), 15);
+    }
+    assert.equal(leases.has(1n), false, 'a holder that returned and froze is not waited for');
+    pass(7400);
+    assert.equal(leases.has(200n), true);
+    pass(400);
+    assert.equal(leases.has(200n), false);
+  });
+
+  test('waits for nobody after a quick failover, even if holders are late from then on', () => {
+    const { leases, pass, renew } = inherited();
+    pass(5000);
+    renew(1n);
+    pass(9000);
+    renew(1n);
+    pass(2100);
+    assert.equal(leases.size, 1);
+  });
+
+  test('lets nobody keep a lease alive for more than ten further TTLs by returning one by one', () => {
+    const { leases, pass, renew } = inherited();
+    for (let id = 1n; id <= 33n; id++) {
+      pass(5000);
+      renew(id);
+    }
+    assert.equal(leases.has(200n), true);
+    pass(1300);
+    assert.equal(leases.has(200n), false);
+  });
+
+  test('does not count its own stall, and gives a full TTL after a long one', () => {
+    const { leases, clock, pass, renew } = inherited();
+    renew(1n);
+    pass(5000);
+    clock.advance(45_000);
+    assert.equal(renew(2n), 15, 'a renewal may come before the first tick');
+    pass(14_900);
+    assert.equal(leases.size, 200);
+    pass(400);
+    assert.equal(leases.size, 0);
+  });
+
+  test('ends leases although it stalls again and again', () => {
+    const { leases, clock, pass } = inherited();
+    for (let i = 0; i < 7; i++) {
+      clock.advance(1500);
+      pass(2000);
+    }
+    assert.equal(leases.size, 0);
   });
 });
 

@@ -2,6 +2,7 @@ import { assert, IntegerMap, mark } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Command, Lease } from '@muster/kv';
 import type { Requesting } from '../requests/requests.ts';
+import { GracePeriod } from './grace-period.ts';
 import { incarnationOf } from './incarnations.ts';
 import { RevokeQueue } from './revoke-queue.ts';
 import { TimerWheel } from './timer-wheel.ts';
@@ -9,6 +10,8 @@ import { TimerWheel } from './timer-wheel.ts';
 type Deadline = {
   readonly id: bigint;
   readonly granter: string;
+  readonly ttlMs: number;
+  heardMs: number;
   expiresMs: number;
   /** The lease does not expire before this time either, because a renewal arrived and has not succeeded yet. */
   heldUntilMs: number;
@@ -38,8 +41,6 @@ const STARTED_AT_ONCE = 2048;
 const UNCHECKED_SHARE = 0.01;
 
 const slotOf = (atMs: number): number => Math.floor(atMs / SLOT_MS);
-const isExpired = ({ expiresMs, heldUntilMs }: Deadline, nowMs: number): boolean =>
-  Math.max(expiresMs, heldUntilMs) <= nowMs;
 
 /** Lists of up to this many leases are sorted, which takes 1 to 2 ms. */
 const SORTED_MAX = 10_000;
@@ -48,7 +49,7 @@ const SORTED_MAX = 10_000;
  * Keeps the deadlines of leases, on the leader only. The replicated state has no clock, so an expiry enters the log as
  * a revoke. As in etcd, a new leader gives every lease its checkpointed or full TTL plus one election timeout, so that
  * a leader change ends no lease early. All proposals use `proposeAsLeader`, because a deposed leader does not know of
- * renewals at its successor.
+ * renewals at its successor. Time in which the leader did not run does not count, since it could not hear any holder.
  */
 export class Lessor {
   readonly #member: Requesting;
@@ -66,6 +67,10 @@ export class Lessor {
   #checkpointing = false;
   /** The last index of the log at some moment, until it is committed. */
   #awaited = { index: 0, sinceMs: 0 };
+  #grace = new GracePeriod();
+  /** When the clock was last read, which every tick does, and for how long the leader has stalled in all. */
+  #ranMs = 0;
+  #stalledMs = 0;
 
   constructor(member: Requesting) {
     this.#member = member;
@@ -80,6 +85,7 @@ export class Lessor {
   promote(): void {
     this.#primary = true;
     this.#clear();
+    this.#grace.begin(this.#nowMs());
     this.#inherited = this.#member.machine.leases.all()[Symbol.iterator]();
     this.#inheritSome(STARTED_AT_ONCE);
   }
@@ -105,7 +111,9 @@ export class Lessor {
     if (!lease) return known;
     if (lease.remainingTtlSeconds > 0) mark('member: new-leader-goes-by-a-checkpoint');
     const seconds = lease.remainingTtlSeconds > 0 ? lease.remainingTtlSeconds : lease.ttlSeconds;
-    return this.#start(id, seconds * 1000 + this.#member.options.electionMs, '');
+    const deadline = this.#start(id, lease.ttlSeconds, '', seconds * 1000 + this.#member.options.electionMs);
+    deadline.heardMs = Number.NEGATIVE_INFINITY;
+    return deadline;
   }
 
   demote(): void {
@@ -115,7 +123,7 @@ export class Lessor {
 
   /** Keeps the deadlines in step with what was applied. */
   onGranted(id: bigint, ttlSeconds: number, granter = ''): void {
-    if (this.#primary) this.#start(id, ttlSeconds * 1000, granter);
+    if (this.#primary) this.#start(id, ttlSeconds, granter);
   }
 
   onRevoked(id: bigint): void {
@@ -130,8 +138,8 @@ export class Lessor {
   holdForRenewal(id: bigint): void {
     const lease = this.#member.machine.leases.get(id);
     const deadline = this.#deadlineOf(id);
-    const now = this.#member.clock.nowMs();
-    if (!lease || !deadline || isExpired(deadline, now)) return;
+    const now = this.#nowMs();
+    if (!lease || !deadline || this.#isExpired(deadline, now)) return;
     deadline.heldUntilMs = now + this.#member.timeoutMs() + lease.ttlSeconds * 1000;
   }
 
@@ -143,9 +151,10 @@ export class Lessor {
     assert(this.#primary, 'only the leader renews leases');
     const lease = this.#member.machine.leases.get(id);
     const deadline = this.#deadlineOf(id);
-    const now = this.#member.clock.nowMs();
-    if (deadline && (deadline.revoking || isExpired(deadline, now))) mark('member: renewal-comes-too-late');
-    if (!lease || !deadline || deadline.revoking || isExpired(deadline, now)) return done(0, undefined);
+    const now = this.#nowMs();
+    if (deadline && (deadline.revoking || this.#isExpired(deadline, now)))
+      mark('member: renewal-comes-too-late');
+    if (!lease || !deadline || deadline.revoking || this.#isExpired(deadline, now)) return done(0, undefined);
     const finish = () => {
       const current = this.#deadlines.get(id);
       if (!this.#primary) {
@@ -156,7 +165,8 @@ export class Lessor {
       if (!current || current.revoking) return done(0, undefined);
       // The lease was revoked meanwhile. Its TTL must not be given to a new one with the same id.
       if (this.#member.machine.leases.get(id)?.incarnation !== lease.incarnation) return done(0, undefined);
-      this.#start(id, lease.ttlSeconds * 1000, current.granter);
+      this.#grace.noteRenewal(current, this.#nowMs());
+      this.#start(id, lease.ttlSeconds, current.granter);
       this.#member.counters.leasesRenewed++;
       done(lease.ttlSeconds, undefined);
     };
@@ -176,7 +186,7 @@ export class Lessor {
   remainingSeconds(id: bigint): number {
     const deadline = this.#deadlineOf(id);
     if (!deadline) return -1;
-    return Math.max(0, Math.floor((deadline.expiresMs - this.#member.clock.nowMs()) / 1000));
+    return Math.max(0, Math.floor((deadline.expiresMs - this.#nowMs()) / 1000));
   }
 
   /** Sorts leases by expiry, soonest first. A follower, or a leader with a very long list, leaves the order as it is. */
@@ -191,12 +201,14 @@ export class Lessor {
     const over: bigint[] = [];
     this.#inheritSome(Number.POSITIVE_INFINITY);
     this.#slots.clear();
+    const now = this.#nowMs();
+    this.#grace = new GracePeriod();
     for (const [id, deadline] of this.#deadlines) {
       deadline.expiresMs -= ms;
       deadline.heldUntilMs -= ms;
       deadline.checkpointDueMs -= ms;
       this.#file(deadline);
-      if (isExpired(deadline, this.#member.clock.nowMs())) over.push(id);
+      if (this.#isExpired(deadline, now)) over.push(id);
     }
     return over;
   }
@@ -205,7 +217,7 @@ export class Lessor {
   tick(): void {
     if (!this.#primary) return;
     this.#expiries.retry();
-    const now = this.#member.clock.nowMs();
+    const now = this.#nowMs();
     const due = this.#look(now);
     if (due.length > 0) this.#checkpoint(due, now);
   }
@@ -213,6 +225,23 @@ export class Lessor {
   /** Proposes the revokes of expired leases, as far as there is room. The main loop calls it in every iteration. */
   revokeExpired(): void {
     if (this.#primary) this.#expiries.release();
+  }
+
+  /** Returns the time by which leases expire. Of a gap between two readings, only half an election timeout counts. */
+  #nowMs(): number {
+    const { clock, options } = this.#member;
+    const realMs = clock.nowMs();
+    const stalledMs = realMs - this.#ranMs - options.electionMs / 2;
+    this.#ranMs = realMs;
+    if (stalledMs > 0) {
+      this.#stalledMs += stalledMs;
+      this.#grace.begin(realMs - this.#stalledMs, stalledMs);
+    }
+    return realMs - this.#stalledMs;
+  }
+
+  #isExpired(deadline: Deadline, now: number): boolean {
+    return Math.max(deadline.expiresMs, deadline.heldUntilMs, this.#grace.getHeldUntilMs(deadline)) <= now;
   }
 
   /** Moves expired leases to `#expiries`, and returns those that need a checkpoint now. */
@@ -224,8 +253,10 @@ export class Lessor {
     const last = slotOf(now);
     for (; this.#slot <= last; this.#slot++) {
       for (const deadline of this.#slots.take(this.#slot)) {
-        if (isExpired(deadline, now)) this.#expiries.add(deadline);
+        if (this.#isExpired(deadline, now)) this.#expiries.add(deadline);
         else if (deadline.expiresMs <= now || deadline.checkpointDueMs > now) early.push(deadline);
+        // A checkpoint would turn the renewal of each returning holder into a write.
+        else if (this.#grace.getHeldUntilMs(deadline) > now) early.push(deadline);
         else if (deadline.renewing === 0 && due.length < most) due.push(deadline);
         else {
           this.#postponedToMs = Math.max(this.#postponedToMs + POSTPONED_SPACING_MS, now + POSTPONED_MS);
@@ -252,10 +283,7 @@ export class Lessor {
 
   #expire(deadline: Deadline, done: (again: boolean) => void): void {
     const { id } = deadline;
-    assert(
-      deadline.expiresMs <= this.#member.clock.nowMs(),
-      () => `lease ${id} is revoked before its deadline`,
-    );
+    assert(deadline.expiresMs <= this.#nowMs(), () => `lease ${id} is revoked before its deadline`);
     this.#member.counters.leasesExpired++;
     deadline.revoking = true;
     const revoke: Command = { type: 'leaseRevoke', id, ...incarnationOf(this.#member, id) };
@@ -287,11 +315,13 @@ export class Lessor {
   }
 
   /** Sets a lease to expire `forMs` from now. */
-  #start(id: bigint, forMs: number, granter: string): Deadline {
-    const now = this.#member.clock.nowMs();
+  #start(id: bigint, ttlSeconds: number, granter: string, forMs = ttlSeconds * 1000): Deadline {
+    const now = this.#nowMs();
     const deadline: Deadline = {
       id,
       granter,
+      ttlMs: ttlSeconds * 1000,
+      heardMs: now,
       expiresMs: now + forMs,
       heldUntilMs: now,
       checkpointDueMs: now + this.#uncheckedMs(forMs),
@@ -313,8 +343,9 @@ export class Lessor {
   }
 
   #file(deadline: Deadline): void {
-    const slot = Math.max(this.#slot, slotOf(Math.min(deadline.expiresMs, deadline.checkpointDueMs)));
-    this.#slots.add(slot, deadline);
+    const dueMs = Math.min(deadline.expiresMs, deadline.checkpointDueMs);
+    const slot = slotOf(Math.max(dueMs, this.#grace.getHeldUntilMs(deadline)));
+    this.#slots.add(Math.max(this.#slot, slot), deadline);
   }
 
   #unfile(id: bigint): void {
@@ -328,7 +359,8 @@ export class Lessor {
     this.#deadlines.clear();
     this.#slots.clear();
     this.#expiries = this.#noExpiries();
-    this.#slot = slotOf(this.#member.clock.nowMs());
+    this.#slot = slotOf(this.#nowMs());
+    this.#grace = new GracePeriod();
   }
 
   #noExpiries(): RevokeQueue<Deadline> {
