@@ -26,7 +26,11 @@ test('every stage runs on Muster and gives every figure', { skip: !wrk || !h2loa
   for (const row of ROWS) {
     const value = results?.get(row.id)?.value ?? Number.NaN;
     // The system counts CPU time in hundredths of a second: so little load may not take one.
-    assert.ok(row.id.endsWith('.cpu') ? value >= 0 : value > 0, `${row.id} has no figure: ${value}`);
+    // A recovery need not write anything.
+    assert.ok(
+      /\.(cpu|revisions)$/.test(row.id) ? value >= 0 : value > 0,
+      `${row.id} has no figure: ${value}`,
+    );
   }
   const text = table(ROWS, results, undefined);
   for (const row of ROWS) assert.ok(text.includes(row.title));

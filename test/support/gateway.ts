@@ -4,6 +4,8 @@ import { GATEWAY } from './programs.ts';
 
 type GatewayProcess = {
   readonly url: string;
+  /** The id of the running process. */
+  readonly pid: number | undefined;
   /** Returns the process's output. */
   log(): string;
   start(): Promise<void>;
@@ -23,6 +25,9 @@ export function makeGateway(
   let child: Child | undefined;
   return {
     url,
+    get pid() {
+      return child?.process.pid;
+    },
     log: () => child?.output ?? '',
     start: async () => {
       child = new Child(program.path, args, { env: program.env });

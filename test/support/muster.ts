@@ -38,6 +38,8 @@ export async function startMuster(
   size: number,
   options: {
     readonly flags?: readonly string[];
+    /** With `https`, the flags must name a certificate. */
+    readonly clientScheme?: 'http' | 'https';
     /** Returns more flags for the member with this index. */
     readonly listFlags?: (index: number) => readonly string[];
     readonly env?: Readonly<Record<string, string>>;
@@ -53,7 +55,7 @@ export async function startMuster(
   const members = names.map((name, i) =>
     makeMember({
       name,
-      clientUrl: `http://127.0.0.1:${ports[i]}`,
+      clientUrl: `${options.clientScheme ?? 'http'}://127.0.0.1:${ports[i]}`,
       peerUrl: peerUrl(i),
       dataDir: join(dir, name),
       initialCluster,

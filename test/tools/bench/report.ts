@@ -10,7 +10,7 @@ function amount(value: number, unit: Row['unit']): string {
   if (unit === 's') return `${value.toFixed(2)} s`;
   if (unit === 'MB') return `${value.toFixed(0)} MB`;
   if (unit === 'ms') return `${value.toFixed(value < 10 ? 2 : 0)} ms`;
-  return value.toFixed(1);
+  return value.toFixed(unit === '' ? 0 : 1);
 }
 
 function targetText(row: Row): string {
@@ -90,7 +90,7 @@ export function page(
   const work = {
     registry: `Each figure is the median of ${size.registry.rounds} runs. Requests go to one member with ${size.registry.services} services of 100 instances, ${size.connections} at a time, and etcd
   does the same work through its JSON API. The fleet is ${size.fleet.clients} clients on three members, each of which registers once and follows
-  five services, with Muster's SDK or with the npm package \`etcd3\`.`,
+  five services, with Muster's SDK or with the npm package \`etcd3\`. Before a restart, all members are dead for ${size.fleet.outageSeconds} s.`,
     store: `Values of 256 bytes; ${size.connections} requests in flight from \`wrk\` over ${size.keys} keys, ${size.seconds} s after a
   warm-up; ${size.watches} watches of one key; ${size.manyKeys} keys for memory and restart; load on three nodes goes to the leader.`,
   };

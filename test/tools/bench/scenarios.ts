@@ -7,7 +7,7 @@ import { grpcLoad } from './h2load.ts';
 import { hugeStore } from './huge-store.ts';
 import { leaderGaps } from './leader-gap.ts';
 import { median } from './median.ts';
-import { FLEET_ROWS, fleet } from './registry/fleet.ts';
+import { FLEET_ROWS, measureFleet, measureLargeFleet } from './registry/fleet.ts';
 import { LARGE_ROWS, largeRegistry, REQUEST_ROWS, requests } from './registry/requests.ts';
 import { SUBSCRIBER_ROWS, subscribers } from './registry/subscribers.ts';
 import { type Cluster, leaderOf, type Node, post, residentBytes, restartSeconds } from './servers.ts';
@@ -34,8 +34,10 @@ export type Size = {
   readonly registry: Readonly<
     Record<'services' | 'manyServices' | 'seconds' | 'warmUpSeconds' | 'rounds', number>
   >;
-  /** `clients` is a multiple of 20, the instances of one service. */
-  readonly fleet: { readonly clients: number; readonly idleSeconds: number };
+  /** The numbers of clients are multiples of 20, the instances of one service. */
+  readonly fleet: Readonly<
+    Record<'clients' | 'manyClients' | 'ttlSeconds' | 'idleSeconds' | 'outageSeconds', number>
+  >;
   readonly subscribers: { readonly count: number; readonly changes: number };
 };
 
@@ -52,7 +54,7 @@ export const FULL: Size = {
   pageKeys: 10_000,
   leaderKills: 10,
   registry: { services: 200, manyServices: 2500, seconds: 4, warmUpSeconds: 2, rounds: 3 },
-  fleet: { clients: 2000, idleSeconds: 20 },
+  fleet: { clients: 2000, manyClients: 5000, ttlSeconds: 15, idleSeconds: 20, outageSeconds: 5 },
   subscribers: { count: 5000, changes: 10 },
 };
 
@@ -69,7 +71,7 @@ export const QUICK: Size = {
   pageKeys: 300,
   leaderKills: 1,
   registry: { services: 2, manyServices: 5, seconds: 1, warmUpSeconds: 0, rounds: 1 },
-  fleet: { clients: 100, idleSeconds: 2 },
+  fleet: { clients: 100, manyClients: 120, ttlSeconds: 6, idleSeconds: 3, outageSeconds: 1 },
   subscribers: { count: 20, changes: 1 },
 };
 
@@ -83,7 +85,7 @@ const COUNT_TIMEOUT_MS = 60_000;
 export type Row = {
   readonly id: string;
   readonly title: string;
-  readonly unit: '/s' | 'ms' | 'MB' | 's' | 'CPU-s per million';
+  readonly unit: '/s' | 'ms' | 'MB' | 's' | 'CPU-s per million' | '';
   /** Muster's figure must be `least` times etcd's at least, or `most` times at most, or below `limit` of the unit. */
   readonly target:
     | { readonly least: number }
@@ -162,7 +164,8 @@ type Stage = {
 export const STAGES: readonly Stage[] = [
   { name: 'requests', part: 'registry', nodes: 1, run: requests },
   { name: 'large registry', part: 'registry', nodes: 1, run: largeRegistry },
-  { name: 'fleet', part: 'registry', nodes: 3, run: fleet },
+  { name: 'fleet', part: 'registry', nodes: 3, run: measureFleet },
+  { name: 'large fleet', part: 'registry', nodes: 3, run: measureLargeFleet },
   { name: 'subscribers', part: 'registry', nodes: 1, run: subscribers },
   { name: 'put and range', part: 'store', nodes: 1, run: putAndRange },
   { name: 'gRPC', part: 'store', nodes: 1, run: grpc },

@@ -1,63 +1,96 @@
-/** The clients of `fleet.ts`. */
+/** The clients of `fleet-clients.ts`. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from '@muster/sdk';
 import { Etcd3 } from 'etcd3';
+import { WebSocket } from '../../../../packages/sdk/src/node/transport/undici.ts';
 import { answerParent } from './clients.ts';
-import type { FleetSettings } from './fleet.ts';
+import { type FleetCounts, type FleetSettings, INSTANCES_OF_SERVICE, QUIET } from './fleet-clients.ts';
 
-const INSTANCES_OF_SERVICE = 20;
 const STARTING_AT_ONCE = 100;
-const TTL_SECONDS = 15;
-const QUIET = { debug() {}, info() {}, warn() {}, error() {} };
+/** The ids of the instances whose process will be killed begin with this. */
+const DOOMED = 'doomed-';
 
-type View = { readonly instances: readonly unknown[] };
+type View = { readonly instances: readonly object[]; readonly stale?: unknown };
 
-const { endpoints, clients, hasV1 }: FleetSettings = JSON.parse(process.argv[2] as string);
-const serviceOf = (i: number) => `s${i % (clients / INSTANCES_OF_SERVICE)}`;
-const followedBy = (i: number) => [1, 2, 3, 4, 5].map((k) => serviceOf(i + k));
-const urlOf = (i: number) => `http://127.0.0.1:${40_000 + i}/`;
-let removed = 0;
+const settings: FleetSettings & { readonly isDoomed?: boolean } = JSON.parse(process.argv[2] as string);
+const { connection, clients, ttlSeconds, doomedPerService = 0, hasV1 = true } = settings;
+const services = clients / INSTANCES_OF_SERVICE;
+const nameService = (i: number) => `s${i % services}`;
+const listFollowed = (i: number) => [1, 2, 3, 4, 5].map((k) => nameService(i + k));
+const makeUrl = (i: number) => `http://127.0.0.1:${40_000 + i}/`;
+const views: View[] = [];
+const registrations: { readonly state: string }[] = [];
+const counts = { removals: 0, snapshots: 0 };
 
-async function joinMuster(i: number): Promise<View[]> {
-  const { services } = connect({ endpoints, logger: QUIET });
-  await services.register({ name: serviceOf(i), url: urlOf(i), ttl: `${TTL_SECONDS}s`, shutdown: false });
-  const views = await Promise.all(followedBy(i).map((name) => services.discover(name)));
-  for (const view of views) view.on('change', (change) => (removed += change.removed.length));
-  return views;
+// The SDK does not tell a snapshot that changes nothing from a resumption, so the frames are counted.
+const { dispatchEvent } = WebSocket.prototype;
+WebSocket.prototype.dispatchEvent = function (event: Event & { data?: unknown }) {
+  if (typeof event.data === 'string' && event.data.includes('"t":"snap"')) counts.snapshots++;
+  return dispatchEvent.call(this, event);
+};
+
+async function register(i: number, id: string) {
+  const client = connect({ ...connection, logger: QUIET });
+  const instance = { name: nameService(i), id, url: makeUrl(i), ttl: ttlSeconds * 1000 };
+  registrations.push(await client.services.register({ ...instance, shutdown: false }));
+  return client;
 }
 
-async function joinEtcd(i: number): Promise<View[]> {
+async function joinMuster(i: number): Promise<void> {
+  const client = await register(i, `instance-${i}`);
+  for (const view of await Promise.all(listFollowed(i).map((name) => client.services.discover(name)))) {
+    views.push(view);
+    view.on('change', ({ removed }) => {
+      counts.removals += removed.filter(({ instance }) => !instance.id.startsWith(DOOMED)).length;
+    });
+  }
+}
+
+async function joinEtcd(i: number): Promise<void> {
+  const { endpoints } = connection;
   // grpc-js shares a connection among clients with equal options.
   const grpcOptions = { 'grpc.own_connection': i };
   const client = new Etcd3({ hosts: endpoints[i % endpoints.length] as string, grpcOptions });
-  const document = JSON.stringify({ url: urlOf(i), rest: 'x'.repeat(150) });
+  const document = JSON.stringify({ url: makeUrl(i), rest: 'x'.repeat(150) });
   await client
-    .lease(TTL_SECONDS)
-    .put(`${serviceOf(i)}/${i}`)
+    .lease(ttlSeconds)
+    .put(`${nameService(i)}/${i}`)
     .value(document);
-  const follow = async (name: string): Promise<View> => {
+  const follow = async (name: string): Promise<void> => {
     const { kvs, header } = await client.getAll().prefix(`${name}/`).exec();
     const from = String(Number(header.revision) + 1);
     const watcher = client.watch().prefix(`${name}/`).startRevision(from).watcher();
     watcher.on('put', (kv) => kvs.push(kv));
-    watcher.on('delete', () => removed++);
-    return { instances: kvs };
+    watcher.on('delete', () => counts.removals++);
+    views.push({ instances: kvs });
   };
-  return Promise.all(followedBy(i).map(follow));
+  await Promise.all(listFollowed(i).map(follow));
 }
 
-/** Resolves when every view is complete. */
-async function start(): Promise<void> {
-  const views: View[] = [];
+async function joinAll(count: number, join: (i: number) => Promise<unknown>): Promise<void> {
   let next = 0;
   const joinInTurn = async (): Promise<void> => {
-    while (next < clients) views.push(...(await (hasV1 ? joinMuster : joinEtcd)(next++)));
+    while (next < count) await join(next++);
   };
   await Promise.all(Array.from({ length: STARTING_AT_ONCE }, joinInTurn));
-  while (views.some(({ instances }) => instances.length < INSTANCES_OF_SERVICE)) await sleep(50);
 }
 
-answerParent(async (message) => {
-  if (message === 'start') await start();
-  return removed;
+/** Waits until every registration is confirmed, and every view is fresh and fits. A lost instance ends the wait. */
+async function settle(fits: (instances: number) => boolean): Promise<void> {
+  const isSettled = () =>
+    views.every((view) => !view.stale && fits(view.instances.length)) &&
+    registrations.every(({ state }) => state === 'registered');
+  while (counts.removals === 0 && !isSettled()) await sleep(50);
+}
+
+answerParent(async (message): Promise<FleetCounts> => {
+  if (message === 'start' && settings.isDoomed) {
+    await joinAll(services * doomedPerService, (i) => register(i, DOOMED + i));
+  } else if (message === 'start') {
+    await joinAll(clients, hasV1 ? joinMuster : joinEtcd);
+    await settle((instances) => instances === INSTANCES_OF_SERVICE + doomedPerService);
+  }
+  if (message === 'recovered') await settle((instances) => instances >= INSTANCES_OF_SERVICE);
+  if (message === 'expired') await settle((instances) => instances === INSTANCES_OF_SERVICE);
+  return counts;
 });

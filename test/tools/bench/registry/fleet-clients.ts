@@ -1,0 +1,63 @@
+/** A fleet of clients in another process. Each client registers one instance and follows five services. */
+import { connect } from '@muster/sdk';
+import { forkClients } from './clients.ts';
+
+export const INSTANCES_OF_SERVICE = 20;
+export const QUIET = { debug() {}, info() {}, warn() {}, error() {} };
+
+export type FleetSettings = {
+  /** The options with which each client connects. */
+  readonly connection: {
+    readonly endpoints: readonly string[];
+    readonly auth?: { readonly name: string; readonly password: string };
+    readonly tls?: { readonly ca: string };
+  };
+  /** This is a multiple of 20, the instances of one service. */
+  readonly clients: number;
+  readonly ttlSeconds: number;
+  /** Each service has this many further instances, which `killDoomed` kills. */
+  readonly doomedPerService?: number;
+  /** Without Muster's API, the clients are those of the npm package `etcd3`. */
+  readonly hasV1?: boolean;
+};
+
+/** How many removals of live instances, and how many frames of snapshots, the clients have received so far. */
+export type FleetCounts = { readonly removals: number; readonly snapshots: number };
+
+export type Fleet = Awaited<ReturnType<typeof forkFleet>>;
+
+/** The methods that wait for the clients reject if a view has seen the removal of a live instance. */
+export async function forkFleet(settings: FleetSettings) {
+  const script = new URL('fleet.child.ts', import.meta.url);
+  const [live, doomed] = await Promise.all([
+    forkClients(script, settings),
+    settings.doomedPerService ? forkClients(script, { ...settings, isDoomed: true }) : undefined,
+  ]);
+  const ask = async (message: string): Promise<FleetCounts> => {
+    const counts = await live.ask<FleetCounts>(message);
+    if (counts.removals > 0) throw new Error(`clients saw ${counts.removals} removals of live instances`);
+    return counts;
+  };
+  const killDoomed = async () => doomed?.[Symbol.asyncDispose]();
+  let probes = 0;
+  return {
+    /** Resolves when every view is complete. */
+    async start(): Promise<void> {
+      await Promise.all([doomed?.ask('start'), ask('start')]);
+    },
+    killDoomed,
+    /** Resolves when every view is fresh and every registration is confirmed. */
+    awaitRecovery: () => ask('recovered'),
+    /** Resolves when, besides that, no view has a killed instance. */
+    awaitExpiries: () => ask('expired'),
+    check: () => ask('check'),
+    /** Returns how many revisions the store has, apart from those that this method writes to find that out. */
+    async countRevisions(): Promise<number> {
+      await using client = connect({ ...settings.connection, logger: QUIET, timeout: '60s' });
+      return (await client.kv.put('probe', '')).revision - ++probes;
+    },
+    async [Symbol.asyncDispose](): Promise<void> {
+      await Promise.all([live[Symbol.asyncDispose](), killDoomed()]);
+    },
+  };
+}
