@@ -98,7 +98,7 @@ export const LIMITS = /* @__PURE__ */ named({
   },
   // A few whole batches would fill `reads`. A flood's permits end late and together, so two addresses cannot take all.
   renewalBatches: {
-    counts: 'batches of up to 50 renewals under `/v1`',
+    counts: 'batches of up to 50 renewals, of requests under `/v1` that have more than 4',
     concurrency: 100,
     clientConcurrency: 48,
   },
@@ -164,6 +164,8 @@ export const PRIORITY_CLASSES = {
   request: { sliceMs: 3, chargesCpu: true },
   /** Goes on with requests that waited together, such as the reads behind one read index. */
   resume: { sliceMs: 3 },
+  /** Starts renewals of leases and checks their permissions, so that they never wait behind other requests. */
+  renewal: { sliceMs: 3 },
   /** Ends the tasks of clients that have gone. */
   aborted: { sliceMs: 3 },
   /** Parses large bodies, which cannot be cut into steps. */

@@ -109,8 +109,8 @@ export class Scheduler {
   }
 
   /** Resolves when the client's request may go on. Only the work of the next microtask counts against the slice. */
-  yield(client?: ClientId): Promise<void> {
-    return new Promise((resume) => void this.queues.resume.enqueue(client, resume));
+  yield(client?: ClientId, priority: 'resume' | 'renewal' = 'resume'): Promise<void> {
+    return new Promise((resume) => void this.queues[priority].enqueue(client, resume));
   }
 
   /**

@@ -63,8 +63,8 @@ export const LEASES: readonly Planted[] = [
     edits: [
       {
         file: LESSOR,
-        find: 'if (lease.remainingTtlSeconds === 0 && !deadline.checkpointed) return finish();',
-        replace: 'if (lease.remainingTtlSeconds >= 0 || !deadline.checkpointed) return finish();',
+        find: 'if (!this.#isCheckpointed(id)) return finish();',
+        replace: 'if (id === lease.id) return finish();',
       },
     ],
     oracle: ['lease'],

@@ -17,18 +17,18 @@ import type { Startup } from './startup.ts';
 
 const PROPOSAL_BATCH_BYTES = 4 * 1024 * 1024;
 
-type GatewayHooks = Required<Pick<MemberOptions, 'answerGateway' | 'onPeerRemoved'>>;
+type Hooks = Required<Pick<MemberOptions, 'answerGateway' | 'onPeerRemoved' | 'onTick'>>;
 
 export type OpenMember = Readonly<Awaited<ReturnType<typeof openMember>>>;
 
 /** Binds the peer port and builds the member with its API. The member is started only for the initial corruption check. */
-export async function openMember(startup: Startup, data: MemberData, gateway: GatewayHooks) {
+export async function openMember(startup: Startup, data: MemberData, hooks: Hooks) {
   const { config, logger, runtime, undo } = startup;
   const authPorts = await openAuthPorts(config.auth, memberLog(logger), runtime.refusals);
   let member: Member | undefined;
   const transport = await openTransport(startup, data, () => member);
   undo.push(() => new Promise((resolve) => transport.close(resolve)));
-  member = createMember(startup, data, transport, gateway);
+  member = createMember(startup, data, transport, hooks);
   await checkIdentity(config, member.id, member.machine.members());
   const api = localApi(member, {
     version: ETCD_VERSION,
@@ -58,7 +58,7 @@ function createMember(
   { config, logger, runtime: { clock, metrics, prng }, onFatal, onRemoved }: Startup,
   { identity, start, parts }: MemberData,
   transport: TcpPeerTransport,
-  gateway: GatewayHooks,
+  hooks: Hooks,
 ): Member {
   return new Member({
     id: identity.memberId,
@@ -105,7 +105,7 @@ function createMember(
     transport,
     snapshots: parts.snapshots,
     log: memberLog(logger),
-    ...gateway,
+    ...hooks,
     onFatal,
     onRemoved,
   });

@@ -43,12 +43,11 @@ async function open(options: ServerOptions, undo: Startup['undo']) {
   let mayReport = data.isFounding;
   const opened = await openMember(startup, data, {
     answerGateway: async (question) => (mayReport ? served?.v1.answerMember(question) : undefined),
+    onTick: monitorStalls(config.stallWarningMs, logger, metrics.registry),
     onPeerRemoved: () => served?.registry.observers.expectCallers(),
   });
   const { member, transport, corruption } = opened;
   addMemberMetrics(startup, data, opened);
-  const stopStallMonitor = monitorStalls(clock, config.stallWarningMs, logger, metrics.registry);
-  undo.push(async () => stopStallMonitor());
   const clients = await serveClients(startup, opened, data.tls.client);
   served = clients;
   const stopCompaction = startCompaction(startup, opened);
@@ -88,7 +87,6 @@ async function open(options: ServerOptions, undo: Startup['undo']) {
       await new Promise<void>((resolve) => member.stop(resolve));
       await new Promise<void>((resolve) => transport.close(resolve));
       await data.storage.close();
-      stopStallMonitor();
       logger.info({ member: ids.member }, 'stopped');
     },
   };

@@ -43,23 +43,27 @@ test('batches of renewals leave room in the store for other calls', async () => 
   assert.ok(most <= 5000, `${most} renewals were open at once`);
 });
 
-test('one address cannot take every permit for batches of renewals', async (t) => {
+/** The smallest batch that needs a permit. */
+const FIVE_IDS = Array(5).fill('0000000000000001');
+
+test('one address cannot take every permit for batches of renewals, and small ones need none', async (t) => {
   const [full, released] = [deferred<void>(), deferred<void>()];
   let begun = 0;
   const leaseKeepAlive = async () => {
-    if (++begun === 48) full.resolve();
-    if (begun <= 48) await released.promise;
-    return { ttlSeconds: 5 };
+    if (++begun === 48 * 5) full.resolve();
+    if (begun <= 48 * 5) await released.promise;
+    return { header: {}, ttlSeconds: 5 };
   };
   const { port, stop } = await serveV1({ wrap: (api) => Object.assign(api, { leaseKeepAlive }) });
   t.after(stop);
-  const batch = async (timeout: string) => {
-    const init = putJson({ ids: ['0000000000000001'] }, 'POST', { 'x-timeout': timeout });
+  const batch = async (timeout: string, ids = FIVE_IDS) => {
+    const init = putJson({ ids }, 'POST', { 'x-timeout': timeout });
     return (await fetch(`http://127.0.0.1:${port}/v1/leases/keepalive`, init)).text();
   };
   const first = Array.from({ length: 48 }, () => batch('30s'));
   await full.promise;
   const last = await batch('100ms');
+  assert.match(await batch('30s', FIVE_IDS.slice(1)), /"ttl":5/);
   released.resolve();
   await Promise.all(first);
   assert.match(last, /"code":"TIMEOUT"/);
@@ -102,7 +106,7 @@ test('a batch of renewals that waits for a permit ends at its deadline', async (
   const leaseKeepAlive = () => new Promise(() => open++);
   const { ask } = testV1({ clock, wrap: (api) => Object.assign(api, { leaseKeepAlive }) });
   const batch = (timeout: string) =>
-    ask('/v1/leases/keepalive', putJson({ ids: ['0000000000000001'] }, 'POST', { 'x-timeout': timeout }));
+    ask('/v1/leases/keepalive', putJson({ ids: FIVE_IDS }, 'POST', { 'x-timeout': timeout }));
   const passUntil = async (isOver: () => boolean, ms: number) => {
     for (let turns = 0; turns < 500 && !isOver(); turns++) {
       clock.advance(ms);
@@ -111,7 +115,7 @@ test('a batch of renewals that waits for a permit ends at its deadline', async (
     assert.ok(isOver());
   };
   for (let i = 0; i < 100; i++) void batch('30s');
-  await passUntil(() => open === 100, 0);
+  await passUntil(() => open === 100 * 5, 0);
   let response: Response | undefined;
   void batch('100ms').then((given) => (response = given));
   await passUntil(() => response !== undefined, 1);

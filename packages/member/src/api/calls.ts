@@ -16,7 +16,9 @@ import {
 import { NONE } from '@muster/raft';
 import type { Member } from '../main-loop/member.ts';
 import type { MemberAnswer, MemberCall } from '../requests/member-call-codec.ts';
+import type { CallDone } from '../requests/member-calls.ts';
 import type { WriteDone } from '../requests/pending.ts';
+import { RenewalTables } from '../requests/renewal-tables.ts';
 import type { AuthPorts } from './auth-ports.ts';
 import { Authenticator } from './authenticator.ts';
 
@@ -54,6 +56,7 @@ export class Calls {
   readonly #writes: Limiter;
   readonly #writeRetries: Limiter;
   readonly #forwardedCalls: Limiter;
+  readonly #renewals: RenewalTables;
 
   constructor(member: Member, ports: AuthPorts) {
     this.ports = ports;
@@ -63,6 +66,7 @@ export class Calls {
     this.#writes = new Limiter({ ...LIMITS.writes, capacity: limits.pendingMax }, clock);
     this.#writeRetries = new Limiter(LIMITS.writeRetries, clock);
     this.#forwardedCalls = new Limiter({ ...LIMITS.forwardedCalls, capacity: limits.forwardedMax }, clock);
+    this.#renewals = new RenewalTables(member);
     this.gate = new Authenticator(
       member,
       ports.signedTokens,
@@ -442,8 +446,8 @@ export class Calls {
     const deadlineMs = clock.nowMs() + timeoutMs;
     const begin = () =>
       // Only the check of a permission can take long.
-      this.member.machine.auth.enabled && scheduler.shouldYield
-        ? scheduler.yield(options.caller).then(() => call(deadlineMs))
+      this.member.machine.auth.enabled && !scheduler.queues.renewal.hasTime()
+        ? scheduler.yield(options.caller, 'renewal').then(() => call(deadlineMs))
         : call(deadlineMs);
     return this.#forwardedCalls.run(options.caller, begin, {
       timeoutMs,
@@ -460,14 +464,16 @@ export class Calls {
     this.admit(options);
     return new Promise((resolve, reject) => {
       const stop = onAbort(options.signal, () => reject(new KvError('CANCELED')));
-      const timeoutMs = deadlineMs - this.member.clock.nowMs();
-      this.member.memberCalls.callLeader(call, timeoutMs, (answer, error) => {
+      const done: CallDone = (answer, error) => {
         stop();
         if (error) reject(error);
         else if (answer?.type !== call.type)
           reject(new KvError('INTERNAL', { detail: `${call.type} answered ${answer?.type}` }));
         else resolve(answer as Extract<MemberAnswer, { type: T }>);
-      });
+      };
+      const asked: MemberCall = call;
+      if (asked.type === 'keepAlive') this.#renewals.add(asked, deadlineMs, done);
+      else this.member.memberCalls.callLeader(call, deadlineMs - this.member.clock.nowMs(), done);
     });
   }
 }

@@ -2,12 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { ManualClock } from '@muster/base';
-import type { KvError } from '@muster/contract';
+import { KvError } from '@muster/contract';
 import { slowScheduler } from '../../test/slow-scheduler.ts';
 import { standIn } from '../../test/stand-in.ts';
 import { Lessor } from '../leases/lessor.ts';
 import { PeerCallHandler } from '../main-loop/peer-call-handler.ts';
-import type { MemberAnswer } from '../requests/member-call-codec.ts';
+import type { MemberAnswer, MemberCall } from '../requests/member-call-codec.ts';
+import type { CallDone } from '../requests/member-calls.ts';
 import type { AuthPorts } from './auth-ports.ts';
 import { Calls } from './calls.ts';
 import { leaseService } from './leases.ts';
@@ -21,6 +22,8 @@ function follower(iterationMs?: number) {
     {
       memberCalls: {
         callLeader: (call, _, done) => {
+          // Like an older leader, it takes renewals only one by one.
+          if (call.type === 'renewals') return done(undefined, new KvError('BAD_REQUEST'));
           const answer = { type: call.type, ttlSeconds: 5, grantedTtlSeconds: 5 } as MemberAnswer;
           sent.push({ id: (call as { id: bigint }).id, answer: () => done(answer, undefined) });
         },
@@ -30,46 +33,52 @@ function follower(iterationMs?: number) {
   Object.assign(member.options, { transport: { oldestProtocol: () => 4 } });
   const api = leaseService(new Calls(member, {} as AuthPorts));
   const from = (address: string) => ({ caller: { address, connection: clock, aborted: false } });
-  return { clock, sent, api, from, auth: member.machine.auth };
+  const settle = async () => {
+    await nextIteration();
+    clock.runDeferred();
+  };
+  return { clock, sent, api, from, settle, member, auth: member.machine.auth };
 }
 
 for (const method of ['leaseKeepAlive', 'leaseTimeToLive'] as const) {
   test(`a flood of ${method} does not reach the leader ahead of another address's renewal`, async () => {
-    const { sent, api, from } = follower();
+    const { sent, api, from, settle } = follower();
     for (let i = 0; i < 600; i++) void api[method]({ id: 1n }, from('many'));
     void api.leaseKeepAlive({ id: 2n }, from('other'));
-    await nextIteration();
+    await settle();
     assert.equal(sent.length, 512);
     for (const { answer } of sent.splice(0, 2)) answer();
-    await nextIteration();
+    await settle();
     assert.equal(sent.at(-1)?.id, 2n);
   });
 }
 
 test('calls that wait at the leader keep a renewal from it only briefly, and not beyond its timeout', async () => {
-  const { clock, sent, api, from } = follower();
+  const { clock, sent, api, from, settle } = follower();
   for (let i = 0; i < 512; i++) void api.leaseTimeToLive({ id: 1n }, from('proxy'));
   const hurried = api.leaseKeepAlive({ id: 3n }, { ...from('proxy'), timeoutMs: 10 });
   void api.leaseKeepAlive({ id: 2n }, from('proxy'));
-  await nextIteration();
+  await settle();
   assert.equal(sent.length, 512);
   clock.advance(125);
   await assert.rejects(hurried, { code: 'TIMEOUT' });
   clock.advance(125);
-  await nextIteration();
+  await settle();
   assert.equal(sent.at(-1)?.id, 2n);
 });
 
 test('a follower does not check the permissions of all renewals in one iteration', async () => {
-  const { clock, sent, api, from, auth } = follower(1);
+  const { clock, sent, api, from, settle, member, auth } = follower(1);
   auth.apply({ type: 'userAdd', name: 'root', hashedPassword: 'x', noPassword: false }, 1);
   auth.apply({ type: 'userGrantRole', user: 'root', role: 'root' }, 2);
   auth.apply({ type: 'authEnable' }, 3);
+  // Other requests that wait do not hold them up.
+  for (let i = 0; i < 10; i++) void member.scheduler.yield(from('many').caller);
   for (let i = 0; i < 10; i++) void api.leaseKeepAlive({ id: 1n }, { ...from('many'), internal: true });
-  await nextIteration();
+  await settle();
   assert.equal(sent.length, 1);
   clock.advance(1);
-  await nextIteration();
+  await settle();
   assert.equal(sent.length, 2);
 });
 
@@ -79,7 +88,7 @@ function leader() {
   const rounds: ((error: KvError | undefined) => void)[] = [];
   const member = standIn(
     { clock, scheduler: slowScheduler(clock, 1), limits: { forwardedMax: 20 } },
-    { reads: { wait: (_, done) => rounds.push(done) } },
+    { reads: { wait: (_, done) => rounds.push(done) }, applyLoop: { willRevoke: (id) => id === 9n } },
   );
   member.machine.leases.grant(7n, 60);
   const lessor = new Lessor(member);
@@ -97,7 +106,7 @@ function leader() {
       await nextIteration();
     }
   };
-  return { member, rounds, seen, renew, pass };
+  return { member, lessor, answers, rounds, seen, renew, pass };
 }
 
 test("the leader checks renewals in slices, where one user's flood is bounded and lets another user pass", async () => {
@@ -133,4 +142,69 @@ test('a renewal is denied if its lease gets a forbidden key while the leader con
   rounds[1]?.(undefined);
   await pass(2);
   assert.deepEqual(seen, ['ann keepAlive', 'ann PERMISSION_DENIED']);
+});
+
+test('a table takes one confirmation, and skips renewals that are denied, need a write or race with a revoke', () => {
+  const { member, lessor, answers, rounds } = leader();
+  const { auth, leases } = member.machine;
+  for (const id of [8n, 9n, 10n]) lessor.onGranted(id, leases.grant(id, 30).ttlSeconds);
+  leases.checkpoint({ id: 8n, remainingTtlSeconds: 5 });
+  auth.apply({ type: 'userAdd', name: 'root', hashedPassword: 'x', noPassword: false }, 1);
+  auth.apply({ type: 'userGrantRole', user: 'root', role: 'root' }, 2);
+  auth.apply({ type: 'authEnable' }, 3);
+  const renewals = [7n, 8n, 9n, 10n, 11n].map((id) => ({ type: 'keepAlive', id }) as const);
+  const denied = { type: 'keepAlive', id: 7n, origin: 'anonymous' } as const;
+  const seen: MemberAnswer[] = [];
+  const send = () =>
+    answers.answer({ type: 'renewals', renewals: [...renewals, denied] }, (answer) => seen.push(answer));
+  send();
+  send();
+  assert.deepEqual([rounds.length, seen.length], [2, 0]);
+  rounds[0]?.(undefined);
+  lessor.demote();
+  rounds[1]?.(undefined);
+  assert.deepEqual(seen, [
+    { type: 'renewals', ttlSeconds: [60, 0, 0, 30, 0, 0] },
+    { type: 'error', code: 'NOT_LEADER' },
+  ]);
+});
+
+test('a table skips a renewal whose lease gets a forbidden key while the leader confirms its leadership', async () => {
+  const { member, answers, rounds, pass } = leader();
+  const { auth } = member.machine;
+  for (const name of ['root', 'ann'])
+    auth.apply({ type: 'userAdd', name, hashedPassword: 'x', noPassword: false }, 1);
+  auth.apply({ type: 'userGrantRole', user: 'root', role: 'root' }, 2);
+  auth.apply({ type: 'authEnable' }, 3);
+  const origin = { username: 'ann', authRevision: auth.revision };
+  const seen: unknown[] = [];
+  for (let i = 0; i < 2; i++) {
+    answers.answer({ type: 'renewals', renewals: [{ type: 'keepAlive', id: 7n, origin }] }, (answer) =>
+      seen.push(answer.type === 'renewals' && answer.ttlSeconds[0]),
+    );
+    await pass(2);
+  }
+  rounds[0]?.(undefined);
+  member.machine.apply({ type: 'put', put: { key: Uint8Array.of(1), lease: 7n } }, 'internal');
+  rounds[1]?.(undefined);
+  assert.deepEqual(seen, [60, 0]);
+});
+
+test('renewals of one iteration share a call, and those that the leader skips follow alone', async (t) => {
+  const { api, settle, member } = follower();
+  const { mock } = t.mock.method(
+    member.memberCalls,
+    'callLeader',
+    (call: MemberCall, _: unknown, done: CallDone) =>
+      done(
+        call.type === 'renewals'
+          ? { type: 'renewals', ttlSeconds: [5, 0, 7] }
+          : { type: 'keepAlive', ttlSeconds: 6 },
+        undefined,
+      ),
+  );
+  const renewed = Promise.all([1n, 2n, 3n].map(async (id) => (await api.leaseKeepAlive({ id })).ttlSeconds));
+  await settle();
+  assert.deepEqual(await renewed, [5, 6, 7]);
+  assert.equal(mock.callCount(), 2);
 });

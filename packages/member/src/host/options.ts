@@ -39,6 +39,8 @@ export type MemberOptions = {
   /** A batch that takes longer to apply is counted and logged as slow. By default none is. */
   readonly slowApplyMs?: number;
   readonly observe?: (what: Observation, value: number) => void;
+  /** Gets the milliseconds by which each tick is late. */
+  readonly onTick?: (lateMs: number) => void;
   readonly limits?: Partial<MemberLimits>;
   readonly clock: Clock;
   /** The scheduler for long work. By default all users of `clock` share one. */

@@ -170,7 +170,7 @@ export class Lessor {
       this.#member.counters.leasesRenewed++;
       done(lease.ttlSeconds, undefined);
     };
-    if (lease.remainingTtlSeconds === 0 && !deadline.checkpointed) return finish();
+    if (!this.#isCheckpointed(id)) return finish();
     const command: Command = { type: 'leaseCheckpoint', checkpoints: [{ id, remainingTtlSeconds: 0 }] };
     mark('member: renewal-takes-a-checkpoint-back');
     // No new checkpoint may be proposed meanwhile: it would follow this command in the log and undo it.
@@ -180,6 +180,19 @@ export class Lessor {
       if (error) done(0, error);
       else finish();
     });
+  }
+
+  /** Works like `renew`, but returns 0 also if a checkpoint would have to be cleared. */
+  renewWithoutWrite(id: bigint): number {
+    let renewed = 0;
+    if (!this.#isCheckpointed(id)) this.renew(id, (ttlSeconds) => (renewed = ttlSeconds));
+    return renewed;
+  }
+
+  #isCheckpointed(id: bigint): boolean {
+    return Boolean(
+      this.#member.machine.leases.get(id)?.remainingTtlSeconds || this.#deadlines.get(id)?.checkpointed,
+    );
   }
 
   /** Returns the seconds left, rounded down, or -1 for an unknown lease. */

@@ -175,6 +175,7 @@ export class Member extends MemberState {
     const since = now - this.#lastTickMs;
     this.#lastTickMs = now;
     this.counters.onTick(since, this.isLeader);
+    this.options.onTick?.(since - this.options.heartbeatMs);
     if (this.joinCheck.admitted) this.raft.tick();
     this.joinCheck.ask();
     this.proposer.expire(now);

@@ -6,7 +6,7 @@ import type { NodeId } from '@muster/raft';
 import { hashKeys } from '../maintenance/hashing.ts';
 import { isCaughtUp } from '../membership/reconfig-checks.ts';
 import { entriesAfter } from '../replication/recovery.ts';
-import type { LeaseCall, MemberAnswer, MemberCall } from '../requests/member-call-codec.ts';
+import type { LeaseCall, MemberAnswer, MemberCall, Renewal } from '../requests/member-call-codec.ts';
 import type { Member } from './member.ts';
 
 type Done = (answer: MemberAnswer) => void;
@@ -54,20 +54,42 @@ export class PeerCallHandler {
       );
       return;
     }
+    if (call.type === 'renewals') return this.#renewAll(call.renewals, done);
     this.#scheduled(call, done, () => this.#confirm(call, done));
+  }
+
+  /** Renews the leases that need nothing but the confirmation. The others are skipped, so that none waits for another. */
+  #renewAll(renewals: readonly Renewal[], done: Done): void {
+    const { lessor, reads, scheduler } = this.#member;
+    if (!lessor.primary) return done({ type: 'error', code: 'NOT_LEADER' });
+    const check = (renewal: Renewal): boolean =>
+      (typeof renewal.origin !== 'object' || scheduler.queues.renewal.hasTime()) && !this.#refusal(renewal);
+    const permitted = new Set(renewals.filter(check));
+    for (const { id } of permitted) lessor.holdForRenewal(id);
+    const isUnchanged = this.#sinceNow();
+    const renew = (renewal: Renewal): number => {
+      const isPermitted = permitted.has(renewal) && (isUnchanged() || check(renewal));
+      return isPermitted && this.#outlastsQueue(renewal.id) ? lessor.renewWithoutWrite(renewal.id) : 0;
+    };
+    const confirmed = (error: KvError | undefined): void => {
+      if (error || !lessor.primary) done({ type: 'error', code: error?.code ?? 'NOT_LEADER' });
+      else done({ type: 'renewals', ttlSeconds: renewals.map(renew) });
+    };
+    reads.wait(undefined, confirmed, { isUnaffected: () => true });
   }
 
   /**
    * A user's permission for a lease is read from its keys, and calls arrive and are confirmed by the hundred. Such checks
-   * therefore share the thread's slices, which are divided among users as among addresses.
+   * therefore share the slices of their priority class, which are divided among users as among addresses.
    */
   #scheduled(call: LeaderCall, done: Done, work: () => void): void {
     const { scheduler } = this.#member;
-    if (call.type !== 'keepAlive' || typeof call.origin !== 'object' || !scheduler.shouldYield) return work();
+    if (call.type !== 'keepAlive' || typeof call.origin !== 'object' || scheduler.queues.renewal.hasTime())
+      return work();
     const { username } = call.origin;
     if (!this.#waiting.admits(username)) return done({ type: 'error', code: 'TOO_MANY_REQUESTS' });
     this.#waiting.take(username);
-    void scheduler.yield({ address: `user ${username}`, connection: undefined }).then(() => {
+    void scheduler.yield({ address: `user ${username}`, connection: undefined }, 'renewal').then(() => {
       this.#waiting.release(username);
       if (this.#member.isServing) work();
       else done({ type: 'error', code: 'NOT_LEADER' });

@@ -22,6 +22,11 @@ test('calls survive their codec', () => {
     id.map((lease): MemberCall => ({ type: 'keepAlive', id: lease })),
     id.map((lease): MemberCall => ({ type: 'timeToLive', id: lease })),
     fc.tuple(id, origin).map(([id, origin]): MemberCall => ({ type: 'timeToLive', id, origin })),
+    fc
+      .array(
+        fc.record({ type: fc.constant('keepAlive' as const), id, origin }, { requiredKeys: ['type', 'id'] }),
+      )
+      .map((rows): MemberCall => ({ type: 'renewals', renewals: rows.map((row) => ({ ...row })) })),
     fc.uint8Array().map((question): MemberCall => ({ type: 'gateway', question })),
     fc.nat().map((bytes): MemberCall => ({ type: 'room', id: BigInt(bytes) })),
   );
@@ -42,6 +47,7 @@ test('answers survive their codec', () => {
     fc
       .tuple(fc.boolean(), fc.nat(), fc.array(fc.bigInt({ min: 1n, max: (1n << 64n) - 1n })))
       .map(([known, index, voters]): MemberAnswer => ({ type: 'isKnown', known, index, voters })),
+    fc.array(fc.nat()).map((ttlSeconds): MemberAnswer => ({ type: 'renewals', ttlSeconds })),
     fc.uint8Array().map((answer): MemberAnswer => ({ type: 'gateway', answer })),
     fc.boolean().map((hasRoom): MemberAnswer => ({ type: 'room', hasRoom })),
     fc.constant<MemberAnswer>({ type: 'error', code: 'NOT_LEADER' }),

@@ -3,11 +3,13 @@ import { ERRORS, type ErrorCode, KvError } from '@muster/contract';
 import type { HashKvResult, Origin } from '@muster/kv';
 
 /**
- * A request from member to member that bypasses the log. Only the leader answers `keepAlive`, `timeToLive` and
- * `learnerReady`; any member answers the others. `JoinCheck` explains `isKnown`.
+ * A request from member to member that bypasses the log. Only the leader answers `keepAlive`, `renewals`,
+ * `timeToLive` and `learnerReady`; any member answers the others. `JoinCheck` explains `isKnown`.
  */
 export type MemberCall =
   | LeaseCall
+  /** Many renewals at once. Older members refuse the call. */
+  | { readonly type: 'renewals'; readonly renewals: readonly Renewal[] }
   | { readonly type: 'isKnown'; readonly id: bigint }
   | { readonly type: 'learnerReady'; readonly id: bigint }
   /** Here `id` is the revision. */
@@ -23,7 +25,11 @@ export type LeaseCall = { readonly id: bigint; readonly origin?: Exclude<Origin,
   | { readonly type: 'timeToLive' }
 );
 
+export type Renewal = LeaseCall & { readonly type: 'keepAlive' };
+
 export type MemberAnswer =
+  /** The TTLs in the order of the call. 0 says that the leader skipped a renewal, and nothing about its lease. */
+  | { readonly type: 'renewals'; readonly ttlSeconds: readonly number[] }
   | { readonly type: 'keepAlive'; readonly ttlSeconds: number }
   | { readonly type: 'timeToLive'; readonly ttlSeconds: number; readonly grantedTtlSeconds: number }
   | { readonly type: 'error'; readonly code: ErrorCode }
@@ -42,7 +48,16 @@ export type MemberAnswer =
   | { readonly type: 'room'; readonly hasRoom: boolean }
   | { readonly type: 'gateway'; readonly answer: Uint8Array };
 
-const CALLS = ['keepAlive', 'timeToLive', 'isKnown', 'learnerReady', 'hashKv', 'gateway', 'room'] as const;
+const CALLS = [
+  'keepAlive',
+  'timeToLive',
+  'isKnown',
+  'learnerReady',
+  'hashKv',
+  'gateway',
+  'room',
+  'renewals',
+] as const;
 const ANSWERS = [
   'keepAlive',
   'timeToLive',
@@ -52,6 +67,7 @@ const ANSWERS = [
   'hashKv',
   'gateway',
   'room',
+  'renewals',
 ] as const;
 
 /** Older members set `keys` to ask the leader for a lease's keys. Such a call is refused. */
@@ -61,13 +77,17 @@ const writer = new ByteWriter();
 
 /**
  * Layout: kind u8, then a gateway's question as it is, or id i64 and flags u8. A user follows as auth revision i64 and
- * name. Big-endian.
+ * name. Big-endian. A table of renewals is a list of id i64 and flags u8, where a user follows as varint and text.
  */
 export function encodeCall(call: MemberCall): Uint8Array {
   writer.drop();
   writer.u8(CALLS.indexOf(call.type));
   if (call.type === 'gateway') {
     writer.raw(call.question);
+    return writer.take();
+  }
+  if (call.type === 'renewals') {
+    writer.list(call.renewals, writeRenewal);
     return writer.take();
   }
   const origin = 'origin' in call ? call.origin : undefined;
@@ -87,6 +107,11 @@ export function decodeCall(bytes: Uint8Array): MemberCall | undefined {
     const type = CALLS[reader.u8()];
     if (type === undefined) return undefined;
     if (type === 'gateway') return { type, question: bytes.slice(1) };
+    if (type === 'renewals') {
+      const renewals = reader.list(() => readRenewal(reader));
+      reader.finish();
+      return { type, renewals };
+    }
     const id = reader.u64();
     const flags = reader.u8();
     const client = readOrigin(reader, flags);
@@ -97,6 +122,21 @@ export function decodeCall(bytes: Uint8Array): MemberCall | undefined {
   } catch {
     return undefined;
   }
+}
+
+function writeRenewal({ id, origin }: Renewal): void {
+  writer.u64(id);
+  if (typeof origin !== 'object') return writer.u8(origin === 'anonymous' ? FLAG.anonymous : 0);
+  writer.u8(FLAG.user);
+  writer.varint(origin.authRevision);
+  writer.text(origin.username);
+}
+
+function readRenewal(reader: ByteReader): Renewal {
+  const id = reader.i64();
+  const flags = reader.u8();
+  if (!(flags & FLAG.user)) return { type: 'keepAlive', id, ...readOrigin(reader, flags) };
+  return { type: 'keepAlive', id, origin: { authRevision: reader.varint(), username: reader.text() } };
 }
 
 function readOrigin(reader: ByteReader, flags: number): Pick<LeaseCall, 'origin'> {
@@ -116,6 +156,9 @@ export function encodeAnswer(answer: MemberAnswer): Uint8Array {
   switch (answer.type) {
     case 'keepAlive':
       writer.u64(BigInt(answer.ttlSeconds));
+      break;
+    case 'renewals':
+      writer.list(answer.ttlSeconds, (seconds) => writer.varint(seconds));
       break;
     case 'timeToLive':
       writer.u64(BigInt(answer.ttlSeconds));
@@ -155,6 +198,8 @@ export function decodeAnswer(bytes: Uint8Array): MemberAnswer {
     switch (type) {
       case 'keepAlive':
         return { type, ttlSeconds: number() };
+      case 'renewals':
+        return { type, ttlSeconds: reader.list(() => reader.varint()) };
       case 'timeToLive':
         return { type, ttlSeconds: number(), grantedTtlSeconds: number() };
       case 'isKnown': {

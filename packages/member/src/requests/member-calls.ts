@@ -11,10 +11,12 @@ import {
   type MemberCall,
 } from './member-call-codec.ts';
 
+export type CallDone = (answer: MemberAnswer | undefined, error: KvError | undefined) => void;
+
 type Waiting = {
   readonly call: MemberCall;
   readonly deadlineMs: number;
-  readonly done: (answer: MemberAnswer | undefined, error: KvError | undefined) => void;
+  readonly done: CallDone;
   /** The member to call. `undefined` means whichever member leads. */
   readonly peer: NodeId | undefined;
   /** The member that the call was last sent to, or NONE while there is no leader. */
@@ -48,13 +50,13 @@ export class MemberCalls {
     return this.#waiting.size;
   }
 
-  callLeader(call: MemberCall, timeoutMs: number | undefined, done: Waiting['done']): void {
+  callLeader(call: MemberCall, timeoutMs: number | undefined, done: CallDone): void {
     if (!this.#member.isServing) return done(undefined, new KvError('STOPPED'));
     this.callPeer(undefined, call, this.#member.timeoutMs(timeoutMs), done);
   }
 
   /** Fails with `TIMEOUT` if the peer stays silent. The request timeout does not cap `timeoutMs`. */
-  callPeer(peer: Waiting['peer'], call: MemberCall, timeoutMs: number, done: Waiting['done']): void {
+  callPeer(peer: Waiting['peer'], call: MemberCall, timeoutMs: number, done: CallDone): void {
     const deadlineMs = this.#member.clock.nowMs() + timeoutMs;
     if (this.#waiting.size >= this.#member.limits.forwardedMax)
       return done(undefined, new KvError('TOO_MANY_REQUESTS'));

@@ -143,7 +143,15 @@ export class Leases implements Workload {
     const sentAt = client.nowMs;
     this.#call(
       client,
-      (api) => api.leaseKeepAlive({ id: lease.id }),
+      (api) => {
+        // Both renewals reach the leader in one table, and each must get its own answer.
+        const unknown = api.leaseKeepAlive({ id: -lease.id });
+        unknown.then(
+          ({ ttlSeconds }) => ttlSeconds === 0 || this.#fail(-lease.id, 'was renewed, but never granted'),
+          () => {},
+        );
+        return api.leaseKeepAlive({ id: lease.id });
+      },
       (answer) => {
         if (answer?.ttlSeconds === 0) return done(this.#isOver(lease, 'a renewal found it over'));
         if (answer) lease.term.renewed(sentAt);

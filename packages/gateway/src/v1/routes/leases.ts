@@ -14,8 +14,8 @@ import type { V1Request } from '../routing/router.ts';
 
 /** A batch renews this many leases with one permit of `V1Context.renewalBatches`. */
 const RENEWED_AT_ONCE = 50;
-/** A batch of this size costs little more than any request, so it need not wait behind its address's other work. */
-const SMALL_BATCH = 16;
+/** A batch of this size costs little more than any request, so it needs no permit. A whole fleet may share one address. */
+const SMALL_BATCH = 4;
 
 type Renewal = { readonly id: bigint; readonly ttl: number; readonly problem?: Problem | undefined };
 
@@ -117,22 +117,23 @@ export async function renewLeases(context: V1Context, ids: readonly string[], ca
       return { id, ttl: 0, problem: latest };
     }
   };
-  let isPrompt = ids.length <= SMALL_BATCH;
+  const { scheduler } = context;
+  const yieldIfBusy = () => scheduler.queues.renewal.hasTime() || scheduler.yield(caller, 'renewal');
   const renew = async () => {
     // A store that refuses at once never makes this wait, so all queued batches would run in one iteration of the event loop.
-    if (!isPrompt) await context.yieldIfBusy(call);
+    await yieldIfBusy();
     if (caller?.aborted || leftMs() <= 0) return [];
     const [some, timeoutMs] = [ids.slice(results.length, results.length + RENEWED_AT_ONCE), leftMs()];
     return Promise.all(some.map((text) => one(text, timeoutMs)));
   };
+  if (ids.length <= SMALL_BATCH && !caller?.aborted && leftMs() > 0)
+    results.push(...(await Promise.all(ids.map((text) => one(text, leftMs())))));
   while (results.length < ids.length && !caller?.aborted && leftMs() > 0) {
     const renewing = context.renewalBatches.run(caller, renew, { timeoutMs: leftMs() }).catch(noneIfLate);
-    // With a free permit, `renew` has begun by now.
-    isPrompt = false;
     results.push(...(await renewing));
   }
   // Batches that arrive together also run out of time together.
-  if (results.length < ids.length) await context.yieldIfBusy(call);
+  if (results.length < ids.length) await yieldIfBusy();
   if (caller?.aborted) throw new KvError('CANCELED');
   const late = results.length < ids.length ? toProblem(new KvError('TIMEOUT')) : undefined;
   for (const text of ids.slice(results.length)) results.push({ id: leaseId(text), ttl: 0, problem: late });

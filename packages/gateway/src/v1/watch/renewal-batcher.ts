@@ -1,14 +1,15 @@
-import { LIMITS } from '@muster/admission';
 import type { Timer } from '@muster/base';
 import type { CallOptions } from '@muster/kv';
 import type { V1Context, V1Deps } from '../context/context.ts';
 import { renewLeases } from '../routes/leases.ts';
 
 const LINGER_MS_MAX = 250;
+/** Starting more renewals than this at once would block the event loop. */
+const BATCH_MAX = 128;
 
 /**
- * Starts the renewals of many sockets together. They then share one write to the leader, one confirmation of its
- * leadership and one write back, which are most of a renewal's cost. Each keeps its own token and limits.
+ * Starts the renewals of many sockets together. They then share one call to the leader and one confirmation of its
+ * leadership, which are most of a renewal's cost. Each keeps its own token and limits.
  */
 export class RenewalBatcher {
   readonly #context: V1Context;
@@ -30,9 +31,7 @@ export class RenewalBatcher {
       this.#waiting.push(() => resolve(renewLeases(this.#context, ids, call)));
       const atMs = this.#flushedMs + Math.min(lingerMs, LINGER_MS_MAX);
       const leftMs = Math.floor(atMs - clock.nowMs());
-      // Behind a proxy, the rest of a larger batch would only queue.
-      if (leftMs <= 0 || this.#waiting.length === LIMITS.renewalBatches.clientConcurrency)
-        return this.#flush();
+      if (leftMs <= 0 || this.#waiting.length === BATCH_MAX) return this.#flush();
       if (this.#due && this.#due.atMs <= atMs) return;
       if (this.#due) clock.cancel(this.#due.timer);
       this.#due = { atMs, timer: clock.schedule(leftMs, () => this.#flush()) };

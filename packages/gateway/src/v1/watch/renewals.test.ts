@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type TestContext, test } from 'node:test';
-import { LIMITS } from '@muster/admission';
 import { ManualClock } from '@muster/base';
 import { GOOD, READER, tokenApi } from '../../../test/token-api.ts';
 import { json, putJson, serveV1, type TestOptions, Watcher } from '../../../test/v1-harness.ts';
@@ -55,9 +54,7 @@ test('renewals start together, when the least patient is due or the batch is ful
   const patient = await renew(3_600_000);
   clock.advance(250);
   await patient.next('renewed');
-  const full = await Promise.all(
-    Array.from({ length: LIMITS.renewalBatches.clientConcurrency }, () => renew(250)),
-  );
+  const full = await Promise.all(Array.from({ length: 128 }, () => renew(250)));
   for (const watcher of full) await watcher.next('renewed');
 });
 
