@@ -80,15 +80,15 @@ test('a request goes past a dead instance with its body, and the ejection counts
     pool.explain().instances.map(({ why, inFlight }) => [why.replace(/, for.*/, ''), inFlight]),
     [
       ['outside the route to canary', 0],
-      ['outside the route to canary', 0],
       ['left out after it was not at its address', 0],
+      ['outside the route to canary', 0],
       ['serving', 0],
     ],
   );
   pool.dispatch({ method: 'GET', path: '/any' }, { onRequestStart() {}, onResponseError() {} });
   assert.deepEqual(
     pool.explain().instances.map(({ called }) => called),
-    [true, true, false, true],
+    [true, false, true, true],
   );
 });
 

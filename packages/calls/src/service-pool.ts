@@ -11,7 +11,7 @@ import { RetryBudget } from './attempt/retry-budget.ts';
 import { Balancer, type ChoiceOptions, type Explanation } from './pick/balancer.ts';
 import type { Outcome, Target } from './pick/outlier-detection.ts';
 import type { Route, Subset } from './route/route.ts';
-import type { Instance, Source } from './source/source.ts';
+import type { Change, Instance, Source } from './source/source.ts';
 
 /** An error message lists at most this many instances or names. */
 const LISTED_MAX = 20;
@@ -60,10 +60,8 @@ export class ServicePool extends Dispatcher implements Upstream {
     this.#source = source;
     this.#options = options;
     this.#balancer = new Balancer({ clock, prng, zone });
-    this.#off = source.on('change', ({ changed, removed }) => {
-      for (const { instance } of removed) this.#disconnect(instanceIdentity(instance));
-      for (const { after } of changed) if (after.status !== 'up') this.#disconnect(instanceIdentity(after));
-    });
+    for (const instance of source.all) this.#balancer.set(instance);
+    this.#off = source.on('change', (change) => this.#onChange(change));
   }
 
   override dispatch(options: CallOptions, handler: Dispatcher.DispatchHandler): boolean {
@@ -74,17 +72,12 @@ export class ServicePool extends Dispatcher implements Upstream {
   /** Routes a call and picks its first instance, or fails the call. */
   start(call: Call): void {
     const nowMs = this.clock.nowMs();
-    const instances = this.#source.all;
     let subset: Subset | undefined;
     let target: Target | undefined;
     try {
       if (this.#isClosed) throw closedError('the view');
-      subset = this.#options.route?.(call, instances);
-      target = this.#balancer.choose(
-        instances,
-        { scheme: call.scheme, affinity: call.affinity, subset },
-        nowMs,
-      );
+      subset = this.#options.route?.(call, this.#source);
+      target = this.#balancer.choose({ scheme: call.scheme, affinity: call.affinity, subset }, nowMs);
       this.budget.earn();
     } catch (error) {
       queueMicrotask(() => call.fail(error as Error));
@@ -92,28 +85,26 @@ export class ServicePool extends Dispatcher implements Upstream {
     }
     if (target) call.start(this, target, subset, nowMs);
     else {
-      const explanation = this.explain();
-      const described = instances.length === 0 ? this.#options.describeEmpty?.(this.#name) : '';
-      void Promise.resolve(described).then((end) =>
-        call.fail(createNoInstanceError(this.#name, explanation, end)),
-      );
+      const problem = this.#describeNoInstance();
+      const described = this.#balancer.size === 0 ? this.#options.describeEmpty?.(this.#name) : '';
+      void Promise.resolve(described).then((end = '') => call.fail(createNoInstanceError(problem + end)));
     }
   }
 
   /** Picks an instance for a client that connects by itself. The route sees an empty method and path, and no headers. */
   pick(affinity?: string): Instance {
     const request = { method: '', path: '', affinity, getHeader: () => undefined };
-    const target = this.choose({ affinity, subset: this.#options.route?.(request, this.#source.all) });
-    if (!target) throw createNoInstanceError(this.#name, this.explain());
+    const target = this.choose({ affinity, subset: this.#options.route?.(request, this.#source) });
+    if (!target) throw createNoInstanceError(this.#describeNoInstance());
     return target.instance;
   }
 
   explain(): Explanation {
-    return this.#balancer.explain(this.#source.all);
+    return this.#balancer.explain();
   }
 
   choose(options: ChoiceOptions): Target | undefined {
-    return this.#balancer.choose(this.#source.all, options);
+    return this.#balancer.choose(options);
   }
 
   /** Records an outcome, as `Balancer.record` does. */
@@ -152,6 +143,28 @@ export class ServicePool extends Dispatcher implements Upstream {
     await this.#source.close();
   }
 
+  #onChange({ added, changed, removed }: Change): void {
+    for (const instance of added) this.#balancer.set(instance);
+    for (const { after } of changed) {
+      this.#balancer.set(after);
+      if (after.status !== 'up' || (after.suspect && !after.trusted))
+        this.#disconnect(instanceIdentity(after));
+    }
+    for (const { instance } of removed) {
+      const identity = instanceIdentity(instance);
+      this.#balancer.delete(identity);
+      this.#disconnect(identity);
+    }
+  }
+
+  #describeNoInstance(): string {
+    const { size } = this.#balancer;
+    const reasons = this.#balancer
+      .explain(LISTED_MAX)
+      .instances.map((one) => `${one.instance.id}: ${one.why}`);
+    return `no instance of ${this.#name} ${size > 0 ? `can be called (${formatList(reasons, size)})` : 'is registered'}`;
+  }
+
   #disconnect(identity: string): void {
     this.#connections.get(identity)?.close();
     this.#connections.delete(identity);
@@ -163,14 +176,11 @@ const createSystemClock = (): CallClock => ({
   ...longTimers<NodeJS.Timeout>(setTimeout, clearTimeout),
 });
 
-function createNoInstanceError(service: string, { instances }: Explanation, end = ''): MusterError {
-  const reasons = instances.map(({ instance, why }) => `${instance.id}: ${why}`);
-  const what = reasons.length > 0 ? `can be called (${formatList(reasons)})` : `is registered${end}`;
-  return new MusterError('NO_INSTANCE', `no instance of ${service} ${what}`, { retryable: true });
-}
+const createNoInstanceError = (message: string) =>
+  new MusterError('NO_INSTANCE', message, { retryable: true });
 
-/** Joins items for an error message, and abridges a long list. */
-export function formatList(items: readonly string[]): string {
-  const more = items.length - LISTED_MAX;
+/** Joins the first of `count` items for an error message, and abridges a long list. */
+export function formatList(items: readonly string[], count = items.length): string {
+  const more = count - LISTED_MAX;
   return `${items.slice(0, LISTED_MAX).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 }

@@ -27,7 +27,14 @@ const many = (count: number, more: Partial<Instance> = {}) =>
 function balancerWith(zone?: string) {
   const clock = new ManualClock();
   const balancer = new Balancer({ clock, prng: new Prng(7), zone });
-  const choose = (view: readonly Instance[], options = {}) => balancer.choose(view, options) as Target;
+  let shown: readonly Instance[] = [];
+  const choose = (view: readonly Instance[], options = {}) => {
+    if (view !== shown) {
+      for (const { id } of shown) if (!view.some((one) => one.id === id)) balancer.delete(`orders/${id}`);
+      for (const one of (shown = view)) balancer.set(one);
+    }
+    return balancer.choose(options) as Target;
+  };
   /** Counts the requests that each instance gets when they are made one at a time. */
   const spread = (view: readonly Instance[], calls = 2_000) => {
     const counts: Record<string, number> = {};
@@ -68,7 +75,7 @@ test('a balancer keeps the work in flight even', () => {
   const view = many(10);
   const { balancer, choose } = balancerWith();
   for (let i = 0; i < 1_000; i++) choose(view).inFlight++;
-  const busy = balancer.explain(view).instances.map(({ inFlight }) => inFlight);
+  const busy = balancer.explain().instances.map(({ inFlight }) => inFlight);
   assert.ok(Math.max(...busy) - Math.min(...busy) <= 5, String(busy));
 });
 
@@ -182,12 +189,12 @@ test('a balancer calls suspect and draining instances only when nobody else is l
   const suspect = instance('suspect', { suspect: true });
   const critical = instance('critical', { health: 'critical' });
   const never = instance('starting', { status: 'starting' });
-  const { balancer, choose, spread } = balancerWith();
+  const { choose, spread } = balancerWith();
   const order = [instance('up'), suspect, critical, draining];
   for (const [i, { id }] of order.entries()) {
     assert.deepEqual(Object.keys(spread([never, ...order.slice(i)], 50)), [id]);
   }
-  assert.equal(balancer.choose([never]), undefined);
+  assert.equal(choose([never]), undefined);
   const up = choose(order);
   assert.equal(choose(order, { not: [up] }).instance.id, 'suspect');
 });
@@ -201,7 +208,7 @@ test('a balancer says why an instance was chosen, and which get nothing', () => 
   const { balancer, choose, hear, findTarget } = balancerWith();
   hear(findTarget(view, 'i-1'), 'unreachable');
   const { instance: chosen } = choose(view);
-  const { instances, last } = balancer.explain(view);
+  const { instances, last } = balancer.explain();
   assert.equal(last?.instance, chosen);
   assert.match(
     last?.why ?? '',
@@ -240,20 +247,21 @@ test('whatever fails, somebody is called as long as anybody can be, and at most 
         const view = described.map(({ id, ...more }) => instance(id, more as Partial<Instance>));
         const clock = new ManualClock();
         const balancer = new Balancer({ clock, prng: new Prng(seed), zone: 'a' });
+        for (const one of view) balancer.set(one);
         const callable = view.filter((i) => i.weight > 0 && (i.status === 'up' || i.status === 'draining'));
         const up = callable.filter(({ status }) => status === 'up');
         for (const outcome of outcomes) {
-          const target = balancer.choose(view);
+          const target = balancer.choose();
           assert.equal(target !== undefined, callable.length > 0);
           if (!target) return;
           assert.ok(callable.includes(target.instance));
           assert.ok(up.length === 0 || up.includes(target.instance));
-          const second = balancer.choose(view, { not: [target] });
+          const second = balancer.choose({ not: [target] });
           assert.ok(second !== target);
           assert.equal(second !== undefined, callable.length > 1);
           clock.advance(10);
           balancer.record(target, outcome, clock.nowMs() - 10);
-          const out = balancer.explain(view).instances.filter(({ why }) => why.startsWith('left out'));
+          const out = balancer.explain().instances.filter(({ why }) => why.startsWith('left out'));
           assert.ok(out.length <= up.length / 2);
         }
       },
@@ -374,11 +382,11 @@ test('the failures of an instance are forgotten when it moves to another URL', (
 test('the explanation is for the scheme of the last request', () => {
   const view = [instance('web'), instance('cache', { url: 'redis://cache' })];
   const { balancer, choose } = balancerWith();
-  const reasons = () => balancer.explain(view).instances.map(({ called, why }) => [called, why]);
+  const reasons = () => balancer.explain().instances.map(({ called, why }) => [called, why]);
   choose(view, { scheme: 'http' });
   assert.deepEqual(reasons(), [
-    [true, 'serving'],
     [false, 'its url does not fit a request over http'],
+    [true, 'serving'],
   ]);
   choose(view);
   assert.deepEqual(reasons(), [

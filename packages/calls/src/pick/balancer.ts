@@ -3,17 +3,9 @@ import { instanceIdentity } from '@muster/contract';
 import type { Subset } from '../route/route.ts';
 import type { Instance } from '../source/source.ts';
 import { pickLeastLoaded } from './least-loaded.ts';
-import { pickLocality } from './locality.ts';
 import { ERROR_RATE, type Outcome, Target } from './outlier-detection.ts';
-import {
-  buildPrioritySet,
-  explainExclusion,
-  PRIORITIES,
-  type Priority,
-  type PrioritySet,
-} from './priority-set.ts';
-import { pickByHash } from './rendezvous-hash.ts';
-import { WeightedSet } from './weighted-set.ts';
+import { explainExclusion, PRIORITIES, type Priority, PrioritySet } from './priority-set.ts';
+import type { Accepts, WeightedSet } from './weighted-set.ts';
 
 type BalancerOptions = {
   readonly clock: Pick<Clock, 'nowMs'>;
@@ -36,6 +28,11 @@ export type ChoiceOptions = {
   /** The instances that this request has already tried. */
   readonly not?: readonly Target[] | undefined;
 };
+
+/** The priority levels for each scheme, with the number of changes that they have seen. */
+type Levels = Map<Scheme | undefined, { readonly priorities: PrioritySet; seen: number }>;
+
+const ALL: Subset = { name: 'all', includes: () => true };
 
 /** Explains why each instance does or does not get requests. */
 export type Explanation = {
@@ -60,42 +57,64 @@ export type Explanation = {
  */
 export class Balancer {
   readonly #options: BalancerOptions;
-  #instances: readonly Instance[] = [];
-  #targets = new Map<string, Target>();
-  readonly #prioritySets = new Map<Scheme | undefined, PrioritySet>();
-  #prioritySetsBySubset = new WeakMap<Subset, Map<Scheme | undefined, PrioritySet>>();
+  readonly #targets = new Map<string, Target>();
+  readonly #levels = new WeakMap<Subset, Levels>();
+  /** The targets of the latest changes. Levels catch up on them when a request needs them, so unused ones cost nothing. */
+  readonly #log: Target[] = [];
+  #changes = 0;
   /** `explain` describes the choices for the scheme and the subset of the last request. */
   #scheme: Scheme | undefined;
-  #subset: Subset | undefined;
+  #subset = ALL;
   #last: { readonly target: Target; readonly why: () => string } | undefined;
 
   constructor(options: BalancerOptions) {
     this.#options = options;
   }
 
-  /** Chooses among the instances of a source. Returns `undefined` if none can be called, even as a last resort. */
+  /** The number of instances, whether or not they can be called. */
+  get size(): number {
+    return this.#targets.size;
+  }
+
+  /** Adds an instance, or replaces the one with its id. */
+  set(instance: Instance): void {
+    const known = this.#targets.get(instanceIdentity(instance));
+    const target = known ?? new Target(instance);
+    if (known) known.update(instance);
+    else this.#targets.set(target.identity, target);
+    this.#logChange(target);
+  }
+
+  delete(identity: string): void {
+    const target = this.#targets.get(identity);
+    this.#targets.delete(identity);
+    if (target) this.#logChange(target);
+  }
+
+  /** Returns `undefined` if no instance can be called, even as a last resort. */
   choose(
-    instances: readonly Instance[],
-    { scheme, affinity, subset, not }: ChoiceOptions = {},
+    { scheme, affinity, subset = ALL, not }: ChoiceOptions = {},
     nowMs = this.#options.clock.nowMs(),
   ): Target | undefined {
     this.#scheme = scheme;
     this.#subset = subset;
-    const priorities = this.#getPriorities(instances, nowMs);
-    const among = not ? selectForRetry(priorities, not, nowMs) : priorities.first;
-    if (!among) return undefined;
-    const { priority, candidates } = among;
-    // The candidates for a retry are the best that it has not tried, so it needs no others.
-    const suspects = not ? undefined : priorities.groups.get('suspect');
-    if (affinity !== undefined)
-      return this.#chooseByAffinity(affinity, candidates, suspects, priority, nowMs);
-    const usual = priority === 'serving' && !not ? pickLocality(priorities, this.#options.prng) : candidates;
-    const target = this.#chooseByLoad(usual, describePriority(priority), nowMs);
-    if (not || target.errorRate(nowMs) <= ERROR_RATE.tolerated) return target;
-    const better = selectReliable([usual, priorities.groups.get('serving'), suspects], target, nowMs);
-    return better
-      ? this.#chooseByLoad(better, ` in place of ${target.instance.id}, which has errors`, nowMs)
-      : target;
+    const priorities = this.#getPriorities(scheme, nowMs);
+    if (not) return this.#chooseForRetry(priorities, not, affinity, nowMs);
+    const { first, groups, locality } = priorities;
+    if (!first) return undefined;
+    const usual = locality && affinity === undefined ? locality.pick(this.#options.prng) : groups[first];
+    const target = this.#pick(usual, undefined, affinity, describePriority(first), nowMs) as Target;
+    const errorRate = target.errorRate(nowMs);
+    // A key moves only if its owner has been ejected, or would be if that were not limited to half.
+    if (affinity === undefined ? errorRate <= ERROR_RATE.tolerated : !target.isEjected(nowMs)) return target;
+    const most = Math.min(ERROR_RATE.reliable, errorRate - ERROR_RATE.tolerated);
+    const isReliable = (one: Target) => one.errorRate(nowMs) <= most;
+    const remark = ` in place of ${target.instance.id}, which has errors`;
+    for (const candidates of new Set([usual, groups.serving, groups.suspect])) {
+      const better = this.#pick(candidates, isReliable, affinity, remark, nowMs);
+      if (better) return better;
+    }
+    return target;
   }
 
   /** Records the outcome of a request that began at `sinceMs`. `latencyMs` is the time until its headers, if they came earlier. */
@@ -106,23 +125,25 @@ export class Balancer {
     latencyMs?: number,
     nowMs = this.#options.clock.nowMs(),
   ): void {
-    if (target.record(outcome, sinceMs, nowMs, latencyMs ?? nowMs - sinceMs)) this.#clearPriorities();
+    if (target.record(outcome, sinceMs, nowMs, latencyMs ?? nowMs - sinceMs)) this.#logChange(target);
   }
 
-  explain(instances: readonly Instance[]): Explanation {
+  /** Explains up to `limit` instances, sorted by service and id, with the suspects last. */
+  explain(limit = Number.POSITIVE_INFINITY): Explanation {
     const nowMs = this.#options.clock.nowMs();
-    const priorities = this.#getPriorities(instances, nowMs);
-    const groups = new Map<Target, Priority>();
-    for (const [priority, { targets }] of priorities.groups)
-      for (const target of targets) groups.set(target, priority);
-    const first = priorities.first?.priority;
+    const priorities = this.#getPriorities(this.#scheme, nowMs);
+    const { first } = priorities;
+    const targets: Target[] = [];
+    for (const target of this.#targets.values()) if (targets.push(target) >= limit) break;
+    const rank = ({ instance }: Target) => (instance.suspect ? 1 : 0);
+    targets.sort((a, b) => rank(a) - rank(b) || (a.identity < b.identity ? -1 : 1));
     return {
-      instances: [...this.#targets.values()].map((target) => ({
+      instances: targets.map((target) => ({
         instance: target.instance,
-        called: groups.has(target) && groups.get(target) === first,
+        called: first !== undefined && priorities.getPriority(target) === first,
         why:
           explainExclusion(target.instance) ??
-          this.#describe(target, groups.get(target), priorities, nowMs) + describeExpiry(target.instance),
+          this.#describe(target, priorities, nowMs) + describeExpiry(target.instance),
         inFlight: target.inFlight,
         latencyMs: target.latencyMs(nowMs),
       })),
@@ -130,65 +151,73 @@ export class Balancer {
     };
   }
 
-  #getPriorities(instances: readonly Instance[], nowMs: number): PrioritySet {
-    if (instances !== this.#instances) this.#updateTargets(instances);
-    const scheme = this.#scheme;
+  /** The log keeps as many changes as there are instances. Levels that have missed more are quicker to build again. */
+  #logChange(target: Target): void {
+    this.#changes++;
+    if (this.#log.push(target) > 2 * this.size) this.#log.splice(0, this.#log.length - this.size);
+  }
+
+  #getPriorities(scheme: Scheme | undefined, nowMs: number): PrioritySet {
     const subset = this.#subset;
-    const sets = subset
-      ? (this.#prioritySetsBySubset.get(subset) ?? new Map<Scheme | undefined, PrioritySet>())
-      : this.#prioritySets;
-    const known = sets.get(scheme);
-    if (known && nowMs < known.untilMs) return known;
-    const all = [...this.#targets.values()].filter(({ instance }) => !subset || subset.includes(instance));
-    const fitting = scheme ? all.filter(({ instance }) => URLS_FOR[scheme].test(instance.url ?? '')) : all;
-    let priorities = buildPrioritySet(fitting, this.#options.zone, nowMs);
-    if (priorities.groups.size === 0) priorities = buildPrioritySet(all, this.#options.zone, nowMs);
-    sets.set(scheme, priorities);
-    if (subset) this.#prioritySetsBySubset.set(subset, sets);
-    return priorities;
-  }
-
-  #clearPriorities(): void {
-    this.#prioritySets.clear();
-    this.#prioritySetsBySubset = new WeakMap();
-  }
-
-  #updateTargets(instances: readonly Instance[]): void {
-    const targets = new Map<string, Target>();
-    for (const instance of instances) {
-      const identity = instanceIdentity(instance);
-      const known = this.#targets.get(identity);
-      known?.update(instance);
-      targets.set(identity, known ?? new Target(instance));
+    let levels = this.#levels.get(subset);
+    if (!levels) this.#levels.set(subset, (levels = new Map()));
+    let known = levels.get(scheme);
+    if (known?.seen !== this.#changes) {
+      const from = known ? this.#log.length - (this.#changes - known.seen) : -1;
+      if (!known || from < 0)
+        levels.set(scheme, (known = { priorities: new PrioritySet(this.#options.zone), seen: 0 }));
+      for (const target of from < 0 ? this.#targets.values() : this.#log.slice(from)) {
+        const { identity, instance } = target;
+        known.priorities.delete(target);
+        const fits = !scheme || URLS_FOR[scheme].test(instance.url ?? '');
+        if (fits && this.#targets.get(identity) === target && subset.includes(instance))
+          known.priorities.add(target, nowMs);
+      }
+      known.seen = this.#changes;
     }
-    this.#instances = instances;
-    this.#targets = targets;
-    this.#clearPriorities();
+    const { priorities } = known;
+    priorities.settle(nowMs);
+    return scheme && !priorities.first ? this.#getPriorities(undefined, nowMs) : priorities;
   }
 
-  /** A key moves only if its owner has been ejected, or would be if that were not limited to half. */
-  #chooseByAffinity(
-    affinity: string,
-    candidates: WeightedSet,
-    suspects: WeightedSet | undefined,
-    priority: Priority,
+  /** A retry prefers any instance that neither fails nor is stalled. */
+  #chooseForRetry(
+    { groups }: PrioritySet,
+    tried: readonly Target[],
+    affinity: string | undefined,
     nowMs: number,
-  ): Target {
-    const first = pickByHash(affinity, candidates.targets) as Target;
-    const better = first.isEjected(nowMs) ? selectReliable([candidates, suspects], first, nowMs) : undefined;
-    const target = better ? (pickByHash(affinity, better.targets) as Target) : first;
-    this.#last = { target, why: () => `affinity ${JSON.stringify(affinity)}${describePriority(priority)}` };
-    return target;
+  ): Target | undefined {
+    const failed = new Set(tried);
+    for (const mayFail of [false, true]) {
+      const accepts = (one: Target) => !failed.has(one) && (mayFail || one.errorRate(nowMs) < 1);
+      for (const priority of PRIORITIES) {
+        const target = this.#pick(groups[priority], accepts, affinity, describePriority(priority), nowMs);
+        if (target) return target;
+      }
+    }
+    return undefined;
   }
 
-  #chooseByLoad(candidates: WeightedSet, remark: string, nowMs: number): Target {
-    this.#last = pickLeastLoaded(candidates, this.#options.prng, remark, nowMs);
-    return this.#last.target;
+  /** `remark` goes into the reason for the choice. */
+  #pick(
+    candidates: WeightedSet,
+    accepts: Accepts | undefined,
+    affinity: string | undefined,
+    remark: string,
+    nowMs: number,
+  ): Target | undefined {
+    const owner = affinity === undefined ? undefined : candidates.pickByHash(affinity, accepts);
+    const picked =
+      affinity === undefined
+        ? pickLeastLoaded(candidates, accepts, this.#options.prng, remark, nowMs)
+        : owner && { target: owner, why: () => `affinity ${JSON.stringify(affinity)}${remark}` };
+    if (picked) this.#last = picked;
+    return picked?.target;
   }
 
-  #describe(target: Target, priority: Priority | undefined, priorities: PrioritySet, nowMs: number): string {
-    if (this.#subset && !this.#subset.includes(target.instance))
-      return `outside the route to ${this.#subset.name}`;
+  #describe(target: Target, priorities: PrioritySet, nowMs: number): string {
+    const priority = priorities.getPriority(target);
+    if (!this.#subset.includes(target.instance)) return `outside the route to ${this.#subset.name}`;
     if (!priority) return `its url does not fit a request over ${this.#scheme}`;
     const ejectionReason = `${target.ejectionReason}, for ${Math.ceil((target.ejectedUntilMs - nowMs) / 1000)} s more`;
     if (priority === 'failing') return `left out after ${ejectionReason}`;
@@ -199,44 +228,12 @@ export class Balancer {
     if (errorRate > ERROR_RATE.reliable)
       return `called less after errors in ${Math.round(errorRate * 100)} % of its recent calls`;
     const { zone } = this.#options;
-    if (!priorities.local || !priorities.remote) return 'serving';
-    const percent = Math.round(priorities.localRatio * 100);
+    if (!priorities.locality) return 'serving';
+    const percent = Math.round(priorities.locality.localRatio * 100);
     return target.instance.zone === zone
       ? `serving, in the local zone, which gets ${percent} % of the calls`
       : `serving, in another zone: those get ${100 - percent} % of the calls`;
   }
-}
-
-/** A retry prefers any instance that neither fails nor is stalled. */
-function selectForRetry(
-  { groups }: PrioritySet,
-  tried: readonly Target[],
-  nowMs: number,
-): PrioritySet['first'] {
-  const failed = new Set(tried);
-  for (const mayFail of [false, true]) {
-    for (const priority of PRIORITIES) {
-      const others = groups
-        .get(priority)
-        ?.targets.filter((one) => !failed.has(one) && (mayFail || one.errorRate(nowMs) < 1));
-      if (others?.length) return { priority, candidates: new WeightedSet(others) };
-    }
-  }
-  return undefined;
-}
-
-/** Returns the instances that have clearly fewer errors than `target`, from the first set that has any. */
-function selectReliable(
-  sets: readonly (WeightedSet | undefined)[],
-  target: Target,
-  nowMs: number,
-): WeightedSet | undefined {
-  const most = Math.min(ERROR_RATE.reliable, target.errorRate(nowMs) - ERROR_RATE.tolerated);
-  for (const candidates of new Set(sets)) {
-    const reliable = candidates?.targets.filter((one) => one.errorRate(nowMs) <= most);
-    if (reliable?.length) return new WeightedSet(reliable);
-  }
-  return undefined;
 }
 
 function describeExpiry({ suspect, trusted }: Instance): string {

@@ -1,15 +1,22 @@
 import type { Chance } from '@muster/base';
 import type { Target } from './outlier-detection.ts';
-import type { WeightedSet } from './weighted-set.ts';
+import type { Accepts, WeightedSet } from './weighted-set.ts';
 
 /** An instance counts as slower than another only when it takes more than this many times as long. */
 const LATENCY_TOLERANCE = 2;
 
 /** The power of two choices: draws two by weight, and takes the one expected to respond sooner. `remark` goes into the reason. */
-export function pickLeastLoaded(candidates: WeightedSet, chance: Chance, remark: string, nowMs: number) {
-  const [first, second] = candidates.pickTwo(chance);
+export function pickLeastLoaded(
+  candidates: WeightedSet,
+  accepts: Accepts | undefined,
+  chance: Chance,
+  remark: string,
+  nowMs: number,
+) {
+  const [first, second] = candidates.pickTwo(chance, accepts);
+  if (!first) return undefined;
   if (!second) return { target: first, why: () => `the only one${remark}` };
-  const weight = candidates.total / candidates.targets.length;
+  const weight = candidates.total / candidates.size;
   const isSecond = isSooner(second, first, weight, nowMs);
   const target = isSecond ? second : first;
   const other = isSecond ? first : second;

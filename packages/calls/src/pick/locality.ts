@@ -2,34 +2,45 @@ import type { Chance } from '@muster/base';
 import type { Target } from './outlier-detection.ts';
 import { WeightedSet } from './weighted-set.ts';
 
-export type Locality = {
-  /** `local` holds the serving instances in the client's zone, and `remote` holds the other serving instances. */
-  readonly local: WeightedSet | undefined;
-  readonly remote: WeightedSet | undefined;
-  /** The fraction of requests that stays in the client's zone. */
-  readonly localRatio: number;
-};
+/** Splits the serving instances into those in the client's zone and the others. */
+export class Locality {
+  readonly #zone: string;
+  readonly #local = new WeightedSet();
+  readonly #remote = new WeightedSet();
+  /** The number of instances in each zone, including those that are a last resort. */
+  readonly #zones = new Map<string | undefined, number>();
 
-/**
- * Assumes that clients are spread evenly over the zones. The client's zone gets all requests if it has its share of the
- * service's weight. Otherwise the excess spills over to the other zones.
- */
-export function splitByZone(
-  serving: readonly Target[],
-  callable: readonly Target[],
-  zone: string | undefined,
-): Locality {
-  const isLocal = ({ instance }: Target) => zone !== undefined && instance.zone === zone;
-  const local = new WeightedSet(serving.filter(isLocal));
-  const remote = new WeightedSet(serving.filter((target) => !isLocal(target)));
-  if (local.targets.length === 0) return { local: undefined, remote, localRatio: 0 };
-  if (remote.targets.length === 0) return { local, remote: undefined, localRatio: 1 };
-  const zones = new Set(callable.map(({ instance }) => instance.zone)).size;
-  const localRatio = Math.min(1, (local.total / (local.total + remote.total)) * zones);
-  return { local, remote, localRatio };
-}
+  constructor(zone: string) {
+    this.#zone = zone;
+  }
 
-export function pickLocality({ local, remote, localRatio }: Locality, chance: Chance): WeightedSet {
-  const stays = remote === undefined || (local !== undefined && chance.float() < localRatio);
-  return (stays ? local : remote) as WeightedSet;
+  /** Whether there are serving instances both in the client's zone and elsewhere. */
+  get isSplit(): boolean {
+    return this.#local.size > 0 && this.#remote.size > 0;
+  }
+
+  /**
+   * The fraction of requests that stays in the client's zone. This assumes that clients are spread evenly over the zones.
+   * The zone gets all requests if it has its share of the service's weight. Otherwise the excess spills over to the others.
+   */
+  get localRatio(): number {
+    return Math.min(1, (this.#local.total / (this.#local.total + this.#remote.total)) * this.#zones.size);
+  }
+
+  add(target: Target, zone: string | undefined, isServing: boolean): void {
+    this.#zones.set(zone, (this.#zones.get(zone) ?? 0) + 1);
+    if (isServing) (zone === this.#zone ? this.#local : this.#remote).add(target);
+  }
+
+  /** Takes the same arguments as the `add` that it undoes. */
+  delete(target: Target, zone: string | undefined, isServing: boolean): void {
+    const left = (this.#zones.get(zone) as number) - 1;
+    if (left > 0) this.#zones.set(zone, left);
+    else this.#zones.delete(zone);
+    if (isServing) (zone === this.#zone ? this.#local : this.#remote).delete(target);
+  }
+
+  pick(chance: Chance): WeightedSet {
+    return chance.float() < this.localRatio ? this.#local : this.#remote;
+  }
 }

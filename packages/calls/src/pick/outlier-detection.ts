@@ -66,11 +66,15 @@ const ERRORS: Partial<Record<Outcome, number>> = {
   absent: 1,
 };
 
+let targetsMade = 0;
+
 /** An instance, with the load, latency and failures that this client has observed. */
 export class Target {
   instance: Instance;
   readonly identity: string;
-  /** The hash of `identity`, which `pickByHash` uses. */
+  /** This orders targets that are otherwise equal. */
+  readonly serial = targetsMade++;
+  /** The hash of `identity`, for affinity. */
   readonly hash: number;
   inFlight = 0;
   /** The reason for the last ejection. */

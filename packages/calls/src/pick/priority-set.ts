@@ -1,7 +1,8 @@
 /** Decides which instances may be called now, and in which order to fall back. */
+import { binarySearch } from '@muster/base';
 import { isServing, parseUrl } from '@muster/contract';
 import type { Instance } from '../source/source.ts';
-import { type Locality, splitByZone } from './locality.ts';
+import { Locality } from './locality.ts';
 import type { Target } from './outlier-detection.ts';
 import { WeightedSet } from './weighted-set.ts';
 
@@ -9,12 +10,13 @@ import { WeightedSet } from './weighted-set.ts';
 export const PRIORITIES = ['serving', 'suspect', 'critical', 'draining', 'failing'] as const;
 export type Priority = (typeof PRIORITIES)[number];
 
-export type PrioritySet = Locality & {
-  readonly groups: ReadonlyMap<Priority, WeightedSet>;
-  /** The highest priority level that has instances. */
-  readonly first: { readonly priority: Priority; readonly candidates: WeightedSet } | undefined;
-  /** The set expires at this time, when the next ejection ends. */
+/** An instance as it was when the set last heard of it. */
+type Member = {
+  readonly target: Target;
+  readonly instance: Instance;
+  /** The end of its ejection, or 0 if it is not ejected or not up. */
   readonly untilMs: number;
+  priority: Priority;
 };
 
 /** Returns why an instance cannot be called even as a last resort, or `undefined` if it can. */
@@ -26,46 +28,111 @@ export function explainExclusion({ status, weight, url }: Instance): string | un
   return parseUrl(url) ? undefined : `${url} is not a valid url`;
 }
 
-export function buildPrioritySet(
-  targets: readonly Target[],
-  zone: string | undefined,
-  nowMs: number,
-): PrioritySet {
-  const callable = targets.filter(({ instance }) => explainExclusion(instance) === undefined);
-  const failing = selectEjected(callable, nowMs);
-  const members = new Map<Priority, Target[]>();
-  for (const target of callable) {
-    const priority = failing.has(target) ? 'failing' : getPriority(target.instance);
-    const others = members.get(priority);
-    if (others) others.push(target);
-    else members.set(priority, [target]);
+/** Sorts instances into the priority levels, one change at a time. */
+export class PrioritySet {
+  readonly groups = Object.fromEntries(PRIORITIES.map((one) => [one, new WeightedSet()])) as Readonly<
+    Record<Priority, WeightedSet>
+  >;
+  readonly #members = new Map<Target, Member>();
+  readonly #locality: Locality | undefined;
+  /**
+   * The ejected members, in the order in which their ejections end. The first `#spared` keep their level, so that at most
+   * half of those that are up are left out: when more fail, the cause is probably this client or a shared dependency.
+   */
+  readonly #ejected: Member[] = [];
+  #spared = 0;
+  #sparedServing = 0;
+  #up = 0;
+
+  constructor(zone: string | undefined) {
+    this.#locality = zone === undefined ? undefined : new Locality(zone);
   }
-  const serving = members.get('serving') ?? [];
-  // If more fail than can be ejected, the weights of the zones no longer tell where requests succeed.
-  const heedsZone = !serving.some((target) => target.isEjected(nowMs));
-  const groups = new Map([...members].map(([priority, them]) => [priority, new WeightedSet(them)]));
-  const priority = PRIORITIES.find((one) => groups.has(one));
-  return {
-    groups,
-    first: priority && { priority, candidates: groups.get(priority) as WeightedSet },
-    ...splitByZone(serving, callable, heedsZone ? zone : undefined),
-    untilMs: Math.min(...callable.filter((t) => t.isEjected(nowMs)).map((t) => t.ejectedUntilMs)),
-  };
+
+  /** The highest priority level that has instances. */
+  get first(): Priority | undefined {
+    return PRIORITIES.find((priority) => this.groups[priority].size > 0);
+  }
+
+  /** This is absent if zones make no difference. If more fail than can be ejected, their weights no longer tell where requests succeed. */
+  get locality(): Locality | undefined {
+    return this.#sparedServing === 0 && this.#locality?.isSplit ? this.#locality : undefined;
+  }
+
+  getPriority(target: Target): Priority | undefined {
+    return this.#members.get(target)?.priority;
+  }
+
+  /** Adds an instance that is not in the set, if it can be called. */
+  add(target: Target, nowMs: number): void {
+    const { instance } = target;
+    if (explainExclusion(instance) !== undefined) return;
+    const isUp = instance.status === 'up';
+    const untilMs = isUp && target.isEjected(nowMs) ? target.ejectedUntilMs : 0;
+    const member: Member = { target, instance, untilMs, priority: getPriority(instance) };
+    this.#members.set(target, member);
+    if (isUp) this.#up++;
+    if (untilMs > 0) {
+      const index = this.#findEjected(member);
+      this.#ejected.splice(index, 0, member);
+      if (index < this.#spared) this.#spared++;
+      else member.priority = 'failing';
+    }
+    this.#enter(member);
+  }
+
+  delete(target: Target): void {
+    const member = this.#members.get(target);
+    if (!member) return;
+    this.#members.delete(target);
+    if (member.instance.status === 'up') this.#up--;
+    if (member.untilMs > 0) {
+      const index = this.#findEjected(member);
+      this.#ejected.splice(index, 1);
+      if (index < this.#spared) this.#spared--;
+    }
+    this.#leave(member);
+  }
+
+  /** Ends the ejections that are over, and limits the others to half. Call it after changes, before the set is read. */
+  settle(nowMs: number): void {
+    const ejected = this.#ejected;
+    while (ejected[0] && ejected[0].untilMs <= nowMs) {
+      const { target } = ejected[0];
+      this.delete(target);
+      this.add(target, nowMs);
+    }
+    const spared = Math.max(0, ejected.length - Math.floor(this.#up / 2));
+    while (this.#spared !== spared) {
+      const isSpared = this.#spared < spared;
+      const member = ejected[isSpared ? this.#spared++ : --this.#spared] as Member;
+      this.#leave(member);
+      member.priority = isSpared ? getPriority(member.instance) : 'failing';
+      this.#enter(member);
+    }
+  }
+
+  #enter({ target, instance, priority, untilMs }: Member): void {
+    this.groups[priority].add(target);
+    this.#locality?.add(target, instance.zone, priority === 'serving');
+    if (priority === 'serving' && untilMs > 0) this.#sparedServing++;
+  }
+
+  #leave({ target, instance, priority, untilMs }: Member): void {
+    this.groups[priority].delete(target);
+    this.#locality?.delete(target, instance.zone, priority === 'serving');
+    if (priority === 'serving' && untilMs > 0) this.#sparedServing--;
+  }
+
+  #findEjected({ untilMs, target }: Member): number {
+    return binarySearch(this.#ejected.length, (i) => {
+      const other = this.#ejected[i] as Member;
+      return other.untilMs === untilMs ? other.target.serial > target.serial : other.untilMs < untilMs;
+    });
+  }
 }
 
 function getPriority(instance: Instance): Priority {
   if (instance.status === 'draining') return 'draining';
   if (!isServing(instance)) return 'critical';
   return instance.suspect && !instance.trusted ? 'suspect' : 'serving';
-}
-
-/**
- * Returns the ejected instances, preferring those whose ejection ends last. At most half are ejected: when more fail,
- * the cause is probably this client or a shared dependency.
- */
-function selectEjected(callable: readonly Target[], nowMs: number): ReadonlySet<Target> {
-  const up = callable.filter(({ instance }) => instance.status === 'up');
-  const failing = up.filter((target) => target.isEjected(nowMs));
-  failing.sort((a, b) => b.ejectedUntilMs - a.ejectedUntilMs);
-  return new Set(failing.slice(0, Math.floor(up.length / 2)));
 }

@@ -1,22 +1,88 @@
 /** With rendezvous hashing, all clients that see the same instances map a key to the same one, without coordination. */
 import type { Target } from './outlier-detection.ts';
+import type { Accepts } from './weighted-set.ts';
+
+/** An instance's hash puts it into one of these slots. The few that share a slot also share its keys. */
+const HALF_BITS = 9;
+const HALF_MASK = 2 ** HALF_BITS - 1;
+const SLOTS = 4 ** HALF_BITS;
+const ROUNDS = 4;
 
 /**
- * Returns the instance with the best score for this key. Keys spread in proportion to weight, and when an instance
+ * Gives a key to the instance with the lowest score for it. Keys spread in proportion to weight, and when an instance
  * leaves only its own keys move.
+ *
+ * Each key ranks the slots in an order of its own, and a score grows with the rank of the instance's slot. So a large
+ * set need not score all of its instances: it visits the slots by rank until no later one can win.
  */
-export function pickByHash(key: string, targets: readonly Target[]): Target | undefined {
-  const hash = hashText(key);
-  let owner: Target | undefined;
-  let lowest = Number.POSITIVE_INFINITY;
-  for (const target of targets) {
-    const share = (mix(hash ^ target.hash) + 1) / 0x1_0000_0001;
-    const score = -Math.log(share) / target.instance.weight;
-    if (score >= lowest) continue;
-    lowest = score;
-    owner = target;
+export class RendezvousHash {
+  readonly #targets: readonly Target[];
+  readonly #slots = new Map<number, readonly Target[]>();
+  /** No instance has a greater weight. */
+  #weightMax = 0;
+
+  /** The owner of `targets` reports each change of it with `add` or `delete`. */
+  constructor(targets: readonly Target[]) {
+    this.#targets = targets;
+    for (const target of targets) this.add(target);
   }
-  return owner;
+
+  add(target: Target): void {
+    const slot = target.hash % SLOTS;
+    this.#slots.set(slot, [...(this.#slots.get(slot) ?? []), target]);
+    this.#weightMax = Math.max(this.#weightMax, target.instance.weight);
+  }
+
+  delete(target: Target): void {
+    const slot = target.hash % SLOTS;
+    const others = this.#slots.get(slot)?.filter((one) => one !== target);
+    if (others?.length) this.#slots.set(slot, others);
+    else this.#slots.delete(slot);
+  }
+
+  pick(key: string, accepts?: Accepts): Target | undefined {
+    const hash = hashText(key);
+    let owner: Target | undefined;
+    let lowest = Number.POSITIVE_INFINITY;
+    const consider = (target: Target) => {
+      const score = computeScore(hash, target);
+      if (score >= lowest || (accepts && !accepts(target))) return;
+      lowest = score;
+      owner = target;
+    };
+    const { length } = this.#targets;
+    // About one slot in `SLOTS / length` has an instance, so a small set is quicker to score.
+    const ranks = length > SLOTS / length ? Math.min(length, SLOTS) : 0;
+    for (let rank = 0; rank < ranks; rank++) {
+      if (rank / SLOTS / this.#weightMax >= lowest) return owner;
+      this.#slots.get(permute(hash, rank, true))?.forEach(consider);
+    }
+    this.#weightMax = 0;
+    for (const target of this.#targets) {
+      consider(target);
+      this.#weightMax = Math.max(this.#weightMax, target.instance.weight);
+    }
+    return owner;
+  }
+}
+
+/** Scores are distributed exponentially, with the weight as the rate. None is below `rank / SLOTS / weight`. */
+export function computeScore(keyHash: number, { hash, instance }: Target): number {
+  const rank = permute(keyHash, hash % SLOTS, false);
+  return -Math.log1p(-(rank + mix(keyHash ^ hash) / 2 ** 32) / SLOTS) / instance.weight;
+}
+
+/** Maps a slot to its rank for a key, or a rank to its slot, with a Feistel network. */
+function permute(keyHash: number, number: number, isInverse: boolean): number {
+  let left = number >>> HALF_BITS;
+  let right = number & HALF_MASK;
+  for (let i = 0; i < ROUNDS; i++) {
+    const round = isInverse ? ROUNDS - 1 - i : i;
+    const mixed = left ^ (mix(keyHash ^ ((round << HALF_BITS) | right)) & HALF_MASK);
+    left = right;
+    right = mixed;
+  }
+  return (right << HALF_BITS) | left;
 }
 
 /** Returns a 32-bit hash. FNV-1a alone spreads similar strings poorly, so its result is mixed. */

@@ -1,4 +1,4 @@
-import type { Instance } from '../source/source.ts';
+import type { Instance, Source } from '../source/source.ts';
 
 /** What a route sees of a request. */
 export type RoutedRequest = {
@@ -12,7 +12,7 @@ export type RoutedRequest = {
 };
 
 /**
- * Some instances of a service. The balancer keeps its members for each such object until the instances change, so return
+ * Some instances of a service. The balancer keeps its members for each such object and asks only about changes, so return
  * the same object for the same subset, and a new one if `includes` is to answer differently.
  */
 export type Subset = {
@@ -23,7 +23,7 @@ export type Subset = {
 
 /**
  * The second stage of a call says which instances a request may reach, or returns `undefined` for all. It runs once for
- * each call. No retry or last resort leaves the subset, so a route that wants a fallback looks at `instances`, which is a
- * new array after each change. If a route throws, the call fails with that error.
+ * each call. No retry or last resort leaves the subset, so a route that wants a fallback reads `source.all`, which takes
+ * time in proportion to the service after each change. If a route throws, the call fails with that error.
  */
-export type Route = (request: RoutedRequest, instances: readonly Instance[]) => Subset | undefined;
+export type Route = (request: RoutedRequest, source: Pick<Source, 'all'>) => Subset | undefined;

@@ -25,7 +25,8 @@ type RetainingSourceOptions = {
 };
 
 type Retained = {
-  readonly instance: Instance;
+  /** The instance as a suspect. */
+  instance: Instance;
   /** The number of unanswered probes in a row. Until the first answer, one more is enough to drop the instance. */
   missed: number;
   /** Cancels the probe, or the wait for the next one. */
@@ -39,35 +40,47 @@ type Retained = {
  * while its health check passes.
  */
 export class RetainingSource implements Source {
-  /** Reports the retained instances whenever probes or calls have changed them. The changes of one moment are reported together. */
-  readonly suspects = new Listeners<readonly Instance[]>();
+  /** Fires whenever probes or calls have changed `suspects`. The changes of one moment are reported together. */
+  readonly suspectsChanged = new Listeners<void>();
   readonly #changes = new Listeners<Change>();
   readonly #source: Source;
   readonly #options: RetainingSourceOptions;
-  /** The retained instances by URL, and their URLs by identity. */
+  /** The registered instances by identity, their number at each URL, and the number of those that are serving. */
+  readonly #registered = new Map<string, Instance>();
+  readonly #registeredAt = new Map<string | undefined, number>();
+  #serving = 0;
+  /** The retained instances by URL, their URLs by identity, and the number of those whose last probe was accepted. */
   readonly #retained = new Map<string, Retained>();
   readonly #urls = new Map<string, string>();
+  #answering = 0;
+  #isTrusting = false;
   /** The URLs whose processes have ended, with the times until which a registration of theirs may be left, oldest first. */
   readonly #vacant = new Map<string, number>();
+  /** The instances that the next change is about, by identity. */
+  readonly #touched = new Map<string, Instance>();
   readonly #off: Off;
   #unfiltered: Promise<Source | undefined> | undefined;
-  /** This caches `all` for one state of the source. */
-  #merged: { readonly of: readonly Instance[]; readonly all: readonly Instance[] } | undefined;
   #report: Timer | undefined;
-  /** The retained instances that were dropped since the last report, and have not come back, by identity. */
-  readonly #dropped = new Map<string, Instance>();
 
   constructor(source: Source, options: RetainingSourceOptions) {
     this.#source = source;
     this.#options = options;
+    this.#onChange({ added: source.all, changed: [], removed: [] });
     this.#off = source.on('change', (change) => this.#onChange(change));
   }
 
-  /** The registered instances, and then the retained ones as suspects. Each change creates a new array. */
+  /** The registered instances, and then the suspects. */
   get all(): readonly Instance[] {
-    const of = this.#source.all;
-    if (this.#merged?.of !== of) this.#merged = { of, all: this.#merge(of) };
-    return this.#merged.all;
+    return [...this.#source.all, ...this.suspects];
+  }
+
+  get suspects(): readonly Instance[] {
+    return Array.from(this.#retained.values(), ({ instance }) => instance);
+  }
+
+  /** Whether the suspects that answer get their usual share. */
+  get isTrusting(): boolean {
+    return this.#isTrusting;
   }
 
   on(_event: 'change', listener: (change: Change) => void): Off {
@@ -75,7 +88,58 @@ export class RetainingSource implements Source {
   }
 
   /** Records that the instance's process has ended, so that whatever accepts connections at its URL is not retained. */
-  reportAbsent({ url, ttl }: Instance): void {
+  reportAbsent(instance: Instance): void {
+    this.#vacate(instance);
+    this.#publish();
+  }
+
+  /** Retains an instance that is missing from the source, if it was serving. */
+  retain(instance: Instance): void {
+    this.#retain(instance);
+    this.#publish();
+  }
+
+  /** Stops probing, and closes the source. */
+  close(): Promise<void> {
+    this.#off();
+    this.suspectsChanged.clear();
+    for (const { cancel } of this.#retained.values()) cancel();
+    if (this.#report) this.#options.clock.cancel(this.#report);
+    this.#closeUnfiltered();
+    return this.#source.close();
+  }
+
+  #onChange({ added, changed, removed }: Change): void {
+    const written = [...added, ...changed.map(({ after }) => after)];
+    for (const instance of written) this.#setRegistered(instance, true);
+    for (const { instance } of removed) this.#setRegistered(instance, false);
+    for (const { instance, reason } of removed) {
+      if (reason === 'deregistered') this.#vacate(instance);
+      else if (reason === 'expired') this.#retain(instance);
+    }
+    for (const { url = '' } of written) this.#vacant.delete(url);
+    this.#supersede(written);
+  }
+
+  #setRegistered(instance: Instance, isRegistered: boolean): void {
+    const identity = instanceIdentity(instance);
+    const before = this.#registered.get(identity);
+    if (isRegistered) {
+      this.#registered.set(identity, instance);
+      this.#count(instance, 1);
+    } else this.#registered.delete(identity);
+    if (before) this.#count(before, -1);
+    this.#touched.set(identity, instance);
+  }
+
+  #count(instance: Instance, sign: 1 | -1): void {
+    if (isServing(instance)) this.#serving += sign;
+    const count = (this.#registeredAt.get(instance.url) ?? 0) + sign;
+    if (count > 0) this.#registeredAt.set(instance.url, count);
+    else this.#registeredAt.delete(instance.url);
+  }
+
+  #vacate({ url, ttl }: Instance): void {
     if (url === undefined) return;
     const nowMs = this.#options.clock.nowMs();
     for (const [oldest, untilMs] of this.#vacant) {
@@ -88,46 +152,20 @@ export class RetainingSource implements Source {
     this.#dropAt(url);
   }
 
-  /** Stops probing, and closes the source. */
-  close(): Promise<void> {
-    this.#off();
-    this.suspects.clear();
-    for (const { cancel } of this.#retained.values()) cancel();
-    if (this.#report) this.#options.clock.cancel(this.#report);
-    this.#closeUnfiltered();
-    return this.#source.close();
-  }
-
-  #onChange(change: Change): void {
-    const { added, changed, removed } = change;
-    for (const { instance, reason } of removed) {
-      if (reason === 'deregistered') this.reportAbsent(instance);
-      else if (reason === 'expired') this.retain(instance);
-    }
-    const written = [...added, ...changed.map(({ after }) => after)];
-    for (const { url = '' } of written) this.#vacant.delete(url);
-    this.#supersede(written);
-    for (const instance of written) this.#dropped.delete(instanceIdentity(instance));
-    this.#changes.emit(change);
-  }
-
-  /** Retains an instance that is missing from the source, if it was serving. */
-  retain({ trusted: _, ...instance }: Instance): void {
+  #retain({ trusted: _, ...instance }: Instance): void {
     const { url } = instance;
     const { probe } = this.#options;
+    const identity = instanceIdentity(instance);
     if (!probe || url === undefined || !isServing(instance)) return;
+    if (this.#registered.has(identity) || this.#registeredAt.has(url)) return;
     if ((this.#vacant.get(url) ?? Number.NEGATIVE_INFINITY) > this.#options.clock.nowMs()) return;
-    this.#dropAt(url);
-    const retained: Retained = { instance, missed: PROBES_MISSED_MAX - 1, cancel() {} };
+    this.#dropLike(instance);
+    const suspect: Instance = { ...instance, suspect: true };
+    const retained: Retained = { instance: suspect, missed: PROBES_MISSED_MAX - 1, cancel() {} };
     this.#retained.set(url, retained);
-    this.#urls.set(instanceIdentity(instance), url);
-    this.#dropped.delete(instanceIdentity(instance));
-    this.#merged = undefined;
+    this.#urls.set(identity, url);
+    this.#touched.set(identity, instance);
     this.#probe(probe, url, retained);
-    this.#unfiltered ??= this.#options.unfiltered?.().then(
-      (whole) => this.#follow(whole),
-      () => undefined,
-    );
   }
 
   #follow(whole: Source): Source {
@@ -140,70 +178,94 @@ export class RetainingSource implements Source {
 
   /** A registration replaces the retained instance with its id or at its URL, so that its status counts. */
   #supersede(instances: readonly Instance[]): void {
-    if (this.#retained.size === 0) return;
-    for (const instance of instances) {
-      this.#dropAt(this.#urls.get(instanceIdentity(instance)) ?? '');
-      this.#dropAt(instance.url ?? '');
-    }
+    if (this.#retained.size > 0) for (const instance of instances) this.#dropLike(instance);
+    this.#publish();
   }
 
   #probe(probe: Probe, url: string, retained: Retained): void {
     const { clock, prng } = this.#options;
     retained.cancel = probe(url, (result) => {
       const missed = result === 'accepted' ? 0 : retained.missed + 1;
-      if (result === 'refused' || missed >= PROBES_MISSED_MAX) return this.#dropAt(url);
-      if ((missed === 0) !== (retained.missed === 0)) this.#reportSoon();
-      retained.missed = missed;
-      // All callers saw the expiry at the same moment, and must not keep probing in step.
-      const timer = clock.schedule(PROBE_INTERVAL_MS * (0.5 + prng.float()), () =>
-        this.#probe(probe, url, retained),
-      );
-      retained.cancel = () => clock.cancel(timer);
+      if (result === 'refused' || missed >= PROBES_MISSED_MAX) this.#dropAt(url);
+      else {
+        this.#setMissed(retained, missed);
+        // All callers saw the expiry at the same moment, and must not keep probing in step.
+        const timer = clock.schedule(PROBE_INTERVAL_MS * (0.5 + prng.float()), () =>
+          this.#probe(probe, url, retained),
+        );
+        retained.cancel = () => clock.cancel(timer);
+        // Most expired instances are dead, and not worth a snapshot of the whole service.
+        this.#unfiltered ??= this.#options.unfiltered?.().then(
+          (whole) => this.#follow(whole),
+          () => undefined,
+        );
+      }
+      this.#publish();
     });
+  }
+
+  #setMissed(retained: Retained, missed: number): void {
+    const gained = Number(missed === 0) - Number(retained.missed === 0);
+    retained.missed = missed;
+    this.#answering += gained;
+    this.#updateTrust(retained);
+    if (gained !== 0) this.#reportSoon();
+  }
+
+  #updateTrust(retained: Retained): void {
+    const { trusted = false, ...instance } = retained.instance;
+    if (trusted === (this.#isTrusting && retained.missed === 0)) return;
+    retained.instance = trusted ? instance : { ...instance, trusted: true };
+    this.#touched.set(instanceIdentity(instance), instance);
+  }
+
+  #dropLike(instance: Instance): void {
+    this.#dropAt(this.#urls.get(instanceIdentity(instance)) ?? '');
+    this.#dropAt(instance.url ?? '');
   }
 
   #dropAt(url: string): void {
     const retained = this.#retained.get(url);
     if (!retained) return;
+    const identity = instanceIdentity(retained.instance);
     retained.cancel();
+    if (retained.missed === 0) this.#answering--;
     this.#retained.delete(url);
-    this.#urls.delete(instanceIdentity(retained.instance));
-    this.#dropped.set(instanceIdentity(retained.instance), retained.instance);
+    this.#urls.delete(identity);
+    this.#touched.set(identity, retained.instance);
     this.#reportSoon();
   }
 
+  /** Tells the listeners what has become of each instance that was touched. */
+  #publish(): void {
+    const isTrusting = this.#answering > this.#serving;
+    if (isTrusting !== this.#isTrusting) {
+      this.#isTrusting = isTrusting;
+      for (const retained of this.#retained.values()) this.#updateTrust(retained);
+    }
+    if (this.#touched.size === 0) return;
+    const changed: Change['changed'][number][] = [];
+    const removed: Change['removed'][number][] = [];
+    for (const [identity, instance] of this.#touched) {
+      const after =
+        this.#registered.get(identity) ?? this.#retained.get(this.#urls.get(identity) ?? '')?.instance;
+      if (after) changed.push({ after });
+      else removed.push({ instance, reason: 'deregistered' });
+    }
+    this.#touched.clear();
+    this.#changes.emit({ added: [], changed, removed });
+  }
+
   #reportSoon(): void {
-    this.#merged = undefined;
     this.#report ??= this.#options.clock.schedule(0, () => {
       this.#report = undefined;
       if (this.#retained.size === 0) this.#closeUnfiltered();
-      const removed = [...this.#dropped.values()].map((instance) => ({
-        instance,
-        reason: 'expired' as const,
-      }));
-      this.#dropped.clear();
-      if (removed.length > 0) this.#changes.emit({ added: [], changed: [], removed });
-      this.suspects.emit(this.all.filter(({ suspect }) => suspect));
+      this.suspectsChanged.emit();
     });
   }
 
   #closeUnfiltered(): void {
     void this.#unfiltered?.then((whole) => whole?.close());
     this.#unfiltered = undefined;
-  }
-
-  #merge(registered: readonly Instance[]): readonly Instance[] {
-    this.#supersede(registered);
-    const retained = [...this.#retained.values()];
-    const answering = retained.filter(({ missed }) => missed === 0);
-    const isTrusted = answering.length > registered.filter(isServing).length;
-    const suspects = retained.map(
-      ({ instance, missed }): Instance => ({
-        ...instance,
-        suspect: true,
-        ...(isTrusted && missed === 0 && { trusted: true }),
-      }),
-    );
-    return [...registered, ...suspects];
   }
 }

@@ -7,10 +7,11 @@ import type { Off } from '@muster/contract/client';
  */
 export type Instance = RegisteredInstance & { readonly suspect?: true; readonly trusted?: true };
 
+/** Applying each change to `all` gives the new `all`. An instance counts the same whether it is `added` or `changed`. */
 export type Change = {
   readonly added: readonly Instance[];
   readonly changed: readonly { readonly after: Instance }[];
-  /** A `RetainingSource` keeps those in `all` that have `expired` but still accept connections. */
+  /** A `RetainingSource` keeps those that have `expired` but still accept connections. */
   readonly removed: readonly {
     readonly instance: Instance;
     readonly reason: 'deregistered' | 'expired' | 'filtered';
@@ -19,7 +20,7 @@ export type Change = {
 
 /** The first stage of a call says which instances exist. A view of the SDK is a source. */
 export type Source = {
-  /** Each change creates a new array. */
+  /** This is built when it is read after a change, so read it once and then follow the changes. */
   readonly all: readonly Instance[];
   on(event: 'change', listener: (change: Change) => void): Off;
   /** Hears that the instance's port is closed, or that another server has it. */

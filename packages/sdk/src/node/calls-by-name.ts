@@ -99,7 +99,8 @@ export class CallsByName {
       on: (event: string, listener: (value: never) => void) => {
         checkEvent('a view', event, 'change', 'stale', 'suspects');
         const own = listener as (value: unknown) => void;
-        return event === 'suspects' ? retaining.suspects.add(own) : view.on(event as 'change', own);
+        if (event !== 'suspects') return view.on(event as 'change', own);
+        return retaining.suspectsChanged.add(() => own(retaining.suspects));
       },
       fetch: this.#createViewFetch(name, pool, { namespace: this.#namespace, name, ...how }),
       pick: ({ affinity } = {}) => pool.pick(affinity),

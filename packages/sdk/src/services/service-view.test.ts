@@ -229,3 +229,15 @@ test('those to call are up, and all are there to be seen', () => {
     ['a draining', 'b up'],
   );
 });
+
+test('a view reports the changes of a snapshot before it reports that it is current', () => {
+  const { view, begin } = setup();
+  const heard: unknown[] = [];
+  view.on('change', () => heard.push(['change', view.stale]));
+  view.on('stale', (stale) => heard.push(['stale', stale]));
+  begin(['a']);
+  assert.deepEqual(heard.slice(-2), [
+    ['change', false],
+    ['stale', false],
+  ]);
+});

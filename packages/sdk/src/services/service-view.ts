@@ -153,9 +153,7 @@ export class LiveServiceView implements InternalView {
   }
 
   get all(): readonly Instance[] {
-    this.#all ??= [...this.#live.values()].sort((a, b) =>
-      instanceIdentity(a) < instanceIdentity(b) ? -1 : 1,
-    );
+    this.#all ??= [...this.#live.keys()].sort().map((identity) => this.#live.get(identity) as Instance);
     return this.#all;
   }
 
@@ -205,13 +203,17 @@ export class LiveServiceView implements InternalView {
     this.revision = batch.at.rev;
     this.epoch = batch.at.epoch;
     this.#subscription.consumed(batch);
+    const wasStale = this.stale;
     if (batch.synced) {
       this.#syncedEpoch = this.epoch;
-      this.#setStale(undefined);
+      this.stale = false;
+      this.error = undefined;
       this.#ready.resolve();
     }
+    // The balancer must have this change before anybody hears that the view is current.
     if (added.length + changed.length + removed.length > 0)
       this.#changes.emit({ added, changed, removed, revision: batch.at.rev });
+    if (wasStale && !this.stale) this.#staleness.emit(false);
   }
 
   #inferReason({ status, permanent }: Instance, epoch: string): RemovalReason {

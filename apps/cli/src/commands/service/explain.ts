@@ -14,15 +14,16 @@ export const serviceExplain: Run<typeof EXPLAIN_FLAGS> = async (call: Call<typeo
     prng: { float: Math.random },
     zone: zone === '' ? undefined : zone,
   });
-  const { instances } = balancer.explain(documents);
+  for (const document of documents) balancer.set(document);
+  const { instances } = balancer.explain();
   const rows = instances.map(({ instance, called, why }) => [instance.id, called ? 'yes' : 'no', why]);
   if (call.io.outIsTerminal)
     call.io.err(
       "As the registry sees it. A program's own explain() also knows which instances fail or are slow for it.\n",
     );
   const json = () => ({
-    instances: instances.map(({ called, why }, i) => ({
-      instance: toJson(documents[i] as InstanceDocument),
+    instances: instances.map(({ instance, called, why }) => ({
+      instance: toJson(instance as InstanceDocument),
       called,
       why,
     })),

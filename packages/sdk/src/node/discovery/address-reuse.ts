@@ -13,12 +13,14 @@ import { nodeClock } from '../process/node-clock.ts';
 export function watchAddressReuse(source: RetainingSource, restClient: RestClient): Off {
   /** The URLs that were asked for, with the time of that, and since when another instance has been seen there. */
   let asked = new Map<string, { readonly atMs: number; readonly sharedSinceMs: number | undefined }>();
-  let suspects: readonly Instance[] = [];
+  let isEnded = false;
+  const getSuspects = () => (isEnded ? [] : source.suspects);
   let timer: Timer | undefined;
   let isBusy = false;
   const check = async () => {
     isBusy = true;
     const atMs = nodeClock.nowMs();
+    const suspects = getSuspects();
     const urls = new Set(suspects.map(({ url }) => url));
     asked = new Map([...asked].filter(([url]) => urls.has(url)));
     const isDue = ({ url = '' }: Instance) => {
@@ -37,16 +39,15 @@ export function watchAddressReuse(source: RetainingSource, restClient: RestClien
         asked.set(url, { atMs, sharedSinceMs: others.length > 0 ? sharedSinceMs : undefined });
       }
     }
-    timer = suspects.length > 0 ? nodeClock.schedule(ADDRESS_REUSE_CHECK.pauseMs, check) : undefined;
+    timer = getSuspects().length > 0 ? nodeClock.schedule(ADDRESS_REUSE_CHECK.pauseMs, check) : undefined;
     isBusy = timer !== undefined;
     if (!isBusy) asked.clear();
   };
-  source.suspects.add((now) => {
-    suspects = now;
-    if (!isBusy && now.length > 0) void check();
+  source.suspectsChanged.add(() => {
+    if (!isBusy && getSuspects().length > 0) void check();
   });
   return () => {
-    suspects = [];
+    isEnded = true;
     if (timer) nodeClock.cancel(timer);
   };
 }

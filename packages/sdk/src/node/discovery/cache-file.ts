@@ -22,8 +22,8 @@ export type Saved = {
 };
 
 const FORMAT = 'muster-cache-1';
-/** The writer rests this many times as long as a write took, so that a huge file cannot occupy the process. */
-const REST = 20;
+/** The writer rests longer after a larger file, so that a large service costs no more each second than a small one. */
+const CHARS_PER_MS = 500;
 
 /**
  * Keeps the last known instances of each view in one JSON file. The file is replaced atomically, and processes may share
@@ -84,9 +84,8 @@ export class CacheFile {
   }
 
   async #writeAll(): Promise<void> {
+    let views = await this.#read();
     while (this.#changed.size > 0) {
-      const views = await this.#read();
-      const sinceMs = nodeClock.nowMs();
       for (const [key, current] of this.#changed) {
         const saved = current();
         views.delete(key);
@@ -95,14 +94,14 @@ export class CacheFile {
       const written = [...this.#changed].filter(([key]) => views.has(key));
       this.#changed.clear();
       const text = JSON.stringify({ format: FORMAT, views: [...views].slice(-TRACKED_SERVICES_MAX) });
-      const restMs = Math.max(CACHE_WRITE_MS, REST * (nodeClock.nowMs() - sinceMs));
+      const restMs = Math.max(CACHE_WRITE_MS, text.length / CHARS_PER_MS);
       await this.#replace(text);
       // The pause differs between processes that started together, and may just have overwritten each other's views.
       await sleep(nodeClock, restMs * (1 + Math.random() / 2), this.#closed.signal);
-      if (this.#closed.signal.aborted) continue;
-      const kept = await this.#read();
-      for (const [key, current] of written)
-        if (kept.size > 0 && kept.size < TRACKED_SERVICES_MAX && !kept.has(key))
+      if (this.#closed.signal.aborted && this.#changed.size === 0) break;
+      views = await this.#read();
+      for (const [key, current] of this.#closed.signal.aborted ? [] : written)
+        if (views.size > 0 && views.size < TRACKED_SERVICES_MAX && !views.has(key))
           this.#changed.set(key, current);
     }
     this.#writing = undefined;

@@ -89,8 +89,8 @@ export class ViewManager {
     this.#pools.add(pool);
     pool.closed.add(() => this.#pools.delete(pool));
     let wasTrusting = false;
-    retaining.suspects.add((suspects) => {
-      const isTrusting = suspects.some(({ trusted }) => trusted);
+    retaining.suspectsChanged.add(() => {
+      const { isTrusting } = retaining;
       const what = `most instances of ${name} have expired in the registry but still accept connections`;
       if (isTrusting && !wasTrusting)
         logger.warn(`Muster: ${what}, so they keep getting calls. Check that they can reach the registry.`);
@@ -112,7 +112,7 @@ export class ViewManager {
     });
     const save = () => cache.save(name, filter, current);
     view.on('change', save);
-    retaining?.suspects.add(save);
+    retaining?.suspectsChanged.add(save);
     if (!view.stale) save();
   }
 }
