@@ -45,7 +45,7 @@ export class Answers {
     return then(answer, (first) => {
       if (first.exists && !question.isConsistent) return first;
       // The list of spellings may be old, which must not make a service look empty.
-      const all = this.#readOne(question, '*');
+      const all = this.#readOne({ ...question, mayLag: false }, '*');
       return all instanceof Promise
         ? all.then((read) => (isKnown(read) ? this.#read(question, client) : first))
         : first;
@@ -73,8 +73,11 @@ export class Answers {
     });
   }
 
-  #readOne({ ns, credentials, source, isConsistent }: Question, service: string): Read | Promise<Read> {
-    const query = { ns, service, credentials, source };
+  #readOne(
+    { ns, credentials, source, mayLag = false, isConsistent }: Question,
+    service: string,
+  ): Read | Promise<Read> {
+    const query = { ns, service, credentials, source, mayLag };
     const read = isConsistent ? this.#services.readConsistent(query) : this.#services.read(query);
     return read instanceof Promise ? read.catch(KvError.from) : read;
   }

@@ -100,6 +100,7 @@ export function parseQuestion(
     view,
     isConsistent,
     index: Number(index),
+    mayLag: Number(index) > 0,
     waitMs: waitMs > 0 ? Math.min(waitMs, WAIT_MAX_MS) : WAIT_MS,
   };
 }

@@ -105,7 +105,7 @@ export class Lookup {
       const names = name.services.map((one) => one.toLowerCase());
       let all: KnownService | KvError | undefined;
       for (let i = 0; i < names.length; i++) {
-        const query = { ns, service: names[i] as string, credentials };
+        const query = { ns, service: names[i] as string, credentials, mayLag: true };
         const state = yield query;
         if (hasInstances(state)) return { query, snapshot: state.snapshot };
         // A member without a leader cannot confirm that a service is empty, but may know another spelling.

@@ -14,7 +14,7 @@ const spellings = new WeakMap<Snapshot, Map<string, string[]>>();
 export function findSpellings(services: ServiceCache, query: ServiceQuery): string[] | Promise<string[]> {
   const lower = query.service.toLowerCase();
   const among = ({ snapshot }: KnownService) => [lower, ...(groupSpellings(snapshot).get(lower) ?? [])];
-  const all = services.read({ ...query, service: '*' }, NAMES_MAX_AGE_MS);
+  const all = services.read({ ...query, service: '*', mayLag: false }, NAMES_MAX_AGE_MS);
   return all instanceof Promise ? all.then(among, () => [...new Set([lower, query.service])]) : among(all);
 }
 

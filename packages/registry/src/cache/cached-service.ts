@@ -22,6 +22,13 @@ export type KnownService = {
 /** Gets what `ServiceCache.read` would now resolve or reject with. It must not throw. */
 export type ServiceListener = (state: KnownService | KvError) => void;
 
+export type Reader = {
+  /** The client's address, against which a wrong password counts. */
+  readonly source?: string | undefined;
+  /** Whether the reader does with what subscribers know, which lags by up to a second while a large service keeps changing. */
+  readonly mayLag?: boolean;
+};
+
 type Reading = Awaited<ReturnType<Catalog['read']>> & {
   readonly isCurrent: boolean;
   readonly call: CallOptions;
@@ -36,6 +43,11 @@ const REVALIDATE_MS = 5000;
 const RETRY_MS = 1000;
 /** Subscribers learn of changes at most this often. */
 const NOTIFY_MS = 50;
+/**
+ * An adapter encodes a changed service anew. The next change therefore waits `msPerInstance` for each instance beyond the
+ * `free` ones, so that a burst of changes costs no more each second in a large service than in a small one.
+ */
+const REST = { free: 250, msPerInstance: 0.2, maxMs: 1000 } as const;
 /** After a wipe or a restore, the instances of a service have this long to register again before it counts as empty. */
 const REPLACED_STORE_MS = 30_000;
 
@@ -53,6 +65,8 @@ export class CachedService {
   #checkedAtMs = Number.NEGATIVE_INFINITY;
   /** Until then, readers wait for the refresh that is under way. */
   #awaitedUntilMs = 0;
+  /** Until then, subscribers and readers that `mayLag` are not given a further change. */
+  #restUntilMs = 0;
   #replacedAtMs: number | undefined;
   /** The latest revision that the watch has reported. */
   #reported = 0;
@@ -79,15 +93,16 @@ export class CachedService {
   }
 
   /** See `ServiceCache.read`. */
-  read(maxAgeMs: number | undefined, source: string | undefined): KnownService | Promise<KnownService> {
-    if (this.#known) return this.peek(maxAgeMs, source) ?? this.#awaitRefresh(this.#catchUp(source));
+  read(maxAgeMs: number | undefined, reader: Reader): KnownService | Promise<KnownService> {
+    const { source } = reader;
+    if (this.#known) return this.peek(maxAgeMs, reader) ?? this.#awaitRefresh(this.#catchUp(source));
     const ageMs = this.#context.clock.nowMs() - this.#checkedAtMs;
     if (this.#failure && ageMs < RETRY_MS) return Promise.reject(this.#failure);
     return this.#refresh(source).then(() => this.#result());
   }
 
   /** See `ServiceCache.peek`. */
-  peek(maxAgeMs: number | undefined, source: string | undefined): KnownService | undefined {
+  peek(maxAgeMs: number | undefined, { source, mayLag }: Reader): KnownService | undefined {
     const known = this.#known;
     if (known === undefined) return undefined;
     const nowMs = this.#context.clock.nowMs();
@@ -96,7 +111,7 @@ export class CachedService {
     // Steady readers keep the state checked in the background. After a pause, the outage or the login may be long over.
     if (ageMs >= 2 * dueMs && !this.#refreshing) this.#awaitedUntilMs = nowMs + QUORUM_MS;
     const isDoubtful = nowMs < this.#awaitedUntilMs || (known.isCurrent && this.#isBehind);
-    const isOutdated = isDoubtful && ageMs >= (maxAgeMs ?? 0);
+    const isOutdated = isDoubtful && ageMs >= (maxAgeMs ?? 0) && !(mayLag && nowMs < this.#restUntilMs);
     if (isOutdated || ageMs >= dueMs) void this.#refresh(source);
     return isOutdated ? undefined : known;
   }
@@ -120,7 +135,8 @@ export class CachedService {
     if (isCurrent && !this.#isBehind) return;
     const { clock, prng } = this.#context;
     const pauseMs = isCurrent ? NOTIFY_MS : RETRY_MS * (1 + prng.float() / 2);
-    this.#timer = clock.schedule(Math.max(0, this.#checkedAtMs + pauseMs - clock.nowMs()), () => {
+    const dueAtMs = Math.max(this.#checkedAtMs + pauseMs, this.#restUntilMs);
+    this.#timer = clock.schedule(Math.max(0, dueAtMs - clock.nowMs()), () => {
       this.#timer = undefined;
       if (this.listeners.size > 0) void this.#refresh(undefined);
     });
@@ -130,6 +146,7 @@ export class CachedService {
   unwatch(): void {
     this.#watch?.cancel();
     this.#watch = undefined;
+    this.#restUntilMs = 0;
     this.follow();
   }
 
@@ -214,6 +231,7 @@ export class CachedService {
     if (isSame && this.#replacedAtMs === undefined) return this.#confirm(isCurrent);
     this.#replacedAtMs = undefined;
     this.#known = { snapshot, changedAt, isCurrent };
+    if (known) this.#restUntilMs = this.#context.clock.nowMs() + computeRestMs(known.snapshot, snapshot);
   }
 
   #confirm(isCurrent: boolean): void {
@@ -244,4 +262,10 @@ export class CachedService {
       { ...call, requireLeader: 'lasting' },
     );
   }
+}
+
+function computeRestMs(before: Snapshot, after: Snapshot): number {
+  const unchanged = new Set(before.states);
+  const changed = after.states.reduce((sum, one) => sum + (unchanged.has(one) ? 0 : one.instances.length), 0);
+  return Math.min((changed - REST.free) * REST.msPerInstance, REST.maxMs);
 }

@@ -7,6 +7,7 @@ import { codeOf, login, permissionOf, withUsers } from '../../../member/test/aut
 import { SimCluster, type SimMember } from '../../../member/test/sim-cluster.ts';
 import { remote } from '../../test/remote.ts';
 import { Catalog } from '../catalog/catalog.ts';
+import type { Snapshot } from '../catalog/snapshot.ts';
 import { instanceKey } from '../store/instances.ts';
 import type { KnownService } from './cached-service.ts';
 import type { Credentials } from './login.ts';
@@ -59,6 +60,35 @@ test('a service is answered without the store until it changes, and its revision
   const { header } = await remove('orders', 'b');
   const second = await read('orders');
   assert.deepEqual([listIds(second), second.changedAt], [['a'], header.revision]);
+});
+
+test('a burst of changes in a large service is merged, except for readers that may not lag', async () => {
+  const { cluster, member, cache, put, read, follow } = await setup();
+  const value = utf8('{"url":"http://a"}');
+  for (let from = 0; from < 2000; from += 100) {
+    const success = Array.from({ length: 100 }, (_, i) => {
+      const key = instanceKey({ ns: 'default', service: 'orders', id: `${from + i}` });
+      return { type: 'put', put: { key, value } } as const;
+    });
+    await cluster.wait(member.api.txn({ compare: [], success, failure: [] }, { internal: true }));
+  }
+  const { seen } = follow('orders');
+  const lagging = new Set<Snapshot>();
+  await cluster.run(200);
+  for (let i = 0; i < 10; i++) {
+    await put('orders', `new-${i}`);
+    await cluster.run(60);
+    const known = cache.read({ ns: 'default', service: 'orders', mayLag: true });
+    lagging.add((await cluster.wait(Promise.resolve(known))).snapshot);
+    if (i === 0) assert.match(seen.at(-1) ?? '', /new-0/, 'the first change does not wait');
+  }
+  await cluster.run(1000);
+  assert.match(seen.at(-1) ?? '', /new-9/);
+  assert.ok(seen.length <= 5 && lagging.size <= 4, `${seen.length} and ${lagging.size} states`);
+  for (const id of ['x', 'y']) {
+    await put('orders', id);
+    assert.ok(listIds(await read('orders')).includes(id));
+  }
 });
 
 test('a subscriber is told of changes only, and costs no call while there are none', async (t) => {

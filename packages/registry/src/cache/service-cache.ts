@@ -2,18 +2,16 @@ import { setRecent } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Catalog } from '../catalog/catalog.ts';
 import type { RegistryContext } from '../store/context.ts';
-import { CachedService, type KnownService, type ServiceListener } from './cached-service.ts';
+import { CachedService, type KnownService, type Reader, type ServiceListener } from './cached-service.ts';
 import { type Credentials, identifyLogin, Login } from './login.ts';
 
-export type ServiceQuery = {
+export type ServiceQuery = Reader & {
   /** Neither this nor `service` may contain a slash. */
   readonly ns: string;
   /** `*` stands for all services. */
   readonly service: string;
   /** Without any, a member reads as nobody, and a stand-alone gateway as its own user. */
   readonly credentials?: Credentials | undefined;
-  /** The client's address, against which a wrong password counts. */
-  readonly source?: string | undefined;
 };
 
 export type Subscription = {
@@ -57,17 +55,15 @@ export class ServiceCache {
    * has instances. It never throws.
    */
   read(query: ServiceQuery, maxAgeMs?: number): KnownService | Promise<KnownService> {
-    return this.#findService(query)?.read(maxAgeMs, query.source) ?? Promise.reject(full());
+    return this.#findService(query)?.read(maxAgeMs, query) ?? Promise.reject(full());
   }
 
   /** Returns what `read` would return at once, and otherwise `undefined`. It never begins to follow a service. */
-  peek(
-    { ns, service: name, credentials, source }: ServiceQuery,
-    maxAgeMs?: number,
-  ): KnownService | undefined {
+  peek(query: ServiceQuery, maxAgeMs?: number): KnownService | undefined {
+    const { ns, service: name, credentials } = query;
     const service = this.#services.get(`${ns}/${name}/${identifyLogin(credentials)}`);
     if (service !== undefined) service.usedAtMs = this.#context.clock.nowMs();
-    return service?.peek(maxAgeMs, source);
+    return service?.peek(maxAgeMs, query);
   }
 
   /** Like `read`, but asks the store first. The result includes all acknowledged writes if it `isCurrent`. */
