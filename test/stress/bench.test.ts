@@ -21,7 +21,8 @@ const etcd = debianProgram('etcd');
 test('every stage runs on Muster and gives every figure', { skip: !wrk || !h2load }, async () => {
   const program = musterProgram();
   const only = STAGES.map((stage) => stage.name);
-  const options = { size: QUICK, programs: [program], only, firstPort, wrk: wrk as string };
+  const size = { ...QUICK, deploy: { ...QUICK.deploy, earlier: join(import.meta.dirname, '../..') } };
+  const options = { size, programs: [program], only, firstPort, wrk: wrk as string };
   const results = (await bench({ ...options, log: () => {} })).get(program);
   for (const row of ROWS) {
     const value = results?.get(row.id)?.value ?? Number.NaN;

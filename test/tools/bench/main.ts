@@ -5,6 +5,7 @@
  * a part that ran in full is written to docs/benchmarks.md.
  * Muster is bundled first, as for a release; `--sources` runs its TypeScript files instead.
  * `--only 'huge store'` measures 10 million keys, which takes minutes and 3 GB of disk; `--keep folder` keeps them.
+ * With `--earlier folder`, the stage `deploy` also measures the SDK of another installed checkout.
  * With `--against folder [--rounds n]` it compares this checkout with another installed one instead.
  */
 
@@ -125,6 +126,7 @@ async function main(): Promise<void> {
       programs: { type: 'string', default: 'muster,etcd' },
       keep: { type: 'string' },
       sources: { type: 'boolean', default: false },
+      earlier: { type: 'string' },
       against: { type: 'string' },
       rounds: { type: 'string', default: '4' },
       'first-port': { type: 'string', default: '21300' },
@@ -134,7 +136,8 @@ async function main(): Promise<void> {
   const wrk = debianProgram('wrk');
   if (!wrk) throw new Error('wrk is not installed');
   const only = list(values.only);
-  const size = values.quick ? QUICK : FULL;
+  const chosen = values.quick ? QUICK : FULL;
+  const size = values.earlier ? { ...chosen, deploy: { ...chosen.deploy, earlier: values.earlier } } : chosen;
   const log = (line: string): void => console.error(line);
   const options = { size, only, firstPort: Number(values['first-port']), wrk, log };
   if (values.against) return console.log(await against(values.against, Number(values.rounds), options));

@@ -7,6 +7,7 @@ import { grpcLoad } from './h2load.ts';
 import { hugeStore } from './huge-store.ts';
 import { leaderGaps } from './leader-gap.ts';
 import { median } from './median.ts';
+import { DEPLOY_ROWS, deploy } from './registry/deploy.ts';
 import { FLEET_ROWS, measureFleet, measureLargeFleet } from './registry/fleet.ts';
 import { LARGE_ROWS, largeRegistry, REQUEST_ROWS, requests } from './registry/requests.ts';
 import { SUBSCRIBER_ROWS, subscribers } from './registry/subscribers.ts';
@@ -38,6 +39,10 @@ export type Size = {
   readonly fleet: Readonly<
     Record<'clients' | 'manyClients' | 'ttlSeconds' | 'idleSeconds' | 'outageSeconds', number>
   >;
+  /** The numbers of instances, and the installed checkout whose SDK is compared with this one. */
+  readonly deploy: Readonly<Record<'small' | 'medium' | 'large', number>> & {
+    readonly earlier?: string | undefined;
+  };
   readonly subscribers: { readonly count: number; readonly changes: number };
 };
 
@@ -55,6 +60,7 @@ export const FULL: Size = {
   leaderKills: 10,
   registry: { services: 200, manyServices: 2500, seconds: 4, warmUpSeconds: 2, rounds: 3 },
   fleet: { clients: 2000, manyClients: 5000, ttlSeconds: 15, idleSeconds: 20, outageSeconds: 5 },
+  deploy: { small: 250, medium: 1000, large: 4000 },
   subscribers: { count: 5000, changes: 10 },
 };
 
@@ -72,6 +78,7 @@ export const QUICK: Size = {
   leaderKills: 1,
   registry: { services: 2, manyServices: 5, seconds: 1, warmUpSeconds: 0, rounds: 1 },
   fleet: { clients: 100, manyClients: 120, ttlSeconds: 6, idleSeconds: 3, outageSeconds: 1 },
+  deploy: { small: 2, medium: 4, large: 8 },
   subscribers: { count: 20, changes: 1 },
 };
 
@@ -108,6 +115,7 @@ const rate = (id: string, title: string, least?: number): Row => ({
 export const REGISTRY_ROWS: readonly Row[] = [
   ...REQUEST_ROWS,
   ...FLEET_ROWS,
+  ...DEPLOY_ROWS,
   ...SUBSCRIBER_ROWS,
   ...LARGE_ROWS,
 ];
@@ -166,6 +174,7 @@ export const STAGES: readonly Stage[] = [
   { name: 'large registry', part: 'registry', nodes: 1, run: largeRegistry },
   { name: 'fleet', part: 'registry', nodes: 3, run: measureFleet },
   { name: 'large fleet', part: 'registry', nodes: 3, run: measureLargeFleet },
+  { name: 'deploy', part: 'registry', nodes: 1, run: deploy },
   { name: 'subscribers', part: 'registry', nodes: 1, run: subscribers },
   { name: 'put and range', part: 'store', nodes: 1, run: putAndRange },
   { name: 'gRPC', part: 'store', nodes: 1, run: grpc },
@@ -235,7 +244,8 @@ async function watch(cluster: Cluster, size: Size): Promise<Figure[]> {
     const options = { kind, watches: size.watches, valueBytes: VALUE_BYTES };
     let result = await fanOut(node, { ...options, events: size.events });
     const events = Math.round((result.perSecond * FAN_OUT_SECONDS) / size.watches);
-    if (size === FULL && events > size.events) result = await fanOut(node, { ...options, events });
+    if (size.events === FULL.events && events > size.events)
+      result = await fanOut(node, { ...options, events });
     figures.push(
       { id: kind, value: result.perSecond },
       { id: `${kind}.cpu`, value: result.cpuSecondsPerMillion },
