@@ -28,13 +28,13 @@ export class RendezvousHash {
   }
 
   add(target: Target): void {
-    const slot = target.hash % SLOTS;
+    const slot = getSlot(target);
     this.#slots.set(slot, [...(this.#slots.get(slot) ?? []), target]);
     this.#weightMax = Math.max(this.#weightMax, target.instance.weight);
   }
 
   delete(target: Target): void {
-    const slot = target.hash % SLOTS;
+    const slot = getSlot(target);
     const others = this.#slots.get(slot)?.filter((one) => one !== target);
     if (others?.length) this.#slots.set(slot, others);
     else this.#slots.delete(slot);
@@ -45,7 +45,7 @@ export class RendezvousHash {
     let owner: Target | undefined;
     let lowest = Number.POSITIVE_INFINITY;
     const consider = (target: Target) => {
-      const score = computeScore(hash, target);
+      const score = computeScore(hash, target, lowest);
       if (score >= lowest || (accepts && !accepts(target))) return;
       lowest = score;
       owner = target;
@@ -66,10 +66,14 @@ export class RendezvousHash {
   }
 }
 
-/** Scores are distributed exponentially, with the weight as the rate. None is below `rank / SLOTS / weight`. */
-export function computeScore(keyHash: number, { hash, instance }: Target): number {
-  const rank = permute(keyHash, hash % SLOTS, false);
-  return -Math.log1p(-(rank + mix(keyHash ^ hash) / 2 ** 32) / SLOTS) / instance.weight;
+const getSlot = ({ hash }: Target) => hash & (SLOTS - 1);
+
+/** Scores are distributed exponentially, with the weight as the rate. It may return `limit` in place of a higher score. */
+export function computeScore(keyHash: number, target: Target, limit = Number.POSITIVE_INFINITY): number {
+  const rank = permute(keyHash, getSlot(target), false);
+  const { weight } = target.instance;
+  if (rank / SLOTS >= limit * weight) return limit;
+  return -Math.log1p(-(rank + (mix(keyHash ^ target.hash) >>> 0) / 2 ** 32) / SLOTS) / weight;
 }
 
 /** Maps a slot to its rank for a key, or a rank to its slot, with a Feistel network. */
@@ -97,5 +101,5 @@ function mix(number: number): number {
   let hash = number;
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
   hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
-  return (hash ^ (hash >>> 16)) >>> 0;
+  return hash ^ (hash >>> 16);
 }

@@ -45,6 +45,8 @@ export class RetainingSource implements Source {
   readonly #changes = new Listeners<Change>();
   readonly #source: Source;
   readonly #options: RetainingSourceOptions;
+  /** Until an instance is retained, changes only pass through, and the next three fields stay empty. */
+  #hasRetained = false;
   /** The registered instances by identity, their number at each URL, and the number of those that are serving. */
   readonly #registered = new Map<string, Instance>();
   readonly #registeredAt = new Map<string | undefined, number>();
@@ -65,7 +67,6 @@ export class RetainingSource implements Source {
   constructor(source: Source, options: RetainingSourceOptions) {
     this.#source = source;
     this.#options = options;
-    this.#onChange({ added: source.all, changed: [], removed: [] });
     this.#off = source.on('change', (change) => this.#onChange(change));
   }
 
@@ -109,15 +110,21 @@ export class RetainingSource implements Source {
     return this.#source.close();
   }
 
-  #onChange({ added, changed, removed }: Change): void {
-    const written = [...added, ...changed.map(({ after }) => after)];
-    for (const instance of written) this.#setRegistered(instance, true);
-    for (const { instance } of removed) this.#setRegistered(instance, false);
+  #onChange(change: Change): void {
+    const { added, changed, removed } = change;
+    const written = added.concat(changed.map(({ after }) => after));
+    if (this.#hasRetained) {
+      for (const instance of written) this.#setRegistered(instance, true);
+      for (const { instance } of removed) this.#setRegistered(instance, false);
+    }
     for (const { instance, reason } of removed) {
       if (reason === 'deregistered') this.#vacate(instance);
       else if (reason === 'expired') this.#retain(instance);
     }
     for (const { url = '' } of written) this.#vacant.delete(url);
+    if (!this.#hasRetained) return this.#changes.emit(change);
+    for (const instance of written.concat(removed.map((one) => one.instance)))
+      this.#touched.set(instanceIdentity(instance), instance);
     this.#supersede(written);
   }
 
@@ -129,7 +136,6 @@ export class RetainingSource implements Source {
       this.#count(instance, 1);
     } else this.#registered.delete(identity);
     if (before) this.#count(before, -1);
-    this.#touched.set(identity, instance);
   }
 
   #count(instance: Instance, sign: 1 | -1): void {
@@ -157,6 +163,8 @@ export class RetainingSource implements Source {
     const { probe } = this.#options;
     const identity = instanceIdentity(instance);
     if (!probe || url === undefined || !isServing(instance)) return;
+    if (!this.#hasRetained) for (const one of this.#source.all) this.#setRegistered(one, true);
+    this.#hasRetained = true;
     if (this.#registered.has(identity) || this.#registeredAt.has(url)) return;
     if ((this.#vacant.get(url) ?? Number.NEGATIVE_INFINITY) > this.#options.clock.nowMs()) return;
     this.#dropLike(instance);

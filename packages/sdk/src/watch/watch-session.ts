@@ -385,7 +385,9 @@ export class WatchSession<I extends Item, E> {
     if (again) return [{ type: 'batch', batch: { at: received, changes: [], synced: false, credit: 0 } }];
     if (this.#overflows()) return this.#tooSlow();
     const at = { epoch: phase.epoch, rev };
-    const changes = whole.flatMap((event) => this.#apply(this.#options.shape.event(event), rev) ?? []);
+    const changes = whole
+      .map((event) => this.#apply(this.#options.shape.event(event), rev))
+      .filter((change) => change !== undefined);
     this.#received = at;
     return [
       { type: 'batch', batch: { at, changes, synced: false, credit: 1 } },
