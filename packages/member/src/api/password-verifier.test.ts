@@ -207,6 +207,16 @@ test('fifty services with one password behind one address all get in, by one has
   assert.equal(count.verified, 3);
 });
 
+test('instances that log in together from their own addresses need one hash for each user', async () => {
+  const { hasher, count } = counting();
+  const guard = new PasswordVerifier(new ManualClock(), { ...hasher, atOnce: 1 });
+  const logins = Array.from({ length: 200 }, (_, i) =>
+    guard.check(`user ${i % 10}`, 'x', '#x', `10.0.0.${i}`),
+  );
+  assert.ok((await Promise.all(logins)).every(Boolean));
+  assert.equal(count.verified, 10);
+});
+
 test('a guesser keeps nobody out behind his own address', async () => {
   const clock = new ManualClock();
   const guard = new PasswordVerifier(clock, counting().hasher);

@@ -24,6 +24,7 @@ type Question = {
   readonly name: string;
   readonly password: string;
   readonly hashed: string | undefined;
+  readonly digest: string;
   /** The client's network, or '' where that is not known. */
   readonly from: string;
   readonly isKnown: boolean;
@@ -118,7 +119,7 @@ export class PasswordVerifier {
     if (isCacheAsked && !isKnown) addMiss(this.#unknownMisses, name, digest);
     const look = async (): Promise<boolean> => {
       try {
-        const right = await this.#look({ name, password, hashed, from, isKnown, client }, attempt);
+        const right = await this.#look({ name, password, hashed, digest, from, isKnown, client }, attempt);
         dropMiss(this.#ownMisses, both, digest);
         // The failure of a known source does not count among those of unknown sources, so their miss has to stay.
         if (right || !isKnown) dropMiss(this.#unknownMisses, name, digest);
@@ -141,15 +142,17 @@ export class PasswordVerifier {
   }
 
   #look(question: Question, attempt: Sent): Promise<boolean> {
-    const { name, password, hashed, from, isKnown, client } = question;
+    const { name, password, hashed, digest, from, isKnown, client } = question;
     const isAbandoned = () =>
       (attempt.times === 1 && client?.aborted) || this.#clock.nowMs() - attempt.lastMs > WANTED_MS;
     // A known client has its own queue, so it does not wait for an attacker behind the same address.
     const lane = isKnown ? 'known-user' : undefined;
     const verify = () =>
-      this.#hashing.run({ address: from, connection: name, lane }, () =>
-        isAbandoned() ? Promise.reject(tooMany()) : this.#verify(password, hashed),
-      );
+      this.#hashing.run({ address: from, connection: name, lane }, () => {
+        if (isAbandoned()) throw tooMany();
+        // Another address may have sent the same password meanwhile. A wrong one still costs a hash and a failure.
+        return this.#remembers(digest) || this.#verify(password, hashed);
+      });
     const both = `${from} ${name}`;
     const asUnknown = () =>
       this.#inLine(this.#unknown, name, UNKNOWN_RULES, attempt, verify, this.#own.get(both)?.failures);
