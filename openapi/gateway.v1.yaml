@@ -2758,6 +2758,9 @@ components:
         requestId: { type: string }
         revision: { type: integer }
         compactRevision: { type: integer }
+        retryAfterMs:
+          type: integer
+          description: A busy server that ends a subscription says how long to wait before the next attempt.
         removed:
           type: boolean
           description: With `NO_SPACE`, the instance asked for no more calls and was removed instead of changed.

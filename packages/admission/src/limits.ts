@@ -54,6 +54,17 @@ export const LIMITS = /* @__PURE__ */ named({
   lockCleanups: { counts: 'deletions of the keys of abandoned locks and campaigns', concurrency: 256 },
 
   watches: { counts: 'watches', capacity: 200_000 },
+  subscribers: {
+    counts: 'subscriptions to services under `/v1`, which share their watches',
+    capacity: 200_000,
+  },
+  // Renewals and new connections pass those that wait. A client that is refused is told how long they wait.
+  subscriptions: {
+    counts: 'subscriptions on `/v1` sockets that have yet to begin',
+    capacity: 20_000,
+    concurrency: 256,
+    holdMs: 1000,
+  },
   catchUpReads: { counts: 'long reads of history for watches that lag', concurrency: 4 },
   // Only one page of a snapshot is then in memory for each send buffer.
   snapshotPages: {

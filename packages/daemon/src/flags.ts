@@ -9,7 +9,7 @@ import {
   listensOnLoopback,
   normalOrigin,
 } from '@muster/gateway';
-import { fitHeap, fitHeapEvenly } from '@muster/http-server/heap';
+import { fitHeap, fitHeapEvenly, fitHeapSteeply } from '@muster/http-server/heap';
 import { type Flag, flag, type ParsedFlags } from './command-line.ts';
 import { BadValue, parseNames, parsePositive, parseUnsigned } from './flag-values.ts';
 
@@ -99,6 +99,8 @@ export function readClientLimits(
   const valueBytes = Math.min(values['max-request-bytes'], own.bodyBytes);
   return gatewayLimits({
     catalogBytes: fitHeapEvenly(DEFAULT_LIMITS.catalogBytes),
+    feedBytes: fitHeapEvenly(DEFAULT_LIMITS.feedBytes),
+    subscribers: fitHeapSteeply(DEFAULT_LIMITS.subscribers),
     connections: values['max-connections'],
     sockets: values['max-sockets'],
     streams: values['max-streams'],

@@ -14,7 +14,7 @@ export { type JsonValue, parseFirst, parseFirstInSteps, parseMessage } from './j
 export type { JsonLine } from './json/responses.ts';
 export { JsonScanner, TOO_DEEP } from './json/scanner.ts';
 export { tokenEnd, tokenStart } from './json/values.ts';
-export { chargeForEvents } from './messages/event-batches.ts';
+export { chargeForEvents, countEventBytes } from './messages/event-batches.ts';
 export { chained } from './messages/event-chain.ts';
 export { callWhenDecoded, LONG_REQUEST_BYTES } from './messages/incremental-decoding.ts';
 export { countBytes, ITEM_BYTES, LEASE_ID_BYTES, txnBytes } from './messages/sizes.ts';

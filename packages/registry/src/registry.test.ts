@@ -68,22 +68,24 @@ test('no caller can register bad fields', async (t) => {
 });
 
 test('a selection reports each change, and the cache the newest state', async (t) => {
-  const { api, registry } = setup(t);
-  const { query, span, toEvent } = registry.select({ name: 'orders', zone: 'eu' });
+  const { registry } = setup(t);
+  const { query, toEvent } = registry.select({ name: 'orders', zone: 'eu' });
   const { header } = await registry.listInstances(query, {});
   await registry.register(A, { zone: 'eu' }, {});
   await registry.register(B, { zone: 'us' }, {});
   await registry.register(A, { zone: 'us' }, {});
   const events: ServiceEvent[] = [];
   const ended = deferred<void>();
-  const watch = api.watch(
-    { ...span, prevKv: true, startRevision: (header.revision ?? 0) + 1 },
+  const watch = registry.watch(
+    query,
+    (header.revision ?? 0) + 1,
     (response) => {
       if (response.type === 'events')
         events.push(...response.batch.events.flatMap((one) => toEvent(one) ?? []));
       if (events.at(-1)?.type === 'delete') ended.resolve();
       return true;
     },
+    {},
   );
   await ended.promise;
   watch.cancel();

@@ -10,7 +10,7 @@ import {
   shownInstance,
 } from '@muster/contract';
 import { StoreContext, type StoreOptions } from '@muster/etcd';
-import type { CallOptions, EtcdApi } from '@muster/kv';
+import type { CallOptions, EtcdApi, WatchHandle, WatchSink } from '@muster/kv';
 import { ServiceCache } from './cache/service-cache.ts';
 import { Callers, type MemberOptions, type ObserversQuery } from './callers/callers.ts';
 import type { CallsQuestion } from './callers/calls.ts';
@@ -20,6 +20,7 @@ import { SocketClient } from './callers/socket-client.ts';
 import { CATALOG_LIMITS, Catalog, type CatalogLimits } from './catalog/catalog.ts';
 import { findNamespaces } from './catalog/namespaces.ts';
 import { selectInstances } from './catalog/selection.ts';
+import { FEED_LIMITS, type FeedLimits, ServiceFeeds } from './feeds/service-feeds.ts';
 import { type HistoryQuery, HistoryReader } from './history/history.ts';
 import { type CatalogQuery, decodeInstance, type InstanceId, instanceKey } from './store/instances.ts';
 import { noProberWarning } from './writer/checks.ts';
@@ -30,13 +31,15 @@ import { loopbackWarning } from './writer/loopback-warning.ts';
 import { clearOverride, patchOverride, undrain } from './writer/overrides.ts';
 import { heartbeat, register } from './writer/register.ts';
 
-export type RegistryLimits = CatalogLimits & {
-  /** Subscriptions to one service that a report on its callers looks at, and disconnected callers that are remembered. */
-  readonly observers: number;
-};
+export type RegistryLimits = CatalogLimits &
+  FeedLimits & {
+    /** Subscriptions to one service that a report on its callers looks at, and disconnected callers that are remembered. */
+    readonly observers: number;
+  };
 
 export const REGISTRY_LIMITS: RegistryLimits = {
   ...CATALOG_LIMITS,
+  ...FEED_LIMITS,
   observers: LIMITS.lostObservers.capacity,
 };
 
@@ -65,6 +68,7 @@ export class Registry {
   /** The callers that this server serves. A protocol adds its own, so that drains wait for them. */
   readonly observers: Observers;
   readonly #callers: Callers;
+  readonly #feeds: ServiceFeeds;
   readonly #history: HistoryReader;
 
   constructor(options: RegistryOptions) {
@@ -74,6 +78,7 @@ export class Registry {
     this.cache = new ServiceCache(context, this.catalog);
     this.observers = new Observers(context.clock, limits.observers);
     this.#callers = new Callers(context, this.catalog, this.observers, options);
+    this.#feeds = new ServiceFeeds(context, limits);
     this.#history = new HistoryReader(context, this.catalog, limits);
   }
 
@@ -200,17 +205,25 @@ export class Registry {
   }
 
   /**
-   * Tells how to follow instances without missing a change: list `query`, watch `span` from the next revision, and pass each
+   * Tells how to follow instances without missing a change: list `query`, `watch` it from the next revision, and pass each
    * event to `toEvent`. That reports an instance that leaves the filter as a delete with `filtered`, and returns `undefined`
    * for what is no news. Selections with the same `shape` report the same for an event.
    *
    * @example
-   * const { query, span, toEvent } = registry.select({ name: 'orders', zone: 'eu' });
+   * const { query, toEvent } = registry.select({ name: 'orders', zone: 'eu' });
    * const { header, listing } = await registry.listInstances(query, call);
-   * api.watch({ ...span, prevKv: true, startRevision: header.revision + 1 }, sink, call);
+   * registry.watch(query, header.revision + 1, sink, call);
    */
   select(selection: ServiceSelection) {
     return selectInstances(selection);
+  }
+
+  /**
+   * Works like `EtcdApi.watch` on the keys of a service, with previous values. `startRevision` 0 means from now on. The
+   * subscribers of a service who are the same user share one watch of the store, and those who are behind catch up from memory.
+   */
+  watch(query: CatalogQuery, startRevision: number, sink: WatchSink, call: CallOptions): WatchHandle {
+    return this.#feeds.watch(query, startRevision, sink, call);
   }
 
   /** Returns the key prefix that a role or a token must cover to read a service, or all services if that is `*`. */
@@ -264,6 +277,7 @@ export class Registry {
   reconnected(): void {
     this.catalog.reconnected();
     this.cache.reconnected();
+    this.#feeds.reconnected();
   }
 
   /** Forgets what is in memory, and ends its watches and timers. A later read loads it again. */

@@ -1401,6 +1401,8 @@ export interface components {
             requestId?: string;
             revision?: number;
             compactRevision?: number;
+            /** @description A busy server that ends a subscription says how long to wait before the next attempt. */
+            retryAfterMs?: number;
             /** @description With `NO_SPACE`, the instance asked for no more calls and was removed instead of changed. */
             removed?: boolean;
             current?: {

@@ -24,13 +24,16 @@ export function areLong(events: readonly Event[]): boolean {
   return isLong;
 }
 
+/** Estimates the memory of events. */
+export const countEventBytes = (events: readonly Event[]): number => sum(events, bytesOfEvent);
+
 const charged = new WeakSet<readonly Event[]>();
 
 /** Returns the bytes to charge to a client while it waits for these events. Only the first of those that share them pays. */
 export function chargeForEvents(events: readonly Event[]): number {
   if (charged.has(events)) return 0;
   charged.add(events);
-  return sum(events, bytesOfEvent);
+  return countEventBytes(events);
 }
 
 /** Returns a function that encodes events, one part in each step. Callers with the same array share work and result. */

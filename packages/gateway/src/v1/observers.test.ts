@@ -280,14 +280,14 @@ test('a subscription that ends for lack of a leader still counts, and one withou
 
 /** Subscribes with a token whose watch the store never answers, as if its client put the refusal off. */
 async function undecided(server: TestServer, transport: 'socket' | 'stream', read: () => Promise<void>) {
-  const api: Pick<EtcdApi, 'range' | 'watch'> = server.api;
+  const api: Pick<EtcdApi, 'range'> = server.api;
   const range = api.range.bind(api);
   const arrived = deferred<void>();
   api.range = async (request, options) => {
     if (options?.token === 'eve') await read();
     return range(request, options);
   };
-  api.watch = () => {
+  server.registry.watch = () => {
     arrived.resolve();
     return { cancel() {}, resume() {}, requestProgress() {}, synced: true, nextRevision: 0 };
   };

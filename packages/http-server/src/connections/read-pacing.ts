@@ -159,6 +159,8 @@ class PacedInput {
   /** The reader has paused the socket. */
   #paused = false;
   #waiting = false;
+  /** The reader has had no input yet. */
+  #isNew = true;
   /** The `end` event is held back until the buffered input has been delivered. */
   #ended = false;
   #open = 0;
@@ -174,7 +176,10 @@ class PacedInput {
     this.#client = identifyClient(socket);
     const emit = socket.emit as (event: string | symbol, ...args: unknown[]) => boolean;
     const { pause, resume } = socket;
-    this.#give = (piece) => void emit.call(socket, 'data', piece);
+    this.#give = (piece) => {
+      this.#isNew = false;
+      emit.call(socket, 'data', piece);
+    };
     // As in Node, an `end` that has waited is dropped if the socket was destroyed meanwhile.
     this.#emit = (event, args) =>
       (event === 'end' && socket.destroyed) || Reflect.apply(emit, socket, [event, ...args]);
@@ -297,7 +302,9 @@ class PacedInput {
   get #queuedAs(): ClientId {
     if (this.pacing === 'handshake') return inLane(this.#client, 'handshake');
     // Long input queues separately, so that it does not delay health checks and heartbeats.
-    return this.#restBytes > FIRST_BYTES ? inLane(this.#client, 'bulk') : this.#client;
+    if (this.#restBytes > FIRST_BYTES) return inLane(this.#client, 'bulk');
+    // The renewals of a fleet's connected clients must not wait for the first requests of all the others.
+    return this.#isNew ? inLane(this.#client, 'handshake') : this.#client;
   }
 
   #read(): void {

@@ -136,7 +136,7 @@ export class Feed {
   }
 
   start(epoch: string): void {
-    if (!this.#retain()) return;
+    if (this.#closed || !this.#retain()) return;
     this.#epoch = epoch;
     const { from, snapshot, startRevision = 0 } = this.#options;
     if (from && from.epoch !== epoch) {
@@ -201,11 +201,15 @@ export class Feed {
   }
 
   #watch(startRevision: number): void {
-    const { span, filters, prevKv } = this.#selection;
+    const { span, filters, prevKv, items } = this.#selection;
     const { call, clientId } = this.#options;
+    const { api, registry } = this.#context;
     const options = this.#context.watchCall({ ...call, caller: { ...clientId, aborted: false } });
     const take = (response: WatchResponse) => this.#take(response, startRevision);
-    this.#handle = this.#context.api.watch({ ...span, startRevision, filters, prevKv }, take, options);
+    this.#handle =
+      'service' in items
+        ? registry.watch(items, startRevision, take, options)
+        : api.watch({ ...span, startRevision, filters, prevKv }, take, options);
   }
 
   #take(response: WatchResponse, startRevision: number): boolean | 'later' {
@@ -441,6 +445,8 @@ export class Feed {
     };
     hold(0);
     try {
+      // Subscriptions that come together then share one read index, and their snapshots one write.
+      if (source.open && this.#sink.hasRoom) await source.open();
       while (await this.#options.snapshotPages.run(undefined, () => sendSlice().finally(() => hold(0)))) {}
     } finally {
       this.#held.hold(0);

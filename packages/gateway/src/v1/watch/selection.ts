@@ -1,4 +1,5 @@
 /** Defines which keys a subscription covers, and how its items and events are serialized. */
+import { setRecent } from '@muster/base';
 import type { Instance, KvSelection, ServiceEvent, ServiceSelection } from '@muster/contract';
 import type { Event, WatchFilter } from '@muster/kv';
 import type { InstanceQuery, Registry } from '@muster/registry';
@@ -45,8 +46,20 @@ function kvEvent({ type, kv, prevKv }: Event, keysOnly: boolean): string {
   return JSON.stringify({ type, ...keyName(kv.key), modRevision: kv.modRevision, ...prev });
 }
 
+/** The callers of a service mostly select alike, and then share one object. Only short selections are kept. */
+const recent = new Map<string, Selection>();
+const RECENT_MAX = 4096;
+const RECENT_CHARS_MAX = 256;
+
 /** Serializes the events that the registry reports for a selection of instances. */
 export function serviceSelection(registry: Registry, from: ServiceSelection): Selection {
+  const text = JSON.stringify(from);
+  const selection = recent.get(text) ?? buildServiceSelection(registry, from);
+  if (text.length <= RECENT_CHARS_MAX) setRecent(recent, text, selection, RECENT_MAX);
+  return selection;
+}
+
+function buildServiceSelection(registry: Registry, from: ServiceSelection): Selection {
   const { span, query, shape, toEvent } = registry.select(from);
   return {
     span,

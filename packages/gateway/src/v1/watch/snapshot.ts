@@ -11,6 +11,8 @@ import type { KeySpan } from '../params/keys.ts';
 type Send = (items: string, more: boolean) => void;
 
 type SnapshotSource = {
+  /** Does early what `next` would do first, if that needs no memory of its own. */
+  open?(): Promise<unknown>;
   /** Reads as much as may be sent without waiting for the client. Call it only while `more` is true. */
   next(): Promise<{ readonly revision: number; readonly more: boolean; steps(send: Send): Steps<void> }>;
   /** Frees what is held between the parts. */
@@ -74,20 +76,19 @@ export function instanceSnapshot(
   let sent = 0;
   const chargeOldest = (listing: Listing<unknown>) =>
     readers.get(listing)?.values().next().value?.(listing.bytes);
+  const list = async () => {
+    const { header, listing } = await context.registry.listInstances(query, call);
+    open = { revision: getRevision(header), listing };
+    readers.set(listing, (readers.get(listing) ?? new Set()).add(keep));
+    chargeOldest(listing);
+    return open;
+  };
   return {
+    open: list,
     async next() {
-      if (open === undefined) {
-        const { header, listing } = await context.registry.listInstances(query, call);
-        open = { revision: getRevision(header), listing };
-      }
-      const { revision, listing } = open;
+      const { revision, listing } = open ?? (await list());
       const index = sent++;
-      const more = sent < listing.chunks;
-      if (more) {
-        readers.set(listing, (readers.get(listing) ?? new Set()).add(keep));
-        chargeOldest(listing);
-      }
-      return { revision, more, steps: (send) => sendChunk(listing, index, send) };
+      return { revision, more: sent < listing.chunks, steps: (send) => sendChunk(listing, index, send) };
     },
     close() {
       if (open && readers.get(open.listing)?.delete(keep)) chargeOldest(open.listing);

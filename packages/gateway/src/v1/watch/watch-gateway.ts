@@ -21,6 +21,7 @@ import type { V1Request } from '../routing/router.ts';
 import { HttpWatch, type StreamFormat, streamHeaders } from './http-stream.ts';
 import type { RenewalBatcher } from './renewal-batcher.ts';
 import { kvSelection, type Selection, serviceSelection } from './selection.ts';
+import { SubscriptionAdmission } from './subscription-admission.ts';
 import { type SessionDeps, WsSession } from './ws-session.ts';
 
 type WatchRequest = V1Request<'watch'>;
@@ -40,7 +41,8 @@ export class WatchGateway {
       this.#settle();
     };
     const outboxes = new Outboxes(context.clock);
-    this.#sessionDeps = { context, cluster, renewals, outboxes, onClosed };
+    const admission = new SubscriptionAdmission(context.clock);
+    this.#sessionDeps = { context, cluster, renewals, admission, outboxes, onClosed };
   }
 
   get sockets(): number {

@@ -28,6 +28,7 @@ import { getRevision, type V1Context } from '../context/context.ts';
 import { parseClientFrame } from './client-frames.ts';
 import { ClusterFeed } from './cluster-feed.ts';
 import type { RenewalBatcher } from './renewal-batcher.ts';
+import type { SubscriptionAdmission } from './subscription-admission.ts';
 import { type SessionHooks, SocketSubscription } from './ws-subscription.ts';
 
 /** A connection is closed after this many heartbeat intervals of silence. */
@@ -55,6 +56,7 @@ export type SessionDeps = {
   readonly context: V1Context;
   readonly cluster: ClusterWatch;
   readonly renewals: RenewalBatcher;
+  readonly admission: SubscriptionAdmission;
   readonly outboxes: Outboxes;
   onClosed(session: WsSession): void;
 };
@@ -116,6 +118,7 @@ export class WsSession {
       clientId,
       call: () => this.#call(),
       send: (frame) => this.#data(frame),
+      askProgress: (id) => this.#askProgress(id),
       onProgress: (id, rev) => this.#progressed(id, rev),
       onEnded: (id) => this.#forget(id, true),
       onRefused: () => this.#close(CloseCode.UNAUTHENTICATED, 'not logged in any more'),
@@ -319,7 +322,11 @@ export class WsSession {
       const subscription = new SocketSubscription(frame, this.#hooks);
       this.#subscriptions.set(id, subscription);
       this.#self.add(id, frame.sel, this.#token, () => subscription.seen, subscription.feed);
-      subscription.feed.start(this.#epoch);
+      if (isCluster(subscription)) return subscription.feed.start(this.#epoch);
+      const client = abortedWhen(this.#hooks.clientId, () => this.#subscriptions.get(id) !== subscription);
+      this.#deps.admission
+        .run(client, () => subscription.start(this.#epoch))
+        .catch((error) => client.aborted || subscription.end(KvError.from(error)));
     } catch (error) {
       this.#forget(id, false);
       this.#control({ t: 'end', id, problem: toProblem(error) });
@@ -329,7 +336,7 @@ export class WsSession {
   #unsubscribe(id: string): void {
     const subscription = this.#subscriptions.get(id);
     if (!subscription) return;
-    subscription.feed.close();
+    subscription.close();
     this.#forget(id, false);
     this.#data({ t: 'end', id });
     this.#bookmarkAnswered(id);
@@ -466,7 +473,7 @@ export class WsSession {
     this.#early = [];
     this.#earlyShare.hold(0);
     this.#self.close(isLost);
-    for (const subscription of this.#subscriptions.values()) subscription.feed.close();
+    for (const subscription of this.#subscriptions.values()) subscription.close();
     this.#subscriptions.clear();
     for (const timer of [this.#heartbeat, this.#bookmarkTimer, this.#closeTimer]) {
       if (timer) this.#context.clock.cancel(timer);

@@ -23,6 +23,8 @@ export type SessionHooks = {
   /** Returns call options with the client's latest token. */
   call(): CallOptions;
   send(frame: ServerFrame): void;
+  /** Sends the subscription a bookmark of its own, once it has caught up. */
+  askProgress(id: string): void;
   onProgress(id: string, rev: number): void;
   onEnded(id: string): void;
   /** The client has no login, and needs one by now. */
@@ -37,6 +39,8 @@ export class SocketSubscription implements FeedSink {
   /** The revision of the client's cursor, until `subd` is sent. */
   resumesFrom: number | undefined;
   readonly #hooks: SessionHooks;
+  /** Ends the wait of `start`. */
+  #onBegun: (() => void) | undefined;
   #window: number;
   /** Unacknowledged revisions in ascending order. The credit window bounds their number. */
   #outstanding: number[] = [];
@@ -67,6 +71,24 @@ export class SocketSubscription implements FeedSink {
       clientId: hooks.clientId,
       snapshotPages: hooks.snapshotPages,
     });
+  }
+
+  /** Resolves when the client has been answered, or the subscription has ended. */
+  start(epoch: string): Promise<void> {
+    return new Promise((resolve) => {
+      this.#onBegun = resolve;
+      this.feed.start(epoch);
+    });
+  }
+
+  close(): void {
+    this.feed.close();
+    this.#settleStart();
+  }
+
+  #settleStart(): void {
+    this.#onBegun?.();
+    this.#onBegun = undefined;
   }
 
   /** The client has processed all events up to this revision. */
@@ -111,6 +133,9 @@ export class SocketSubscription implements FeedSink {
   subscribed(mode: 'resume' | 'snapshot', rev: number, newest?: number): void {
     this.resumesFrom = undefined;
     this.#hooks.send({ t: 'subd', id: this.id, mode, rev, ...(newest && { newest }) });
+    this.#settleStart();
+    // The missed revisions may not concern the selection, and then nothing else would say that it is current.
+    if (newest) this.#hooks.askProgress(this.id);
   }
 
   snapshot(rev: number, items: string, more: boolean, replace: boolean): void {
@@ -132,6 +157,7 @@ export class SocketSubscription implements FeedSink {
   end(error: KvError): void {
     this.#hooks.send({ t: 'end', id: this.id, problem: toProblem(error) });
     this.#hooks.onEnded(this.id);
+    this.close();
   }
 
   replaced(): void {

@@ -60,6 +60,7 @@ test('a resume after a cursor misses nothing and repeats nothing', async () => {
   watcher.send({ t: 'sub', id: 'x', sel: kv('k'), from: 'abcdef0123456789.11' });
   assert.deepEqual(await watcher.next('subd'), { t: 'subd', id: 'x', mode: 'resume', rev: 11, newest: 51 });
   for (let rev = 12; rev <= 51; rev++) assert.equal((await watcher.next('ev')).rev, rev);
+  assert.deepEqual(await watcher.next('bm'), { t: 'bm', id: 'x', rev: 51 });
   await put(server, 'k');
   assert.equal((await watcher.next('ev')).rev, 52);
 });

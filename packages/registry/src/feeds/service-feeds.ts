@@ -1,0 +1,109 @@
+/** Lets all subscribers of a service share one watch of the store. */
+import { getClientAddress, LIMITS, Limiter } from '@muster/admission';
+import { ERRORS, isScopedToken, KvError } from '@muster/contract';
+import { type CallOptions, type WatchHandle, type WatchSink, watchReason } from '@muster/kv';
+import type { RegistryContext } from '../store/context.ts';
+import { type CatalogQuery, checkAccess } from '../store/instances.ts';
+import { type FeedHost, ServiceFeed, Subscriber } from './service-feed.ts';
+
+export type FeedLimits = {
+  /** Subscriptions to services, over all sockets and streams. */
+  readonly subscribers: number;
+  /** The recent changes that are kept for subscribers who are behind, over all services. */
+  readonly feedBytes: number;
+};
+
+export const FEED_LIMITS: FeedLimits = {
+  subscribers: LIMITS.subscribers.capacity,
+  feedBytes: 32 * 1024 ** 2,
+};
+
+/** A new subscriber looks at this many feeds of its service for one that reaches back far enough. */
+const JOINABLE_MAX = 4;
+const CHECK_TIMEOUT_MS = 10_000;
+const NO_HEADER = { clusterId: 0n, memberId: 0n, raftTerm: 0 };
+
+/**
+ * A feed watches with the credentials of its first subscriber, and only those of the same user join it. So the store
+ * remains the only authority on permissions, and ends the feed before any change that its user may not see. A subscriber
+ * that needs older changes than any feed has kept opens another one.
+ */
+export class ServiceFeeds implements FeedHost {
+  readonly context: RegistryContext;
+  roomBytes: number;
+  readonly #limiter: Limiter;
+  /** By user and service, oldest first. */
+  readonly #joinable = new Map<string, ServiceFeed[]>();
+
+  constructor(context: RegistryContext, limits: FeedLimits) {
+    this.context = context;
+    this.roomBytes = limits.feedBytes;
+    this.#limiter = new Limiter({ ...LIMITS.subscribers, capacity: limits.subscribers }, context.clock);
+  }
+
+  /** See `Registry.watch`. */
+  watch(query: CatalogQuery, startRevision: number, sink: WatchSink, call: CallOptions): WatchHandle {
+    const release = this.#limiter.tryAcquire(getClientAddress(call));
+    const subscriber = new Subscriber(query, startRevision, sink, call, release);
+    const refuse = (reason: string, detail?: string) =>
+      subscriber.end({
+        type: 'canceled',
+        header: NO_HEADER,
+        compactRevision: 0,
+        reason,
+        ...(detail && { detail }),
+      });
+    if (!release) this.context.clock.defer(() => refuse(ERRORS.TOO_MANY_REQUESTS.text));
+    else if (call.token === undefined && this.#isKnown(subscriber)) this.attach(subscriber);
+    else this.#admit(subscriber).catch((error) => refuse(watchReason(error), KvError.from(error).detail));
+    return subscriber;
+  }
+
+  attach(subscriber: Subscriber): void {
+    let feed = this.#find(subscriber);
+    if (!feed) {
+      const feeds = this.#joinable.get(subscriber.key) ?? [];
+      if (feeds.push((feed = new ServiceFeed(this, subscriber))) > JOINABLE_MAX) feeds.splice(1, 1);
+      this.#joinable.set(feed.key, feeds);
+    }
+    feed.add(subscriber);
+  }
+
+  forget(feed: ServiceFeed): void {
+    const others = this.#joinable.get(feed.key)?.filter((other) => other !== feed) ?? [];
+    if (others.length > 0) this.#joinable.set(feed.key, others);
+    else this.#joinable.delete(feed.key);
+  }
+
+  /** Keeps new subscribers away from the present feeds, whose store may have been replaced. */
+  reconnected(): void {
+    this.#joinable.clear();
+  }
+
+  #find({ key, next }: Subscriber): ServiceFeed | undefined {
+    return this.#joinable.get(key)?.find(({ firstRevision }) => firstRevision <= next);
+  }
+
+  /** Whether the store's revision is known well enough for `created`. A remote feed hears nothing while other keys change. */
+  #isKnown(subscriber: Subscriber): boolean {
+    const header = this.#find(subscriber)?.header;
+    return subscriber.next > 0 && (header === undefined || (header.revision ?? 0) + 1 >= subscriber.next);
+  }
+
+  /** Checks the token, which may have ended since it opened a feed. A member also says whose it is. */
+  async #admit(subscriber: Subscriber): Promise<void> {
+    const { query, call } = subscriber;
+    const login: NonNullable<CallOptions['login']> = { isProven: false };
+    const asking = { ...call, login, timeoutMs: CHECK_TIMEOUT_MS };
+    const { header } = await checkAccess(this.context.api, { ...query, serializable: true }, asking);
+    if (subscriber.isClosed) return;
+    subscriber.header = header;
+    subscriber.next ||= (header.revision ?? 0) + 1;
+    // A scoped token has rights and an end of its own.
+    if (login.user && !isScopedToken(call.token)) {
+      subscriber.holder = `user ${login.user.authRevision} ${login.user.username}`;
+      subscriber.call = { ...call, login: { ...login, isProven: true } };
+    } else if (call.token !== undefined) subscriber.holder = `token ${call.token}`;
+    this.attach(subscriber);
+  }
+}
