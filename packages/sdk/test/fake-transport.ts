@@ -1,12 +1,13 @@
 import { utf8 } from '@muster/base';
 import type { ClientFrame, ServerFrame } from '@muster/contract';
-import type {
-  HttpRequest,
-  HttpResponse,
-  HttpStream,
-  Socket,
-  SocketHandlers,
-  Transport,
+import {
+  type HttpRequest,
+  type HttpResponse,
+  type HttpStream,
+  type Socket,
+  type SocketHandlers,
+  type Transport,
+  TransportError,
 } from '../src/transport/transport.ts';
 
 /** A socket whose other end is the test. */
@@ -51,6 +52,11 @@ export class FakeSocket implements Socket {
   /** Breaks the connection. */
   lose(): void {
     this.#handlers.onClose(1006, '');
+  }
+
+  /** Fails as when nothing listens. */
+  refuse(): void {
+    this.#handlers.onClose(1006, 'refused', new TransportError('refused', false));
   }
 
   /** The subscriptions asked for on this socket. */

@@ -20,10 +20,11 @@ export const ENDPOINT_COOLDOWN = { firstMs: 500, maxMs: 15_000 } as const;
 /** The largest response that the client accepts. */
 export const RESPONSE_BYTES_MAX = 64 * 1024 * 1024;
 
-/** The time allowed for opening a socket and receiving `welcome`. */
+/** The time allowed for opening a socket, and again for receiving `welcome`. It doubles each time that it runs out. */
 export const SOCKET_OPEN_TIMEOUT_MS = 5_000;
-/** Some proxies never respond to an upgrade, so event streams are tried after this long. */
-export const UPGRADE_TIMEOUT_MS = 3_000;
+export const SOCKET_OPEN_TIMEOUT_MAX_MS = 20_000;
+/** Some proxies never respond to an upgrade, so event streams are tried when only this much of that time is left. */
+export const FALLBACK_MS = 2_000;
 /** On event streams, a WebSocket is tried again after this long. The wait doubles, because browsers log each failure. */
 export const SOCKET_RETRY = { firstMs: 2_000, maxMs: 30_000 } as const;
 /** The heartbeat interval of an event stream, and the silence after which the stream counts as dead. */
@@ -47,6 +48,8 @@ export const SELECTION_BYTES_MAX = 60_000;
 
 /** A subscription buffers at most this many revisions for its consumer. */
 export const WATCH_CREDIT = 256;
+/** A view of a service that is this many revisions behind gets the rest merged into one. */
+export const VIEW_CREDIT = 4;
 
 /** The shortest ttl of any lease. */
 export const LEASE_TTL_MIN_MS = 1_000;
@@ -162,10 +165,7 @@ export const NAMES_CACHE_MS = 1_000;
 // These assertions are marked as pure so that bundlers drop them. They compare constants, so checking them in tests is
 // enough. They read no members of objects, because a bundler would keep those reads.
 /* @__PURE__ */ assert(HEDGE_DELAY_MS < CALL_TIMEOUT_MS, 'there must be time left to ask another member');
-/* @__PURE__ */ assert(
-  UPGRADE_TIMEOUT_MS < SOCKET_OPEN_TIMEOUT_MS,
-  'there must be time left for event streams',
-);
+/* @__PURE__ */ assert(FALLBACK_MS < SOCKET_OPEN_TIMEOUT_MS, 'an upgrade must get some time');
 /* @__PURE__ */ assert(
   3 * OBSERVERS_POLL_MS < OBSERVERS_POLL_MS + OBSERVERS_GRACE_MS,
   'a long poll ends before it would be hedged',

@@ -12,6 +12,11 @@ export type KeptLease = {
   readonly session: LeaseSession;
   /** Called once when the lease is lost, but not after `remove`. */
   onLost(reason: LossReason): void;
+  /**
+   * With this, only the server's word loses the lease, because a registry that was away still has it. It is called with a
+   * reason when the deadline has passed, and without one when a renewal has succeeded after all.
+   */
+  onDoubt?(reason?: LossReason): void;
 };
 
 type KeepAliveOptions = {
@@ -41,6 +46,8 @@ export class KeepAliveManager {
   #dueAtMs = Number.POSITIVE_INFINITY;
   /** The send time of each lease's renewal in flight. The next renewal does not wait for the response. */
   readonly #sentAtMs = new Map<KeptLease, number>();
+  /** The leases that are still renewed although their deadline has passed. */
+  readonly #doubted = new WeakSet<KeptLease>();
   #failures = 0;
   #notBeforeMs = 0;
   /** The wall time minus the monotonic time at the last check. */
@@ -56,6 +63,12 @@ export class KeepAliveManager {
     this.#noticeSuspension();
     this.#leases.set(lease.id, lease);
     this.#schedule();
+  }
+
+  /** Records that the server has renewed the lease. The other arguments are those of `LeaseSession.confirmed`. */
+  confirm(lease: KeptLease, sentAtMs: number, ttlMs: number, earlyMs?: number): void {
+    lease.session.confirmed(sentAtMs, ttlMs, earlyMs);
+    if (this.#doubted.delete(lease)) lease.onDoubt?.();
   }
 
   /** Stops renewing the lease without revoking it. */
@@ -74,7 +87,8 @@ export class KeepAliveManager {
     const { clock } = this.#options;
     let due = Number.POSITIVE_INFINITY;
     for (const lease of this.#leases.values()) {
-      due = Math.min(due, lease.session.deadlineMs, Math.max(this.#renewAtMs(lease), this.#notBeforeMs));
+      due = Math.min(due, Math.max(this.#renewAtMs(lease), this.#notBeforeMs));
+      if (!this.#doubted.has(lease)) due = Math.min(due, lease.session.deadlineMs);
     }
     if (due === this.#dueAtMs) return;
     if (this.#timer) clock.cancel(this.#timer);
@@ -94,9 +108,14 @@ export class KeepAliveManager {
     const suspendedMs = this.#noticeSuspension();
     const stalledMs = Math.max(lateMs, suspendedMs);
     const lost: KeptLease[] = [];
-    for (const lease of this.#leases.values()) {
+    for (const lease of [...this.#leases.values()]) {
       const stalled = stalledMs >= lease.session.ttlMs / 2;
-      if (lease.session.check(now + suspendedMs, stalled)) lost.push(lease);
+      if (!lease.onDoubt) {
+        if (lease.session.check(now + suspendedMs, stalled)) lost.push(lease);
+      } else if (now + suspendedMs >= lease.session.deadlineMs && !this.#doubted.has(lease)) {
+        this.#doubted.add(lease);
+        lease.onDoubt(stalled ? 'stalled' : 'unconfirmed');
+      }
     }
     if (lost.length > 0) logger.warn('leases lost', { count: lost.length, stalledMs: Math.round(stalledMs) });
     for (const lease of lost) this.#lose(lease, lease.session.lost ?? 'unconfirmed');
@@ -123,11 +142,14 @@ export class KeepAliveManager {
     const { restClient, route, clock, prng, logger } = this.#options;
     const sentAtMs = clock.nowMs();
     const shortestMs = Math.min(...leases.map(({ session }) => session.ttlMs));
+    const isDoubted = leases.every((lease) => this.#doubted.has(lease));
+    // Further attempts would only add connections to a registry that is away or overloaded.
+    const isSingleAttempt = isDoubted || leases.every((lease) => this.#sentAtMs.has(lease));
     for (const lease of leases) this.#sentAtMs.set(lease, sentAtMs);
     const ids = leases.map((lease) => lease.id);
     const hedgeDelayMs = Math.min(HEDGE_DELAY_MS, shortestMs * HEDGE_RATIO);
     const lingerMs = route ? Math.floor(hedgeDelayMs * LINGER_RATIO) : 0;
-    const overHttp = async () => {
+    const overHttp = async (signal?: AbortSignal) => {
       const response = await restClient.call(
         {
           method: 'POST',
@@ -137,14 +159,17 @@ export class KeepAliveManager {
           body: JSON.stringify({ ids }),
           repeat: 'safe',
           hedgeDelayMs,
+          isSingleAttempt,
         },
         // A later response would not prove that the lease is still alive.
-        { timeout: shortestMs },
+        { timeout: shortestMs, ...(signal && { signal }) },
       );
       return parseJsonBody<KeepAliveResult>(response).results;
     };
+    const times = { hedgeDelayMs, lingerMs, ttlMs: shortestMs };
     try {
-      const results = await (route?.(ids, { hedgeDelayMs, lingerMs }, overHttp) ?? overHttp());
+      const results = await (route?.(ids, times, overHttp) ?? overHttp());
+      if (!results) return;
       this.#failures = 0;
       this.#notBeforeMs = 0;
       // Clients that were answered together renew together, so that they wake their member only once.
@@ -152,9 +177,14 @@ export class KeepAliveManager {
     } catch (error) {
       if (this.#closed) return;
       if (this.#failures === 0) logger.warn('renewing leases failed; retrying', { error: String(error) });
-      this.#notBeforeMs = clock.nowMs() + backoffDelayMs(KEEPALIVE_BACKOFF, this.#failures++, prng);
+      const backoff = isDoubted
+        ? { ...KEEPALIVE_BACKOFF, maxMs: shortestMs * RENEW_AFTER }
+        : KEEPALIVE_BACKOFF;
+      this.#notBeforeMs = clock.nowMs() + backoffDelayMs(backoff, this.#failures++, prng);
     } finally {
       for (const lease of leases) if (this.#sentAtMs.get(lease) === sentAtMs) this.#sentAtMs.delete(lease);
+      // A renewal that has waited for a socket leaves together with its first frames.
+      this.#maybeRenew();
       this.#schedule();
     }
   }
@@ -169,7 +199,7 @@ export class KeepAliveManager {
     for (const lease of leases) {
       const result = byId.get(lease.id);
       if (!result || result.problem?.retryable || this.#leases.get(lease.id) !== lease) continue;
-      if (result.ttl > 0) lease.session.confirmed(sentAtMs, result.ttl * 1000, earlyMs);
+      if (result.ttl > 0) this.confirm(lease, sentAtMs, result.ttl * 1000, earlyMs);
       else if (lease.session.lose('expired')) this.#lose(lease, 'expired');
     }
     // Without a delay, a response that omits a lease would cause a busy loop of renewals.

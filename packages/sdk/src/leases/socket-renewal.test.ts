@@ -49,7 +49,7 @@ async function setup(limits: { leases?: number } = { leases: 64 }) {
   socket.welcome('e1', 1, limits);
   await pass(4950);
   const sent = (t: string) => socket.sent.filter((frame) => frame.t === t);
-  return { socket, server, overHttp, states, pass, sent };
+  return { transport, socket, server, overHttp, states, pass, sent };
 }
 
 test('renewals travel on the socket, each at a fixed time after the last answer', async () => {
@@ -88,14 +88,42 @@ test('a late answer on the socket counts if HTTP is slower still', async () => {
   assert.deepEqual(states, []);
 });
 
-test('after a broken socket or a member without a leader, another member is asked at once', async () => {
-  for (const isBroken of [true, false]) {
-    const { socket, overHttp, states, pass } = await setup();
-    if (isBroken) socket.lose();
-    else socket.say({ t: 'renewed', results: [{ id, ttl: 0, problem: problem(503) }] });
+test('after a member without a leader, another member is asked at once', async () => {
+  const { socket, overHttp, states, pass } = await setup();
+  socket.say({ t: 'renewed', results: [{ id, ttl: 0, problem: problem(503) }] });
+  await pass(100);
+  assert.deepEqual([overHttp, states], [['b'], []]);
+});
+
+test('after a broken socket the renewal waits for the next one, unless that hangs', async () => {
+  for (const hangs of [false, true]) {
+    const { transport, socket, overHttp, states, pass } = await setup();
+    socket.lose();
     await pass(100);
-    assert.deepEqual([overHttp, states], [['b'], []]);
+    if (!hangs) transport.socket.welcome('e1', 1, { leases: 64 });
+    await pass(1000);
+    assert.deepEqual([overHttp, transport.socket.sent.some(({ t }) => t === 'renew')], [[], !hangs]);
+    if (!hangs) transport.socket.say(RENEWED);
+    await pass(1000);
+    assert.deepEqual([overHttp.length, states], [hangs ? 1 : 0, []]);
   }
+});
+
+test('an outage of three ttls costs no request, and one renewal ends it without a write', async () => {
+  const { transport, socket, states, pass } = await setup();
+  const requests = transport.requests.length;
+  socket.lose();
+  for (let refused = socket, atMs = 0; atMs < 45_000 || refused === transport.socket; atMs += 50) {
+    if (refused !== transport.socket) (refused = transport.socket).refuse();
+    await pass(50);
+  }
+  assert.deepEqual(states, ['lost']);
+  transport.socket.welcome('e1', 1, { leases: 64 });
+  await pass(50);
+  assert.deepEqual(transport.socket.sent.find((frame) => frame.t === 'renew')?.ids, [id]);
+  transport.socket.say(RENEWED);
+  await pass(50);
+  assert.deepEqual([states, transport.requests.length], [['lost', 'registered'], requests]);
 });
 
 test('an expired token is replaced, and the socket gets the new one before its next renewal', async () => {

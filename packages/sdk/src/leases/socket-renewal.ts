@@ -1,51 +1,98 @@
 import type { Clock } from '@muster/base';
 import type { KeptAlive } from '@muster/contract';
+import { RENEW_AFTER } from '../core/limits.ts';
 import type { Connection } from '../transport/connection.ts';
 import type { Endpoints } from '../transport/endpoints.ts';
 
-/** Chooses how a renewal travels. It settles like `overHttp`, unless another way succeeds first. */
+type RenewalTimes = {
+  /** How long a member may leave the renewal unanswered before another one is asked too. */
+  readonly hedgeDelayMs: number;
+  readonly lingerMs: number;
+  readonly ttlMs: number;
+};
+
+/**
+ * Chooses how a renewal travels. It settles like `overHttp`, unless another way succeeds first. It resolves with
+ * `undefined` if it has only waited for a socket, and is to be called again.
+ */
 export type RenewalRoute = (
   ids: readonly string[],
-  times: { readonly hedgeDelayMs: number; readonly lingerMs: number },
-  overHttp: () => Promise<readonly KeptAlive[]>,
-) => Promise<readonly KeptAlive[]>;
+  times: RenewalTimes,
+  overHttp: (signal?: AbortSignal) => Promise<readonly KeptAlive[]>,
+) => Promise<readonly KeptAlive[] | undefined>;
 
 /**
  * Renews on the client's socket if that is open and free, and its server knows how. After any problem, or `hedgeDelayMs`
- * of silence, the renewal also goes over HTTP, which logs in again and tries the other members.
+ * of silence, the renewal also goes over HTTP, which logs in again and tries the other members. While the client
+ * reconnects, the renewal waits for the next socket, so that a registry which comes back gets one connection from each client.
  */
 export function renewOverSocket(connection: Connection, endpoints: Endpoints, clock: Clock): RenewalRoute {
-  return (ids, { hedgeDelayMs, lingerMs }, overHttp) => {
-    const link = connection.status.state === 'open' && connection.link();
-    if (!link || link.onRenewed || ids.length > (link.welcome?.limits.leases ?? 0)) return overHttp();
-    return new Promise((resolve, reject) => {
-      let isOverHttp = false;
-      const stopWaiting = (): void => {
-        clock.cancel(timer);
-        off();
-      };
-      const giveUp = (isMemberAtFault: boolean): void => {
+  let changedAtMs = 0;
+  /** The registry has been away or has answered late. It is probably busy, and early hedging would add to that. */
+  let isSlow = false;
+  connection.onStatus((status) => {
+    changedAtMs = clock.nowMs();
+    isSlow ||= 'attempt' in status && status.attempt > 1;
+  });
+  /** Calls `then` when the connection changes or loses its socket, or with `true` after `delayMs`. Returns what cancels that. */
+  const awaitChange = (delayMs: number, then: (isLate?: true) => void) => {
+    const link = connection.link();
+    let isWaiting = true;
+    const cancel = (): void => {
+      isWaiting = false;
+      clock.cancel(timer);
+      off();
+    };
+    const finish = (isLate?: true): void => {
+      if (!isWaiting) return;
+      cancel();
+      then(isLate);
+    };
+    // If this process was busy, the answer may have arrived and is read first.
+    const timer = clock.schedule(delayMs, () => clock.defer(() => finish(true)));
+    const off = connection.onStatus(() => (link && link === connection.link()) || finish());
+    return cancel;
+  };
+  return (ids, { hedgeDelayMs, lingerMs, ttlMs }, overHttp) =>
+    new Promise((resolve, reject) => {
+      const { state } = connection.status;
+      const sinceMs = clock.nowMs();
+      const patienceMs = isSlow ? ttlMs / 2 : hedgeDelayMs;
+      const leftMs = changedAtMs + (state === 'backoff' ? ttlMs * RENEW_AFTER : patienceMs) - sinceMs;
+      if (state === 'backoff' || (state === 'connecting' && leftMs > 0)) {
+        return awaitChange(Math.max(0, leftMs), (isLate) => {
+          if (isLate) connection.nudge();
+          resolve(undefined);
+        });
+      }
+      const link = connection.link();
+      if (!link || link.onRenewed || ids.length > (link.welcome?.limits.leases ?? 0))
+        return resolve(overHttp());
+      let hedge: AbortController | undefined;
+      const giveUp = (isMemberAtFault?: boolean): void => {
         stopWaiting();
         if (isMemberAtFault) endpoints.failed(link.endpoint);
-        if (!isOverHttp) overHttp().then(resolve, reject);
-        isOverHttp = true;
+        if (hedge) return;
+        if (link !== connection.link()) return resolve(undefined);
+        hedge = new AbortController();
+        overHttp(hedge.signal).then(resolve, reject);
       };
-      const timer = clock.schedule(hedgeDelayMs, () => giveUp(true));
-      const off = connection.onStatus(() => giveUp(false));
+      const stopWaiting = awaitChange(patienceMs, giveUp);
       link.onRenewed = (frame) => {
         link.onRenewed = undefined;
         const problem = frame.problem ?? frame.results.find((result) => result.problem)?.problem;
         if (problem) return giveUp(problem.status >= 500);
+        isSlow = clock.nowMs() - sinceMs > hedgeDelayMs;
         stopWaiting();
         resolve(frame.results);
+        hedge?.abort();
       };
       link.authorize().then(
         () => link.send({ t: 'renew', ids, lingerMs }),
         () => {
           link.onRenewed = undefined;
-          giveUp(false);
+          giveUp();
         },
       );
     });
-  };
 }

@@ -252,11 +252,12 @@ export class Reconciler {
   }
 
   #keep(id: string, ttlMs: number, sentAtMs: number): void {
-    if (this.#kept?.id === id) return this.#kept.session.confirmed(sentAtMs, ttlMs);
+    if (this.#kept?.id === id) return this.#options.keepAlive.confirm(this.#kept, sentAtMs, ttlMs);
     this.#kept = {
       id,
       session: new LeaseSession(ttlMs, sentAtMs),
       onLost: (reason) => this.#handle({ type: 'lease-lost', reason }),
+      onDoubt: (reason) => this.#handle({ type: 'lease-doubted', reason }),
     };
     this.#options.keepAlive.add(this.#kept);
   }

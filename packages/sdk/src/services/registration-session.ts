@@ -13,7 +13,7 @@ import type { LossReason } from '../leases/lease-session.ts';
 /**
  * - `registering`: the registry has not confirmed the instance yet.
  * - `registered`: the registry has confirmed it.
- * - `lost`: its key or lease is gone or in doubt, and the client is registering it again.
+ * - `lost`: its key or lease is gone and the client is registering it again, or no renewal has been confirmed for a ttl.
  * - `draining`: it is registered but asks for no new requests.
  * - `gone`: it was deregistered, or left to expire because the registry was unreachable. This state is final.
  */
@@ -33,6 +33,8 @@ export type RegistrationInput =
   | { readonly type: 'put-failed'; readonly error: MusterError }
   | { readonly type: 'delete-done'; readonly error?: MusterError }
   | { readonly type: 'lease-lost'; readonly reason: LossReason }
+  /** No renewal has been confirmed for a ttl. Without a `reason`, one has been after all. */
+  | { readonly type: 'lease-doubted'; readonly reason: LossReason | undefined }
   | { readonly type: 'key-written'; readonly rev: number; readonly leaseId: string | undefined }
   /** The watch saw the key deleted at this revision, or a snapshot at this revision lacks it. */
   | { readonly type: 'key-missing'; readonly rev: number };
@@ -44,7 +46,7 @@ export type RegistrationAction =
   | { readonly type: 'delete'; readonly timeoutMs: number }
   /** Replace the session's only timer. Without `delayMs`, cancel it. */
   | { readonly type: 'timer'; readonly delayMs?: number }
-  /** Renew this lease until `drop-lease`, and report `lease-lost`. */
+  /** Renew this lease until `drop-lease`, and report `lease-lost` and `lease-doubted`. */
   | {
       readonly type: 'keep-lease';
       readonly leaseId: string;
@@ -100,6 +102,8 @@ export class RegistrationSession {
   #amendedRev = 0;
   #put: Put | undefined;
   #needsPut = false;
+  /** The state is `lost` only because renewals go unanswered, so one that succeeds is enough. */
+  #isOnlyDoubted = false;
   /** Some attempt at a put went unanswered, and a member may still apply it. */
   #mayComeLate = false;
   /** Until this time, a member may apply another attempt of a put that has succeeded. */
@@ -171,6 +175,8 @@ export class RegistrationSession {
       case 'lease-lost':
         this.#replaceLease();
         return this.#repair(`its lease was lost: ${input.reason}`);
+      case 'lease-doubted':
+        return this.#onDoubt(input.reason);
       case 'key-written':
         return this.#onWritten(input.rev, input.leaseId);
       case 'key-missing':
@@ -209,12 +215,25 @@ export class RegistrationSession {
     if (this.#missingRev > this.#putRev) return this.#repair('its key was deleted');
     if (this.#overwrittenRev > this.#putRev) return this.#repair('its key was overwritten');
     this.#confirmedAtMs = this.#nowMs;
+    this.#confirm();
+    this.#actions.push({ type: 'settle', version });
+    this.#republish();
+  }
+
+  #confirm(): void {
+    this.#isOnlyDoubted = false;
     this.#enter(
       this.#document.status === 'draining' ? 'draining' : 'registered',
       'confirmed by the registry',
     );
-    this.#actions.push({ type: 'settle', version });
-    this.#republish();
+  }
+
+  /** A registry that was away has kept the lease, so nothing is written unless it says otherwise. */
+  #onDoubt(reason: LossReason | undefined): void {
+    if (!reason && this.#isOnlyDoubted) this.#confirm();
+    if (!reason || this.#state === 'lost') return;
+    this.#lose(`its lease may be lost: ${reason}`);
+    this.#isOnlyDoubted = true;
   }
 
   /**
@@ -263,7 +282,8 @@ export class RegistrationSession {
 
   /** While a put is in flight or due, the revision in its response decides instead. */
   #undoesPut(rev: number): boolean {
-    return !this.#put && rev > this.#putRev && this.#state !== 'registering' && this.#state !== 'lost';
+    const isPutDue = this.#state === 'registering' || (this.#state === 'lost' && !this.#isOnlyDoubted);
+    return !this.#put && rev > this.#putRev && !isPutDue;
   }
 
   /** The first repair is immediate. Further ones back off, so that two processes with one id do not flood the registry. */
@@ -325,6 +345,7 @@ export class RegistrationSession {
   }
 
   #lose(cause: string): void {
+    this.#isOnlyDoubted = false;
     if (this.#state !== 'registering') this.#enter('lost', cause);
   }
 

@@ -140,9 +140,8 @@ test('after a reconnect a view is stale until what it missed has come', () => {
   event(put('c'));
   assert.equal(view.stale, false);
   assert.equal(diffs.length, 3);
-  // If no missed revision concerns the service, the member says so in response to `progress`.
+  // If no missed revision concerns the service, the member says so with a bookmark.
   const id = again(20);
-  assert.deepEqual(transport.socket.sent.at(-1), { t: 'progress', id });
   assert.notEqual(view.stale, false);
   transport.socket.say({ t: 'bm', id, rev: 20 });
   assert.equal(view.stale, false);

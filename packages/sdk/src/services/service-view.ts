@@ -196,7 +196,10 @@ export class LiveServiceView implements InternalView {
           changed.push({ before, after: change.item });
       } else if (before) {
         this.#live.delete(identity);
-        const reason = change.filtered ? 'filtered' : this.#inferReason(before, batch.at.epoch);
+        // If changes were merged, only `prev` tells that the instance has drained.
+        const reason = change.filtered
+          ? 'filtered'
+          : this.#inferReason(change.prev ?? before, batch.at.epoch);
         removed.push({ instance: before, reason });
       }
     }

@@ -2,10 +2,16 @@ import { backoffDelayMs, type Chance, type Timer } from '@muster/base';
 import type { ClientFrame, ServerFrame, SubFrame } from '@muster/contract';
 import { closedError, type MusterError, type ProblemLike } from '../core/errors.ts';
 import { type ConnectionStatus, Listeners, type Logger, type Off } from '../core/events.ts';
-import { SOCKET_BACKOFF, SOCKET_STABLE_MS, SUBSCRIBE_BACKOFF } from '../core/limits.ts';
+import {
+  SOCKET_BACKOFF,
+  SOCKET_OPEN_TIMEOUT_MAX_MS,
+  SOCKET_OPEN_TIMEOUT_MS,
+  SOCKET_STABLE_MS,
+  SUBSCRIBE_BACKOFF,
+} from '../core/limits.ts';
 import type { Endpoints } from './endpoints.ts';
 import { type SessionHandlers, type SessionOptions, SocketSession } from './socket-session.ts';
-import { UPGRADE } from './transport.ts';
+import { type TransportError, UPGRADE } from './transport.ts';
 
 /** A frame that names a subscription. */
 export type NamedFrame = Extract<ServerFrame, { readonly id: string }>;
@@ -45,9 +51,10 @@ export type SocketFailure = {
   readonly opened: boolean;
   /** The problem document that the member sent. */
   readonly problem: ProblemLike | undefined;
+  readonly unreachable?: TransportError | undefined;
 };
 
-type ConnectionOptions = Omit<SessionOptions, 'endpoint'> & {
+type ConnectionOptions = Omit<SessionOptions, 'endpoint' | 'timeoutMs'> & {
   readonly endpoints: Endpoints;
   readonly prng: Chance;
   readonly logger: Logger;
@@ -75,7 +82,7 @@ type SubscriberState = { id: string | undefined; timer: Timer | undefined; attem
 
 /**
  * Manages the socket that all subscriptions of a client share. The socket exists only while there are subscriptions.
- * When it is lost, the connection reconnects to any member, with full-jitter backoff and no limit on attempts.
+ * When it is lost, the connection reconnects to any member, one attempt at a time, with full-jitter backoff and no limit on attempts.
  */
 export class Connection {
   readonly #options: ConnectionOptions;
@@ -84,6 +91,8 @@ export class Connection {
   readonly #listeners = new Listeners<ConnectionStatus>();
   #state: State = { kind: 'idle' };
   #attempt = 0;
+  /** It grows while attempts time out, or a server with a long queue would work only for clients that have left. */
+  #timeoutMs = SOCKET_OPEN_TIMEOUT_MS;
   /** Whether the open socket has delivered data. If so, its loss resets the backoff. */
   #progressed = false;
   /** Whether a member has refused a token since the last welcome. */
@@ -209,7 +218,10 @@ export class Connection {
         for (const subscriber of [...this.#subscribers.keys()]) subscriber.refused?.(error);
       },
     };
-    const link: SocketSession = new SocketSession({ ...this.#options, endpoint }, handlers);
+    const link: SocketSession = new SocketSession(
+      { ...this.#options, endpoint, timeoutMs: this.#timeoutMs },
+      handlers,
+    );
     return link;
   }
 
@@ -221,6 +233,7 @@ export class Connection {
     const before = this.link();
     this.#options.endpoints.succeeded(link.endpoint);
     this.#revision = link.welcome?.rev ?? 0;
+    this.#timeoutMs = SOCKET_OPEN_TIMEOUT_MS;
     this.#progressed = false;
     this.#wasRefused = false;
     this.#lastFailure = undefined;
@@ -297,7 +310,7 @@ export class Connection {
       }
     } else if (verdict === 'again') {
       this.#lastFailure = { endpoint: link.endpoint, cause: 'the watch was ended', opened: true, problem };
-      this.#resubscribe(subscriber, entry, link);
+      this.#resubscribe(subscriber, entry, link, false, problem?.retryAfterMs);
       // A 503 means that the member is cut off from its cluster, which affects all subscriptions.
       if (problem?.status === 503) this.#failOver(link);
     } else {
@@ -314,7 +327,8 @@ export class Connection {
     subscriber: Subscriber,
     entry: SubscriberState,
     link: SocketSession,
-    needsLogin?: boolean,
+    needsLogin: boolean,
+    retryAfterMs = 0,
   ): void {
     const { clock, prng } = this.#options;
     const id = entry.id as string;
@@ -331,7 +345,8 @@ export class Connection {
       }
       this.#subscribe(subscriber, link);
     };
-    const delayMs = backoffDelayMs(SUBSCRIBE_BACKOFF, entry.attempts++, prng);
+    const backoffMs = backoffDelayMs(SUBSCRIBE_BACKOFF, entry.attempts++, prng);
+    const delayMs = backoffMs + (retryAfterMs && retryAfterMs * (1 + prng.float()));
     // The loss of the link clears this timer.
     const timer = clock.schedule(delayMs, () =>
       needsLogin ? link.authorize().then(subscribe, subscribe) : subscribe(),
@@ -378,8 +393,9 @@ export class Connection {
   #onGone(link: SocketSession, cause: string): void {
     const { clock, endpoints, prng } = this.#options;
     const state = this.#state;
-    const { endpoint, opened, problem } = link;
-    this.#lastFailure = { endpoint, cause, opened, problem };
+    const { endpoint, opened, problem, unreachable, isLate } = link;
+    this.#lastFailure = { endpoint, cause, opened, problem, unreachable };
+    if (isLate) this.#timeoutMs = Math.min(2 * this.#timeoutMs, SOCKET_OPEN_TIMEOUT_MAX_MS);
     if (state.kind === 'draining' && link === state.next) {
       endpoints.failed(endpoint);
       state.next = undefined;
@@ -401,7 +417,9 @@ export class Connection {
     // A restarted member has forgotten its tokens. It is back, so the login does not wait out a second long backoff.
     const isFirstRefusal = problem?.status === 401 && !this.#wasRefused;
     this.#wasRefused ||= isFirstRefusal;
-    const delayMs = backoffDelayMs(SOCKET_BACKOFF, isFirstRefusal ? 0 : Math.max(0, this.#attempt - 1), prng);
+    // An attempt that has timed out has waited long enough, and the next member may be well.
+    const attempt = isFirstRefusal || isLate ? 0 : Math.max(0, this.#attempt - 1);
+    const delayMs = backoffDelayMs(SOCKET_BACKOFF, attempt, prng);
     const timer = clock.schedule(delayMs, () => this.#dial());
     this.#setState({ kind: 'backoff', timer, delayMs, cause });
   }

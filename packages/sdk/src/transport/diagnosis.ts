@@ -43,7 +43,7 @@ const BY_PROBLEM: Readonly<Record<string, string>> = {
 };
 
 /**
- * Finds out why the client is still waiting for a member. A WebSocket does not reveal why it failed to open, so this
+ * Finds out why the client is still waiting for a member. A WebSocket seldom reveals why it failed to open, so this
  * probes `/version` and `/health` over HTTP. It never rejects.
  */
 export async function diagnose(
@@ -52,6 +52,8 @@ export async function diagnose(
   clock: Clock,
   explain: Explain,
 ): Promise<Diagnosis> {
+  const unreachable = symptoms.lastFailure?.unreachable;
+  if (unreachable) return explain(unreachable, symptoms.endpoint);
   const controller = new AbortController();
   const { signal } = controller;
   const timer = clock.schedule(PROBE_TIMEOUT_MS, () => controller.abort());

@@ -9,9 +9,9 @@ import {
   WATCH_VERSION,
 } from '@muster/contract';
 import { MusterError, type ProblemLike } from '../core/errors.ts';
-import { HEARTBEAT_GRACE_MS, PING_TIMEOUT_MS, SOCKET_OPEN_TIMEOUT_MS } from '../core/limits.ts';
+import { HEARTBEAT_GRACE_MS, PING_TIMEOUT_MS } from '../core/limits.ts';
 import type { Tokens } from './tokens.ts';
-import type { RequestHeaders, Socket, Transport } from './transport.ts';
+import type { RequestHeaders, Socket, Transport, TransportError } from './transport.ts';
 
 export type Welcome = Extract<ServerFrame, { readonly t: 'welcome' }>;
 type Renewed = Extract<ServerFrame, { readonly t: 'renewed' }>;
@@ -28,6 +28,8 @@ export type SessionHandlers = {
 
 export type SessionOptions = {
   readonly endpoint: string;
+  /** The time allowed for opening the socket, and again for `welcome`. */
+  readonly timeoutMs: number;
   readonly transport: Pick<Transport, 'openSocket'>;
   readonly clock: Clock;
   readonly headers: RequestHeaders;
@@ -45,10 +47,15 @@ export class SocketSession {
   #gone = false;
   /** Whether the socket ever opened. */
   opened = false;
+  /** Whether it was given up because opening it took too long. */
+  declare isLate: boolean | undefined;
+  /** Why no connection could be made, if the platform tells that. */
+  declare unreachable: TransportError | undefined;
   /** The last problem that the server reported for this socket. */
   declare problem: ProblemLike | undefined;
   /** It is set while a renewal awaits its answer. */
   declare onRenewed: ((frame: Renewed) => void) | undefined;
+  readonly #timeoutMs: number;
   #timer: Timer;
   #lastHeardMs = 0;
   #lastSentMs = 0;
@@ -63,16 +70,34 @@ export class SocketSession {
     this.#clock = options.clock;
     this.#handlers = handlers;
     this.#login = options.login;
+    this.#timeoutMs = options.timeoutMs;
     const url = `${options.endpoint.replace(/^http/, 'ws')}/v1/watch`;
     this.#socket = options.transport.openSocket(url, options.headers, {
+      timeoutMs: options.timeoutMs,
       onOpen: () => {
         this.opened = true;
+        // A login has its own deadline.
+        this.#clock.cancel(this.#timer);
         this.#hello(options.clientName);
       },
       onMessage: (text) => this.#onMessage(text),
-      onClose: (code, reason) => this.#end(`closed with ${code}${reason ? ` (${reason})` : ''}`),
+      onClose: (code, reason, unreachable) => {
+        this.unreachable = unreachable;
+        this.#end(`closed with ${code}${reason ? ` (${reason})` : ''}`);
+      },
     });
-    this.#timer = this.#clock.schedule(SOCKET_OPEN_TIMEOUT_MS, () => this.fail('no welcome in time'));
+    this.#timer = this.#startTimeout();
+  }
+
+  /** The verdict is deferred so that an answer which arrived during an event loop stall is read first. */
+  #startTimeout(): Timer {
+    const { opened } = this;
+    return this.#clock.schedule(this.#timeoutMs, () =>
+      this.#clock.defer(() => {
+        this.isLate = opened === this.opened && !this.welcome;
+        if (this.isLate) this.fail('no welcome in time');
+      }),
+    );
   }
 
   send(frame: ClientFrame): void {
@@ -100,7 +125,10 @@ export class SocketSession {
   }
 
   #hello(client: string): void {
-    const hello = (): void => this.send({ t: 'hello', v: WATCH_VERSION, client });
+    const hello = (): void => {
+      if (!this.#gone) this.#timer = this.#startTimeout();
+      this.send({ t: 'hello', v: WATCH_VERSION, client });
+    };
     // Without a login there is nothing to wait for.
     if (!this.#login) hello();
     else

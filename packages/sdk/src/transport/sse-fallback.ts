@@ -6,13 +6,22 @@ import { type Clock, sleep, utf8Text } from '@muster/base';
 import { type ClientFrame, type ServerFrame, type SubFrame, WATCH_VERSION } from '@muster/contract';
 import { parseProblem, toMusterError } from '../core/errors.ts';
 import {
+  FALLBACK_MS,
   RESPONSE_BYTES_MAX,
+  SOCKET_OPEN_TIMEOUT_MAX_MS,
+  SOCKET_OPEN_TIMEOUT_MS,
   SOCKET_RETRY,
   STREAM_HEARTBEAT_MS,
   STREAM_SILENT_MS,
-  UPGRADE_TIMEOUT_MS,
 } from '../core/limits.ts';
-import { type HttpStream, type Socket, type SocketHandlers, type Transport, UPGRADE } from './transport.ts';
+import {
+  CLOSE_LOST,
+  type HttpStream,
+  type Socket,
+  type SocketHandlers,
+  type Transport,
+  UPGRADE,
+} from './transport.ts';
 
 type Headers = Readonly<Record<string, string>>;
 
@@ -24,14 +33,14 @@ type Options = {
 };
 
 const PROBLEM_CHARS_MAX = 64 * 1024;
-/** The WebSocket close code for an abnormal closure. */
-const LOST = 1006;
 
 /** Opens a WebSocket, or falls back to event streams for as long as the upgrade is blocked. */
 export class SseFallback implements Pick<Transport, 'openSocket'> {
   readonly #options: Options;
   /** The endpoints at which the last connection fell back to event streams. */
   readonly refusing = new Set<string>();
+  /** The endpoints at which a WebSocket has worked. One that is slow to open there most likely meets a busy member. */
+  readonly #upgrading = new Set<string>();
 
   constructor(options: Options) {
     this.#options = options;
@@ -42,6 +51,7 @@ export class SseFallback implements Pick<Transport, 'openSocket'> {
     const endpoint = url.replace(/^ws/, 'http').replace(/\/v1\/watch$/, '');
     const closed = new AbortController();
     const { signal } = closed;
+    const { timeoutMs = SOCKET_OPEN_TIMEOUT_MS } = handlers;
     const open = (to: SocketHandlers) => transport.openSocket(url, headers, to);
 
     const dial = (mayRepeat: boolean): Socket => {
@@ -56,23 +66,25 @@ export class SseFallback implements Pick<Transport, 'openSocket'> {
           opened = true;
           clock.cancel(timer);
           this.refusing.delete(endpoint);
+          this.#upgrading.add(endpoint);
           handlers.onOpen();
         },
         onMessage: handlers.onMessage,
-        onClose: (code, reason) => {
+        onClose: (code, reason, unreachable) => {
           end();
-          if (opened) handlers.onClose(code, reason);
+          if (opened || unreachable) handlers.onClose(code, reason, unreachable);
           else void fallBack(mayRepeat, code, reason);
         },
       });
       const giveUp = async (): Promise<void> => {
+        if (this.#upgrading.has(endpoint) && timeoutMs < SOCKET_OPEN_TIMEOUT_MAX_MS) return;
         // If the member or this process was only paused, the upgrade is answered before these later requests are.
         await isServing(transport, endpoint, headers, signal);
         if (opened || isOver) return;
         socket.close();
-        void fallBack(false, LOST, 'no answer to the upgrade');
+        void fallBack(false, CLOSE_LOST, 'no answer to the upgrade');
       };
-      const timer = clock.schedule(UPGRADE_TIMEOUT_MS, giveUp);
+      const timer = clock.schedule(timeoutMs - FALLBACK_MS, giveUp);
       return {
         send: (text) => socket.send(text),
         close: (code, reason) => {
@@ -93,6 +105,7 @@ export class SseFallback implements Pick<Transport, 'openSocket'> {
       }
       if (!this.refusing.has(endpoint)) onRefused(endpoint, reason || `closed with ${code}`);
       this.refusing.add(endpoint);
+      this.#upgrading.delete(endpoint);
       current = new EventStreams({ transport, clock, endpoint, headers, handlers, closed });
       void probe(clock, open, handlers, signal);
       handlers.onOpen();
@@ -242,7 +255,7 @@ class EventStreams implements Socket {
   readonly #fail = (reason: unknown): void => {
     if (this.#options.closed.signal.aborted) return;
     this.close();
-    this.#options.handlers.onClose(LOST, toMusterError(reason).message);
+    this.#options.handlers.onClose(CLOSE_LOST, toMusterError(reason).message);
   };
 
   #end(id: string): void {

@@ -41,11 +41,16 @@ export type HttpStream = Pick<HttpResponse, 'status' | 'header'> & {
 /** The reason of the `goaway` frame by which event streams ask for a WebSocket to the same endpoint. No member sends it. */
 export const UPGRADE: string = 'upgrade';
 
+/** The WebSocket close code for an abnormal closure. */
+export const CLOSE_LOST = 1006;
+
 export type SocketHandlers = {
   onOpen(): void;
   readonly onMessage: (text: string) => void;
-  /** Called once and last, even if the socket never opened. */
-  onClose(code: number, reason: string): void;
+  /** Called once and last, even if the socket never opened. `unreachable` says why no connection could be made. */
+  onClose(code: number, reason: string, unreachable?: TransportError): void;
+  /** The socket will be closed if it has not opened after this long. */
+  readonly timeoutMs?: number;
 };
 
 export interface Socket {

@@ -1,7 +1,7 @@
 import type { Clock } from '@muster/base';
 import type { SubFrame } from '@muster/contract';
 import { closedError, type MusterError } from '../core/errors.ts';
-import { WATCH_CREDIT } from '../core/limits.ts';
+import { VIEW_CREDIT, WATCH_CREDIT } from '../core/limits.ts';
 import type { Attachment, Connection, NamedFrame, Subscriber, Verdict } from '../transport/connection.ts';
 import type { Position } from './cursor.ts';
 import {
@@ -34,13 +34,20 @@ export class Subscription<I extends Item, E> implements Subscriber {
   readonly #handlers: SubscriptionHandlers<I>;
   readonly #clock: Clock;
   readonly #attachment: Attachment;
+  /** A view needs only the latest state of each instance, whereas a watch of keys needs every change. */
+  readonly #isView: boolean;
   #ack: { at: Position; credit: number } | undefined;
   #closed = false;
 
   constructor(options: SubscriptionOptions<I, E>, handlers: SubscriptionHandlers<I>) {
     this.#handlers = handlers;
     this.#clock = options.clock;
-    this.#session = new WatchSession({ repair: true, ...options, credit: WATCH_CREDIT });
+    this.#isView = 'service' in options.selection;
+    this.#session = new WatchSession({
+      repair: true,
+      ...options,
+      credit: this.#isView ? VIEW_CREDIT : WATCH_CREDIT,
+    });
     this.#attachment = options.connection.attach(this);
   }
 
@@ -82,7 +89,7 @@ export class Subscription<I extends Item, E> implements Subscriber {
     // A planned move does not detach the session, and `consumed` subscribes only a detached one.
     const frame = this.#session.full ? void this.#session.detach() : this.#session.subscribe(id, epoch);
     this.#reportStatus();
-    return frame;
+    return frame && this.#isView ? { ...frame, coalesce: 'key' } : frame;
   }
 
   detached(cause: string): void {
@@ -128,9 +135,6 @@ export class Subscription<I extends Item, E> implements Subscriber {
           break;
         case 'status':
           this.#reportStatus();
-          break;
-        case 'send':
-          this.#attachment.send(output.frame);
           break;
         case 'violation':
           return { violation: output.detail };

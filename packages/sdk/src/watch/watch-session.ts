@@ -65,8 +65,6 @@ export type SessionOutput<I> =
   | { readonly type: 'bookmark'; readonly at: Position }
   /** The session's `status` has changed. */
   | { readonly type: 'status' }
-  /** Send this frame on the same socket. */
-  | { readonly type: 'send'; readonly frame: ClientFrame }
   /** The member broke the protocol or is behind the client, so the client must switch members. */
   | { readonly type: 'violation'; readonly detail: string }
   /**
@@ -287,8 +285,6 @@ export class WatchSession<I extends Item, E> {
     this.#received ??= { epoch, rev };
     this.#phase = { kind: 'live', id, epoch, missedTo: newest };
     const outputs: SessionOutput<I>[] = [...STATUS];
-    // The missed revisions may not concern the selection. `progress` reveals that without waiting for a heartbeat.
-    if (newest > 0) outputs.push({ type: 'send', frame: { t: 'progress', id } });
     if (!this.#everSynced || !this.#options.repair) {
       this.#everSynced = true;
       outputs.push({ type: 'batch', batch: { at: this.#received, changes: [], synced: true, credit: 0 } });

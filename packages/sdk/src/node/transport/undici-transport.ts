@@ -1,9 +1,12 @@
+import type { Socket as NetSocket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import { isDeepStrictEqual, types } from 'node:util';
 import { abortedWhen, Limiter } from '@muster/admission';
 import { KvError, WATCH_PROTOCOL } from '@muster/contract';
 import { RESPONSE_BYTES_MAX, SOCKET_OPEN_TIMEOUT_MS } from '../../core/limits.ts';
 import {
+  CLOSE_LOST,
   type HttpRequest,
   type HttpResponse,
   type HttpStream,
@@ -18,7 +21,7 @@ import type { Tls } from '../process/environment.ts';
 import { nodeClock } from '../process/node-clock.ts';
 import { detached, onlyInActiveTrace, suppressedAtStart } from '../process/trace-context.ts';
 import { sharedLookup } from './dns-lookup.ts';
-import { Agent, buildConnector, request, WebSocket } from './undici.ts';
+import { Agent, buildConnector, Client, type Dispatcher, request, WebSocket } from './undici.ts';
 
 /** The error code for a port that another project's registry has taken. */
 export const OTHER_PROJECT = 'OTHER_PROJECT';
@@ -46,16 +49,24 @@ const IDLE_MS = 10_000;
 /** Called before each connection. It returns a reason if the port must not be used. */
 type Refusal = (port: string) => string | undefined;
 
+/** Works like undici's connectors, which also return the socket that they are connecting. */
+type Connector = (...args: Parameters<buildConnector.connector>) => NetSocket | undefined;
+
 /** Asks for the TLS settings before each connection. A change also drops the TLS sessions, which stand for the old certificates. */
-function createConnector(current: () => Tls): buildConnector.connector {
-  let built: { readonly tls: Tls; readonly dial: buildConnector.connector } | undefined;
+function createConnector(current: () => Tls, refusal: Refusal, timeout: number): Connector {
+  let built: { readonly tls: Tls; readonly dial: Connector } | undefined;
   return (to, callback) => {
+    const text = refusal(to.port);
+    if (text !== undefined)
+      return void queueMicrotask(() =>
+        callback(Object.assign(new Error(text), { code: OTHER_PROJECT }), null),
+      );
     const tls = { ...current() };
     if (!built || !isDeepStrictEqual(tls, built.tls)) {
-      const options = { ...tls, lookup: sharedLookup, timeout: SOCKET_OPEN_TIMEOUT_MS };
-      built = { tls, dial: buildConnector(options as buildConnector.BuildOptions) };
+      const options = { ...tls, lookup: sharedLookup, timeout };
+      built = { tls, dial: buildConnector(options as buildConnector.BuildOptions) as Connector };
     }
-    built.dial(to, callback);
+    return built.dial(to, callback);
   };
 }
 
@@ -64,12 +75,10 @@ export function createUndiciTransport(
   tls: Tls | (() => Tls) = {},
   refusal: Refusal = () => undefined,
 ): Transport {
-  const dial = createConnector(typeof tls === 'function' ? tls : () => tls);
-  const connect: buildConnector.connector = (to, callback) => {
-    const text = refusal(to.port);
-    if (text === undefined) dial(to, callback);
-    else queueMicrotask(() => callback(Object.assign(new Error(text), { code: OTHER_PROJECT }), null));
-  };
+  const currentTls = typeof tls === 'function' ? tls : () => tls;
+  const connect = createConnector(currentTls, refusal, SOCKET_OPEN_TIMEOUT_MS);
+  // `SocketSession` enforces the deadline.
+  const connectSocket = createConnector(currentTls, refusal, 0);
   const pooled = {
     connect,
     connections: CONNECTIONS_PER_ENDPOINT,
@@ -91,7 +100,12 @@ export function createUndiciTransport(
       streams ??= new Agent({ connect, headersTimeout: 0, bodyTimeout: 0 });
       return stream(streams, what);
     },
-    openSocket: (url, headers, handlers) => openSocket(agent, url, headers, handlers),
+    openSocket: (url, headers, handlers) => {
+      const to = new URL(url.replace(/^ws/, 'http'));
+      const open = (over: Dispatcher) => openSocket(over, url, headers, handlers);
+      const hasIdleConnection = (agent.stats[to.origin] as { free?: number } | undefined)?.free;
+      return hasIdleConnection ? open(agent) : connectFirst(connectSocket, to, handlers, open);
+    },
     close: async () => void (await Promise.all([agent.destroy(), urgent.destroy(), streams?.destroy()])),
   };
 }
@@ -141,26 +155,88 @@ async function send(agent: Agent, what: HttpRequest): Promise<HttpResponse> {
     await setImmediate();
     return { status, header, body: bytes };
   } catch (error) {
-    throw Object.assign(new TransportError(describe(error), !notSent(error), error), {
-      code: getErrorCode(error),
-    });
+    throw toTransportError(error);
   }
 }
 
-function openSocket(agent: Agent, url: string, headers: RequestHeaders, handlers: SocketHandlers): Socket {
-  const dispatch: Agent['dispatch'] = (...request) => suppressedAtStart(() => agent.dispatch(...request));
-  const dispatcher = { dispatch } as Agent;
+const toTransportError = (error: unknown): TransportError =>
+  Object.assign(new TransportError(describe(error), !notSent(error), error), { code: getErrorCode(error) });
+
+/**
+ * Opens a WebSocket only once there is a connection. undici would go on connecting after the socket is closed, and a
+ * WebSocket that is refused costs several times as much as the connection alone.
+ */
+function connectFirst(
+  connect: Connector,
+  { origin, host, hostname, protocol, port }: URL,
+  handlers: SocketHandlers,
+  open: (over: Dispatcher) => Socket,
+): Socket {
+  let socket: Socket | undefined;
+  let isClosed = false;
+  const to = { host, hostname: hostname.replace(/^\[|\]$/g, ''), protocol, port };
+  const onConnected: buildConnector.Callback = (error, made) => {
+    if (isClosed) return;
+    if (error) return handlers.onClose(CLOSE_LOST, describe(error), toTransportError(error));
+    // The member may hang up before undici listens.
+    made.on('error', () => {});
+    const handOver: buildConnector.connector = (_, done) =>
+      queueMicrotask(() => (made.destroyed ? done(new Error('hung up'), null) : done(null, made)));
+    socket = open(new Client(origin, { connect: handOver }));
+  };
+  const connection = suppressedAtStart(() =>
+    connect(to, (...result) => detached(() => onConnected(...result))),
+  );
+  return {
+    send: (text) => socket?.send(text),
+    close(code, reason) {
+      isClosed = true;
+      if (socket) socket.close(code, reason);
+      else connection?.destroy();
+    },
+  };
+}
+
+/** The frames that are sent in one iteration of the event loop leave in one write. */
+function openSocket(
+  over: Dispatcher,
+  url: string,
+  headers: RequestHeaders,
+  handlers: SocketHandlers,
+): Socket {
+  let connection: Duplex | undefined;
+  const dispatch: Dispatcher['dispatch'] = (options, handler) => {
+    const { onUpgrade } = handler;
+    handler.onUpgrade = (status, names, upgraded) =>
+      onUpgrade?.call(handler, status, names, (connection = upgraded));
+    return suppressedAtStart(() => over.dispatch(options, handler));
+  };
+  const dispatcher = { dispatch } as Dispatcher;
   const socket = new WebSocket(url, { protocols: WATCH_PROTOCOL, dispatcher, headers });
   let failure = '';
   socket.addEventListener('error', (event) => {
     failure = describe(event.error ?? event.message);
   });
-  return adaptWebSocket(socket as unknown as globalThis.WebSocket, {
+  const { send, close } = adaptWebSocket(socket as unknown as globalThis.WebSocket, {
     // The socket may have taken over a connection that was opened in a request's trace.
     onOpen: () => detached(() => handlers.onOpen()),
     onMessage: (text) => detached(() => handlers.onMessage(text)),
     onClose: (code, reason) => detached(() => handlers.onClose(code, reason || failure)),
   });
+  const uncork = () => connection?.uncork();
+  return {
+    send(text) {
+      if (connection?.writableCorked === 0) {
+        connection.cork();
+        nodeClock.defer(uncork);
+      }
+      send(text);
+    },
+    close(code, reason) {
+      close(code, reason);
+      uncork();
+    },
+  };
 }
 
 /** `instanceof` misses Node's own errors in a `vm` context, such as Jest's. */
