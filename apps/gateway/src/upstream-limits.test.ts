@@ -39,12 +39,12 @@ test("a client's renewals do not pile up on the stream that other addresses shar
   const api = withClusterLimits({ leaseKeepAlive } as unknown as EtcdApi, new ManualClock());
   const renew = (address: string) =>
     void api.leaseKeepAlive({ id: 1n }, { caller: { address, connection: {}, aborted: false } });
-  for (let i = 0; i < 100; i++) renew('many');
+  for (let i = 0; i < 200; i++) renew('many');
   renew('other');
-  assert.equal(underWay.length, 17);
+  assert.equal(underWay.length, 129);
   underWay[0]?.();
   await nextTurn();
-  assert.equal(underWay.length, 18);
+  assert.equal(underWay.length, 130);
 });
 
 test('invented tokens give an address only so many renewals', () => {
@@ -277,7 +277,7 @@ test('a renewal whose client gave up keeps its turn until the member has answere
     });
   const api = withClusterLimits({ leaseKeepAlive } as unknown as EtcdApi, clock);
   const caller = { address: 'many', connection: {}, aborted: false };
-  for (let i = 0; i < 20; i++) {
+  for (let i = 0; i < 132; i++) {
     const late = assert.rejects(api.leaseKeepAlive({ id: 1n }, { caller, timeoutMs: 2 }), {
       code: 'DEADLINE',
     });
@@ -285,9 +285,9 @@ test('a renewal whose client gave up keeps its turn until the member has answere
     await late;
     await nextTurn();
   }
-  assert.equal(underWay.length, 16);
+  assert.equal(underWay.length, 128);
   underWay[0]?.();
   await nextTurn();
   void api.leaseKeepAlive({ id: 1n }, { caller, timeoutMs: 2 });
-  assert.equal(underWay.length, 17);
+  assert.equal(underWay.length, 129);
 });
