@@ -164,7 +164,7 @@ export class KeepAliveManager {
         // A later response would not prove that the lease is still alive.
         { timeout: shortestMs, ...(signal && { signal }) },
       );
-      return parseJsonBody<KeepAliveResult>(response).results;
+      return parseJsonBody<Partial<KeepAliveResult>>(response).results ?? [];
     };
     const times = { hedgeDelayMs, lingerMs, ttlMs: shortestMs };
     try {
