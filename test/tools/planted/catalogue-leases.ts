@@ -4,12 +4,16 @@ import type { Planted } from './planted.ts';
 const LESSOR = 'packages/member/src/leases/lessor.ts';
 const QUEUE = 'packages/kv/src/recipes/wait-queue.ts';
 
+/** The time in which a lessor did not run counts too. Otherwise it is a second defence that hides some bugs. */
+const STALLS_COUNT = { file: LESSOR, find: 'if (stalledMs > 0) {', replace: 'if (false) {' };
+
 export const LEASES: readonly Planted[] = [
   {
     id: 'lease-expired-by-a-former-leader',
     what: 'What a leader concluded about time reaches the log through its successor.',
     source: 'etcd-io/etcd#15247: a stuck leader revoked leases that had been renewed at the new one',
     edits: [
+      STALLS_COUNT,
       {
         file: 'packages/member/src/requests/proposer.ts',
         find: 'done, { onlyInTerm: this.#member.raft.term });',
@@ -43,6 +47,7 @@ export const LEASES: readonly Planted[] = [
     what: 'A leader that leads again goes by the deadlines of its first time: renewals elsewhere do not count.',
     source: 'etcd-io/etcd#7029: leases between an old leader and a new one',
     edits: [
+      STALLS_COUNT,
       {
         file: LESSOR,
         find: '    this.#primary = true;\n    this.#clear();\n',
