@@ -50,6 +50,9 @@ export const SELECTION_BYTES_MAX = 60_000;
 export const WATCH_CREDIT = 256;
 /** A view of a service that is this many revisions behind gets the rest merged into one. */
 export const VIEW_CREDIT = 4;
+/** A view that gets this many changes at once pauses before it acknowledges them, so that the next ones are merged too. */
+export const BURST_CHANGES = 8;
+export const BURST_PAUSE_MS = 100;
 
 /** The shortest ttl of any lease. */
 export const LEASE_TTL_MIN_MS = 1_000;

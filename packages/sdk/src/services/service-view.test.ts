@@ -43,6 +43,28 @@ test('a view shows the snapshot, then every change, and says what changed', asyn
   );
 });
 
+test('an instance whose drain was merged with its removal has not expired', () => {
+  const { diffs, begin, event } = setup();
+  begin(['a']);
+  event((rev) => ({ ...gone('a')(rev), prev: instance('a', rev - 1, 'draining') }));
+  assert.equal(diffs.at(-1)?.removed[0]?.reason, 'deregistered');
+});
+
+test('a view acknowledges a change at once, and a burst after a pause in which the server merges', () => {
+  const { transport, clock, begin, event } = setup();
+  const acked = () => transport.socket.sent.findLast((frame) => frame.t === 'ack')?.rev;
+  begin([]);
+  event(put('a'));
+  clock.advance(0);
+  assert.equal(acked(), 11);
+  const events = [...'bcdefghi'].map((id) => put(id)(20));
+  transport.socket.say({ t: 'ev', id: transport.socket.subs[0]?.id ?? '', rev: 20, events });
+  clock.advance(99);
+  assert.equal(acked(), 11);
+  clock.advance(1);
+  assert.deepEqual([acked(), transport.socket.subs[0]?.coalesce], [20, 'key']);
+});
+
 test('a permanent instance that is deleted has not expired', () => {
   const { diffs, begin, event } = setup();
   begin([]);

@@ -1,7 +1,7 @@
 import type { Clock } from '@muster/base';
 import type { SubFrame } from '@muster/contract';
 import { closedError, type MusterError } from '../core/errors.ts';
-import { VIEW_CREDIT, WATCH_CREDIT } from '../core/limits.ts';
+import { BURST_CHANGES, BURST_PAUSE_MS, VIEW_CREDIT, WATCH_CREDIT } from '../core/limits.ts';
 import type { Attachment, Connection, NamedFrame, Subscriber, Verdict } from '../transport/connection.ts';
 import type { Position } from './cursor.ts';
 import {
@@ -36,7 +36,7 @@ export class Subscription<I extends Item, E> implements Subscriber {
   readonly #attachment: Attachment;
   /** A view needs only the latest state of each instance, whereas a watch of keys needs every change. */
   readonly #isView: boolean;
-  #ack: { at: Position; credit: number } | undefined;
+  #ack: { at: Position; credit: number; changes: number } | undefined;
   #closed = false;
 
   constructor(options: SubscriptionOptions<I, E>, handlers: SubscriptionHandlers<I>) {
@@ -61,21 +61,23 @@ export class Subscription<I extends Item, E> implements Subscriber {
   }
 
   /** Acknowledges a batch. Acknowledgements made together share one frame. */
-  consumed(batch: SessionBatch<I>): void {
-    if (this.#ack) {
-      this.#ack.at = batch.at;
-      this.#ack.credit += batch.credit;
-      return;
-    }
-    this.#ack = { at: batch.at, credit: batch.credit };
-    this.#clock.defer(() => {
-      const ack = this.#ack;
+  consumed({ at, credit, synced, changes }: SessionBatch<I>): void {
+    const isFirst = !this.#ack;
+    const ack = (this.#ack ??= { at, credit: 0, changes: 0 });
+    ack.at = at;
+    ack.credit += credit;
+    if (this.#isView && !synced) ack.changes += changes.length;
+    if (!isFirst) return;
+    const send = (): void => {
       this.#ack = undefined;
-      if (this.#closed || !ack) return;
+      if (this.#closed) return;
       const frame = this.#session.consumed(ack.at, ack.credit);
       if (frame) this.#attachment.send(frame);
       else if (this.#session.status.state === 'detached' && !this.#session.full) this.#attachment.subscribe();
-    });
+    };
+    this.#clock.defer(() =>
+      ack.changes < BURST_CHANGES ? send() : this.#clock.schedule(BURST_PAUSE_MS, send),
+    );
   }
 
   close(): void {

@@ -110,10 +110,11 @@ function* encodeEach(
 function* encodeMerged(batch: WatchBatch, selection: Selection, partBytes: number): Steps<EncodedRevision[]> {
   const last = new TextMap<string>();
   for (const event of eventsFor(selection, batch.events)) {
-    const text = selection.event(event);
+    const key = binaryString(event.kv.key);
+    // The client has the previous state, unless that is merged away. It then needs it to tell why an instance has left.
+    const text = selection.event(event, event.type === 'put' || !last.has(key));
     yield text?.length;
     if (text === undefined) continue;
-    const key = binaryString(event.kv.key);
     last.delete(key);
     last.set(key, text);
   }

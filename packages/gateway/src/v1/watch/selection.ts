@@ -15,8 +15,8 @@ export type Selection = {
   readonly items: InstanceQuery | { readonly keysOnly: boolean };
   /** A cache key: selections with the same shape serialize a batch identically. */
   readonly shape: string;
-  /** Returns JSON text, or `undefined` if the event is filtered out. */
-  event(event: Event): string | undefined;
+  /** Returns JSON text, or `undefined` if the event is filtered out. With `isBrief`, an instance comes without `prev`. */
+  event(event: Event, isBrief?: boolean): string | undefined;
 };
 
 export function kvSelection(from: KvSelection): Selection {
@@ -67,7 +67,7 @@ function buildServiceSelection(registry: Registry, from: ServiceSelection): Sele
     prevKv: true,
     items: query,
     shape: `service ${shape}`,
-    event: (event) => encodeServiceEvent(toEvent(event)),
+    event: (event, isBrief) => encodeServiceEvent(toEvent(event), isBrief),
   };
 }
 
@@ -80,9 +80,9 @@ function encodeOnce(instance: Instance): string {
   return text;
 }
 
-function encodeServiceEvent(event: ServiceEvent | undefined): string | undefined {
+function encodeServiceEvent(event: ServiceEvent | undefined, isBrief = false): string | undefined {
   if (event === undefined) return undefined;
-  const prev = event.prev ? `,"prev":${encodeOnce(event.prev)}` : '';
+  const prev = event.prev && !isBrief ? `,"prev":${encodeOnce(event.prev)}` : '';
   if (event.type === 'put') return `{"type":"put","instance":${encodeOnce(event.instance)}${prev}}`;
   return `${JSON.stringify({ ...event, prev: undefined }).slice(0, -1)}${prev}}`;
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { after, test } from 'node:test';
 import { deferred, utf8 } from '@muster/base';
-import { CloseCode, KvError, type ServerFrame } from '@muster/contract';
+import { CloseCode, KvError, type ServerFrame, type ServiceEvent } from '@muster/contract';
 import { WebSocket } from 'ws';
 import { putJson, serveV1, type TestOptions, type TestServer, Watcher } from '../../../test/v1-harness.ts';
 
@@ -545,4 +545,27 @@ test('an abrupt end of a socket leaves nothing behind', async () => {
   watcher.ws.terminate();
   while (server.v1.stats().sockets > 0) await new Promise((resolve) => setImmediate(resolve));
   assert.equal(server.api.hub.stats().watchers, 0);
+});
+
+test('a view that is behind gets the last state of each instance, and learns that one has drained', async () => {
+  const server = await serve();
+  const name = (id: string) => ({ ns: 'default', service: 'orders', id });
+  const { registry } = server;
+  const watcher = await Watcher.open(server.port);
+  watcher.send({ t: 'sub', id: 'x', sel: { service: { name: 'orders' } }, credit: 1, coalesce: 'key' });
+  await watcher.next('subd');
+  await registry.register(name('a'), {}, {});
+  const first = await watcher.find('ev');
+  await registry.register(name('a'), { status: 'draining' }, {});
+  await registry.deregister(name('a'), undefined, {});
+  for (const zone of ['eu', 'us']) await registry.register(name('b'), { zone }, {});
+  watcher.send({ t: 'ack', id: 'x', rev: first.rev });
+  const events = (await watcher.find('ev')).events as readonly ServiceEvent[];
+  assert.deepEqual(
+    events.map((event) => [event.type === 'put' ? event.instance.zone : event.id, event.prev?.status]),
+    [
+      ['a', 'draining'],
+      ['us', undefined],
+    ],
+  );
 });
