@@ -39,6 +39,7 @@ const PROGRAMS = {
   fuzz: 'test/tools/fuzz/main.ts',
   sim: 'test/tools/sim/main.ts',
   'sim:calls': 'test/tools/sim/calls/main.ts',
+  'sim:fleet': 'test/tools/sim/fleet/main.ts',
   planted: 'test/tools/planted/main.ts',
   chaos: 'test/tools/chaos/main.ts',
   soak: 'test/tools/soak/main.ts',
@@ -52,6 +53,7 @@ const PROGRAMS = {
  */
 const FLAGS = {
   sim: ['--min-semi-space-size=64', '--max-semi-space-size=64', '--no-parallel-scavenge'],
+  'sim:fleet': ['--min-semi-space-size=64', '--max-semi-space-size=64', '--max-old-space-size=8192'],
 };
 if (!Object.hasOwn(PROGRAMS, target)) {
   console.error(`expected one of ${Object.keys(PROGRAMS).join(', ')}, got ${target ?? 'nothing'}`);

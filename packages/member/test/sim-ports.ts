@@ -12,7 +12,9 @@ import {
   type WalContents,
   WalError,
 } from '../src/index.ts';
-import type { PausableClock } from './pausable-clock.ts';
+
+/** The clock of a member's process, which also runs what arrives for it. */
+type Process = Clock & { run(run: () => void): void };
 
 type Durable = {
   entries: Entry[];
@@ -246,7 +248,7 @@ export class SimTransport implements PeerTransport {
   readonly id: NodeId;
   readonly #network: SimNetwork;
   readonly #clock: Clock;
-  readonly #process: PausableClock;
+  readonly #process: Process;
   readonly #disk: SimDisk;
   readonly #diskOf: (id: NodeId) => SimDisk;
   #handler: ((event: PeerEvent) => void) | undefined;
@@ -256,7 +258,7 @@ export class SimTransport implements PeerTransport {
   /** The transport gives this list to joining members. */
   members: readonly MemberInfo[] = [];
 
-  constructor(id: NodeId, network: SimNetwork, process: PausableClock, diskOf: (id: NodeId) => SimDisk) {
+  constructor(id: NodeId, network: SimNetwork, process: Process, diskOf: (id: NodeId) => SimDisk) {
     this.id = id;
     this.#network = network;
     this.#clock = process;

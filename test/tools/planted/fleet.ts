@@ -1,0 +1,53 @@
+/** Faults of a fleet's recovery that its simulator must find: `npm run sim:fleet -- --planted ID`. */
+import type { Invariant } from '../sim/fleet/run.ts';
+
+const bug = (id: string, invariant: Invariant, file: string, find: string, replace: string) => ({
+  id,
+  invariant,
+  edits: [{ file: `packages/${file}`, find, replace }],
+});
+
+export const FLEET_BUGS = [
+  bug(
+    'leader-does-not-wait-for-the-fleet',
+    'lost',
+    'member/src/leases/grace-period.ts',
+    'this.#lateMs = nowMs;',
+    ';',
+  ),
+  bug(
+    'leader-waits-for-the-dead',
+    'kept',
+    'member/src/leases/grace-period.ts',
+    'Math.max(owedMs, quietMs)',
+    'Infinity',
+  ),
+  bug(
+    'unconfirmed-lease-is-given-up',
+    'writes',
+    'sdk/src/leases/keep-alive.ts',
+    'if (!lease.onDoubt)',
+    'if (true)',
+  ),
+  bug(
+    'renewal-does-not-wait-for-the-socket',
+    'attempts',
+    'sdk/src/leases/socket-renewal.ts',
+    'const { state } = connection.status;',
+    "const state = 'idle';",
+  ),
+  bug(
+    'busy-member-is-probed',
+    'attempts',
+    'sdk/src/transport/sse-fallback.ts',
+    'this.#upgrading.add(endpoint);',
+    '',
+  ),
+  bug(
+    'subscription-forgets-its-cursor',
+    'snapshots',
+    'sdk/src/watch/watch-session.ts',
+    '...(this.received ? { from',
+    '...(false ? { from',
+  ),
+];
