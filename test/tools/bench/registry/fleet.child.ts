@@ -6,6 +6,7 @@ import { WebSocket } from '../../../../packages/sdk/src/node/transport/undici.ts
 import { answerParent } from './clients.ts';
 import { type FleetCounts, type FleetSettings, INSTANCES_OF_SERVICE, QUIET } from './fleet-clients.ts';
 
+/** A small fleet starts fewer at once, one for each service, so that it keeps its leases on a busy machine too. */
 const STARTING_AT_ONCE = 100;
 /** The ids of the instances whose process will be killed begin with this. */
 const DOOMED = 'doomed-';
@@ -72,7 +73,7 @@ async function joinAll(count: number, join: (i: number) => Promise<unknown>): Pr
   const joinInTurn = async (): Promise<void> => {
     while (next < count) await join(next++);
   };
-  await Promise.all(Array.from({ length: STARTING_AT_ONCE }, joinInTurn));
+  await Promise.all(Array.from({ length: Math.min(STARTING_AT_ONCE, services) }, joinInTurn));
 }
 
 /** Waits until every registration is confirmed, and every view is fresh and fits. A lost instance ends the wait. */
