@@ -55,7 +55,7 @@ export class Port {
 }
 
 /** What the client's end of a connection hears. */
-export type LinkListener = {
+type LinkListener = {
   onOpen?(): void;
   onMessage?(text: string): void;
   onClose?(code: number, reason: string): void;
