@@ -7,8 +7,8 @@ import { COSTS, type Server } from './server.ts';
 import type { VirtualTime } from './time.ts';
 
 const LATENCY_MS = 1;
-/** The kernel holds this many connections that the server has not accepted. */
-const BACKLOG = 4096;
+/** The kernel holds this many connections that the server has not accepted. It is the number in `bind.ts`. */
+const BACKLOG = 511;
 export const ABNORMAL_CLOSURE = 1006;
 const NO_BODY = Buffer.alloc(0);
 
