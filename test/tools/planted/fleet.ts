@@ -40,7 +40,7 @@ export const FLEET_BUGS = [
     'busy-member-is-probed',
     'attempts',
     'sdk/src/transport/sse-fallback.ts',
-    'this.#upgrading.add(endpoint);',
+    'this.#patience = SLOW_UPGRADES_MAX;',
     '',
   ),
   bug(

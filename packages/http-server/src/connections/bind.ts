@@ -40,8 +40,11 @@ export function bindRefusal(error: unknown, address: BindAddress, network: 'tcp'
   );
 }
 
-/** The length of the accept queue, which the kernel may cap. When it is full, clients retry after a second. */
-const BACKLOG = 4096;
+/**
+ * The length of the accept queue, which the kernel may cap. When it is full, clients retry after a second, which costs the
+ * server nothing. In a longer queue of TLS handshakes, they would give up before the server has got to them.
+ */
+export const BACKLOG = 1024;
 
 /** Starts listening. Throws `StartRefused` if the address is not available. */
 export async function bind(server: Server, address: BindAddress, reusePort: boolean): Promise<void> {

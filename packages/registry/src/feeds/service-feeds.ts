@@ -99,7 +99,7 @@ export class ServiceFeeds implements FeedHost {
     if (subscriber.isClosed) return;
     subscriber.header = header;
     subscriber.next ||= (header.revision ?? 0) + 1;
-    // A scoped token has rights and an end of its own.
+    // A scoped token has permissions and an end of its own.
     if (login.user && !isScopedToken(call.token)) {
       subscriber.holder = `user ${login.user.authRevision} ${login.user.username}`;
       subscriber.call = { ...call, login: { ...login, isProven: true } };

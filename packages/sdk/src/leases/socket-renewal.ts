@@ -57,10 +57,10 @@ export function renewOverSocket(connection: Connection, endpoints: Endpoints, cl
     new Promise((resolve, reject) => {
       const { state } = connection.status;
       const sinceMs = clock.nowMs();
-      const patienceMs = isSlow ? ttlMs / 2 : hedgeDelayMs;
-      const leftMs = changedAtMs + (state === 'backoff' ? ttlMs * RENEW_AFTER : patienceMs) - sinceMs;
-      if (state === 'backoff' || (state === 'connecting' && leftMs > 0)) {
-        return awaitChange(Math.max(0, leftMs), (isLate) => {
+      const hedgeInMs = isSlow ? ttlMs * RENEW_AFTER : changedAtMs + hedgeDelayMs - sinceMs;
+      if (state === 'backoff' || (state === 'connecting' && hedgeInMs > 0)) {
+        const waitMs = state === 'backoff' ? changedAtMs + ttlMs * RENEW_AFTER - sinceMs : hedgeInMs;
+        return awaitChange(Math.max(0, waitMs), (isLate) => {
           if (isLate) connection.nudge();
           resolve(undefined);
         });
@@ -77,7 +77,7 @@ export function renewOverSocket(connection: Connection, endpoints: Endpoints, cl
         hedge = new AbortController();
         overHttp(hedge.signal).then(resolve, reject);
       };
-      const stopWaiting = awaitChange(patienceMs, giveUp);
+      const stopWaiting = awaitChange(isSlow ? ttlMs / 2 : hedgeDelayMs, giveUp);
       link.onRenewed = (frame) => {
         link.onRenewed = undefined;
         const problem = frame.problem ?? frame.results.find((result) => result.problem)?.problem;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock, Prng } from '@muster/base';
-import type { SubFrame } from '@muster/contract';
+import type { Problem, SubFrame } from '@muster/contract';
 import { FakeTransport } from '../../test/fake-transport.ts';
 import { MusterError } from '../core/errors.ts';
 import { type ConnectionStatus, SILENT_LOGGER } from '../core/events.ts';
@@ -385,4 +385,34 @@ test('a subscription is sent right after its login, because a change of any role
     }
     assert.ok(clock.nowMs() - loginMs <= 10, `the token is ${clock.nowMs() - loginMs} ms old`);
   }
+});
+
+test('attempts that time out get longer, and a socket that has opened gets its time anew', () => {
+  const { clock, transport, connection } = setup();
+  connection.attach(new Recorder());
+  const measureAttempt = () => {
+    const [{ socket }, sinceMs] = [transport, clock.nowMs()];
+    while (transport.socket === socket) clock.advance(100);
+    return Math.floor((clock.nowMs() - sinceMs) / 1000);
+  };
+  assert.deepEqual([measureAttempt(), measureAttempt(), measureAttempt()], [5, 10, 10]);
+  clock.advance(9000);
+  transport.socket.open();
+  assert.equal(measureAttempt(), 10);
+  transport.socket.welcome();
+  transport.socket.lose();
+  measureAttempt();
+  assert.equal(measureAttempt(), 5);
+});
+
+test('a subscription that a busy member has put off comes back when it was told, on the same socket', () => {
+  const { clock, transport, connection } = setup();
+  connection.attach(Object.assign(new Recorder(), { verdict: 'again' }));
+  const { socket } = transport;
+  socket.welcome();
+  socket.say({ t: 'end', id: 's1', problem: { status: 429, retryAfterMs: 3000 } as Problem });
+  clock.advance(3000);
+  assert.equal(socket.subs.length, 1);
+  clock.advance(3100);
+  assert.deepEqual([socket.subs.length, transport.sockets.length], [2, 1]);
 });

@@ -52,6 +52,7 @@ export type SocketFailure = {
   /** The problem document that the member sent. */
   readonly problem: ProblemLike | undefined;
   readonly unreachable?: TransportError | undefined;
+  readonly isLate?: boolean | undefined;
 };
 
 type ConnectionOptions = Omit<SessionOptions, 'endpoint' | 'timeoutMs'> & {
@@ -391,10 +392,10 @@ export class Connection {
   }
 
   #onGone(link: SocketSession, cause: string): void {
-    const { clock, endpoints, prng } = this.#options;
+    const { clock, endpoints, prng, login } = this.#options;
     const state = this.#state;
     const { endpoint, opened, problem, unreachable, isLate } = link;
-    this.#lastFailure = { endpoint, cause, opened, problem, unreachable };
+    this.#lastFailure = { endpoint, cause, opened, problem, unreachable, isLate };
     if (isLate) this.#timeoutMs = Math.min(2 * this.#timeoutMs, SOCKET_OPEN_TIMEOUT_MAX_MS);
     if (state.kind === 'draining' && link === state.next) {
       endpoints.failed(endpoint);
@@ -420,8 +421,13 @@ export class Connection {
     // An attempt that has timed out has waited long enough, and the next member may be well.
     const attempt = isFirstRefusal || isLate ? 0 : Math.max(0, this.#attempt - 1);
     const delayMs = backoffDelayMs(SOCKET_BACKOFF, attempt, prng);
-    const timer = clock.schedule(delayMs, () => this.#dial());
-    this.#setState({ kind: 'backoff', timer, delayMs, cause });
+    const dial = () => this.#state === waiting && this.#dial();
+    // The login comes first, so that the socket can take over its connection.
+    const timer = clock.schedule(delayMs, () =>
+      isFirstRefusal && login ? login.token().then(dial, dial) : dial(),
+    );
+    const waiting: State = { kind: 'backoff', timer, delayMs, cause };
+    this.#setState(waiting);
   }
 
   /** Detaches all subscriptions from the socket. A planned move gives no `cause`, and subscribers are not notified of it. */

@@ -31,6 +31,7 @@ const QUOTED_MAX = 300;
 export const PASS_UPGRADES =
   'A proxy must forward upgrades (nginx: proxy_http_version 1.1 and the headers Upgrade and Connection)';
 
+const FROZEN = 'process may be frozen, or a firewall may block it.';
 const MAJORITY = 'A majority of the members must be running and connected.';
 
 /** The remedies for problems that a member reports, by code. */
@@ -52,8 +53,10 @@ export async function diagnose(
   clock: Clock,
   explain: Explain,
 ): Promise<Diagnosis> {
-  const unreachable = symptoms.lastFailure?.unreachable;
+  // A probe would tell no more than these, and add a connection to a member that may be overloaded.
+  const { unreachable, isLate, opened } = symptoms.lastFailure ?? {};
   if (unreachable) return explain(unreachable, symptoms.endpoint);
+  if (isLate && !opened) return { cause: 'does not answer (ETIMEDOUT)', remedy: `Its ${FROZEN}` };
   const controller = new AbortController();
   const { signal } = controller;
   const timer = clock.schedule(PROBE_TIMEOUT_MS, () => controller.abort());
@@ -77,7 +80,7 @@ export async function diagnose(
         ? { cause: `is reachable, but cannot read its store ${within}`, remedy: MAJORITY }
         : {
             cause: `does not answer ${within}`,
-            remedy: `${opening} process may be frozen, or a firewall may block it.`,
+            remedy: `${opening} ${FROZEN}`,
           };
     }
     return explain(error, symptoms.endpoint);

@@ -8,7 +8,7 @@ import { parseProblem, toMusterError } from '../core/errors.ts';
 import {
   FALLBACK_MS,
   RESPONSE_BYTES_MAX,
-  SOCKET_OPEN_TIMEOUT_MAX_MS,
+  SLOW_UPGRADES_MAX,
   SOCKET_OPEN_TIMEOUT_MS,
   SOCKET_RETRY,
   STREAM_HEARTBEAT_MS,
@@ -39,19 +39,18 @@ export class SseFallback implements Pick<Transport, 'openSocket'> {
   readonly #options: Options;
   /** The endpoints at which the last connection fell back to event streams. */
   readonly refusing = new Set<string>();
-  /** The endpoints at which a WebSocket has worked. One that is slow to open there most likely meets a busy member. */
-  readonly #upgrading = new Set<string>();
+  /** How many more upgrades may be slow without a probe. After one has worked, they most likely meet a busy member. */
+  #patience = 0;
 
   constructor(options: Options) {
     this.#options = options;
   }
 
   openSocket(url: string, headers: Headers, handlers: SocketHandlers): Socket {
-    const { transport, clock, onRefused } = this.#options;
+    const { transport, clock } = this.#options;
     const endpoint = url.replace(/^ws/, 'http').replace(/\/v1\/watch$/, '');
     const closed = new AbortController();
     const { signal } = closed;
-    const { timeoutMs = SOCKET_OPEN_TIMEOUT_MS } = handlers;
     const open = (to: SocketHandlers) => transport.openSocket(url, headers, to);
 
     const dial = (mayRepeat: boolean): Socket => {
@@ -66,7 +65,7 @@ export class SseFallback implements Pick<Transport, 'openSocket'> {
           opened = true;
           clock.cancel(timer);
           this.refusing.delete(endpoint);
-          this.#upgrading.add(endpoint);
+          this.#patience = SLOW_UPGRADES_MAX;
           handlers.onOpen();
         },
         onMessage: handlers.onMessage,
@@ -77,14 +76,14 @@ export class SseFallback implements Pick<Transport, 'openSocket'> {
         },
       });
       const giveUp = async (): Promise<void> => {
-        if (this.#upgrading.has(endpoint) && timeoutMs < SOCKET_OPEN_TIMEOUT_MAX_MS) return;
+        if (this.#patience-- > 0) return;
         // If the member or this process was only paused, the upgrade is answered before these later requests are.
         await isServing(transport, endpoint, headers, signal);
         if (opened || isOver) return;
         socket.close();
         void fallBack(false, CLOSE_LOST, 'no answer to the upgrade');
       };
-      const timer = clock.schedule(timeoutMs - FALLBACK_MS, giveUp);
+      const timer = clock.schedule((handlers.timeoutMs ?? SOCKET_OPEN_TIMEOUT_MS) - FALLBACK_MS, giveUp);
       return {
         send: (text) => socket.send(text),
         close: (code, reason) => {
@@ -99,13 +98,8 @@ export class SseFallback implements Pick<Transport, 'openSocket'> {
       if (signal.aborted) return;
       if (!isThere) return handlers.onClose(code, reason);
       // The member may have only just started, so the WebSocket gets a second try.
-      if (mayRepeat) {
-        current = dial(false);
-        return;
-      }
-      if (!this.refusing.has(endpoint)) onRefused(endpoint, reason || `closed with ${code}`);
-      this.refusing.add(endpoint);
-      this.#upgrading.delete(endpoint);
+      if (mayRepeat) return void (current = dial(false));
+      this.#noteRefusal(endpoint, reason || `closed with ${code}`);
       current = new EventStreams({ transport, clock, endpoint, headers, handlers, closed });
       void probe(clock, open, handlers, signal);
       handlers.onOpen();
@@ -119,6 +113,12 @@ export class SseFallback implements Pick<Transport, 'openSocket'> {
         current.close(code, reason);
       },
     };
+  }
+
+  #noteRefusal(endpoint: string, cause: string): void {
+    if (!this.refusing.has(endpoint)) this.#options.onRefused(endpoint, cause);
+    this.refusing.add(endpoint);
+    this.#patience = 0;
   }
 }
 

@@ -2,13 +2,12 @@
 import { EventEmitter } from 'node:events';
 import { identifyClient } from '@muster/admission';
 import { type Reply, ReplyHeaders } from '../../../../packages/gateway/src/http/reply.ts';
+import { BACKLOG } from '../../../../packages/http-server/src/connections/bind.ts';
 import type { HttpRequest, RequestHeaders } from '../../../../packages/sdk/src/transport/transport.ts';
 import { COSTS, type Server } from './server.ts';
 import type { VirtualTime } from './time.ts';
 
 const LATENCY_MS = 1;
-/** The kernel holds this many connections that the server has not accepted. It is the number in `bind.ts`. */
-const BACKLOG = 511;
 export const ABNORMAL_CLOSURE = 1006;
 const NO_BODY = Buffer.alloc(0);
 
