@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextIteration } from 'node:timers/promises';
-import { ManualClock } from '@muster/base';
+import { expectMarks, ManualClock } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { slowScheduler } from '../../test/slow-scheduler.ts';
 import { standIn } from '../../test/stand-in.ts';
@@ -53,7 +53,8 @@ for (const method of ['leaseKeepAlive', 'leaseTimeToLive'] as const) {
   });
 }
 
-test('calls that wait at the leader keep a renewal from it only briefly, and not beyond its timeout', async () => {
+test('calls that wait at the leader keep a renewal from it only briefly, and not beyond its timeout', async (t) => {
+  expectMarks(t, 'member: renewal-sent-alone');
   const { clock, sent, api, from, settle } = follower();
   for (let i = 0; i < 512; i++) void api.leaseTimeToLive({ id: 1n }, from('proxy'));
   const hurried = api.leaseKeepAlive({ id: 3n }, { ...from('proxy'), timeoutMs: 10 });
