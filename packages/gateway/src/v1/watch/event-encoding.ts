@@ -12,13 +12,16 @@ const SHAPES_CACHED_MAX = 64;
 /** The events of one revision (or of several, if coalesced), as one JSON array per frame. */
 export class EncodedRevision {
   readonly rev: number;
+  /** The first of the revisions that were merged into this one. */
+  readonly firstRev: number;
   readonly parts: readonly string[];
   /** The approximate size of `parts`. */
   readonly bytes: number;
   readonly #frames = new Map<string, readonly Buffer[]>();
 
-  constructor(rev: number, parts: readonly string[]) {
+  constructor(rev: number, parts: readonly string[], firstRev = rev) {
     this.rev = rev;
+    this.firstRev = firstRev;
     this.parts = parts;
     this.bytes = parts.reduce((sum, part) => sum + part.length, 0);
   }
@@ -119,7 +122,8 @@ function* encodeMerged(batch: WatchBatch, selection: Selection, partBytes: numbe
     last.set(key, text);
   }
   if (last.size === 0) return [];
-  return [new EncodedRevision(batch.lastRevision, yield* packTexts(last.values(), partBytes))];
+  const parts = yield* packTexts(last.values(), partBytes);
+  return [new EncodedRevision(batch.lastRevision, parts, batch.events[0]?.kv.modRevision)];
 }
 
 /** Packs JSON texts into arrays of up to about `partBytes` characters. A single text is never split. */

@@ -43,7 +43,7 @@ export class SocketSubscription implements FeedSink {
   #onBegun: (() => void) | undefined;
   #window: number;
   /** Unacknowledged revisions in ascending order. The credit window bounds their number. */
-  #outstanding: number[] = [];
+  #outstanding: Pick<EncodedRevision, 'rev' | 'firstRev'>[] = [];
   #toldLag = false;
   /** The highest acknowledged revision, and the revision of the latest snapshot. */
   #acked = 0;
@@ -96,13 +96,13 @@ export class SocketSubscription implements FeedSink {
     const { delivered } = this.feed;
     if (delivered === undefined || this.#snapshotAt > this.#acked) return this.#acked;
     const [first] = this.#outstanding;
-    return first === undefined ? delivered : first - 1;
+    return first === undefined ? delivered : first.firstRev - 1;
   }
 
   ack(rev: number, credit: number | undefined): void {
     if (credit !== undefined) this.#window = Math.min(credit, this.#hooks.context.limits.credit);
     this.#acked = Math.max(this.#acked, rev);
-    const first = this.#outstanding.findIndex((sent) => sent > rev);
+    const first = this.#outstanding.findIndex((sent) => sent.rev > rev);
     if (first === -1) this.#outstanding = [];
     else this.#outstanding.splice(0, first);
     if (this.#outstanding.length < this.#window) this.#toldLag = false;
@@ -123,7 +123,7 @@ export class SocketSubscription implements FeedSink {
   }
 
   revision(encoded: EncodedRevision): void {
-    this.#outstanding.push(encoded.rev);
+    this.#outstanding.push({ rev: encoded.rev, firstRev: encoded.firstRev });
     const frames = encoded.frames(this.id, (members) =>
       textFrame(`{"t":"ev","id":${JSON.stringify(this.id)},${members}`),
     );

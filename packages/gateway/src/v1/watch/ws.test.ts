@@ -552,7 +552,13 @@ test('a view that is behind gets the last state of each instance, and learns tha
   const name = (id: string) => ({ ns: 'default', service: 'orders', id });
   const { registry } = server;
   const watcher = await Watcher.open(server.port);
-  watcher.send({ t: 'sub', id: 'x', sel: { service: { name: 'orders' } }, credit: 1, coalesce: 'key' });
+  watcher.send({
+    t: 'sub',
+    id: 'x',
+    sel: { service: { name: 'orders', calls: true } },
+    credit: 1,
+    coalesce: 'key',
+  });
   await watcher.next('subd');
   await registry.register(name('a'), {}, {});
   const first = await watcher.find('ev');
@@ -568,4 +574,7 @@ test('a view that is behind gets the last state of each instance, and learns tha
       ['us', undefined],
     ],
   );
+  const drain = { ns: 'default', service: 'orders', revision: first.rev + 1 };
+  const { result } = await registry.listObservers(drain, {});
+  assert.equal(result.waiting, 1, 'no part of a merged revision is seen before it is acknowledged');
 });
