@@ -83,6 +83,18 @@ test('only the same user shares a watch, and a token that has ended joins none',
   assert.deepEqual([late.others.map(({ type }) => type), late.revisions], [['canceled'], []]);
 });
 
+test('etcd keeps a watch open when authentication is enabled, but nobody joins it without a login', async () => {
+  const { store, api, write, pass, subscribe } = setup();
+  const from = (await write()) + 1;
+  subscribe(from);
+  await pass();
+  assert.equal(store.header().epoch, undefined);
+  api.range = () => Promise.reject(new KvError('USER_EMPTY'));
+  const late = subscribe(from);
+  await write().then(() => pass());
+  assert.deepEqual([late.others.map(({ type }) => type), late.revisions], [['canceled'], []]);
+});
+
 test('subscribers beyond the limit are refused, and whatever ends the watch ends the others', async () => {
   const { store, pass, subscribe } = setup({ subscribers: 2 });
   const all = [subscribe(2), subscribe(2), subscribe(2)];

@@ -84,10 +84,14 @@ export class ServiceFeeds implements FeedHost {
     return this.#joinable.get(key)?.find(({ firstRevision }) => firstRevision <= next);
   }
 
-  /** Whether the store's revision is known well enough for `created`. A remote feed hears nothing while other keys change. */
+  /**
+   * Whether an anonymous subscriber can join without asking the store. etcd, which has no epoch, keeps a watch open when
+   * authentication is enabled. And `created` needs the store's revision, of which a remote feed may not have heard.
+   */
   #isKnown(subscriber: Subscriber): boolean {
     const header = this.#find(subscriber)?.header;
-    return subscriber.next > 0 && (header === undefined || (header.revision ?? 0) + 1 >= subscriber.next);
+    if (subscriber.next === 0 || header === undefined) return subscriber.next > 0;
+    return header.epoch !== undefined && (header.revision ?? 0) + 1 >= subscriber.next;
   }
 
   /** Checks the token, which may have ended since it opened a feed. A member also says whose it is. */
