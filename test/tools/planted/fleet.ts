@@ -33,15 +33,15 @@ export const FLEET_BUGS = [
     'renewal-does-not-wait-for-the-socket',
     'attempts',
     'sdk/src/leases/socket-renewal.ts',
-    'const { state } = connection.status;',
+    'const { state } = status;',
     "const state = 'idle';",
   ),
   bug(
     'busy-member-is-probed',
     'attempts',
     'sdk/src/transport/sse-fallback.ts',
-    'this.#patience = SLOW_UPGRADES_MAX;',
-    '',
+    'socket.isConnecting || this.#patience-- > 0',
+    'false',
   ),
   bug(
     'subscription-forgets-its-cursor',

@@ -24,8 +24,6 @@ export const RESPONSE_BYTES_MAX = 64 * 1024 * 1024;
 export const SOCKET_OPEN_TIMEOUT_MS = 5_000;
 /** After an attempt at a member that hangs, the default ttl leaves time for another. */
 export const SOCKET_OPEN_TIMEOUT_MAX_MS = 10_000;
-/** Once a WebSocket has worked, this many attempts in a row must time out before a proxy is suspected. */
-export const SLOW_UPGRADES_MAX = 12;
 /** Some proxies never respond to an upgrade, so event streams are tried when only this much of that time is left. */
 export const FALLBACK_MS = 2_000;
 /** On event streams, a WebSocket is tried again after this long. The wait doubles, because browsers log each failure. */

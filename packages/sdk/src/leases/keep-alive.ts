@@ -149,7 +149,7 @@ export class KeepAliveManager {
     const ids = leases.map((lease) => lease.id);
     const hedgeDelayMs = Math.min(HEDGE_DELAY_MS, shortestMs * HEDGE_RATIO);
     const lingerMs = route ? Math.floor(hedgeDelayMs * LINGER_RATIO) : 0;
-    const overHttp = async (signal?: AbortSignal) => {
+    const overHttp = async (avoid?: string, signal?: AbortSignal) => {
       const response = await restClient.call(
         {
           method: 'POST',
@@ -160,6 +160,7 @@ export class KeepAliveManager {
           repeat: 'safe',
           hedgeDelayMs,
           isSingleAttempt,
+          avoid,
         },
         // A later response would not prove that the lease is still alive.
         { timeout: shortestMs, ...(signal && { signal }) },

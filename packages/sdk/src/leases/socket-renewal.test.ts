@@ -11,7 +11,7 @@ const RENEWED = { t: 'renewed', results: [{ id, ttl: 15 }] } as const;
 const problem = (status: number) => ({ status, retryable: status >= 500 }) as Problem;
 
 /** A client whose instance has a ttl of 15 s, and whose socket is at the member `a`. Its first renewal has just left. */
-async function setup(limits: { leases?: number } = { leases: 64 }) {
+async function setup(limits: { leases?: number } = { leases: 64 }, ttl = 15) {
   const clock = new ManualClock();
   const transport = new FakeTransport();
   const server = { token: 'first', isHttpSilent: false };
@@ -19,7 +19,7 @@ async function setup(limits: { leases?: number } = { leases: 64 }) {
   transport.respond = ({ url, headers }) => {
     if (url.endsWith('/login')) return { status: 200, body: { token: server.token } };
     if (headers.authorization !== `Bearer ${server.token}`) return { status: 401 };
-    if (!url.endsWith('/keepalive')) return { status: 201, body: { modRevision: 1, ttl: 15 } };
+    if (!url.endsWith('/keepalive')) return { status: 201, body: { modRevision: 1, ttl } };
     overHttp.push(new URL(url).hostname);
     return server.isHttpSilent ? new Promise(() => {}) : { status: 200, body: RENEWED };
   };
@@ -47,7 +47,7 @@ async function setup(limits: { leases?: number } = { leases: 64 }) {
   (await registering).on('state', ({ state }) => states.push(state));
   const { socket } = transport;
   socket.welcome('e1', 1, limits);
-  await pass(4950);
+  await pass((ttl * 1000) / 3 - 50);
   const sent = (t: string) => socket.sent.filter((frame) => frame.t === t);
   return { transport, socket, server, overHttp, states, pass, sent };
 }
@@ -124,6 +124,22 @@ test('an outage of three ttls costs no request, and one renewal ends it without 
   transport.socket.say(RENEWED);
   await pass(50);
   assert.deepEqual([states, transport.requests.length], [['lost', 'registered'], requests]);
+});
+
+test('after an outage, a member that hangs is tried only once, and a short lease does not wait for it', async () => {
+  for (const ttl of [15, 3]) {
+    const { transport, socket, overHttp, pass } = await setup({ leases: 64 }, ttl);
+    socket.lose();
+    for (let refusals = 0, refused = socket; refusals < 6 || refused === transport.socket; await pass(50)) {
+      if (refused !== transport.socket && refusals++ < 6) (refused = transport.socket).refuse();
+    }
+    const hanging = transport.socket;
+    await pass(1100);
+    const other = hanging.endpoint.includes('a:') ? 'b' : 'a';
+    assert.deepEqual(overHttp, ttl === 3 ? [other] : []);
+    await pass(4100);
+    assert.equal(transport.socket.endpoint, `http://${other}:1`);
+  }
 });
 
 test('an expired token is replaced, and the socket gets the new one before its next renewal', async () => {

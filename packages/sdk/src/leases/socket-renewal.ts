@@ -1,6 +1,6 @@
 import type { Clock } from '@muster/base';
 import type { KeptAlive } from '@muster/contract';
-import { RENEW_AFTER } from '../core/limits.ts';
+import { RENEW_AFTER, SOCKET_OPEN_TIMEOUT_MAX_MS } from '../core/limits.ts';
 import type { Connection } from '../transport/connection.ts';
 import type { Endpoints } from '../transport/endpoints.ts';
 
@@ -18,7 +18,7 @@ type RenewalTimes = {
 export type RenewalRoute = (
   ids: readonly string[],
   times: RenewalTimes,
-  overHttp: (signal?: AbortSignal) => Promise<readonly KeptAlive[]>,
+  overHttp: (avoid?: string, signal?: AbortSignal) => Promise<readonly KeptAlive[]>,
 ) => Promise<readonly KeptAlive[] | undefined>;
 
 /**
@@ -34,40 +34,25 @@ export function renewOverSocket(connection: Connection, endpoints: Endpoints, cl
     changedAtMs = clock.nowMs();
     isSlow ||= 'attempt' in status && status.attempt > 1;
   });
-  /** Calls `then` when the connection changes or loses its socket, or with `true` after `delayMs`. Returns what cancels that. */
-  const awaitChange = (delayMs: number, then: (isLate?: true) => void) => {
-    const link = connection.link();
-    let isWaiting = true;
-    const cancel = (): void => {
-      isWaiting = false;
-      clock.cancel(timer);
-      off();
-    };
-    const finish = (isLate?: true): void => {
-      if (!isWaiting) return;
-      cancel();
-      then(isLate);
-    };
-    // If this process was busy, the answer may have arrived and is read first.
-    const timer = clock.schedule(delayMs, () => clock.defer(() => finish(true)));
-    const off = connection.onStatus(() => (link && link === connection.link()) || finish());
-    return cancel;
-  };
   return (ids, { hedgeDelayMs, lingerMs, ttlMs }, overHttp) =>
     new Promise((resolve, reject) => {
-      const { state } = connection.status;
+      const { status } = connection;
+      const { state } = status;
       const sinceMs = clock.nowMs();
-      const hedgeInMs = isSlow ? ttlMs * RENEW_AFTER : changedAtMs + hedgeDelayMs - sinceMs;
-      if (state === 'backoff' || (state === 'connecting' && hedgeInMs > 0)) {
-        const waitMs = state === 'backoff' ? changedAtMs + ttlMs * RENEW_AFTER - sinceMs : hedgeInMs;
-        return awaitChange(Math.max(0, waitMs), (isLate) => {
+      const periodMs = ttlMs * RENEW_AFTER;
+      const leftMs = changedAtMs + (isSlow || state === 'backoff' ? periodMs : hedgeDelayMs) - sinceMs;
+      // Such a lease survives an attempt at a member that hangs.
+      const isPatient = isSlow && ttlMs >= SOCKET_OPEN_TIMEOUT_MAX_MS + periodMs;
+      if (state === 'backoff' || (state === 'connecting' && (isPatient || leftMs > 0))) {
+        const waitMs = leftMs > 0 || state === 'backoff' ? Math.max(0, leftMs) : periodMs;
+        return awaitChange(connection, clock, waitMs, (isLate) => {
           if (isLate) connection.nudge();
           resolve(undefined);
         });
       }
       const link = connection.link();
       if (!link || link.onRenewed || ids.length > (link.welcome?.limits.leases ?? 0))
-        return resolve(overHttp());
+        return resolve(overHttp(status.state === 'connecting' ? status.endpoint : undefined));
       let hedge: AbortController | undefined;
       const giveUp = (isMemberAtFault?: boolean): void => {
         stopWaiting();
@@ -75,9 +60,9 @@ export function renewOverSocket(connection: Connection, endpoints: Endpoints, cl
         if (hedge) return;
         if (link !== connection.link()) return resolve(undefined);
         hedge = new AbortController();
-        overHttp(hedge.signal).then(resolve, reject);
+        overHttp(isMemberAtFault ? link.endpoint : undefined, hedge.signal).then(resolve, reject);
       };
-      const stopWaiting = awaitChange(isSlow ? ttlMs / 2 : hedgeDelayMs, giveUp);
+      const stopWaiting = awaitChange(connection, clock, isSlow ? ttlMs / 2 : hedgeDelayMs, giveUp);
       link.onRenewed = (frame) => {
         link.onRenewed = undefined;
         const problem = frame.problem ?? frame.results.find((result) => result.problem)?.problem;
@@ -95,4 +80,24 @@ export function renewOverSocket(connection: Connection, endpoints: Endpoints, cl
         },
       );
     });
+}
+
+/** Calls `then` when the connection changes or loses its socket, or with `true` after `delayMs`. Returns what cancels that. */
+function awaitChange(connection: Connection, clock: Clock, delayMs: number, then: (isLate?: true) => void) {
+  const link = connection.link();
+  let isWaiting = true;
+  const cancel = (): void => {
+    isWaiting = false;
+    clock.cancel(timer);
+    off();
+  };
+  const finish = (isLate?: true): void => {
+    if (!isWaiting) return;
+    cancel();
+    then(isLate);
+  };
+  // If this process was busy, the answer may have arrived and is read first.
+  const timer = clock.schedule(delayMs, () => clock.defer(() => finish(true)));
+  const off = connection.onStatus(() => (link && link === connection.link()) || finish());
+  return cancel;
 }

@@ -206,7 +206,7 @@ export class Connection {
   }
 
   #dial(): void {
-    this.#setState({ kind: 'connecting', link: this.#open([]) });
+    this.#setState({ kind: 'connecting', link: this.#open([this.#lastFailure?.endpoint ?? '']) });
   }
 
   #open(avoid: readonly string[]): SocketSession {

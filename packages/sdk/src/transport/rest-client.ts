@@ -69,6 +69,8 @@ type CallSpec = {
   readonly lacksRevision?: boolean;
   /** The call is neither hedged nor retried, because its caller repeats it or has no connection to spare. */
   readonly isSingleAttempt?: boolean;
+  /** The first attempt goes to another member than this one, if there is any. */
+  readonly avoid?: string | undefined;
 };
 
 export type CallResult = HttpResponse & {
@@ -214,7 +216,7 @@ export class RestClient {
         }
         // If the deadline cuts a late retry short, the error before it says more than that there was no answer.
         if (deadlineMs - clock.nowMs() > timeoutMs / 2) failed = undefined;
-        latest = endpoints.pick(tried);
+        latest = endpoints.pick(tried.size === 0 && spec.avoid ? new Set([spec.avoid]) : tried);
         tried.add(latest);
         const urgent = inFlight.size > 0 && spec.hedgeDelayMs !== undefined;
         const pending: PendingAttempt = this.#attempt(state, latest, urgent).then((ended) => ({

@@ -3,7 +3,6 @@ import { test } from 'node:test';
 import { deferred, ManualClock } from '@muster/base';
 import type { ClientFrame, ServerFrame } from '@muster/contract';
 import { FakeTransport, settle } from '../../test/fake-transport.ts';
-import { SLOW_UPGRADES_MAX } from '../core/limits.ts';
 import { SseFallback } from './sse-fallback.ts';
 
 const STATUS = { status: 200, body: { epoch: 'e1', revision: 7 } };
@@ -220,11 +219,11 @@ test('a stream that ends says why, or takes the others with it', async () => {
   assert.deepEqual(silent.ends, ['1006 nothing heard for 20 s']);
 });
 
-test('after a WebSocket has worked, only many slow upgrades in a row lead to event streams', async () => {
+test('after a WebSocket has worked, only the second slow upgrade in a row leads to event streams', async () => {
   const { clock, transport, told, open } = setup();
   open();
   transport.socket.open();
-  for (let attempts = 0; attempts <= SLOW_UPGRADES_MAX; attempts++) {
+  for (let attempts = 0; attempts < 2; attempts++) {
     assert.deepEqual([transport.requests, told], [[], []]);
     open();
     clock.advance(3000);

@@ -8,7 +8,6 @@ import { parseProblem, toMusterError } from '../core/errors.ts';
 import {
   FALLBACK_MS,
   RESPONSE_BYTES_MAX,
-  SLOW_UPGRADES_MAX,
   SOCKET_OPEN_TIMEOUT_MS,
   SOCKET_RETRY,
   STREAM_HEARTBEAT_MS,
@@ -39,7 +38,7 @@ export class SseFallback implements Pick<Transport, 'openSocket'> {
   readonly #options: Options;
   /** The endpoints at which the last connection fell back to event streams. */
   readonly refusing = new Set<string>();
-  /** How many more upgrades may be slow without a probe. After one has worked, they most likely meet a busy member. */
+  /** How many more upgrades may be slow without a probe. After one has worked, the next most likely meets a busy member. */
   #patience = 0;
 
   constructor(options: Options) {
@@ -65,7 +64,7 @@ export class SseFallback implements Pick<Transport, 'openSocket'> {
           opened = true;
           clock.cancel(timer);
           this.refusing.delete(endpoint);
-          this.#patience = SLOW_UPGRADES_MAX;
+          this.#patience = 1;
           handlers.onOpen();
         },
         onMessage: handlers.onMessage,
@@ -76,7 +75,7 @@ export class SseFallback implements Pick<Transport, 'openSocket'> {
         },
       });
       const giveUp = async (): Promise<void> => {
-        if (this.#patience-- > 0) return;
+        if (socket.isConnecting || this.#patience-- > 0) return;
         // If the member or this process was only paused, the upgrade is answered before these later requests are.
         await isServing(transport, endpoint, headers, signal);
         if (opened || isOver) return;

@@ -54,6 +54,8 @@ export type SocketHandlers = {
 };
 
 export interface Socket {
+  /** Whether the connection itself is still being made. Browsers do not tell. */
+  readonly isConnecting?: boolean;
   send(text: string): void;
   /** Closes the socket without calling `onClose`. It is idempotent. Browsers accept only the codes 1000 and 3000 to 4999. */
   close(code?: number, reason?: string): void;

@@ -61,7 +61,13 @@ export class SimTransport implements Transport {
       link.upgrade(headers);
     };
     const close = this.#connect(url, upgrade, () => handlers.onClose(ABNORMAL_CLOSURE, '', REFUSED));
-    return { send: (text) => socket?.sendFrame(text), close };
+    return {
+      get isConnecting() {
+        return !socket;
+      },
+      send: (text) => socket?.sendFrame(text),
+      close,
+    };
   }
 
   async close(): Promise<void> {}

@@ -188,6 +188,9 @@ function connectFirst(
     connect(to, (...result) => detached(() => onConnected(...result))),
   );
   return {
+    get isConnecting() {
+      return !socket;
+    },
     send: (text) => socket?.send(text),
     close(code, reason) {
       isClosed = true;
