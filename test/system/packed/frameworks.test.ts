@@ -61,7 +61,7 @@ describe('a service is replaced without a lost call, made with', () => {
           const text = await answer.text();
           if (text !== `ordered from ${name}`) failures.push(`${answer.status}: ${text}`);
         } catch (error) {
-          failures.push(String(error));
+          failures.push(`${error}: ${(error as Error).cause}`);
         }
       };
       let running = await start(nodes[0] as string);

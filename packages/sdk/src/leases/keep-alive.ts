@@ -167,7 +167,12 @@ export class KeepAliveManager {
       );
       return parseJsonBody<Partial<KeepAliveResult>>(response).results ?? [];
     };
-    const times = { hedgeDelayMs, lingerMs, ttlMs: shortestMs };
+    const times = {
+      hedgeDelayMs,
+      lingerMs,
+      ttlMs: shortestMs,
+      isUrgent: leases.some(({ onDoubt }) => !onDoubt),
+    };
     try {
       const results = await (route?.(ids, times, overHttp) ?? overHttp());
       if (!results) return;

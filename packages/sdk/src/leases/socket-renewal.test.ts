@@ -49,7 +49,7 @@ async function setup(limits: { leases?: number } = { leases: 64 }, ttl = 15) {
   socket.welcome('e1', 1, limits);
   await pass((ttl * 1000) / 3 - 50);
   const sent = (t: string) => socket.sent.filter((frame) => frame.t === t);
-  return { transport, socket, server, overHttp, states, pass, sent };
+  return { client, transport, socket, server, overHttp, states, pass, sent };
 }
 
 test('renewals travel on the socket, each at a fixed time after the last answer', async () => {
@@ -140,6 +140,23 @@ test('after an outage, a member that hangs is tried only once, and a short lease
     await pass(4100);
     assert.equal(transport.socket.endpoint, `http://${other}:1`);
   }
+});
+
+test('a lease that is lost at its deadline has the client try every second', async () => {
+  const { client, transport, socket, pass } = await setup();
+  socket.say(RENEWED);
+  transport.respond = () => ({ status: 201, body: { id: '0000000000000002', ttl: 15, grantedTtl: 15 } });
+  const granting = client.leases.grant('15s');
+  await pass(50);
+  await granting;
+  socket.lose();
+  const triedAtMs: number[] = [];
+  for (let refused = socket, atMs = 0; atMs < 14_000; atMs += 50) {
+    if (refused !== transport.socket && triedAtMs.push(atMs)) (refused = transport.socket).refuse();
+    await pass(50);
+  }
+  const late = triedAtMs.filter((atMs) => atMs > 6000);
+  assert.ok(late.length >= 7, String(triedAtMs));
 });
 
 test('an expired token is replaced, and the socket gets the new one before its next renewal', async () => {

@@ -1,6 +1,6 @@
 import type { Clock } from '@muster/base';
 import type { KeptAlive } from '@muster/contract';
-import { RENEW_AFTER, SOCKET_OPEN_TIMEOUT_MAX_MS } from '../core/limits.ts';
+import { KEEPALIVE_BACKOFF, RENEW_AFTER, SOCKET_OPEN_TIMEOUT_MAX_MS } from '../core/limits.ts';
 import type { Connection } from '../transport/connection.ts';
 import type { Endpoints } from '../transport/endpoints.ts';
 
@@ -9,6 +9,8 @@ type RenewalTimes = {
   readonly hedgeDelayMs: number;
   readonly lingerMs: number;
   readonly ttlMs: number;
+  /** A lease among them is lost at its deadline, as that of a lock is, and cannot spare a busy registry. */
+  readonly isUrgent: boolean;
 };
 
 /**
@@ -29,17 +31,18 @@ export type RenewalRoute = (
 export function renewOverSocket(connection: Connection, endpoints: Endpoints, clock: Clock): RenewalRoute {
   let changedAtMs = 0;
   /** The registry has been away or has answered late. It is probably busy, and early hedging would add to that. */
-  let isSlow = false;
+  let wasSlow = false;
   connection.onStatus((status) => {
     changedAtMs = clock.nowMs();
-    isSlow ||= 'attempt' in status && status.attempt > 1;
+    wasSlow ||= 'attempt' in status && status.attempt > 1;
   });
-  return (ids, { hedgeDelayMs, lingerMs, ttlMs }, overHttp) =>
+  return (ids, { hedgeDelayMs, lingerMs, ttlMs, isUrgent }, overHttp) =>
     new Promise((resolve, reject) => {
       const { status } = connection;
       const { state } = status;
       const sinceMs = clock.nowMs();
-      const periodMs = ttlMs * RENEW_AFTER;
+      const isSlow = wasSlow && !isUrgent;
+      const periodMs = Math.min(ttlMs * RENEW_AFTER, isUrgent ? KEEPALIVE_BACKOFF.maxMs : ttlMs);
       const leftMs = changedAtMs + (isSlow || state === 'backoff' ? periodMs : hedgeDelayMs) - sinceMs;
       // Such a lease survives an attempt at a member that hangs.
       const isPatient = isSlow && ttlMs >= SOCKET_OPEN_TIMEOUT_MAX_MS + periodMs;
@@ -67,7 +70,7 @@ export function renewOverSocket(connection: Connection, endpoints: Endpoints, cl
         link.onRenewed = undefined;
         const problem = frame.problem ?? frame.results.find((result) => result.problem)?.problem;
         if (problem) return giveUp(problem.status >= 500);
-        isSlow = clock.nowMs() - sinceMs > hedgeDelayMs;
+        wasSlow = clock.nowMs() - sinceMs > hedgeDelayMs;
         stopWaiting();
         resolve(frame.results);
         hedge?.abort();

@@ -45,6 +45,8 @@ export class SocketSubscription implements FeedSink {
   /** Unacknowledged revisions in ascending order. The credit window bounds their number. */
   #outstanding: Pick<EncodedRevision, 'rev' | 'firstRev'>[] = [];
   #toldLag = false;
+  /** Being behind is the usual state of such a subscription in a burst, and no news. */
+  readonly #merges: boolean;
   /** The highest acknowledged revision, and the revision of the latest snapshot. */
   #acked = 0;
   #snapshotAt = 0;
@@ -54,6 +56,7 @@ export class SocketSubscription implements FeedSink {
     this.#hooks = hooks;
     const { credit, creditDefault } = hooks.context.limits;
     this.#window = Math.min(frame.credit ?? creditDefault, credit);
+    this.#merges = frame.coalesce === 'key';
     const { sel } = frame;
     if ('cluster' in sel) {
       this.feed = this.#openClusterFeed();
@@ -66,7 +69,7 @@ export class SocketSubscription implements FeedSink {
     this.feed = new Feed(hooks.context, selection, this, {
       from,
       snapshot: frame.snapshot === true,
-      coalesce: frame.coalesce === 'key',
+      coalesce: this.#merges,
       call: hooks.call(),
       clientId: hooks.clientId,
       snapshotPages: hooks.snapshotPages,
@@ -115,7 +118,7 @@ export class SocketSubscription implements FeedSink {
 
   readyForRevision(behind: number): boolean {
     if (this.#outstanding.length < this.#window) return this.hasRoom;
-    if (!this.#toldLag) {
+    if (!this.#toldLag && !this.#merges) {
       this.#toldLag = true;
       this.#hooks.send({ t: 'lag', id: this.id, behind });
     }
