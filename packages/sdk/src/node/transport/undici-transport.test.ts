@@ -9,6 +9,7 @@ import { createServer as createTlsServer, type TLSSocket } from 'node:tls';
 import { runInNewContext } from 'node:vm';
 import { Prng } from '@muster/base';
 import { CertificateAuthority } from '../../../../../test/support/certificates.ts';
+import { freePorts } from '../../../../../test/support/ports.ts';
 import { diagnose } from '../../transport/diagnosis.ts';
 import { Endpoints } from '../../transport/endpoints.ts';
 import { RestClient } from '../../transport/rest-client.ts';
@@ -121,4 +122,18 @@ test('new connections use the certificate files as they are now, unless those ar
 test('finds the code in an error of another context, as those of Node are under Jest', () => {
   const error = runInNewContext(`new AggregateError([Object.assign(new Error(), { code: 'ECONNREFUSED' })])`);
   assert.equal(getErrorCode(error), 'ECONNREFUSED');
+});
+
+test('a socket that cannot connect says why, also if its key is no key', async () => {
+  const [port] = await freePorts(1);
+  const fail = (scheme: string, tls: Tls) =>
+    new Promise<string | undefined>((resolve) => {
+      createUndiciTransport(tls).openSocket(
+        `${scheme}://127.0.0.1:${port}/v1/watch`,
+        {},
+        { onOpen() {}, onMessage() {}, onClose: (_, __, unreachable) => resolve(unreachable?.code) },
+      );
+    });
+  assert.equal(await fail('ws', {}), 'ECONNREFUSED');
+  assert.match((await fail('wss', { cert: 'no', key: 'no' })) ?? '', /^ERR_OSSL/);
 });

@@ -1,6 +1,7 @@
 import type { Socket as NetSocket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
+import { createSecureContext, type SecureContextOptions } from 'node:tls';
 import { isDeepStrictEqual, types } from 'node:util';
 import { abortedWhen, Limiter } from '@muster/admission';
 import { KvError, WATCH_PROTOCOL } from '@muster/contract';
@@ -54,7 +55,7 @@ type Connector = (...args: Parameters<buildConnector.connector>) => NetSocket | 
 
 /** Asks for the TLS settings before each connection. A change also drops the TLS sessions, which stand for the old certificates. */
 function createConnector(current: () => Tls, refusal: Refusal, timeout: number): Connector {
-  let built: { readonly tls: Tls; readonly dial: Connector } | undefined;
+  let built: { readonly tls: Tls; readonly isSecure: boolean; readonly dial: Connector } | undefined;
   return (to, callback) => {
     const text = refusal(to.port);
     if (text !== undefined)
@@ -62,9 +63,12 @@ function createConnector(current: () => Tls, refusal: Refusal, timeout: number):
         callback(Object.assign(new Error(text), { code: OTHER_PROJECT }), null),
       );
     const tls = { ...current() };
-    if (!built || !isDeepStrictEqual(tls, built.tls)) {
-      const options = { ...tls, lookup: sharedLookup, timeout };
-      built = { tls, dial: buildConnector(options as buildConnector.BuildOptions) as Connector };
+    const isSecure = to.protocol === 'https:';
+    if (!built || (isSecure && !built.isSecure) || !isDeepStrictEqual(tls, built.tls)) {
+      // Node would build a context for each attempt, which costs five times as much as one that is refused.
+      const secureContext = isSecure ? createSecureContext(tls as SecureContextOptions) : undefined;
+      const options = { ...tls, secureContext, lookup: sharedLookup, timeout };
+      built = { tls, isSecure, dial: buildConnector(options as buildConnector.BuildOptions) as Connector };
     }
     return built.dial(to, callback);
   };
@@ -184,9 +188,13 @@ function connectFirst(
       queueMicrotask(() => (made.destroyed ? done(new Error('hung up'), null) : done(null, made)));
     socket = open(new Client(origin, { connect: handOver }));
   };
-  const connection = suppressedAtStart(() =>
-    connect(to, (...result) => detached(() => onConnected(...result))),
-  );
+  let connection: NetSocket | undefined;
+  try {
+    connection = suppressedAtStart(() => connect(to, (...result) => detached(() => onConnected(...result))));
+  } catch (error) {
+    // A key that does not fit its certificate, for example.
+    queueMicrotask(() => onConnected(error as Error, null));
+  }
   return {
     get isConnecting() {
       return !socket;
