@@ -15,7 +15,7 @@ async function founder(options: Partial<PowerCutOptions>) {
   return report;
 }
 
-/** In one short life of a member in ten the moment does not come at which the bug shows. */
+/** The machine decides the order of the system calls, so one short life may lack the moment at which a bug shows. */
 async function faultSeen(planted: string) {
   for (let life = 0; life < 6; life++) {
     const { found } = await founder({
@@ -54,7 +54,7 @@ test(`a log that acknowledges before it has written, and a store that flushes in
   skip,
 }, async () => {
   const [early, unordered] = await Promise.all([
-    faultSeen('log-acknowledges-before-the-write'),
+    faultSeen('log-acknowledges-long-before-the-write'),
     faultSeen('store-without-order-of-flushes'),
   ]);
   assert.equal(early, 'lost');

@@ -20,6 +20,21 @@ export const OWN_BUGS: readonly Bug[] = [
     ],
   },
   {
+    /** The catalogue's bug on a slow disk. A fast one usually finishes the write before the answer leaves. */
+    id: 'log-acknowledges-long-before-the-write',
+    edits: [
+      {
+        file: 'packages/disk/src/wal/writer.ts',
+        find: '    segment.file.write(bytes, segment.offset, (error) => {\n',
+        replace:
+          '    const dones = items.map((item) => item.done);\n' +
+          '    for (const item of items) item.done = undefined;\n' +
+          '    this.#fs.defer(() => dones.forEach((done) => done?.()));\n' +
+          '    setTimeout(segment.file.write.bind(segment.file), 50, bytes, segment.offset, (error) => {\n',
+      },
+    ],
+  },
+  {
     /** The page that makes a commit count may reach the disk before what it points to. */
     id: 'store-without-order-of-flushes',
     edits: [
