@@ -205,7 +205,8 @@ function createChannels(options: ConnectOptions, platform: Platform) {
       warnings.warn(sentences.filter(Boolean).join(' '), { endpoint });
     },
   });
-  const open = () => new Connection({ ...restOptions, transport: sockets, logger, clientName, login });
+  const { admit } = transport;
+  const open = () => new Connection({ ...restOptions, transport: sockets, admit, logger, clientName, login });
   const connection = open();
   const connections = [connection];
   /** A member limits the subscriptions of a socket, so the SDK's own watches spread over further ones. */

@@ -31,6 +31,7 @@ export type SessionOptions = {
   /** The time allowed for opening the socket, and again for `welcome`. */
   readonly timeoutMs: number;
   readonly transport: Pick<Transport, 'openSocket'>;
+  readonly admit?: Transport['admit'];
   readonly clock: Clock;
   readonly headers: RequestHeaders;
   readonly clientName: string;
@@ -42,7 +43,10 @@ export class SocketSession {
   declare readonly endpoint: string;
   readonly #clock: Clock;
   readonly #handlers: SessionHandlers;
-  readonly #socket: Socket;
+  /** It is `undefined` until the attempt has been admitted. */
+  #socket: Socket | undefined;
+  /** Ends the attempt, so that the next one can be admitted. */
+  #release: (() => void) | undefined;
   declare welcome: Welcome | undefined;
   #gone = false;
   /** Whether the socket ever opened. */
@@ -56,7 +60,7 @@ export class SocketSession {
   /** It is set while a renewal awaits its answer. */
   declare onRenewed: ((frame: Renewed) => void) | undefined;
   readonly #timeoutMs: number;
-  #timer: Timer;
+  #timer: Timer | undefined;
   #lastHeardMs = 0;
   #lastSentMs = 0;
   /** Whether the member has been silent since the watchdog's ping. */
@@ -71,13 +75,23 @@ export class SocketSession {
     this.#handlers = handlers;
     this.#login = options.login;
     this.#timeoutMs = options.timeoutMs;
+    if (!options.admit) this.#open(options);
+    else
+      options.admit((release) => {
+        this.#release = release;
+        if (this.#gone) release();
+        else this.#open(options);
+      });
+  }
+
+  #open(options: SessionOptions): void {
     const url = `${options.endpoint.replace(/^http/, 'ws')}/v1/watch`;
     this.#socket = options.transport.openSocket(url, options.headers, {
       timeoutMs: options.timeoutMs,
       onOpen: () => {
         this.opened = true;
         // A login has its own deadline.
-        this.#clock.cancel(this.#timer);
+        this.#cancelTimer();
         this.#hello(options.clientName);
       },
       onMessage: (text) => this.#onMessage(text),
@@ -100,10 +114,16 @@ export class SocketSession {
     );
   }
 
+  /** Every outcome of an attempt cancels its timer: the socket has opened, has failed or was closed. */
+  #cancelTimer(): void {
+    if (this.#timer) this.#clock.cancel(this.#timer);
+    this.#release = void this.#release?.();
+  }
+
   send(frame: ClientFrame): void {
     if (this.#gone) return;
     this.#lastSentMs = this.#clock.nowMs();
-    this.#socket.send(encodeFrame(frame));
+    this.#socket?.send(encodeFrame(frame));
   }
 
   /** Sends the client's token, unless the server has it. Rejects if the login fails. */
@@ -143,8 +163,8 @@ export class SocketSession {
   close(reason?: string): void {
     if (this.#gone) return;
     this.#gone = true;
-    this.#clock.cancel(this.#timer);
-    this.#socket.close(1000, reason);
+    this.#cancelTimer();
+    this.#socket?.close(1000, reason);
   }
 
   /** Checks now whether the member has been silent for too long. Call it when a tab or a laptop wakes up. */
@@ -170,7 +190,7 @@ export class SocketSession {
     }
     if (frame.t === 'welcome') {
       this.welcome = frame;
-      this.#clock.cancel(this.#timer);
+      this.#cancelTimer();
       this.#startWatchdog(this.#quietMs());
       this.#handlers.onWelcome();
     } else if (frame.t === 'renewed') this.onRenewed?.(frame);
@@ -220,14 +240,14 @@ export class SocketSession {
   fail(cause: string, code: number = CLOSE_BAD_FRAME): void {
     if (this.#gone) return;
     // A reason of more than 123 bytes throws.
-    this.#socket.close(code, cause.slice(0, 100).replace(/[^ -~]/g, '?'));
+    this.#socket?.close(code, cause.slice(0, 100).replace(/[^ -~]/g, '?'));
     this.#end(cause);
   }
 
   #end(cause: string): void {
     if (this.#gone) return;
     this.#gone = true;
-    this.#clock.cancel(this.#timer);
+    this.#cancelTimer();
     this.#handlers.onGone(cause);
   }
 }

@@ -68,5 +68,7 @@ export interface Transport {
   stream(request: HttpRequest): Promise<HttpStream>;
   /** Opens a WebSocket with the subprotocol of watches. Handlers are never called synchronously. */
   openSocket(url: string, headers: RequestHeaders, handlers: SocketHandlers): Socket;
+  /** Calls `open` when this process may open another socket. Call `release` when that has succeeded or failed. */
+  readonly admit?: ((open: (release: () => void) => void) => void) | undefined;
   close(): Promise<void>;
 }

@@ -47,6 +47,13 @@ const CONNECTIONS_PER_ENDPOINT = 16;
 /** An idle connection is closed after this long. It outlasts the time between renewals over HTTP at the default ttl. */
 const IDLE_MS = 10_000;
 
+/**
+ * The clients of one process open so many sockets at a time. With more TLS handshakes, its event loop would become so slow
+ * that all of them time out. Attempts at a member that hangs stop counting after `holdMs`.
+ */
+export const SOCKET_ATTEMPTS = { concurrency: 64, holdMs: 2_000 } as const;
+const socketAttempts = new Limiter(SOCKET_ATTEMPTS, nodeClock);
+
 /** Called before each connection. It returns a reason if the port must not be used. */
 type Refusal = (port: string) => string | undefined;
 
@@ -110,6 +117,7 @@ export function createUndiciTransport(
       const hasIdleConnection = (agent.stats[to.origin] as { free?: number } | undefined)?.free;
       return hasIdleConnection ? open(agent) : connectFirst(connectSocket, to, handlers, open);
     },
+    admit: (open) => void socketAttempts.run(undefined, () => new Promise<void>(open), {}),
     close: async () => void (await Promise.all([agent.destroy(), urgent.destroy(), streams?.destroy()])),
   };
 }
