@@ -49,6 +49,8 @@ export function renewOverSocket(connection: Connection, endpoints: Endpoints, cl
       if (state === 'backoff' || (state === 'connecting' && (isPatient || leftMs > 0))) {
         const waitMs = leftMs > 0 || state === 'backoff' ? Math.max(0, leftMs) : periodMs;
         return awaitChange(connection, clock, waitMs, (isLate) => {
+          // A backoff may end with a login, during which the state stays the same.
+          if (state === 'backoff') changedAtMs = clock.nowMs();
           if (isLate) connection.nudge();
           resolve(undefined);
         });

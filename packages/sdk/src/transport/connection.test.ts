@@ -8,6 +8,7 @@ import { type ConnectionStatus, SILENT_LOGGER } from '../core/events.ts';
 import { Connection, type NamedFrame, type Subscriber, type Verdict } from './connection.ts';
 import { Endpoints } from './endpoints.ts';
 import type { Tokens } from './tokens.ts';
+import type { Transport } from './transport.ts';
 
 class Recorder implements Subscriber {
   readonly frames: NamedFrame[] = [];
@@ -37,7 +38,11 @@ class Recorder implements Subscriber {
   }
 }
 
-function setup(urls = ['http://a:1', 'http://b:1', 'http://c:1'], login?: Tokens) {
+function setup(
+  urls = ['http://a:1', 'http://b:1', 'http://c:1'],
+  login?: Tokens,
+  admit?: Transport['admit'],
+) {
   const clock = new ManualClock();
   const prng = new Prng(7);
   const transport = new FakeTransport();
@@ -51,6 +56,7 @@ function setup(urls = ['http://a:1', 'http://b:1', 'http://c:1'], login?: Tokens
     headers: {},
     clientName: 'test',
     login,
+    admit,
   });
   const states: ConnectionStatus['state'][] = [];
   connection.onStatus(({ state }) => states.push(state));
@@ -403,6 +409,29 @@ test('attempts that time out get longer, and a socket that has opened gets its t
   transport.socket.lose();
   measureAttempt();
   assert.equal(measureAttempt(), 5);
+});
+
+test('an attempt does not time out while it waits for admission, and lets the next one in however it ends', () => {
+  const waiting: (() => void)[] = [];
+  let released = 0;
+  const { clock, transport, connection, states } = setup(['http://a:1'], undefined, (open) =>
+    waiting.push(() => open(() => released++)),
+  );
+  const admitNext = () => waiting.shift()?.();
+  connection.attach(new Recorder());
+  clock.advance(60_000);
+  assert.deepEqual([states, transport.sockets.length], [['connecting'], 0]);
+  admitNext();
+  transport.socket.welcome();
+  assert.equal(released, 1, 'the socket has opened');
+  transport.socket.lose();
+  clock.advance(1000);
+  admitNext();
+  clock.advance(6000);
+  assert.equal(released, 2, 'the attempt has timed out');
+  connection.close();
+  admitNext();
+  assert.deepEqual([released, transport.sockets.length], [3, 2], 'the client was closed while it waited');
 });
 
 test('a subscription that a busy member has put off comes back when it was told, on the same socket', () => {

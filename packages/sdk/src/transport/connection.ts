@@ -76,7 +76,13 @@ type State =
       next?: SocketSession | undefined;
       timer?: Timer | undefined;
     }
-  | { readonly kind: 'backoff'; readonly timer: Timer; readonly delayMs: number; readonly cause: string }
+  | {
+      readonly kind: 'backoff';
+      readonly timer: Timer;
+      readonly delayMs: number;
+      readonly cause: string;
+      end(): void;
+    }
   | { readonly kind: 'closed' };
 
 type SubscriberState = { id: string | undefined; timer: Timer | undefined; attempts: number };
@@ -175,7 +181,7 @@ export class Connection {
     const state = this.#state;
     if (state.kind === 'backoff') {
       this.#options.clock.cancel(state.timer);
-      this.#dial();
+      state.end();
     } else {
       this.link()?.check();
     }
@@ -205,8 +211,8 @@ export class Connection {
     this.#setState({ kind: 'idle' });
   }
 
-  #dial(): void {
-    this.#setState({ kind: 'connecting', link: this.#open([this.#lastFailure?.endpoint ?? '']) });
+  #dial(avoid = this.#lastFailure?.endpoint ?? ''): void {
+    this.#setState({ kind: 'connecting', link: this.#open([avoid]) });
   }
 
   #open(avoid: readonly string[]): SocketSession {
@@ -411,22 +417,21 @@ export class Connection {
       return;
     }
     if ((state.kind !== 'open' && state.kind !== 'connecting') || state.link !== link) return;
-    endpoints.failed(endpoint);
+    // A restarted member has forgotten its tokens. It is back, so it gets the login, and without a second long backoff.
+    const isFirstRefusal = problem?.status === 401 && !this.#wasRefused;
+    this.#wasRefused ||= isFirstRefusal;
+    if (isFirstRefusal) endpoints.succeeded(endpoint);
+    else endpoints.failed(endpoint);
     if (state.kind === 'open') this.#countLoss(state.sinceMs);
     else this.#attempt++;
     this.#unbind(`${endpoint}: ${cause}`);
-    // A restarted member has forgotten its tokens. It is back, so the login does not wait out a second long backoff.
-    const isFirstRefusal = problem?.status === 401 && !this.#wasRefused;
-    this.#wasRefused ||= isFirstRefusal;
     // An attempt that has timed out has waited long enough, and the next member may be well.
     const attempt = isFirstRefusal || isLate ? 0 : Math.max(0, this.#attempt - 1);
     const delayMs = backoffDelayMs(SOCKET_BACKOFF, attempt, prng);
-    const dial = () => this.#state === waiting && this.#dial();
+    const dial = () => this.#state === waiting && this.#dial(isFirstRefusal ? '' : endpoint);
     // The login comes first, so that the socket can take over its connection.
-    const timer = clock.schedule(delayMs, () =>
-      isFirstRefusal && login ? login.token().then(dial, dial) : dial(),
-    );
-    const waiting: State = { kind: 'backoff', timer, delayMs, cause };
+    const end = () => (isFirstRefusal && login ? login.token(true).then(dial, dial) : dial());
+    const waiting: State = { kind: 'backoff', timer: clock.schedule(delayMs, end), delayMs, cause, end };
     this.#setState(waiting);
   }
 

@@ -54,7 +54,8 @@ export async function diagnose(
   explain: Explain,
 ): Promise<Diagnosis> {
   // A probe would tell no more than these, and add a connection to a member that may be overloaded.
-  const { unreachable, isLate, opened } = symptoms.lastFailure ?? {};
+  const { unreachable, isLate, opened, problem } = symptoms.lastFailure ?? {};
+  if (problem) return diagnoseProblem(problem);
   if (unreachable) return explain(unreachable, symptoms.endpoint);
   if (isLate && !opened) return { cause: 'does not answer (ETIMEDOUT)', remedy: `Its ${FROZEN}` };
   const controller = new AbortController();
@@ -67,9 +68,8 @@ export async function diagnose(
     const wrong = diagnoseVersion(await get('/version'));
     if (wrong) return wrong;
     isThere = true;
-    const problem = symptoms.lastFailure?.problem ?? symptoms.error?.problem;
-    return problem
-      ? diagnoseProblem(problem)
+    return symptoms.error?.problem
+      ? diagnoseProblem(symptoms.error.problem)
       : (diagnoseHealth(await get('/health')) ?? (await diagnoseSymptoms(symptoms, get)));
   } catch (error) {
     if (signal.aborted) {

@@ -28,9 +28,9 @@ export class Login implements Tokens {
     this.#restClient = restClient;
   }
 
-  async token(): Promise<string | undefined> {
+  async token(isForSocket = false): Promise<string | undefined> {
     if (this.#known) return this.#token;
-    this.#running ??= this.#login(this.#auth).finally(() => {
+    this.#running ??= this.#login(this.#auth, isForSocket && this.#accepted !== undefined).finally(() => {
       this.#running = undefined;
     });
     return this.#running;
@@ -42,7 +42,7 @@ export class Login implements Tokens {
     return true;
   }
 
-  async #login({ name, password }: LoginRequest): Promise<string | undefined> {
+  async #login({ name, password }: LoginRequest, isSingleAttempt: boolean): Promise<string | undefined> {
     try {
       const response = await this.#restClient.call({
         method: 'POST',
@@ -51,6 +51,7 @@ export class Login implements Tokens {
         body: JSON.stringify({ name, password }),
         repeat: 'safe',
         lacksRevision: true,
+        isSingleAttempt,
       });
       this.#token = parseJsonBody<LoginResult>(response).token;
       this.#accepted = password;
@@ -58,7 +59,7 @@ export class Login implements Tokens {
       const { code } = toMusterError(error);
       // A new password may reach the client before it reaches the registry.
       if (code === 'AUTH_FAILED' && this.#accepted && this.#accepted !== password)
-        return this.#login({ name, password: this.#accepted });
+        return this.#login({ name, password: this.#accepted }, isSingleAttempt);
       if (code !== 'AUTH_NOT_ENABLED') throw error;
       this.#token = undefined;
     }

@@ -128,7 +128,7 @@ export class SocketSession {
 
   /** Sends the client's token, unless the server has it. Rejects if the login fails. */
   async authorize(): Promise<undefined> {
-    this.present(await this.#login?.token());
+    this.present(await this.#login?.token(!this.welcome));
   }
 
   /** Sends a token for the subscriptions that follow. Returns false if the server has it already. */

@@ -15,8 +15,11 @@ export type TokenAuth = { readonly token: string | TokenFunction };
 
 /** Supplies calls and sockets with tokens. */
 export interface Tokens {
-  /** Resolves with a token, or with `undefined` if none is needed. Rejects if there is none to be had. */
-  token(): Promise<string | undefined>;
+  /**
+   * Resolves with a token, or with `undefined` if none is needed. Rejects if there is none to be had. A login for a socket
+   * that reconnects asks only one member, because the socket's own attempts repeat it.
+   */
+  token(isForSocket?: boolean): Promise<string | undefined>;
   /** Reports that a request with `token` failed with the HTTP `status`, if it had one. Returns whether another token may mend that. */
   refused(token: string | undefined, status: unknown): boolean;
   /** Renews the token ahead of need, and calls `listener` after each renewal, until the returned function is called. */

@@ -2,9 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runFleet } from './run.ts';
 
-test('a fleet that needs longer than a ttl to return from an outage loses nothing', async () => {
-  const fleet = { clients: 100, follows: 1, handshakeMs: 600, outageMs: 20_000, hasUsers: false, seed: 1 };
-  const { figures, violations } = await runFleet(fleet);
-  assert.deepEqual(violations, [], JSON.stringify(figures));
-  assert.ok((figures.recoveredMs ?? 0) > 18_000, 'the members are overloaded for longer than a ttl');
-});
+for (const hasUsers of [false, true])
+  test(`a fleet ${hasUsers ? 'with' : 'without'} users that needs longer than a ttl to return loses nothing`, async () => {
+    const fleet = { clients: 100, follows: 1, handshakeMs: 600, outageMs: 20_000, hasUsers, seed: 1 };
+    const { figures, violations } = await runFleet(fleet);
+    assert.deepEqual(violations, [], JSON.stringify(figures));
+    assert.ok((figures.recoveredMs ?? 0) > 18_000, 'the members are overloaded for longer than a ttl');
+  });

@@ -5,6 +5,7 @@ import { createServer } from 'node:http';
 import { createServer as createHttpsServer } from 'node:https';
 import type { AddressInfo, Server } from 'node:net';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { createServer as createTlsServer, type TLSSocket } from 'node:tls';
 import { runInNewContext } from 'node:vm';
 import { Prng } from '@muster/base';
@@ -16,7 +17,7 @@ import { RestClient } from '../../transport/rest-client.ts';
 import { createTlsReader, type Tls } from '../process/environment.ts';
 import { nodeClock } from '../process/node-clock.ts';
 import { explainFailure } from './network-errors.ts';
-import { createUndiciTransport, getErrorCode } from './undici-transport.ts';
+import { createUndiciTransport, getErrorCode, SOCKET_ATTEMPTS } from './undici-transport.ts';
 
 test('a member whose certificate is not trusted has seen nothing, and with its authority it is', async (t) => {
   const authority = new CertificateAuthority();
@@ -136,4 +137,16 @@ test('a socket that cannot connect says why, also if its key is no key', async (
     });
   assert.equal(await fail('ws', {}), 'ECONNREFUSED');
   assert.match((await fail('wss', { cert: 'no', key: 'no' })) ?? '', /^ERR_OSSL/);
+});
+
+test('the clients of a process share a limit on attempts, which those that hang cannot hold for ever', async () => {
+  const admit = () => new Promise<() => void>((resolve) => createUndiciTransport().admit?.(resolve));
+  const first = await Promise.all(Array.from({ length: SOCKET_ATTEMPTS.concurrency }, admit));
+  const [second, third] = [admit(), admit()];
+  const isWaiting = (admitted: Promise<unknown>) =>
+    Promise.race([admitted.then(() => false), setImmediate(true)]);
+  assert.equal(await isWaiting(second), true);
+  first.pop()?.();
+  assert.deepEqual([await isWaiting(second), await isWaiting(third)], [false, true]);
+  for (const release of [await third, await second, ...first]) release();
 });
