@@ -472,7 +472,8 @@ export class Calls {
         else resolve(answer as Extract<MemberAnswer, { type: T }>);
       };
       const asked: MemberCall = call;
-      if (asked.type === 'keepAlive') this.#renewals.add(asked, deadlineMs, done);
+      // The leader's own renewals need no message, and share their confirmation anyway.
+      if (asked.type === 'keepAlive' && !this.member.isLeader) this.#renewals.add(asked, deadlineMs, done);
       else this.member.memberCalls.callLeader(call, deadlineMs - this.member.clock.nowMs(), done);
     });
   }
