@@ -4,7 +4,16 @@ import { test } from 'node:test';
 import { ManualClock, Prng } from '@muster/base';
 import { isServing } from '@muster/contract';
 import { fc } from '../../../test/support/fast-check.ts';
-import { type Instance, ListSource, type ProbeResult, RetainingSource, ServicePool } from './index.ts';
+import {
+  createProbe,
+  type Dial,
+  type DialResult,
+  type Instance,
+  ListSource,
+  type ProbeResult,
+  RetainingSource,
+  ServicePool,
+} from './index.ts';
 import { Target } from './pick/outlier-detection.ts';
 import { PRIORITIES, PrioritySet } from './pick/priority-set.ts';
 import { computeScore, hashText } from './pick/rendezvous-hash.ts';
@@ -178,4 +187,21 @@ test('a source with a filter opens the whole service only for an expired instanc
     probes[i]?.(result);
     assert.equal(unfiltered.mock.callCount(), result === 'accepted' ? 1 : 0);
   }
+});
+
+test('an expired instance that accepts connections but does not answer stays, and is trusted only once it answers', () => {
+  const clock = new ManualClock();
+  let result: DialResult = 'open';
+  const dial: Dial = (_url, _text, waitMs, done) => {
+    const timer = clock.schedule(waitMs, () => done(result));
+    return () => clock.cancel(timer);
+  };
+  const probe = createProbe(dial, clock);
+  const source = new RetainingSource(new ListSource(), { clock, prng: new Prng(1), probe });
+  source.retain(createInstance(1));
+  clock.advance(600_000);
+  assert.deepEqual([source.suspects.length, source.isTrusting], [1, false]);
+  result = 'data';
+  clock.advance(30_000);
+  assert.ok(source.isTrusting);
 });

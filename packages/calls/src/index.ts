@@ -10,10 +10,6 @@ export type { Explanation, Scheme } from './pick/balancer.ts';
 export type { Route, RoutedRequest, Subset } from './route/route.ts';
 export { formatList, ServicePool, type ServicePoolOptions } from './service-pool.ts';
 export { createFixedSource, ListSource } from './source/list-source.ts';
-export {
-  PROBE_INTERVAL_MS,
-  type Probe,
-  type ProbeResult,
-  RetainingSource,
-} from './source/retaining-source.ts';
+export { createProbe, type Dial, type DialResult, type Probe, type ProbeResult } from './source/probe.ts';
+export { PROBE_INTERVAL_MS, RetainingSource } from './source/retaining-source.ts';
 export type { Instance, Source } from './source/source.ts';

@@ -1,6 +1,7 @@
 import type { Chance, Clock, Timer } from '@muster/base';
 import { instanceIdentity, isServing, REGISTRATION_TTL_MS } from '@muster/contract';
 import { Listeners, type Off } from '@muster/contract/client';
+import type { Probe } from './probe.ts';
 import type { Change, Instance, Source } from './source.ts';
 
 /** A retained instance is probed about this often. */
@@ -9,11 +10,6 @@ export const PROBE_INTERVAL_MS = 15_000;
 const PROBES_MISSED_MAX = 4;
 /** A caller remembers at most this many URLs of a service at which it has seen a process end. */
 const VACANT_URLS_MAX = 1_024;
-
-/** The result of connecting to an instance. `silent` covers timeouts and missing routes, which may pass. */
-export type ProbeResult = 'accepted' | 'refused' | 'silent';
-/** Connects to a URL's port, sends nothing, and reports later. The returned function cancels it. */
-export type Probe = (url: string, done: (result: ProbeResult) => void) => Off;
 
 type RetainingSourceOptions = {
   readonly clock: Clock;
@@ -34,7 +30,7 @@ type Retained = {
 };
 
 /**
- * Adds the expired instances that still accept connections to the source of one service. An expiry shows only that an
+ * Adds the expired instances whose servers still run to the source of one service. An expiry shows only that an
  * instance has lost the registry. While such instances outnumber the registered ones, the registry is more likely
  * wrong than they are, so they are trusted. Envoy likewise keeps a host that has left service discovery
  * while its health check passes.
@@ -193,7 +189,8 @@ export class RetainingSource implements Source {
   #probe(probe: Probe, url: string, retained: Retained): void {
     const { clock, prng } = this.#options;
     retained.cancel = probe(url, (result) => {
-      const missed = result === 'accepted' ? 0 : retained.missed + 1;
+      // A server that is only overloaded may recover, so it stays as a last resort.
+      const missed = result === 'accepted' ? 0 : result === 'stalled' ? 1 : retained.missed + 1;
       if (result === 'refused' || missed >= PROBES_MISSED_MAX) this.#dropAt(url);
       else {
         this.#setMissed(retained, missed);

@@ -1,5 +1,7 @@
 /** Instances lose the registry, but their callers do not. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:net';
 import { describe, type TestContext, test } from 'node:test';
 import type { DiscoverOptions, ServiceView } from '@muster/sdk';
 import { until } from '../../../support/until.ts';
@@ -58,6 +60,23 @@ describe('when instances expire but keep serving', { concurrency: 4 }, () => {
     for (const { server } of instances) kill(server);
     await assert.rejects(view.fetch('/'));
     await assert.rejects(view.fetch('/'), { code: 'NO_INSTANCE' });
+  });
+
+  test('dead ones behind forwarders are dropped, although they are the majority', async (t) => {
+    const { rest, instance, client } = await rig(t);
+    await instance('well');
+    const view = await client().services.discover('orders');
+    let expired = 0;
+    view.on('change', ({ removed }) => (expired += removed.length));
+    for (const id of ['a', 'b']) {
+      const forwarder = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
+      t.after(() => void forwarder.close());
+      await once(forwarder, 'listening');
+      await rest('PUT', id, { url: `http://127.0.0.1:${portOf(forwarder)}`, ttl: 2 });
+    }
+    await until(() => expired === 2);
+    assert.deepEqual(await count(100, () => view.fetch('/', { method: 'POST', body: 'x' })), { well: 100 });
+    await until(() => view.explain().instances.length === 1);
   });
 
   test('one that drains without the registry gets no more calls, although it listens', async (t) => {
