@@ -51,6 +51,7 @@ export class Upstream {
   #brokenPems = '';
   #version: VersionInfo = { server: UNKNOWN, cluster: 'not_decided', storage: UNKNOWN };
   #reachable: boolean | undefined;
+  #wasReached = false;
   #timer: Timer | undefined;
   #closed = false;
 
@@ -78,6 +79,8 @@ export class Upstream {
         clock,
         log,
         createLimiter: () => memberLimits(clock),
+        // Waiting bridges a member's restart. If none has ever been reached, a client had better try another gateway.
+        waitForReady: () => this.#wasReached,
         onConnection: () => this.onConnection(),
         counts: { watches: COUNTS.watches, streamGroups: COUNTS.tokensWithStreams },
         coalesceWatches: true,
@@ -143,8 +146,9 @@ export class Upstream {
   /** Reads the cluster's status, now and from then on. Resolves after the first attempt, even if that failed. */
   async poll(): Promise<void> {
     this.#renewTls();
+    const call = { timeoutMs: LOOK_TIMEOUT_MS, waitForReady: true };
     try {
-      const { version, storageVersion } = await this.remote.api.status({ timeoutMs: LOOK_TIMEOUT_MS });
+      const { version, storageVersion } = await this.remote.api.status(call);
       if (CHECKS_FEWER_PERMISSIONS.test(version) && !CHECKS_FEWER_PERMISSIONS.test(this.#version.server)) {
         this.#log.warn(
           { version },
@@ -169,7 +173,7 @@ export class Upstream {
   /** The version is absent if the cluster requires a login for it. */
   #reached(about: { readonly version?: string }): void {
     if (!this.#reachable) this.#log.info(about, 'the cluster is reachable');
-    this.#reachable = true;
+    this.#reachable = this.#wasReached = true;
   }
 
   /** Uses renewed certificates for new connections. Unusable files are logged once, and hold back no others. */

@@ -12,6 +12,7 @@ import type { ConnectOptions } from './options.ts';
 export class Balancer {
   readonly #clock: Clock;
   readonly #dialTimeoutMs: number;
+  readonly #waitForReady: () => boolean;
   readonly #sticky: boolean;
   readonly #allows: (channel: EndpointChannel) => boolean;
   readonly #waiters = new Set<() => void>();
@@ -24,6 +25,7 @@ export class Balancer {
     this.#clock = clock;
     this.#sticky = options.balance === 'sticky';
     this.#dialTimeoutMs = options.dialTimeoutMs ?? CLIENT_LIMITS.dialTimeoutMs;
+    this.#waitForReady = options.waitForReady ?? (() => true);
   }
 
   get size(): number {
@@ -77,23 +79,27 @@ export class Balancer {
 
   /**
    * Waits for a connected endpoint. Rejects with a `CallFailure` when the signal fires, or when `timeoutMs` or the dial
-   * timeout passes.
+   * timeout passes. Without `waitForReady` it waits only for a moment.
    */
-  async ready(timeoutMs: number | undefined, signal: AbortSignal | undefined): Promise<EndpointChannel> {
-    const endMs = this.#clock.nowMs() + Math.min(timeoutMs ?? this.#dialTimeoutMs, this.#dialTimeoutMs);
+  async ready(
+    timeoutMs: number | undefined,
+    signal: AbortSignal | undefined,
+    waitForReady = this.#waitForReady(),
+  ): Promise<EndpointChannel> {
+    const dialMs = waitForReady ? this.#dialTimeoutMs : CLIENT_LIMITS.failFastMs;
+    const endMs = this.#clock.nowMs() + Math.min(timeoutMs ?? dialMs, dialMs);
     for (;;) {
       if (this.#closed) throw new CallFailure(GrpcCode.CANCELLED, 'the client is closed', true);
       if (signal?.aborted) throw canceled(true);
       const channel = this.pick();
       if (channel) return channel;
       const leftMs = endMs - this.#clock.nowMs();
-      if (leftMs <= 0) throw this.#unreachable(timeoutMs);
+      if (leftMs <= 0) throw (timeoutMs ?? dialMs) < dialMs ? deadlineExceeded(true) : this.#unreachable();
       await this.#change(leftMs, signal);
     }
   }
 
-  #unreachable(timeoutMs: number | undefined): CallFailure {
-    if (timeoutMs !== undefined && timeoutMs < this.#dialTimeoutMs) return deadlineExceeded(true);
+  #unreachable(): CallFailure {
     const urls = this.#channels
       .map(({ endpoint, ready }) =>
         ready ? `${endpoint.url} (not known to serve this cluster)` : endpoint.url,

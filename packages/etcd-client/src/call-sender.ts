@@ -58,7 +58,7 @@ export class CallSender {
       try {
         const left = leftMs();
         if (left !== undefined && left <= 0) throw deadlineExceeded(true);
-        channel = await this.balancer.ready(left, options?.signal);
+        channel = await this.balancer.ready(left, options?.signal, options?.waitForReady);
         token = await this.tokens.get(options);
         // The first try of a write is always made, because it may undo what an earlier call did for that client.
         if (tries > 1 && options?.caller?.aborted) throw canceled(true);

@@ -4,6 +4,8 @@ import { LIMITS } from '@muster/admission';
 export const CLIENT_LIMITS = {
   /** How long a call without a nearer deadline waits for a connection. */
   dialTimeoutMs: 5_000,
+  /** How long a call without `waitForReady` does. One lookup of an adapter can make four calls, and must fail within a second. */
+  failFastMs: 100,
   /** The ping interval while calls are open. Servers refuse more than one ping in 5 s. */
   keepaliveTimeMs: 10_000,
   keepaliveTimeoutMs: 6_000,

@@ -34,6 +34,8 @@ export type ConnectOptions = {
   readonly balance?: 'round-robin' | 'sticky';
   /** How long a call without a nearer deadline waits for a connection. Default 5 s. */
   readonly dialTimeoutMs?: number;
+  /** Gives the `waitForReady` of the calls that have none. By default they wait. */
+  readonly waitForReady?: () => boolean;
   /** The ping interval while calls are open; 0 turns pings off. Default 10 s; servers refuse less than 5 s. */
   readonly keepaliveTimeMs?: number;
   /** The connection is closed if a ping is not answered within this time. Default 6 s. */

@@ -338,6 +338,8 @@ test('without a quorum the last endpoints are served, and a stream that can be t
   await loseQuorum();
   const [mixed, unknown, empty] = [open(), open(), open()];
   await unknown.ask(['unknown'], [LISTENER, ASSIGNMENT]);
+  await unknown.news(700);
+  assert.equal(unknown.status?.code, GrpcCode.UNAVAILABLE, 'within a second');
   await empty.ask(['empty'], [LISTENER, ASSIGNMENT]);
   const news = [...(await mixed.ask(['unknown', 'empty', 'orders'])), ...(await mixed.news(10_000))];
   assert.deepEqual([news.sort(), mixed.status], [['orders=10.0.0.1:1', 'unknown!14'], undefined]);

@@ -40,6 +40,8 @@ const NAME_BYTES = 512;
 const NAME_COPIES = 8;
 /** A stream that cannot be served is ended after this time, in which an election ends or grpc-js adds other names. */
 const PATIENCE_MS = 2000;
+/** A new stream is ended sooner if the store is away, so that its client tries its next server. */
+const FAIL_FAST_MS = 400;
 
 export class AdsSession implements StreamSession<Uint8Array> {
   ready = true;
@@ -208,8 +210,11 @@ export class AdsSession implements StreamSession<Uint8Array> {
 
   #flush(): void {
     const targets = [...this.#watches.values()].map(({ target }) => target);
-    if (targets.some((target) => target.failure))
-      this.#timer ??= this.#host.clock.schedule(PATIENCE_MS, () => this.#recheck());
+    if (targets.some((target) => target.failure)) {
+      const isAway =
+        !this.#hasResponded && targets.every((one) => one.failure?.code === GrpcCode.UNAVAILABLE);
+      this.#timer ??= this.#host.clock.schedule(isAway ? FAIL_FAST_MS : PATIENCE_MS, () => this.#recheck());
+    }
     // Clients back off, show the reason and try their next server only if a stream ends without any response.
     this.#hasResponded ||= targets.some((target) => target.latest && !isFatal(target.failure));
     if (!this.#hasResponded) return;

@@ -144,6 +144,8 @@ export type CallOptions = {
    * do not send that metadata, and watches also end if no member can be reached.
    */
   readonly requireLeader?: boolean | 'lasting';
+  /** With `false`, a call of `connectEtcd` fails with UNAVAILABLE after a moment if no member is connected, as in gRPC. */
+  readonly waitForReady?: boolean;
   /** The epoch (`epochOf`) of the request's revisions. Any other store refuses with FOREIGN_EPOCH. */
   readonly epoch?: string;
   /** Skips authentication and permission checks for the server's own work. It is never taken from a request. */

@@ -195,7 +195,9 @@ export class CachedService {
       }));
   }
 
-  async #ask(call: CallOptions): Promise<Reading> {
+  async #ask(login: CallOptions): Promise<Reading> {
+    // A reader that gets an error soon has time to ask another server.
+    const call = { ...login, waitForReady: false };
     const isAwaited = this.#known?.isCurrent !== false;
     try {
       const timeoutMs = isAwaited ? QUORUM_MS : TIMEOUT_MS;

@@ -55,7 +55,7 @@ export class Login {
     if (this.#options && clock.nowMs() < this.#expiresAtMs) return this.#options;
     this.#expiresAtMs = Number.POSITIVE_INFINITY;
     const call = { timeoutMs: TIMEOUT_MS, requireLeader: 'lasting', ...(source && { source }) } as const;
-    return (this.#options = api.authenticate({ name, password }, call).then(
+    return (this.#options = api.authenticate({ name, password }, { ...call, waitForReady: false }).then(
       ({ token }) => ({ token: (this.#token = token) }),
       (error) => {
         this.#expiresAtMs = clock.nowMs() + PAUSE_MS;
