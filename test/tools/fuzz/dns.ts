@@ -18,6 +18,7 @@ const NAMES = [
     '_http._tcp.orders',
     'orders.v1._tag',
     'orders.default._ns',
+    'orders.v1.tag.default.ns',
     'api.eu',
     'hosts',
   ],

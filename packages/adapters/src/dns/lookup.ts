@@ -5,7 +5,7 @@ import { isRefusal, KvError } from '@muster/contract';
 import type { Credentials, KnownService, ServiceQuery, Snapshot } from '@muster/registry';
 import { groupSpellings, NAMES_MAX_AGE_MS } from '../shared/any-case.ts';
 import type { AdapterContext } from '../shared/context.ts';
-import { listParents, type ServiceName } from './names.ts';
+import { addUnderscored, hyphenate, listParents, type ServiceName } from './names.ts';
 import { buildRecords, type ServiceRecords } from './records.ts';
 
 /** A name without serving instances is a `parent` if there are services below it. */
@@ -27,6 +27,10 @@ const hasInstances = (state: KnownService | KvError): state is KnownService =>
 
 const isDoubt = (state: KnownService | KvError): state is KvError =>
   state instanceof KvError && !isRefusal(state);
+
+/** An underscore in a query stands only for itself. */
+const isSpelled = (asked: string) => (service: string) =>
+  asked === service.toLowerCase() || asked === hyphenate(service);
 
 const getMaxAge = ({ service }: ServiceQuery) => (service === '*' ? NAMES_MAX_AGE_MS : undefined);
 
@@ -114,8 +118,10 @@ export class Lookup {
         if (i !== name.services.length - 1) continue;
         // Listing a namespace is costly, so it comes only after the names in lowercase.
         all = yield { ns, service: '*', credentials };
-        const others = all instanceof KvError ? undefined : groupSpellings(all.snapshot);
-        const more = others ? names.flatMap((one) => others.get(one) ?? []) : name.services;
+        const others = all instanceof KvError ? undefined : groupSpellings(all.snapshot, hyphenate);
+        const more = others
+          ? names.flatMap((one) => others.get(hyphenate(one))?.filter(isSpelled(one)) ?? [])
+          : addUnderscored([...name.services, ...names]);
         names.push(...more.filter((one) => !names.includes(one)));
       }
       const doubt = states.find(isDoubt);
@@ -131,7 +137,7 @@ export class Lookup {
       const all = yield { ns, service: '*', credentials: this.#credentials };
       if (!hasInstances(all)) continue;
       const parents = this.#collectParents(all.snapshot);
-      return services.some((one) => parents.has(one.toLowerCase())) ? 'parent' : 'absent';
+      return services.some((one) => parents.has(hyphenate(one))) ? 'parent' : 'absent';
     }
     return 'absent';
   }

@@ -1,18 +1,19 @@
 /**
  * The names in the zone `muster`. As in the SDK, all that stands before `.muster` is the name of a service, dots included.
- * Everything else is therefore marked by a label that begins with an underscore:
+ * Everything else is therefore marked by a label:
  *
- *     ( SERVICE | _SERVICE._tcp | _PROTOCOL._tcp.SERVICE ) { .TAG._tag } { .NAMESPACE._ns } .muster
+ *     ( SERVICE | _SERVICE._tcp | _PROTOCOL._tcp.SERVICE ) { .TAG.tag } { .NAMESPACE.ns } .muster
  *     ADDRESS-PORT.addr.muster
  */
 import { isIPv4 } from 'node:net';
-import { DEFAULT_NAMESPACE, isNamespace, isServiceName } from '@muster/contract';
+import { isNamespace, isServiceName } from '@muster/contract';
+import { takeScope } from '../shared/zone-names.ts';
 
 export const ZONE = 'muster';
 
 export type ServiceName = {
   readonly kind: 'service';
-  /** In lowercase, and then as it was asked for if that differs. */
+  /** In lowercase, then as it was asked for, and then both with underscores for hyphens, as far as these differ. */
   readonly namespaces: readonly string[];
   /** As it was asked for. There is a second one if the labels can be the parts of a long name. */
   readonly services: readonly string[];
@@ -34,6 +35,7 @@ export type Name =
 
 const LABEL_CHARS = 63;
 const TRANSPORT = /^_(?:tcp|udp)$/i;
+const MARKER = /^(?:ns|tag)$/i;
 const TARGETS = 'addr';
 const TARGET = /^(?:(\d+-\d+-\d+-\d+)|([\da-f]{32}))-\d{1,5}$/i;
 
@@ -47,9 +49,10 @@ export function parseName(wire: string): Name {
   const isBelowTargets = labels.at(-1)?.toLowerCase() === TARGETS;
   const address = isBelowTargets && labels.length === 2 ? addressIn(labels[0] as string) : undefined;
   if (address !== undefined) return { kind: 'target', address };
-  const isParent = isBelowTargets && labels.length === 1;
-  const ns = takeMarked(labels, '_ns').join('.') || DEFAULT_NAMESPACE;
-  const tags = [...new Set(takeMarked(labels, '_tag').map((tag) => tag.toLowerCase()))].sort();
+  const isAboveTargets = isBelowTargets && labels.length === 1;
+  const { ns, tags: asked } = takeScope(labels);
+  const tags = [...new Set(asked.map((tag) => tag.toLowerCase()))].sort();
+  const isParent = isAboveTargets || (labels.length <= 2 && MARKER.test(labels.at(-1) ?? ''));
   if (labels.length === 0) return { kind: 'parent' };
   const transport = labels.findIndex((label) => TRANSPORT.test(label));
   const isSrv = labels[0]?.startsWith('_') === true;
@@ -58,16 +61,17 @@ export function parseName(wire: string): Name {
     isServiceName(one),
   );
   if (services.length === 0 || !isNamespace(ns)) return { kind: 'absent' };
-  const namespaces = [...new Set([ns.toLowerCase(), ns])];
+  const namespaces = addUnderscored([ns.toLowerCase(), ns]);
   return { kind: 'service', namespaces, services, tags, tagsKey: JSON.stringify(tags), isSrv, isParent };
 }
 
-/** Removes the pairs of a value and `marker` from the end of `labels`, and returns the values. */
-function takeMarked(labels: string[], marker: string): string[] {
-  const values: string[] = [];
-  while (labels.at(-1)?.toLowerCase() === marker) values.unshift(...labels.splice(-2).slice(0, -1));
-  return values;
-}
+/** Many clients refuse a host name with an underscore, so a hyphen also stands for one. */
+export const hyphenate = (name: string): string => name.toLowerCase().replaceAll('_', '-');
+
+/** Guesses what the names stand for, where the existing ones cannot be listed. */
+export const addUnderscored = (names: readonly string[]): string[] => [
+  ...new Set([...names, ...names.map((one) => one.replaceAll('-', '_'))]),
+];
 
 function servicesInSrv(labels: readonly string[], transport: number): string[] {
   if (transport === labels.length - 1) return readings(labels.slice(0, -1)).map((name) => name.slice(1));
@@ -83,10 +87,10 @@ function readings(labels: readonly string[]): string[] {
   return [...new Set([labels.join('.'), joined.join('')])];
 }
 
-/** Returns the names above that of a service, in lowercase and without the zone: `b.c` and `c` for `a.b.c`. */
+/** Returns the names above that of a service, in lowercase and with hyphens and without the zone: `b.c` and `c` for `a.b.c`. */
 export function listParents(service: string): string[] {
   if (service.length <= LABEL_CHARS && !service.includes('.')) return [];
-  const labels = service.toLowerCase().match(/[^.]{1,63}/g) ?? [];
+  const labels = hyphenate(service).match(/[^.]{1,63}/g) ?? [];
   return labels.slice(1).map((_, i) => labels.slice(i + 1).join('.'));
 }
 
@@ -109,5 +113,5 @@ function addressIn(label: string): string | undefined {
 export function isTag(label: string, tag: string): boolean {
   if (label.length !== tag.length) return false;
   const lower = tag.toLowerCase();
-  return label === lower || label === lower.replace(/[^\w-]/g, '-');
+  return label === lower || label === lower.replace(/[^\w-]/g, '-') || label === lower.replace(/[\W_]/g, '-');
 }

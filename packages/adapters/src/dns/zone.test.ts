@@ -167,6 +167,32 @@ test('tags and namespaces have marked labels, and a dotted name is a service as 
   });
 });
 
+test('every name has a spelling without underscores, which many clients refuse', async () => {
+  const { put, expect } = await setup();
+  await put('orders', { url: 'http://10.0.0.1', tags: ['canary', 'blue_green'] }, '10.0.0.2');
+  await put('staging/orders', { url: 'http://10.0.1.1', tags: ['canary'] }, '10.0.1.2');
+  await put('prod.eu/orders', '10.0.2.1');
+  await put('team_a/Order_Service-v2', '10.0.3.1');
+  await put('a_b', '10.0.4.1');
+  await put('a-b', '10.0.4.2');
+  await put('c-d', '10.0.4.3');
+  await put('price.tag', '10.0.5.1');
+  await put('orders.staging.ns', '10.0.6.1');
+  await expect({
+    'orders.canary.tag.muster': '10.0.0.1',
+    'orders.blue-green.tag.muster': '10.0.0.1',
+    'orders.staging.NS.muster': '10.0.1.1, 10.0.1.2',
+    '_orders._tcp.canary.tag.staging.ns.muster SRV': '256 80 10-0-1-1-80.addr.muster',
+    'orders.prod.ns.eu.ns.muster': '10.0.2.1',
+    'order-service-v2.team-a.ns.muster': '10.0.3.1',
+    'a_b.muster': '10.0.4.1',
+    'a-b.muster': '10.0.4.2',
+    'c_d.muster': 'NXDOMAIN',
+    'price.tag.muster': '10.0.5.1',
+    'orders.staging.ns.default._ns.muster': '10.0.6.1',
+  });
+});
+
 test('names ignore case, the question comes back as it was sent, and a long name goes on in the next label', async () => {
   const { cluster, put, ask, expect } = await setup();
   await expect({ 'order_service.muster': 'NXDOMAIN' });
@@ -199,6 +225,8 @@ test('no name above one that has records is NXDOMAIN, at which a minimising reso
     'api.shop.eu.t._tag.muster',
     '_api.shop._tcp.t._tag.a._ns.b._ns.muster',
     'api.shop.a._ns.b._ns.muster',
+    'api.shop.t.tag.a.ns.b.ns.muster',
+    '_api.shop.eu._tcp.t.tag.muster',
     '10-0-0-1-80.addr.muster',
   ]) {
     assert.equal((await ask(name)).text, '10.0.0.1', name);

@@ -5,7 +5,10 @@ import type { KnownService, ServiceCache, ServiceQuery, Snapshot } from '@muster
 /** A service whose name is new and not in lowercase is found after this time at most. */
 export const NAMES_MAX_AGE_MS = 200;
 
-const spellings = new WeakMap<Snapshot, Map<string, string[]>>();
+type Fold = (name: string) => string;
+
+const toLowerCase: Fold = (name) => name.toLowerCase();
+const spellings = new WeakMap<Snapshot, Map<Fold, Map<string, string[]>>>();
 
 /**
  * Returns the names that `query.service` may stand for, beginning with its lowercase form. A user who may not list the
@@ -18,13 +21,14 @@ export function findSpellings(services: ServiceCache, query: ServiceQuery): stri
   return all instanceof Promise ? all.then(among, () => [...new Set([lower, query.service])]) : among(all);
 }
 
-/** Returns the names in a snapshot of a namespace that are not in lowercase, by their lowercase form. */
-export function groupSpellings(snapshot: Snapshot): Map<string, string[]> {
-  let others = spellings.get(snapshot);
+/** Returns the names in a snapshot of a namespace that `fold` changes, by what it makes of them. */
+export function groupSpellings(snapshot: Snapshot, fold = toLowerCase): Map<string, string[]> {
+  let others = spellings.get(snapshot)?.get(fold);
   if (others === undefined) {
     const names = snapshot.services.entries.map(({ value }) => value.name);
-    const mixed = names.filter((name) => name !== name.toLowerCase());
-    spellings.set(snapshot, (others = groupBy(mixed, (name) => name.toLowerCase())));
+    const changed = names.filter((name) => name !== fold(name));
+    others = groupBy(changed, fold);
+    spellings.set(snapshot, (spellings.get(snapshot) ?? new Map()).set(fold, others));
   }
   return others;
 }

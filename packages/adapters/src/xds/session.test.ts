@@ -130,6 +130,8 @@ test('a target is a service, with or without a namespace, the suffix of DNS and 
     'orders.muster.muster': 'default orders.muster',
     'orders.eu._ns.v2._ns.muster:1': 'eu.v2 orders',
     'orders.staging._ns.muster': 'staging orders',
+    'orders.staging.ns.muster': 'staging orders',
+    'orders.staging.ns': 'default orders.staging.ns',
     muster: 'default muster',
   };
   for (const [target, service] of Object.entries(expected))
@@ -147,6 +149,7 @@ test('a target is a service, with or without a namespace, the suffix of DNS and 
     'a:http',
     'a'.repeat(129),
     'a.b._tag.muster',
+    'a.b.tag.muster',
   ];
   for (const target of wrong) assert.equal(parseTarget(target), undefined, target);
 });

@@ -12,6 +12,7 @@ import {
 } from '@muster/contract';
 import { GrpcStatus } from '@muster/etcd';
 import type { Credentials, ServiceCache, Snapshot, Subscription } from '@muster/registry';
+import { takeScope } from '../shared/zone-names.ts';
 import {
   ASSIGNMENT,
   buildEmptyResponse,
@@ -33,12 +34,10 @@ export function parseTarget(target: string): Service | undefined {
   const plain = target.replace(/:\d{1,5}$/, '');
   const isInZone = /\.muster\.?$/.test(plain);
   const labels = plain.replace(/\.muster\.?$/, '').split('.');
-  const space: string[] = [];
-  while (isInZone && labels.at(-1) === '_ns') space.unshift(labels.splice(-2)[0] as string);
-  // DNS has names for the instances with a tag, which would pass for services here.
-  if (isInZone && labels.at(-1) === '_tag') return undefined;
-  const [ns, name] = [space.length > 0 ? space.join('.') : DEFAULT_NAMESPACE, labels.join('.')];
-  return isNamespace(ns) && isServiceName(name) ? { ns, name } : undefined;
+  const { ns, tags } = isInZone ? takeScope(labels) : { ns: DEFAULT_NAMESPACE, tags: [] };
+  const name = labels.join('.');
+  // DNS has names for the instances with a tag, which are not served here.
+  return tags.length === 0 && isNamespace(ns) && isServiceName(name) ? { ns, name } : undefined;
 }
 
 export type TargetHost = {
@@ -170,7 +169,7 @@ export class Target {
 
   /** No client can have endpoints under an invalid name, so an empty assignment is true, and fails its calls at once. */
   #refuseName(): void {
-    const text = 'an xDS target names no service: write xds:///orders or xds:///orders.NAMESPACE._ns.muster';
+    const text = 'an xDS target names no service: write xds:///orders or xds:///orders.NAMESPACE.ns.muster';
     this.#host.warn({ target: abridged(this.name, 256) }, text);
     this.#publish(buildEmptyResponse(this.name), 0);
   }
