@@ -13,6 +13,7 @@ export const TTL = 0;
 const WEIGHT_UNIT = 256;
 const WEIGHT_UNITS_MAX = 255;
 const HOST_NAME = /^(?=.{1,253}$)(?:[\w-]{1,63}\.)*[\w-]{1,63}$/;
+const SLIDE_MS = 10_000;
 /** One step handles this many instances or records. */
 const STEP = 100;
 
@@ -45,11 +46,13 @@ class RecordSet {
 
   /**
    * Returns as many records of equal size as fit into `room` bytes, beginning with another one each time. If not all fit,
-   * one client always gets the same ones, so that a proxy's servers stay, and different clients get different ones.
+   * `client` chooses which. A proxy asks from one socket, so its servers stay, whereas a forwarder asks from a new port each
+   * time. For a forwarder that keeps its port, the part also moves on by one record every `SLIDE_MS`.
    */
-  rotated(room: number, client: string): Section {
+  rotated(room: number, client: { readonly address: string; readonly port: number }, nowMs: number): Section {
     const count = Math.min(this.count, Math.floor(room / (this.#offsets[1] as number)));
-    const start = count < this.count ? hashText(client) : 0;
+    const start =
+      count < this.count ? hashText(`${client.port} ${client.address}`) + Math.floor(nowMs / SLIDE_MS) : 0;
     const turn = this.#turn++ % count;
     return { count, parts: this.#range(start, turn, this.#range(start + turn, count - turn)) };
   }

@@ -95,6 +95,7 @@ async function bindUdp({ host, port }: ReturnType<typeof tcpAddress>, zone: Zone
     if (from === 0) return;
     const answered = zone.answer(packet, {
       address,
+      port: from,
       transport: 'udp',
       udpBytesMax: LOOPBACK.test(address) ? LOOPBACK_BYTES : EDNS_BYTES,
       send: (response) =>

@@ -21,6 +21,7 @@ const EMPTY = Buffer.alloc(0);
 export class TcpConnection implements Asker {
   readonly transport = 'tcp';
   readonly address: string;
+  readonly port: number;
   readonly #socket: Socket;
   readonly #zone: Zone;
   readonly #context: TcpContext;
@@ -36,6 +37,7 @@ export class TcpConnection implements Asker {
   /** The socket must allow half-open connections, because a client may close its side after its last query. */
   constructor(socket: Socket, zone: Zone, context: TcpContext) {
     this.address = socket.remoteAddress ?? '';
+    this.port = socket.remotePort ?? 0;
     this.#socket = socket;
     this.#zone = zone;
     this.#context = context;

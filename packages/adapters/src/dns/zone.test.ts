@@ -17,7 +17,12 @@ import { withUsers } from '../../../member/test/auth-harness.ts';
 import { SimCluster } from '../../../member/test/sim-cluster.ts';
 import { Zone } from './zone.ts';
 
-type Asked = { readonly edns?: number; readonly isTcp?: boolean; readonly from?: string };
+type Asked = {
+  readonly edns?: number;
+  readonly isTcp?: boolean;
+  readonly from?: string;
+  readonly port?: number;
+};
 type Decoded = DecodedPacket & { rcode: string; questions: Question[] } & Record<Sections, Answer[]>;
 type Sections = 'answers' | 'authorities' | 'additionals';
 
@@ -59,12 +64,12 @@ async function setup(user?: Credentials) {
     });
     await cluster.wait(Promise.all(writes));
   };
-  const start = (packet: Buffer, { isTcp, from = '10.9.9.9' }: Asked = {}) => {
+  const start = (packet: Buffer, { isTcp, from = '10.9.9.9', port = 5353 }: Asked = {}) => {
     const sent: Buffer[] = [];
     const by = isTcp ? ({ transport: 'tcp' } as const) : ({ transport: 'udp', udpBytesMax: 1232 } as const);
     return {
       sent,
-      waiting: zone.answer(packet, { address: from, ...by, send: (bytes) => sent.push(bytes) }),
+      waiting: zone.answer(packet, { address: from, port, ...by, send: (bytes) => sent.push(bytes) }),
     };
   };
   const send = async (packet: Buffer, asked?: Asked) => {
@@ -318,7 +323,7 @@ test('too many SRV records lose their addresses first, and then the same ones ar
   }
 });
 
-test('addresses take turns at the front; of too many, each client keeps a part of its own, without TC', async () => {
+test('addresses take turns at the front; of too many, each socket keeps a part of its own, without TC', async () => {
   const { put, ask } = await setup();
   await put('orders', ...many(100));
   const [firsts, parts, all] = [new Set(), new Set(), new Set()];
@@ -332,6 +337,22 @@ test('addresses take turns at the front; of too many, each client keeps a part o
     for (const one of (await ask('orders.muster', 'A', { from: `10.1.0.${i}` })).data) all.add(one);
   assert.deepEqual([firsts.size, parts.size, all.size], [30, 1, 100]);
   assert.equal(new Set((await ask('orders.muster', 'A', { isTcp: true })).data).size, 100);
+});
+
+test('all of too many addresses get through a forwarder, whether or not it changes its port', async () => {
+  const { cluster, put, ask } = await setup();
+  await put('orders', ...many(100));
+  const [changing, fixed] = [new Set<string>(), new Set<string>()];
+  for (let port = 40_000; port < 40_030; port++)
+    for (const one of (await ask('orders.muster', 'A', { port })).data) changing.add(one);
+  const added: number[] = [];
+  for (let i = 0; i < 3; i++) {
+    const before = fixed.size;
+    for (const one of (await ask('orders.muster')).data) fixed.add(one);
+    added.push(fixed.size - before);
+    await cluster.run(10_000);
+  }
+  assert.deepEqual([changing.size, added], [100, [30, 1, 1]]);
 });
 
 test('what is not a plain query gets the code that says so, and a response gets nothing', async () => {

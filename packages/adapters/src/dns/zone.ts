@@ -2,7 +2,7 @@
 
 import { isIPv4 } from 'node:net';
 import { type ClientId, clientAddress, getScheduler, LIMITS, Limiter } from '@muster/admission';
-import { type Log, throttleWarnings } from '@muster/base';
+import { type Clock, type Log, throttleWarnings } from '@muster/base';
 import { isRefusal, KvError } from '@muster/contract';
 import type { Credentials } from '@muster/registry';
 import type { AdapterContext } from '../shared/context.ts';
@@ -34,6 +34,7 @@ export type ZoneOptions = Pick<AdapterContext, 'registry' | 'clock' | 'log'> & {
 /** The client that has sent a query and gets its response. */
 export type Asker = {
   readonly address: string;
+  readonly port: number;
   readonly transport: Transport;
   /** The size of the largest datagram that may be sent there. */
   readonly udpBytesMax?: number;
@@ -88,7 +89,7 @@ export class Zone {
     const name = this.#parse(query.name);
     if (name.kind !== 'service') return this.#send(query, asker, buildFixedResponse(name, query.type));
     const found = this.#lookup.peek(name);
-    if (found !== undefined) return this.#send(query, asker, buildServiceResponse(name, found, query, asker));
+    if (found !== undefined) return this.#conclude(name, found, query, asker);
     const client = { address: clientAddress(asker.address), connection: asker.transport };
     const release = this.#waiting.tryAcquire(client.address);
     if (release !== undefined) return this.#answerLater(name, query, asker, client).finally(release);
@@ -105,7 +106,7 @@ export class Zone {
 
   #conclude(name: ServiceName, found: Resolution | KvError, query: Query, asker: Asker): undefined {
     if (!(found instanceof KvError))
-      return this.#send(query, asker, buildServiceResponse(name, found, query, asker));
+      return this.#send(query, asker, buildServiceResponse(name, found, query, asker, this.#options.clock));
     const rcode = isRefusal(found) ? 'REFUSED' : 'SERVFAIL';
     const remedy = this.#options.user
       ? 'check --dns-user and its permissions'
@@ -143,7 +144,13 @@ function buildFixedResponse(name: Exclude<Name, ServiceName>, type: number): Res
   return NODATA;
 }
 
-function buildServiceResponse(name: ServiceName, found: Resolution, query: Query, asker: Asker): Response {
+function buildServiceResponse(
+  name: ServiceName,
+  found: Resolution,
+  query: Query,
+  asker: Asker,
+  clock: Clock,
+): Response {
   if (typeof found === 'string') {
     const isParent = name.isParent || (found === 'parent' && !name.isSrv);
     return isParent ? NODATA : NXDOMAIN;
@@ -165,5 +172,5 @@ function buildServiceResponse(name: ServiceName, found: Resolution, query: Query
   const addresses = type === TYPE.A ? found.a : found.aaaa;
   if (type === TYPE.CNAME || addresses.count === 0) return NODATA;
   // A part of the addresses goes out without TC, which would make HAProxy drop all of its servers.
-  return { rcode: 'NOERROR', answers: addresses.rotated(room, asker.address) };
+  return { rcode: 'NOERROR', answers: addresses.rotated(room, asker, clock.nowMs()) };
 }
