@@ -18,11 +18,13 @@ export type Candidate = {
   readonly election: string;
   /** Names this server in its key. */
   readonly name: string;
+  /** Called once the server stands for election. `signal` fires before `lease` is revoked. */
+  enter(lease: bigint, signal: AbortSignal): void;
   /**
    * Starts the work, which must stop when `signal` fires. The compares of `fence` hold until the term ends, so a write that
    * includes them fails for a deposed server. Returns a function that gives the latest revision that the work has seen.
    */
-  start(fence: readonly Compare[], signal: AbortSignal): () => number;
+  start(fence: readonly Compare[], lease: bigint, signal: AbortSignal): () => number;
 };
 
 /** Stands for election once, and resolves when the candidacy or the term has ended. Rejects if it cannot enter. */
@@ -43,6 +45,7 @@ export async function campaign(session: Session, candidate: Candidate, signal: A
       { name: utf8(candidate.election), value: utf8(candidate.name), lease },
       {},
     );
+    candidate.enter(lease, ended.signal);
     let getRevision = () => 0;
     void renew(session, entry, () => getRevision(), ended.signal).then(() => ended.abort());
     while (!ended.signal.aborted) {
@@ -54,7 +57,8 @@ export async function campaign(session: Session, candidate: Candidate, signal: A
         await sleep(clock, RENEW_MS, ended.signal);
       }
     }
-    if (!ended.signal.aborted) getRevision = candidate.start([ifLease(entry.key, lease)], ended.signal);
+    if (!ended.signal.aborted)
+      getRevision = candidate.start([ifLease(entry.key, lease)], lease, ended.signal);
     await new Promise<void>((resolve) => onAbort(ended.signal, () => resolve()));
   } finally {
     off();

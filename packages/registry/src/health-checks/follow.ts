@@ -1,11 +1,11 @@
 /** Finds the instances that have checks, in all namespaces. It reads the index and those instances, and then watches. */
 import { getScheduler } from '@muster/admission';
-import { deferred, onAbort, prefixEnd, type Steps, utf8, utf8Text } from '@muster/base';
+import { deferred, onAbort, type Steps, utf8Text } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { SCAN_LIMITS, scan } from '@muster/etcd';
 import type { Event, KeyValue, WatchResponse } from '@muster/kv';
 import type { Session } from '../election/session.ts';
-import { CHECK_INDEX_PREFIX, parseIndexKey, REGISTRY_PREFIX } from '../store/check-keys.ts';
+import { CHECK_INDEX_PREFIX, parseIndexKey, REGISTRY_PREFIX, toSpan } from '../store/check-keys.ts';
 import { type InstanceId, instanceKey } from '../store/instances.ts';
 
 const READS_AT_A_TIME = 32;
@@ -123,9 +123,4 @@ export class Follower {
     one.revision = revision;
     this.#listener(one.name, kv);
   }
-}
-
-function toSpan(prefix: string): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } {
-  const key = utf8(prefix);
-  return { key, rangeEnd: prefixEnd(key) };
 }

@@ -6,7 +6,7 @@ import { type InstancePut, isServing, KvError, parseCheck, type StoredCheck } fr
 import type { EtcdApi } from '@muster/kv';
 import { StoreApi } from '../../../kv/test/store-api.ts';
 import { Registry } from '../registry.ts';
-import { PROBER_ELECTION } from '../store/check-keys.ts';
+import { OPINIONS_PREFIX, PROBER_ELECTION, toSpan } from '../store/check-keys.ts';
 import { decodeInstance, instanceKey } from '../store/instances.ts';
 import { HealthChecks, type Probe, type ProbeResult } from './health-checks.ts';
 
@@ -225,6 +225,56 @@ test('one server probes, and hands over at once to one that starts from the stor
   assert.deepEqual([probes, (await shown('a')).health], [2, 'passing']);
   await run(10_000, 250);
   assert.equal((await shown('a')).health, 'critical');
+});
+
+test('a failure that only the prober sees makes no instance critical, and writes nothing while it lasts', async (t) => {
+  const { store, run, register, shown, start, revision, warnings } = setup(t);
+  const check = { interval: '1s' };
+  await register('a', { check });
+  let [own, other] = [PASS, PASS];
+  start('one', async () => own);
+  await run(200);
+  const second = start('two', async () => other);
+  start('barred', async () => BARRED);
+  const healthAfter = async (ms: number) => {
+    await run(ms);
+    return (await shown('a')).health;
+  };
+  const { modRevision } = await shown('a');
+  own = FAIL;
+  await register('new', { check });
+  assert.equal(await healthAfter(6000), 'passing');
+  assert.ok(isServing(await shown('new')));
+  const before = await revision();
+  await run(10_000);
+  assert.deepEqual([await revision(), (await shown('a')).modRevision], [before, modRevision]);
+  assert.match(warnings.join(), /passes from another server/);
+  other = FAIL;
+  assert.equal(await healthAfter(5000), 'critical');
+  other = PASS;
+  assert.equal(await healthAfter(4000), 'passing');
+  await Promise.all([second.close(), run(100)]);
+  assert.equal(await healthAfter(5000), 'critical', 'nobody else can probe it');
+  own = PASS;
+  assert.equal(await healthAfter(3000), 'passing');
+  assert.equal((await store.range(toSpan(OPINIONS_PREFIX))).count, 0);
+});
+
+test('a confirmation takes no further interval, and a server that does not answer holds up no verdict', async (t) => {
+  for (const [other, lateMs] of [
+    [async () => FAIL, 200],
+    [() => new Promise<never>(() => {}), 3200],
+  ] as const) {
+    const { run, register, shown, start } = setup(t);
+    await register('a');
+    let probes = 0;
+    start('one', async () => (probes++ === 0 ? PASS : FAIL));
+    await run(200);
+    start('two', other);
+    while (probes < 4) await run(100, 100);
+    await run(lateMs);
+    assert.equal((await shown('a')).health, 'critical');
+  }
 });
 
 test('a prober that has lost its lease without knowing it cannot write', async (t) => {

@@ -7,7 +7,8 @@ import { Session } from '../election/session.ts';
 import { PROBER_ELECTION } from '../store/check-keys.ts';
 import type { RegistryContext } from '../store/context.ts';
 import { Follower } from './follow.ts';
-import { type Probe, Prober } from './prober.ts';
+import { createExaminer, type Probe, Prober } from './prober.ts';
+import { answerQuestions } from './second-opinions.ts';
 
 export type { Probe, ProbeRequest } from './prober.ts';
 export type { ProbeResult } from './results.ts';
@@ -39,7 +40,12 @@ export class HealthChecks {
     this.#log = context.log;
     this.#options = options;
     const { signal } = this.#closed;
-    const candidate = { election: PROBER_ELECTION, name: options.name, start: this.#start.bind(this) };
+    const candidate = {
+      election: PROBER_ELECTION,
+      name: options.name,
+      enter: this.#enter.bind(this),
+      start: this.#start.bind(this),
+    };
     this.#ended = this.#repeat('cannot stand for election as the prober of health checks', signal, () =>
       campaign(this.#session, candidate, signal),
     );
@@ -60,8 +66,15 @@ export class HealthChecks {
     await waitAtMost(this.#session.context.clock, CLOSE_MS, this.#ended);
   }
 
-  #start(fence: readonly Compare[], signal: AbortSignal): () => number {
-    const prober = (this.#prober = new Prober(this.#session, this.#options.probe, fence));
+  #enter(lease: bigint, signal: AbortSignal): void {
+    const examine = createExaminer(this.#session, this.#options.probe);
+    void this.#repeat("cannot read the prober's questions", signal, () =>
+      answerQuestions(this.#session, lease, examine, signal),
+    );
+  }
+
+  #start(fence: readonly Compare[], lease: bigint, signal: AbortSignal): () => number {
+    const prober = (this.#prober = new Prober(this.#session, this.#options.probe, fence, lease));
     const follower = new Follower(this.#session, (name, kv) => prober.set(name, kv));
     this.#log.info({}, 'this server now runs the health checks');
     void this.#repeat('cannot read the health checks', signal, () => follower.run(signal));

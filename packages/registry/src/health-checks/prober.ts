@@ -14,6 +14,7 @@ import type { Compare, KeyValue, RequestOp } from '@muster/kv';
 import type { Session } from '../election/session.ts';
 import { type InstanceId, instanceKey } from '../store/instances.ts';
 import { type ProbeResult, Results } from './results.ts';
+import { type Examine, type Question, SecondOpinions } from './second-opinions.ts';
 import { Stalls } from './stalls.ts';
 
 /** What to probe. `host` is a name or an IP address without brackets. */
@@ -56,6 +57,9 @@ type RunningCheck = Omit<Declaration, 'verdict'> & {
   pauseMs: number;
   timer: Timer | undefined;
   aborted: boolean;
+  /** How many of this server's own probes have failed in a row. */
+  failed: number;
+  question?: Question | undefined;
 };
 
 export class Prober {
@@ -65,14 +69,16 @@ export class Prober {
   /** A check has at most one probe here, which bounds the queue. */
   readonly #limiter: Limiter;
   readonly #stalls: Stalls;
+  readonly #opinions: SecondOpinions;
   readonly #running = new Map<string, RunningCheck>();
   #lastStartMs = 0;
   #isClosed = false;
 
-  constructor(session: Session, probe: Probe, fence: readonly Compare[]) {
+  constructor(session: Session, probe: Probe, fence: readonly Compare[], lease: bigint) {
     this.#session = session;
     this.#probe = probe;
     this.#fence = fence;
+    this.#opinions = new SecondOpinions(session, lease);
     this.#limiter = new Limiter(LIMITS.healthProbes, session.context.clock);
     this.#stalls = new Stalls(session.context.clock);
   }
@@ -93,7 +99,15 @@ export class Prober {
     if (!declared) return void this.#running.delete(id);
     const intervalMs = parseDurationMs(declared.check.interval) as number;
     const schedule = { intervalMs, phaseMs: prng.float() * intervalMs, pauseMs: STARTING_PAUSE_MS };
-    const one = { ...declared, ...schedule, name, results: new Results(), timer: undefined, aborted: false };
+    const one = {
+      ...declared,
+      ...schedule,
+      name,
+      results: new Results(),
+      timer: undefined,
+      aborted: false,
+      failed: 0,
+    };
     this.#running.set(id, one);
     if (declared.verdict) return this.#schedule(one, this.#getMsUntilDue(one));
     this.#lastStartMs = Math.max(clock.nowMs(), this.#lastStartMs + START_GAP_MS);
@@ -108,6 +122,7 @@ export class Prober {
 
   #end(one: RunningCheck): void {
     one.aborted = true;
+    this.#withdraw(one);
     if (one.timer) this.#session.context.clock.cancel(one.timer);
   }
 
@@ -156,8 +171,32 @@ export class Prober {
         name,
         'a failed health check does not count, because this server was too busy',
       );
-    const verdict = one.results.add(result, one.check, one.verdict, clock.nowMs());
+    const verdict = one.results.add(await this.#confirm(one, result), one.check, one.verdict, clock.nowMs());
     if (verdict) await this.#store(one, verdict);
+  }
+
+  /** Returns the result that counts. From the failure on that would be decisive, that is another server's if it is better. */
+  async #confirm(one: RunningCheck, own: ProbeResult): Promise<ProbeResult> {
+    const { name, request, check } = one;
+    one.failed = own.health === 'critical' ? one.failed + 1 : 0;
+    if (one.failed === 0) this.#withdraw(one);
+    if (one.failed < check.failures || !one.verdict || !request) return own;
+    one.question ??= await this.#opinions.ask(name, request.timeoutMs);
+    if (one.aborted) this.#withdraw(one);
+    const dissent = one.question && (await this.#opinions.findDissent(name, one.question));
+    if (!dissent) return own;
+    const text = "a health check fails here but passes from another server: check this server's network";
+    this.#session.warn({ ...name, reason: own.reason }, text);
+    return dissent;
+  }
+
+  /** The questions of a term that has ended go with its lease. */
+  #withdraw(one: RunningCheck): void {
+    if (!one.question || this.#isClosed) return;
+    one.question = undefined;
+    this.#opinions
+      .withdraw(one.name)
+      .catch((error) => this.#session.failed('cannot withdraw a question about a health check', error));
   }
 
   /** A verdict that cannot be stored is dropped. The next result brings it again if it still holds. */
@@ -179,6 +218,20 @@ export class Prober {
       return this.#note(one, verdict);
     }
   }
+}
+
+/** Returns what probes an instance for a second opinion. It reads the check itself, and takes only the name from the question. */
+export function createExaminer(session: Session, probe: Probe): Examine {
+  const { api, clock } = session.context;
+  const limiter = new Limiter(LIMITS.healthProbes, clock);
+  return (name) =>
+    limiter.run({ address: `${name.ns}/${name.service}`, connection: limiter }, async () => {
+      const [kv] = (await session.call((call) => api.range({ key: instanceKey(name) }, call))).kvs;
+      const { request } = decodeDeclaration(kv) ?? {};
+      if (!request) return undefined;
+      const result = await probe(request);
+      return { result, intervalMs: parseDurationMs(request.check.interval) as number };
+    });
 }
 
 function decodeDeclaration(kv: KeyValue | undefined): Declaration | undefined {

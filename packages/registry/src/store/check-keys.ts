@@ -1,5 +1,5 @@
 /** The keys of the health checks. No namespace has their prefix, because its name cannot begin with `_`. */
-import { utf8, utf8Text } from '@muster/base';
+import { prefixEnd, utf8, utf8Text } from '@muster/base';
 import type { InstanceId } from './instances.ts';
 
 /** The prefix of all namespaces, and of the keys below. */
@@ -8,6 +8,14 @@ export const REGISTRY_PREFIX = '/muster/';
 export const CHECK_INDEX_PREFIX = `${REGISTRY_PREFIX}_health/checks/`;
 /** The servers that can run checks stand in this election. */
 export const PROBER_ELECTION = `${REGISTRY_PREFIX}_health/prober`;
+/** The prober asks the other candidates here whether they too find an instance critical, and they answer. */
+export const OPINIONS_PREFIX = `${REGISTRY_PREFIX}_health/opinions/`;
+
+/** Returns the range of the keys with a prefix. */
+export function toSpan(prefix: string): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } {
+  const key = utf8(prefix);
+  return { key, rangeEnd: prefixEnd(key) };
+}
 
 export function checkIndexKey({ ns, service, id }: InstanceId): Uint8Array {
   return utf8(`${CHECK_INDEX_PREFIX}${ns}/${service}/${id}`);

@@ -1,0 +1,162 @@
+/**
+ * Lets the prober ask the other candidates whether they too find an instance critical, since its own network may be at
+ * fault. They talk through the store, which is all that stand-alone gateways share. A question stands for as long as the
+ * prober's probes fail, and an answer is written only when it changes.
+ */
+import { deferred, EMPTY_BYTES, onAbort, sleep, utf8, utf8Text } from '@muster/base';
+import { ifModRevision, KvError } from '@muster/contract';
+import { SCAN_LIMITS, scan } from '@muster/etcd';
+import type { KeyValue, RequestOp, WatchResponse } from '@muster/kv';
+import type { Session } from '../election/session.ts';
+import { OPINIONS_PREFIX, PROBER_ELECTION, toSpan } from '../store/check-keys.ts';
+import type { InstanceId } from '../store/instances.ts';
+import type { ProbeResult } from './results.ts';
+
+/** The others get this long to answer, besides the time for their probe. */
+const ANSWER_MS = 1000;
+const FIRST_POLL_MS = 20;
+const RETRY_MS = 1000;
+const QUESTION = new RegExp(`^${OPINIONS_PREFIX}([^/]+)/([^/]+)/([^/]+)/$`);
+
+/** A question that has been written at `revision`. */
+export type Question = { readonly revision: number; readonly untilMs: number };
+
+/** The key of a question, which is also the prefix of its answers. */
+const toQuestionKey = ({ ns, service, id }: InstanceId): string =>
+  `${OPINIONS_PREFIX}${ns}/${service}/${id}/`;
+
+/** The elected prober's side. All methods reject if the store does not answer. */
+export class SecondOpinions {
+  readonly #session: Session;
+  readonly #lease: bigint;
+
+  /** `lease` is that of this server's candidacy. */
+  constructor(session: Session, lease: bigint) {
+    this.#session = session;
+    this.#lease = lease;
+  }
+
+  /** Resolves with `undefined` if there is nobody to ask. */
+  async ask(name: InstanceId, timeoutMs: number): Promise<Question | undefined> {
+    const { api, clock } = this.#session.context;
+    if ((await this.#countOthers()) === 0) return undefined;
+    const put = { key: utf8(toQuestionKey(name)), value: EMPTY_BYTES, lease: this.#lease };
+    const { header } = await this.#session.call((call) => api.put(put, call));
+    return { revision: header.revision ?? 0, untilMs: clock.nowMs() + timeoutMs + ANSWER_MS };
+  }
+
+  /** Resolves with the result of a server that finds the instance well, unless another one agrees with the prober. */
+  async findDissent(name: InstanceId, { revision, untilMs }: Question): Promise<ProbeResult | undefined> {
+    const { api, clock } = this.#session.context;
+    const request = { ...toSpan(toQuestionKey(name)), minModRevision: revision + 1 };
+    for (let pauseMs = FIRST_POLL_MS; ; pauseMs *= 2) {
+      const { kvs } = await this.#session.call((call) => api.range(request, call));
+      const answers = kvs.map(({ value }) => JSON.parse(utf8Text(value)) as ProbeResult);
+      if (answers.some(({ health }) => health === 'critical')) return undefined;
+      const dissent = answers.find(({ health }) => health !== 'unknown');
+      const leftMs = untilMs - clock.nowMs();
+      if (dissent || leftMs <= 0) return dissent;
+      if (answers.length > 0 && answers.length >= (await this.#countOthers())) return undefined;
+      await sleep(clock, Math.min(pauseMs, leftMs));
+    }
+  }
+
+  /** Deletes a question with its answers. */
+  async withdraw(name: InstanceId): Promise<void> {
+    const { api } = this.#session.context;
+    await this.#session.call((call) => api.deleteRange(toSpan(toQuestionKey(name)), call));
+  }
+
+  async #countOthers(): Promise<number> {
+    const request = { ...toSpan(`${PROBER_ELECTION}/`), countOnly: true };
+    const { count } = await this.#session.call((call) => this.#session.context.api.range(request, call));
+    return Math.max(0, count - 1);
+  }
+}
+
+/** Probes an instance once, and says when to do so again. It may reject. */
+export type Examine = (
+  name: InstanceId,
+) => Promise<{ readonly result: ProbeResult; readonly intervalMs: number } | undefined>;
+
+/** Answers the questions of other servers until the signal fires. Rejects if a read fails or the watch ends. */
+export async function answerQuestions(
+  session: Session,
+  lease: bigint,
+  examine: Examine,
+  signal: AbortSignal,
+): Promise<void> {
+  const { api } = session.context;
+  const open = new Map<string, AbortController>();
+  const take = (kv: KeyValue, isDeleted = false): void => {
+    const key = utf8Text(kv.key);
+    const [, ns, service, id] = QUESTION.exec(key) ?? [];
+    if (!ns || !service || !id) return;
+    open.get(key)?.abort();
+    open.delete(key);
+    if (isDeleted || kv.lease === lease) return;
+    const withdrawn = new AbortController();
+    open.set(key, withdrawn);
+    void keepAnswering(
+      session,
+      { question: kv, lease },
+      () => examine({ ns, service, id }),
+      withdrawn.signal,
+    );
+  };
+  const ended = deferred<KvError | undefined>();
+  const sink = (response: WatchResponse): boolean => {
+    if (response.type === 'canceled')
+      ended.resolve(new KvError('UNAVAILABLE', { detail: 'the watch ended' }));
+    if (response.type === 'events')
+      for (const { type, kv } of response.batch.events) take(kv, type === 'delete');
+    return true;
+  };
+  const off = onAbort(signal, () => ended.resolve(undefined));
+  try {
+    const span = toSpan(OPINIONS_PREFIX);
+    let startRevision = 0;
+    await session.call(async (call) => {
+      for await (const { kvs, revision } of scan(api, { span }, SCAN_LIMITS, call)) {
+        startRevision = revision + 1;
+        for (const kv of kvs) take(kv);
+      }
+    });
+    const watch = api.watch({ ...span, startRevision }, sink, await session.watchOptions());
+    const failure = await ended.promise;
+    watch.cancel();
+    if (failure) throw failure;
+  } finally {
+    off();
+    for (const one of open.values()) one.abort();
+  }
+}
+
+async function keepAnswering(
+  session: Session,
+  { question, lease }: { readonly question: KeyValue; readonly lease: bigint },
+  examine: () => ReturnType<Examine>,
+  withdrawn: AbortSignal,
+): Promise<void> {
+  const { api, clock } = session.context;
+  const key = utf8(`${utf8Text(question.key)}${lease.toString(16)}`);
+  const compare = [ifModRevision(question.key, question.modRevision)];
+  let told: ProbeResult['health'] | undefined;
+  while (!withdrawn.aborted) {
+    let pauseMs = RETRY_MS;
+    try {
+      const { result, intervalMs = RETRY_MS } = (await examine()) ?? {};
+      if (result && result.health !== told) {
+        const success: RequestOp[] = [
+          { type: 'put', put: { key, value: utf8(JSON.stringify(result)), lease } },
+        ];
+        await session.call((call) => api.txn({ compare, success, failure: [] }, call));
+        told = result.health;
+      }
+      pauseMs = intervalMs;
+    } catch (error) {
+      session.failed("cannot give a second opinion on another server's health check", error);
+    }
+    await sleep(clock, pauseMs, withdrawn);
+  }
+}
