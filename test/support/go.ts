@@ -1,8 +1,9 @@
 /** The programs that tests take from Go's modules. */
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
 import { missing } from './missing.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
@@ -29,8 +30,8 @@ export function goProgram(name: keyof typeof PROGRAMS): string | undefined {
   return existsSync(path) ? path : missing(name);
 }
 
-/** Builds the programs that are not there yet, which takes minutes. Throws if Go is missing or a build fails. */
-export function buildGoPrograms(): void {
+/** Builds the programs that are not there yet, which takes minutes. Rejects if Go is missing or a build fails. */
+export async function buildGoPrograms(): Promise<void> {
   mkdirSync(CACHE, { recursive: true });
   for (const [name, build] of Object.entries(PROGRAMS)) {
     const path = join(CACHE, name);
@@ -39,9 +40,8 @@ export function buildGoPrograms(): void {
       throw new Error(`${name} is built with Go: install Go, and try again.`);
     console.log(`Building ${name} with Go...`);
     // An interrupted build must not leave a partial program.
-    execFileSync('sh', ['-c', build, 'sh', `${path}.new`], {
+    await promisify(execFile)('sh', ['-c', build, 'sh', `${path}.new`], {
       cwd: ROOT,
-      stdio: 'pipe',
       env: { ...process.env, ...QUICK_BUILD },
     });
     renameSync(`${path}.new`, path);

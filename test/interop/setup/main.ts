@@ -1,8 +1,9 @@
-/** `npm run setup:interop` installs the packages of Debian, PyPI and conda-forge, and builds the Go programs that the slower tiers use. */
+/** `npm run setup:interop` installs the packages of Debian, PyPI and conda-forge, and builds the programs in Go and Java that the slower tiers use. */
 import { spawnSync } from 'node:child_process';
 import { installCondaPrograms } from '../../support/conda.ts';
 import { missingPackages } from '../../support/debian.ts';
 import { buildGoPrograms } from '../../support/go.ts';
+import { buildJavaPrograms } from '../../support/java.ts';
 import { grpcJsXdsProject } from '../../support/npm.ts';
 import { installPythonPrograms } from '../../support/python.ts';
 
@@ -35,6 +36,17 @@ function installPackages(): void {
     );
 }
 
+// Maven mostly waits for the network, so it runs beside Go.
+async function buildPrograms(): Promise<void> {
+  for (const built of await Promise.allSettled([buildJavaPrograms(), buildGoPrograms()]))
+    if (built.status === 'rejected') report(built.reason);
+}
+
+function report(error: unknown): void {
+  console.error((error as Error).message);
+  process.exitCode = 1;
+}
+
 // npm mostly waits for the network, so it runs beside the other steps.
 const installing = grpcJsXdsProject();
 installing.catch(() => {});
@@ -42,14 +54,13 @@ for (const step of [
   installPackages,
   installPythonPrograms,
   installCondaPrograms,
-  buildGoPrograms,
+  buildPrograms,
   () => installing,
 ]) {
   try {
     await step();
   } catch (error) {
-    console.error((error as Error).message);
-    process.exitCode = 1;
+    report(error);
   }
 }
 if (!process.exitCode) console.log('Everything that the tests need is installed.');
