@@ -27,13 +27,14 @@ export const RESPONSE: Codec<DiscoveryResponse> = {
   read: (bytes) => fromBinary(DiscoveryResponseSchema, bytes),
 };
 
-/** Returns the localities of an assignment, each with its endpoints as `host:port`. */
+/** Returns the localities of an assignment, each with its endpoints as `host:port` and their weights. */
 export function localitiesIn(assignment: Uint8Array) {
   return fromBinary(ClusterLoadAssignmentSchema, assignment).endpoints.map((bytes) => {
     const { locality, lbEndpoints, loadBalancingWeight } = fromBinary(LocalityLbEndpointsSchema, bytes);
     const sockets = lbEndpoints.map(({ endpoint }) => endpoint?.address?.socketAddress);
     const endpoints = sockets.map((socket) => `${socket?.address}:${socket?.portValue}`);
-    return { name: locality?.subZone, weight: loadBalancingWeight?.value, endpoints };
+    const weights = lbEndpoints.map((one) => one.loadBalancingWeight?.value);
+    return { name: locality?.subZone, weight: loadBalancingWeight?.value, endpoints, weights };
   });
 }
 

@@ -1,4 +1,4 @@
-/** Programs in three languages that call `xds:///…` over and over, and the gRPC server that answers them. */
+/** Programs in four languages that call `xds:///…` over and over, and the gRPC server that answers them. */
 import { execFileSync } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
 import { cpSync } from 'node:fs';
@@ -11,6 +11,7 @@ import { type handleUnaryCall, Server, ServerCredentials } from '@grpc/grpc-js';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { goProgram } from '../../support/go.ts';
+import { javaProgram } from '../../support/java.ts';
 import { grpcJsXdsProject } from '../../support/npm.ts';
 import { pythonProgram } from '../../support/python.ts';
 import type { Consumer, Served } from './world.ts';
@@ -18,11 +19,12 @@ import type { Consumer, Served } from './world.ts';
 const MUSTERD = fileURLToPath(new URL('../../../apps/musterd/src/main.ts', import.meta.url));
 const SOURCES = fileURLToPath(new URL('../../tools/foreign/xds-client/', import.meta.url));
 const [go, python] = [goProgram('grpc-xds-1.83.2'), pythonProgram('python')];
+const java = javaProgram('XdsCaller');
 /** Round robin reaches each of a few instances in this many calls. */
 const SAMPLE_CALLS = 8;
 
 export const ORDERS = 'xds:///orders';
-export const skip = go === undefined || python === undefined;
+export const skip = go === undefined || python === undefined || java === undefined;
 
 let script: Promise<string> | undefined;
 
@@ -35,6 +37,7 @@ async function placeScript(): Promise<string> {
 const COMMANDS = {
   'grpc-go': async () => [go as string],
   grpcio: async () => [python as string, join(SOURCES, 'caller.py')],
+  'grpc-java': async () => java as string[],
   async 'grpc-js'() {
     return [process.execPath, await (script ??= placeScript())];
   },

@@ -1,4 +1,4 @@
-/** grpc-go, grpcio and grpc-js find services as docs/guide/xds.md says. */
+/** grpc-go, grpcio, grpc-java and grpc-js find services as docs/guide/xds.md says. */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { connect as connectHttp2 } from 'node:http2';
@@ -98,7 +98,9 @@ describe('xDS', { concurrency: 3 }, () => {
       });
     await world.untilSeen(callers, []);
 
-    const calls = callers.map((caller) => async () => {
+    // grpc-java acknowledges a moment before it applies, and these servers stop without the GOAWAY that covers that moment.
+    const prompt = callers.filter(({ name }) => name !== 'grpc-java');
+    const calls = prompt.map((caller) => async () => {
       const [answer = ''] = await caller.next(1);
       if (answer.startsWith('!')) throw new Error(`${caller.name}: ${answer}`);
       return answer;
@@ -107,7 +109,7 @@ describe('xDS', { concurrency: 3 }, () => {
     const metrics = ['muster_xds_nacks_total', 'muster_xds_streams'].map((name) =>
       metricOf(world.member.clientUrl, name),
     );
-    assert.deepEqual(await Promise.all(metrics), [0, 3]);
+    assert.deepEqual(await Promise.all(metrics), [0, 4]);
   });
 
   test('a drain waits for the ACK of a client on any member', { skip }, async () => {
@@ -168,7 +170,7 @@ describe('xDS', { concurrency: 3 }, () => {
     const all = [...direct, ...balanced];
     await world.untilSeen(all, [a]);
     const doomed = members[2] as MusterMember;
-    assert.equal(await metricOf(doomed.clientUrl, 'muster_xds_streams'), 6);
+    assert.equal(await metricOf(doomed.clientUrl, 'muster_xds_streams'), 8);
     for (const { failures } of all) failures.length = 0;
     await doomed.stop('SIGKILL');
     const b = await world.add('b');

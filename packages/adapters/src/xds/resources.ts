@@ -27,6 +27,8 @@ const V3 = 2;
 
 /** The weights of an assignment's localities add up to about this, since gRPC takes only whole numbers of 32 bits. */
 const WEIGHT_SUM = 1_000_000;
+/** The weight of the heaviest endpoint. The sum fits into 32 bits for up to 400,000 endpoints. */
+const ENDPOINT_WEIGHT_MAX = 10_000;
 const STEP_INSTANCES = 64;
 
 const encoded = <Schema extends DescMessage>(schema: Schema, fields: MessageInitShape<Schema>): Uint8Array =>
@@ -48,8 +50,14 @@ export function encodeCluster(name: string): Uint8Array {
   return encoded(ClusterSchema, { name, type: EDS, edsClusterConfig: { edsConfig } });
 }
 
-/** `bytes` is a locality with only this endpoint. Protobuf merges messages that follow each other. */
-type Encoded = { readonly key: string; readonly weight: number; readonly bytes: Uint8Array };
+type Socket = { readonly address: string; readonly portValue: number };
+type Encoded = {
+  readonly key: string;
+  readonly weight: number;
+  readonly socket: Socket;
+  /** The last encoding, and the scaled weight that it has. */
+  last?: { readonly value: number; readonly bytes: Uint8Array };
+};
 type Verdict = Encoded | 'not serving' | 'no address';
 
 /** A change of one instance leaves the objects of the others as they are, so each is encoded once. */
@@ -60,10 +68,22 @@ function verdictOn(instance: Instance): Verdict {
   if (found === undefined) return 'not serving';
   const { host: address, port: portValue = 0, family, weight } = found;
   if (family === 0 || portValue < 1 || portValue > 65_535) return 'no address';
-  const lbEndpoints = [{ endpoint: { address: { socketAddress: { address, portValue } } } }];
-  const bytes = encoded(LocalityLbEndpointsSchema, { lbEndpoints });
-  return { key: `${portValue} ${address}`, weight, bytes };
+  return { key: `${portValue} ${address}`, weight, socket: { address, portValue } };
 }
+
+/** Returns a locality with only this endpoint. Protobuf merges messages that follow each other. */
+function encodeEndpoint(socketAddress: Socket, value: number): Uint8Array {
+  const lbEndpoints = [{ endpoint: { address: { socketAddress } }, loadBalancingWeight: { value } }];
+  return encoded(LocalityLbEndpointsSchema, { lbEndpoints });
+}
+
+const encodeLocality = (subZone: string, value: number, endpoints: readonly Uint8Array[]): Uint8Array =>
+  Buffer.concat([
+    encoded(LocalityLbEndpointsSchema, { locality: { subZone }, loadBalancingWeight: { value } }),
+    ...endpoints,
+  ]);
+
+const toWholeWeight = (weight: number): number => Math.max(1, Math.round(weight));
 
 type Assignment = {
   readonly bytes: Uint8Array;
@@ -74,7 +94,7 @@ type Assignment = {
 
 /**
  * Returns the serving instances as a `ClusterLoadAssignment`. gRPC's round robin ignores the weights of endpoints but
- * honours those of localities, so the instances of each weight form a locality.
+ * honours those of localities, so the instances of each weight form a locality. By default Envoy does the opposite.
  */
 export function* encodeAssignment(name: string, snapshot: Snapshot): Steps<Assignment> {
   const merged = new Map<string, Encoded>();
@@ -89,14 +109,18 @@ export function* encodeAssignment(name: string, snapshot: Snapshot): Steps<Assig
     if (++steps % STEP_INSTANCES === 0) yield;
   }
   const total = [...merged.values()].reduce((sum, { weight }) => sum + weight, 0);
+  const heaviest = [...merged.values()].reduce((most, { weight }) => Math.max(most, weight), 0);
   const endpoints: Uint8Array[] = [];
   for (const [weight, group] of groupBy(merged.values(), (one) => one.weight)) {
     yield;
-    const value = Math.max(1, Math.round((WEIGHT_SUM * weight * group.length) / total));
-    const head = { locality: { subZone: `weight ${weight}` }, loadBalancingWeight: { value } };
-    endpoints.push(
-      Buffer.concat([encoded(LocalityLbEndpointsSchema, head), ...group.map((one) => one.bytes)]),
-    );
+    const value = toWholeWeight((ENDPOINT_WEIGHT_MAX * weight) / heaviest);
+    const parts: Uint8Array[] = [];
+    for (const one of group) {
+      if (one.last?.value !== value) one.last = { value, bytes: encodeEndpoint(one.socket, value) };
+      if (parts.push(one.last.bytes) % STEP_INSTANCES === 0) yield;
+    }
+    const share = toWholeWeight((WEIGHT_SUM * weight * group.length) / total);
+    endpoints.push(encodeLocality(`weight ${weight}`, share, parts));
   }
   const bytes = encoded(ClusterLoadAssignmentSchema, { clusterName: name, endpoints });
   return { bytes, isEmpty: merged.size === 0, leftOut };
@@ -112,6 +136,16 @@ export function buildResponse(typeUrl: string, values: readonly Uint8Array[]): R
 /** An assignment without endpoints fails calls at once. */
 export const buildEmptyResponse = (name: string): Response =>
   buildResponse(ASSIGNMENT, [encoded(ClusterLoadAssignmentSchema, { clusterName: name })]);
+
+/**
+ * Stands in for an empty assignment, which grpc-java 1.85.1 acknowledges while it goes on calling its old endpoints. Nothing
+ * can listen on port 0, so calls fail at once.
+ */
+export function buildUnreachableResponse(name: string): Response {
+  const nowhere = encodeEndpoint({ address: '127.0.0.1', portValue: 0 }, 1);
+  const endpoints = [encodeLocality('no instance', 1, [nowhere])];
+  return buildResponse(ASSIGNMENT, [encoded(ClusterLoadAssignmentSchema, { clusterName: name, endpoints })]);
+}
 
 /** Says why an assignment is missing, as in gRPC's proposal A88. Clients that do not know it see an empty response. */
 export function buildErrorResponse(name: string, { code, message }: GrpcStatus): Response {

@@ -214,17 +214,45 @@ test('odd instances are merged or left out, and those without an IP address are 
   assert.match(logged[0] as string, /leaves out instances.*"instances":\["i5","i6"/);
 });
 
-test('weights become localities with distinct names and whole weights of at least 1', async () => {
+test('localities have distinct names, and they and their endpoints have whole weights of at least 1', async () => {
   const { put, open } = await setup();
   for (const [port, weight] of [0.5, 0.5, 3, 1e-9].entries())
     await put('orders', `i${port}`, { url: `http://10.0.0.1:${port + 1}`, weight });
   const client = open();
   await client.ask(['orders']);
   assert.deepEqual(localitiesIn(client.last.resources[0]?.value as Uint8Array), [
-    { name: 'weight 0.5', weight: 250_000, endpoints: ['10.0.0.1:1', '10.0.0.1:2'] },
-    { name: 'weight 3', weight: 750_000, endpoints: ['10.0.0.1:3'] },
-    { name: 'weight 1e-9', weight: 1, endpoints: ['10.0.0.1:4'] },
+    { name: 'weight 0.5', weight: 250_000, endpoints: ['10.0.0.1:1', '10.0.0.1:2'], weights: [1667, 1667] },
+    { name: 'weight 3', weight: 750_000, endpoints: ['10.0.0.1:3'], weights: [10_000] },
+    { name: 'weight 1e-9', weight: 1, endpoints: ['10.0.0.1:4'], weights: [1] },
   ]);
+  await put('orders', 'i2', { url: 'http://10.0.0.1:3', weight: 1 });
+  await client.answer();
+  assert.deepEqual(
+    localitiesIn(client.last.resources[0]?.value as Uint8Array).flatMap(({ weights }) => weights),
+    [5000, 5000, 10_000, 1],
+  );
+});
+
+test('only grpc-java gets an endpoint that refuses connections in place of none', async () => {
+  const { put, open, observers } = await setup();
+  await put('orders', 'a', 1);
+  const [java, other] = [open(), open()];
+  java.send({ typeUrl: LISTENER, node: { userAgentName: 'gRPC Java' } });
+  for (const client of [java, other]) await client.ask(['orders']);
+  for (const document of [
+    { url: 'http://10.0.0.1:1', status: 'maintenance' },
+    { url: 'http://10.0.0.1:0' },
+  ]) {
+    const revision = await put('orders', 'a', document);
+    assert.deepEqual([await java.answer(), await other.answer()], [['orders=127.0.0.1:0'], ['orders=']]);
+    await java.answer();
+    assert.equal(observers[0]?.seen(), revision);
+    await put('orders', 'a', 1);
+    assert.deepEqual(
+      [await java.news(), await other.answer()],
+      [['orders=10.0.0.1:1'], ['orders=10.0.0.1:1']],
+    );
+  }
 });
 
 test('all streams are sent the same frame, and a slow one only the newest', async () => {

@@ -6,7 +6,14 @@ import { GrpcCode } from '@muster/contract';
 import { type CallStream, GrpcStatus, invalidArgument, type StreamSession, toGrpcStatus } from '@muster/etcd';
 import type { Credentials, Registry } from '@muster/registry';
 import { type DiscoveryRequest, DiscoveryRequestSchema } from './gen/xds_pb.js';
-import { ASSIGNMENT, buildEmptyResponse, buildResponse, CLUSTER, LISTENER } from './resources.ts';
+import {
+  ASSIGNMENT,
+  buildEmptyResponse,
+  buildResponse,
+  buildUnreachableResponse,
+  CLUSTER,
+  LISTENER,
+} from './resources.ts';
 import { Target, type TargetHost, type Version } from './target.ts';
 
 export type SessionHost = TargetHost & {
@@ -57,6 +64,7 @@ export class AdsSession implements StreamSession<Uint8Array> {
   /** By nonce, in the order in which they were sent. */
   readonly #unanswered = new Map<string, { readonly watch: Watch; readonly version: Version }>();
   #hasAskedForAssignments = false;
+  #isJava = false;
   #hasResponded = false;
   #isFull = false;
   #isClosed = false;
@@ -117,6 +125,7 @@ export class AdsSession implements StreamSession<Uint8Array> {
   #take(request: DiscoveryRequest): string[] {
     const { typeUrl, resourceNames, node, errorDetail } = request;
     this.#observer.client ||= abridged(node?.id ?? '', 128);
+    this.#isJava ||= node?.userAgentName === 'gRPC Java';
     const before = this.#names.get(typeUrl);
     if (before === undefined) {
       const text = 'an xDS client asks for a type that is not served: Muster serves only gRPC clients';
@@ -256,7 +265,8 @@ export class AdsSession implements StreamSession<Uint8Array> {
     watch.isBlank &&= version.revision === undefined;
     // Without an assignment, the calls of a forbidden target would wait for 15 s, or in grpc-js until their deadline.
     const isDenied = watch.isBlank && target.failure?.code === GrpcCode.PERMISSION_DENIED;
-    const { nonce, frame } = isDenied ? buildEmptyResponse(target.name) : target.latest;
+    const usual = this.#isJava && target.isEmpty ? buildUnreachableResponse(target.name) : target.latest;
+    const { nonce, frame } = isDenied ? buildEmptyResponse(target.name) : usual;
     this.#unanswered.set(nonce, { watch, version });
     this.#send(frame);
   }

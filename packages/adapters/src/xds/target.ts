@@ -91,6 +91,11 @@ export class Target {
     return this.#isInDoubt ? undefined : this.#latest;
   }
 
+  /** Whether `latest` is the assignment of a service that has no endpoints. */
+  get isEmpty(): boolean {
+    return this.#isEmpty;
+  }
+
   /** Why the target has no assignment, unless it is still being read. */
   get failure(): GrpcStatus | undefined {
     if (this.#source instanceof KvError) return this.#toStatus(this.#source);

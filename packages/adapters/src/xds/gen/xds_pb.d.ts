@@ -136,6 +136,11 @@ export declare type Node = Message<"muster.xds.Node"> & {
    * @generated from field: string id = 1;
    */
   id: string;
+
+  /**
+   * @generated from field: string user_agent_name = 6;
+   */
+  userAgentName: string;
 };
 
 /**
@@ -535,6 +540,11 @@ export declare type LbEndpoint = Message<"muster.xds.LbEndpoint"> & {
    * @generated from field: muster.xds.LbEndpoint.Endpoint endpoint = 1;
    */
   endpoint?: LbEndpoint_Endpoint | undefined;
+
+  /**
+   * @generated from field: muster.xds.UInt32Value load_balancing_weight = 4;
+   */
+  loadBalancingWeight?: UInt32Value | undefined;
 };
 
 /**
