@@ -1,4 +1,4 @@
-/** Traefik and npm's `consul` on Consul's API, configured as the guide has it. */
+/** Traefik, npm's `consul` and Java's consul-client on Consul's API, configured as the guide has it. */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,6 +13,7 @@ import { debianProgram } from '../../support/debian.ts';
 import { startEtcd } from '../../support/etcd.ts';
 import { base64, post } from '../../support/etcd-json.ts';
 import { makeGateway } from '../../support/gateway.ts';
+import { javaProgram } from '../../support/java.ts';
 import { freePorts } from '../../support/ports.ts';
 import { MUSTERD } from '../../support/programs.ts';
 import { configOf } from '../../support/proxies.ts';
@@ -21,6 +22,7 @@ import { type Consumer, World } from './world.ts';
 
 const GUIDE = new URL('../../../docs/guide/consul.md', import.meta.url);
 const [traefikProgram, etcdProgram] = [condaProgram('traefik'), debianProgram('etcd')];
+const javaWatcher = javaProgram('ConsulWatcher');
 const TAGS = ['traefik.enable=true', 'traefik.http.routers.orders.rule=Host(`orders.example.com`)'];
 const LINGER_MS = 2000;
 
@@ -61,14 +63,18 @@ function startWatcher(consulPort: number): Consumer & { readonly child: Child } 
     cwd,
     env: { NO_COLOR: '1' },
   });
-  const sees = async () => {
-    const last = child.output.match(/\[[^\]]*\]/g)?.at(-1) ?? assert.fail(child.output);
-    return last.match(/[\d.]+:\d+/g) ?? [];
-  };
-  return { name: 'npm consul', sees, child };
+  return followOutput('npm consul', child);
 }
 
-describe('three members', { skip: traefikProgram === undefined && 'Traefik is missing' }, () => {
+function followOutput(name: string, child: Child) {
+  const sees = async () => {
+    const last = child.output.match(/^\[[\s\d.:,']*\]/gm)?.at(-1) ?? assert.fail(child.output);
+    return last.match(/[\d.]+:\d+/g) ?? [];
+  };
+  return { name, sees, child };
+}
+
+describe('three members', { skip: !(traefikProgram && javaWatcher) && 'Traefik or Java is missing' }, () => {
   let world: World;
   let traefik: Awaited<ReturnType<typeof startTraefik>>;
   before(async () => {
@@ -78,10 +84,12 @@ describe('three members', { skip: traefikProgram === undefined && 'Traefik is mi
   });
   after(() => Promise.all([traefik?.stop(), world?.[Symbol.asyncDispose]()]));
 
-  test('Traefik and npm consul follow a service while the leader is killed', async (t) => {
+  test('Traefik, npm consul and consul-client follow a service while the leader is killed', async (t) => {
     const watcher = startWatcher(world.port);
-    t.after(() => watcher.child.stop('SIGKILL'));
-    await world.follow([traefik, watcher]);
+    const [program = '', ...args] = javaWatcher as string[];
+    const java = followOutput('consul-client', new Child(program, [...args, `http://127.0.0.1:${world.port}`]));
+    t.after(() => Promise.all([watcher, java].map(({ child }) => child.stop('SIGKILL'))));
+    await world.follow([traefik, watcher, java]);
     assert.doesNotMatch(watcher.child.output, /[a-z]/, 'the watch has had an error');
   });
 

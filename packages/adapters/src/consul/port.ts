@@ -52,11 +52,22 @@ const TEXT_HEADERS = [
 
 /** Every server answers for itself, also without a quorum, because Spring Cloud declares itself down without a leader. */
 const ABOUT_SERVER = new Map<string, (address: string) => unknown>([
-  ['/v1/agent/self', () => ({ Config: { Datacenter: DATACENTER, NodeName: 'muster' } })],
+  ['/v1/agent/self', describeAgent],
   ['/v1/catalog/datacenters', () => [DATACENTER]],
   ['/v1/status/leader', (address) => address],
   ['/v1/status/peers', (address) => [address]],
 ]);
+
+/** Has the fields without which Java's consul-client refuses it. `Version` is that of the Consul whose answers were the model. */
+function describeAgent(address: string) {
+  const [, Addr, port] = /^\[?(.*?)\]?:(\d+)$/.exec(address) ?? [];
+  const protocol = { ProtocolMin: 0, ProtocolMax: 0, ProtocolCur: 0 };
+  const delegate = { DelegateMin: 0, DelegateMax: 0, DelegateCur: 0 };
+  return {
+    Config: { Datacenter: DATACENTER, NodeName: 'muster', Revision: '', Server: true, Version: '1.7.3' },
+    Member: { Name: 'muster', Addr, Port: Number(port), Tags: {}, Status: 1, ...protocol, ...delegate },
+  };
+}
 
 /** Binds every URL, or none. Throws `StartRefused` if an address is not available. */
 export function openConsul(options: ConsulOptions): Promise<Listener> {

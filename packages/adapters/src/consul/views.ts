@@ -64,7 +64,8 @@ function* mapShown(
 /** Traefik 3.7.1 tells instances apart by the node's id and their own, written together, so the id has a fixed length. */
 function toNode(host: string) {
   const ID = hash('sha256', host).replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*/, '$1-$2-$3-$4-$5');
-  return { ID, Node: host, Address: host, Datacenter: DATACENTER, TaggedAddresses: {}, Meta: {} };
+  // Java's consul-client refuses tagged addresses that lack `wan`.
+  return { ID, Node: host, Address: host, Datacenter: DATACENTER, TaggedAddresses: null, Meta: {} };
 }
 
 function toService({ instance, host, port, weight }: Shown) {

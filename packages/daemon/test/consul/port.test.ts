@@ -14,7 +14,8 @@ test('the server describes itself to anybody, and ignores an offer of h2c and an
   assert.equal((await get('status/leader', spring)).json, `127.0.0.1:${port}`);
   assert.deepEqual((await get('status/peers')).json, [`127.0.0.1:${port}`]);
   assert.deepEqual((await get('catalog/datacenters')).json, ['dc1']);
-  assert.deepEqual((await get('agent/self')).json, { Config: { Datacenter: 'dc1', NodeName: 'muster' } });
+  const { Config, Member } = (await get('agent/self')).json;
+  assert.deepEqual([Config.Datacenter, Config.NodeName, Member.Addr, Member.Port], ['dc1', 'muster', '127.0.0.1', port]);
 });
 
 test('what cannot be served as it was asked is refused with its remedy, and never with 404 or a 5xx', async (t) => {
