@@ -140,7 +140,7 @@ test('npm consul reads through a gateway in front of etcd, with users and after 
     assert.equal(await ids({ token }), 'a', token);
   const [blocked] = await Promise.all([ids({ index: 2n }), put('b')]);
   assert.equal(blocked, 'a,b');
-  await assert.rejects(ids({ filter: 'Service.Port == 80' }), /use tag and passing/);
+  assert.equal(await ids({ filter: 'Service.Port == 80 and Service.ID != "a"' }), 'b');
   await assert.rejects(consul.kv.get('a'), /does not serve Consul's KV store/);
   await assert.rejects(consul.agent.service.register('billing'), /musterd run/);
 

@@ -3,16 +3,17 @@ import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { abridged, goDurationMs } from '@muster/base';
 import { DEFAULT_NAMESPACE, isNamespace, isServiceName, KvError } from '@muster/contract';
 import type { Credentials, ServiceQuery } from '@muster/registry';
+import { type Filter, parseFilter } from './filter.ts';
 import {
-  AGENT_CHECKS,
-  AGENT_SERVICES,
+  agentChecks,
+  agentServices,
   catalogEntries,
   checks,
   DATACENTER,
   healthEntries,
   NODES,
   nodeServices,
-  SERVICE_TAGS,
+  serviceTags,
   type View,
 } from './views.ts';
 
@@ -35,7 +36,6 @@ const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
 
 /** These would narrow or replace the result. */
 const UNSUPPORTED: Readonly<Record<string, string>> = {
-  filter: "filter is not supported: use tag and passing, or the filters of Muster's API",
   'node-meta': 'nodes have no metadata in Muster: give the instances a tag, and use tag',
   segment: 'Muster has no network segments: use a namespace, with ns',
   peer: 'Muster has no cluster peering: ask a server of the other cluster',
@@ -132,10 +132,9 @@ const OF_SERVICE = new Map([
 ]);
 
 const OF_NAMESPACE = new Map([
-  ['catalog/services', SERVICE_TAGS],
-  ['catalog/nodes', NODES],
-  ['agent/services', AGENT_SERVICES],
-  ['agent/checks', AGENT_CHECKS],
+  ['catalog/services', serviceTags],
+  ['agent/services', agentServices],
+  ['agent/checks', agentChecks],
 ]);
 
 function matchRoute(path: string, query: URLSearchParams): Pick<Question, 'service' | 'view'> {
@@ -144,26 +143,37 @@ function matchRoute(path: string, query: URLSearchParams): Pick<Question, 'servi
   const tags = query.getAll('tag').flatMap((tag) => tag.toLowerCase() || []);
   if (tags.length > TAGS_MAX) throw bad(`expected at most ${TAGS_MAX} tags`);
   const status = isPassing(query) ? 'passing' : undefined;
+  const filter = readFilter(query);
   const createView = OF_SERVICE.get(endpoint);
   if (createView !== undefined) {
-    if (isServiceName(name)) return { service: name, view: createView({ tags, status }) };
+    if (isServiceName(name)) return { service: name, view: createView({ tags, status, filter }) };
     throw bad(`service ${quoted(name)}: expected a letter or a digit, and up to 127 more of those and '._-'`);
   }
-  const view = findNamespaceView(endpoint, name);
+  const view = findNamespaceView(endpoint, name, filter);
   if (view === undefined) throw bad(suggestAlternative(path));
   if (tags.length > 0 || status)
     throw bad('tag and passing apply to one service: use /v1/health/service/NAME');
   return { service: '*', view };
 }
 
-function findNamespaceView(endpoint: string, name: string): View | undefined {
-  if (name === '') return OF_NAMESPACE.get(endpoint);
-  if (endpoint === 'health/node') return checks({ node: name.toLowerCase() });
-  if (endpoint === 'catalog/node') return nodeServices(name.toLowerCase());
+function findNamespaceView(endpoint: string, name: string, filter: Filter | undefined): View | undefined {
+  if (name === '' && endpoint === 'catalog/nodes') {
+    if (filter) throw bad('filter applies to instances, not to nodes: use /v1/catalog/service/NAME');
+    return NODES;
+  }
+  if (name === '') return OF_NAMESPACE.get(endpoint)?.({ filter });
+  if (endpoint === 'health/node') return checks({ node: name.toLowerCase(), filter });
+  if (endpoint === 'catalog/node') return nodeServices(name.toLowerCase(), filter);
   if (endpoint !== 'health/state') return undefined;
   if (/^(any|passing|warning|critical)$/.test(name))
-    return checks({ status: name === 'any' ? undefined : name });
+    return checks({ status: name === 'any' ? undefined : name, filter });
   throw bad(`state ${quoted(name)}: expected any, passing, warning or critical`);
+}
+
+function readFilter(query: URLSearchParams): Filter | undefined {
+  const [text, ...more] = query.getAll('filter').filter((one) => one.trim() !== '');
+  if (more.length > 0) throw bad('expected one filter: join the conditions with and');
+  return text === undefined ? undefined : parseFilter(text);
 }
 
 function isPassing(query: URLSearchParams): boolean {

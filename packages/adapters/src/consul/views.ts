@@ -3,6 +3,7 @@ import { hash } from 'node:crypto';
 import { sortInSteps } from '@muster/base';
 import { hostAndPort, type Instance } from '@muster/contract';
 import type { ServiceState } from '@muster/registry';
+import type { Filter } from './filter.ts';
 
 export const DATACENTER = 'dc1';
 
@@ -32,6 +33,7 @@ export type Selection = {
   readonly tags?: readonly string[];
   readonly status?: string | undefined;
   readonly node?: string;
+  readonly filter?: Filter | undefined;
 };
 
 const LIST = ['[', ']', '[]'] as const;
@@ -42,7 +44,7 @@ const WEIGHT_SCALE = 1000;
 /** Instances that must not be called are left out, because many clients call those that are merely marked critical. */
 function* mapShown(
   { instances }: ServiceState,
-  { tags = [], status: wanted, node }: Selection,
+  { tags = [], status: wanted, node, filter }: Selection,
   toText: (shown: Shown) => string,
 ): Generator<string> {
   const scale = instances.every(({ value }) => Number.isInteger(value.weight)) ? 1 : WEIGHT_SCALE;
@@ -57,7 +59,8 @@ function* mapShown(
       );
     const { host, port } = (isListed && hostAndPort(instance)) || {};
     const weight = Math.max(1, Math.round(instance.weight * scale));
-    yield host && port && host === (node ?? host) ? toText({ instance, host, port, weight, status }) : '';
+    const shown = host && port && host === (node ?? host) && { instance, host, port, weight, status };
+    yield shown && filter?.passes(toService(shown), status) !== false ? toText(shown) : '';
   }
 }
 
@@ -141,14 +144,9 @@ export const catalogEntries = createListView('catalog', toCatalogEntry);
 export const checks = createListView('checks', toCheck);
 
 /** An id is unique only in its service. In a map of all services, its later uses begin with the service's name. */
-function mapById(
-  key: string,
-  prefix: string,
-  toItem: (shown: Shown) => object,
-  selection: Selection = {},
-): View {
+function mapById(name: string, prefix: string, toItem: (shown: Shown) => object, selection: Selection): View {
   return {
-    key,
+    key: name + JSON.stringify(selection),
     frame: MAP,
     usesSeen: true,
     texts: (service, seen) =>
@@ -161,11 +159,11 @@ function mapById(
   };
 }
 
-export const AGENT_SERVICES = mapById('agent services', '', toService);
-export const AGENT_CHECKS = mapById('agent checks', 'service:', toCheck);
+export const agentServices = (selection: Selection) => mapById('agent services', '', toService, selection);
+export const agentChecks = (selection: Selection) => mapById('agent checks', 'service:', toCheck, selection);
 
-export const nodeServices = (node: string): View => ({
-  ...mapById(`node ${node}`, '', toService, { node }),
+export const nodeServices = (node: string, filter: Filter | undefined): View => ({
+  ...mapById('node', '', toService, { node, filter }),
   frame: [`{"Node":${JSON.stringify(toNode(node))},"Services":{`, '}}', 'null'],
 });
 
@@ -182,13 +180,13 @@ export const NODES: View = {
 };
 
 /** Maps each name to the union of its instances' tags. They are sorted, so that instances can come and go unnoticed. */
-export const SERVICE_TAGS: View = {
-  key: 'services',
+export const serviceTags = (selection: Selection): View => ({
+  key: `services${JSON.stringify(selection)}`,
   frame: MAP,
   *texts(service) {
     const tags = new Set<string>();
     let name: string | undefined;
-    yield* mapShown(service, {}, ({ instance }) => {
+    yield* mapShown(service, selection, ({ instance }) => {
       name = instance.service;
       for (const tag of instance.tags) tags.add(tag);
       return '';
@@ -201,4 +199,4 @@ export const SERVICE_TAGS: View = {
     for (const [i, tag] of sorted.value.entries()) yield (i === 0 ? '' : ',') + JSON.stringify(tag);
     yield ']';
   },
-};
+});

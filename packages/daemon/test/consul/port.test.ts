@@ -15,7 +15,10 @@ test('the server describes itself to anybody, and ignores an offer of h2c and an
   assert.deepEqual((await get('status/peers')).json, [`127.0.0.1:${port}`]);
   assert.deepEqual((await get('catalog/datacenters')).json, ['dc1']);
   const { Config, Member } = (await get('agent/self')).json;
-  assert.deepEqual([Config.Datacenter, Config.NodeName, Member.Addr, Member.Port], ['dc1', 'muster', '127.0.0.1', port]);
+  assert.deepEqual(
+    [Config.Datacenter, Config.NodeName, Member.Addr, Member.Port],
+    ['dc1', 'muster', '127.0.0.1', port],
+  );
 });
 
 test('what cannot be served as it was asked is refused with its remedy, and never with 404 or a 5xx', async (t) => {
@@ -25,8 +28,20 @@ test('what cannot be served as it was asked is refused with its remedy, and neve
     ['session/list', /leases and locks/],
     ['health/connect/orders', /use GET \/v1\/health\/service\/NAME/],
     ['catalog/services/orders', /does not serve/],
-    [`${ORDERS}?filter=Service.Port==1`, /use tag and passing/],
-    ['catalog/services?filter=&filter=a', /use tag and passing/],
+    ['catalog/services?filter=&filter=a', /expected ==, !=, in, contains or is empty, got the end/],
+    ['catalog/services?filter=Port==1&filter=Port==2', /one filter/],
+    ['catalog/nodes?filter=Meta.a==b', /not to nodes/],
+    ...Object.entries({
+      'Service.ID matches "a"': /is empty, got matches/,
+      'NodeMeta.rack == "a"': /a field such as Service.Tags.*got NodeMeta.rack/,
+      'Service.Tags == "a"': /"VALUE" in Service.Tags/,
+      'Service.ID == "a': /double quotes/,
+      'Service.ID ==': /double quotes, got the end/,
+      '(Service.ID == a': /or \), got the end/,
+      'Service.ID == a && Port == 1': /or the end, got &/,
+      'Service.ID is a': /expected empty/,
+      ['('.repeat(300)]: /at most/,
+    }).map(([filter, remedy]) => [`${ORDERS}?filter=${encodeURIComponent(filter)}`, remedy] as const),
     ['catalog/nodes?node-meta=a:b', /use tag/],
     [`${ORDERS}?peer=other`, /peering/],
     [`${ORDERS}?partition=other`, /partitions/],

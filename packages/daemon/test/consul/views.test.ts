@@ -132,3 +132,51 @@ test("a check's output is the reason of the registry's verdict", async (t) => {
   const [{ Status, Output }] = (await get('health/checks/redis')).json;
   assert.deepEqual([Status, Output], ['critical', 'connection refused']);
 });
+
+test('a filter selects instances by their tags and metadata', async (t) => {
+  const { ids, put } = await startConsul(t);
+  await put('orders/a', { tags: ['blue', 'x and "y"'], metadata: { team: 'red', 'a.b c': '1' }, zone: 'eu' });
+  await put('orders/b', { tags: ['Blue'], metadata: { team: 'dark-red' }, health: 'warning' });
+  await put('orders/c', { url: 'http://10.0.0.2:81' });
+  for (const [filter, expected] of Object.entries({
+    'Service.Meta.team == "red"': 'a',
+    'Service.Meta.team!=red': 'b,c',
+    'Service.Meta["a.b c"] == 1': 'a',
+    'Service.Meta.zone == `eu`': 'a',
+    'red in Service.Meta.team': 'a,b',
+    '"team" in Service.Meta': 'a,b',
+    'zone not in Service.Meta': 'b,c',
+    'Service.Meta.constructor is not empty': '',
+    '"blue" in Service.Tags': 'a',
+    '"blu" in Service.Tags': '',
+    'Service.Tags contains "x and \\"y\\""': 'a',
+    'Service.Tags not contains blue': 'b,c',
+    'Service.Tags is empty': 'c',
+    'team in Service.Meta and blue not in Service.Tags': 'b',
+    'Service.Port == 81 or Service.ID == a and Checks.Status == warning': 'c',
+    '(Service.Port == 81 or Service.ID == b) and not Checks.Status == passing': 'b',
+  }))
+    assert.equal(await ids(`health/service/orders?filter=${encodeURIComponent(filter)}`), expected, filter);
+});
+
+test('a filter narrows every list of instances, in any spelling, and a wait ends when its result changes', async (t) => {
+  const { get, put, block } = await startConsul(t);
+  await put('billing/dropped', { tags: ['dropped'] });
+  await put('orders/dropped', { tags: ['dropped'] });
+  await put('orders/kept', { tags: ['kept'], metadata: { team: 'red' } });
+  const ofService = ['health/service/orders', 'health/checks/orders', 'catalog/service/orders'];
+  const ofNode = ['catalog/node/10.0.0.1', 'health/node/10.0.0.1'];
+  const ofAll = ['catalog/services', 'health/state/any', 'agent/services', 'agent/checks'];
+  for (const path of [...ofService, ...ofNode, ...ofAll]) {
+    assert.match((await get(path)).text, /dropped/);
+    for (const filter of ['kept+in+ServiceTags', 'ServiceMeta.team==red', 'Service.Meta.team==red']) {
+      const { text } = await get(`${path}?filter=${filter}`);
+      assert.ok(text.includes('kept') && !/dropped|billing/.test(text), `${path} ${filter} ${text}`);
+    }
+  }
+  const { index, reply } = await block('catalog/services?filter=ServiceMeta.team==red');
+  await put('users/a');
+  await put('billing/b', { metadata: { team: 'red' } });
+  assert.deepEqual((await reply).json, { billing: [], orders: ['kept'] });
+  assert.ok((await reply).index > index);
+});
