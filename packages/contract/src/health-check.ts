@@ -49,7 +49,11 @@ export function parseCheck(from: Readonly<Record<string, unknown>>): StoredCheck
 export function parseVerdict(from: Readonly<Record<string, unknown>>): Verdict | undefined {
   const health = INSTANCE_HEALTHS.find((one) => one === from.health);
   if (health === undefined || typeof from.reason !== 'string') return undefined;
-  return { health, reason: from.reason.slice(0, REASON_CHARS_MAX), hasPassed: from.hasPassed === true };
+  return {
+    health,
+    reason: from.reason.slice(0, REASON_CHARS_MAX).toWellFormed(),
+    hasPassed: from.hasPassed === true,
+  };
 }
 
 const matches = (value: unknown, pattern: RegExp): boolean =>

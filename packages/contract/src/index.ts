@@ -55,6 +55,7 @@ export {
   CARET_RANGE,
   checkValue,
   checkValues,
+  checkWellFormed,
   type Field,
   FieldError,
   type Fields,

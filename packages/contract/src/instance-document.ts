@@ -137,11 +137,19 @@ function parsedObject(value: Uint8Array): Record<string, unknown> | undefined {
   if (text === undefined) return undefined;
   let parsed: unknown;
   try {
-    parsed = parseAnyNames(text);
+    parsed = parseAnyNames(replaceLoneSurrogates(text));
   } catch {
     return undefined;
   }
   return isObject(parsed) ? parsed : undefined;
+}
+
+/** Matches a surrogate pair, half of one, or an escaped backslash, which must not pass for the start of either. */
+const ESCAPE = /\\ud[89ab][\da-f]{2}\\ud[c-f][\da-f]{2}|(\\ud[89a-f][\da-f]{2})|\\\\/gi;
+
+/** A direct write bypasses validation, and strict parsers such as jq refuse a whole list for one half of a surrogate pair. */
+function replaceLoneSurrogates(json: string): string {
+  return /\\ud/i.test(json) ? json.replace(ESCAPE, (all, half) => (half ? '\\ufffd' : all)) : json;
 }
 
 /** This is the shape of a time in RFC 3339. */

@@ -169,6 +169,22 @@ export function checkValues(fields: Fields, values: object, where?: string): voi
   }
 }
 
+/** Throws a `FieldError` for the first field with half of a surrogate pair, for which strict parsers refuse a whole list. */
+export function checkWellFormed(fields: object): void {
+  for (const [name, value] of Object.entries(fields))
+    if (!isWellFormed(value))
+      throw new FieldError(
+        name,
+        'whole characters, got half of a surrogate pair: cut texts between characters',
+      );
+}
+
+function isWellFormed(value: unknown): boolean {
+  if (typeof value === 'string') return value.isWellFormed();
+  if (Array.isArray(value)) return value.every(isWellFormed);
+  return !isMap(value) || Object.entries(value).every(isWellFormed);
+}
+
 /**
  * What an instance says about itself, validated. `ttlSeconds` and `lease` count instead of the `ttl` and `leaseId` in
  * `put`, unless that is `permanent`. A `check` has its defaults filled in.
@@ -198,6 +214,8 @@ export function parseRegistration(body: unknown): Registration {
       );
   checkValues(INSTANCE_FIELDS, body);
   const put = body as InstancePut;
+  // A check may be nested to any depth here, and its own rules admit only ASCII.
+  checkWellFormed({ ...put, check: undefined });
   if (put.permanent && (put.ttl ?? put.leaseId) !== undefined)
     throw new FieldError(
       'permanent',

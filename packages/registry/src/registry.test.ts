@@ -67,6 +67,17 @@ test('no caller can register bad fields', async (t) => {
   await assert.rejects(registry.getInstance(A, {}), { code: 'NOT_FOUND' });
 });
 
+test('half of a surrogate pair is refused in a registration and in an override', async (t) => {
+  const { registry } = setup(t);
+  const half = '😀'.slice(0, 1);
+  const refusal = { code: 'BAD_REQUEST', message: /^\w+: .*half of a surrogate pair/ };
+  const metadata = [{ metadata: { a: half } }, { metadata: { [half]: 'a' } }];
+  for (const fields of [{ tags: ['a', half] }, { zone: half }, { version: half }, ...metadata])
+    await assert.rejects(registry.register(A, fields, {}), refusal);
+  await registry.register(A, { tags: ['😀'] }, {});
+  await assert.rejects(registry.patchOverride(A, { tags: [half] }, {}), refusal);
+});
+
 test('a selection reports each change, and the cache the newest state', async (t) => {
   const { registry } = setup(t);
   const { query, toEvent } = registry.select({ name: 'orders', zone: 'eu' });

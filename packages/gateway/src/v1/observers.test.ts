@@ -44,6 +44,12 @@ async function calling({ port }: TestServer, client: string, service: object = {
 
 const names = ({ observers }: ObserverList) => observers.map(({ client, seen }) => `${client}: ${seen}`);
 
+test('the name of a client has no half of a surrogate pair, for which jq would refuse the list', async () => {
+  const { server, observers } = await serve();
+  await calling(server, 'shop\ud83d');
+  assert.deepEqual(names(await observers()), ['shop\ufffd: false']);
+});
+
 test('nobody is said to have seen a revision that the store has not reached', async () => {
   const { server, observers } = await serve();
   assert.equal((await observers('?revision=2')).allSeen, true);

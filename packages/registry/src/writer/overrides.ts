@@ -2,6 +2,7 @@
 
 import { sortInSteps, utf8Text } from '@muster/base';
 import {
+  checkWellFormed,
   decodeOverride,
   decodeStored,
   type InstanceOverride,
@@ -68,6 +69,7 @@ export async function patchOverride(
   patch: InstancePatch,
 ): Promise<{ readonly header: ResponseHeader; readonly kv: KeyValue }> {
   const { context, name, call, precondition } = change;
+  checkWellFormed(patch);
   for (let attempt = 0; attempt < CAS_ATTEMPTS; attempt++) {
     const current = await readInstance(change);
     const { kv } = current;

@@ -180,7 +180,7 @@ export class WsSession {
     switch (this.#state) {
       case 'hello':
         if (frame.t === 'hello') {
-          this.#self.client = (frame.client ?? '').slice(0, CLIENT_CHARS_MAX);
+          this.#self.client = (frame.client ?? '').slice(0, CLIENT_CHARS_MAX).toWellFormed();
           void this.#welcome(frame.v);
         } else this.#refuse('/t', 'hello first');
         return;
