@@ -1415,7 +1415,7 @@ paths:
       parameters:
         - name: service
           in: query
-          description: Only these services. The default is all of the namespace, which needs permission to read all.
+          description: Only these services. The default is all of the namespace that the user may read.
           schema:
             { type: array, items: { $ref: "#/components/schemas/ServiceName" }, minItems: 1, maxItems: 64 }
         - $ref: "#/components/parameters/ns"

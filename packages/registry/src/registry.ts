@@ -75,7 +75,7 @@ export class Registry {
     const { limits = REGISTRY_LIMITS } = options;
     const context = (this.context = new StoreContext(options));
     this.catalog = new Catalog(context, limits);
-    this.cache = new ServiceCache(context, this.catalog);
+    this.cache = new ServiceCache(context, this.catalog, options);
     this.observers = new Observers(context.clock, limits.observers);
     this.#callers = new Callers(context, this.catalog, this.observers, options);
     this.#feeds = new ServiceFeeds(context, limits);

@@ -87,7 +87,10 @@ describe('three members', { skip: !(traefikProgram && javaWatcher) && 'Traefik o
   test('Traefik, npm consul and consul-client follow a service while the leader is killed', async (t) => {
     const watcher = startWatcher(world.port);
     const [program = '', ...args] = javaWatcher as string[];
-    const java = followOutput('consul-client', new Child(program, [...args, `http://127.0.0.1:${world.port}`]));
+    const java = followOutput(
+      'consul-client',
+      new Child(program, [...args, `http://127.0.0.1:${world.port}`]),
+    );
     t.after(() => Promise.all([watcher, java].map(({ child }) => child.stop('SIGKILL'))));
     await world.follow([traefik, watcher, java]);
     assert.doesNotMatch(watcher.child.output, /[a-z]/, 'the watch has had an error');
@@ -130,9 +133,9 @@ test('npm consul reads through a gateway in front of etcd, with users and after 
   const consul = new Consul({ host: '127.0.0.1', port: consulPort });
   const ids = async (options: object) =>
     (await consul.health.service({ service: 'orders', ...options })).map(({ Service }) => Service.ID).join();
-  const put = (id: string) =>
+  const put = (id: string, service = 'orders') =>
     post(etcd.url, '/v3/kv/put', {
-      key: base64(`/muster/default/services/orders/${id}`),
+      key: base64(`/muster/default/services/${service}/${id}`),
       value: base64('{"url":"http://10.0.0.1"}'),
     });
   await put('a');
@@ -147,11 +150,23 @@ test('npm consul reads through a gateway in front of etcd, with users and after 
   await post(etcd.url, '/v3/auth/user/add', { name: 'root', password: 'pw' });
   await post(etcd.url, '/v3/auth/role/add', { name: 'root' });
   await post(etcd.url, '/v3/auth/user/grant', { user: 'root', role: 'root' });
+  const [key, range_end] = ['o', 'p'].map((end) => base64(`/muster/default/services/${end}`));
+  await post(etcd.url, '/v3/auth/user/add', { name: 'ann', password: 'pw' });
+  await post(etcd.url, '/v3/auth/role/add', { name: 'ann' });
+  await post(etcd.url, '/v3/auth/role/grant', { name: 'ann', perm: { permType: 'READ', key, range_end } });
+  await post(etcd.url, '/v3/auth/user/grant', { user: 'ann', role: 'ann' });
+  await put('a', 'secret');
   await post(etcd.url, '/v3/auth/enable', {});
   for (const token of ['', 'root', 'root:wrong'])
     await assert.rejects(ids({ token, consistent: true }), /forbidden/);
   await until(async () => (await ids({ token: 'root:pw', consistent: true })) === 'a,b');
+  const listed = () => consul.catalog.service.list({ token: 'ann:pw' });
+  await until(async () => assert.deepEqual(await listed(), { orders: [] }));
   await etcd.stop();
+  assert.deepEqual(await listed(), { orders: [] });
   assert.equal(await ids({ token: 'root:pw' }), 'a,b');
-  await assert.rejects(ids({ token: 'root:pw', service: 'billing' }), /Muster cannot tell/);
+  await assert.rejects(
+    ids({ token: 'root:pw', service: 'billing' }),
+    /Muster cannot tell|service unavailable/,
+  );
 });

@@ -7,6 +7,10 @@ import { freePorts } from '../../support/ports.ts';
 import { until } from '../../support/until.ts';
 
 const ORDERS = 'health/service/orders';
+const LISTS = [
+  ...['catalog/services', 'catalog/nodes', 'catalog/node/10.0.0.1', 'health/node/10.0.0.1'],
+  ...['health/state/any', 'agent/services', 'agent/checks'],
+];
 const CALLERS = ['', 'nonsense.1', 'root', 'root:wrong', ':', 'powerless:pw', 'orders:pw', 'root:pw'];
 
 /** The paths, and who of the callers may read them. Everybody else gets 403. */
@@ -17,8 +21,8 @@ const ROWS: readonly (readonly [paths: readonly string[], readers: readonly stri
     ['orders:pw', 'root:pw'],
   ],
   [['health/service/billing', 'health/service/unknown', `${ORDERS}?ns=staging`], ['root:pw']],
-  [['catalog/services', 'catalog/nodes', 'catalog/node/10.0.0.1', 'health/node/10.0.0.1'], ['root:pw']],
-  [['health/state/any', 'agent/services', 'agent/checks'], ['root:pw']],
+  [LISTS, ['orders:pw', 'root:pw']],
+  [['catalog/services?ns=staging'], ['root:pw']],
 ];
 
 describe("permissions in Consul's API", () => {
@@ -39,10 +43,11 @@ describe("permissions in Consul's API", () => {
     /^muster_limiter_admitted\{limiter="streams"\} (\d+)/m.exec(
       await (await fetch(`${url}/metrics`)).text(),
     )?.[1];
-  const hold = async (token: string) => {
-    const reply = get(`${ORDERS}?index=${(await get(ORDERS, token)).index}`, token);
+  const hold = async (token: string, path = ORDERS) => {
+    const { index } = await get(path, token);
+    const reply = get(`${path}?index=${index}`, token);
     await until(async () => (await streams()) === '1');
-    return { reply };
+    return { index, reply };
   };
 
   before(async () => {
@@ -93,6 +98,38 @@ describe("permissions in Consul's API", () => {
     assert.deepEqual(wrong, []);
     assert.match(muster.members[0]?.log() ?? '', /set --consul-user/);
     assert.doesNotMatch(muster.members[0]?.log() ?? '', /:pw|:wrong/);
+  });
+
+  test('a list has the services that the user may read, and a wait for it sees them come and go', async () => {
+    const logIn = async (name: string) =>
+      ((await post(url, '/v3/auth/authenticate', { name, password: 'pw' })) as { token: string }).token;
+    for (const token of ['orders:pw', await logIn('orders')]) {
+      assert.deepEqual(JSON.parse((await get('catalog/services?consistent', token)).text), {
+        orders: [rule],
+      });
+      for (const path of LISTS) {
+        const { status, text } = await get(path, token);
+        assert.ok(status === 200 && !text.includes('billing'), text);
+      }
+    }
+    const headers = { authorization: await logIn('root') };
+    const change = async (path: string, body: object) =>
+      assert.ok(
+        (await fetch(`${url}/v3/${path}`, { method: 'POST', headers, body: JSON.stringify(body) })).ok,
+      );
+    const prefix = '/muster/default/services/team';
+    const perm = { permType: 'READ', key: base64(`${prefix}-`), range_end: base64(`${prefix}.`) };
+    await change('auth/role/grant', { name: 'orders', perm });
+    const key = base64(`${prefix}-a/1`);
+    for (const [path, body, names] of [
+      ['kv/put', { key, value: base64('{"url":"http://10.0.0.2"}') }, ['orders', 'team-a']],
+      ['kv/deleterange', { key }, ['orders']],
+    ] as const) {
+      const { index, reply } = await hold('orders:pw', 'catalog/services');
+      await change(path, body);
+      assert.deepEqual(Object.keys(JSON.parse((await reply).text)), names);
+      assert.ok(Number((await reply).index) > Number(index));
+    }
   });
 
   test('a member that stops answers the blocking queries', async () => {

@@ -30,7 +30,7 @@ export class Answers {
   readonly #bodies: Bodies;
   /** A spelling is still read when its last instance has gone, because that deletion must raise the index. */
   readonly #spellings = new Map<string, readonly string[]>();
-  /** The latest body of each view of a whole namespace. */
+  /** The latest body of each view of a whole namespace, for each user. */
   readonly #latest = new Map<string, { readonly checksum: number; readonly index: number }>();
 
   constructor({ registry, clock, budget }: AdapterContext) {
@@ -40,9 +40,8 @@ export class Answers {
 
   /** Answers at once if nothing has changed. Throws or rejects with a `KvError`. */
   answer(question: Question, client?: ClientId): Answer | Promise<Answer> {
-    const answer = this.#read(question, client);
-    if (question.service === '*') return answer;
-    return then(answer, (first) => {
+    if (question.service === '*') return this.#list(question, client);
+    return then(this.#read(question, client), (first) => {
       if (first.exists && !question.isConsistent) return first;
       // The list of spellings may be old, which must not make a service look empty.
       const all = this.#readOne({ ...question, mayLag: false }, '*');
@@ -52,17 +51,31 @@ export class Answers {
     });
   }
 
+  /** Covers the services of the namespace that the user may read. */
+  #list(question: Question, client: ClientId | undefined): Answer | Promise<Answer> {
+    return then(this.#services.listReadable(question, question.isConsistent), ({ names, changedAt }) =>
+      then(this.#readEach(question, names), (reads) => {
+        // A list that lacked a service for any other reason would say that it has no instances.
+        for (const read of reads)
+          if (!isKnown(read) && (read.code !== 'PERMISSION_DENIED' || names[0] === '*')) throw read;
+        return this.#merge(question, names, reads, client, changedAt);
+      }),
+    );
+  }
+
   #read(question: Question, client: ClientId | undefined): Answer | Promise<Answer> {
-    return then(this.#findNames(question), (names) => {
-      const reads = names.map((name) => this.#readOne(question, name));
-      const all = reads.some((read) => read instanceof Promise) ? Promise.all(reads) : (reads as Read[]);
-      return then(all, (settled) => this.#merge(question, names, settled, client));
-    });
+    return then(this.#findNames(question), (names) =>
+      then(this.#readEach(question, names), (reads) => this.#merge(question, names, reads, client)),
+    );
+  }
+
+  #readEach(question: Question, names: readonly string[]): Read[] | Promise<Read[]> {
+    const reads = names.map((name) => this.#readOne(question, name));
+    return reads.some((read) => read instanceof Promise) ? Promise.all(reads) : (reads as Read[]);
   }
 
   #findNames(question: Question): readonly string[] | Promise<readonly string[]> {
     const { ns, service } = question;
-    if (service === '*') return [service];
     return then(findSpellings(this.#services, question), (current) => {
       const key = `${ns}/${current[0]}`;
       const earlier = this.#spellings.get(key) ?? [];
@@ -82,7 +95,13 @@ export class Answers {
     return read instanceof Promise ? read.catch(KvError.from) : read;
   }
 
-  #merge(question: Question, asked: readonly string[], reads: readonly Read[], client: ClientId | undefined) {
+  #merge(
+    question: Question,
+    asked: readonly string[],
+    reads: readonly Read[],
+    client: ClientId | undefined,
+    askedAt = 0,
+  ) {
     const known = reads.filter(isKnown);
     const snapshots = known
       .map(({ snapshot }) => snapshot)
@@ -93,7 +112,7 @@ export class Answers {
       if (!isKnown(read) && !exists && (!isRefusal(read) || asked[i] === question.service)) throw read;
     const isCurrent = reads.every((read) => (isKnown(read) ? read.isCurrent : isRefusal(read)));
     if (question.isConsistent && !isCurrent) throw unconfirmed();
-    const changedAt = Math.max(1, ...known.map((one) => one.changedAt));
+    const changedAt = Math.max(1, askedAt, ...known.map((one) => one.changedAt));
     const names = asked.filter((_, i) => isKnown(reads[i] as Read));
     return then(this.#bodies.encode(question.view, snapshots, client), (body): Answer => {
       const index = question.service === '*' ? this.#computeIndex(question, body, changedAt) : changedAt;
@@ -102,8 +121,12 @@ export class Answers {
   }
 
   /** Most changes in a namespace leave its list of services as it is, so the index stays while the body does. */
-  #computeIndex({ ns, view, index: held }: Question, { checksum }: Body, changedAt: number): number {
-    const key = `${ns}/${view.key}`;
+  #computeIndex(
+    { ns, view, credentials, index: held }: Question,
+    { checksum }: Body,
+    changedAt: number,
+  ): number {
+    const key = JSON.stringify([ns, view.key, credentials]);
     const latest = this.#latest.get(key);
     const kept = latest?.checksum === checksum ? Math.min(latest.index, changedAt) : changedAt;
     // An index in between comes from another server, which may have seen a body that this one has missed.

@@ -1,6 +1,6 @@
 /** Holds blocking queries until their answer changes. Those with the same question share one watch and its reads. */
 import { type ClientId, getScheduler, type Release } from '@muster/admission';
-import { deferred } from '@muster/base';
+import { deferred, type Timer } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Subscription } from '@muster/registry';
 import { findSpellings } from '../shared/any-case.ts';
@@ -26,6 +26,8 @@ type Waiter = { readonly checksum: number; readonly wake: (outcome?: Answer | Kv
 
 /** As in Consul, a wait is longer by up to this part, so that clients do not stay in step. */
 const JITTER = 1 / 16;
+/** No watch tells a user who may read only a part of a namespace of a further service, so such a list is read this often. */
+const PART_POLL_MS = 500;
 
 export class BlockingQueries {
   readonly #context: Context;
@@ -56,7 +58,7 @@ export class BlockingQueries {
 
   /** An index that the store has not reached is from Consul, or from before a wipe. Its client would miss every change. */
   async #isFromOtherStore(question: Question, { index, names, isCurrent }: Answer): Promise<boolean> {
-    if (question.index <= index || !isCurrent) return false;
+    if (question.index <= index || !isCurrent || names.length === 0) return false;
     const services = this.#context.registry.cache;
     const query = { ...question, service: names[0] as string };
     const subscription = services.subscribe(query, () => {});
@@ -104,6 +106,7 @@ class Watch {
   readonly #subscriptions = new Map<string, Subscription>();
   #isDue = false;
   #isReading = false;
+  #poll: Timer | undefined;
 
   constructor(context: Context, answers: Answers, question: Question) {
     this.#context = context;
@@ -120,6 +123,7 @@ class Watch {
   remove(waiter: Waiter): boolean {
     this.#waiters.delete(waiter);
     if (this.#waiters.size > 0) return false;
+    if (this.#poll) this.#context.clock.cancel(this.#poll);
     for (const subscription of this.#subscriptions.values()) subscription.close();
     return true;
   }
@@ -152,6 +156,12 @@ class Watch {
       this.#isDue = true;
     };
     for (const name of names) subscribe(name, () => void this.#check());
+    if (this.#question.service === '*') {
+      const { clock } = this.#context;
+      if (this.#poll) clock.cancel(this.#poll);
+      if (names[0] !== '*') this.#poll = clock.schedule(PART_POLL_MS, () => void this.#check());
+      return;
+    }
     // A service without instances may appear in any spelling, which only a user who may list the namespace can learn.
     if (exists || !services.peek({ ...this.#question, service: '*' }, Number.POSITIVE_INFINITY)) return;
     subscribe('*', () => {

@@ -1,6 +1,6 @@
 /** Instances as target groups of Prometheus' HTTP service discovery (`http_sd_configs`). */
 import { waitAtMost } from '@muster/base';
-import { hostAndPort, type Instance, KvError } from '@muster/contract';
+import { hostAndPort, type Instance, KvError, unless } from '@muster/contract';
 import type { Listing, Registry, ServiceQuery, Snapshot } from '@muster/registry';
 
 /** A chunk covers about this much of the catalog, which takes about a millisecond to encode. */
@@ -14,11 +14,24 @@ const PATIENCE_MS = 1000;
 /** An instance is encoded once, for all filters and clients. The text is empty if it is no target. */
 const encoded = new WeakMap<Instance, string>();
 
-/** Prometheus asks rarely, so each answer is checked with the store, which also notices a permission that has ended. */
-export async function readConfirmed({ cache, context }: Registry, query: ServiceQuery): Promise<Snapshot> {
+/**
+ * Reads a service, or for `*` all that the user may read. Prometheus asks rarely, so each answer is checked with the store,
+ * which also notices a permission that has ended.
+ */
+export async function readConfirmed({ cache, context }: Registry, query: ServiceQuery): Promise<Snapshot[]> {
+  const read = async (service: string) => {
+    const confirmed = await waitAtMost(
+      context.clock,
+      PATIENCE_MS,
+      cache.readConsistent({ ...query, service }),
+    );
+    return (confirmed ?? (await cache.read({ ...query, service }, PATIENCE_MS))).snapshot;
+  };
   try {
-    const confirmed = await waitAtMost(context.clock, PATIENCE_MS, cache.readConsistent(query));
-    return (confirmed ?? (await cache.read(query, PATIENCE_MS))).snapshot;
+    const names = query.service === '*' ? (await cache.listReadable(query)).names : [query.service];
+    if (names[0] === query.service) return [await read(query.service)];
+    const snapshots = await Promise.all(names.map((name) => unless('PERMISSION_DENIED', read(name))));
+    return snapshots.filter((one) => one !== undefined);
   } catch (thrown) {
     const error = KvError.from(thrown);
     if (error.code !== 'DEADLINE') throw error;

@@ -3561,7 +3561,7 @@ export interface operations {
     listPrometheusTargets: {
         parameters: {
             query?: {
-                /** @description Only these services. The default is all of the namespace, which needs permission to read all. */
+                /** @description Only these services. The default is all of the namespace that the user may read. */
                 service?: components["schemas"]["ServiceName"][];
                 /** @description Namespace of services. */
                 ns?: components["parameters"]["ns"];

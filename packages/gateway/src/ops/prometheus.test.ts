@@ -183,7 +183,7 @@ describe('targets', () => {
       const { status, headers } = await ask(`${SD}?service=orders`, text === undefined ? {} : basic(text));
       assert.deepEqual([status, headers.get('www-authenticate')], [401, 'Bearer'], text);
     }
-    for (const query of ['', '?service=orders,billing'])
+    for (const query of ['?ns=staging', '?service=orders,billing'])
       assert.equal((await ask(`${SD}${query}`, basic('ann:ann'))).status, 403, query);
     const page = { ...basic('root:root'), origin: 'https://foreign.example' };
     assert.equal((await ask(SD, page)).status, 403);
@@ -192,6 +192,32 @@ describe('targets', () => {
     assert.equal(await targets('?service=orders', basic('ann:ann')), 'a:1', 'after all tokens have ended');
     await cluster.wait(member.api.userChangePassword({ name: 'ann', password: 'new' }, { internal: true }));
     assert.equal((await ask(`${SD}?service=orders`, basic('ann:ann'))).status, 401);
+  });
+
+  test('are those of the services that the user may read, as roles change and in an outage', async () => {
+    const { cluster, member, put, ask, targets, crashOthers } = await setup();
+    const all = servicesPrefix('default');
+    for (const name of ['billing', 'orders', 'orders2', 'team-a', 'team-b', 'users', 'zoo'])
+      await put(`default/${name}/a`, { url: `http://${name}:1` });
+    await put('default/team-no-service');
+    await withUsers(cluster, [
+      spanOf('default', 'orders'),
+      ['readwrite', `${all}team-`, `${all}team.`],
+      ['write', `${all}billing/`, `${all}billing0`],
+      ['read', `${all}users/a`, `${all}users/b`],
+      ['read', `${all}z`, '\0'],
+    ]);
+    const seen = () => cluster.run(2000).then(() => targets('', basic('ann:ann')));
+    assert.equal(await seen(), 'orders:1 team-a:1 team-b:1 zoo:1');
+    const [root, permission] = [await login(cluster, member, 'root'), permissionOf(...spanOf('default'))];
+    await cluster.wait(member.api.roleGrantPermission({ name: 'r', permission }, root));
+    assert.equal((await seen()).split(' ').length, 7);
+    await cluster.wait(member.api.roleRevokePermission({ role: 'r', ...permission }, root));
+    await put('default/team-c/a', { url: 'http://team-c:1' });
+    assert.equal(await seen(), 'orders:1 team-a:1 team-b:1 team-c:1 zoo:1');
+    assert.equal((await ask(SD, basic('ann:wrong'))).status, 401);
+    crashOthers();
+    for (let i = 0; i < 5; i++) assert.equal(await seen(), 'orders:1 team-a:1 team-b:1 team-c:1 zoo:1');
   });
 
   test('are encoded once, and charged while a long answer is read', async (t) => {

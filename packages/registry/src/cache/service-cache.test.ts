@@ -22,7 +22,7 @@ async function setup(chooseApi = (m: SimMember, _: SimCluster): EtcdApi => m.api
   const api = chooseApi(member, cluster);
   const context = { api, clock: cluster.clock, prng: new Prng(1), log: { debug() {}, warn() {} } };
   const catalog = new Catalog(context);
-  const cache = new ServiceCache(context, catalog, servicesMax);
+  const cache = new ServiceCache(context, catalog, { servicesMax });
   const toKey = (service: string, id: string) => instanceKey({ ns: 'default', service, id });
   const internal: CallOptions = { internal: true };
   const put = (service: string, id: string, to = member.api) =>

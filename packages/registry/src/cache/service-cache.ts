@@ -4,6 +4,7 @@ import type { Catalog } from '../catalog/catalog.ts';
 import type { RegistryContext } from '../store/context.ts';
 import { CachedService, type KnownService, type Reader, type ServiceListener } from './cached-service.ts';
 import { type Credentials, identifyLogin, Login } from './login.ts';
+import { type Readable, ReadableServices, WHOLE_NAMESPACE } from './readable-services.ts';
 
 export type ServiceQuery = Reader & {
   /** Neither this nor `service` may contain a slash. */
@@ -22,6 +23,12 @@ export type Subscription = {
   close(): void;
 };
 
+type CacheOptions = {
+  readonly servicesMax?: number | undefined;
+  /** Names the user of a token, which only a member can. */
+  readonly findUser?: (token: string) => string | undefined;
+};
+
 /** Each pair of a service and its credentials counts, and has a watch. */
 const SERVICES_MAX = 20_000;
 const LOGINS_MAX = 1024;
@@ -36,14 +43,18 @@ export class ServiceCache {
   readonly #context: RegistryContext;
   readonly #catalog: Catalog;
   readonly #servicesMax: number;
+  readonly #findUser: CacheOptions['findUser'];
   readonly #services = new Map<string, CachedService>();
   readonly #logins = new Map<string, Login>();
+  /** By namespace and login, for those who have been refused the whole namespace. */
+  readonly #readable = new Map<string, ReadableServices>();
   #sweptAtMs = 0;
 
-  constructor(context: RegistryContext, catalog: Catalog, servicesMax = SERVICES_MAX) {
+  constructor(context: RegistryContext, catalog: Catalog, options: CacheOptions = {}) {
     this.#context = context;
     this.#catalog = catalog;
-    this.#servicesMax = servicesMax;
+    this.#servicesMax = options.servicesMax ?? SERVICES_MAX;
+    this.#findUser = options.findUser;
   }
 
   /**
@@ -69,6 +80,36 @@ export class ServiceCache {
   /** Like `read`, but asks the store first. The result includes all acknowledged writes if it `isCurrent`. */
   readConsistent(query: ServiceQuery): Promise<KnownService> {
     return this.#findService(query)?.readConsistent(query.source) ?? Promise.reject(full());
+  }
+
+  /**
+   * Says which services to read for a list of the namespace: `*`, or else those that the user's roles cover, as of about a
+   * second ago unless `isConsistent`. In an outage these are the last known names. It rejects as `read` does, and with
+   * PERMISSION_DENIED if the roles cover nothing there, or a token's user is not known.
+   */
+  listReadable(query: ServiceQuery, isConsistent = false): Readable | Promise<Readable> {
+    const { ns, credentials, source } = query;
+    if (credentials === undefined) return WHOLE_NAMESPACE;
+    const [key, all] = [`${ns}/${identifyLogin(credentials)}`, { ...query, service: '*' }];
+    const known = this.#readable.get(key);
+    if (known && !known.isWhole) return known.read(source, isConsistent);
+    this.#readable.delete(key);
+    const whole = isConsistent ? this.readConsistent(all) : this.read(all);
+    if (!(whole instanceof Promise)) return WHOLE_NAMESPACE;
+    const listPart = (error: KvError) => {
+      const user = 'user' in credentials ? credentials.user : this.#findUser?.(credentials.token);
+      if (error.code !== 'PERMISSION_DENIED' || user === undefined) throw error;
+      const options = {
+        ns,
+        user,
+        login: this.#findLogin(credentials),
+        readAll: () => this.readConsistent(all),
+      };
+      const part = this.#readable.get(key) ?? new ReadableServices(this.#context, options);
+      setRecent(this.#readable, key, part, LOGINS_MAX);
+      return part.read(source, isConsistent);
+    };
+    return whole.then(() => WHOLE_NAMESPACE, listPart);
   }
 
   /**
@@ -104,21 +145,27 @@ export class ServiceCache {
   close(): void {
     for (const service of this.#services.values()) service.close();
     this.#services.clear();
+    this.#readable.clear();
   }
 
   #findService({ ns, service: name, credentials }: ServiceQuery): CachedService | undefined {
-    const id = identifyLogin(credentials);
-    const key = `${ns}/${name}/${id}`;
+    const key = `${ns}/${name}/${identifyLogin(credentials)}`;
     const nowMs = this.#context.clock.nowMs();
     let service = this.#services.get(key);
     if (service === undefined) {
       if (!this.#makeRoom(nowMs)) return undefined;
-      const login = this.#logins.get(id) ?? new Login(this.#context, credentials);
-      setRecent(this.#logins, id, login, LOGINS_MAX);
+      const login = this.#findLogin(credentials);
       this.#services.set(key, (service = new CachedService(this.#context, this.#catalog, login, ns, name)));
     }
     service.usedAtMs = nowMs;
     return service;
+  }
+
+  #findLogin(credentials: Credentials | undefined): Login {
+    const id = identifyLogin(credentials);
+    const login = this.#logins.get(id) ?? new Login(this.#context, credentials);
+    setRecent(this.#logins, id, login, LOGINS_MAX);
+    return login;
   }
 
   /** Empty services go first, so that questions for made-up names do not displace what an outage will need. */

@@ -13,7 +13,7 @@ import { type AskOthers, describeUnknown, Survey } from './other-members.ts';
 /** What only a member of a cluster can offer. A stand-alone gateway and `musterctl` have neither. */
 export type MemberOptions = {
   readonly askOthers?: AskOthers;
-  /** Lets limits count all tokens of a user together. */
+  /** Lets limits count all tokens of a user together, and lists find a token's roles. */
   readonly findUser?: (token: string) => string | undefined;
 };
 

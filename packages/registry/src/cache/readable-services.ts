@@ -1,0 +1,144 @@
+/** Finds the services of a namespace that a user may read who may not read all of them. */
+import { binaryString, compareBytes, keyAfter, prefixEnd, waitAtMost } from '@muster/base';
+import { isRefusal, isServiceName, KvError, unless } from '@muster/contract';
+import type { CallOptions, EtcdApi, Permission } from '@muster/kv';
+import type { RegistryContext } from '../store/context.ts';
+import { serviceSpan } from '../store/instances.ts';
+import type { Login } from './login.ts';
+
+/** The services to read for a list of a namespace. */
+export type Readable = {
+  /** Sorted names, or only `*`. Reading one may still be refused, if the user may read just a part of it or no longer may. */
+  readonly names: readonly string[];
+  /** A revision at which the names were already these, or 0 for `*`. */
+  readonly changedAt: number;
+};
+
+export const WHOLE_NAMESPACE: Readable = { names: ['*'], changedAt: 0 };
+
+type Span = { readonly key: Uint8Array; readonly rangeEnd: Uint8Array };
+
+type ReadableOptions = {
+  readonly ns: string;
+  readonly user: string;
+  readonly login: Login;
+  /** Reads the whole namespace as the user. */
+  readonly readAll: () => Promise<unknown>;
+};
+
+/** The names are looked up again after this time, or later if there are so many that the store would notice the load. */
+const PAUSE_MS = { least: 1000, perName: 10 };
+/** A reader that knows older names waits this long for the new ones. */
+const PATIENCE_MS = 400;
+const TIMEOUT_MS = 3000;
+/** Each name costs a read here, and a watch in the cache. */
+const NAMES_MAX = 2000;
+const SLASH = 0x2f;
+
+/** Every call is made as the user, who may ask for its own roles. So this also works in a gateway that has no user itself. */
+export class ReadableServices {
+  readonly #context: RegistryContext;
+  readonly #options: ReadableOptions;
+  #state: Readable | KvError | undefined;
+  #dueAtMs = 0;
+  #isAway = false;
+  #refreshing: Promise<void> | undefined;
+
+  constructor(context: RegistryContext, options: ReadableOptions) {
+    this.#context = context;
+    this.#options = options;
+  }
+
+  /** Whether the user has been given the whole namespace since. */
+  get isWhole(): boolean {
+    return this.#state === WHOLE_NAMESPACE;
+  }
+
+  /** See `ServiceCache.listReadable`. */
+  async read(source: string | undefined, isConsistent: boolean): Promise<Readable> {
+    const { clock } = this.#context;
+    if (isConsistent) await this.#refreshing;
+    if (isConsistent || clock.nowMs() >= this.#dueAtMs) {
+      const refreshed = (this.#refreshing ??= this.#refresh(source));
+      if (isConsistent || this.#known === undefined) await refreshed;
+      else if (!this.#isAway)
+        this.#isAway = !(await waitAtMost(
+          clock,
+          PATIENCE_MS,
+          refreshed.then(() => true),
+        ));
+    }
+    if (this.#known === undefined) throw this.#state;
+    return this.#known;
+  }
+
+  get #known(): Readable | undefined {
+    return this.#state instanceof KvError ? undefined : this.#state;
+  }
+
+  async #refresh(source: string | undefined): Promise<void> {
+    const { login, readAll } = this.#options;
+    try {
+      const list = (call: CallOptions) => this.#list({ ...call, timeoutMs: TIMEOUT_MS });
+      const isWhole = await unless('PERMISSION_DENIED', readAll());
+      this.#state = isWhole ? WHOLE_NAMESPACE : await login.call(list, source);
+      this.#isAway = false;
+    } catch (error) {
+      this.#isAway = !isRefusal(error);
+      if (!this.#isAway || this.#known === undefined) this.#state = KvError.from(error);
+    }
+    const pauseMs = Math.max(PAUSE_MS.least, PAUSE_MS.perName * (this.#known?.names.length ?? 0));
+    this.#dueAtMs = this.#context.clock.nowMs() + pauseMs;
+    this.#refreshing = undefined;
+  }
+
+  async #list(call: CallOptions): Promise<Readable> {
+    const { api } = this.#context;
+    const { ns, user } = this.#options;
+    const { header, roles } = await api.userGet({ name: user }, call);
+    const whole = serviceSpan(ns, '*');
+    const spans: Span[] = [];
+    for (const role of roles)
+      for (const one of (await api.roleGet({ role }, call)).permissions) spans.push(...intersect(one, whole));
+    if (spans.length === 0) throw new KvError('PERMISSION_DENIED');
+    const found = new Set<string>();
+    let revision = header.revision ?? 0;
+    for (const span of spans) revision = Math.max(revision, await findNames(api, ns, span, found, call));
+    const [names, known] = [[...found].sort(), this.#known];
+    const isSame = known !== undefined && known.changedAt <= revision && known.names.join() === names.join();
+    return isSame ? known : { names, changedAt: revision };
+  }
+}
+
+/** Returns the part of `whole` that a permission lets its user read, if that is more than one key. */
+function intersect({ type, key, rangeEnd }: Permission, whole: Span): Span[] {
+  if (type === 'write' || !rangeEnd?.length) return [];
+  const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0;
+  const from = compareBytes(key, whole.key) > 0 ? key : whole.key;
+  const to = !isOpen && compareBytes(rangeEnd, whole.rangeEnd) < 0 ? rangeEnd : whole.rangeEnd;
+  return compareBytes(from, to) < 0 ? [{ key: from, rangeEnd: to }] : [];
+}
+
+/** Adds the services in a span to `names`, by reading one key of each. Returns the revision of its last read, or 0. */
+async function findNames(api: EtcdApi, ns: string, span: Span, names: Set<string>, call: CallOptions) {
+  const start = serviceSpan(ns, '*').key.length;
+  const first = { rangeEnd: span.rangeEnd, limit: 1, keysOnly: true, uncounted: true, serializable: true };
+  let [from, revision] = [span.key, 0];
+  for (let reads = 0; compareBytes(from, span.rangeEnd) < 0; reads++) {
+    // A span that begins with a service's prefix names it even while it is empty, so that its first instance shows at once.
+    let key: Uint8Array | undefined = from;
+    if (reads > 0 || from.indexOf(SLASH, start) !== from.length - 1) {
+      const { header, kvs } = await api.range({ ...first, key: from }, call);
+      [key, revision] = [kvs[0]?.key, header.revision ?? 0];
+    }
+    if (key === undefined) break;
+    const end = key.indexOf(SLASH, start);
+    const name = end < 0 ? '' : binaryString(key.subarray(start, end));
+    if (isServiceName(name)) names.add(name);
+    from = end < 0 ? keyAfter(key) : prefixEnd(key.subarray(0, end + 1));
+    if (Math.max(names.size, reads) <= NAMES_MAX) continue;
+    const detail = `a list of the services that a user may read has at most ${NAMES_MAX}: permit the whole namespace`;
+    throw new KvError('PERMISSION_DENIED', { detail });
+  }
+  return revision;
+}
