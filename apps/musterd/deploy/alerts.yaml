@@ -15,18 +15,32 @@ groups:
           0 * max_over_time(job_ns_service:muster_service_healthy_instances:max[1d])
           unless job_ns_service:muster_service_healthy_instances:max
 
-      # A missing series means something only while a server can count all services. Silence this for a retired service.
+      # A server that has restarted does not know how the instances left, so the last value counts.
+      - record: job_ns_service:muster_service_drained:min
+        expr: |
+          min by (job, ns, service) (muster_service_drained and on (job, instance, ns) muster_catalog_current == 1)
+
+      # This ignores a failover, during which two instances may pass the primary's check.
+      - record: job_ns_service:muster_service_healthy_instances:min5m
+        expr: min_over_time(job_ns_service:muster_service_healthy_instances:max[5m])
+
+      # A missing series means something only while a server can count all services.
       - alert: MusterServiceHasNoHealthyInstance
         expr: |
-          job_ns_service:muster_service_healthy_instances:max == 0
-          or job_ns_service:muster_service_vanished:zero and on (job) muster_catalog_complete == 1
-          or job_ns_service:muster_service_vanished:zero
-            and on (job, ns) (muster_catalog_current == 1 and muster_catalog_omitted_services == 0)
+          (
+            job_ns_service:muster_service_healthy_instances:max == 0
+            or job_ns_service:muster_service_vanished:zero and on (job) muster_catalog_complete == 1
+            or job_ns_service:muster_service_vanished:zero
+              and on (job, ns) (muster_catalog_current == 1 and muster_catalog_omitted_services == 0)
+          )
+          unless last_over_time(job_ns_service:muster_service_drained:min[1d]) == 1
         for: 2m
         labels: { severity: critical }
         annotations:
           summary: "No instance of {{ $labels.service }} in the namespace {{ $labels.ns }} is up and not critical."
 
+      # A check may be there to choose among the instances, as a database's replicas fail the primary's check. So a service
+      # with checks must also have fewer healthy instances than it had during the last day.
       - alert: MusterServiceIsHalfCritical
         expr: |
           max by (job, ns, service) (
@@ -34,6 +48,11 @@ groups:
             and on (job, instance, ns) muster_catalog_current == 1
           ) >= 0.5
           and job_ns_service:muster_service_healthy_instances:max > 0
+          unless (
+            job_ns_service:muster_service_healthy_instances:max
+              >= max_over_time(job_ns_service:muster_service_healthy_instances:min5m[1d])
+            and on (job, ns, service) muster_service_checked_instances > 0
+          )
         for: 10m
         labels: { severity: warning }
         annotations:

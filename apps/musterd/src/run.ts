@@ -21,6 +21,8 @@ const REGISTRY_SLOW_MS = 3_000;
 const PROGRAM_SLOW_MS = 10_000;
 /** How long deregistering may delay the exit. The SDK gives up after 3 s, and must have time to say so. */
 const LEAVE_TIMEOUT_MS = 3_500;
+/** The part of that time in which a failed program is marked as `down`. */
+const MARK_TIMEOUT_MS = 250;
 /** That limit after a second Ctrl-C. */
 const HURRIED_LEAVE_MS = 500;
 /** The delay from the first Ctrl-C to a hint about the second, from the second to SIGKILL, and from a hangup to SIGTERM. */
@@ -62,7 +64,8 @@ export async function run(args: readonly string[]): Promise<void> {
   });
   const how = await program.ended;
   ended.abort();
-  const left = settled.then(() => registration?.close()).then(() => muster.close());
+  const marked = settled.then(() => (stop.isAsked || how === 0 ? undefined : markFailed(registration)));
+  const left = marked.then(() => registration?.close()).then(() => muster.close());
   await Promise.race([left, pause(LEAVE_TIMEOUT_MS), stop.hurried.then(() => pause(HURRIED_LEAVE_MS))]);
   if (stop.isAsked || typeof how === 'string') {
     const rest = `the processes that ${options.command[0]} left running`;
@@ -72,6 +75,11 @@ export async function run(args: readonly string[]): Promise<void> {
   }
   if (how instanceof Failure) say(how.message);
   leaveAs(how instanceof Failure ? how.exitCode : how);
+}
+
+/** Otherwise the deregistration would look like a drain, for which no alert fires. It never rejects. */
+async function markFailed(registration: Registration | undefined): Promise<void> {
+  await Promise.race([registration?.update({ status: 'down' }).catch(() => {}), pause(MARK_TIMEOUT_MS)]);
 }
 
 /** Substitutes `$PORT`. An argument with spaces is taken to be a script that expands the variable itself. */

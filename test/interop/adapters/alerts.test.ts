@@ -26,11 +26,20 @@ const USUAL = {
   healthy: ['muster_service_healthy_instances', 'ns="default",service="orders"', 1],
   passing: ['muster_service_instances', 'ns="default",service="orders",health="passing"', 1],
   critical: ['muster_service_instances', 'ns="default",service="orders",health="critical"', 0],
+  checked: ['muster_service_checked_instances', 'ns="default",service="orders"', 0],
+  drained: ['muster_service_drained', 'ns="default",service="orders"', 0],
 } as const;
 
-type Changes = { readonly [Name in keyof typeof USUAL]?: number | 'gone' };
+/** A list has the whole series, in promtool's notation. */
+type Changes = { readonly [Name in keyof typeof USUAL]?: number | 'gone' | readonly string[] };
 
-const NO_SERVICE: Changes = { healthy: 'gone', passing: 'gone', critical: 'gone' };
+const NO_SERVICE: Changes = {
+  healthy: 'gone',
+  passing: 'gone',
+  critical: 'gone',
+  checked: 'gone',
+  drained: 'gone',
+};
 const NO_NAMESPACE: Changes = { ...NO_SERVICE, current: 'gone', omitted: 'gone' };
 const LOADING: Changes = { ...NO_NAMESPACE, complete: 0 };
 const DOWN: Changes = {
@@ -44,9 +53,13 @@ const DOWN: Changes = {
 const CUT_OFF: Changes = { leader: 0, current: 0, complete: 0 };
 const CRITICAL: Changes = { healthy: 0, passing: 0, critical: 1 };
 
+const DATABASE: Changes = { checked: ['3x35'], critical: ['2x35'] };
+const TWO_THEN_ONE = ['2x8', '1x30'];
+
 const all = (changes: Changes) => [changes, changes, changes];
 const ORDERS = 'ns="default",service="orders"';
 const NO_INSTANCE = `alertname="MusterServiceHasNoHealthyInstance",${ORDERS}`;
+const HALF_CRITICAL = `alertname="MusterServiceIsHalfCritical",${ORDERS}`;
 const NOT_COUNTED = 'alertname="MusterServicesAreNotCounted"';
 const NO_LEADER = 'alertname="MusterHasNoLeader"';
 const down = (i: number) => `alertname="MusterServerIsDown",instance="m${i}"`;
@@ -72,9 +85,24 @@ const CASES: Record<string, readonly [members: readonly Changes[], ...alerts: st
     all({ ...NO_SERVICE, omitted: 1, complete: 0 }),
     'alertname="MusterServicesAreOmitted",ns="default"',
   ],
-  'half of the instances are critical': [
-    all({ critical: 1 }),
-    `alertname="MusterServiceIsHalfCritical",${ORDERS}`,
+  'half of the instances are critical': [all({ critical: 1 }), HALF_CRITICAL],
+  'half of the instances have begun to fail their checks': [
+    all({ checked: ['2x35'], healthy: TWO_THEN_ONE, passing: TWO_THEN_ONE, critical: ['0x8', '1x30'] }),
+    HALF_CRITICAL,
+  ],
+  "replicas fail the primary's check": [all(DATABASE)],
+  'they do so after a failover': [all({ ...DATABASE, healthy: ['1x8', '2', '1x30'] })],
+  'the primary fails it too': [all({ ...DATABASE, healthy: 0, passing: 0, critical: 3 }), NO_INSTANCE],
+  'the last instance is in maintenance': [all({ healthy: 0, drained: 1 })],
+  'it was drained and has left': [all({ ...NO_SERVICE, drained: 1 })],
+  'the members have restarted since': [all({ ...NO_SERVICE, drained: ['0x5', '1', 'stale'] })],
+  'it was drained, came back and has expired': [
+    all({ ...NO_SERVICE, drained: ['1x2', '0x2', 'stale'] }),
+    NO_INSTANCE,
+  ],
+  'one is in maintenance, the other has expired, and a member has missed that': [
+    [{ healthy: 0, drained: 1 }, { healthy: 0 }, { healthy: 0 }],
+    NO_INSTANCE,
   ],
   'the store is nearly full': [all({ used: 90 }), 'alertname="MusterStoreIsNearlyFull"'],
   'the store has no quota': [all({ quota: 0 })],
@@ -100,7 +128,9 @@ test('each alert fires once in its case, and at no time in the others', { skip }
           const later = changes[key as keyof Changes] ?? usual;
           return {
             series: `${metric}{job="muster",instance="m${i}",${labels}}`,
-            values: `${usual}x5 ${later === 'gone' ? 'stale' : `${later}x30`}`,
+            values: Array.isArray(later)
+              ? later.join(' ')
+              : `${usual}x5 ${later === 'gone' ? 'stale' : `${later}x30`}`,
           };
         }),
       ),
@@ -125,7 +155,7 @@ test('a member exports every metric that the rules name, with the labels of the 
   const muster = await startMuster(1);
   t.after(() => muster.close());
   const [url] = muster.endpoints;
-  const body = JSON.stringify({ url: 'http://10.0.0.1', ttl: 600 });
+  const body = JSON.stringify({ url: 'http://10.0.0.1', ttl: 600, check: { tcp: true } });
   const headers = { 'content-type': 'application/json' };
   await fetch(`${url}/v1/services/orders/instances/a`, { method: 'PUT', headers, body });
   const text = await until(async () => {

@@ -99,11 +99,17 @@ async function scrapeWithUsers(t: TestContext, store: string, url: string) {
 }
 
 describe('Prometheus', { concurrency: true, skip: skipWithout('prometheus') }, () => {
-  test('follows a service, and has one alert when the service has vanished', async (t) => {
+  test('follows a service, and has one alert when the service has died, but none after a drain', async (t) => {
     await using world = await World.start({ flags: () => [] });
     const prometheus = await startPrometheus(t, world.cluster.endpoints);
     await world.follow([{ name: 'Prometheus', sees: prometheus.sees, keepsDraining: true }]);
     await prometheus.until('muster_catalog_complete', 1, 1, 1);
+    await prometheus.until('job_ns_service:muster_service_vanished:zero', 0);
+    await prometheus.until('job_ns_service:muster_service_drained:min', 1);
+    await prometheus.until('ALERTS');
+    const doomed = await world.add('doomed', { ttl: '2s' });
+    await prometheus.until('job_ns_service:muster_service_drained:min', 0);
+    doomed.die();
     await prometheus.until('ALERTS{alertname="MusterServiceHasNoHealthyInstance",service="orders"}', 1);
     await prometheus.until('count(ALERTS)', 1);
   });

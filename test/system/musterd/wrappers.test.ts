@@ -76,3 +76,23 @@ describe('a long request finishes', { concurrency: true, timeout: 90_000 }, () =
     await run.exited;
   });
 });
+
+it('a program that fails leaves its service missing, and one that is stopped leaves it drained', async () => {
+  const [url] = cluster.endpoints;
+  const scrape = async () => (await fetch(`${url}/metrics`)).text();
+  const program = `require('node:http').createServer((req, res) => req.url === '/fail' ? process.exit(1) : res.end()).listen(process.env.PORT)`;
+  const runs = ['failed', 'stopped'].map(async (name) => {
+    const args = [MUSTERD, 'run', name, '--', process.execPath, '-e', program];
+    const run = new Child(process.execPath, args, { cwd, env: { MUSTER_ENDPOINTS: url } });
+    const at = await until(() => /is registered at (\S+)\n/.exec(run.output)?.[1] ?? false);
+    await until(async () => (await scrape()).includes(`healthy_instances{ns="default",service="${name}"} 1`));
+    await (name === 'failed' ? assert.rejects(fetch(`${at}/fail`)) : run.stop());
+    await run.exited;
+  });
+  await Promise.all(runs);
+  await until(async () =>
+    assert.deepEqual((await scrape()).match(/^.*"(failed|stopped)".*/gm), [
+      'muster_service_drained{ns="default",service="stopped"} 1',
+    ]),
+  );
+});

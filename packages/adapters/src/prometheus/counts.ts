@@ -6,12 +6,14 @@ import type { KnownService, ServiceState, Snapshot } from '@muster/registry';
 /** All services of one namespace. The name must need no escaping in a label. */
 export type NamespaceState = { readonly ns: string; readonly known: KnownService };
 
-/** Each service has five series. */
+/** Each service has six series, or seven with checks. */
 const SERVICES_MAX = 2000;
 
 const HELP = {
   muster_service_instances: 'Registered instances, by health.',
   muster_service_healthy_instances: 'Instances that are up and not critical.',
+  muster_service_checked_instances: 'Instances with a check that the registry runs.',
+  muster_service_drained: 'Whether all instances were taken out of service on purpose: 1 or 0.',
   muster_catalog_current: 'Whether a quorum has confirmed the counts of this namespace: 1 or 0.',
   muster_catalog_omitted_services:
     'Services of this namespace that have no counts, because there are too many.',
@@ -19,10 +21,18 @@ const HELP = {
     'Whether this scrape has current counts of all services of all namespaces: 1 or 0.',
 };
 
-type Lines = { readonly room: number; readonly byHealth: Uint8Array; readonly healthy: Uint8Array };
+/** The gauges of a service. Lists of their lines are in this order. */
+const GAUGES = [
+  'muster_service_instances',
+  'muster_service_healthy_instances',
+  'muster_service_checked_instances',
+  'muster_service_drained',
+] as const;
+
+type Lines = { readonly room: number; readonly gauges: readonly Uint8Array[] };
 
 const ofNamespace = new WeakMap<Snapshot, Lines>();
-const ofService = new WeakMap<ServiceState, readonly [byHealth: string, healthy: string]>();
+const ofService = new WeakMap<ServiceState, readonly string[]>();
 
 /**
  * Returns the parts of the text, of which the long ones are shared and must not be changed. `isAll` says that there is no
@@ -47,10 +57,7 @@ export function formatCounts(
     head(name) + shown.map((one) => `${name}{ns="${one.ns}"} ${value(one)}\n`).join('');
   const isComplete = isAll && shown.every(({ known, omitted }) => known.isCurrent && omitted === 0);
   return [
-    utf8(head('muster_service_instances')),
-    ...shown.map(({ byHealth }) => byHealth),
-    utf8(head('muster_service_healthy_instances')),
-    ...shown.map(({ healthy }) => healthy),
+    ...GAUGES.flatMap((name, i) => [utf8(head(name)), ...shown.map(({ gauges }) => gauges[i] as Uint8Array)]),
     utf8(each('muster_catalog_current', ({ known }) => Number(known.isCurrent))),
     utf8(each('muster_catalog_omitted_services', ({ omitted }) => omitted)),
     utf8(`${head('muster_catalog_complete')}muster_catalog_complete ${Number(isComplete)}\n`),
@@ -66,8 +73,13 @@ function formatLines({ ns, known: { snapshot } }: NamespaceState, room: number):
     .filter(({ instances }) => instances.length > 0)
     .slice(0, room)
     .map((state) => formatTexts(ns, state));
-  const joined = (i: 0 | 1) => utf8(texts.map((pair) => pair[i]).join(''));
-  ofNamespace.set(snapshot, (lines = { room, byHealth: joined(0), healthy: joined(1) }));
+  // An override outlives its instance, and keeps the service among the states.
+  const emptied = snapshot.states.filter(({ instances, isDrained }) => isDrained && instances.length === 0);
+  const gone = [...snapshot.retired, ...emptied.map(({ summary }) => summary.value.name)];
+  for (const name of gone.slice(0, SERVICES_MAX))
+    texts.push(['', '', '', `muster_service_drained{ns="${ns}",service="${name}"} 1\n`]);
+  const gauges = GAUGES.map((_, i) => utf8(texts.map((own) => own[i]).join('')));
+  ofNamespace.set(snapshot, (lines = { room, gauges }));
   return lines;
 }
 
@@ -79,7 +91,12 @@ function formatTexts(ns: string, state: ServiceState) {
   const byHealth = INSTANCE_HEALTHS.map(
     (word) => `muster_service_instances{${labels},health="${word}"} ${health[word] ?? 0}\n`,
   );
-  texts = [byHealth.join(''), `muster_service_healthy_instances{${labels}} ${state.healthy}\n`];
+  texts = [
+    byHealth.join(''),
+    `muster_service_healthy_instances{${labels}} ${state.healthy}\n`,
+    state.checked > 0 ? `muster_service_checked_instances{${labels}} ${state.checked}\n` : '',
+    `muster_service_drained{${labels}} ${Number(state.isDrained)}\n`,
+  ];
   ofService.set(state, texts);
   return texts;
 }

@@ -59,11 +59,13 @@ async function setup(apiOf = (member: SimMember): EtcdApi => member.api, budget 
     groups,
     targets: async (query?: string, headers?: Headers) =>
       (await groups(query, headers)).flatMap((group) => group.targets).join(' '),
-    /** The samples that are not 0, and all of those that are not by health. */
+    /** The samples that are not 0, and the healthy instances and the catalog's state in any case. */
     counts: async (query = '', headers?: Headers) => {
       const { status, text } = await ask(`/metrics${query}`, headers);
       assert.equal(status, 200);
-      const lines = text.split('\n').filter((line) => /^muster(?!.*health=.* 0$|.*omitted.* 0$)/.test(line));
+      const lines = text
+        .split('\n')
+        .filter((line) => /^muster(?!.*health=.* 0$|.*(omitted|drained).* 0$)/.test(line));
       return lines.map((line) => line.replace(/^muster_(service|catalog)_|\w+=|"/g, ''));
     },
     /** `path` is namespace, service and id. */
@@ -273,6 +275,41 @@ describe('instance counts', () => {
     for (const id of 'ab') await remove(`staging/orders/${id}`);
     await cluster.run(2000);
     assert.deepEqual(await counts(), [...ORDERS, 'current{staging} 1', 'current{default} 1', 'complete 1']);
+  });
+
+  test('say that a service is drained only if its last instance went on purpose', async () => {
+    const { cluster, put, remove, counts } = await setup();
+    const documents: Record<string, object> = {
+      up: {},
+      draining: { status: 'draining' },
+      maintenance: { override: { status: 'maintenance' }, health: 'critical' },
+      down: { status: 'down' },
+      failing: { status: 'draining', health: 'critical' },
+      starting: { status: 'starting' },
+    };
+    const cases = {
+      'a:up a:draining': true,
+      'a:up a:draining a:failing a:gone': true,
+      'a:up a:maintenance a/override:maintenance a:gone': true,
+      'a:up b:up a:gone b:draining b:gone': true,
+      'a:up a:gone': false,
+      'a:up a:failing a:gone': false,
+      'a:up a:down a:draining a:gone': false,
+      'a:up b:up a:draining': false,
+      'a:up b:up a:maintenance b:gone a:maintenance': false,
+      'a:up a:draining a:gone b:starting': false,
+      'a:up a:draining a:gone a:up a:gone': false,
+    };
+    await put('default/other/a');
+    await counts();
+    for (const [i, [steps, expected]] of Object.entries(cases).entries()) {
+      await put(`default/s${i}/a`);
+      await counts();
+      for (const [id, name = ''] of steps.split(' ').map((step) => step.split(':')))
+        await (name === 'gone' ? remove(`default/s${i}/${id}`) : put(`default/s${i}/${id}`, documents[name]));
+      await cluster.run(2000);
+      assert.equal((await counts()).includes(`drained{default,s${i}} 1`), expected, steps);
+    }
   });
 
   test('cost a server that holds only keys one small read', async (t) => {

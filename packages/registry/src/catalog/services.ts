@@ -1,5 +1,5 @@
 /** The parsed content of a namespace's keys. */
-import { assert, binaryString, crc32c, utf8 } from '@muster/base';
+import { addRecent, assert, binaryString, crc32c, utf8 } from '@muster/base';
 import {
   decodeOverride,
   INSTANCE_HEALTHS,
@@ -22,6 +22,7 @@ const PART_BYTES = 64;
 /** The memory of a service and its snapshot, without any entries. */
 const SERVICE_BYTES = 2048;
 const NAME_BYTES_MAX = 128;
+const RETIRED_MAX = 1000;
 const SLASH = 0x2f;
 
 const NOTHING = new Snapshot([]);
@@ -34,6 +35,7 @@ export class Services {
   readonly #prefixBytes: number;
   readonly #services = new SortedList<Service>(({ name }) => name);
   readonly #addresses = new AddressIndex();
+  readonly #retired = new Set<string>();
   #keys = 0;
   #changedAt = 0;
   #snapshot: Snapshot | undefined;
@@ -48,6 +50,7 @@ export class Services {
     return (this.#snapshot ??= new Snapshot(
       this.#services.items.map(({ state }) => state),
       this.#addresses,
+      [...this.#retired],
     ));
   }
 
@@ -100,7 +103,12 @@ export class Services {
         );
     }
     if (service.keys > 0) this.bytes += service.bytes;
-    else this.#services.set(service.name, undefined);
+    else this.#remove(service);
+  }
+
+  #remove({ name, state }: Service): void {
+    this.#services.set(name, undefined);
+    if (state.isDrained) addRecent(this.#retired, name, RETIRED_MAX);
   }
 
   #findService(key: Uint8Array): Service | undefined {
@@ -110,6 +118,7 @@ export class Services {
     let service = this.#services.get(name);
     if (service === undefined) {
       this.#services.set(name, (service = new Service(name)));
+      this.#retired.delete(name);
       this.bytes += service.bytes;
     }
     return service;
@@ -131,6 +140,18 @@ function estimateMemory(
   return (1 + ANSWERS_FACTOR) * entry.bytes + parts * PART_BYTES;
 }
 
+const isDraining = (instance: Instance | undefined): boolean =>
+  instance?.status === 'draining' || instance?.status === 'maintenance';
+
+/** Whether a change takes an instance out of service on purpose, or `undefined` if it says nothing about that. */
+function isPlanned(before: Instance | undefined, after: Instance | undefined): boolean | undefined {
+  if (after === undefined) return before === undefined || isDraining(before) ? undefined : false;
+  if (!isDraining(after)) return undefined;
+  if (after.override?.status !== before?.override?.status) return true;
+  // An owner also drains an instance that has failed, before it deregisters it.
+  return isDraining(before) ? undefined : before?.status !== 'down' && after.health !== 'critical';
+}
+
 class Service {
   readonly name: string;
   keys = 0;
@@ -142,6 +163,9 @@ class Service {
   readonly #counts: Record<string, number> = {};
   #healthy = 0;
   #serving = 0;
+  #checked = 0;
+  /** Whether the last instance that went out of service did so on purpose. */
+  #wasPlanned = false;
   #instanceBytes = 0;
   #checksum = 0;
   #state: ServiceState | undefined;
@@ -172,11 +196,14 @@ class Service {
     const modRevision = instances.reduce((newest, entry) => Math.max(newest, entry.modRevision), 0);
     const summary = { value, bytes: ADDED_BYTES, checksum: this.#checksum, modRevision };
     const overrides = this.#overrides.items.slice();
+    const { draining = 0, maintenance = 0 } = this.#counts;
     return (this.#state = {
       summary,
       instances,
       overrides,
       healthy: this.#healthy,
+      checked: this.#checked,
+      isDrained: this.#wasPlanned && draining + maintenance === instances.length,
       bytes: this.#instanceBytes,
     });
   }
@@ -192,6 +219,7 @@ class Service {
     const former = this.#instances.set(id, entry);
     if (former) this.#count(former, -1);
     if (entry) this.#count(entry, 1);
+    this.#wasPlanned = isPlanned(former?.value, entry?.value) ?? this.#wasPlanned;
     return former;
   }
 
@@ -204,6 +232,7 @@ class Service {
     for (const word of [malformed ? 'malformed' : status, health])
       this.#counts[word] = (this.#counts[word] ?? 0) + sign;
     if (status === 'up' && health !== 'critical') this.#healthy += sign;
+    if (entry.value.check) this.#checked += sign;
     if (isServing(entry.value)) this.#serving += sign;
     this.#checksum = (this.#checksum + sign * entry.checksum) | 0;
     this.#instanceBytes += sign * entry.bytes;

@@ -22,6 +22,10 @@ export type ServiceState = {
   readonly overrides: readonly Entry<KeptOverride>[];
   /** How many of the instances are up and not critical. */
   readonly healthy: number;
+  /** How many of the instances have a check that the registry runs. */
+  readonly checked: number;
+  /** Whether it was taken out of service on purpose: the last instance began to drain, and all that are left drain too. */
+  readonly isDrained: boolean;
   /** The sum of the instances' `bytes`. */
   readonly bytes: number;
 };
@@ -42,12 +46,15 @@ const REFERENCE_BYTES = 16;
 export class Snapshot {
   /** In the order of the names. A service's state stays the same object while it is unchanged. It may have no instances. */
   readonly states: readonly ServiceState[];
+  /** The latest services that were drained and have no state any more. Only the snapshot of a namespace has any. */
+  readonly retired: readonly string[];
   readonly #addresses: AddressIndex | undefined;
   #summaries: Listing<ServiceSummary> | undefined;
   readonly #answers = new Map<string, Listing<Instance> | Choices>();
   #answerBytes = 0;
 
-  constructor(services: readonly ServiceState[], addresses?: AddressIndex) {
+  constructor(services: readonly ServiceState[], addresses?: AddressIndex, retired: readonly string[] = []) {
+    this.retired = retired;
     this.#addresses = addresses;
     this.states = services;
   }
