@@ -272,6 +272,9 @@ importers:
       '@muster/base':
         specifier: workspace:*
         version: link:../base
+      '@muster/calls':
+        specifier: workspace:*
+        version: link:../calls
       '@muster/contract':
         specifier: workspace:*
         version: link:../contract
@@ -585,6 +588,9 @@ importers:
       '@muster/base':
         specifier: workspace:*
         version: link:../base
+      '@muster/calls':
+        specifier: workspace:*
+        version: link:../calls
       '@muster/contract':
         specifier: workspace:*
         version: link:../contract

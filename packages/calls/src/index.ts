@@ -1,6 +1,6 @@
 export { type Attempt, getErrorCode } from './attempt/attempt.ts';
 export { Call, type CallSpan } from './attempt/call.ts';
-export { type Connections, INSTANCE_CONNECT_TIMEOUT_MS } from './attempt/connections.ts';
+export type { Connections } from './attempt/connections.ts';
 export { DECODING, type Decoded, isCorrupt } from './attempt/decompression-errors.ts';
 export { type CallOptions, DispatcherCall } from './attempt/dispatcher-call.ts';
 export { copyHeaders, MISDIRECTED, qualifyName, readHeader, SERVICE_HEADER } from './attempt/headers.ts';
@@ -10,6 +10,14 @@ export type { Explanation, Scheme } from './pick/balancer.ts';
 export type { Route, RoutedRequest, Subset } from './route/route.ts';
 export { formatList, ServicePool, type ServicePoolOptions } from './service-pool.ts';
 export { createFixedSource, ListSource } from './source/list-source.ts';
-export { createProbe, type Dial, type DialResult, type Probe, type ProbeResult } from './source/probe.ts';
+export {
+  createProbe,
+  type Dial,
+  type DialResult,
+  INSTANCE_CONNECT_TIMEOUT_MS,
+  type Probe,
+  type ProbeResult,
+} from './source/probe.ts';
 export { PROBE_INTERVAL_MS, RetainingSource } from './source/retaining-source.ts';
 export type { Instance, Source } from './source/source.ts';
+export { isSuccessor } from './source/successors.ts';

@@ -3,6 +3,7 @@ import { isIPv4, isIPv6 } from 'node:net';
 import { hostname } from 'node:os';
 import type { AdapterContext, Listener } from '@muster/adapters/context';
 import type { XdsOptions } from '@muster/adapters/xds';
+import { throttleWarnings } from '@muster/base';
 import type { Gateway, Metrics, openRatePolicy, V1 } from '@muster/gateway';
 import type { Credentials } from '@muster/registry';
 import { flag, misused, type ParsedFlags } from './command-line.ts';
@@ -50,7 +51,7 @@ export const ADAPTER_FLAGS = {
   'health-check-networks': flag(
     parseNetworkNames,
     '',
-    'Networks that health checks may probe, such as 10.0.0.0/8. Without any, this server runs no checks.',
+    'Networks in which this server may probe instances and resolve their names, such as 10.0.0.0/8. Without any, it runs no checks.',
   ),
   'health-check-user': flag(
     parseUser,
@@ -102,6 +103,8 @@ export async function openAdapters(values: AdapterValues, host: Host): Promise<P
   return { close };
 }
 
+const NETWORK_WARNINGS = { lines: 5, periodMs: 60_000 };
+
 /** Each resolves with `undefined` if it was not asked for. */
 const ADAPTERS: Record<string, (values: AdapterValues, host: Host) => Promise<Listener | undefined>> = {
   /** The server stands for election until it is closed. Its `addresses` are the networks. */
@@ -117,6 +120,23 @@ const ADAPTERS: Record<string, (values: AdapterValues, host: Host) => Promise<Li
     metrics.addGauge('muster_health_check_prober', help, () => Number(checks.isElected));
     metrics.addGauge('muster_health_checks', 'Health checks that this server runs.', () => checks.size);
     return { addresses: networks, close: () => checks.close() };
+  },
+
+  /** It comes before the listeners that it works for. Its `addresses` are the networks. */
+  async 'expired instances'(values, { registry, clock, log }) {
+    const { 'health-check-networks': networks, 'health-check-user': credentials } = values;
+    const needsAddresses = values['listen-dns'].length + values['listen-xds-urls'].length > 0;
+    if (!needsAddresses && values['listen-consul-urls'].length === 0) return undefined;
+    const { Reach } = await import('@muster/registry/reach');
+    const warn = throttleWarnings(log, clock, NETWORK_WARNINGS.lines, NETWORK_WARNINGS.periodMs);
+    const { probe, resolve } =
+      networks.length > 0
+        ? (await import('./network.ts')).networkWithin(parseNetworks(networks.join()), warn)
+        : {};
+    const options = { probe, resolve: needsAddresses ? resolve : undefined, credentials };
+    const reach = new Reach(registry.context, registry.catalog, options);
+    registry.cache.supplyWith(reach);
+    return { addresses: networks, close: async () => reach.close() };
   },
 
   DNS: async ({ 'listen-dns': addresses, 'dns-user': user }, host) => {

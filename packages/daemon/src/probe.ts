@@ -12,7 +12,7 @@ const HEADERS = { 'user-agent': 'muster-health-check' };
 const TLS = { rejectUnauthorized: false };
 /** These errors say that this server lacks descriptors, ports or memory, and nothing about the instance. */
 const OWN_TROUBLE = /\b(EMFILE|ENFILE|EADDRNOTAVAIL|ENOBUFS|ENOMEM)\b/;
-const NO_SUCH_NAME = ['ENOTFOUND', 'ENODATA'];
+export const NO_SUCH_NAME = ['ENOTFOUND', 'ENODATA'];
 
 /** A host name is resolved once for each probe, and the connection goes only to those of its addresses that are allowed. */
 export function probeWithin(
@@ -43,7 +43,7 @@ export function probeWithin(
 const notProbed = (why: string): ProbeResult => ({ health: 'unknown', reason: `not probed: ${why}` });
 
 /** Resolves with the addresses, or with the code of the error. */
-function resolve(host: string, lookup: LookupFunction): Promise<LookupAddress[] | string> {
+export function resolve(host: string, lookup: LookupFunction): Promise<LookupAddress[] | string> {
   return new Promise((done) =>
     lookup(host, { all: true }, (error, found) =>
       done(error ? String(error.code) : (found as LookupAddress[])),

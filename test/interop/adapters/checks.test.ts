@@ -40,7 +40,7 @@ function ctl(endpoints: readonly string[], args: readonly string[], input = '') 
   return running;
 }
 
-/** Waits until DNS gives this port for `redis`, or for `undefined` says that there is none. */
+/** Waits until DNS gives only this port for `redis`. */
 function untilDns(dnsPort: number, port: number | undefined) {
   const resolver = new Resolver({ timeout: 1000, tries: 1 });
   resolver.setServers([`127.0.0.1:${dnsPort}`]);
@@ -49,15 +49,23 @@ function untilDns(dnsPort: number, port: number | undefined) {
       (records) => records.map((one) => one.port).join(),
       (error) => error.code,
     );
-    return found === String(port ?? 'ENOTFOUND');
+    return found === String(port);
   });
+}
+
+/** A lone critical instance stays in DNS as a fallback, so this registers another, and waits until only that one is left. */
+async function untilReplaced(endpoints: readonly string[], dnsPort: number, ...flags: string[]) {
+  const key = '/muster/default/services/redis/standby';
+  await until(() => ctl(endpoints, [...flags, 'put', key, '{"url":"tcp://127.0.0.1:1"}']));
+  await untilDns(dnsPort, 1);
+  await ctl(endpoints, [...flags, 'del', key]);
 }
 
 const isProber = (log: string) => /now runs the health checks(?![\s\S]*no longer runs)/.test(log);
 
 describe('checks that the registry runs', { concurrency: true }, () => {
   const skip = skipWithout('redis-server');
-  test('Redis leaves DNS and returns, also after the leader and the prober were killed', {
+  test('Redis loses its calls and passes again, also after the leader and the prober were killed', {
     skip,
   }, async (t) => {
     const server = await redis(t);
@@ -93,14 +101,14 @@ describe('checks that the registry runs', { concurrency: true }, () => {
 
     const leader = await cluster.leader();
     await Promise.all([members[leader]?.stop('SIGKILL'), server.stop()]);
-    await untilDns(dnsOf((leader + 1) % 3), undefined);
+    await untilReplaced(endpoints, dnsOf((leader + 1) % 3));
     await members[leader]?.start();
     assert.match(await show('redis'), /up, critical, .*permanent, .*ECONNREFUSED/);
 
     const killed = await prober();
     await members[killed]?.stop('SIGKILL');
     await server.start();
-    await untilDns(dnsOf((killed + 1) % 3), server.port);
+    await until(async () => /up, passing/.test(await show('redis')));
 
     const { redis: own } = parse(server.file).services;
     const mistyped = JSON.stringify({ services: { redis: { spare: { ...own.main, port: 1 } } } });
@@ -157,10 +165,11 @@ describe('checks that the registry runs', { concurrency: true }, () => {
     await untilDns(dns, server.port);
     await first?.stop();
     await server.stop();
-    await untilDns(dns, undefined);
+    await untilReplaced([etcd.url], dns, '--user=root:secret');
     assert.ok(isProber(second?.log() ?? ''));
-    await server.start();
     await untilDns(dns, server.port);
+    await server.start();
+    await until(async () => /^redis, main, unchanged, passing/m.test((await apply('root')).stdout));
     await until(() => /set --health-check-user/.test(refused?.log() ?? ''));
   });
 });

@@ -19,6 +19,8 @@ export type Instance = Served & {
   /** Each instance has a loopback address of its own. */
   readonly host: string;
   readonly registration: Registration;
+  /** Ends the heartbeats, so that the lease expires while the server runs. */
+  cutOff(): void;
   /** Ends the server and the heartbeats, so that the lease expires. */
   die(): void;
 };
@@ -40,6 +42,7 @@ type Options = {
   readonly register?: Partial<RegisterOptions>;
 };
 
+export const NETWORKS = '--health-check-networks=127.0.0.0/8';
 const QUIET = { info() {}, warn() {} };
 const CALLERS = 4;
 const CALLS_PER_STEP = 50;
@@ -83,12 +86,15 @@ export class World implements AsyncDisposable {
     this.#clients.push(client);
     const options = { name: 'orders', id, url: `http://${host}:${served.port}`, shutdown: false as const };
     const registration = await client.services.register({ ...options, ...this.#options.register, ...more });
-    const die = () => {
+    const cutOff = () => {
       relay.target = 'http://127.0.0.1:1';
       relay.cutAll();
+    };
+    const die = () => {
+      cutOff();
       served.kill();
     };
-    const instance = { ...served, id, host, registration, die };
+    const instance = { ...served, id, host, registration, cutOff, die };
     this.#instances.push(instance);
     return instance;
   }
@@ -120,6 +126,15 @@ export class World implements AsyncDisposable {
     await Promise.all([this.untilSeen(consumers, [d]), killed.start()]);
     await d.registration.close();
     await this.untilSeen(consumers, []);
+  }
+
+  /** Two instances lose the registry, and keep their calls. The service must be empty, and the members need `NETWORKS`. */
+  async outlastRegistry(consumers: readonly Consumer[]): Promise<void> {
+    const lost = [await this.add('lost1', { ttl: '2s' }), await this.add('lost2', { ttl: '2s' })];
+    for (const { cutOff } of lost) cutOff();
+    await this.#untilRegistered(0);
+    // A consumer that has the new one has also heard of the expiries.
+    await this.untilSeen(consumers, [...lost, await this.add('later')]);
   }
 
   /**

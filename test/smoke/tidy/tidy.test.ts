@@ -133,6 +133,11 @@ const EXCEPTIONS = new Set([
   'packages/daemon @muster/sdk/health-probes',
   'packages/daemon @muster/sdk/lookup',
   'packages/daemon contract:isWildcard',
+  // The adapters fall back by the rules of the SDK's callers.
+  'packages/adapters @muster/calls/priorities',
+  'packages/registry @muster/calls/retaining',
+  'packages/daemon @muster/sdk/tcp-probe',
+  'packages/daemon contract:hostAndPort',
   'packages/gateway registry:REGISTRY_LIMITS', // one table has all limits that flags can set
   'packages/gateway kv:GrantedPermissions', // a token's scope covers ranges exactly as a role does
   'packages/gateway kv:watchReason', // a scoped token's watch ends with the same texts as a user's

@@ -142,16 +142,16 @@ function matchRoute(path: string, query: URLSearchParams): Pick<Question, 'servi
   const name = decodePath(escaped);
   const tags = query.getAll('tag').flatMap((tag) => tag.toLowerCase() || []);
   if (tags.length > TAGS_MAX) throw bad(`expected at most ${TAGS_MAX} tags`);
-  const status = isPassing(query) ? 'passing' : undefined;
+  const passing = isPassing(query);
   const filter = readFilter(query);
   const createView = OF_SERVICE.get(endpoint);
   if (createView !== undefined) {
-    if (isServiceName(name)) return { service: name, view: createView({ tags, status, filter }) };
+    if (isServiceName(name)) return { service: name, view: createView({ tags, passing, filter }) };
     throw bad(`service ${quoted(name)}: expected a letter or a digit, and up to 127 more of those and '._-'`);
   }
   const view = findNamespaceView(endpoint, name, filter);
   if (view === undefined) throw bad(suggestAlternative(path));
-  if (tags.length > 0 || status)
+  if (tags.length > 0 || passing)
     throw bad('tag and passing apply to one service: use /v1/health/service/NAME');
   return { service: '*', view };
 }

@@ -3,6 +3,7 @@ import { hash } from 'node:crypto';
 import { sortInSteps } from '@muster/base';
 import { hostAndPort, type Instance } from '@muster/contract';
 import type { ServiceState } from '@muster/registry';
+import { BestRanked, rankInstance } from '../shared/endpoints.ts';
 import type { Filter } from './filter.ts';
 
 export const DATACENTER = 'dc1';
@@ -32,6 +33,8 @@ type Shown = {
 export type Selection = {
   readonly tags?: readonly string[];
   readonly status?: string | undefined;
+  /** Keeps the instances that get calls, and of those the passing ones if there are any. */
+  readonly passing?: boolean;
   readonly node?: string;
   readonly filter?: Filter | undefined;
 };
@@ -41,27 +44,47 @@ const MAP = ['{', '}', '{}'] as const;
 /** Consul's weights are integers, so those of a service are multiplied by this if one has a fraction. */
 const WEIGHT_SCALE = 1000;
 
-/** Instances that must not be called are left out, because many clients call those that are merely marked critical. */
+/**
+ * Many clients call whatever is listed, so expired and draining instances are listed only while the SDK would fall back on
+ * them. So are critical ones with `passing`, and they are shown as passing then, because some clients filter once more.
+ */
 function* mapShown(
-  { instances }: ServiceState,
-  { tags = [], status: wanted, node, filter }: Selection,
+  service: ServiceState,
+  selection: Selection,
   toText: (shown: Shown) => string,
 ): Generator<string> {
-  const scale = instances.every(({ value }) => Number.isInteger(value.weight)) ? 1 : WEIGHT_SCALE;
-  for (const { value: instance } of instances) {
-    const status = instance.health === 'unknown' ? 'passing' : instance.health;
-    const isListed =
-      instance.status === 'up' &&
-      instance.weight > 0 &&
-      status === (wanted ?? status) &&
-      tags.every((tag) =>
-        instance.tags.some((own) => own.length === tag.length && own.toLowerCase() === tag),
-      );
-    const { host, port } = (isListed && hostAndPort(instance)) || {};
-    const weight = Math.max(1, Math.round(instance.weight * scale));
-    const shown = host && port && host === (node ?? host) && { instance, host, port, weight, status };
-    yield shown && filter?.passes(toService(shown), status) !== false ? toText(shown) : '';
+  const { status: wanted, node, passing } = selection;
+  const candidates: Shown[] = [];
+  const best = new BestRanked<Shown>();
+  const scale = service.instances.every(({ value }) => Number.isInteger(value.weight)) ? 1 : WEIGHT_SCALE;
+  for (const { value } of service.instances) {
+    const rank = rankInstance(value);
+    const shown = rank !== undefined && toShown(value, selection, scale);
+    if (shown) best.add(rank, shown);
+    if (shown) candidates.push(shown);
+    yield '';
   }
+  const called = new Set(best.items);
+  const hasPassing = best.items.some(({ status }) => status === 'passing');
+  for (const shown of candidates) {
+    const { instance, host, status } = shown;
+    const isListed = passing
+      ? called.has(shown) && (status === 'passing' || !hasPassing)
+      : called.has(shown) || (instance.status === 'up' && !('suspect' in instance));
+    const isWanted = isListed && status === (wanted ?? status) && host === (node ?? host);
+    yield isWanted ? toText(passing ? { ...shown, status: 'passing' } : shown) : '';
+  }
+}
+
+function toShown(instance: Instance, { tags = [], filter }: Selection, scale: number): Shown | undefined {
+  const hasTags = tags.every((tag) =>
+    instance.tags.some((own) => own.length === tag.length && own.toLowerCase() === tag),
+  );
+  const { host, port } = (hasTags && hostAndPort(instance)) || {};
+  if (!host || !port) return undefined;
+  const status = instance.health === 'unknown' ? 'passing' : instance.health;
+  const shown = { instance, host, port, weight: Math.max(1, Math.round(instance.weight * scale)), status };
+  return filter?.passes(toService(shown), status) === false ? undefined : shown;
 }
 
 /** Traefik 3.7.1 tells instances apart by the node's id and their own, written together, so the id has a fixed length. */

@@ -3,7 +3,7 @@ import { isIPv4 } from 'node:net';
 import type { Steps } from '@muster/base';
 import type { Instance } from '@muster/contract';
 import type { Snapshot } from '@muster/registry';
-import { type Endpoint, findEndpoint } from '../shared/endpoints.ts';
+import { BestRanked, type Endpoint, findEndpoints, rankInstance } from '../shared/endpoints.ts';
 import { encodeRecord, MESSAGE_BYTES_MAX, type Response, type Section } from './message.ts';
 import { formatTarget, isTag } from './names.ts';
 
@@ -84,7 +84,7 @@ export type ServiceRecords = {
   readonly exists: boolean;
   readonly a: RecordSet;
   readonly aaaa: RecordSet;
-  /** It is empty unless all instances have host names. */
+  /** It is empty unless all instances have host names that the server has not resolved. */
   readonly cname: RecordSet;
   /** It ends with the first record that no message has room for. */
   readonly srv: RecordSet;
@@ -95,7 +95,7 @@ export type ServiceRecords = {
 export const addressRecord = (name: string, data: string): Buffer =>
   encodeRecord({ name, type: isIPv4(data) ? 'A' : 'AAAA', ttl: TTL, data });
 
-/** Encodes the serving instances that have all of the tags, which are labels in lowercase. */
+/** Encodes the instances that the SDK would call among those with all of the tags, which are labels in lowercase. */
 export function* buildRecords(snapshot: Snapshot, tags: readonly string[]): Steps<ServiceRecords> {
   const endpoints = yield* endpointsWith(snapshot, tags);
   const byFamily: Record<Endpoint['family'], Buffer[]> = { 0: [], 4: [], 6: [] };
@@ -141,11 +141,15 @@ const toRecordSet = (records: readonly Buffer[]): RecordSet =>
 function* endpointsWith(snapshot: Snapshot, tags: readonly string[]): Steps<Endpoint[]> {
   const { entries } = yield* snapshot.instances({});
   const hasTags = (one: Instance) => tags.every((label) => one.tags.some((tag) => isTag(label, tag)));
-  const merged = new Map<string, Endpoint>();
+  const best = new BestRanked<Endpoint>();
   for (const [i, { value }] of entries.entries()) {
     if (i % STEP === STEP - 1) yield;
-    const endpoint = hasTags(value) ? findEndpoint(value) : undefined;
-    if (endpoint === undefined) continue;
+    const rank = hasTags(value) ? rankInstance(value) : undefined;
+    if (rank !== undefined) for (const endpoint of findEndpoints(value, snapshot)) best.add(rank, endpoint);
+  }
+  const merged = new Map<string, Endpoint>();
+  for (const [i, endpoint] of best.items.entries()) {
+    if (i % STEP === STEP - 1) yield;
     const key = `${endpoint.port} ${endpoint.host}`;
     if (endpoint.weight > (merged.get(key)?.weight ?? 0)) merged.set(key, endpoint);
   }

@@ -4,6 +4,7 @@ import { LIMITS } from '@muster/admission';
 import { Prng, utf8 } from '@muster/base';
 import { servicesPrefix } from '@muster/contract';
 import { type Credentials, instanceKey, Registry } from '@muster/registry';
+import { type Network, Reach } from '@muster/registry/reach';
 import {
   type Answer,
   type DecodedPacket,
@@ -88,7 +89,18 @@ async function setup(user?: Credentials) {
     for (const key of Object.keys(table)) got[key] = (await ask(...(key.split(' ') as [string]))).text;
     assert.deepEqual(got, table);
   };
-  return { cluster, member, zone, warnings, put, start, send, ask, expect };
+  /** All expired instances run, and all host names have these addresses. */
+  const reach = (addresses: readonly string[]) => {
+    const probe: Network['probe'] = (_, done) => {
+      const timer = cluster.clock.schedule(1, () => done('accepted'));
+      return () => cluster.clock.cancel(timer);
+    };
+    registry.cache.supplyWith(
+      new Reach(context, registry.catalog, { probe, resolve: async () => addresses }),
+    );
+    return cluster.run(200);
+  };
+  return { reach, cluster, member, zone, warnings, put, start, send, ask, expect };
 }
 
 const many = (count: number) => Array.from({ length: count }, (_, i) => `10.0.${i >> 8}.${i & 255}:8080`);
@@ -125,7 +137,7 @@ test('no instances is NXDOMAIN, a lacking type is NODATA, and both have an SOA t
   const { put, ask } = await setup();
   const url = 'http://10.0.0.1';
   await put('orders', { url });
-  await put('idle', { url, status: 'draining' }, { url, health: 'critical' }, { url, weight: 0 });
+  await put('idle', { url, status: 'starting' }, { url, status: 'maintenance' }, { url, weight: 0 });
   for (const [name, type, text] of [
     ['orders.muster', 'AAAA', 'NODATA'],
     ['orders.muster', 'TXT', 'NODATA'],
@@ -222,7 +234,7 @@ test('no name above one that has records is NXDOMAIN, at which a minimising reso
   const { put, ask } = await setup();
   for (const service of ['api.Shop.eu', 'a.b/api.shop'])
     await put(service, { url: 'http://10.0.0.1', tags: ['t'] });
-  await put('shop.eu', { url: 'http://10.0.0.2', status: 'draining' });
+  await put('shop.eu', { url: 'http://10.0.0.2', status: 'down' });
   for (const name of [
     'api.shop.eu.muster',
     '_api.shop.eu._tcp.muster',
@@ -274,6 +286,40 @@ test('an odd instance spoils nothing, and a service of host names is an alias', 
     'CNAME a.example',
     'CNAME b.example',
   ]);
+});
+
+test('host names that the server has resolved give addresses, which share the weight', async () => {
+  const { reach, put, expect } = await setup();
+  await reach(['10.0.0.5', 'fd00::5']);
+  await put('db', { url: 'tcp://db.test:5432', weight: 2 }, '10.0.0.6:5432');
+  const v6 = 'fd000000000000000000000000000005-5432.addr.muster';
+  await expect({
+    'db.muster': '10.0.0.5, 10.0.0.6',
+    'db.muster AAAA': 'fd00::5',
+    'db.muster SRV': `256 5432 10-0-0-5-5432.addr.muster, 256 5432 10-0-0-6-5432.addr.muster, 256 5432 ${v6}`,
+  });
+});
+
+test('a name falls back on expired, critical and draining instances in this order, also within a tag', async () => {
+  const { cluster, member, reach, put, expect } = await setup();
+  await reach([]);
+  const kinds = [{}, {}, { health: 'critical' }, { status: 'draining' }, { status: 'starting' }];
+  const tags = kinds.map((_, i) => `t${i}`);
+  await put(
+    'orders',
+    ...kinds.map((kind, i) => ({ ...kind, url: `http://10.0.0.${i}`, tags: tags.slice(0, i + 1) })),
+  );
+  const { id: lease } = await cluster.wait(member.api.leaseGrant({ id: 0n, ttlSeconds: 60 }));
+  const key = instanceKey({ ns: 'default', service: 'orders', id: 'i1' });
+  await cluster.wait(member.api.put({ key, lease, ignoreValue: true }));
+  await cluster.wait(member.api.leaseRevoke({ id: lease }));
+  await expect({
+    'orders.muster': '10.0.0.0',
+    'orders.t1.tag.muster': '10.0.0.1',
+    'orders.t2.tag.muster': '10.0.0.2',
+    'orders.t3.tag.muster': '10.0.0.3',
+    'orders.t4.tag.muster': 'NXDOMAIN',
+  });
 });
 
 test('weights are multiples of 256, because HAProxy 2.6.12 divides them by that', async () => {

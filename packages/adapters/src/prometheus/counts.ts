@@ -43,7 +43,7 @@ export function formatCounts(
   isAll: boolean,
   servicesMax = SERVICES_MAX,
 ): Uint8Array[] {
-  const countServices = ({ known }: NamespaceState) => known.snapshot.services.entries.length;
+  const countServices = ({ known }: NamespaceState) => known.registered.services.entries.length;
   let left = servicesMax;
   // The small namespaces choose first, so that a large one displaces only its own services.
   const shown = namespaces
@@ -66,7 +66,7 @@ export function formatCounts(
 
 const head = (name: keyof typeof HELP): string => `# HELP ${name} ${HELP[name]}\n# TYPE ${name} gauge\n`;
 
-function formatLines({ ns, known: { snapshot } }: NamespaceState, room: number): Lines {
+function formatLines({ ns, known: { registered: snapshot } }: NamespaceState, room: number): Lines {
   let lines = ofNamespace.get(snapshot);
   if (lines?.room === room) return lines;
   const texts = snapshot.states

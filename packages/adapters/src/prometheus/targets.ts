@@ -25,7 +25,7 @@ export async function readConfirmed({ cache, context }: Registry, query: Service
       PATIENCE_MS,
       cache.readConsistent({ ...query, service }),
     );
-    return (confirmed ?? (await cache.read({ ...query, service }, PATIENCE_MS))).snapshot;
+    return (confirmed ?? (await cache.read({ ...query, service }, PATIENCE_MS))).registered;
   };
   try {
     const names = query.service === '*' ? (await cache.listReadable(query)).names : [query.service];

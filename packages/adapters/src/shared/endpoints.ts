@@ -1,7 +1,9 @@
 import { isIP } from 'node:net';
+import { explainExclusion, getPriority, PRIORITIES } from '@muster/calls/priorities';
 import { hostAndPort, type Instance, isServing } from '@muster/contract';
+import type { Snapshot } from '@muster/registry';
 
-/** A place that gets calls. */
+/** A place that can get calls. */
 export type Endpoint = {
   /** A lowercase host name or an IP address, without brackets. `localhost` has become 127.0.0.1. */
   readonly host: string;
@@ -13,10 +15,32 @@ export type Endpoint = {
   readonly weight: number;
 };
 
-/** Returns where an instance gets calls, or `undefined` if it gets none. Several instances may have the same host and port. */
-export function findEndpoint(instance: Instance): Endpoint | undefined {
-  const location = isServing(instance) ? hostAndPort(instance) : undefined;
-  if (location === undefined) return undefined;
-  const host = location.host === 'localhost' ? '127.0.0.1' : location.host;
-  return { host, family: isIP(host) as Endpoint['family'], port: location.port, weight: instance.weight };
+/** Returns an instance's place in the order in which the SDK falls back, from 0, or `undefined` if it is never called. */
+export function rankInstance(instance: Instance): number | undefined {
+  const isCallable = isServing(instance) || explainExclusion(instance) === undefined;
+  return isCallable ? PRIORITIES.indexOf(getPriority(instance)) : undefined;
+}
+
+/** Keeps the items of the best rank that it is given. */
+export class BestRanked<T> {
+  items: T[] = [];
+  #rank = Number.POSITIVE_INFINITY;
+
+  add(rank: number, item: T): void {
+    if (rank < this.#rank) [this.#rank, this.items] = [rank, []];
+    if (rank === this.#rank) this.items.push(item);
+  }
+}
+
+/**
+ * Returns where an instance listens. A name that the server has resolved gives each of its addresses, which share the
+ * weight. Several instances may have the same host and port.
+ */
+export function findEndpoints(instance: Instance, { hosts }: Snapshot): Endpoint[] {
+  const { host: name, port } = hostAndPort(instance) ?? {};
+  if (name === undefined) return [];
+  const resolved = name === 'localhost' ? ['127.0.0.1'] : hosts?.get(name);
+  return (resolved?.length ? resolved : [name]).map((host, _, { length }) => {
+    return { host, family: isIP(host) as Endpoint['family'], port, weight: instance.weight / length };
+  });
 }

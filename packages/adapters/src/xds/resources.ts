@@ -3,10 +3,10 @@
 import { createHash } from 'node:crypto';
 import { create, type DescMessage, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
 import { groupBy, type Steps } from '@muster/base';
-import type { Instance } from '@muster/contract';
+import { hostAndPort, type Instance, isServing } from '@muster/contract';
 import { encodeFramed, type GrpcStatus } from '@muster/etcd';
 import type { Snapshot } from '@muster/registry';
-import { findEndpoint } from '../shared/endpoints.ts';
+import { BestRanked, type Endpoint, findEndpoints, rankInstance } from '../shared/endpoints.ts';
 import {
   ClusterLoadAssignmentSchema,
   ClusterSchema,
@@ -58,16 +58,22 @@ type Encoded = {
   /** The last encoding, and the scaled weight that it has. */
   last?: { readonly value: number; readonly bytes: Uint8Array };
 };
-type Verdict = Encoded | 'not serving' | 'no address';
 
 /** A change of one instance leaves the objects of the others as they are, so each is encoded once. */
-const verdicts = new WeakMap<Instance, Verdict>();
+const kept = new WeakMap<Instance, readonly Encoded[]>();
 
-function verdictOn(instance: Instance): Verdict {
-  const found = findEndpoint(instance);
-  if (found === undefined) return 'not serving';
-  const { host: address, port: portValue = 0, family, weight } = found;
-  if (family === 0 || portValue < 1 || portValue > 65_535) return 'no address';
+function listUsable(instance: Instance, snapshot: Snapshot): readonly Encoded[] {
+  let usable = kept.get(instance);
+  if (usable !== undefined) return usable;
+  usable = findEndpoints(instance, snapshot).flatMap((one) => toEncoded(one) ?? []);
+  // A host name may get other addresses.
+  if (usable.length > 0 && !snapshot.hosts?.has(hostAndPort(instance)?.host ?? ''))
+    kept.set(instance, usable);
+  return usable;
+}
+
+function toEncoded({ host: address, port: portValue = 0, family, weight }: Endpoint): Encoded | undefined {
+  if (family === 0 || portValue < 1 || portValue > 65_535) return undefined;
   return { key: `${portValue} ${address}`, weight, socket: { address, portValue } };
 }
 
@@ -93,19 +99,26 @@ type Assignment = {
 };
 
 /**
- * Returns the serving instances as a `ClusterLoadAssignment`. gRPC's round robin ignores the weights of endpoints but
+ * Returns the instances that get calls as a `ClusterLoadAssignment`. gRPC's round robin ignores the weights of endpoints but
  * honours those of localities, so the instances of each weight form a locality. By default Envoy does the opposite.
  */
 export function* encodeAssignment(name: string, snapshot: Snapshot): Steps<Assignment> {
-  const merged = new Map<string, Encoded>();
+  const best = new BestRanked<Encoded>();
   const leftOut: string[] = [];
+  // An acknowledgement tells a drain that the client's calls have ended, so only the gap in a deploy is bridged.
+  const mayUseDraining = snapshot.states.some(({ summary }) => summary.value.status.starting);
   let steps = 0;
   for (const { value } of (yield* snapshot.instances({})).entries) {
-    let verdict = verdicts.get(value);
-    if (verdict === undefined) verdicts.set(value, (verdict = verdictOn(value)));
-    if (verdict === 'no address') leftOut.push(value.id);
-    else if (verdict !== 'not serving' && verdict.weight > (merged.get(verdict.key)?.weight ?? 0))
-      merged.set(verdict.key, verdict);
+    if (++steps % STEP_INSTANCES === 0) yield;
+    const rank = value.status !== 'draining' || mayUseDraining ? rankInstance(value) : undefined;
+    if (rank === undefined) continue;
+    const usable = listUsable(value, snapshot);
+    if (usable.length === 0 && isServing(value)) leftOut.push(value.id);
+    for (const one of usable) best.add(rank, one);
+  }
+  const merged = new Map<string, Encoded>();
+  for (const one of best.items) {
+    if (one.weight > (merged.get(one.key)?.weight ?? 0)) merged.set(one.key, one);
     if (++steps % STEP_INSTANCES === 0) yield;
   }
   const total = [...merged.values()].reduce((sum, { weight }) => sum + weight, 0);

@@ -9,6 +9,7 @@ import { Prng, utf8 } from '@muster/base';
 import { GrpcCode, servicesPrefix } from '@muster/contract';
 import { type GrpcStatus, toGrpcStatus } from '@muster/etcd';
 import { type Credentials, instanceKey, Registry } from '@muster/registry';
+import { Reach } from '@muster/registry/reach';
 import { login, permissionOf, withUsers } from '../../../member/test/auth-harness.ts';
 import { SimCluster } from '../../../member/test/sim-cluster.ts';
 import { localitiesIn, RESPONSE, type Request, requestBytes, summaryOf } from '../../test/xds-messages.ts';
@@ -85,8 +86,9 @@ async function setup({ user, capacity = 10_000 }: { user?: Credentials; capacity
   const context = { api: member.api, clock, prng: new Prng(1), log: { debug() {}, info() {}, warn() {} } };
   const logged: string[] = [];
   const observers: { readonly name: string; readonly seen: () => number; isLost?: boolean }[] = [];
+  const registry = new Registry(context);
   const host: SessionHost = {
-    services: new Registry(context).cache,
+    services: registry.cache,
     clock,
     limiter: new Limiter({ clientCapacity: capacity }),
     warn: (fields, text) => logged.push(`${text} ${JSON.stringify(fields)}`),
@@ -117,7 +119,7 @@ async function setup({ user, capacity = 10_000 }: { user?: Credentials; capacity
     return cluster.run(10_000);
   };
   const open = (token?: string) => new Client(host, cluster, token);
-  return { cluster, member, host, logged, observers, put, open, loseQuorum, regainQuorum };
+  return { registry, cluster, member, host, logged, observers, put, open, loseQuorum, regainQuorum };
 }
 
 test('a target is a service, with or without a namespace, the suffix of DNS and a port', () => {
@@ -188,6 +190,28 @@ test('an empty list of names means none, and frees all that the stream held', as
   );
   // The cache has not followed the service meanwhile, and must not pass its old state off as news.
   assert.deepEqual(await open().ask(['orders']), ['orders=10.0.0.1:1']);
+});
+
+test('an assignment follows a host name, and falls back on a critical instance, or on a draining one in a deploy', async () => {
+  const { registry, put, open } = await setup();
+  let address = '10.0.0.5';
+  registry.cache.supplyWith(
+    new Reach(registry.context, registry.catalog, { resolve: async () => [address] }),
+  );
+  await put('orders', 'a', { url: 'grpc://db.test:1' });
+  const client = open();
+  assert.deepEqual(await client.ask(['orders']), ['orders=10.0.0.5:1']);
+  await client.answer();
+  address = '10.0.0.6';
+  assert.deepEqual(await client.news(11_000), ['orders=10.0.0.6:1']);
+  for (const [id, fields, expected] of [
+    ['a', { status: 'draining' }, 'orders='],
+    ['b', { status: 'starting' }, 'orders=10.0.0.1:1'],
+    ['b', { url: 'grpc://10.0.0.2:2', health: 'critical' }, 'orders=10.0.0.2:2'],
+  ] as const) {
+    await put('orders', id, { url: 'grpc://10.0.0.1:1', ...fields });
+    assert.deepEqual(await client.answer(), [expected]);
+  }
 });
 
 test('odd instances are merged or left out, and those without an IP address are logged', async () => {

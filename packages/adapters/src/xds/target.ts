@@ -166,7 +166,10 @@ export class Target {
     const { bytes, isEmpty, leftOut } = await getScheduler(this.#host.clock).run(steps, { connection: this });
     if (leftOut.length > this.#leftOut) {
       const fields = { target: this.name, count: leftOut.length, instances: leftOut.slice(0, 5) };
-      this.#host.warn(fields, 'xDS leaves out instances: register them with an IP address and a port');
+      this.#host.warn(
+        fields,
+        'xDS leaves out instances: register them with an IP address and a port, or set --health-check-networks for host names',
+      );
     }
     [this.#source, this.#isEmpty, this.#leftOut] = [snapshot, isEmpty, leftOut.length];
     this.#publish(buildResponse(ASSIGNMENT, [bytes]), revision);

@@ -1,9 +1,7 @@
 import type { Instance } from '@muster/contract';
 import { type Dispatcher, Pool } from 'undici/index.js';
+import { INSTANCE_CONNECT_TIMEOUT_MS } from '../source/probe.ts';
 import { qualifyName } from './headers.ts';
-
-/** An instance that accepts no connection within this time is unreachable. */
-export const INSTANCE_CONNECT_TIMEOUT_MS = 3_000;
 
 export type ConnectionOptions = {
   /** The namespace that requests name, so that a server of another service can refuse them. Default: `default`. */

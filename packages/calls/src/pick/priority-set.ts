@@ -131,7 +131,7 @@ export class PrioritySet {
   }
 }
 
-function getPriority(instance: Instance): Priority {
+export function getPriority(instance: Instance): Priority {
   if (instance.status === 'draining') return 'draining';
   if (!isServing(instance)) return 'critical';
   return instance.suspect && !instance.trusted ? 'suspect' : 'serving';

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { test } from 'node:test';
+import { deferred } from '@muster/base';
 import { KvError } from '@muster/contract';
+import { type Network, Reach } from '@muster/registry/reach';
 import { until } from '../../../../test/support/until.ts';
 import { gatewayLimits } from '../../../gateway/src/index.ts';
 import type { StoreApi } from '../../../kv/test/store-api.ts';
@@ -15,7 +17,8 @@ test("a service's index ignores other services, and rises when an instance comes
     [() => put('orders/a'), 'a'],
     [() => put('orders/b'), 'a,b'],
     [() => put('orders/a', { status: 'draining' }), 'b'],
-    [() => remove('orders/b'), ''],
+    [() => remove('orders/b'), 'a'],
+    [() => remove('orders/a'), ''],
   ] as const;
   for (const [change, expected] of steps) {
     const { index, reply } = await block(ORDERS);
@@ -24,6 +27,32 @@ test("a service's index ignores other services, and rises when an instance comes
     const { header } = await change();
     assert.deepEqual([idsOf(await reply), (await reply).index], [expected, header.revision]);
   }
+});
+
+test('an expired instance that runs stays in the lists, and the index rises when a probe finds it gone', async (t) => {
+  const { store, registry, get, ids, block } = await startConsul(t);
+  const probed = deferred<(result: 'refused') => void>();
+  const probe: Network['probe'] = (_, done) => {
+    probed.resolve(done);
+    return () => {};
+  };
+  const reach = new Reach(registry.context, registry.catalog, { probe });
+  t.after(() => reach.close());
+  registry.cache.supplyWith(reach);
+  const { lease } = await registry.register(
+    { ns: 'default', service: 'orders', id: 'a' },
+    { url: 'http://10.0.0.1', ttl: 3600 },
+    {},
+  );
+  await get(ORDERS);
+  await store.leaseRevoke({ id: lease });
+  assert.deepEqual(
+    [await ids(`${ORDERS}?passing`), (await get('catalog/services')).json],
+    ['a', { orders: [] }],
+  );
+  const { index, reply } = await block(ORDERS);
+  (await probed.promise)('refused');
+  assert.deepEqual([idsOf(await reply), (await reply).index > index], ['', true]);
 });
 
 test('a wait ends with the whole body, and an older index or one from another store is answered at once', async (t) => {

@@ -71,6 +71,24 @@ test('instances that must not be called are omitted, odd ones spoil nothing, and
   );
 });
 
+test('a lookup falls back on instances that warn, are critical or drain, and the states stay true', async (t) => {
+  const { get, ids, put } = await startConsul(t);
+  const lookUp = async (query: string) => {
+    const { json } = await get(`health/checks/orders?${query}`);
+    return json.map((one: Record<string, string>) => `${one.ServiceID} ${one.Status}`).join();
+  };
+  await put('orders/new', { status: 'starting' });
+  await put('orders/old', { status: 'draining', tags: ['old'] });
+  assert.deepEqual([await lookUp(''), await lookUp('passing')], ['old passing', 'old passing']);
+  assert.deepEqual((await get('catalog/services')).json, { orders: ['old'] });
+  await put('orders/sick', { health: 'critical' });
+  assert.deepEqual([await lookUp(''), await lookUp('passing')], ['sick critical', 'sick passing']);
+  assert.deepEqual((await get('health/state/passing')).json, []);
+  await put('orders/busy', { health: 'warning' });
+  assert.equal(await ids('health/service/orders?passing'), 'busy');
+  assert.equal(await ids('health/service/orders?passing&tag=old'), 'old');
+});
+
 test('names and tags ignore case, all tags must match, and an unknown service is empty at a positive index', async (t) => {
   const { get, ids, put } = await startConsul(t);
   const unknown = await get('health/service/orders');

@@ -8,11 +8,17 @@ import type { Snapshot } from '../catalog/snapshot.ts';
 import type { RegistryContext } from '../store/context.ts';
 import { serviceSpan } from '../store/instances.ts';
 import type { Login } from './login.ts';
+import type { Supplement, Supplier } from './supplement.ts';
 
 /** What is known of a service. The same object is returned for as long as all of this holds. */
 export type KnownService = {
-  /** It stays the same object while the instances do, so answers can be kept by it in a `WeakMap`. */
+  /**
+   * What callers need, which may include expired instances, marked `suspect`. It stays the same object while its content does,
+   * so answers can be kept by it in a `WeakMap`.
+   */
   readonly snapshot: Snapshot;
+  /** What the store has. */
+  readonly registered: Snapshot;
   /** A revision at which the service was already as in `snapshot`. It rises with each change, deletions included. */
   readonly changedAt: number;
   /** False if a quorum could not confirm this, so that it is only the last known state. */
@@ -73,6 +79,11 @@ export class CachedService {
   #watch: WatchHandle | undefined;
   #refreshing: Promise<void> | undefined;
   #timer: Timer | undefined;
+  #poll: Timer | undefined;
+  #supplement: Supplement | undefined;
+  /** How many changes the supplement has reported, and how many of them the state has. */
+  #news = 0;
+  #appliedNews = 0;
   #isClosed = false;
 
   constructor(context: RegistryContext, catalog: Catalog, login: Login, ns: string, service: string) {
@@ -132,14 +143,24 @@ export class CachedService {
   follow(): void {
     if (this.listeners.size === 0 || this.#timer || this.#refreshing || this.#isClosed) return;
     const isCurrent = this.#known?.isCurrent === true;
-    if (isCurrent && !this.#isBehind) return;
     const { clock, prng } = this.#context;
+    if (isCurrent && !this.#isBehind) return this.#pollSupplement();
     const pauseMs = isCurrent ? NOTIFY_MS : RETRY_MS * (1 + prng.float() / 2);
     const dueAtMs = Math.max(this.#checkedAtMs + pauseMs, this.#restUntilMs);
     this.#timer = clock.schedule(Math.max(0, dueAtMs - clock.nowMs()), () => {
       this.#timer = undefined;
       if (this.listeners.size > 0) void this.#refresh(undefined);
     });
+  }
+
+  /** See `ServiceCache.supplyWith`. */
+  supplyWith(supplier: Supplier): void {
+    const onChange = (): void => {
+      this.#news++;
+      this.follow();
+    };
+    this.#supplement = supplier.open(this.#name.ns, this.#name.service, onChange);
+    if (this.#known) onChange();
   }
 
   /** Gives up the watch, so that the store is asked again. */
@@ -152,19 +173,30 @@ export class CachedService {
 
   close(): void {
     this.#isClosed = true;
-    if (this.#timer) this.#context.clock.cancel(this.#timer);
+    for (const timer of [this.#timer, this.#poll]) if (timer) this.#context.clock.cancel(timer);
+    this.#supplement?.close();
     this.unwatch();
   }
 
   get #isBehind(): boolean {
-    return this.#watch === undefined || this.#reported > this.#revision;
+    return this.#watch === undefined || this.#reported > this.#revision || this.#news > this.#appliedNews;
+  }
+
+  #pollSupplement(): void {
+    const refreshMs = this.#supplement?.refreshMs;
+    if (refreshMs === undefined) return;
+    this.#poll ??= this.#context.clock.schedule(refreshMs, () => {
+      this.#poll = undefined;
+      if (this.listeners.size > 0) void this.#refresh(undefined);
+    });
   }
 
   /** A refresh that is under way may have begun before the change. */
   async #catchUp(source: string | undefined): Promise<void> {
-    const reported = this.#reported;
+    const [reported, news] = [this.#reported, this.#news];
     await this.#refresh(source);
-    if (this.#known?.isCurrent && this.#revision < reported) await this.#refresh(source);
+    if (this.#known?.isCurrent && (this.#revision < reported || this.#appliedNews < news))
+      await this.#refresh(source);
   }
 
   async #awaitRefresh(refreshed: Promise<void>): Promise<KnownService> {
@@ -179,14 +211,17 @@ export class CachedService {
 
   #refresh(source: string | undefined): Promise<void> {
     if (this.#refreshing) return this.#refreshing;
-    const [known, failure] = [this.#known, this.#failure];
+    const [known, failure, news] = [this.#known, this.#failure, this.#news];
     return (this.#refreshing = this.#login
       .call((call) => this.#ask(call), source)
-      .then((reading) => this.#take(reading))
+      .then(async (reading) =>
+        this.#take(reading, await this.#supplement?.apply(reading.snapshot, reading.changedAt)),
+      )
       .catch((error) => this.#fail(KvError.from(error)))
       .then(() => {
         this.#refreshing = undefined;
         this.#awaitedUntilMs = 0;
+        this.#appliedNews = news;
         this.#checkedAtMs = this.#context.clock.nowMs();
         const isNews = this.#known?.snapshot !== known?.snapshot || this.#failure?.code !== failure?.code;
         const state = this.state as KnownService | KvError;
@@ -216,7 +251,7 @@ export class CachedService {
     }
   }
 
-  #take({ header, snapshot, changedAt, isCurrent, call }: Reading): void {
+  #take({ header, snapshot, changedAt, isCurrent, call }: Reading, supplemented: Snapshot | undefined): void {
     const [known, epoch, revision] = [this.#known, formatEpoch(header), header.revision ?? 0];
     const isReplaced = known !== undefined && (epoch !== this.#epoch || revision < this.#revision);
     if (isReplaced) {
@@ -229,10 +264,18 @@ export class CachedService {
     const isEmpty = snapshot.services.entries.length === 0;
     const sinceReplacedMs = this.#context.clock.nowMs() - (this.#replacedAtMs ?? Number.NEGATIVE_INFINITY);
     if (isEmpty && !this.isEmpty && sinceReplacedMs < REPLACED_STORE_MS) return this.#confirm(false);
-    const isSame = known?.snapshot.services.digest === snapshot.services.digest;
-    if (isSame && this.#replacedAtMs === undefined) return this.#confirm(isCurrent);
+    const isSame = known?.registered.services.digest === snapshot.services.digest;
+    const isShownSame = supplemented === undefined || supplemented === known?.snapshot;
+    if (isSame && isShownSame && this.#replacedAtMs === undefined) {
+      // The last refresh may have shown the news already, but under a revision from before it.
+      if (this.#news > this.#appliedNews) this.#known = { ...known, changedAt: revision };
+      return this.#confirm(isCurrent);
+    }
     this.#replacedAtMs = undefined;
-    this.#known = { snapshot, changedAt, isCurrent };
+    // The store does not know when a supplement has changed.
+    const isSupplemented = (supplemented ?? snapshot) !== snapshot || known?.snapshot !== known?.registered;
+    const shown = { snapshot: supplemented ?? snapshot, changedAt: isSupplemented ? revision : changedAt };
+    this.#known = { ...shown, registered: snapshot, isCurrent };
     if (known) this.#restUntilMs = this.#context.clock.nowMs() + computeRestMs(known.snapshot, snapshot);
   }
 
@@ -240,14 +283,17 @@ export class CachedService {
     if (this.#known && this.#known.isCurrent !== isCurrent) this.#known = { ...this.#known, isCurrent };
   }
 
-  #fail(error: KvError): void {
+  async #fail(error: KvError): Promise<void> {
     if (isRefusal(error)) {
       this.#known = undefined;
       this.#revision = this.#reported = 0;
       this.unwatch();
     }
-    if (this.#known) this.#confirm(false);
-    else this.#failure = error;
+    if (!this.#known) return void (this.#failure = error);
+    this.#confirm(false);
+    // Hosts move and processes end during an outage too.
+    const snapshot = await this.#supplement?.apply(this.#known.registered, 0);
+    if (snapshot && snapshot !== this.#known.snapshot) this.#known = { ...this.#known, snapshot };
   }
 
   #startWatch(call: CallOptions): void {

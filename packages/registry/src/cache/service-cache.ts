@@ -5,6 +5,7 @@ import type { RegistryContext } from '../store/context.ts';
 import { CachedService, type KnownService, type Reader, type ServiceListener } from './cached-service.ts';
 import { type Credentials, identifyLogin, Login } from './login.ts';
 import { type Readable, ReadableServices, WHOLE_NAMESPACE } from './readable-services.ts';
+import type { Supplier } from './supplement.ts';
 
 export type ServiceQuery = Reader & {
   /** Neither this nor `service` may contain a slash. */
@@ -49,6 +50,7 @@ export class ServiceCache {
   /** By namespace and login, for those who have been refused the whole namespace. */
   readonly #readable = new Map<string, ReadableServices>();
   #sweptAtMs = 0;
+  #supplier: Supplier | undefined;
 
   constructor(context: RegistryContext, catalog: Catalog, options: CacheOptions = {}) {
     this.#context = context;
@@ -136,9 +138,16 @@ export class ServiceCache {
     };
   }
 
+  /** From now on, snapshots also have the expired instances that still run, and the addresses of host names. */
+  supplyWith(supplier: Supplier): void {
+    this.#supplier = supplier;
+    for (const service of this.#services.values()) service.supplyWith(supplier);
+  }
+
   /** Call this for each new connection to a remote cluster, after `Catalog.reconnected`. */
   reconnected(): void {
     for (const service of this.#services.values()) service.unwatch();
+    this.#supplier?.reconnected();
   }
 
   /** Forgets everything, and ends all watches and timers. */
@@ -156,6 +165,7 @@ export class ServiceCache {
       if (!this.#makeRoom(nowMs)) return undefined;
       const login = this.#findLogin(credentials);
       this.#services.set(key, (service = new CachedService(this.#context, this.#catalog, login, ns, name)));
+      if (this.#supplier) service.supplyWith(this.#supplier);
     }
     service.usedAtMs = nowMs;
     return service;

@@ -48,6 +48,8 @@ export class Snapshot {
   readonly states: readonly ServiceState[];
   /** The latest services that were drained and have no state any more. Only the snapshot of a namespace has any. */
   readonly retired: readonly string[];
+  /** The addresses of the instances' host names. Only the cache's snapshot of one service has any. */
+  readonly hosts?: ReadonlyMap<string, readonly string[]>;
   readonly #addresses: AddressIndex | undefined;
   #summaries: Listing<ServiceSummary> | undefined;
   readonly #answers = new Map<string, Listing<Instance> | Choices>();

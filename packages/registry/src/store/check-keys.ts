@@ -10,6 +10,8 @@ export const CHECK_INDEX_PREFIX = `${REGISTRY_PREFIX}_health/checks/`;
 export const PROBER_ELECTION = `${REGISTRY_PREFIX}_health/prober`;
 /** The prober asks the other candidates here whether they too find an instance critical, and they answer. */
 export const OPINIONS_PREFIX = `${REGISTRY_PREFIX}_health/opinions/`;
+/** A server writes this empty key to get a new revision when it has found out more about an expired instance. */
+export const EXPIRED_KEY = `${REGISTRY_PREFIX}_health/expired`;
 
 /** Returns the range of the keys with a prefix. */
 export function toSpan(prefix: string): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } {

@@ -119,11 +119,8 @@ export const PROBE_TIMEOUT_MS = 1_000;
 
 /** A caller connects to at most so many expired instances at a time. */
 export const PROBE_CONCURRENCY = 32;
-/**
- * A caller asks who else is registered at so many URLs in one request, and pauses between rounds. The names of one server
- * register within `siblingMs` of each other.
- */
-export const ADDRESS_REUSE_CHECK = { urls: 32, pauseMs: 1_000, siblingMs: 250 } as const;
+/** A caller asks who else is registered at so many URLs in one request, and pauses between rounds. */
+export const ADDRESS_REUSE_CHECK = { urls: 32, pauseMs: 1_000 } as const;
 
 /** The default ttl of a lock, which bounds how long a dead holder blocks others. */
 export const LOCK_TTL_MS = 15_000;

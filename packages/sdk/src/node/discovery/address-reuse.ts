@@ -1,5 +1,5 @@
 import type { Timer } from '@muster/base';
-import { type Instance, PROBE_INTERVAL_MS, type RetainingSource } from '@muster/calls';
+import { type Instance, isSuccessor, PROBE_INTERVAL_MS, type RetainingSource } from '@muster/calls';
 import { type InstancesAtUrls, socketAddress } from '@muster/contract';
 import type { Off } from '@muster/contract/client';
 import { ADDRESS_REUSE_CHECK, CALL_TIMEOUT_MS, RENEW_AFTER } from '../../core/limits.ts';
@@ -34,7 +34,11 @@ export function watchAddressReuse(source: RetainingSource, restClient: RestClien
         const { url = '' } = suspect;
         const others = registered.filter((one) => socketAddress(one.url ?? '') === socketAddress(url));
         const sharedSinceMs = asked.get(url)?.sharedSinceMs ?? atMs;
-        if (others.some((other) => isSuccessor(other, suspect, atMs - sharedSinceMs)))
+        if (
+          others.some(
+            (other) => isSuccessor(other, suspect) || hasOutlived(other, suspect, atMs - sharedSinceMs),
+          )
+        )
           source.reportAbsent(suspect);
         asked.set(url, { atMs, sharedSinceMs: others.length > 0 ? sharedSinceMs : undefined });
       }
@@ -53,9 +57,7 @@ export function watchAddressReuse(source: RetainingSource, restClient: RestClien
 }
 
 /** Another name of the suspect's own server was registered at about the same time, and expires soon after it. */
-function isSuccessor(other: Instance, { registeredAt = '', ttl = 0 }: Instance, outlivedMs: number): boolean {
-  if (Date.parse(other.registeredAt ?? '') - Date.parse(registeredAt) > ADDRESS_REUSE_CHECK.siblingMs)
-    return true;
+function hasOutlived(other: Instance, { ttl = 0 }: Instance, outlivedMs: number): boolean {
   const longerSeconds = Math.max(0, (other.ttl ?? 0) - ttl);
   return outlivedMs > (longerSeconds + ttl * RENEW_AFTER) * 1000;
 }

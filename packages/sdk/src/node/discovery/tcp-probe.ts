@@ -7,7 +7,7 @@ import {
   getErrorCode,
   INSTANCE_CONNECT_TIMEOUT_MS,
   type Probe,
-} from '@muster/calls';
+} from '@muster/calls/retaining';
 import { hostAndPort } from '@muster/contract';
 import { PROBE_CONCURRENCY } from '../../core/limits.ts';
 import { nodeClock } from '../process/node-clock.ts';

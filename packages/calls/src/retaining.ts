@@ -1,0 +1,12 @@
+/** The rule for expired instances, without the rest of a call, and so without undici. Servers apply it for the clients of their adapters. */
+export { getErrorCode } from './attempt/attempt.ts';
+export {
+  createProbe,
+  type Dial,
+  type DialResult,
+  INSTANCE_CONNECT_TIMEOUT_MS,
+  type Probe,
+} from './source/probe.ts';
+export { PROBE_INTERVAL_MS, RetainingSource } from './source/retaining-source.ts';
+export type { Change, Instance } from './source/source.ts';
+export { isSuccessor } from './source/successors.ts';

@@ -1,0 +1,51 @@
+/** How a server reaches instances on behalf of its adapters' clients. It keeps to the networks of its health checks. */
+import { isIP, type LookupFunction } from 'node:net';
+import type { Log } from '@muster/base';
+import { hostAndPort, isWildcard } from '@muster/contract';
+import type { Network } from '@muster/registry/reach';
+import { sharedLookup } from '@muster/sdk/lookup';
+import { createTcpProbe } from '@muster/sdk/tcp-probe';
+import { NO_SUCH_NAME, resolve } from './probe.ts';
+
+/** A name can have any number of addresses. */
+const ADDRESSES_MAX = 64;
+
+/** Neither connects to an address that is not allowed, nor reveals that a name has one. */
+export function networkWithin(
+  isAllowed: (address: string) => boolean,
+  warn: Log['warn'],
+  lookup: LookupFunction = sharedLookup,
+): Network {
+  const dial = createTcpProbe();
+  const resolveAllowed: Network['resolve'] = async (host) => {
+    const found = isIP(host) ? [{ address: host }] : await resolve(host, lookup);
+    if (typeof found === 'string') {
+      warn({ host, error: found }, "an instance's host name cannot be resolved");
+      return NO_SUCH_NAME.includes(found) ? [] : undefined;
+    }
+    const allowed = found.map(({ address }) => address).filter((one) => !isWildcard(one) && isAllowed(one));
+    if (allowed.length === 0)
+      warn({ host }, 'an instance is in no allowed network: add its network to --health-check-networks');
+    return [...new Set(allowed)].sort().slice(0, ADDRESSES_MAX);
+  };
+  const probe: Network['probe'] = (url, done) => {
+    const { host, port } = hostAndPort({ url }) ?? {};
+    const scheme = url.slice(0, url.indexOf(':'));
+    let cancel: (() => void) | undefined = () => {};
+    const tryEach = ([address, ...rest]: readonly string[]): void => {
+      if (address === undefined) return done('refused');
+      const literal = address.includes(':') ? `[${address}]` : address;
+      cancel = dial(`${scheme}://${literal}:${port}`, (result) =>
+        result === 'accepted' || rest.length === 0 ? done(result) : tryEach(rest),
+      );
+    };
+    void Promise.resolve(host && port ? resolveAllowed(host) : []).then((addresses) => {
+      if (cancel) addresses ? tryEach(addresses) : done('silent');
+    });
+    return () => {
+      cancel?.();
+      cancel = undefined;
+    };
+  };
+  return { probe, resolve: resolveAllowed };
+}

@@ -1,0 +1,18 @@
+/** What lets the cache show more of a service than the store has. `Reach` implements it. */
+import type { Snapshot } from '../catalog/snapshot.ts';
+
+/** The additions to one service, or to all of a namespace. */
+export type Supplement = {
+  /** Adds to a snapshot that is as of `changedAt`. The result is the same object while nothing changes. It never rejects. */
+  apply(registered: Snapshot, changedAt: number): Promise<Snapshot>;
+  /** If this is set, changes are noticed only if `apply` is called about this often. */
+  readonly refreshMs: number | undefined;
+  close(): void;
+};
+
+export type Supplier = {
+  /** `onChange` says that `apply` may now give another result. */
+  open(ns: string, service: string, onChange: () => void): Supplement;
+  /** See `ServiceCache.reconnected`. */
+  reconnected(): void;
+};
