@@ -41,15 +41,20 @@ type Followed = {
 type InstanceEvent = { readonly ns: string; readonly service: string; readonly event: Event };
 
 const SUSPECTS_MAX = 100_000;
+/** This bridges a short partition, and limits the calls to whatever takes the address of a dead instance. */
+const UNPROBED_MS = 120_000;
 const RETRY_MS = 1000;
 /** What probes find is published at most this often. */
 const ANNOUNCE_MS = 50;
 const NO_CHANGE: Change = { added: [], changed: [], removed: [] };
 
+export const isCallable = ({ status, weight }: Instance): boolean =>
+  (status === 'up' || status === 'draining') && weight > 0;
+
 export class ExpiredInstances {
   readonly #session: Session;
   readonly #catalog: Catalog;
-  readonly #probe: Probe;
+  readonly #probe: Probe | undefined;
   readonly #onChange: (ns: string, service: string) => void;
   /** By namespace and service. */
   readonly #followed = new Map<string, Map<string, Followed>>();
@@ -69,7 +74,7 @@ export class ExpiredInstances {
   constructor(
     session: Session,
     catalog: Catalog,
-    probe: Probe,
+    probe: Probe | undefined,
     onChange: (ns: string, service: string) => void,
   ) {
     this.#session = session;
@@ -206,6 +211,9 @@ export class ExpiredInstances {
       const hasExpired = instance.status === 'up' && instance.leaseId && this.#count < SUSPECTS_MAX;
       const removed = [{ instance, reason: hasExpired ? 'expired' : 'deregistered' } as const];
       one.emit(event.type === 'put' ? { ...NO_CHANGE, added: [instance] } : { ...NO_CHANGE, removed });
+      // Without a probe, the best guess is that the suspects are dead, since another instance still reaches the registry.
+      if (!this.#probe && event.type === 'put' && isCallable(instance))
+        for (const suspect of one.retaining.suspects) one.retaining.reportAbsent(suspect);
       touched.add(one);
       yield;
     }
@@ -227,6 +235,10 @@ export class ExpiredInstances {
       },
       async close() {},
     };
+    const wait: Probe = (_, done) => {
+      const timer = clock.schedule(UNPROBED_MS, () => done('refused'));
+      return () => clock.cancel(timer);
+    };
     const probe: Probe = (url, done) => {
       let timer: Timer;
       const check = (): void => {
@@ -234,7 +246,7 @@ export class ExpiredInstances {
         timer = clock.schedule(PROBE_INTERVAL_MS, check);
       };
       check();
-      const cancel = this.#probe(url, (result) => {
+      const cancel = (this.#probe ?? wait)(url, (result) => {
         clock.cancel(timer);
         done(result);
       });

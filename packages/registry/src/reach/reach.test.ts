@@ -145,11 +145,16 @@ test('without networks, an expired instance is the very last resort, and only fo
   await register('sick', 4, { health: 'critical' });
   await expire('a', 'b', 'c');
   assert.equal(await shownAfter(500), 'sick');
-  await deregister('sick');
+  await expire('sick');
   assert.equal(await shownAfter(500), 'a??,b??,c??');
   await register('billing/a', 1);
   assert.equal(await shownAfter(110_000), 'b??,c??');
   assert.equal(await shownAfter(10_000), '');
+  await register('crashed', 5);
+  await register('last', 6);
+  await expire('crashed');
+  await deregister('last');
+  assert.equal(await shownAfter(500), '', 'the others have not lost the registry');
 });
 
 test('host names are resolved before the first answer, are followed, and outlast the resolver and the quorum', async () => {

@@ -12,7 +12,7 @@ import type { Catalog } from '../catalog/catalog.ts';
 import { type ServiceState, Snapshot } from '../catalog/snapshot.ts';
 import { Session } from '../election/session.ts';
 import type { RegistryContext } from '../store/context.ts';
-import { ExpiredInstances } from './expired-instances.ts';
+import { ExpiredInstances, isCallable } from './expired-instances.ts';
 import { HostNames, RESOLVE_MS, type Resolve } from './host-names.ts';
 
 /** Both functions must keep to the networks that the operator has allowed. */
@@ -29,8 +29,6 @@ type Options = {
 
 /** A change is held back for at most this long, first for the news of expiries and then for new names. */
 const PATIENCE_MS = 400;
-/** This bridges a short partition, and limits the calls to whatever takes the address of a dead instance. */
-const UNPROBED_MS = 120_000;
 const RETRY_MS = 1000;
 /** A server that is starting has no leader for a while, which is not worth a warning. */
 const QUIET_FAILURES = 2;
@@ -54,11 +52,7 @@ export class Reach implements Supplier {
     this.context = context;
     this.hosts = resolve && new HostNames(resolve, context.clock);
     this.canProbe = probe !== undefined;
-    const wait: Probe = (_, done) => {
-      const timer = context.clock.schedule(UNPROBED_MS, () => done('refused'));
-      return () => context.clock.cancel(timer);
-    };
-    this.expired = new ExpiredInstances(session, catalog, probe ?? wait, (ns, service) => {
+    this.expired = new ExpiredInstances(session, catalog, probe, (ns, service) => {
       for (const name of [service, '*'])
         for (const listener of this.listeners.get(`${ns}/${name}`) ?? []) listener();
     });
@@ -181,9 +175,6 @@ class ServiceReach implements Supplement {
     return found;
   }
 }
-
-const isCallable = ({ status, weight }: Instance): boolean =>
-  (status === 'up' || status === 'draining') && weight > 0;
 
 const NO_ADDRESSES: readonly string[] = [];
 
