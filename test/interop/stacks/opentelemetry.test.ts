@@ -93,7 +93,7 @@ const CALLER = `
     // A critical instance is tried only after the other.
     const name = run + '-' + way;
     await muster.services.register({ name, id: 'dead', url: 'http://127.0.0.1:2' });
-    await muster.services.register({ name, id: 'alive', url, health: () => 'critical' });
+    await muster.services.register({ name, id: 'alive', url, health: 'critical' });
     await call('plain', 'orders', '/today?token=secret');
     await call('retry', name, '/');
     await call('missing', 'nobody', '/');

@@ -190,7 +190,8 @@ test('a balancer calls suspect and draining instances only when nobody else is l
   const critical = instance('critical', { health: 'critical' });
   const never = instance('starting', { status: 'starting' });
   const { choose, spread } = balancerWith();
-  const order = [instance('up'), suspect, critical, draining];
+  const unready = instance('unready', { status: 'draining', health: 'critical' });
+  const order = [instance('up'), suspect, critical, draining, unready];
   for (const [i, { id }] of order.entries()) {
     assert.deepEqual(Object.keys(spread([never, ...order.slice(i)], 50)), [id]);
   }

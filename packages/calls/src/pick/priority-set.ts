@@ -7,7 +7,14 @@ import type { Target } from './outlier-detection.ts';
 import { WeightedSet } from './weighted-set.ts';
 
 /** The priority levels, best first. A level is used only if the earlier ones have no instance left for the request. */
-export const PRIORITIES = ['serving', 'suspect', 'critical', 'draining', 'failing'] as const;
+export const PRIORITIES = [
+  'serving',
+  'suspect',
+  'critical',
+  'draining',
+  'draining and critical',
+  'failing',
+] as const;
 export type Priority = (typeof PRIORITIES)[number];
 
 /** An instance as it was when the set last heard of it. */
@@ -132,7 +139,9 @@ export class PrioritySet {
 }
 
 export function getPriority(instance: Instance): Priority {
-  if (instance.status === 'draining') return 'draining';
+  // An instance that is stopped before it was ever ready drains too.
+  if (instance.status === 'draining')
+    return instance.health === 'critical' ? 'draining and critical' : 'draining';
   if (!isServing(instance)) return 'critical';
   return instance.suspect && !instance.trusted ? 'suspect' : 'serving';
 }

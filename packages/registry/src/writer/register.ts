@@ -51,6 +51,8 @@ export async function register(
       const own = !put.permanent && isOwner(put, wanted, kv, before) ? kv : undefined;
       const stored = buildDocument(put, ttlSeconds, before, context.clock.wallMs());
       if (own && before) stored.health = put.health ?? before.health;
+      // Another owner is another process, which has not passed the check yet.
+      if (!own && !put.permanent) delete stored.verdict;
       const kept = put.permanent
         ? NO_LEASE
         : own && (await renewOwnLease(change, own, before, wanted, ttlSeconds));

@@ -78,7 +78,7 @@ export const REGISTER_BACKOFF = { firstMs: 100, maxMs: 10_000 } as const;
 export const REPAIR_BACKOFF_RESET_MS = 30_000;
 /** A registration remembers this many of its lease ids, to recognize its own late puts. */
 export const OWN_LEASES_MAX = 16;
-/** The first put waits this long for the first health check, and then registers the instance as `starting`. */
+/** The first put waits this long for the first health check, and then registers the instance as `starting`. Checks follow at this interval until one passes. */
 export const FIRST_HEALTH_MS = 1_000;
 /** The server-side timeout of a registration. It bounds how late an abandoned put can still be applied. */
 export const REGISTER_TIMEOUT_MS = 3_000;

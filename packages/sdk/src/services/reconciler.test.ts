@@ -194,6 +194,22 @@ test('an instance that takes more than a second to say how it is is registered m
   );
 });
 
+test('an instance is starting until its check first passes, which it notices within a second', async () => {
+  const { registry, pass, setHealth } = setup();
+  for (const [health, ms] of [
+    ['critical', 6_000],
+    ['passing', 1_000],
+    ['critical', 6_000],
+  ] as const) {
+    setHealth(health);
+    await pass(ms);
+  }
+  assert.deepEqual(
+    registry.puts.map(({ status, health }) => `${status} ${health}`),
+    ['starting critical', 'up passing', 'up critical'],
+  );
+});
+
 test('a health check that hangs is critical after a ttl, and is asked again once it has answered', async () => {
   const { registry, pass, setHealth } = setup();
   await pass(1_000);

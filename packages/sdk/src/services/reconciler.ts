@@ -62,7 +62,7 @@ export type Desired = {
   readonly ttlSeconds: number;
   readonly document: InstanceDocument;
   readonly health?: () => Health | Promise<Health>;
-  /** Default: a third of the ttl. */
+  /** Default: a third of the ttl, and a second until the first pass. */
   readonly healthIntervalMs?: number;
 };
 
@@ -91,6 +91,8 @@ export class Reconciler {
   #firstTimer: Timer | undefined;
   #watchTimer: Timer | undefined;
   #watchFailures = 0;
+  /** The instance has a health check, whose results have all been `critical` so far. */
+  #isStarting: boolean | undefined;
   /** The registry repeats its warning with every put. */
   #warning: string | undefined;
   #left: Deferred<void> | undefined;
@@ -107,6 +109,7 @@ export class Reconciler {
       if (this.#session.version === 0) this.#handle({ type: 'change', part: {} });
     };
     if (desired.health) {
+      this.#isStarting = true;
       // The first put waits briefly for the first check, which usually saves a second one.
       this.#checkHealth(desired.health, desired.ttlSeconds * 1000, desired.healthIntervalMs);
       this.#firstTimer = options.clock.schedule(FIRST_HEALTH_MS, start);
@@ -161,7 +164,7 @@ export class Reconciler {
     const { clock, keepAlive } = this.#options;
     switch (action.type) {
       case 'put':
-        return void this.#put(this.#withVerdict(action.body));
+        return void this.#put(action.body);
       case 'delete':
         return void this.#delete(action.timeoutMs);
       case 'timer':
@@ -183,13 +186,9 @@ export class Reconciler {
     }
   }
 
-  /** An instance with a health check gets no requests before the first result. */
-  #withVerdict(body: InstancePut): InstancePut {
-    const isUnchecked = this.#healthTimer !== undefined && body.health === undefined;
-    return isUnchecked && body.status === 'up' ? { ...body, status: 'starting' } : body;
-  }
-
   async #put(body: InstancePut): Promise<void> {
+    // Callers fall back on an instance that is `critical`, but never on one that is `starting`.
+    if (this.#isStarting && body.status === 'up') body = { ...body, status: 'starting' };
     let outcome: RegistrationInput;
     try {
       const response = await this.#options.restClient.call(
@@ -320,9 +319,10 @@ export class Reconciler {
    * A check counts as `critical` if it throws, returns something other than a health, or hangs for a whole ttl. The next
    * check starts only after it has returned.
    */
-  #checkHealth(check: () => Health | Promise<Health>, ttlMs: number, everyMs = ttlMs / 3): void {
+  #checkHealth(check: () => Health | Promise<Health>, ttlMs: number, everyMs?: number): void {
     const { clock } = this.#options;
     const report = (health: Health) => {
+      this.#isStarting &&= health === 'critical';
       if (health !== this.#session.desired.health) this.#handle({ type: 'change', part: { health } });
     };
     const late = clock.schedule(ttlMs, () => report('critical'));
@@ -335,7 +335,8 @@ export class Reconciler {
         clock.cancel(late);
         if (this.#left) return;
         report(health);
-        this.#healthTimer = clock.schedule(everyMs, () => this.#checkHealth(check, ttlMs, everyMs));
+        const pauseMs = everyMs ?? (this.#isStarting ? FIRST_HEALTH_MS : ttlMs / 3);
+        this.#healthTimer = clock.schedule(pauseMs, () => this.#checkHealth(check, ttlMs, everyMs));
       });
   }
 

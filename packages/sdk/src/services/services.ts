@@ -50,10 +50,10 @@ export type RegisterOptions = InstanceDescription & {
   readonly check?: HealthCheck;
   /**
    * A function is called periodically; the result is published when it changes. If it throws or takes longer than the ttl, the health
-   * is `critical`. The instance is `starting` until the first result.
+   * is `critical`. The instance is `starting` until the first result that is not `critical`.
    */
   readonly health?: Health | (() => Health | Promise<Health>);
-  /** The time between health checks. Default: a third of the ttl. */
+  /** The time between health checks. Default: a third of the ttl, and a second while the instance is `starting`. */
   readonly healthInterval?: Duration;
   /** Cancels the registration if it is not confirmed yet. Without a signal, `register` waits indefinitely. */
   readonly signal?: AbortSignal;

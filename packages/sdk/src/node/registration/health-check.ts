@@ -30,7 +30,7 @@ export type Check = (
       readonly tcp: true;
     }
 ) & {
-  /** The time between health checks. Default: a third of the ttl. */
+  /** The time between health checks. Default: a third of the ttl, and a second until the first pass. */
   readonly interval?: Duration;
   /** A probe that takes longer is `critical`. Default: 3 s. */
   readonly timeout?: Duration;
