@@ -86,7 +86,8 @@ export class Attempt {
     }
     this.#response = response;
     this.#call.span?.answered(status);
-    this.target.responded();
+    // An instance can send headers and then hang.
+    if (status === 101 || response.isLabelledStream) this.target.responded();
     this.#record(
       this.#state === 'misdirected' ? 'absent' : status < 500 ? 'began' : 'failed',
       response.latencyMs,
@@ -98,6 +99,7 @@ export class Attempt {
   /** Records that a part of the body has arrived. */
   received(): void {
     this.#response?.received(this.#service.clock.nowMs());
+    if (this.#response?.isFlowing) this.target.responded();
   }
 
   /** Records that the response is complete. */
@@ -105,6 +107,7 @@ export class Attempt {
     this.#call.span?.end();
     this.#isOver = true;
     this.target.requestEnded();
+    this.target.responded();
     this.#recordEnding(this.#response?.complete, this.#response?.heardMs);
   }
 
@@ -159,7 +162,9 @@ export class Attempt {
         : isOwn || LOCAL_RESOURCE_CODES.has(code)
           ? 'cancelled'
           : 'cut';
-      this.#recordEnding(this.#response.incomplete(ending, isPaused, nowMs));
+      const outcome = this.#response.incomplete(ending, isPaused, nowMs);
+      if (outcome === this.#response.complete) this.target.responded();
+      this.#recordEnding(outcome);
       return false;
     }
     if (this.#state === 'overtaken' || (isAborted && !wasSent)) this.#record('unclear');

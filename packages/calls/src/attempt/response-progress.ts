@@ -3,6 +3,8 @@ import { MISDIRECTED, type RawHeaders, readHeader, SERVICE_HEADER } from './head
 
 /** A streamed response or a WebSocket that has lasted this long is a success, however it ends. */
 const STREAM_STABLE_MS = 5_000;
+/** What happens within this time after the headers has not waited for the instance. */
+const AT_ONCE_MS = 50;
 
 /** What ended a response before it was complete: the caller on purpose, a timeout, or the connection. */
 export type Ending = 'cancelled' | 'timeout' | 'cut';
@@ -62,19 +64,26 @@ export class ResponseProgress {
     return this.#header('upgrade')?.toLowerCase() === 'websocket';
   }
 
+  get isLabelledStream(): boolean {
+    return this.isWebSocket || STREAM_TYPES.test(this.#header('content-type') ?? '');
+  }
+
+  /** Whether more has arrived than what the instance sent together with the headers. */
+  get isFlowing(): boolean {
+    return this.heardMs - this.#beganMs > AT_ONCE_MS;
+  }
+
   /** `isPaused` means that the caller was not reading, so that the instance could not send more. */
   incomplete(ending: Ending, isPaused: boolean, nowMs: number): Outcome {
     const hasLength = this.#header('content-length') !== undefined;
     const flowedMs = this.heardMs - this.#beganMs;
     const silentMs = nowMs - this.heardMs;
-    const isLabelled = this.isWebSocket || STREAM_TYPES.test(this.#header('content-type') ?? '');
-    const isStream = !hasLength && (isLabelled || flowedMs >= STREAM_STABLE_MS);
+    const isStream = !hasLength && (this.isLabelledStream || flowedMs >= STREAM_STABLE_MS);
     // Every stream ends somehow, and proxies often cut those that have lasted.
     if (isStream && (ending !== 'cut' || nowMs - this.#beganMs >= STREAM_STABLE_MS)) return this.complete;
     if (ending === 'cancelled') {
-      if (isPaused || silentMs <= this.latencyMs + flowedMs) return this.complete;
-      // The caller had been waiting. Without a length, it may have been following a quiet stream.
-      return hasLength ? 'aborted' : 'unclear';
+      const wasWaiting = !isPaused && silentMs > Math.min(this.latencyMs, AT_ONCE_MS) + flowedMs;
+      return wasWaiting ? 'abandoned' : this.complete;
     }
     if (isPaused) return 'unclear';
     return ending === 'cut' || silentMs > flowedMs ? 'broken' : 'unclear';

@@ -52,7 +52,9 @@ export type Outcome =
   /** The instance's port is closed, or a server of another service has it. */
   | 'absent'
   /** The application aborted the request while it was waiting for the instance. */
-  | 'aborted';
+  | 'aborted'
+  /** The same while it was waiting for the rest of a response. */
+  | 'abandoned';
 
 /** What an outcome adds to the error rate. The others say nothing about it. */
 const ERRORS: Partial<Record<Outcome, number>> = {
@@ -123,7 +125,7 @@ export class Target {
     assert(this.inFlight-- > 0, 'only a request in flight can end');
   }
 
-  /** Records that a response has begun, so that the requests which still wait are merely slow. */
+  /** Records that a response has ended or is flowing, so that the requests which still wait are merely slow. */
   responded(): void {
     this.#unanswered = 0;
   }
@@ -182,7 +184,9 @@ export class Target {
         this.#measureNoFaster(latencyMs, nowMs);
         return false;
       case 'aborted':
-        if (this.#isTimeout(nowMs - sinceMs, nowMs)) return this.record('failed', sinceMs, nowMs, latencyMs);
+      case 'abandoned':
+        if (this.#isTimeout(nowMs - sinceMs, nowMs))
+          return this.record(outcome === 'aborted' ? 'failed' : 'broken', sinceMs, nowMs, latencyMs);
         // An aborted request gives a lower bound for the latency.
         this.#measure(nowMs - sinceMs, nowMs);
         return false;

@@ -1,0 +1,64 @@
+/** Real servers that hang or crash, called on a clock that the test moves. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer, type RequestListener } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { type TestContext, test } from 'node:test';
+import { ManualClock, Prng } from '@muster/base';
+import { createFixedSource, ServicePool } from './index.ts';
+
+async function listen(t: TestContext, listener: RequestListener) {
+  const server = createServer(listener).listen(0, '127.0.0.1');
+  const kill = () => server.close().closeAllConnections();
+  t.after(kill);
+  await once(server, 'listening');
+  return { kill, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };
+}
+
+/** The instance that hangs is alone in the caller's zone, so that it would get all calls. */
+async function startHung(t: TestContext, headers: Record<string, string>) {
+  const hung = await listen(t, (_, response) => response.writeHead(201, headers).flushHeaders());
+  const well = await listen(t, (_, response) => response.end());
+  const clock = new ManualClock();
+  const source = createFixedSource('orders', [
+    { id: 'hung', url: hung.url, zone: 'home' },
+    { id: 'well', url: well.url },
+  ]);
+  const pool = new ServicePool('orders', source, { clock, prng: new Prng(1), zone: 'home' });
+  t.after(() => pool.close());
+  /** Makes 100 calls, each of which a timer aborts after a second, and counts those that reach the instance that hangs. */
+  return async (everyMs: number, hasAffinity = false) => {
+    const keys = Array.from({ length: 100 }, (_, i) => `${i}`);
+    const affinity = hasAffinity ? keys.find((key) => pool.pick(key).id === 'hung') : undefined;
+    let count = 0;
+    for (let i = 0; i < 100; i++) {
+      const controller = new AbortController();
+      const options = { method: 'GET', path: '/', signal: controller.signal, affinity };
+      const { statusCode, body } = await pool.request(options);
+      const read = body.text().catch(() => {});
+      if (statusCode === 201) count++;
+      else await read;
+      clock.schedule(1_000, () => controller.abort());
+      clock.advance(statusCode === 201 ? everyMs : 10);
+      await new Promise(setImmediate);
+    }
+    return count;
+  };
+}
+
+for (const [body, headers] of Object.entries({ chunked: {}, sized: { 'content-length': '9' } })) {
+  for (const [calls, everyMs, hasAffinity] of [
+    ['one after another', 1_000, false],
+    ['for a key that it owns', 1_000, true],
+    ['that overlap', 50, false],
+  ] as const) {
+    test(`an instance that hangs before a ${body} body gets few calls ${calls}`, async (t) => {
+      const count = await (await startHung(t, headers))(everyMs, hasAffinity);
+      assert.ok(count >= 1 && count <= 10, `${count} calls`);
+    });
+  }
+}
+
+test('an instance keeps its calls if they are quiet event streams', async (t) => {
+  assert.equal(await (await startHung(t, { 'content-type': 'text/event-stream' }))(50), 100);
+});
