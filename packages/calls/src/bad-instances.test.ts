@@ -62,3 +62,54 @@ for (const [body, headers] of Object.entries({ chunked: {}, sized: { 'content-le
 test('an instance keeps its calls if they are quiet event streams', async (t) => {
   assert.equal(await (await startHung(t, { 'content-type': 'text/event-stream' }))(50), 100);
 });
+
+/** Starts three instances, which answer as `handle` says. */
+async function startThree(
+  t: TestContext,
+  handle: (index: number, path: string) => 'answer' | 'cut' | 'crash',
+) {
+  const alive = new Set([0, 1, 2]);
+  const servers = await Promise.all(
+    [...alive].map(async (index) => {
+      const server = await listen(t, ({ url = '' }, response) => {
+        const action = handle(index, url);
+        if (action === 'answer') response.end();
+        else if (action === 'cut') response.destroy();
+        else if (alive.delete(index)) server.kill();
+      });
+      return server;
+    }),
+  );
+  const source = createFixedSource(
+    'orders',
+    servers.map(({ url }, i) => ({ id: `${i}`, url })),
+  );
+  const pool = new ServicePool('orders', source, { prng: new Prng(1) });
+  t.after(() => pool.close());
+  const get = (path: string, affinity?: string) =>
+    pool.request({ method: 'GET', path, ...{ affinity } }).then(({ body }) => body.text());
+  return { alive, servers, get };
+}
+
+test('a request that crashes its server leaves one of three instances', async (t) => {
+  const { alive, get } = await startThree(t, (_, path) => (path === '/crash' ? 'crash' : 'answer'));
+  await assert.rejects(get('/crash'), { code: 'UND_ERR_SOCKET' });
+  assert.equal(alive.size, 1);
+  await get('/');
+});
+
+test('requests go past two instances that are known to break connections', async (t) => {
+  const { get } = await startThree(t, (index) => (index < 2 ? 'cut' : 'answer'));
+  let failures = 0;
+  for (let i = 0; i < 30; i++) await get('/', `${i}`).catch(() => failures++);
+  assert.ok(failures <= 1, `${failures} failures`);
+});
+
+test('requests go past two instances that have died at once, with idle connections', async (t) => {
+  const { servers, get } = await startThree(t, () => 'answer');
+  const getMany = (count: number) => Promise.all(Array.from({ length: count }, (_, i) => get('/', `${i}`)));
+  await getMany(60);
+  await new Promise(setImmediate);
+  for (const { kill } of servers.slice(1)) kill();
+  await getMany(15);
+});

@@ -44,6 +44,8 @@ type Service = Pick<Upstream, 'clock' | 'record'>;
 export class Attempt {
   readonly target: Target;
   readonly sinceMs: number;
+  /** The instance broke connections before this request, which is therefore not to blame if it does so again. */
+  readonly wasCutOff: boolean;
   readonly #service: Service;
   readonly #call: ParentCall;
   #state: 'connecting' | 'overtaken' | 'sent' | 'misdirected' = 'connecting';
@@ -55,6 +57,7 @@ export class Attempt {
     this.#service = service;
     this.#call = call;
     this.sinceMs = sinceMs;
+    this.wasCutOff = target.isCutOff;
     target.requestStarted(this.sinceMs);
   }
 
@@ -86,6 +89,7 @@ export class Attempt {
     }
     this.#response = response;
     this.#call.span?.answered(status);
+    this.target.isCutOff = false;
     // An instance can send headers and then hang.
     if (status === 101 || response.isLabelledStream) this.target.responded();
     this.#record(
@@ -171,8 +175,9 @@ export class Attempt {
     else if (isAborted) this.#record(isTimeout ? 'failed' : 'aborted');
     else if (this.#state === 'misdirected' || (!wasSent && code === 'ECONNREFUSED')) this.#record('absent');
     else if (!isOwn && !LOCAL_RESOURCE_CODES.has(code)) this.#record(wasSent ? 'failed' : 'unreachable');
+    if (!isOwn && wasSent) this.target.isCutOff = true;
     if (!isOwn && this.#state !== 'overtaken') span?.attemptFailed(this.target.instance, reported);
-    const goesOn = this.#call.tryNext(this, isOwn ? 'never' : wasSent ? 'sent' : 'unsent');
+    const goesOn = this.#call.tryNext(this, isOwn ? 'never' : wasSent ? 'sent' : 'unsent', error as Error);
     if (!goesOn) span?.end(reported);
     return goesOn;
   }

@@ -13,6 +13,10 @@ import type { RetryBudget } from './retry-budget.ts';
 
 /** A request that was sent is retried at most this often. */
 const RETRIES_MAX = 2;
+/** A request that has broken the connections of this many sound instances may be what crashes them, and goes no further. */
+const CRASHES_MAX = 2;
+/** A retry waits this long, as Envoy's first does. If several instances have died at once, their idle connections close meanwhile. */
+const RETRY_PAUSE_MS = 25;
 /** A request tries at most this many ejected instances. */
 const EJECTED_TRIED_MAX = 10;
 
@@ -68,6 +72,7 @@ export abstract class Call implements RoutedRequest {
   /** The attempts that may still send the request or are doing so. */
   #attempts: readonly Attempt[] = NONE;
   #retries = 0;
+  #crashes = 0;
   #ejectedTried = 0;
   #wait: Wait | undefined;
 
@@ -143,14 +148,28 @@ export abstract class Call implements RoutedRequest {
 
   /**
    * Called after a failure without a response. Returns whether the request goes on at another instance, in which case
-   * the error is not reported.
+   * `error` is reported only if none is left for it.
    */
-  tryNext(failed: Attempt, retry: 'unsent' | 'sent' | 'never'): boolean {
+  tryNext(failed: Attempt, retry: 'unsent' | 'sent' | 'never', error: Error): boolean {
     if (!this.#attempts.includes(failed)) return true;
     this.#attempts = retry === 'never' ? [] : this.#attempts.filter((other) => other !== failed);
-    if ((retry !== 'never' && this.#sendAgain(retry === 'sent')) || this.#attempts.length > 0) return true;
+    if (retry === 'sent' && this.#mayRepeat(failed)) {
+      this.#service.clock.schedule(RETRY_PAUSE_MS, () => this.#sendAgain(true) || this.#giveUp(error));
+      return true;
+    }
+    if ((retry === 'unsent' && this.#sendAgain(false)) || this.#attempts.length > 0) return true;
     this.settled();
     return false;
+  }
+
+  #mayRepeat({ wasCutOff }: Attempt): boolean {
+    if (!wasCutOff && ++this.#crashes >= CRASHES_MAX) return false;
+    return this.#retries++ < RETRIES_MAX && this.isBodyWhole && this.isIdempotent;
+  }
+
+  #giveUp(error: Error): void {
+    this.settled();
+    this.fail(error);
   }
 
   /** Called when no further attempt can follow. */
@@ -165,7 +184,6 @@ export abstract class Call implements RoutedRequest {
   }
 
   #sendAgain(wasSent: boolean): boolean {
-    if (wasSent && !(this.#retries++ < RETRIES_MAX && this.isBodyWhole && this.isIdempotent)) return false;
     const next = this.#next();
     // A request that was not sent has put no load on the service.
     if (!next || (wasSent && !this.#service.budget.spend())) return false;

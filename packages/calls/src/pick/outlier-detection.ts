@@ -82,6 +82,8 @@ export class Target {
   /** The reason for the last ejection. */
   ejectionReason = '';
   ejectedUntilMs = 0;
+  /** A connection has broken instead of a response, and no response has begun since. The process may be dead. */
+  isCutOff = false;
   /** The number of requests since the last response, and the times of the first and the last of them. */
   #unanswered = 0;
   #firstAskedMs = 0;
@@ -112,6 +114,7 @@ export class Target {
     if (instance.createRevision === createRevision && instance.url === url) return;
     this.#resetFailures();
     this.#errorRate = this.#lastError.rate = 0;
+    this.isCutOff = false;
   }
 
   /** Records that a request begins to wait for its response. */
