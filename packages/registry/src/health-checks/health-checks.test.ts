@@ -173,6 +173,18 @@ test('registering again keeps the verdict unless the address changes', async (t)
   assert.equal(await feed(PASS), 'passing');
 });
 
+test('a process that takes over an id and an address is starting until its own first pass', async (t) => {
+  const { scripted, register, shown } = setup(t);
+  const registration = (leaseId: string) => ({ permanent: false, leaseId });
+  const feed = await scripted(registration('a1'));
+  await feed(PASS);
+  await register('a', registration('a1'));
+  assert.equal((await shown('a')).status, 'up');
+  await register('a', registration('b2'));
+  assert.equal((await shown('a')).status, 'starting');
+  assert.equal(await feed(PASS), 'passing');
+});
+
 test("a heartbeat cannot hide the verdict, nor the verdict the owner's report", async (t) => {
   const { scripted, shown, writer, toName } = setup(t);
   const feed = await scripted({ permanent: false, check: { failures: 1, passes: 1 } });
