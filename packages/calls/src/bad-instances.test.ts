@@ -113,3 +113,29 @@ test('requests go past two instances that have died at once, with idle connectio
   for (const { kill } of servers.slice(1)) kill();
   await getMany(15);
 });
+
+for (const [what, id] of [
+  ['a successor', 'new'],
+  ['a successor with the same id', 'old'],
+  ['nobody', undefined],
+] as const) {
+  test(`a call that has run out of instances waits for a refresh, which finds ${what}`, async (t) => {
+    const { url } = await listen(t, (request, response) => request.pipe(response));
+    const source = createFixedSource('orders', [{ id: 'old', url: 'http://127.0.0.1:1' }]);
+    const refresh = t.mock.fn((done: () => void) => {
+      setImmediate(() =>
+        id ? source.apply({ added: createFixedSource('orders', [{ id, url }]).all }) : done(),
+      );
+      return true;
+    });
+    const pool = new ServicePool('orders', source, { clock: new ManualClock(), refresh });
+    t.after(() => pool.close());
+    const post = () =>
+      pool.request({ method: 'POST', path: '/', body: 'tea' }).then(
+        ({ body }) => body.text(),
+        ({ code }) => code,
+      );
+    for (let i = 0; i < 3; i++) assert.equal(await post(), id ? 'tea' : 'ECONNREFUSED');
+    assert.equal(refresh.mock.callCount(), 1);
+  });
+}

@@ -1,5 +1,5 @@
 import { type Chance, longTimers } from '@muster/base';
-import { instanceIdentity } from '@muster/contract';
+import { instanceIdentity, isServing } from '@muster/contract';
 import { closedError, Listeners, MusterError, type Off } from '@muster/contract/client';
 // Bun replaces the bare name `undici` with a module of its own, whose dispatchers lack their methods.
 import { Dispatcher } from 'undici/index.js';
@@ -15,6 +15,8 @@ import type { Change, Instance, Source } from './source/source.ts';
 
 /** An error message lists at most this many instances or names. */
 const LISTED_MAX = 20;
+/** After a refresh, the source counts as up to date for this long, unless it changes or another instance is ejected. */
+const FRESH_MS = 1_000;
 
 export type ServicePoolOptions = ConnectionOptions & {
   /** Without a route, every request may reach every instance. */
@@ -23,6 +25,11 @@ export type ServicePoolOptions = ConnectionOptions & {
   readonly zone?: string | undefined;
   /** Resolves with the end of the error message for a source without instances. It must not reject. */
   readonly describeEmpty?: (service: string) => Promise<string>;
+  /**
+   * Brings the source up to date, because calls have run out of good instances, and calls `done` later. Calls that have no
+   * instance wait for that, so it must take a bounded time. Returns false if it does nothing.
+   */
+  readonly refresh?: (done: () => void) => boolean;
   /** These replace time and chance, so that `test/tools/sim/calls` can run the calls on virtual time. */
   readonly clock?: CallClock;
   readonly prng?: Chance;
@@ -48,6 +55,9 @@ export class ServicePool extends Dispatcher implements Upstream {
   /** The connection pools, by instance identity. */
   readonly #connections = new Map<string, Connections>();
   readonly #off: Off;
+  /** The calls that wait for a refresh. This is absent while none is running. */
+  #waiting: (() => void)[] | undefined;
+  #freshUntilMs = 0;
   #isClosed = false;
 
   constructor(name: string, source: Source, options: ServicePoolOptions = {}) {
@@ -78,13 +88,15 @@ export class ServicePool extends Dispatcher implements Upstream {
       if (this.#isClosed) throw closedError('the view');
       subset = this.#options.route?.(call, this.#source);
       target = this.#balancer.choose({ scheme: call.scheme, affinity: call.affinity, subset }, nowMs);
-      this.budget.earn();
+      if (target) this.budget.earn();
     } catch (error) {
       queueMicrotask(() => call.fail(error as Error));
       return;
     }
-    if (target) call.start(this, target, subset, nowMs);
-    else {
+    if (target) {
+      if (target.isCutOff || target.errorRate(nowMs) === 1 || !isServing(target.instance)) this.refresh();
+      call.start(this, target, subset, nowMs);
+    } else if (!this.refresh(() => this.start(call))) {
       const problem = this.#describeNoInstance();
       const described = this.#balancer.size === 0 ? this.#options.describeEmpty?.(this.#name) : '';
       void Promise.resolve(described).then((end = '') => call.fail(createNoInstanceError(problem + end)));
@@ -95,9 +107,32 @@ export class ServicePool extends Dispatcher implements Upstream {
   pick(affinity?: string): Instance {
     const request = { method: '', path: '', affinity, getHeader: () => undefined };
     const target = this.choose({ affinity, subset: this.#options.route?.(request, this.#source) });
+    if (!target || !isServing(target.instance)) this.refresh();
     if (!target) throw createNoInstanceError(this.#describeNoInstance());
     return target.instance;
   }
+
+  /**
+   * Has the source brought up to date, and calls `resume` at its next change or when that is done. Returns false instead if
+   * no news is to be expected.
+   */
+  refresh(resume?: () => void): boolean {
+    if (this.#isClosed) return false;
+    if (!this.#waiting) {
+      if (this.clock.nowMs() < this.#freshUntilMs || !this.#options.refresh?.(this.#onRefreshed))
+        return false;
+      this.#waiting = [];
+    }
+    if (resume) this.#waiting.push(resume);
+    return true;
+  }
+
+  readonly #onRefreshed = (): void => {
+    const waiting = this.#waiting ?? [];
+    this.#waiting = undefined;
+    this.#freshUntilMs = this.clock.nowMs() + FRESH_MS;
+    for (const resume of waiting) resume();
+  };
 
   explain(): Explanation {
     return this.#balancer.explain();
@@ -109,7 +144,9 @@ export class ServicePool extends Dispatcher implements Upstream {
 
   /** Records an outcome, as `Balancer.record` does. */
   record(target: Target, outcome: Outcome, sinceMs: number, latencyMs?: number, nowMs?: number): void {
+    const { ejectedUntilMs } = target;
     this.#balancer.record(target, outcome, sinceMs, latencyMs, nowMs);
+    if (target.ejectedUntilMs > ejectedUntilMs) this.#freshUntilMs = 0;
     if (outcome === 'absent') this.#source.reportAbsent?.(target.instance);
   }
 
@@ -155,6 +192,8 @@ export class ServicePool extends Dispatcher implements Upstream {
       this.#balancer.delete(identity);
       this.#disconnect(identity);
     }
+    this.#freshUntilMs = 0;
+    for (const resume of this.#waiting?.splice(0) ?? []) resume();
   }
 
   #describeNoInstance(): string {

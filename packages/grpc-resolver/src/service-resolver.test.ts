@@ -23,6 +23,7 @@ class ShownView {
   all: readonly Instance[] = [];
   stale: ServiceView['stale'] = false;
   called = true;
+  refreshes = 0;
   readonly #listeners = new Map<string, (diff: Diff) => void>();
 
   on(event: string, listener: (diff: Diff) => void) {
@@ -37,6 +38,10 @@ class ShownView {
   explain() {
     const seen = { called: this.called, why: '', inFlight: 0, latencyMs: undefined };
     return { instances: this.all.map((one) => ({ instance: one, ...seen })), last: undefined };
+  }
+
+  refresh() {
+    this.refreshes++;
   }
 
   pick() {
@@ -56,15 +61,24 @@ async function resolving(t: TestContext, view: ShownView, names = async () => ['
     published.push(endpoints);
     return true;
   };
-  new ServiceResolver({ registry, views }, 'orders', listener, {}).updateResolution();
+  const resolver = new ServiceResolver({ registry, views }, 'orders', listener, {});
+  resolver.updateResolution();
   const settled = async (ms = 1_000) => {
     await new Promise(setImmediate);
     t.mock.timers.tick(ms);
     await new Promise(setImmediate);
     return published.splice(0);
   };
-  return settled;
+  return Object.assign(settled, { resolver });
 }
+
+test('a channel that loses a connection has its view refreshed', async (t) => {
+  const view = new ShownView();
+  const settled = await resolving(t, view);
+  await settled();
+  settled.resolver.updateResolution();
+  assert.equal(view.refreshes, 1);
+});
 
 /** This test uses a fake view because real suspects take more than a minute to expire. */
 test('a view that is stale and empty leaves the channel with those that were there', async (t) => {

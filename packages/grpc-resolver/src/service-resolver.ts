@@ -29,6 +29,7 @@ export class ServiceResolver implements experimental.Resolver {
   #view: Promise<ServiceView> | undefined;
   #timer: NodeJS.Timeout | undefined;
   #off = () => {};
+  #refresh = () => {};
   /** The last endpoint list sent to the channel, as JSON, or the reason why it was empty. */
   #published = '';
   /** The addresses that the channel may be connected to. */
@@ -50,9 +51,9 @@ export class ServiceResolver implements experimental.Resolver {
     this.#picksFirst = picksFirst(options);
   }
 
-  /** The channel calls this whenever it loses a connection. An open view pushes its changes, so only the first call matters. */
+  /** The channel calls this whenever it loses a connection. An open view pushes its changes, unless its member is frozen. */
   updateResolution(): void {
-    if (this.#view) return;
+    if (this.#view) return this.#refresh();
     const joined = this.#views.join(this.#service);
     this.#view = joined;
     this.#later(FIRST_VIEW_MS, () => this.#fail(this.#timeoutMessage()));
@@ -76,6 +77,7 @@ export class ServiceResolver implements experimental.Resolver {
   destroy(): void {
     clearTimeout(this.#timer);
     this.#off();
+    this.#refresh = () => {};
     this.#published = '';
     this.#addresses = [];
     this.#isCoolingDown = false;
@@ -90,6 +92,7 @@ export class ServiceResolver implements experimental.Resolver {
   }
 
   #follow(view: ServiceView): void {
+    this.#refresh = () => view.refresh();
     const offChange = view.on('change', ({ changed }) => {
       // The view has acknowledged the drain, so the instance is about to stop. Drains of one event-loop
       // iteration still share an update.

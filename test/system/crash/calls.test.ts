@@ -2,14 +2,17 @@
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { createServer } from 'node:http';
+import { createServer, get } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { text } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { type Client, connect } from '@muster/sdk';
 import { atExit } from '../../support/at-exit.ts';
 import { type MusterCluster, type MusterMember, startMuster } from '../../support/muster.ts';
+import { until } from '../../support/until.ts';
 
 const SHOP = fileURLToPath(new URL('shop.child.ts', import.meta.url));
 const PER_SECOND = 500;
@@ -158,4 +161,46 @@ test('of an instance that is killed only calls that must not be repeated fail, a
   );
   assert.ok(failures.length > 0, 'the kill interrupted a POST');
   assert.equal(asked, 0);
+});
+
+test("a deploy while the callers' member is frozen does not wait for a missed heartbeat", async (t) => {
+  const three = await startMuster(3);
+  const clients: Client[] = [];
+  t.after(async () => {
+    for (const member of three.members) member.process?.kill('SIGCONT');
+    await Promise.all(clients.map((client) => client.close()));
+    await three.close();
+  });
+  const connectTo = (endpoints: readonly string[]) =>
+    clients[clients.push(connect({ endpoints })) - 1] as Client;
+  const start = async (id: string, by: Client) => {
+    const server = createServer((_, response) => response.end(id)).listen(0, '127.0.0.1');
+    t.after(() => server.close().closeAllConnections());
+    await once(server, 'listening');
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    await by.services.register({ name: 'shop', id, url, ttl: '5m', shutdown: false });
+    return server;
+  };
+  const caller = connectTo(three.endpoints);
+  const view = await caller.services.discover('shop');
+  const status = caller.status();
+  assert.ok(status.state === 'open');
+  const owner = connectTo(three.endpoints.filter((url) => url !== status.endpoint));
+  const old = await start('old', owner);
+  await until(() => view.all.length === 1);
+  const ways = [
+    async () => (await caller.fetch('http://shop.muster/', { method: 'POST', body: 'x' })).text(),
+    async () => text((await once(get('http://shop.muster/', { agent: caller.agent }), 'response'))[0]),
+    async () => (await view.fetch('/')).text(),
+  ];
+  const callAll = () => Promise.all(ways.map((call) => call()));
+  assert.deepEqual(await callAll(), ['old', 'old', 'old']);
+  three.members.find(({ clientUrl }) => clientUrl === status.endpoint)?.process?.kill('SIGSTOP');
+  let wasStale = false;
+  view.on('stale', () => (wasStale = true));
+  old.close().closeAllConnections();
+  await start('new', owner);
+  // On a busy machine, the move can take longer than a call waits for it.
+  await until(async () => `${await callAll().catch(String)}` === 'new,new,new');
+  assert.equal(wasStale, false);
 });

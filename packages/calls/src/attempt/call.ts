@@ -27,6 +27,8 @@ export type Upstream = Pick<Balancer, 'record'> & {
   readonly connectTimer: ConnectTimer;
   choose(options: ChoiceOptions): Target | undefined;
   getConnections(target: Target): Connections;
+  /** See `ServicePool.refresh`. */
+  refresh(resume?: () => void): boolean;
 };
 
 /** Observes a call, from the wait for the instances through all attempts to the end of the response. */
@@ -75,6 +77,8 @@ export abstract class Call implements RoutedRequest {
   #crashes = 0;
   #ejectedTried = 0;
   #wait: Wait | undefined;
+  /** The attempt whose wait for a connection is to be cut short if another instance turns up. */
+  #slow: Attempt | undefined;
 
   constructor(scheme: Scheme, method: string, path: string, affinity: string | undefined) {
     this.scheme = scheme;
@@ -128,7 +132,7 @@ export abstract class Call implements RoutedRequest {
       throw createNotEncryptedError(target);
     const attempt = new Attempt(this.#service, target, this, nowMs);
     this.#attempts = append(this.#attempts, attempt);
-    this.#wait?.end();
+    this.#endWait();
     if (this.isBodyWhole) this.#wait = this.#service.connectTimer.start(this, attempt.sinceMs);
     this.transmit(attempt, connections, path);
   }
@@ -136,7 +140,7 @@ export abstract class Call implements RoutedRequest {
   /** Called when an attempt has a connection. Returns whether it may send the request. */
   connected(attempt: Attempt): boolean {
     if (!this.#attempts.includes(attempt)) return false;
-    this.#wait?.end();
+    this.#endWait();
     this.span?.goesTo(attempt.target.instance);
     if (this.#attempts.length === 1) return true;
     // The instances that were only slower remain candidates for a retry.
@@ -154,12 +158,28 @@ export abstract class Call implements RoutedRequest {
     if (!this.#attempts.includes(failed)) return true;
     this.#attempts = retry === 'never' ? [] : this.#attempts.filter((other) => other !== failed);
     if (retry === 'sent' && this.#mayRepeat(failed)) {
-      this.#service.clock.schedule(RETRY_PAUSE_MS, () => this.#sendAgain(true) || this.#giveUp(error));
+      this.#service.clock.schedule(RETRY_PAUSE_MS, () => this.#goOn(true, error) || this.#giveUp(error));
       return true;
     }
-    if ((retry === 'unsent' && this.#sendAgain(false)) || this.#attempts.length > 0) return true;
+    if (retry === 'unsent' && this.#goOn(false, error)) return true;
     this.settled();
     return false;
+  }
+
+  /** Returns whether the request is on its way to an instance, or waits for news of further ones. */
+  #goOn(wasSent: boolean, error: Error): boolean {
+    if (this.#sendAgain(wasSent) || this.#attempts.length > 0) return true;
+    this.#endWait();
+    return this.#awaitInstances(() => this.#goOn(wasSent, error) || this.#giveUp(error));
+  }
+
+  #awaitInstances(resume: () => void): boolean {
+    const before = new Map(this.#tried.map((target) => [target, target.instance.url]));
+    return this.#service.refresh(() => {
+      // A successor may have the id of an instance that was tried.
+      this.#tried = this.#tried.filter((one) => !before.has(one) || before.get(one) === one.instance.url);
+      resume();
+    });
   }
 
   #mayRepeat({ wasCutOff }: Attempt): boolean {
@@ -174,7 +194,12 @@ export abstract class Call implements RoutedRequest {
 
   /** Called when no further attempt can follow. */
   settled(): void {
+    this.#endWait();
+  }
+
+  #endWait(): void {
     this.#wait?.end();
+    this.#slow = undefined;
   }
 
   /** Keeps the attempts that are connecting from sending the request, and makes no further ones. */
@@ -193,11 +218,17 @@ export abstract class Call implements RoutedRequest {
 
   /** A host that is gone ignores attempts to connect. A slow connection is no reason for a last resort, though. */
   connectToAnother(): void {
-    const slow = this.#tried.at(-1) as Target;
+    const slow = this.#attempts.at(-1);
+    if (!slow) return;
     const next = this.#next();
-    if (!next || !isServing(next.instance)) return;
+    if (!next || !isServing(next.instance)) {
+      this.#slow = slow;
+      this.#awaitInstances(() => this.#slow === slow && this.connectToAnother());
+      return;
+    }
     // The budget spares a service that is slow to accept connections, which an ejected or stalled instance does not show.
-    if (slow.errorRate(this.#service.clock.nowMs()) === 1 || this.#service.budget.spend()) this.#send(next);
+    if (slow.target.errorRate(this.#service.clock.nowMs()) === 1 || this.#service.budget.spend())
+      this.#send(next);
   }
 
   #next(): Target | undefined {

@@ -104,6 +104,7 @@ export class CallsByName {
       },
       fetch: this.#createViewFetch(name, pool, { namespace: this.#namespace, name, ...how }),
       pick: ({ affinity } = {}) => pool.pick(affinity),
+      refresh: () => void pool.refresh(),
       explain: () => pool.explain(),
       close: () => pool.close(),
       [Symbol.asyncDispose]: () => pool.close(),

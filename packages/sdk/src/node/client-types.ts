@@ -28,6 +28,11 @@ export interface ServiceView extends CommonView {
   readonly fetch: Fetch;
   /** Chooses an instance for a client that does not use `fetch`. Throws `NO_INSTANCE` if none can be called. */
   pick(options?: Affinity): Instance;
+  /**
+   * Has the client check in the background that its member is up to date, and move to another if not. Call it when you cannot
+   * reach the instances that `pick` gave you. `fetch` does so by itself.
+   */
+  refresh(): void;
   /** Explains which instances get requests and why, and where the last request went. */
   explain(): Explanation;
   /**

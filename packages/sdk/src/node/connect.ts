@@ -98,7 +98,8 @@ export function connect(given: ConnectOptions = {}): Client {
       defaultEndpoints: registry?.members ?? (() => ''),
     },
   );
-  return buildClient(core, self, { ...calls, restClient: core.restClient, prng, logger });
+  const { connection } = SOCKET_CONTEXTS.get(core.client) as SocketContext;
+  return buildClient(core, self, { ...calls, restClient: core.restClient, connection, prng, logger });
 }
 
 /** Builds the client for Node on the one that all platforms share. */

@@ -319,7 +319,7 @@ export class Connection {
       this.#lastFailure = { endpoint: link.endpoint, cause: 'the watch was ended', opened: true, problem };
       this.#resubscribe(subscriber, entry, link, false, problem?.retryAfterMs);
       // A 503 means that the member is cut off from its cluster, which affects all subscriptions.
-      if (problem?.status === 503) this.#failOver(link);
+      if (problem?.status === 503) this.failOver(link);
     } else {
       this.#options.logger.warn('leaving a member that breaks the protocol', {
         endpoint: link.endpoint,
@@ -362,7 +362,7 @@ export class Connection {
   }
 
   /** Leaves a member that cannot serve. A single endpoint is dialled again, because it may be a load balancer. */
-  #failOver(link: SocketSession): void {
+  failOver(link: SocketSession): void {
     const { endpoints, prng } = this.#options;
     const state = this.#state;
     if (state.kind !== 'open') return;

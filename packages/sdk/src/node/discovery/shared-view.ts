@@ -12,10 +12,10 @@ import { nodeClock } from '../process/node-clock.ts';
  */
 export class SharedView {
   readonly #services = new Map<string, ListSource>();
-  readonly #view: Pick<ServiceView, 'on'>;
+  readonly view: Pick<ServiceView, 'on' | 'stale'>;
 
-  constructor(view: Pick<ServiceView, 'all' | 'on'>) {
-    this.#view = view;
+  constructor(view: Pick<ServiceView, 'all' | 'on' | 'stale'>) {
+    this.view = view;
     for (const instance of view.all) this.getSource(instance.service).apply({ added: [instance] });
     view.on('change', ({ added, changed, removed }) => {
       for (const instance of added) this.getSource(instance.service).apply({ added: [instance] });
@@ -40,7 +40,7 @@ export class SharedView {
       .catch(() => false);
     if (!isRegistered || isShown()) return;
     const shown = new AbortController();
-    const off = this.#view.on('change', () => isShown() && shown.abort(0));
+    const off = this.view.on('change', () => isShown() && shown.abort(0));
     await sleep(nodeClock, NAME_CHECK_MS, shown.signal);
     off();
   }

@@ -1,8 +1,15 @@
 import type { Chance } from '@muster/base';
 import { RetainingSource, ServicePool, type ServicePoolOptions, type Source } from '@muster/calls';
-import { checkValues, INSTANCE_FILTERS, NAME_FIELDS } from '@muster/contract';
+import {
+  checkValues,
+  DEFAULT_NAMESPACE,
+  INSTANCE_FILTERS,
+  NAME_FIELDS,
+  servicesPrefix,
+} from '@muster/contract';
 import type { Logger } from '../../core/events.ts';
 import type { DiscoverOptions, InstanceFilter } from '../../services/service-view.ts';
+import type { Connection } from '../../transport/connection.ts';
 import type { RestClient } from '../../transport/rest-client.ts';
 import { createEmptyDescriber } from '../calls/service-names.ts';
 import { nodeClock } from '../process/node-clock.ts';
@@ -17,11 +24,14 @@ import {
   type View,
   withCache,
 } from './cached-view.ts';
+import { MemberCheck } from './member-check.ts';
 import { SharedView } from './shared-view.ts';
 import { createTcpProbe } from './tcp-probe.ts';
 
 export type ViewManagerOptions = Pick<ServicePoolOptions, 'zone' | 'namespace' | 'getTls'> & {
   readonly restClient: RestClient;
+  /** The socket of the views. */
+  readonly connection: Connection;
   readonly prng: Chance;
   readonly cache: CacheFile | undefined;
   readonly logger: Logger;
@@ -33,12 +43,14 @@ export class ViewManager {
   readonly #discoverLive: Discover;
   readonly #discover: Discover;
   readonly #probe = createTcpProbe();
+  readonly #memberCheck: MemberCheck;
   readonly #pools = new Set<ServicePool>();
   #shared: Promise<SharedView> | undefined;
 
   constructor(discover: Discover, options: ViewManagerOptions) {
     const { cache, restClient, logger } = options;
     this.#options = { ...options, clock: nodeClock, describeEmpty: createEmptyDescriber(restClient) };
+    this.#memberCheck = new MemberCheck(options.connection, nodeClock);
     this.#discoverLive = discover;
     this.#discover = cache ? withCache(discover, cache, restClient.endpoints, logger) : discover;
   }
@@ -51,7 +63,13 @@ export class ViewManager {
     const saved = await this.#options.cache?.load(name, filter);
     const hasFilter = Object.values(filter).some((value) => value !== undefined);
     const unfiltered = hasFilter ? () => this.#discoverLive(name, { calls: false }) : undefined;
-    const { pool, retaining } = this.#createPool(name, view, isCalled === true && name !== '*', unfiltered);
+    const { pool, retaining } = this.#createPool(
+      name,
+      view,
+      view,
+      isCalled === true && name !== '*',
+      unfiltered,
+    );
     // The registry has not removed instances that it does not know, or that had expired before.
     if (saved && isSameCluster(this.#options.restClient.endpoints, saved))
       for (const one of findMissing(view, saved))
@@ -72,7 +90,7 @@ export class ViewManager {
       throw error;
     });
     await shared.catchUp(name, this.#options.restClient);
-    return this.#createPool(name, shared.getSource(name), true).pool;
+    return this.#createPool(name, shared.getSource(name), shared.view, true).pool;
   }
 
   /** Saves what is pending, and then ends all calls and probes. */
@@ -81,11 +99,20 @@ export class ViewManager {
     for (const pool of this.#pools) void pool.close();
   }
 
-  #createPool(name: string, source: Source, retains: boolean, unfiltered?: () => Promise<Source>) {
-    const { prng, restClient, logger } = this.#options;
+  #createPool(
+    name: string,
+    source: Source,
+    view: Pick<View, 'stale'>,
+    retains: boolean,
+    unfiltered?: () => Promise<Source>,
+  ) {
+    const { prng, restClient, logger, namespace = DEFAULT_NAMESPACE } = this.#options;
     const probe = retains ? this.#probe : undefined;
     const retaining = new RetainingSource(source, { clock: nodeClock, prng, probe, unfiltered });
-    const pool = new ServicePool(name, retaining, this.#options);
+    // The permission for the service covers this key. A stale view is being brought up to date already.
+    const key = servicesPrefix(namespace, name);
+    const refresh = (done: () => void) => !view.stale && this.#memberCheck.run(key, done);
+    const pool = new ServicePool(name, retaining, { ...this.#options, refresh });
     this.#pools.add(pool);
     pool.closed.add(() => this.#pools.delete(pool));
     let wasTrusting = false;
