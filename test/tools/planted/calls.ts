@@ -1,10 +1,12 @@
 /** Faults of calls by name that the callers' simulator must find: `npm run sim:calls -- --planted ID`. */
+import { posix } from 'node:path';
 import type { Invariant } from '../sim/calls/run.ts';
 
+/** `file` is relative to `packages/calls/src`. */
 const bug = (id: string, invariant: Invariant, file: string, find: string, replace: string) => ({
   id,
   invariant,
-  edits: [{ file: `packages/calls/src/${file}`, find, replace }],
+  edits: [{ file: posix.join('packages/calls/src', file), find, replace }],
 });
 
 export const CALL_BUGS = [
@@ -45,4 +47,33 @@ export const CALL_BUGS = [
     '',
   ),
   bug('error-rate-is-ignored', 'unbounded', 'pick/outlier-detection.ts', '* ERROR_WEIGHT', '* 0'),
+  bug(
+    'any-result-ends-starting',
+    'unready',
+    '../../sdk/src/services/reconciler.ts',
+    "this.#isStarting &&= health === 'critical';",
+    'this.#isStarting = false;',
+  ),
+  bug(
+    'caller-stays-with-a-frozen-member',
+    'outdated',
+    '../../sdk/src/node/discovery/member-check.ts',
+    'connection.failOver(link);',
+    '',
+  ),
+  bug(
+    'call-does-not-wait-for-news',
+    'outdated',
+    'attempt/call.ts',
+    'return this.#service.refresh(',
+    'return false && (',
+  ),
+  bug('connection-proves-a-server', 'expired', 'source/probe.ts', "closed: 'refused'", "closed: 'accepted'"),
+  bug(
+    'crashing-request-is-retried-twice',
+    'crashes',
+    'attempt/call.ts',
+    'CRASHES_MAX = 2',
+    'CRASHES_MAX = 3',
+  ),
 ];

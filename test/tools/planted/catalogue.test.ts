@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { stripTypeScriptTypes } from 'node:module';
 import { test } from 'node:test';
 import { OWN_BUGS } from '../power-cut/planted.ts';
+import { CALL_BUGS } from './calls.ts';
 import { CATALOGUE } from './catalogue.ts';
 import { FLEET_BUGS } from './fleet.ts';
 import { readOutcome, rowOf, table } from './outcome.ts';
@@ -11,7 +12,7 @@ import { plant } from './planted.ts';
 const textOf = (file: string) => readFileSync(new URL(`../../../${file}`, import.meta.url), 'utf8');
 
 test("every planted bug fits today's sources, and what it makes of them parses", () => {
-  for (const planted of [...CATALOGUE, ...OWN_BUGS, ...FLEET_BUGS]) {
+  for (const planted of [...CATALOGUE, ...OWN_BUGS, ...FLEET_BUGS, ...CALL_BUGS]) {
     for (const file of new Set(planted.edits.map((edit) => edit.file))) {
       const text = textOf(file);
       const result = plant(text, planted, file);

@@ -2,6 +2,7 @@
 import type { Clock, Prng } from '@muster/base';
 import type { Behaviour, Server, SimNetwork } from './network.ts';
 import type { SimRegistry } from './registry.ts';
+import { type Declared, registerStarter } from './starter.ts';
 
 export const SERVICE = 'orders';
 /** No more than this many instances start in a run, so that a call can try all within its timeout. */
@@ -11,7 +12,9 @@ const DRAIN_MS = 1_000;
 export type SimInstance = Server & {
   readonly url: string;
   readonly zone: string | undefined;
-  state: 'up' | 'draining' | 'ended';
+  state: 'starting' | 'up' | 'draining' | 'ended';
+  declared: Declared;
+  endedAtMs?: number;
   /** Whether the instance can reach the registry. */
   isLinked: boolean;
   /** The time of the last renewal, and that of the last change of `behaviour`. */
@@ -26,20 +29,30 @@ type FleetOptions = {
   readonly network: SimNetwork;
   readonly zones: readonly (string | undefined)[];
   readonly note: (line: string) => void;
+  /** Makes the caller send a request that crashes each server that gets it. */
+  readonly sendKiller: () => void;
 };
 
 export class Fleet {
   readonly instances: SimInstance[] = [];
   readonly #parts: FleetOptions;
   readonly #ttl: number;
+  /** If the instances are behind forwarders, this is how long those take to find that their target is dead. */
+  readonly #forwardMs: number | undefined;
 
   constructor(parts: FleetOptions) {
     this.#parts = parts;
     this.#ttl = parts.prng.pick([2, 5, 15, 30]);
+    this.#forwardMs = parts.prng.pick([undefined, undefined, undefined, 1, 400, 3_100]);
+    if (this.#forwardMs) parts.note(`forwarders give up after ${this.#forwardMs} ms`);
   }
 
-  /** Starts an instance, at a new port unless one is given. */
-  start(url = `http://10.0.0.${this.instances.length}:8080`): void {
+  get hasStarters(): boolean {
+    return this.instances.some(({ state }) => state === 'starting');
+  }
+
+  /** Starts an instance, at a new port unless one is given. Its health check fails for `unreadyMs`. */
+  start(unreadyMs = 0, url = `http://10.0.0.${this.instances.length}:8080`): void {
     if (this.instances.length >= INSTANCES_MAX) return;
     const { clock, prng, network, zones, note } = this.#parts;
     const instance: SimInstance = {
@@ -47,6 +60,7 @@ export class Fleet {
       url,
       zone: prng.pick(zones),
       state: 'up',
+      declared: { status: 'up', health: 'passing' },
       isLinked: true,
       renewedAtMs: 0,
       changedAtMs: undefined,
@@ -54,12 +68,42 @@ export class Fleet {
     this.instances.push(instance);
     network.ports.set(url, instance);
     note(`${instance.id} starts at ${url} in zone ${instance.zone}`);
+    if (unreadyMs > 0) this.#warmUp(instance, unreadyMs);
     const everyMs = (this.#ttl * 1000) / 3;
     const renew = () => {
       if (this.#renew(instance)) clock.schedule(everyMs, renew);
     };
     this.#renew(instance);
     clock.schedule(everyMs * prng.float(), renew);
+  }
+
+  #warmUp(instance: SimInstance, unreadyMs: number): void {
+    const { clock, note } = this.#parts;
+    instance.state = 'starting';
+    instance.behaviour = 'unready';
+    clock.schedule(unreadyMs, () => (instance.behaviour = 'healthy'));
+    registerStarter(
+      this.#parts,
+      () => instance.behaviour === 'healthy',
+      (declared) => {
+        note(`${instance.id} is ${declared.status} and ${declared.health}`);
+        instance.declared = declared;
+        if (declared.health === 'passing') instance.state = 'up';
+        this.#put(instance);
+      },
+    );
+  }
+
+  /** Replaces all instances by a new one. */
+  #deploy(old: readonly SimInstance[]): void {
+    const { clock, prng } = this.#parts;
+    this.start(prng.pick([0, 0, 4_000]));
+    const how = prng.pick(['drains', 'dies', 'dies', 'vanishes'] as const);
+    clock.schedule(prng.int(0, 2_000), () => {
+      for (const one of old.filter(({ state }) => state === 'up'))
+        if (how === 'drains') this.#drain(one);
+        else this.end(one, how);
+    });
   }
 
   /** Lets one thing go wrong, or come right again. Most faults strike several instances at once. */
@@ -71,10 +115,17 @@ export class Fleet {
     const behave = (behaviour: Behaviour) => each((one) => this.#behave(one, behaviour));
     prng.pick([
       () => this.start(),
-      () => this.start(),
+      () => this.start(prng.int(0, 10_000)),
+      () => this.#deploy(up),
+      () => {
+        const member = registry.freeze(prng.int(1_000, 40_000));
+        if (member) note(`${member} is frozen`);
+        if (prng.chance(0.7)) this.#deploy(up);
+      },
+      this.#parts.sendKiller,
       each((one) => this.#drain(one)),
-      each((one) => this.#end(one, 'dies')),
-      each((one) => this.#end(one, 'vanishes')),
+      each((one) => this.end(one, 'dies')),
+      each((one) => this.end(one, 'vanishes')),
       each((one) => this.#bequeath(one)),
       each((one) => this.#link(one, false)),
       each((one) => this.#link(one, false)),
@@ -101,9 +152,9 @@ export class Fleet {
   /** Renews the lease, registers again, or lets the lease expire. Returns whether there is more to do later. */
   #renew(instance: SimInstance): boolean {
     const { clock, registry, note } = this.#parts;
-    if (instance.isLinked && instance.state === 'up') {
+    if (instance.isLinked && (instance.state === 'up' || instance.state === 'starting')) {
       instance.renewedAtMs = clock.nowMs();
-      if (!registry.has(instance.id)) this.#put(instance, 'up');
+      if (!registry.has(instance.id) && instance.state === 'up') this.#put(instance);
     } else if (registry.has(instance.id) && clock.nowMs() - instance.renewedAtMs >= this.#ttl * 1000) {
       note(`${instance.id} expires`);
       registry.delete(instance.id);
@@ -111,8 +162,8 @@ export class Fleet {
     return instance.state !== 'ended' || registry.has(instance.id);
   }
 
-  #put({ id, url, zone }: SimInstance, status: 'up' | 'draining'): void {
-    const rest = { health: 'passing', weight: 1, metadata: {}, ttl: this.#ttl } as const;
+  #put({ id, url, zone, declared }: SimInstance, status = declared.status): void {
+    const rest = { health: declared.health, weight: 1, metadata: {}, ttl: this.#ttl } as const;
     this.#parts.registry.put({ service: SERVICE, id, url, status, ...rest, tags: [], ...(zone && { zone }) });
   }
 
@@ -137,7 +188,7 @@ export class Fleet {
   /** The instance keeps listening after it has deregistered, so that only the registry tells callers to stop. */
   #drain(instance: SimInstance): void {
     const { clock, registry, note } = this.#parts;
-    if (!instance.isLinked) return this.#end(instance, 'dies');
+    if (!instance.isLinked) return this.end(instance, 'dies');
     note(`${instance.id} drains`);
     instance.state = 'draining';
     this.#put(instance, 'draining');
@@ -147,21 +198,23 @@ export class Fleet {
     });
   }
 
-  #end(instance: SimInstance, how: 'dies' | 'vanishes'): void {
+  end(instance: SimInstance, how: 'dies' | 'vanishes'): void {
     const { network, note } = this.#parts;
     note(`${instance.id} ${how}`);
     instance.state = 'ended';
+    instance.endedAtMs = this.#parts.clock.nowMs();
     if (how === 'vanishes') return void network.ports.set(instance.url, 'vanished');
-    network.ports.delete(instance.url);
+    if (this.#forwardMs) network.ports.set(instance.url, { closesAfterMs: this.#forwardMs });
+    else network.ports.delete(instance.url);
     for (const reset of [...instance.resets]) reset();
   }
 
   /** Kills the instance, and gives its port to another service or to a new instance. */
   #bequeath(instance: SimInstance): void {
     const { clock, prng, network, note } = this.#parts;
-    this.#end(instance, 'dies');
+    this.end(instance, 'dies');
     clock.schedule(prng.pick([0, 50, 3_000, 40_000]), () => {
-      if (prng.chance(0.3)) return this.start(instance.url);
+      if (prng.chance(0.3)) return this.start(0, instance.url);
       note(`billing listens at ${instance.url}`);
       network.ports.set(instance.url, this.#server('billing', 'b'));
     });

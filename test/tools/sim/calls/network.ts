@@ -1,6 +1,8 @@
 /** Servers at their ports, and pools that reach them as undici's do. */
 import type { Clock, Prng } from '@muster/base';
 import {
+  createProbe,
+  type Dial,
   INSTANCE_CONNECT_TIMEOUT_MS,
   MISDIRECTED,
   type Probe,
@@ -10,8 +12,8 @@ import {
 import type { Dispatcher } from 'undici';
 import { isMisdirected } from '../../../../packages/sdk/src/node/registration/misdirected.ts';
 
-/** `failing` responds to every request with an instant 503, and `flaky` to every second one. */
-export type Behaviour = 'healthy' | 'hung' | 'failing' | 'flaky';
+/** `failing` responds to every request with an instant 503, as does `unready`, and `flaky` to every second one. */
+export type Behaviour = 'healthy' | 'hung' | 'failing' | 'flaky' | 'unready';
 
 export type Server = {
   readonly service: string;
@@ -23,6 +25,10 @@ export type Server = {
   readonly resets: Set<() => void>;
 };
 
+/** A port that accepts connections for a dead server, and closes each when it has found that out. */
+export type Forwarder = { readonly closesAfterMs: number };
+type Port = Server | Forwarder | 'vanished';
+
 /** The interface of undici's handlers up to version 7. */
 type Handler = {
   onConnect(abort: (reason: Error) => void): void;
@@ -31,27 +37,37 @@ type Handler = {
   onError(error: Error): void;
 };
 
+type OnRequest = (server: Server | Forwarder, path: string, origin: string) => void;
+
 const CONNECT_MS = 1;
 const errorWith = (code: string) => Object.assign(new Error(code), { code });
 
 export class SimNetwork {
   /** What is at each origin. The host of a `vanished` one is gone, so that nothing even refuses connections. */
-  readonly ports = new Map<string, Server | 'vanished'>();
+  readonly ports = new Map<string, Port>();
+  readonly probe: Probe;
   readonly #clock: Clock;
   readonly #prng: Prng;
-  readonly #onRequest: (server: Server, path: string) => void;
+  readonly #onRequest: OnRequest;
 
-  /** `onRequest` hears of each request that reaches an application. */
-  constructor(clock: Clock, prng: Prng, onRequest: (server: Server, path: string) => void) {
+  /** `onRequest` hears of each request that reaches an application, or a forwarder without one. */
+  constructor(clock: Clock, prng: Prng, onRequest: OnRequest) {
+    this.probe = createProbe(this.#dial, clock);
     this.#clock = clock;
     this.#prng = prng;
     this.#onRequest = onRequest;
   }
 
-  readonly probe: Probe = (url, done) => {
+  readonly #dial: Dial = (url, text, waitMs, done) => {
     let isCancelled = false;
+    const report = (afterMs: number, result: Parameters<typeof done>[0]) =>
+      this.#clock.schedule(afterMs, () => isCancelled || done(result));
     this.#connect(url, (found) => {
-      if (!isCancelled) done(found === 'vanished' ? 'silent' : found ? 'accepted' : 'refused');
+      if (typeof found !== 'object') report(0, found ? 'silent' : 'refused');
+      else if ('closesAfterMs' in found && found.closesAfterMs < waitMs)
+        report(found.closesAfterMs, 'closed');
+      else if (text && 'behaviour' in found && found.behaviour !== 'hung') report(1, 'data');
+      else report(waitMs, 'open');
     });
     return () => (isCancelled = true);
   };
@@ -68,7 +84,7 @@ export class SimNetwork {
     },
   });
 
-  #connect(origin: string, done: (found: Server | 'vanished' | undefined) => void): void {
+  #connect(origin: string, done: (found: Port | undefined) => void): void {
     this.#clock.schedule(CONNECT_MS, () => {
       const found = this.ports.get(origin);
       if (found === 'vanished') this.#clock.schedule(INSTANCE_CONNECT_TIMEOUT_MS, () => done(found));
@@ -76,12 +92,17 @@ export class SimNetwork {
     });
   }
 
-  #request(origin: string, server: Server, options: Dispatcher.DispatchOptions, handler: Handler): void {
+  #request(
+    origin: string,
+    server: Server | Forwarder,
+    options: Dispatcher.DispatchOptions,
+    handler: Handler,
+  ): void {
     let isOver = false;
     const end = (error?: unknown) => {
       if (isOver) return;
       isOver = true;
-      server.resets.delete(reset);
+      if ('resets' in server) server.resets.delete(reset);
       if (error) handler.onError(error as Error);
       else handler.onComplete(null);
     };
@@ -101,12 +122,21 @@ export class SimNetwork {
       end(error);
     }
     if (isOver) return;
+    if ('closesAfterMs' in server) {
+      this.#onRequest(server, options.path, origin);
+      return void this.#clock.schedule(server.closesAfterMs, reset);
+    }
     if (isForAnother(origin, server, options))
       return void respond(1, MISDIRECTED, [SERVICE_HEADER, 'unknown']);
     server.resets.add(reset);
-    this.#onRequest(server, options.path);
+    this.#onRequest(server, options.path, origin);
     const { behaviour, latencyMs } = server;
-    if (behaviour === 'failing' || (behaviour === 'flaky' && server.requests++ % 2 === 0)) respond(1, 503);
+    if (
+      behaviour === 'failing' ||
+      behaviour === 'unready' ||
+      (behaviour === 'flaky' && server.requests++ % 2 === 0)
+    )
+      respond(1, 503);
     else if (behaviour !== 'hung') respond(latencyMs * (0.5 + this.#prng.float()), 200);
   }
 }

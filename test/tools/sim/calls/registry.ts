@@ -1,20 +1,31 @@
-/** A registry of one service, and the socket on which one caller follows it. */
+/** A registry of one service with three members, and the sockets on which one caller follows it. */
 import type { Clock } from '@muster/base';
 import type { ClientFrame, Instance, ServerFrame, ServiceEvent } from '@muster/contract';
 import type { Socket, SocketHandlers } from '../../../../packages/sdk/src/transport/transport.ts';
 
+export const MEMBERS = ['m0:2379', 'm1:2379', 'm2:2379'];
 const LATENCY_MS = 2;
-/** A silent socket is the subject of the connection's own tests. */
+/** The caller must not need heartbeats to notice a frozen member. They are the subject of the connection's own tests. */
 const HEARTBEAT_MS = 1e8;
 
+/** `id` names the subscription to the service. */
+type Session = { readonly member: string; readonly handlers: SocketHandlers; id?: string };
+
 export class SimRegistry {
+  /** The time at which the caller last lost its socket or got the chance of a new one. */
+  interruptedAtMs = Number.NEGATIVE_INFINITY;
+  isReachable = true;
+  /** The time at which a frozen member last resumed. */
+  resumedAtMs = Number.NEGATIVE_INFINITY;
   readonly #clock: Clock;
   readonly #instances = new Map<string, Instance>();
+  readonly #writtenAtMs = new Map<string, number>();
   /** The event of revision `n` has the index `n - 1`. */
   #history: ServiceEvent[] = [];
   #wipes = 0;
-  #isReachable = true;
-  #socket: { readonly handlers: SocketHandlers; id?: string } | undefined;
+  readonly #sessions = new Set<Session>();
+  /** The member that is frozen, and what it will do when it resumes. */
+  #frozen: { readonly member: string; readonly pending: (() => void)[] } | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -24,11 +35,17 @@ export class SimRegistry {
     return this.#instances.has(id);
   }
 
+  /** Whether an instance has been listed as it is now since `sinceMs`. */
+  isUpSince(id: string, sinceMs: number): boolean {
+    return this.#instances.get(id)?.status === 'up' && (this.#writtenAtMs.get(id) as number) <= sinceMs;
+  }
+
   put(document: Omit<Instance, 'createRevision' | 'modRevision'>): void {
     const modRevision = this.#history.length + 1;
     const createRevision = this.#instances.get(document.id)?.createRevision ?? modRevision;
     const instance = { ...document, createRevision, modRevision };
     this.#instances.set(instance.id, instance);
+    this.#writtenAtMs.set(instance.id, this.#clock.nowMs());
     this.#publish({ type: 'put', instance });
   }
 
@@ -48,55 +65,86 @@ export class SimRegistry {
 
   /** Cuts the caller off, or lets it connect again. */
   setReachable(isReachable: boolean): void {
-    this.#isReachable = isReachable;
+    this.isReachable = isReachable;
+    this.interruptedAtMs = this.#clock.nowMs();
     if (!isReachable) this.#disconnect();
   }
 
-  openSocket(_url: string, _headers: unknown, handlers: SocketHandlers): Socket {
-    this.#clock.schedule(LATENCY_MS, () => {
-      if (!this.#isReachable) return handlers.onClose(1006, '');
-      this.#socket = { handlers };
+  /** Freezes the caller's member, unless one is frozen already. Returns its name. */
+  freeze(forMs: number): string | undefined {
+    const [session] = this.#sessions;
+    if (this.#frozen || !session) return undefined;
+    const { member, pending } = (this.#frozen = { member: session.member, pending: [] as (() => void)[] });
+    this.#clock.schedule(forMs, () => {
+      this.#frozen = undefined;
+      this.resumedAtMs = this.#clock.nowMs();
+      for (const act of pending) act();
+    });
+    return member;
+  }
+
+  openSocket(url: string, _headers: unknown, handlers: SocketHandlers): Socket {
+    const session: Session = { member: new URL(url).host, handlers };
+    let isClosed = false;
+    this.#deliver(session, () => {
+      if (isClosed) return;
+      if (!this.isReachable) return handlers.onClose(1006, '');
+      this.#sessions.add(session);
       handlers.onOpen();
       const limits = { subs: 10, frameBytes: 65_536, credit: 1000 };
       const at = { epoch: `e${this.#wipes}`, rev: this.#history.length };
-      this.#say({ t: 'welcome', v: 1, session: 's', ...at, heartbeatMs: HEARTBEAT_MS, limits });
+      this.#say(session, { t: 'welcome', v: 1, session: 's', ...at, heartbeatMs: HEARTBEAT_MS, limits });
     });
-    return { send: (text) => this.#receive(JSON.parse(text)), close() {} };
+    const close = () => {
+      isClosed = true;
+      this.#sessions.delete(session);
+    };
+    return { send: (text) => this.#receive(session, JSON.parse(text)), close };
   }
 
-  #receive(frame: ClientFrame): void {
-    if (frame.t !== 'sub' || !this.#socket) return;
-    const { id, from } = frame;
+  #receive(session: Session, frame: ClientFrame): void {
+    if (frame.t !== 'sub') return;
+    const { id, from, sel } = frame;
     const rev = this.#history.length;
-    this.#socket.id = id;
+    const isService = 'service' in sel;
+    if (isService) session.id = id;
     const [epoch, seen] = from?.split('.') ?? [];
     if (epoch === `e${this.#wipes}`) {
-      this.#say({ t: 'subd', id, mode: 'resume', rev: Number(seen) });
+      this.#say(session, { t: 'subd', id, mode: 'resume', rev: Number(seen) });
       for (const [i, event] of this.#history.entries())
-        if (i >= Number(seen)) this.#say({ t: 'ev', id, rev: i + 1, events: [event] });
+        if (i >= Number(seen)) this.#say(session, { t: 'ev', id, rev: i + 1, events: [event] });
+      this.#say(session, { t: 'bm', id, rev });
       return;
     }
-    this.#say({ t: 'subd', id, mode: 'snapshot', rev });
-    if (from) this.#say({ t: 'gap', id, reason: 'epoch', from, to: 0 });
-    this.#say({ t: 'snap', id, rev, items: [...this.#instances.values()], more: false });
+    this.#say(session, { t: 'subd', id, mode: 'snapshot', rev });
+    if (from) this.#say(session, { t: 'gap', id, reason: 'epoch', from, to: 0 });
+    const items = isService ? [...this.#instances.values()] : [];
+    this.#say(session, { t: 'snap', id, rev, items, more: false });
   }
 
   #publish(event: ServiceEvent): void {
     const rev = this.#history.push(event);
-    const id = this.#socket?.id;
-    if (id !== undefined) this.#say({ t: 'ev', id, rev, events: [event] });
+    for (const session of this.#sessions)
+      if (session.id !== undefined) this.#say(session, { t: 'ev', id: session.id, rev, events: [event] });
   }
 
-  #say(frame: ServerFrame): void {
-    const socket = this.#socket;
-    this.#clock.schedule(LATENCY_MS, () => {
-      if (socket === this.#socket) socket?.handlers.onMessage(JSON.stringify(frame));
-    });
+  #say(session: Session, frame: ServerFrame): void {
+    this.#deliver(
+      session,
+      () => this.#sessions.has(session) && session.handlers.onMessage(JSON.stringify(frame)),
+    );
+  }
+
+  #deliver({ member }: Session, act: () => void): void {
+    this.#clock.schedule(LATENCY_MS, () =>
+      this.#frozen?.member === member ? this.#frozen.pending.push(act) : act(),
+    );
   }
 
   #disconnect(): void {
-    const socket = this.#socket;
-    this.#socket = undefined;
-    socket?.handlers.onClose(1006, '');
+    this.interruptedAtMs = this.#clock.nowMs();
+    const sessions = [...this.#sessions];
+    this.#sessions.clear();
+    for (const { handlers } of sessions) handlers.onClose(1006, '');
   }
 }

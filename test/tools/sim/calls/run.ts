@@ -1,14 +1,17 @@
 /** One seed of the callers' simulator: the SDK's view, balancer and retries, on virtual time, against a failing fleet. */
+import { setImmediate } from 'node:timers/promises';
 import { ManualClock, Prng } from '@muster/base';
 import { RetainingSource, ServicePool } from '@muster/calls';
 import type { Dispatcher } from 'undici';
 import { SILENT_LOGGER } from '../../../../packages/sdk/src/core/events.ts';
+import { BURST_PAUSE_MS } from '../../../../packages/sdk/src/core/limits.ts';
+import { MemberCheck } from '../../../../packages/sdk/src/node/discovery/member-check.ts';
 import { type Diff, LiveServiceView } from '../../../../packages/sdk/src/services/service-view.ts';
 import { Connection } from '../../../../packages/sdk/src/transport/connection.ts';
 import { Endpoints } from '../../../../packages/sdk/src/transport/endpoints.ts';
 import { Fleet, SERVICE, type SimInstance } from './fleet.ts';
-import { type Server, SimNetwork } from './network.ts';
-import { SimRegistry } from './registry.ts';
+import { type Forwarder, type Server, SimNetwork } from './network.ts';
+import { MEMBERS, SimRegistry } from './registry.ts';
 
 /**
  * - `misdirected`: a call reached another service.
@@ -16,9 +19,23 @@ import { SimRegistry } from './registry.ts';
  * - `unbounded`: a bad instance got too many calls, although the caller knew one that had always been healthy.
  * - `deregistered`: a call went to an instance whose deregistration the caller had seen.
  * - `duplicate`: a POST reached two instances.
+ * - `unready`: a call went to an instance that had never been ready.
+ * - `outdated`: a call failed without reaching any instance, although a member that the caller could reach listed a healthy one.
+ * - `expired`: a call went to the forwarder of an instance that was dead and had expired.
+ * - `crashes`: one request ended three instances.
  * - `unfinished`: a call ended twice, or still counts as in flight.
  */
-export type Invariant = 'misdirected' | 'unsent' | 'unbounded' | 'deregistered' | 'duplicate' | 'unfinished';
+export type Invariant =
+  | 'misdirected'
+  | 'unsent'
+  | 'unbounded'
+  | 'deregistered'
+  | 'duplicate'
+  | 'unready'
+  | 'outdated'
+  | 'expired'
+  | 'crashes'
+  | 'unfinished';
 export type Result = {
   readonly calls: number;
   readonly violation: { readonly invariant: Invariant; readonly text: string } | undefined;
@@ -26,10 +43,15 @@ export type Result = {
 };
 
 const RUN_MS = 120_000;
+const STEP_MS = 250;
 /** This is shorter than the SDK's timeout for connecting. */
 const TIMEOUT_MS = 2_500;
 /** A bad instance may get so many calls in a window, besides those that begin before the first of them can have failed. */
 const BOUND = { windowMs: 30_000, hung: 12, failing: 20, flaky: 40 } as const;
+/** A caller has learned of an instance after `listedMs`, and has found its way back to the registry after `reconnectMs`. */
+const NEWS = { listedMs: 1_100, reconnectMs: 20_000 } as const;
+/** A probe has finished after `takesMs`, and the next begins within `pauseMs`. */
+const PROBE = { takesMs: 6_500, pauseMs: 22_500 } as const;
 
 type SimCall = {
   readonly method: 'GET' | 'POST';
@@ -38,7 +60,11 @@ type SimCall = {
   readonly healthy: readonly SimInstance[];
   /** The URLs that were registered then, perhaps still by a dead instance. */
   readonly listed: readonly (string | undefined)[];
+  /** The instances that were healthy then, and that the caller could have learned of. */
+  readonly findable: readonly SimInstance[];
   received: number;
+  /** The number of instances that the request has ended, if it is one that does. */
+  kills: number | undefined;
 };
 
 class Run {
@@ -48,6 +74,8 @@ class Run {
   readonly #clock = new ManualClock();
   readonly #prng: Prng;
   readonly #fleet: Fleet;
+  readonly #registry: SimRegistry;
+  readonly #network: SimNetwork;
   readonly #source: RetainingSource;
   readonly #service: ServicePool;
   readonly #hasAffinity: boolean;
@@ -55,6 +83,8 @@ class Run {
   /** The ids that the caller has seen as up, and the times at which it saw ids deregister. */
   readonly #known = new Set<string>();
   readonly #deregistered = new Map<string, number>();
+  /** The times at which the caller saw the instances at URLs expire. */
+  readonly #expired = new Map<string | undefined, number>();
   /** The times of the recent calls to each instance while it was bad. */
   readonly #badCalls = new Map<string, number[]>();
 
@@ -65,11 +95,22 @@ class Run {
     this.#hasAffinity = prng.chance(0.3);
     this.#perSecond = prng.pick([0.2, 2, 5, 20]);
     this.#note(`${this.#perSecond} calls a second from zone ${zones[0]}, affinity: ${this.#hasAffinity}`);
-    const registry = new SimRegistry(clock);
-    const network = new SimNetwork(clock, prng, (server, path) => this.#onRequest(server, path));
-    this.#fleet = new Fleet({ clock, prng, registry, network, zones, note: (line) => this.#note(line) });
+    const registry = (this.#registry = new SimRegistry(clock));
+    const network = (this.#network = new SimNetwork(clock, prng, (...request) =>
+      this.#onRequest(...request),
+    ));
+    const note = (line: string) => this.#note(line);
+    this.#fleet = new Fleet({
+      clock,
+      prng,
+      registry,
+      network,
+      zones,
+      note,
+      sendKiller: () => this.#call(true),
+    });
     const common = { clock, prng, logger: SILENT_LOGGER, namespace: undefined };
-    const endpoints = new Endpoints(['registry:2379'], clock, prng);
+    const endpoints = new Endpoints(MEMBERS, clock, prng);
     const connection = new Connection({
       ...common,
       endpoints,
@@ -77,10 +118,18 @@ class Run {
       headers: {},
       clientName: 'caller',
     });
+    const check = new MemberCheck(connection, clock);
     const view = new LiveServiceView(SERVICE, {}, { ...common, connection });
     const { openPool, probe } = network;
     this.#source = new RetainingSource(view, { clock, prng, probe });
-    this.#service = new ServicePool(SERVICE, this.#source, { clock, prng, openPool, zone: zones[0] });
+    const refresh = (done: () => void) => !view.stale && check.run('key', done);
+    this.#service = new ServicePool(SERVICE, this.#source, {
+      clock,
+      prng,
+      openPool,
+      refresh,
+      zone: zones[0],
+    });
     view.on('change', (diff) => this.#onChange(diff));
   }
 
@@ -90,7 +139,11 @@ class Run {
     for (let i = this.#prng.int(1, 8); i > 0; i--)
       clock.schedule(this.#prng.int(100, RUN_MS * 0.7), () => this.#fleet.disturb());
     while (clock.nowMs() < RUN_MS && !this.violation) {
-      clock.advance(this.#prng.exponential(1000 / this.#perSecond));
+      // The registration of a slow starter runs on promises.
+      for (let leftMs = this.#prng.exponential(1000 / this.#perSecond); leftMs > 0; leftMs -= STEP_MS) {
+        clock.advance(Math.min(leftMs, STEP_MS));
+        if (this.#fleet.hasStarters) await setImmediate();
+      }
       this.#call();
       // `NO_INSTANCE` is the only outcome that waits for a promise.
       await undefined;
@@ -100,12 +153,17 @@ class Run {
     if (busy) this.#fail('unfinished', `${busy.instance.id} has ${busy.inFlight} calls in flight`);
   }
 
-  #call(): void {
+  #call(isKiller = false): void {
     const clock = this.#clock;
-    const method = this.#prng.pick(['GET', 'POST'] as const);
+    const method = isKiller ? 'GET' : this.#prng.pick(['GET', 'POST'] as const);
     const healthy = this.#fleet.instances.filter((one) => this.#known.has(one.id) && isHealthy(one));
     const listed = this.#source.all.filter(({ suspect }) => !suspect).map(({ url }) => url);
-    const call: SimCall = { method, beganMs: clock.nowMs(), healthy, listed, received: 0 };
+    const beganMs = clock.nowMs();
+    const findable = this.#fleet.instances.filter(
+      (one) => isHealthy(one) && this.#registry.isUpSince(one.id, beganMs - NEWS.listedMs),
+    );
+    const kills = isKiller ? 0 : undefined;
+    const call: SimCall = { method, beganMs, healthy, listed, findable, received: 0, kills };
     const path = `/${this.calls.push(call) - 1}`;
     const late = () => Object.assign(new Error('the call timed out'), { name: 'TimeoutError' });
     let abort: ((reason: Error) => void) | undefined;
@@ -132,14 +190,48 @@ class Run {
     this.#service.dispatch(options, handler as unknown as Dispatcher.DispatchHandler);
   }
 
-  #onFailure({ received, healthy, beganMs }: SimCall, error: Error): void {
-    const missed = healthy.find((one) => isHealthy(one) && (one.changedAtMs ?? 0) <= beganMs);
-    if (received === 0 && missed) this.#fail('unsent', `${error.message}, although ${missed.id} is healthy`);
+  #onFailure({ received, healthy, findable, beganMs }: SimCall, error: Error): void {
+    if (received > 0) return;
+    const isStillHealthy = (one: SimInstance) => isHealthy(one) && (one.changedAtMs ?? 0) <= beganMs;
+    const missed = healthy.find(isStillHealthy);
+    if (missed) this.#fail('unsent', `${error.message}, although ${missed.id} is healthy`);
+    const { isReachable, interruptedAtMs, resumedAtMs } = this.#registry;
+    if (!isReachable || interruptedAtMs > beganMs - NEWS.reconnectMs) return;
+    // What a member sends when it resumes is a burst, of which a view may take a part late.
+    if (resumedAtMs > beganMs - 2 * BURST_PAUSE_MS) return;
+    // Each host that is gone takes a tenth of the call's time.
+    if ([...this.#network.ports.values()].filter((port) => port === 'vanished').length > 5) return;
+    const unknown = findable.find((one) => isStillHealthy(one) && this.#registry.has(one.id));
+    if (unknown) this.#fail('outdated', `${error.message}, although ${unknown.id} is registered`);
   }
 
-  #onRequest(server: Server, path: string): void {
+  /** Until a probe has found out, an expired instance may be called as a last resort. */
+  #onForwarded(call: SimCall, url: string): void {
+    const expiredAtMs = this.#expired.get(url);
+    const endedAtMs = this.#fleet.instances.findLast((one) => one.url === url)?.endedAtMs as number;
+    if (expiredAtMs === undefined || call.listed.includes(url)) return;
+    const probedAtMs = endedAtMs < expiredAtMs ? expiredAtMs : endedAtMs + PROBE.takesMs + PROBE.pauseMs;
+    if (call.beganMs > probedAtMs + PROBE.takesMs)
+      this.#fail('expired', `the forwarder at ${url} got a call`);
+  }
+
+  #kill(call: SimCall, instance: SimInstance): void {
+    this.#note(`a request crashes ${instance.id}`);
+    // The caller may take an instance at an inherited port for its dead predecessor.
+    const isHeir = this.#fleet.instances.find(({ url }) => url === instance.url) !== instance;
+    if (!isHeir && (call.kills = (call.kills ?? 0) + 1) > 2)
+      this.#fail('crashes', `${instance.id} is the third`);
+    this.#fleet.end(instance, 'dies');
+  }
+
+  #onRequest(server: Server | Forwarder, path: string, url: string): void {
     const call = this.calls[Number(path.slice(1))] as SimCall;
     const nowMs = this.#clock.nowMs();
+    if ('closesAfterMs' in server) {
+      call.received++;
+      return this.#onForwarded(call, url);
+    }
+    if (server.behaviour === 'unready') this.#fail('unready', `${server.id} got ${path}`);
     if (server.service !== SERVICE) this.#fail('misdirected', `${server.service} got ${path}`);
     if (++call.received > 1 && call.method === 'POST')
       this.#fail('duplicate', `${server.id} got ${path} too`);
@@ -148,9 +240,10 @@ class Run {
       !call.listed.includes((server as SimInstance).url)
     )
       this.#fail('deregistered', `${server.id} got ${path}`);
+    if (call.kills !== undefined) return this.#kill(call, server as SimInstance);
     const { behaviour } = server;
     const hasChoice = call.healthy.some((one) => isHealthy(one) && one.changedAtMs === undefined);
-    if (behaviour === 'healthy' || !hasChoice) return;
+    if (behaviour === 'healthy' || behaviour === 'unready' || !hasChoice) return;
     const sinceMs = Math.max(nowMs - BOUND.windowMs, (server as SimInstance).changedAtMs ?? 0);
     const times = [...(this.#badCalls.get(server.id) ?? []).filter((atMs) => atMs >= sinceMs), nowMs];
     this.#badCalls.set(server.id, times);
@@ -162,10 +255,13 @@ class Run {
 
   #onChange({ added, changed, removed }: Diff): void {
     // A new registration may be a new process, which gets a fresh start.
-    for (const { id } of [...added, ...changed.map(({ after }) => after)]) this.#badCalls.delete(id);
-    for (const { id, status } of added) if (status === 'up') this.#known.add(id);
+    for (const { id, status } of [...added, ...changed.map(({ after }) => after)]) {
+      this.#badCalls.delete(id);
+      if (status === 'up') this.#known.add(id);
+    }
     for (const { instance, reason } of removed)
       if (reason === 'deregistered') this.#deregistered.set(instance.id, this.#clock.nowMs());
+      else this.#expired.set(instance.url, this.#clock.nowMs());
   }
 
   #fail(invariant: Invariant, text: string): void {
