@@ -13,7 +13,7 @@ import { renewOverSocket } from './leases/socket-renewal.ts';
 import { createServices, type InternalServices, type Services } from './services/services.ts';
 import { Connection } from './transport/connection.ts';
 import { diagnose, type Explain, PASS_UPGRADES } from './transport/diagnosis.ts';
-import { DynamicEndpoints, Endpoints, splitEndpoints } from './transport/endpoints.ts';
+import { type DynamicEndpoints, Endpoints, splitEndpoints } from './transport/endpoints.ts';
 import { type Auth, Login } from './transport/login.ts';
 import { RestClient } from './transport/rest-client.ts';
 import { CONSOLE, SlowCallWarnings } from './transport/slow-call-warnings.ts';
@@ -93,8 +93,10 @@ type Platform = {
   /** Returns an unpredictable positive integer below 2^63. */
   readonly randomId: () => bigint;
   readonly transport: Transport;
-  /** Supplies endpoints if the application gives none. It is called again when they fail. */
+  /** Supplies endpoints if the application gives none. */
   readonly defaultEndpoints: () => string;
+  /** With this class, `defaultEndpoints` is called again when they fail. A page's origin does not change. */
+  readonly dynamicEndpoints?: typeof DynamicEndpoints;
   readonly explain: Explain;
   /** A sentence for warnings, if event streams can take all of the platform's connections. */
   readonly streamLimit?: string;
@@ -186,8 +188,8 @@ function createChannels(options: ConnectOptions, platform: Platform) {
   const found = () =>
     splitEndpoints(named ?? platform.defaultEndpoints()).map((url) => withDefaultHost(String(url).trim()));
   const urls = platform.shuffle?.([...found()]) ?? found();
-  const endpoints =
-    named === undefined ? new DynamicEndpoints(urls, clock, prng, found) : new Endpoints(urls, clock, prng);
+  const Chosen = (named === undefined && platform.dynamicEndpoints) || Endpoints;
+  const endpoints: Endpoints = new Chosen(urls, clock, prng, found);
   const restOptions = { endpoints, transport, clock, prng, headers };
   const loginClient = new RestClient(restOptions);
   const login: Tokens | undefined =

@@ -6,6 +6,7 @@ import { MusterError } from '../core/errors.ts';
 import { checkOptions } from '../core/options.ts';
 import { randomId } from '../core/random-id.ts';
 import type { Instance } from '../services/service-view.ts';
+import { DynamicEndpoints } from '../transport/endpoints.ts';
 import { CONSOLE } from '../transport/slow-call-warnings.ts';
 import { SOCKET_CONTEXTS, type SocketContext } from '../watch/socket-context.ts';
 import { type InstanceTls, parseInstanceTls } from './calls/instance-tls.ts';
@@ -96,6 +97,7 @@ export function connect(given: ConnectOptions = {}): Client {
       explain: explainFailure,
       keyMap: TextMap,
       defaultEndpoints: registry?.members ?? (() => ''),
+      dynamicEndpoints: DynamicEndpoints,
     },
   );
   const { connection } = SOCKET_CONTEXTS.get(core.client) as SocketContext;
