@@ -1220,8 +1220,10 @@ paths:
         response waits until all known observers have seen the change. The request needs read permission on the
         service.
 
-        Clients that poll for instances are not counted. A member lists gRPC watches of the service's or the
-        namespace's prefix in `unknown`, because they acknowledge nothing. Those of a stand-alone gateway are among them.
+        Callers that acknowledge nothing are listed in `unknown`, and `linger` says how long to give them. These are event
+        streams with `calls`, gRPC watches of the service's or the namespace's prefix, stand-alone gateways whose clients follow the
+        service, and whoever has used DNS, Consul's API or a long poll for it in the last 10 s. Plain reads of this API and
+        scrapes do not count.
       parameters:
         - $ref: "#/components/parameters/ns"
         - name: revision
@@ -2479,6 +2481,12 @@ components:
           description: |
             True if callers may be on their way back, as in the first 8 s after a member has restarted, joined or been
             removed. `unknown` then says so too, and a request with `wait` goes on waiting. Otherwise it is absent.
+        linger:
+          type: integer
+          description: |
+            The seconds for which an instance should go on serving after the change, because the service has callers that
+            acknowledge nothing. `unknown` names their kinds. A request with `wait` does not wait for them. Without such
+            callers it is absent.
         memberSilent:
           type: boolean
           description: |

@@ -32,6 +32,7 @@ export const PROBE = { key: Uint8Array.of(0), countOnly: true } as const;
 export type Sending = {
   readonly token?: string | undefined;
   readonly requireLeader?: boolean | undefined;
+  readonly calls?: false | undefined;
   /** If set, only the store with this epoch accepts the call. */
   readonly epoch?: string | undefined;
   /** The deadline in milliseconds from now, if there is one. */
@@ -425,12 +426,13 @@ class ResponseDecoder<A> {
 /** Byte fields are slices of the input, and callers expect plain Uint8Arrays, not Buffers. */
 const plain = (bytes: Buffer) => new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 
-function buildMetadata({ token, requireLeader, epoch = ANY_EPOCH }: Sending): Metadata {
+function buildMetadata({ token, requireLeader, calls, epoch = ANY_EPOCH }: Sending): Metadata {
   const metadata = new Metadata();
   metadata.set('client-api-version', CLIENT_API_VERSION);
   metadata.set(EPOCH_METADATA, epoch);
   if (token !== undefined && token !== '') metadata.set('token', token);
   if (requireLeader) metadata.set('hasleader', 'true');
+  if (calls === false) metadata.set('muster-calls', 'false');
   return metadata;
 }
 

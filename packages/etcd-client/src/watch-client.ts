@@ -72,7 +72,7 @@ export class WatchClient {
     const bytes = key.length + (rangeEnd?.length ?? 0);
     if (bytes > CLIENT_LIMITS.sharedWatchRangeBytes) return `unshared ${this.#unshared++}`;
     const owner = keyCharge(bytes) > 0 ? (options?.caller?.address ?? '') : '*';
-    return `${owner} ${options?.requireLeader ?? false} ${options?.token ?? ''}`;
+    return `${owner} ${options?.requireLeader ?? false} ${options?.calls} ${options?.token ?? ''}`;
   }
 
   #refuse(request: WatchRequest, sink: WatchSink, options: CallOptions | undefined): WatchHandle {
@@ -119,7 +119,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
     this.#client = client;
     this.#sender = client.sender;
     this.budget = client.budget;
-    const { token, requireLeader, caller } = options ?? {};
+    const { token, requireLeader, calls, caller } = options ?? {};
     if (token && caller)
       this.#opener = abortedWhen(
         { address: caller.address, connection: this },
@@ -128,6 +128,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
     this.#options = {
       ...(token === undefined ? {} : { token }),
       ...(requireLeader === undefined ? {} : { requireLeader }),
+      ...(calls === undefined ? {} : { calls }),
     };
     this.#onEmpty = onEmpty;
   }
@@ -243,7 +244,11 @@ class WatchGroup implements WatchOwner, WatchStreams {
     try {
       channel = await this.#sender.balancer.ready(undefined, this.#abort.signal);
       token = await this.#sender.tokens.get(this.#options);
-      const sending = { token, requireLeader: Boolean(this.#options.requireLeader) };
+      const sending = {
+        token,
+        requireLeader: Boolean(this.#options.requireLeader),
+        calls: this.#options.calls,
+      };
       await this.#startWithPermit(channel, sending);
       this.#opening = false;
     } catch (thrown) {

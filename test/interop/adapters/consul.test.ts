@@ -24,7 +24,6 @@ const GUIDE = new URL('../../../docs/guide/consul.md', import.meta.url);
 const [traefikProgram, etcdProgram] = [condaProgram('traefik'), debianProgram('etcd')];
 const javaWatcher = javaProgram('ConsulWatcher');
 const TAGS = ['traefik.enable=true', 'traefik.http.routers.orders.rule=Host(`orders.example.com`)'];
-const LINGER_MS = 2000;
 
 async function startTraefik(consulPort: number) {
   const [port] = await freePorts(1);
@@ -118,7 +117,7 @@ describe('three members', { skip: !(traefikProgram && javaWatcher) && 'Traefik o
   });
 
   test('a rolling restart fails no request through Traefik', () =>
-    world.rollingRestart([async () => (await traefik.ask()) ?? assert.fail('no route')], LINGER_MS));
+    world.rollingRestart([async () => (await traefik.ask()) ?? assert.fail('no route')]));
 });
 
 test('npm consul reads through a gateway in front of etcd, with users and after etcd has stopped', {

@@ -20,7 +20,6 @@ import { until } from '../../support/until.ts';
 import { type Consumer, NETWORKS, World } from './world.ts';
 
 const GUIDE = new URL('../../../docs/guide/dns.md', import.meta.url);
-const LINGER_MS = 3000;
 const HOST = '127.0.0.1';
 const caddy = condaProgram('caddy');
 const etcd = goProgram('etcd-3.7.5');
@@ -108,10 +107,10 @@ describe('DNS', { concurrency: true, timeout: 200_000 }, () => {
     await world.outlastRegistry(consumers);
   });
 
-  test("a rolling restart with the guide's linger fails no request", { skip }, async (t) => {
+  test('a rolling restart fails no request', { skip }, async (t) => {
     await using world = await World.start({ flags });
     const calls = (await startProxies(t, world)).map(({ call }) => call);
-    await world.rollingRestart(calls, LINGER_MS);
+    await world.rollingRestart(calls);
   });
 
   const lacks = skipWithout('dig') || (etcd === undefined && 'needs etcd');

@@ -139,9 +139,9 @@ export class World implements AsyncDisposable {
 
   /**
    * Replaces three instances one by one under constant calls, of which none may fail. Each call resolves with the id of the
-   * instance that answered. An instance drains, lingers for `lingerMs` and stops, as it does at SIGTERM.
+   * instance that answered. An instance drains, lingers and stops, as it does at SIGTERM.
    */
-  async rollingRestart(calls: readonly (() => Promise<string>)[], lingerMs: number): Promise<void> {
+  async rollingRestart(calls: readonly (() => Promise<string>)[]): Promise<void> {
     const old = [await this.add('old1'), await this.add('old2'), await this.add('old3')];
     const answers = calls.map(() => new Set<string>());
     await Promise.all(
@@ -162,7 +162,7 @@ export class World implements AsyncDisposable {
     const callers = Array.from({ length: CALLERS }, () => calls.map(keepCalling)).flat();
     try {
       for (const [i, { registration, stop }] of old.entries()) {
-        await registration.drain({ waitForObservers: true, linger: lingerMs, stop });
+        await registration.drain({ waitForObservers: true, stop });
         const { id } = await this.add(`new${i + 1}`);
         const enough = made + CALLS_PER_STEP;
         await until(() => failures.length > 0 || (made >= enough && answers.every((ids) => ids.has(id))));

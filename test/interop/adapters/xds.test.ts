@@ -105,7 +105,7 @@ describe('xDS', { concurrency: 3 }, () => {
       if (answer.startsWith('!')) throw new Error(`${caller.name}: ${answer}`);
       return answer;
     });
-    await world.rollingRestart(calls, 0);
+    await world.rollingRestart(calls);
     const metrics = ['muster_xds_nacks_total', 'muster_xds_streams'].map((name) =>
       metricOf(world.member.clientUrl, name),
     );

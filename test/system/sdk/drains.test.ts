@@ -33,19 +33,27 @@ const caller = (service: string, name: string, member = 1) =>
 describe('drains on members of Muster', () =>
   drainsSuite(async () => ({ ...cluster, close: async () => {} })));
 
-test('a drain at a member says that it cannot know the callers behind a gateway', async (t) => {
+test('a drain at a member says that it cannot know the callers behind a gateway, and ignores its scrapes', async (t) => {
   const gateway = makeGateway((await freePorts(1))[0] as number, cluster.endpoints.slice(1));
   t.after(() => gateway.stop('SIGKILL'));
   await gateway.start();
   const registration = await register('tickets');
+  const report = async () => (await fetch(`${cluster.endpoints[0]}/v1/services/tickets/observers`)).json();
+  for (const path of ['/metrics', '/v1/sd/prometheus?service=tickets', '/v1/services'])
+    await until(async () => (await (await fetch(gateway.url + path)).text()).includes('tickets'));
+  await registration.update({ weight: 3 });
+  // The gateway's watches have begun when it shows a change.
+  await until(async () =>
+    (await (await fetch(`${gateway.url}/v1/services/tickets/instances`)).text()).includes('"weight":3'),
+  );
+  assert.partialDeepStrictEqual(await report(), { allSeen: true });
   const behind = await startCaller('tickets', 'behind', gateway.url);
   await registration.update({ weight: 2 });
   await until(() => /^up$/m.test(behind.output));
-  const { allSeen, unknown } = await registration.drain({ waitForObservers: true });
-  assert.equal(allSeen, false);
+  const { allSeen, unknown, linger } = await registration.drain({ waitForObservers: true, linger: 0 });
+  assert.deepEqual([allSeen, linger], [false, 3]);
   assert.match(unknown.join(), /stand-alone gateways/);
   await gateway.stop('SIGKILL');
-  const report = async () => (await fetch(`${cluster.endpoints[0]}/v1/services/tickets/observers`)).json();
   await until(async () => assert.partialDeepStrictEqual(await report(), { allSeen: true }));
 });
 

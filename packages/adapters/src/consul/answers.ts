@@ -3,11 +3,11 @@
 import type { ClientId } from '@muster/admission';
 import { setRecent } from '@muster/base';
 import { isRefusal, KvError } from '@muster/contract';
-import type { KnownService, ServiceCache } from '@muster/registry';
+import type { KnownService, Registry, ServiceCache } from '@muster/registry';
 import { findSpellings } from '../shared/any-case.ts';
 import type { AdapterContext } from '../shared/context.ts';
 import { Bodies, type Body } from './bodies.ts';
-import type { Question } from './question.ts';
+import { type Question, toFollowed } from './question.ts';
 
 export type Answer = {
   readonly body: Body;
@@ -27,6 +27,7 @@ const SPELLINGS_MAX = 16;
 
 export class Answers {
   readonly #services: ServiceCache;
+  readonly #observers: Registry['observers'];
   readonly #bodies: Bodies;
   /** A spelling is still read when its last instance has gone, because that deletion must raise the index. */
   readonly #spellings = new Map<string, readonly string[]>();
@@ -35,6 +36,7 @@ export class Answers {
 
   constructor({ registry, clock, budget }: AdapterContext) {
     this.#services = registry.cache;
+    this.#observers = registry.observers;
     this.#bodies = new Bodies(clock, budget);
   }
 
@@ -87,10 +89,10 @@ export class Answers {
   }
 
   #readOne(
-    { ns, credentials, source, mayLag = false, isConsistent }: Question,
+    { ns, credentials, source, mayLag = false, calls, isConsistent }: Question,
     service: string,
   ): Read | Promise<Read> {
-    const query = { ns, service, credentials, source, mayLag };
+    const query = { ns, service, credentials, source, mayLag, calls };
     const read = isConsistent ? this.#services.readConsistent(query) : this.#services.read(query);
     return read instanceof Promise ? read.catch(KvError.from) : read;
   }
@@ -114,6 +116,8 @@ export class Answers {
     if (question.isConsistent && !isCurrent) throw unconfirmed();
     const changedAt = Math.max(1, askedAt, ...known.map((one) => one.changedAt));
     const names = asked.filter((_, i) => isKnown(reads[i] as Read));
+    if (exists && question.calls !== false && question.service !== '*')
+      for (const name of names) this.#observers.noteLookup(toFollowed(question, name));
     return then(this.#bodies.encode(question.view, snapshots, client), (body): Answer => {
       const index = question.service === '*' ? this.#computeIndex(question, body, changedAt) : changedAt;
       return { body, index, isCurrent, names, exists };

@@ -6,7 +6,7 @@ import type { Subscription } from '@muster/registry';
 import { findSpellings } from '../shared/any-case.ts';
 import type { AdapterContext } from '../shared/context.ts';
 import { type Answer, type Answers, unconfirmed } from './answers.ts';
-import type { Question } from './question.ts';
+import { type Question, toFollowed } from './question.ts';
 
 /** The gateway's count of long polls, and its signal to answer them. */
 export type LongPolls = {
@@ -72,12 +72,12 @@ export class BlockingQueries {
 
   async #wait(
     question: Question,
-    { body }: Answer,
+    { body, names }: Answer,
     res: HeldResponse,
   ): Promise<Answer | KvError | undefined> {
-    const { clock, prng, longPolls } = this.#context;
+    const { clock, prng, longPolls, registry } = this.#context;
     const { ns, service, view, credentials } = question;
-    const key = JSON.stringify([ns, service, view.key, credentials]);
+    const key = JSON.stringify([ns, service, view.key, credentials, question.calls]);
     const watch = this.#watches.get(key) ?? new Watch(this.#context, this.#answers, question);
     this.#watches.set(key, watch);
     const woken = deferred<Answer | KvError | undefined>();
@@ -87,7 +87,10 @@ export class BlockingQueries {
     const unregister = longPolls.onRelease(end);
     res.on('close', end);
     watch.add(waiter);
+    const called = question.calls === false ? [] : names;
+    const polls = called.map((name) => registry.observers.addLongPoll(toFollowed(question, name)));
     const outcome = await woken.promise;
+    for (const leave of polls) leave();
     clock.cancel(timer);
     unregister();
     res.off('close', end);

@@ -28,6 +28,8 @@ export type Question = ServiceQuery & {
 
 const WAIT_MS = 300_000;
 const WAIT_MAX_MS = 600_000;
+/** These lists have no instances to call. */
+const NAMES_ONLY = /^\/v1\/catalog\/(services|nodes)\/?$/;
 const TAGS_MAX = 16;
 /** The cache keeps the credentials with each service. A JWT with an RSA signature has about 800 characters. */
 const TOKEN_CHARS_MAX = 4096;
@@ -58,12 +60,24 @@ export function readCredentials(
   return colon < 0 ? { token } : { user: token.slice(0, colon), password: token.slice(colon + 1) };
 }
 
+/** Prometheus only scrapes the instances that it finds. */
+const isPrometheus = (headers: IncomingHttpHeaders): boolean =>
+  headers['user-agent']?.startsWith('Prometheus/') === true;
+
+/** Returns what a question tells the drains, which linger for its client unless it has `calls: false`. */
+export const toFollowed = ({ ns, credentials }: Question, name: string) => ({
+  ns,
+  name,
+  token: credentials && 'token' in credentials ? credentials.token : undefined,
+});
+
 /** Whether this is a GET with a short URL, and without any header that `readCredentials` or `parseQuestion` reads. */
 export function isDecidedByUrl({
   method,
   url = '',
   headers,
 }: Pick<IncomingMessage, 'method' | 'url' | 'headers'>): boolean {
+  if (isPrometheus(headers)) return false;
   const hasScope = headers['x-consul-namespace'] || headers['x-consul-partition'];
   return (
     method === 'GET' && url.length <= 256 && !hasScope && !headers['x-consul-token'] && !headers.authorization
@@ -97,6 +111,7 @@ export function parseQuestion(
     service,
     credentials,
     source,
+    ...((isPrometheus(headers) || NAMES_ONLY.test(path)) && { calls: false }),
     view,
     isConsistent,
     index: Number(index),

@@ -111,7 +111,10 @@ export class Lookup {
       for (let i = 0; i < names.length; i++) {
         const query = { ns, service: names[i] as string, credentials, mayLag: true };
         const state = yield query;
-        if (hasInstances(state)) return { query, snapshot: state.snapshot };
+        if (hasInstances(state)) {
+          this.#context.registry.observers.noteLookup({ ns, name: query.service });
+          return { query, snapshot: state.snapshot };
+        }
         // A member without a leader cannot confirm that a service is empty, but may know another spelling.
         if (isDoubt(state) && state.code !== 'NO_LEADER') throw state;
         states.push(state);

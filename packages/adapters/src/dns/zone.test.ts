@@ -100,7 +100,7 @@ async function setup(user?: Credentials) {
     );
     return cluster.run(200);
   };
-  return { reach, cluster, member, zone, warnings, put, start, send, ask, expect };
+  return { reach, cluster, member, registry, zone, warnings, put, start, send, ask, expect };
 }
 
 const many = (count: number) => Array.from({ length: count }, (_, i) => `10.0.${i >> 8}.${i & 255}:8080`);
@@ -499,4 +499,14 @@ test('with authentication on, queries see what --dns-user may read, and nothing 
     });
     assert.match(warnings.join('\n'), /^a DNS query was refused: .*--dns-user/m);
   }
+});
+
+test('a drain lingers if its service has been looked up', async () => {
+  const { cluster, registry, put, ask } = await setup();
+  await put('Orders', '10.0.0.1:80');
+  await put('billing', '10.0.0.2:80');
+  await ask('orders.muster');
+  const linger = async (service: string) =>
+    (await cluster.wait(registry.listObservers({ ns: 'default', service }, {}))).result.linger;
+  assert.deepEqual([await linger('Orders'), await linger('billing')], [3, undefined]);
 });

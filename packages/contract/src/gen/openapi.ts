@@ -483,8 +483,10 @@ export interface paths {
          *     response waits until all known observers have seen the change. The request needs read permission on the
          *     service.
          *
-         *     Clients that poll for instances are not counted. A member lists gRPC watches of the service's or the
-         *     namespace's prefix in `unknown`, because they acknowledge nothing. Those of a stand-alone gateway are among them.
+         *     Callers that acknowledge nothing are listed in `unknown`, and `linger` says how long to give them. These are event
+         *     streams with `calls`, gRPC watches of the service's or the namespace's prefix, stand-alone gateways whose clients follow the
+         *     service, and whoever has used DNS, Consul's API or a long poll for it in the last 10 s. Plain reads of this API and
+         *     scrapes do not count.
          */
         get: operations["listObservers"];
         put?: never;
@@ -1176,6 +1178,12 @@ export interface components {
              *     removed. `unknown` then says so too, and a request with `wait` goes on waiting. Otherwise it is absent.
              */
             reconnecting?: boolean;
+            /**
+             * @description The seconds for which an instance should go on serving after the change, because the service has callers that
+             *     acknowledge nothing. `unknown` names their kinds. A request with `wait` does not wait for them. Without such
+             *     callers it is absent.
+             */
+            linger?: number;
             /**
              * @description True if a member did not report. Its callers may not have seen the change, and need some seconds to move to
              *     another member. A request with `wait` does not wait for that, so ask again. Otherwise it is absent.

@@ -152,3 +152,23 @@ test('without a quorum, a service is found in another spelling', async (t) => {
   const reply = await get(ORDERS);
   assert.deepEqual([reply.status, idsOf(reply), reply.headers['x-consul-knownleader']], [200, 'a', 'false']);
 });
+
+test('a drain lingers for those who ask for instances, but not for Prometheus or for a list of names', async (t) => {
+  const { get, block, put, registry } = await startConsul(t);
+  const linger = async (ns: string) =>
+    (await registry.listObservers({ ns, service: 'orders' }, {})).result.linger;
+  for (const [ns, ask, expected] of [
+    ['blocks', () => block(`${ORDERS}?ns=blocks`), 3],
+    ['polls', () => get('catalog/service/ORDERS?ns=polls'), 3],
+    ['traefik', () => block('health/state/any?ns=traefik'), 3],
+    ['names', () => block('catalog/services?ns=names'), undefined],
+    ['scrapes', () => block(`${ORDERS}?ns=scrapes`, { 'user-agent': 'Prometheus/3.5.0' }), undefined],
+  ] as const) {
+    await put(`${ns}/orders/a`);
+    const asked = await ask();
+    await until(async () => (await linger(ns)) === expected);
+    await put(`${ns}/orders/b`, { tags: ['new'] });
+    if ('reply' in asked) await asked.reply;
+    assert.equal(await linger(ns), expected, ns);
+  }
+});

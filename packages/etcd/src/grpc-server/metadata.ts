@@ -26,6 +26,7 @@ export function readCallOptions(
   const token = readToken(headers);
   if (token !== undefined) options.token = token;
   if (headers.hasleader === 'true') options.requireLeader = true;
+  if (headers['muster-calls'] === 'false') options.calls = false;
   const epoch = headers[EPOCH_METADATA];
   if (epoch !== undefined && epoch !== ANY_EPOCH) options.epoch = epoch;
   if (certificateName !== undefined) options.certificateName = certificateName;

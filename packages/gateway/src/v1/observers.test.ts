@@ -110,6 +110,17 @@ test('the removal of an instance is a change that callers must have seen', async
   assert.equal((await observers('?wait=10s')).allSeen, true);
 });
 
+test('a drain lingers for a long poll of its service, but not for a plain read', async () => {
+  const { server, set, observers } = await serve();
+  await server.ask('/v1/services/orders/instances');
+  assert.equal((await observers()).allSeen, true);
+  const polled = server.ask('/v1/services/orders/instances?wait=1m');
+  while (server.v1.stats().streams === 0) await nextTurn();
+  await set('draining');
+  await polled;
+  assert.partialDeepStrictEqual(await observers(), { allSeen: false, linger: 3 });
+});
+
 test("a link cannot make a browser count as a service's caller", async () => {
   const { server, observers } = await serve();
   const path = '/v1/watch?service=orders&calls=true';

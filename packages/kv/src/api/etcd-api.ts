@@ -148,6 +148,8 @@ export type CallOptions = {
   readonly waitForReady?: boolean;
   /** The epoch (`epochOf`) of the request's revisions. Any other store refuses with FOREIGN_EPOCH. */
   readonly epoch?: string;
+  /** `false` says that a watch of services serves nobody who calls them, so that a member's drains ignore it. */
+  readonly calls?: false;
   /** Skips authentication and permission checks for the server's own work. It is never taken from a request. */
   readonly internal?: boolean;
 };

@@ -64,6 +64,7 @@ export class CachedService {
   readonly #catalog: Catalog;
   readonly #login: Login;
   readonly #name: { readonly ns: string; readonly service: string };
+  readonly #isCalled: boolean;
   #known: KnownService | undefined;
   #failure: KvError | undefined;
   #epoch = '';
@@ -86,7 +87,15 @@ export class CachedService {
   #appliedNews = 0;
   #isClosed = false;
 
-  constructor(context: RegistryContext, catalog: Catalog, login: Login, ns: string, service: string) {
+  constructor(
+    context: RegistryContext,
+    catalog: Catalog,
+    login: Login,
+    ns: string,
+    service: string,
+    isCalled: boolean,
+  ) {
+    this.#isCalled = isCalled;
     this.#context = context;
     this.#catalog = catalog;
     this.#login = login;
@@ -307,7 +316,7 @@ export class CachedService {
         this.follow();
         return true;
       },
-      { ...call, requireLeader: 'lasting' },
+      { ...call, requireLeader: 'lasting', ...(!this.#isCalled && { calls: false }) },
     );
   }
 }

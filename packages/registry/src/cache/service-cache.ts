@@ -14,6 +14,8 @@ export type ServiceQuery = Reader & {
   readonly service: string;
   /** Without any, a member reads as nobody, and a stand-alone gateway as its own user. */
   readonly credentials?: Credentials | undefined;
+  /** `false` says that the reader calls no instance, so that a gateway's watch for it does not delay drains. */
+  readonly calls?: false | undefined;
 };
 
 export type Subscription = {
@@ -73,8 +75,7 @@ export class ServiceCache {
 
   /** Returns what `read` would return at once, and otherwise `undefined`. It never begins to follow a service. */
   peek(query: ServiceQuery, maxAgeMs?: number): KnownService | undefined {
-    const { ns, service: name, credentials } = query;
-    const service = this.#services.get(`${ns}/${name}/${identifyLogin(credentials)}`);
+    const service = this.#services.get(toKey(query, identifyLogin(query.credentials)));
     if (service !== undefined) service.usedAtMs = this.#context.clock.nowMs();
     return service?.peek(maxAgeMs, query);
   }
@@ -157,14 +158,16 @@ export class ServiceCache {
     this.#readable.clear();
   }
 
-  #findService({ ns, service: name, credentials }: ServiceQuery): CachedService | undefined {
-    const key = `${ns}/${name}/${identifyLogin(credentials)}`;
+  #findService(query: ServiceQuery): CachedService | undefined {
+    const { ns, service: name, credentials } = query;
+    const key = toKey(query, identifyLogin(credentials));
     const nowMs = this.#context.clock.nowMs();
     let service = this.#services.get(key);
     if (service === undefined) {
       if (!this.#makeRoom(nowMs)) return undefined;
       const login = this.#findLogin(credentials);
-      this.#services.set(key, (service = new CachedService(this.#context, this.#catalog, login, ns, name)));
+      service = new CachedService(this.#context, this.#catalog, login, ns, name, isCalled(query));
+      this.#services.set(key, service);
       if (this.#supplier) service.supplyWith(this.#supplier);
     }
     service.usedAtMs = nowMs;
@@ -195,6 +198,12 @@ export class ServiceCache {
     return this.#services.size < this.#servicesMax;
   }
 }
+
+/** A caller asks for a service by its name. A whole namespace is read for counts and for lists of names. */
+const isCalled = ({ service, calls }: ServiceQuery): boolean => service !== '*' && calls !== false;
+
+const toKey = (query: ServiceQuery, login: string): string =>
+  `${query.ns}/${query.service}/${isCalled(query)}/${login}`;
 
 const full = (): KvError =>
   new KvError('TOO_MANY_REQUESTS', { detail: 'this server follows too many services: use another server' });

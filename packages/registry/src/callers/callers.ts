@@ -207,12 +207,14 @@ export class Callers {
     const unknown = describeUnknown(reports, others);
     const waiting = reports.reduce((sum, report) => sum + report.waiting, 0);
     const reconnecting = reports.some((report) => report.reconnecting);
+    const linger = Math.max(...reports.map((report) => report.linger ?? 0));
     return {
       allSeen: waiting === 0 && unknown.length === 0,
       seen: reports.reduce((sum, report) => sum + report.seen, 0),
       waiting,
       unknown,
       ...(reconnecting && { reconnecting }),
+      ...(linger > 0 && { linger }),
       ...(others?.some(({ report }) => report === undefined) && { memberSilent: true }),
       observers: reports
         .flatMap(({ observers }) => observers)

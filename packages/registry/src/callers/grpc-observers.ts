@@ -15,7 +15,7 @@ export function withObservedWatches(api: EtcdApi, observers: Observers): EtcdApi
   const watch: EtcdApi['watch'] = (request, sink, options) => {
     const { key, rangeEnd } = request;
     const service = rangeEnd?.length && key.length <= PREFIX_BYTES_MAX && serviceOfPrefix(binaryString(key));
-    if (!service) return api.watch(request, sink, options);
+    if (!service || options?.calls === false) return api.watch(request, sink, options);
     let leave: ((isLost: boolean) => void) | undefined;
     const observed: WatchSink = (response) => {
       if (response.type === 'created')

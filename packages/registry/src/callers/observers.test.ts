@@ -41,6 +41,19 @@ test('expected callers are unknown until they have had the time to return', () =
   assert.deepEqual(report(), NOBODY);
 });
 
+test('a long poll counts while it waits, and like a lookup for ten seconds afterwards', () => {
+  const { clock, table, report } = smallTable();
+  const [first, second] = [1, 2].map(() => table.addLongPoll({ ns: 'default', name: 'orders' }));
+  first?.();
+  clock.advance(600_000);
+  assert.deepEqual([report().linger, report().unknown.length, report('other')], [3, 1, NOBODY]);
+  second?.();
+  clock.advance(9_999);
+  assert.equal(report().linger, 3);
+  clock.advance(1);
+  assert.deepEqual(report(), NOBODY);
+});
+
 test('a flood of callers of one service, open or lost, makes only that service unknown', () => {
   const { clock, add, report } = smallTable();
   const flood = Array.from({ length: 500 }, () => add('greedy', () => 9));

@@ -1,7 +1,7 @@
 /** Tracks which clients of this server call which service, and the revision that each has seen. */
 
 import { getScheduler, LIMITS, Limiter } from '@muster/admission';
-import { assert, type Clock, type Steps, waitAtMost } from '@muster/base';
+import { assert, type Clock, type Steps, setRecent, waitAtMost } from '@muster/base';
 import { CALLER_RETURN_MS, isScopedToken, type Observer, type ObserverList } from '@muster/contract';
 
 /**
@@ -9,6 +9,13 @@ import { CALLER_RETURN_MS, isScopedToken, type Observer, type ObserverList } fro
  * died or moved, but it counts as unknown until `CALLER_RETURN_MS` have passed.
  */
 const LOST_MS = 2_000;
+/** A service counts as polled for this long after its last lookup. */
+const POLLED_MS = 10_000;
+/**
+ * How long callers that acknowledge nothing need to turn to other instances. Proxies ask DNS every second or two, and
+ * Traefik applies changes every two seconds.
+ */
+const LINGER_SECONDS = 3;
 /** One server's report names at most this many observers. */
 const NAMED_MAX = 100;
 
@@ -31,6 +38,9 @@ export type ObserverClient = Pick<Observer, 'client' | 'address'> & {
   /** Returns the services of a namespace that the client registers. */
   readonly registers?: (ns: string) => readonly string[];
 };
+
+/** The service that a client follows, which may be `*`, and the client's token. */
+type Followed = { readonly ns: string; readonly name: string; readonly token?: string | undefined };
 
 /** An open subscription with `calls`. `service` may be `*`. */
 type Calling = {
@@ -63,7 +73,7 @@ export type ObserverQuestion = {
 
 export type ObserverReport = Pick<
   ObserverList,
-  'seen' | 'waiting' | 'unknown' | 'reconnecting' | 'observers'
+  'seen' | 'waiting' | 'unknown' | 'reconnecting' | 'linger' | 'observers'
 >;
 
 type CallerCounts = {
@@ -79,6 +89,8 @@ type CallerCounts = {
   readonly doubtful: Map<Entry, number | undefined>;
   /** Callers that the table does not know may be about to come back. */
   readonly reconnecting: boolean;
+  /** Somebody waits in a long poll, or has looked the service up lately. */
+  readonly isPolled: boolean;
 };
 
 /**
@@ -94,6 +106,10 @@ export class Observers {
   readonly #lostLimiter: Limiter;
   /** Until when each service expects callers that did not fit into `#lost`, earliest first. */
   readonly #expected = new Map<string, number>();
+  /** The number of long polls that each service has. */
+  readonly #polls = new Map<string, number>();
+  /** When each service was last looked up, earliest first. */
+  readonly #lookups = new Map<string, number>();
   #allExpectedUntilMs = Number.NEGATIVE_INFINITY;
 
   /** `countMax` bounds the subscriptions to one name that a report looks at, and the disconnected ones that are kept. */
@@ -108,12 +124,34 @@ export class Observers {
     this.#allExpectedUntilMs = this.#clock.nowMs() + CALLER_RETURN_MS;
   }
 
+  /** Makes drains linger for a client that has just been given the instances of a service, and will ask again. */
+  noteLookup({ ns, name, token }: Followed): void {
+    if (isScopedToken(token)) return;
+    const [key, nowMs] = [toKey(ns, name), this.#clock.nowMs()];
+    // A busy name is asked for very often, and moving it in the map costs more than this look.
+    if (nowMs - (this.#lookups.get(key) ?? Number.NEGATIVE_INFINITY) >= POLLED_MS / 100)
+      setRecent(this.#lookups, key, nowMs, this.#countMax);
+  }
+
+  /** Makes drains linger for a client that may read the service and waits for its next change. Call the result when it is answered. */
+  addLongPoll(followed: Followed): () => void {
+    if (isScopedToken(followed.token)) return () => {};
+    const key = toKey(followed.ns, followed.name);
+    this.#polls.set(key, (this.#polls.get(key) ?? 0) + 1);
+    return () => {
+      const left = (this.#polls.get(key) as number) - 1;
+      if (left > 0) this.#polls.set(key, left);
+      else this.#polls.delete(key);
+      this.noteLookup(followed);
+    };
+  }
+
   /**
    * Makes the drains of a service wait for a client until `seen` has reached them. `name` may be `*`. Returns a function
    * that removes the entry; pass `true` if the client may go on calling.
    */
   add(
-    { ns, name, token }: { readonly ns: string; readonly name: string; readonly token?: string | undefined },
+    { ns, name, token }: Followed,
     client: ObserverClient,
     seen?: () => number,
     permission?: Permission,
@@ -182,6 +220,10 @@ export class Observers {
       skipped: 0,
       doubtful: new Map(),
       reconnecting: now < this.#allExpectedUntilMs || keys.some((key) => this.#expected.has(key)),
+      isPolled: keys.some(
+        (key) =>
+          this.#polls.has(key) || now - (this.#lookups.get(key) ?? Number.NEGATIVE_INFINITY) < POLLED_MS,
+      ),
     };
     for (const key of keys) {
       const entries = this.#byService.get(key) ?? new Set();
@@ -233,7 +275,7 @@ export class Observers {
   }
 
   #report(
-    { clients, gone, silent, skipped, reconnecting }: CallerCounts,
+    { clients, gone, silent, skipped, reconnecting, isPolled }: CallerCounts,
     { ns, revision, named }: ObserverQuestion,
   ): ObserverReport {
     const waiting = countBehind(clients, revision);
@@ -241,6 +283,7 @@ export class Observers {
     const unknown = [];
     if (silent > 0)
       unknown.push(`${silent} over event streams, gRPC or stand-alone gateways, which acknowledge nothing`);
+    if (isPolled) unknown.push("callers that use DNS, Consul's API or long polls, which acknowledge nothing");
     if (skipped > 0) unknown.push(`${skipped} beyond the ${this.#countMax} subscriptions that are checked`);
     if (goneBehind > 0) unknown.push(`${goneBehind} that lost the connection before seeing the change`);
     if (reconnecting) unknown.push('callers that may still be reconnecting');
@@ -250,6 +293,7 @@ export class Observers {
       waiting,
       unknown,
       ...(reconnecting && { reconnecting }),
+      ...((isPolled || silent > 0) && { linger: LINGER_SECONDS }),
       observers,
     };
   }

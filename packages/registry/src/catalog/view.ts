@@ -227,6 +227,7 @@ export class View {
     this.#watch = this.#context.api.watch(request, (response) => this.#take(response), {
       ...call,
       requireLeader: 'lasting',
+      calls: false,
     });
     this.#changed();
   }

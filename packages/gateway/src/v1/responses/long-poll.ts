@@ -29,6 +29,8 @@ type ConditionalGet = {
   readonly fromNow?: boolean | undefined;
   /** Waits for a change after this cursor. */
   readonly since?: Cursor | undefined;
+  /** Called when a permitted request begins to wait. The result is called when it has ended. */
+  readonly onWait?: (() => () => void) | undefined;
   readonly signal: () => AbortSignal | undefined;
   readonly call: CallOptions;
 };
@@ -64,6 +66,7 @@ async function waitForChange(
   // Jitter keeps long polls that started together from ending together.
   const deadline = context.clock.nowMs() + waitMs + context.prng.float() * (waitMs / 16);
   const change = new NextChange(context, request, first.header, deadline);
+  const endWait = request.onWait?.();
   let last = first;
   /** Returns the response if the selection has changed. It has its own function so that nothing else outlives it. */
   const readAgain = async (isSure: boolean): Promise<Reply | undefined> => {
@@ -99,6 +102,7 @@ async function waitForChange(
     throw error;
   } finally {
     change.close();
+    endWait?.();
     release();
   }
 }

@@ -19,7 +19,7 @@ export async function listPrometheusTargets(
   };
   const names = [...new Set(request.query.service ?? ['*'])];
   const snapshots = await Promise.all(
-    names.map((service) => readConfirmed(context.registry, { ...reader, ns, service })),
+    names.map((service) => readConfirmed(context.registry, { ...reader, ns, service, calls: false })),
   );
   const listings = [];
   for (const one of snapshots.flat())

@@ -106,7 +106,12 @@ function respondWithListing(
     return { header, etag, respond };
   };
   const getSpan = () => registry.select({ ns, name: service }).span;
-  return respondConditionally(context, { getSpan, read, ...parseLongPoll(request) });
+  // The list of services has no addresses to call.
+  const onWait =
+    service === '*'
+      ? undefined
+      : () => registry.observers.addLongPoll({ ns, name: service, token: request.call.token });
+  return respondConditionally(context, { getSpan, read, onWait, ...parseLongPoll(request) });
 }
 
 async function listNamespaces({ registry }: V1Context, { serializable, call }: AnyRequest): Promise<Reply> {
