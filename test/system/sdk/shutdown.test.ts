@@ -64,6 +64,12 @@ async function start(t: TestContext, code: string, under: readonly string[] = []
 }
 
 const PROGRAMS: Record<string, readonly [code: string, end: RegExp, signal?: NodeJS.Signals]> = {
+  'a long poll is never answered, and its stop never returns': [
+    `const server = createServer(ready).listen(0); let status;
+    await muster.services.register({ name, server, shutdown: { stop: () => new Promise(() => console.log(status)) } });
+    fetch('http://127.0.0.1:' + server.address().port).then((response) => (status = response.status));`,
+    /^503\nSIGTERM$/,
+  ],
   'signal-exit 3 was loaded before a registration': [`${EXIT_3} ${SERVES} ready();`, /^three\nSIGTERM$/],
   'signal-exit 4 was loaded after a lock': [
     `await muster.lock(name); ${EXIT_4} ready();`,
@@ -89,6 +95,17 @@ const PROGRAMS: Record<string, readonly [code: string, end: RegExp, signal?: Nod
   'its handler raises the signal again under a lock': [
     `process.once('SIGTERM', () => process.kill(process.pid)); await muster.lock(name); ready();`,
     /^SIGTERM$/,
+  ],
+  'its handler only closes its server, while it follows a service and holds a lock': [
+    `const server = createServer().listen(0); await muster.services.register({ name, server }); await muster.services.discover('other'); await muster.lock(name);
+    process.on('SIGTERM', () => server.close(async () => console.log((await muster.services.discover('late')).instances.length)));
+    ready();`,
+    /^0\nexit code 0$/,
+  ],
+  'its handler only closes its server, while it is not registered and waits for the registry': [
+    `const server = createServer().listen(0); await muster.services.discover('other'); away.watch(name);
+    process.once('SIGTERM', () => server.close()); ready();`,
+    /^exit code 0$/,
   ],
   'register waits for the registry': [
     `ready(); await Promise.all([away.services.register({ name, url: 'http://a/' })${FAILS},

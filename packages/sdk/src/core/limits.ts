@@ -100,9 +100,20 @@ export const DRAIN_MS = 5_000;
 export const STOP_LINGER_MS = 1_000;
 /** Requests that were sent just before a caller saw the drain get this long to arrive. */
 export const LAST_CALLS_MS = 50;
-/** A server gets this long to finish its requests in flight. Kubernetes kills a pod after thirty seconds. */
-export const FINISH_MS = 20_000;
-/** A closing server ends its idle connections at this interval. */
+/** By default, a server gets this long to finish its requests in flight, and what the drain has left of its time. */
+export const FINISH_MS = 2_500;
+/** After that time, `stop` gets so much more, and then deregistering does. Docker kills a container after ten seconds. */
+export const STOP_MS = 1_500;
+export const LAST_DELETE_MS = 500;
+/** A closing server accepts the connections that are waiting for at most this long. */
+export const BACKLOG_MS = 1_000;
+/** Its idle connections stay open for this long, because a request that crosses the close is lost. */
+export const IDLE_LINGER_MS = 200;
+/** Its event streams and WebSockets get this long to end by themselves. */
+export const STREAMS_MS = 2_000;
+/** A client gets this long to close a connection that the server has ended. */
+export const HANG_UP_MS = 250;
+/** A closing server looks at its connections at this interval. */
 export const IDLE_CHECK_MS = 50;
 /** An HTTP health check that takes longer than this counts as `critical`. */
 export const CHECK_TIMEOUT_MS = 3_000;
@@ -172,6 +183,9 @@ export const NAMES_CACHE_MS = 1_000;
   'a long poll ends before it would be hedged',
 );
 /* @__PURE__ */ assert(RECONNECT_DELAY_MAX_MS < CALLER_RETURN_MS, 'a caller returns while drains expect it');
-/* @__PURE__ */ assert(DRAIN_MS + FINISH_MS < 30_000, 'a shutdown fits the grace period of Kubernetes');
+/* @__PURE__ */ assert(
+  DRAIN_MS + FINISH_MS + STOP_MS + LAST_DELETE_MS < 10_000,
+  'a shutdown fits the grace period of Docker',
+);
 /* @__PURE__ */ assert(2 * LEAVE_WAIT_MS < DEREGISTER_TIMEOUT_MS, 'there must be time left to delete it');
 /* @__PURE__ */ assert(LEASE_TTL_MIN_MS <= REGISTRATION_TTL_MS, 'the default ttl is one that is allowed');

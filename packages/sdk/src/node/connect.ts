@@ -27,7 +27,7 @@ import { liveConfig } from './live-config.ts';
 import { createTlsReader, readAuth, type Tls } from './process/environment.ts';
 import { nodeClock } from './process/node-clock.ts';
 import { findRegistry } from './process/project.ts';
-import { interruptible, onWorkerDisconnect } from './process/shutdown-hooks.ts';
+import { closeAtEnd, interruptible } from './process/shutdown-hooks.ts';
 import { detached } from './process/trace-context.ts';
 import { createProcessLocks } from './process-locks.ts';
 import { type RegisterOptions, registerInstance } from './registration/register.ts';
@@ -119,10 +119,11 @@ function buildClient(
     INTEGRATIONS.reduce((what, one) => one.prepareRegistration?.(what, logger) ?? what, given);
   const register = async (given: RegisterOptions) =>
     registerInstance(prepare(given), { client: common, restClient, namespace, logger });
-  const offDisconnect = onWorkerDisconnect(() => client.close());
+  // Whatever a client keeps running refers to its `restClient`.
+  const offEnd = closeAtEnd(restClient, () => client.close());
   let closing: Promise<void> | undefined;
   const close = async () => {
-    offDisconnect();
+    offEnd();
     await manager.close();
     await common.close();
     // Calls by name end last, because a draining server may still need them.

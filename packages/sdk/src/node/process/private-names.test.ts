@@ -21,6 +21,7 @@ import {
   isFromHttps,
   listHandles,
   OPEN_TELEMETRY,
+  readHead,
   rewriteHead,
   SPAN_KEY,
 } from './private-names.ts';
@@ -52,6 +53,11 @@ test('a server is among the handles, and gets a head that was edited after it wa
   rewriteHead(request, (head) => head.replace('/before', '/afterwards'));
   const [response] = await once(request.end(), 'response');
   assert.equal(await text(response), '/afterwards');
+});
+
+test('a response knows the head that it has written', () => {
+  const response = new http.ServerResponse({ method: 'GET' } as http.IncomingMessage);
+  assert.match(readHead(response.writeHead(200, { a: 'b' })), /^a: b\r$/m);
 });
 
 test('a stream can say that it is readable', () => {

@@ -24,6 +24,10 @@ export function rewriteHead(request: http.ClientRequest, edit: (head: string) =>
   if (queued) queued.data = rendered._header + queued.data.slice(before.length);
 }
 
+/** Returns the head that a response has sent. `getHeader` does not know the fields that were passed to `writeHead`. */
+export const readHead = (response: http.ServerResponse): string =>
+  (response as { _header?: string })._header ?? '';
+
 /** Tells from the options that an agent gets whether the request came through `node:https`. */
 export const isFromHttps = (options: RequestOptions): boolean =>
   (options._defaultAgent as { protocol?: string } | undefined)?.protocol === 'https:';

@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { SAME_SIGNAL_MS } from '@muster/base';
 import { MusterError } from '../../core/errors.ts';
 import type { Off } from '../../core/events.ts';
+import { hasHandles, releaseHandles } from './background-handles.ts';
 import { countSignalExitListeners } from './private-names.ts';
 
 type Hook = {
@@ -30,13 +31,21 @@ const LINGER_MS = 1000;
 /** An interrupted call waits this long for the process to end. There is a limit because a hook may be waiting for that call. */
 const INTERRUPTED_MS = 5000;
 
+/** A program that has run out of work after a signal gets this long for a call that waits for a watch or a retry. */
+const IDLE_MS = 1000;
+
 const hooks = new Set<Hook>();
 const installed = new Map<string, () => void>();
 let lingering: NodeJS.Timeout | undefined;
 let stopping: { readonly cut: AbortController; signalledMs: number; endsHere: boolean } | undefined;
 let wasToldToStop = false;
-/** What closes each open client, if this process is a worker of `node:cluster`. */
-const workerClients = new Set<() => Promise<void>>();
+/** What closes each open client. A client that nothing uses any more can be collected. */
+const clients = new Set<WeakRef<() => Promise<void>>>();
+const closers = new WeakMap<object, () => Promise<void>>();
+const collected = new FinalizationRegistry((off: Off) => off());
+/** Removes the hook that hears the signals which the application handles. */
+let offHandled: Off | undefined;
+let isExitWatched = false;
 
 /**
  * Adds a hook for a shutdown signal. All hooks run concurrently, and then the signal ends the process, unless the
@@ -54,14 +63,42 @@ export function beforeEnd(signals: Hook['signals'], run: Hook['run']): Off {
   return add({ signals, run, isLast: true });
 }
 
-/** Calls `close` after the `onShutdown` hooks when this process is a worker of `node:cluster` and is disconnected. */
-export function onWorkerDisconnect(close: () => Promise<void>): Off {
+/**
+ * Calls `close` after the `onShutdown` hooks if the process is expected to run out of work: the application has handled
+ * a signal itself, or this is a worker of `node:cluster` and is disconnected. It holds for as long as `owner` lives.
+ */
+export function closeAtEnd(owner: object, close: () => Promise<void>): Off {
   const { worker } = cluster;
-  if (!worker) return () => {};
-  if (!worker.listeners('disconnect').includes(onDisconnect))
+  if (worker && !worker.listeners('disconnect').includes(onDisconnect))
     worker.prependListener('disconnect', Object.assign(onDisconnect, { [OURS]: true }));
-  workerClients.add(close);
-  return () => void workerClients.delete(close);
+  closers.set(owner, close);
+  const off = addClient(new WeakRef(close));
+  collected.register(owner, off);
+  return off;
+}
+
+function addClient(client: WeakRef<() => Promise<void>>): Off {
+  if (clients.add(client).size === 1) {
+    process.on('newListener', onListenersChange).on('removeListener', onListenersChange);
+    hearHandledSignals();
+  }
+  return () => {
+    if (!clients.delete(client) || clients.size > 0) return;
+    process.off('newListener', onListenersChange).off('removeListener', onListenersChange);
+    hearHandledSignals();
+  };
+}
+
+function onListenersChange(event: string | symbol, listener: object): void {
+  // A new listener is added only after this event.
+  if (SIGNALS.some((signal) => signal === event) && !(OURS in listener)) queueMicrotask(hearHandledSignals);
+}
+
+/** An open client listens for a signal only if the application does, since a listener changes what the signal does. */
+function hearHandledSignals(): void {
+  const handled = clients.size > 0 ? SIGNALS.filter(isHandled) : [];
+  offHandled?.();
+  offHandled = handled.length > 0 ? onShutdown(handled, async () => {}) : undefined;
 }
 
 /**
@@ -73,9 +110,6 @@ export async function interruptible<T>(
   result: Promise<T>,
   mustUnwind = () => false,
 ): Promise<T> {
-  // The application's handler may close the client, which only a listener can tell from a missing `await`.
-  const handled = SIGNALS.filter(isHandled);
-  const off = handled.length > 0 ? onShutdown(handled, async () => {}) : undefined;
   try {
     return await result;
   } catch (error) {
@@ -84,8 +118,6 @@ export async function interruptible<T>(
     throw (error as MusterError).code === 'CLOSED'
       ? new MusterError('CLOSED', `${call}: ${SHUTDOWN_REASON}`)
       : error;
-  } finally {
-    off?.();
   }
 }
 
@@ -165,7 +197,25 @@ async function onDisconnect(): Promise<void> {
   const listeners = [...process.listeners('disconnect'), ...(cluster.worker?.listeners('disconnect') ?? [])];
   if (!listeners.every((listener) => OURS in listener)) return;
   await runHooks((hook) => !hook.isLast, new AbortController().signal);
-  await Promise.allSettled([...workerClients].map((close) => close()));
+  await closeClients();
+}
+
+function closeClients(): Promise<unknown> {
+  return Promise.allSettled([...clients].map((close) => close.deref()?.()));
+}
+
+/** Closes the clients when nothing else has kept the process alive for a while, which also releases their locks. */
+function closeWhenIdle(): void {
+  releaseHandles();
+  if (isExitWatched) return;
+  isExitWatched = true;
+  let waitedMs = Number.NEGATIVE_INFINITY;
+  process.on('beforeExit', () => {
+    if (clients.size === 0 || !hasHandles()) return;
+    // Only a program that has found more work during the wait comes here much later.
+    if (performance.now() - waitedMs < IDLE_MS / 2) void closeClients();
+    else setTimeout(() => (waitedMs = performance.now()), IDLE_MS);
+  });
 }
 
 function runHooks(isDue: (hook: Hook) => boolean, cut: AbortSignal): Promise<unknown> {
@@ -174,7 +224,10 @@ function runHooks(isDue: (hook: Hook) => boolean, cut: AbortSignal): Promise<unk
 
 function finish(signal: string, endsHere: boolean): void {
   stopping = undefined;
-  if (!endsHere) return removeLater();
+  if (!endsHere) {
+    closeWhenIdle();
+    return removeLater();
+  }
   remove(signal);
   removeUnused();
   if (process.listenerCount(signal) <= countSignalExitListeners()) raise(signal as NodeJS.Signals);

@@ -1,14 +1,13 @@
 /** Derives an instance's URL and shutdown from a server of this process. */
 
-import type { Server as HttpServer, IncomingMessage, ServerResponse } from 'node:http';
 import type { Server } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
 import { deferred } from '@muster/base';
 import { isWildcard } from '@muster/contract';
 import { abortable } from '../../core/abort.ts';
 import { MusterError } from '../../core/errors.ts';
-import { IDLE_CHECK_MS } from '../../core/limits.ts';
 import { findInterface } from './local-address.ts';
+import { OpenConnections } from './open-connections.ts';
 
 /** A `Server` of `node:net`, `node:http`, `node:https` or `node:http2`. It is structural because some programs lack Node's types. */
 export type NodeServer = {
@@ -29,6 +28,7 @@ export type DenoServer = {
   readonly addr: object;
   readonly finished: Promise<void>;
   shutdown(): Promise<void>;
+  unref(): void;
 };
 
 /** Node's `AddressInfo`, which the published declarations must not import, for the same reason. */
@@ -37,6 +37,10 @@ export type BoundAddress = { readonly address: string; readonly family: string; 
 /** What a registration does when its server is closed or the process is told to stop. */
 type CloseHook = {
   readonly leave: () => Promise<void>;
+  /** Resolves when `leave` has waited for the callers. */
+  readonly drained: Promise<void>;
+  /** Returns how long the requests in flight may take from now on. Call it after `drained`. */
+  readonly getFinishMs: () => number;
   /** Hooks with equal `steps` stop the server in the same way. */
   readonly steps: readonly unknown[];
   /** Whether the instance is gone, and no shutdown is running for it. */
@@ -45,12 +49,11 @@ type CloseHook = {
   readonly off: () => void;
 };
 
-/** For each server, its original `close` and the hooks of its registrations, oldest first. */
-const guards = new WeakMap<Server, { readonly close: Server['close']; readonly hooks: CloseHook[] }>();
+/** For each server, its connections and the hooks of its registrations, oldest first. */
+const guards = new WeakMap<Server, { readonly connections: OpenConnections; readonly hooks: CloseHook[] }>();
 
 export class AppServer {
-  readonly #server: Server & Partial<Pick<HttpServer, 'closeIdleConnections' | 'closeAllConnections'>>;
-  #hook: CloseHook | undefined;
+  readonly #server: Server;
 
   constructor(given: object) {
     const server = given as Server;
@@ -77,35 +80,24 @@ export class AppServer {
     return this.urlAt(isWildcard(bound.address) ? loopback : bound.address, bound.port);
   }
 
-  /** Adds `Connection: close` to further responses, so that keep-alive clients reconnect elsewhere. */
+  /** See `OpenConnections.announceEnd`. */
   announceEnd(): void {
-    const tell = ({ httpVersionMajor }: IncomingMessage, response: ServerResponse) => {
-      if (httpVersionMajor === 1) response.setHeader('connection', 'close');
-    };
-    this.#server.prependListener('request', tell);
+    guards.get(this.#server)?.connections.announceEnd();
   }
 
-  /** Stops accepting connections. Resolves when the requests in flight have finished, or after `timeoutMs`. */
-  async finish(timeoutMs: number): Promise<void> {
-    const server = this.#server;
-    const closed = deferred<void>();
-    closeAfter(server, this.#hook, () => closed.resolve());
-    // A keep-alive connection would otherwise stay open after its last response.
-    const idle = setInterval(() => server.closeIdleConnections?.(), IDLE_CHECK_MS);
-    const late = setTimeout(() => {
-      server.closeAllConnections?.();
-      closed.resolve();
-    }, timeoutMs);
-    await closed.promise;
-    clearInterval(idle);
-    clearTimeout(late);
+  /** Closes the server when all its registrations have drained. Requests in flight get the longest of their times. */
+  async finish(): Promise<void> {
+    const guarded = guards.get(this.#server);
+    const hooks = [...(guarded?.hooks ?? [])];
+    for (const { leave } of hooks) void leave();
+    await Promise.all(hooks.map(({ drained }) => drained));
+    await guarded?.connections.close(Math.max(...hooks.map(({ getFinishMs }) => getFinishMs())));
   }
 
   /** Makes `server.close()` drain first, because many programs call it as soon as they get SIGTERM. */
   beforeClose(hook: CloseHook): void {
     const server = this.#server;
     if (!guards.has(server)) guard(server);
-    this.#hook = hook;
     guards.get(server)?.hooks.push(hook);
     dropNeedless(server);
   }
@@ -137,19 +129,14 @@ export class AppServer {
 
 /** Replaces the server's `close`, once for all its registrations. */
 function guard(server: Server): void {
-  guards.set(server, { close: server.close.bind(server), hooks: [] });
+  const [close, hooks] = [server.close.bind(server), [] as CloseHook[]];
+  guards.set(server, { connections: new OpenConnections(server), hooks });
   server.close = (done) => {
-    closeAfter(server, undefined, done);
+    void Promise.all(hooks.map(({ leave }) => leave())).then(() =>
+      server.listening ? close(done) : done?.(),
+    );
     return server;
   };
-}
-
-/** Closes the server after the hooks that are older than `own`, or after all. Each of them waits for the one before. */
-function closeAfter(server: Server, own: CloseHook | undefined, done?: (error?: Error) => void): void {
-  const { close, hooks = [] } = guards.get(server) ?? {};
-  const before = hooks[(own ? hooks.indexOf(own) : hooks.length) - 1];
-  if (own && !before) close?.(done);
-  else void Promise.resolve(before?.leave()).then(() => (server.listening ? close?.(done) : done?.()));
 }
 
 /** Drops each idle hook that another one repeats, so that a server can be registered any number of times. */

@@ -1,4 +1,4 @@
-import { sleep } from '@muster/base';
+import { deferred, sleep, waitAtMost } from '@muster/base';
 import type { ObserverList } from '@muster/contract';
 import { abortable } from '../../core/abort.ts';
 import { type Duration, durationMs } from '../../core/duration.ts';
@@ -6,16 +6,19 @@ import { toMusterError } from '../../core/errors.ts';
 import {
   DRAIN_MS,
   FINISH_MS,
+  HANG_UP_MS,
   LAST_CALLS_MS,
+  LAST_DELETE_MS,
   OBSERVERS_GRACE_MS,
   OBSERVERS_POLL_MS,
   STOP_LINGER_MS,
+  STOP_MS,
 } from '../../core/limits.ts';
 import { checkOptions } from '../../core/options.ts';
 import type { InternalRegistration } from '../../services/services.ts';
 import { getJson, type RestClient } from '../../transport/rest-client.ts';
 import { withAnySignal } from '../process/any-signal.ts';
-import { nodeClock } from '../process/node-clock.ts';
+import { foregroundClock } from '../process/node-clock.ts';
 import { onShutdown, SIGNALS } from '../process/shutdown-hooks.ts';
 import type { AppServer } from './app-server.ts';
 import { settingMs } from './validation.ts';
@@ -25,7 +28,7 @@ export type DrainOptions = {
   readonly waitForObservers?: boolean;
   /** The longest wait for observers. Default: 5 s. */
   readonly timeout?: Duration;
-  /** The minimum time to stay registered as `draining`. Default: 0. */
+  /** The minimum time to stay registered as `draining`. The default is 0, or with `waitForObservers` as for a shutdown. */
   readonly linger?: Duration;
   /** Called after the wait and before deregistering. Use it to finish requests in flight. */
   readonly stop?: () => void | Promise<void>;
@@ -46,11 +49,15 @@ export type ShutdownOptions = {
   /** The longest wait for callers to see the drain. Default: 5 s. */
   readonly drain?: Duration;
   /**
-   * The minimum time to keep serving, for callers that send no acknowledgements. The default is 0, or 1 s if `server`
-   * or `stop` is given and some callers may not have seen the drain.
+   * The minimum time to keep serving, for callers that send no acknowledgements. The default is 3 s if the registry knows
+   * of any. Otherwise it is 1 s if `server` or `stop` is given and some callers may not have seen the drain, or else 0.
    */
   readonly linger?: Duration;
-  /** How long `server` may take to finish its requests in flight. Default: 20 s. */
+  /**
+   * How long `server` may take to finish its requests in flight. By default they get until 7.5 s after the signal, and
+   * `stop` until 9 s, so that the process is gone within 10 s. A `linger` or a longer `drain` adds to both. With
+   * `finish`, `stop` has no limit.
+   */
   readonly finish?: Duration;
   /** Called after `server` has closed and before deregistering. Use it to finish other work. A second signal cuts it short. */
   readonly stop?: () => void | Promise<void>;
@@ -59,8 +66,10 @@ export type ShutdownOptions = {
 type Wait = {
   /** The longest wait for observers. */
   readonly observersMs: number;
-  /** With `undefined`, the instance lingers briefly unless all callers are known to have seen the drain. */
+  /** With `undefined`, the report decides. */
   readonly lingerMs: number | undefined;
+  /** Whether the wait is followed by something that stops the work. */
+  readonly hasWork: boolean;
 };
 
 type ShutdownSettings = ReturnType<typeof parseShutdownOptions>;
@@ -68,10 +77,11 @@ type ShutdownSettings = ReturnType<typeof parseShutdownOptions>;
 /** Fills in the defaults. Throws `BAD_REQUEST` for an unknown option or a bad time. */
 export function parseShutdownOptions(options: ShutdownOptions) {
   checkOptions('shutdown', options, { signals: 1, drain: 1, linger: 1, finish: 1, stop: 1 });
-  const { signals = SIGNALS, drain = DRAIN_MS, linger, finish = FINISH_MS, stop } = options;
+  const { signals = SIGNALS, drain = DRAIN_MS, linger, finish, stop } = options;
   const observersMs = settingMs(drain, 'drain');
   const lingerMs = linger === undefined ? undefined : settingMs(linger, 'linger');
-  return { signals, stop, observersMs, lingerMs, finishMs: settingMs(finish, 'finish') };
+  const finishMs = finish === undefined ? undefined : settingMs(finish, 'finish');
+  return { signals, stop, observersMs, lingerMs, finishMs };
 }
 
 /** Shuts an instance down in order: it waits for callers to see the drain, stops the work, and deregisters. */
@@ -81,6 +91,11 @@ export class GracefulShutdown {
   readonly #restClient: RestClient;
   readonly #settings: ShutdownSettings;
   readonly #server: AppServer | undefined;
+  readonly #warn: (text: string) => void;
+  readonly #drained = deferred<void>();
+  readonly #deregistering = deferred<void>();
+  /** When the requests in flight must have finished, unless `finish` is given. It is set when the shutdown begins. */
+  #endMs: number | undefined;
   #stopped: Promise<void> | undefined;
   #left: Promise<DrainReport> | undefined;
 
@@ -88,18 +103,20 @@ export class GracefulShutdown {
     registration: InternalRegistration,
     restClient: RestClient,
     settings: ShutdownSettings,
+    warn: (text: string) => void,
     server?: AppServer,
   ) {
     this.#leave = registration.drain.bind(registration);
     this.#registration = registration;
     this.#restClient = restClient;
     this.#settings = settings;
+    this.#warn = warn;
     this.#server = server;
   }
 
   /** Makes a signal, and closing the server, start the shutdown. */
   addHooks(): void {
-    const { signals, stop } = this.#settings;
+    const { signals, stop, finishMs } = this.#settings;
     let running = 0;
     const leave = (cut?: AbortSignal) => {
       running++;
@@ -107,7 +124,8 @@ export class GracefulShutdown {
     };
     const off = onShutdown(signals, leave);
     const isIdle = () => this.#registration.state === 'gone' && running === 0;
-    const hook = { leave, off, isIdle, steps: [signals, stop] };
+    const getFinishMs = () => finishMs ?? this.#getLeftMs();
+    const hook = { leave, drained: this.#drained.promise, getFinishMs, off, isIdle, steps: [signals, stop] };
     this.#server?.beforeClose(hook);
     this.#registration.on('state', ({ state }) => {
       if (state !== 'gone') return;
@@ -118,9 +136,16 @@ export class GracefulShutdown {
 
   drain(options: DrainOptions = {}): Promise<DrainReport> {
     checkOptions('drain', options, { waitForObservers: 1, timeout: 1, linger: 1, stop: 1, signal: 1 });
-    const { waitForObservers = false, timeout = DRAIN_MS, linger = 0, stop, signal } = options;
+    const {
+      waitForObservers = false,
+      timeout = DRAIN_MS,
+      linger = waitForObservers ? undefined : 0,
+      stop,
+      signal,
+    } = options;
     const timeoutMs = durationMs(timeout, 'timeout');
-    const wait = { observersMs: waitForObservers ? timeoutMs : 0, lingerMs: settingMs(linger, 'linger') };
+    const lingerMs = linger === undefined ? undefined : settingMs(linger, 'linger');
+    const wait = { observersMs: waitForObservers ? timeoutMs : 0, lingerMs, hasWork: stop !== undefined };
     this.#left ??= this.#drainAndDeregister((closed) =>
       withAnySignal(closed, signal, async (cut) => {
         const report = await this.#waitFor(wait, cut);
@@ -138,14 +163,21 @@ export class GracefulShutdown {
    */
   async #shutDown(forced?: AbortSignal): Promise<void> {
     forced?.addEventListener('abort', () => void this.#registration.close(), { once: true });
+    const { observersMs, lingerMs = 0 } = this.#settings;
+    this.#endMs ??= foregroundClock.nowMs() + Math.max(observersMs, DRAIN_MS) + lingerMs + FINISH_MS;
     this.#left ??= this.#drainAndDeregister(async (closed) => {
       const cut = forced ?? closed;
       this.#server?.announceEnd();
-      const report = await this.#waitFor(this.#settings, cut);
+      const hasWork = (this.#server ?? this.#settings.stop) !== undefined;
+      const report = await this.#waitFor({ ...this.#settings, hasWork }, cut);
       await this.#stopWork(cut);
+      this.#deregistering.resolve();
       return report;
     });
-    await this.#left;
+    const left = this.#left;
+    await Promise.race([left, this.#deregistering.promise]);
+    if (!(await this.#limit(left, STOP_MS + LAST_DELETE_MS, LAST_DELETE_MS)))
+      this.#warn('is not deregistered yet, and may stay until its lease ends');
     // An earlier `drain` deregistered the instance without stopping its work.
     await this.#stopWork(forced);
   }
@@ -158,25 +190,25 @@ export class GracefulShutdown {
     return report;
   }
 
-  async #waitFor({ observersMs, lingerMs }: Wait, cut: AbortSignal): Promise<DrainReport> {
-    const sinceMs = nodeClock.nowMs();
+  async #waitFor({ observersMs, lingerMs, hasWork }: Wait, cut: AbortSignal): Promise<DrainReport> {
+    const sinceMs = foregroundClock.nowMs();
     // Callers cannot see a drain that the registry has not recorded, so waiting for them would be pointless.
     const isConfirmed = this.#registration.state === 'draining';
     const report = isConfirmed ? await this.#pollObservers(observersMs, cut) : createEmptyReport(UNCONFIRMED);
-    const hasWork = this.#server ?? this.#settings.stop;
-    const leastMs = lingerMs ?? (hasWork && isConfirmed && !report.allSeen ? STOP_LINGER_MS : 0);
-    const leftMs = leastMs - (nodeClock.nowMs() - sinceMs);
-    await sleep(nodeClock, Math.max(leftMs, report.seen > 0 ? LAST_CALLS_MS : 0), cut);
+    const doubtMs = hasWork && isConfirmed && !report.allSeen ? STOP_LINGER_MS : 0;
+    const leastMs = lingerMs ?? Math.max(doubtMs, Math.min(1000 * (report.linger ?? 0), observersMs));
+    const leftMs = leastMs - (foregroundClock.nowMs() - sinceMs);
+    await sleep(foregroundClock, Math.max(leftMs, report.seen > 0 ? LAST_CALLS_MS : 0), cut);
     return report;
   }
 
   /** Waits for the observers in short polls, so that one frozen member cannot block the drain. */
   async #pollObservers(observersMs: number, cut: AbortSignal): Promise<DrainReport> {
-    const endMs = nodeClock.nowMs() + observersMs;
+    const endMs = foregroundClock.nowMs() + observersMs;
     const path = `/v1/services/${encodeURIComponent(this.#registration.name)}/observers`;
     let report = createEmptyReport('the observers were not queried');
     let revision = '';
-    for (let leftMs = observersMs; leftMs > 0 && !cut.aborted; leftMs = endMs - nodeClock.nowMs()) {
+    for (let leftMs = observersMs; leftMs > 0 && !cut.aborted; leftMs = endMs - foregroundClock.nowMs()) {
       const heldMs = Math.ceil(Math.min(leftMs, OBSERVERS_POLL_MS));
       try {
         const options = { timeout: heldMs + OBSERVERS_GRACE_MS, signal: cut };
@@ -195,19 +227,35 @@ export class GracefulShutdown {
       if (report.waiting > 0 || report.reconnecting) continue;
       if (!report.memberSilent) break;
       // The callers of that member go on calling until they have moved, and the registry does not hold a poll for them.
-      await sleep(nodeClock, Math.min(OBSERVERS_POLL_MS, endMs - nodeClock.nowMs()), cut);
+      await sleep(foregroundClock, Math.min(OBSERVERS_POLL_MS, endMs - foregroundClock.nowMs()), cut);
     }
     return report;
   }
 
   /** Finishes the requests in flight, and then the other work. Later calls wait for the first. */
   #stopWork(cut?: AbortSignal): Promise<void> {
-    const { finishMs, stop } = this.#settings;
+    const { stop } = this.#settings;
     const run = async () => {
-      await this.#server?.finish(finishMs);
-      await stop?.();
+      await this.#server?.finish();
+      if (!stop || (await this.#limit(Promise.resolve(stop()), STOP_MS, STOP_MS - HANG_UP_MS))) return;
+      this.#warn('no longer waits for shutdown.stop. To give it more time, set shutdown.finish');
     };
+    this.#drained.resolve();
     return runUnlessCut(() => (this.#stopped ??= run()), cut);
+  }
+
+  #getLeftMs(): number {
+    return (this.#endMs as number) - foregroundClock.nowMs();
+  }
+
+  /**
+   * Waits until `extraMs` after the time for requests, but at least for `leastMs`. With `finish` there is no limit.
+   * Returns whether `work` has finished.
+   */
+  async #limit(work: Promise<unknown>, extraMs: number, leastMs: number): Promise<boolean> {
+    const done = work.then(() => true);
+    if (this.#settings.finishMs !== undefined) return done;
+    return (await waitAtMost(foregroundClock, Math.max(leastMs, this.#getLeftMs() + extraMs), done)) === true;
   }
 }
 

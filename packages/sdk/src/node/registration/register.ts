@@ -67,8 +67,9 @@ export async function registerInstance(
   const derived = own && what.url === undefined ? new ServerUrl(own, what, context) : undefined;
   let graceful: GracefulShutdown | undefined;
   let isLeaving = false;
+  const say = (text: string) => logger.warn(`Muster: ${what.name} ${text}`);
   // A server that is being stopped is expected to fail its check.
-  const warn = (text: string) => isLeaving || logger.warn(`Muster: ${what.name} ${text}`);
+  const warn = (text: string) => isLeaving || say(text);
   const checked = toHealthOptions(what, own, warn);
   // The server accepts calls for the name from now on, and for as long as the registration lasts.
   const port = what.port ?? parseUrlPort(what.url ?? '');
@@ -81,7 +82,7 @@ export async function registerInstance(
         if (state === 'gone') endServing(isLeaving);
         isLeaving = state === 'draining' || state === 'gone';
       });
-      graceful = new GracefulShutdown(begun, restClient, settings, own);
+      graceful = new GracefulShutdown(begun, restClient, settings, say, own);
       if (shutdown !== false) graceful.addHooks();
     });
     warnOfLoss(registration, logger);

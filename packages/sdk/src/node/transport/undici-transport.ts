@@ -18,6 +18,7 @@ import {
   TransportError,
 } from '../../transport/transport.ts';
 import { adaptWebSocket } from '../../transport/websocket.ts';
+import { trackSocket } from '../process/background-handles.ts';
 import type { Tls } from '../process/environment.ts';
 import { nodeClock } from '../process/node-clock.ts';
 import { detached, onlyInActiveTrace, suppressedAtStart } from '../process/trace-context.ts';
@@ -81,6 +82,15 @@ function createConnector(current: () => Tls, refusal: Refusal, timeout: number):
   };
 }
 
+/** Makes connections for watches, which do not keep a process alive that was told to stop. */
+const inBackground =
+  (connect: Connector): Connector =>
+  (to, callback) => {
+    const socket = connect(to, callback);
+    if (socket) trackSocket(socket);
+    return socket;
+  };
+
 /** Creates a transport over undici. It has its own agent, so the application's global dispatcher does not affect it. */
 export function createUndiciTransport(
   tls: Tls | (() => Tls) = {},
@@ -89,7 +99,7 @@ export function createUndiciTransport(
   const currentTls = typeof tls === 'function' ? tls : () => tls;
   const connect = createConnector(currentTls, refusal, SOCKET_OPEN_TIMEOUT_MS);
   // `SocketSession` enforces the deadline.
-  const connectSocket = createConnector(currentTls, refusal, 0);
+  const connectSocket = inBackground(createConnector(currentTls, refusal, 0));
   const pooled = {
     connect,
     connections: CONNECTIONS_PER_ENDPOINT,
@@ -108,7 +118,7 @@ export function createUndiciTransport(
   return {
     request: (what) => (what.urgent ? sendUrgent : sendOrdinary)(what),
     stream: (what) => {
-      streams ??= new Agent({ connect, headersTimeout: 0, bodyTimeout: 0 });
+      streams ??= new Agent({ connect: inBackground(connect), headersTimeout: 0, bodyTimeout: 0 });
       return stream(streams, what);
     },
     openSocket: (url, headers, handlers) => {
@@ -226,8 +236,10 @@ function openSocket(
   let connection: Duplex | undefined;
   const dispatch: Dispatcher['dispatch'] = (options, handler) => {
     const { onUpgrade } = handler;
-    handler.onUpgrade = (status, names, upgraded) =>
+    handler.onUpgrade = (status, names, upgraded) => {
+      trackSocket(upgraded);
       onUpgrade?.call(handler, status, names, (connection = upgraded));
+    };
     return suppressedAtStart(() => over.dispatch(options, handler));
   };
   const dispatcher = { dispatch } as Dispatcher;

@@ -11,7 +11,11 @@ function adapt(server: BunServer): ServerAdapter {
   const stop = server.stop.bind(server);
   // Bun's types omit `address`. Its `hostname` is `localhost` even if it listens on all addresses.
   const { address } = server as unknown as { address: BoundAddress | string };
-  const adapter = new ServerAdapter(address, () => stop());
+  const adapter = new ServerAdapter(
+    address,
+    () => stop(),
+    () => void stop(true),
+  );
   server.stop = (isForced) => {
     if (!isForced) return adapter.drainAndStop();
     void adapter.drainAndStop();
@@ -19,5 +23,5 @@ function adapt(server: BunServer): ServerAdapter {
   };
   // `AppServer` recognizes a server with TLS by this method.
   const tls = server.protocol === 'https' && { setSecureContext() {} };
-  return Object.assign(adapter, tls, { closeAllConnections: () => void stop(true) });
+  return Object.assign(adapter, tls);
 }

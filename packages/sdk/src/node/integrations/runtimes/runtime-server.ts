@@ -1,28 +1,38 @@
 /** Presents a server of `Bun.serve` or `Deno.serve` as one of `node:net`, so that it is registered and drained alike. */
 import { EventEmitter } from 'node:events';
+import { deferred } from '@muster/base';
 import type { BoundAddress } from '../../registration/app-server.ts';
 
 export class ServerAdapter extends EventEmitter {
   listening = true;
   readonly address: () => BoundAddress | string;
   readonly #stop: () => Promise<void>;
+  readonly #cut: () => void;
+  readonly #abandoned = deferred<void>();
   #stopped: Promise<void> | undefined;
 
-  constructor(address: BoundAddress | string, stop: () => Promise<void>) {
+  constructor(address: BoundAddress | string, stop: () => Promise<void>, cut: () => void) {
     super();
     this.address = () => address;
     this.#stop = stop;
+    this.#cut = cut;
   }
 
   /** A registration replaces this method with one that drains first. */
   close(done?: (error?: Error) => void): this {
     this.listening = false;
-    this.#stopped ??= this.#stop().finally(() => this.emit('close'));
+    this.#stopped ??= Promise.race([this.#stop(), this.#abandoned.promise]).finally(() => this.emit('close'));
     this.#stopped.then(
       () => done?.(),
       (error) => done?.(error),
     );
     return this;
+  }
+
+  /** Stops waiting for the connections that are left. `cut` ends them, or keeps them from holding the process. */
+  closeAllConnections(): void {
+    this.#cut();
+    this.#abandoned.resolve();
   }
 
   /** Takes the place of the server's own way to stop, which many programs call as soon as they get SIGTERM. */
