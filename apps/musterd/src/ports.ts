@@ -1,8 +1,12 @@
 import { readFile } from 'node:fs/promises';
 import { connect, createServer } from 'node:net';
+import { setTimeout as pause } from 'node:timers/promises';
 import { sharedLookup } from '@muster/sdk/lookup';
 
 const ANSWER_TIMEOUT_MS = 1_000;
+const LOOK_EVERY_MS = 100;
+/** The states of a socket in `/proc/net/tcp`. */
+const [ESTABLISHED, LISTENING] = ['01', '0A'];
 
 /** Returns the port if it is free, and otherwise `undefined`. Port 0 picks any free port. */
 export function freePort(port: number): Promise<number | undefined> {
@@ -42,12 +46,32 @@ export function addressTowards(url: string): Promise<string | undefined> {
 
 /** Whether the server of a port has stopped listening but still has connections. Only Linux tells. */
 export async function isFinishing(port: number): Promise<boolean> {
+  const states = await listStates(port);
+  return states?.includes(ESTABLISHED) === true && !states.includes(LISTENING);
+}
+
+/**
+ * Waits for up to `timeoutMs` until a port has no connections, or for `blindMs` on a system that does not tell. An idle
+ * connection cannot be told from one whose request is being worked on.
+ */
+export async function waitForConnections(port: number, timeoutMs: number, blindMs: number): Promise<void> {
+  const endMs = performance.now() + timeoutMs;
+  // One look is not enough, because the kernel can skip a row while its table changes.
+  for (let emptyLooks = 0; emptyLooks < 2 && performance.now() < endMs; ) {
+    const states = await listStates(port);
+    if (states === undefined) return pause(blindMs);
+    emptyLooks = states.includes(ESTABLISHED) ? 0 : emptyLooks + 1;
+    if (emptyLooks === 0) await pause(LOOK_EVERY_MS);
+  }
+}
+
+/** Lists the states of the TCP sockets with a local port, or returns `undefined` unless this is Linux. */
+async function listStates(port: number): Promise<(string | undefined)[] | undefined> {
   const tables = await Promise.all(
     ['tcp', 'tcp6'].map((name) => readFile(`/proc/net/${name}`, 'utf8').catch(() => '')),
   );
+  if (tables.every((table) => table === '')) return undefined;
   // A row begins with its number, the local and the remote address, and the state.
   const row = new RegExp(`^ *\\d+: \\w+:0*${port.toString(16)} \\S+ (\\w+)`, 'gim');
-  const states = [...tables.join('').matchAll(row)].map(([, state]) => state);
-  const [established, listening] = ['01', '0A'];
-  return states.includes(established) && !states.includes(listening);
+  return [...tables.join('').matchAll(row)].map(([, state]) => state);
 }

@@ -13,6 +13,12 @@ import {
 import { endpoints } from './project.ts';
 import { parseCommand } from './registry-client.ts';
 
+const SECONDS = {
+  type: 'number',
+  expected: 'up to 3600 seconds',
+  accepts: (seconds: unknown) => Number.isInteger(seconds) && Number(seconds) >= 0 && Number(seconds) <= 3600,
+} as const;
+
 const FIELDS = {
   ...REGISTRATION_FIELDS,
   listenPort: {
@@ -28,10 +34,12 @@ const FIELDS = {
     help: 'What the program speaks, such as https. The default is http.',
   },
   linger: {
-    type: 'number',
-    expected: 'up to 3600 seconds',
-    accepts: (seconds) => Number.isInteger(seconds) && Number(seconds) >= 0 && Number(seconds) <= 3600,
-    help: 'Keep serving for this many seconds after callers were told of the shutdown.',
+    ...SECONDS,
+    help: 'Keep serving for this many seconds after callers were told of the shutdown. The default is up to 3.',
+  },
+  finish: {
+    ...SECONDS,
+    help: 'Then wait for up to this many seconds until the program has no connections. The default is until 7.5 s after the signal.',
   },
 } satisfies Fields;
 /** These hold for whatever else the program registers or calls. The others describe only the instance of `run`. */
@@ -44,7 +52,8 @@ const COMMAND = {
   usage: 'NAME [FLAGS] -- COMMAND ...',
   summary: `Runs COMMAND as an instance of service NAME. It must listen on the port in the variable PORT; '$PORT' in quotes
 becomes that port in the arguments, too. It is healthy while that port is open, unless --check or --health /PATH asks for more.
-At a shutdown, callers that use Muster's SDK are waited for, for 5 s at most, and --linger SECONDS gives others time.`,
+At a shutdown, callers that use Muster's SDK are waited for, for 5 s at most, and --linger SECONDS gives others time.
+The program gets the signal when its requests in flight have finished.`,
   flags: createFieldFlags(FIELDS),
 };
 
@@ -55,6 +64,7 @@ type Values = InstancePut & {
   listenPort?: number;
   scheme?: string;
   linger?: number;
+  finish?: number;
 };
 
 /** Throws a `Failure` for a bad value. It leaves in the environment only those variables that the program is to inherit. */
@@ -76,7 +86,7 @@ export function parseRunOptions(args: readonly string[]) {
         process.env[formatVariable(name, field)] = String(values[name]);
       else delete process.env[formatVariable(name, field)];
     }
-    const { namespace: _, id, listenPort, scheme, linger = 0, ...fields } = values as Values;
+    const { namespace: _, id, listenPort, scheme, linger, finish, ...fields } = values as Values;
     // The check is for the program's own port, which may not be known yet.
     const { ttlSeconds } = parseRegistration({ ...fields, url: 'http://localhost' });
     const { url = '' } = fields;
@@ -84,6 +94,7 @@ export function parseRunOptions(args: readonly string[]) {
     // A URL with another port may be that of a proxy, which ends TLS.
     const spoken =
       scheme ?? (port && port === parseUrlPort(url) ? new URL(url).protocol.slice(0, -1) : 'http');
-    return { name, command, flags, id, fields, ttlSeconds, port, scheme: spoken, lingerMs: linger * 1000 };
+    const times = { lingerMs: linger && linger * 1000, finishMs: finish && finish * 1000 };
+    return { name, command, flags, id, fields, ttlSeconds, port, scheme: spoken, ...times };
   });
 }

@@ -7,7 +7,7 @@ import { isLoopback } from '@muster/contract';
 import type { Check, Registration } from '@muster/sdk';
 import { createHealthCheck } from '@muster/sdk/health-check';
 import { Failure } from './failure.ts';
-import { addressTowards, answers, freePort, isFinishing } from './ports.ts';
+import { addressTowards, answers, freePort, isFinishing, waitForConnections } from './ports.ts';
 import { Program } from './process-group.ts';
 import { describeForeign, endpoints } from './project.ts';
 import { checkPermission, describeRefusal, type OpenRegistry, openRegistry } from './registry-client.ts';
@@ -19,6 +19,8 @@ const LOOK_EVERY_MS = 100;
 const REGISTRY_SLOW_MS = 3_000;
 /** The program gets longer before such a notice, since it may be slow to load. */
 const PROGRAM_SLOW_MS = 10_000;
+/** The program gets a stop signal at most this long after `run` did. Docker kills a container after ten seconds. */
+const FINISH_BY_MS = 7_500;
 /** How long deregistering may delay the exit. The SDK gives up after 3 s, and must have time to say so. */
 const LEAVE_TIMEOUT_MS = 3_500;
 /** The part of that time in which a failed program is marked as `down`. */
@@ -57,10 +59,14 @@ export async function run(args: readonly string[]): Promise<void> {
       say(`${options.name} is not registered: ${why}`);
     },
   );
-  const stop = passSignals(program, options.name, () => {
+  const stop = passSignals(program, options.name, async () => {
     // A program that is still starting must not be registered while it shuts down.
     if (!registration) ended.abort();
-    return waitForDrain(registration, options.lingerMs, program.ended);
+    const { lingerMs, finishMs } = options;
+    const endMs = performance.now() + FINISH_BY_MS + (lingerMs ?? 0);
+    await waitForDrain(registration, lingerMs, program.ended);
+    // A program without a handler for the signal would cut its requests in flight.
+    await waitForConnections(port, finishMs ?? endMs - performance.now(), finishMs ?? 0);
   });
   const how = await program.ended;
   ended.abort();
@@ -215,7 +221,7 @@ async function register(registry: OpenRegistry, options: RunOptions, port: numbe
 /** Resolves when callers have turned to others. The program stays registered until it has ended. */
 function waitForDrain(
   registration: Registration | undefined,
-  linger: number,
+  linger: number | undefined,
   programEnded: Promise<unknown>,
 ): Promise<void> {
   const told = deferred<void>();
@@ -223,7 +229,7 @@ function waitForDrain(
     told.resolve();
     await programEnded;
   };
-  const left = registration?.drain({ waitForObservers: true, linger, stop });
+  const left = registration?.drain({ waitForObservers: true, ...(linger !== undefined && { linger }), stop });
   return Promise.race([told.promise, left?.then(() => {})]);
 }
 

@@ -1,4 +1,4 @@
-/** `musterd run` with a wrapper that exits before its server has finished. */
+/** `musterd run` with a server that has no signal handler, or a wrapper that exits before its server has finished. */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -28,6 +28,17 @@ process.on('SIGTERM', () => server.kill()).on('SIGINT', () => {});
 server.on('disconnect', () => process.exit());
 `;
 
+/** Has no handler for signals. It finishes a response 2 s after it began, unless that is a stream. */
+const PLAIN = `
+require('node:http').createServer((request, response) => {
+  response.write('begun, ');
+  if (request.url !== '/stream') setTimeout(() => response.end('finished'), 2000);
+}).listen(process.env.PORT);
+`;
+
+/** These servers finish only after the signal, so it need not wait for them. */
+const AT_ONCE = ['--finish', '0', '--'];
+
 const cwd = temporaryDirectory('wrappers');
 let cluster: MusterCluster;
 
@@ -51,7 +62,10 @@ describe('a long request finishes', { concurrency: true, timeout: 90_000 }, () =
   ] as const) {
     it(`after ${signal} under ${name}`, async (t) => {
       const env = { MUSTER_ENDPOINTS: cluster.endpoints.join() };
-      const run = new Child(process.execPath, [MUSTERD, 'run', 'orders', '--', ...command], { cwd, env });
+      const run = new Child(process.execPath, [MUSTERD, 'run', 'orders', ...AT_ONCE, ...command], {
+        cwd,
+        env,
+      });
       t.after(() => run.stop());
       const response = await fetch(
         await until(() => /is registered at (\S+)\n/.exec(run.output)?.[1] ?? false),
@@ -63,10 +77,28 @@ describe('a long request finishes', { concurrency: true, timeout: 90_000 }, () =
     });
   }
 
+  for (const signal of ['SIGTERM', 'SIGINT'] as const) {
+    it(`before a server without a handler gets ${signal}, which a stream does not hold back for ever`, async (t) => {
+      const env = { MUSTER_ENDPOINTS: cluster.endpoints.join() };
+      const run = new Child(
+        process.execPath,
+        [MUSTERD, 'run', 'plain', '--', process.execPath, '-e', PLAIN],
+        { env },
+      );
+      t.after(() => run.stop());
+      const url = await until(() => /is registered at (\S+)\n/.exec(run.output)?.[1] ?? false);
+      if (signal === 'SIGTERM') void (await fetch(`${url}/stream`)).text().catch(() => {});
+      const response = await fetch(url, { method: 'POST' });
+      const ended = run.stop(signal);
+      assert.equal(await response.text(), 'begun, finished');
+      assert.equal(await ended, signal);
+    });
+  }
+
   it('but an endless one does not keep the program running', async (t) => {
     const env = { MUSTER_ENDPOINTS: cluster.endpoints.join() };
     const command = [process.execPath, 'wrapper.cjs', 'SIGTERM', 'endless'];
-    const run = new Child(process.execPath, [MUSTERD, 'run', 'orders', '--', ...command], { cwd, env });
+    const run = new Child(process.execPath, [MUSTERD, 'run', 'orders', ...AT_ONCE, ...command], { cwd, env });
     t.after(() => run.stop('SIGKILL'));
     const response = await fetch(
       await until(() => /is registered at (\S+)\n/.exec(run.output)?.[1] ?? false),
