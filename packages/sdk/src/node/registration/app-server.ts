@@ -28,7 +28,6 @@ export type DenoServer = {
   readonly addr: object;
   readonly finished: Promise<void>;
   shutdown(): Promise<void>;
-  unref(): void;
 };
 
 /** Node's `AddressInfo`, which the published declarations must not import, for the same reason. */

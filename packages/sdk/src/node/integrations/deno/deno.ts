@@ -11,7 +11,7 @@ function adapt(server: DenoServer): ServerAdapter {
   const { hostname, port, path } = server.addr as { hostname?: string; port: number; path?: string };
   const family = hostname?.includes(':') ? 'IPv6' : 'IPv4';
   const address = hostname === undefined ? String(path) : { address: hostname, family, port };
-  const adapter = new ServerAdapter(address, server.shutdown.bind(server), () => server.unref());
+  const adapter = new ServerAdapter(address, server.shutdown.bind(server));
   server.shutdown = adapter.drainAndStop;
   // The `signal` of `Deno.serve` stops the server too.
   server.finished.then(adapter.drainAndStop).catch(() => {});

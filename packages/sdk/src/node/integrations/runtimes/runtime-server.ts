@@ -11,7 +11,7 @@ export class ServerAdapter extends EventEmitter {
   readonly #abandoned = deferred<void>();
   #stopped: Promise<void> | undefined;
 
-  constructor(address: BoundAddress | string, stop: () => Promise<void>, cut: () => void) {
+  constructor(address: BoundAddress | string, stop: () => Promise<void>, cut = () => {}) {
     super();
     this.address = () => address;
     this.#stop = stop;
@@ -29,7 +29,7 @@ export class ServerAdapter extends EventEmitter {
     return this;
   }
 
-  /** Stops waiting for the connections that are left. `cut` ends them, or keeps them from holding the process. */
+  /** Stops waiting for the connections that are left. `cut` ends them, which Deno cannot do. */
   closeAllConnections(): void {
     this.#cut();
     this.#abandoned.resolve();
