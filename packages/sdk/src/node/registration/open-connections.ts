@@ -7,8 +7,7 @@ import { deferred } from '@muster/base';
 import { BACKLOG_MS, HANG_UP_MS, IDLE_CHECK_MS, IDLE_LINGER_MS, STREAMS_MS } from '../../core/limits.ts';
 import { readHead } from '../process/private-names.ts';
 
-export type ClosableServer = Server &
-  Partial<Pick<HttpServer, 'closeIdleConnections' | 'closeAllConnections'>>;
+type ClosableServer = Server & Partial<Pick<HttpServer, 'closeIdleConnections' | 'closeAllConnections'>>;
 
 /** A connection, or an HTTP/2 stream. */
 type Exchange = {
