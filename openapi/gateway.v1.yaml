@@ -2277,7 +2277,9 @@ components:
         http:
           type: string
           maxLength: 1024
-          description: A path to GET. A status below 400 passes, and 429 is a `warning`. Redirects are not followed.
+          description: |
+            A path to GET. A status from 200 to 299 passes, and 429 is a `warning`. Up to 10 redirects are followed if they keep
+            the scheme, host and port. Any other redirect fails.
         tcp: { type: boolean, description: With `true` the check passes if the port accepts a connection. }
         grpc:
           oneOf:
@@ -2288,6 +2290,14 @@ components:
         tls:
           type: boolean
           description: Defaults to whether the `url` has https, grpcs or wss. The certificate is not verified.
+        headers:
+          type: object
+          minProperties: 1
+          maxProperties: 16
+          additionalProperties: { type: string, minLength: 1, maxLength: 4096 }
+          description: |
+            Headers for `http` and `grpc`, such as `Host` or `Authorization`. Responses show each value as `(hidden)`. The values are
+            kept in `/muster-secrets/checks/<namespace>/<service>/<id>`, which needs the permission to read and write it.
         interval: { type: string, maxLength: 20, description: "From `1s` to `1h`. The default is `10s`." }
         timeout:
           type: string

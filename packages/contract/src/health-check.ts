@@ -13,6 +13,16 @@ const RESULTS_MAX = 100;
 const PATH = /^\/[!-~]{0,1023}$/;
 const GRPC_SERVICE = /^[ -~]{1,256}$/;
 const REASON_CHARS_MAX = 2048;
+const HEADERS_MAX = 16;
+const HEADER_NAME = /^[a-z\d][\w.-]{0,127}$/i;
+const HEADER_VALUE = /^[!-~]([ -~]{0,4094}[!-~])?$/;
+const HOST = /^([\w.-]{1,255}|\[[\da-f:.]{2,45}\])(:\d{1,5})?$/i;
+/** These describe the connection or a body, which are the probe's own business. */
+const FRAMING_HEADER =
+  /^((proxy-)?connection|keep-alive|upgrade|te|http2-settings|transfer-encoding|content-length|expect)$/i;
+
+/** An instance's document has this in place of the value of each of its check's headers. */
+export const HIDDEN_VALUE = '(hidden)';
 
 /** What readers are told until a verdict is stored. */
 export const NO_VERDICT: Verdict = {
@@ -23,7 +33,7 @@ export const NO_VERDICT: Verdict = {
 
 /** Returns the check with its defaults, or else the member that is wrong and what was expected of it. */
 export function parseCheck(from: Readonly<Record<string, unknown>>): StoredCheck | [string, string] {
-  const { http, tcp, grpc, port, tls, interval = '10s', failures = 3, passes = 2 } = from;
+  const { http, tcp, grpc, port, tls, headers, interval = '10s', failures = 3, passes = 2 } = from;
   if ([http, tcp, grpc].filter((kind) => kind !== undefined).length !== 1)
     return ['check', 'exactly one of http, tcp and grpc'];
   if (http !== undefined && !matches(http, PATH))
@@ -34,6 +44,8 @@ export function parseCheck(from: Readonly<Record<string, unknown>>): StoredCheck
   if (port !== undefined && !isCount(port, 65_535)) return ['check.port', '1 to 65535'];
   if (tls !== undefined && (typeof tls !== 'boolean' || tcp))
     return ['check.tls', 'true or false, and only with http or grpc'];
+  const expected = headers !== undefined && (tcp ? 'http or grpc with it' : findHeaderMistake(headers));
+  if (expected) return ['check.headers', expected];
   const intervalMs = durationWithin(interval, INTERVAL_MS);
   if (intervalMs === undefined) return ['check.interval', '1s to 1h'];
   const { timeout = intervalMs < DEFAULT_TIMEOUT_MS ? interval : '2s' } = from;
@@ -41,8 +53,33 @@ export function parseCheck(from: Readonly<Record<string, unknown>>): StoredCheck
     return ['check.timeout', '100ms to 1m, and no more than the interval'];
   if (!isCount(failures, RESULTS_MAX)) return ['check.failures', `1 to ${RESULTS_MAX}`];
   if (!isCount(passes, RESULTS_MAX)) return ['check.passes', `1 to ${RESULTS_MAX}`];
-  const fields = Object.entries({ http, tcp, grpc, port, tls, interval, timeout, failures, passes });
+  const fields = Object.entries({ http, tcp, grpc, port, tls, headers, interval, timeout, failures, passes });
   return Object.fromEntries(fields.filter(([, value]) => value !== undefined)) as StoredCheck;
+}
+
+/** Returns what was expected of the headers, if they are wrong. It quotes no value, which may be a secret. */
+function findHeaderMistake(headers: unknown): string | undefined {
+  const isMap = Object.prototype.toString.call(headers) === '[object Object]';
+  const entries = isMap ? Object.entries(headers as object) : [];
+  const names = new Set(entries.map(([name]) => name.toLowerCase()));
+  if (!isCount(entries.length, HEADERS_MAX) || names.size < entries.length)
+    return `1 to ${HEADERS_MAX} different names with values, such as { Host: 'shop.example' }, or in a flag headers.Host=shop.example`;
+  for (const [name, value] of entries) {
+    if (!HEADER_NAME.test(name)) return "names of letters, digits and '._-'";
+    if (FRAMING_HEADER.test(name)) return `no ${name}, because the probe manages its connection itself`;
+    if (!matches(value, HEADER_VALUE))
+      return `for ${name} a text of 1 to 4096 ASCII characters, without a line break or surrounding spaces`;
+    if (name.toLowerCase() === 'host' && value !== HIDDEN_VALUE && !matches(value, HOST))
+      return `for ${name} a name such as shop.example or shop.example:8080`;
+  }
+  return undefined;
+}
+
+/** Returns the check as the readers of its instance may see it. */
+export function hideHeaders(check: HealthCheck): HealthCheck {
+  if (!check.headers) return check;
+  const hidden = Object.keys(check.headers).map((name) => [name, HIDDEN_VALUE]);
+  return { ...check, headers: Object.fromEntries(hidden) };
 }
 
 /** Returns `undefined` unless the fields are those of a verdict. */

@@ -31,7 +31,7 @@ export {
   KvError,
 } from './errors.ts';
 export { parseAnyNames } from './exact-json.ts';
-export { NO_VERDICT, parseCheck, type StoredCheck } from './health-check.ts';
+export { hideHeaders, NO_VERDICT, parseCheck, type StoredCheck } from './health-check.ts';
 export {
   hostAndPort,
   isInstanceHost,

@@ -31,6 +31,9 @@ const SEPARATORS = {
   check: /(?<!\\),(?=[^,=]+=|(?:tcp|tls|grpc)(?:,|$))/,
 };
 
+/** A check's headers are items such as `headers.Host=shop.example`. */
+const HEADER_PREFIX = 'headers.';
+
 /** Returns the variable of a field, which is named after its flag: MUSTER_ZONE, MUSTER_META, and MUSTER_TAGS for a list. */
 export function formatVariable(name: string, { flag = name, type }: Field): string {
   return `MUSTER_${flag.toUpperCase().replace('-', '_')}${type === 'list' ? 'S' : ''}`;
@@ -48,10 +51,15 @@ export function parseFieldTexts({ type }: Field, texts: readonly string[]): unkn
     .map((item): [string, unknown] => {
       const [, name, value] = /^([^=]+)=(.*)$/s.exec(item) ?? [];
       if (name === undefined || value === undefined) return [item, true];
-      return [name, type === 'check' ? parseScalar(value) : value];
+      return [name, type === 'check' && !isHeader([name]) ? parseScalar(value) : value];
     });
-  return createObject(entries);
+  const headers = type === 'check' ? entries.filter(isHeader) : [];
+  if (headers.length === 0) return createObject(entries);
+  const named = createObject(headers.map(([name, value]) => [name.slice(HEADER_PREFIX.length), value]));
+  return createObject([...entries.filter((entry) => !isHeader(entry)), ['headers', named]]);
 }
+
+const isHeader = ([name]: readonly [string, unknown?]): boolean => name.startsWith(HEADER_PREFIX);
 
 /**
  * Returns the values that variables give for the fields that `given` lacks. An empty variable counts as unset. So does

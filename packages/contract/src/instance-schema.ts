@@ -5,7 +5,7 @@
 import { abridged, orElse } from '@muster/base';
 import { parseSeconds } from './durations.ts';
 import { KvError } from './errors.ts';
-import { parseCheck } from './health-check.ts';
+import { HIDDEN_VALUE, parseCheck } from './health-check.ts';
 import { hostAndPort, isInstanceHost, isInstanceUrl, isWildcard } from './instance-address.ts';
 import { isWithin, WEIGHT_MAX } from './instance-document.ts';
 import { leaseIdFromHex } from './json-codec.ts';
@@ -30,7 +30,18 @@ export type Field = {
 export type Fields = Readonly<Record<string, Field>>;
 
 const TTL_SECONDS = { least: 2, most: 86_400, usual: REGISTRATION_TTL_MS / 1000 };
-const CHECK_MEMBERS = ['http', 'tcp', 'grpc', 'port', 'tls', 'interval', 'timeout', 'failures', 'passes'];
+const CHECK_MEMBERS = [
+  'http',
+  'tcp',
+  'grpc',
+  'port',
+  'tls',
+  'headers',
+  'interval',
+  'timeout',
+  'failures',
+  'passes',
+];
 const NAME_RULE = 'that begins with a letter or a digit and has up to';
 /** One comparator only, so that a client cannot choose a range that is costly to compile or to test. */
 export const CARET_RANGE = /^\^v?\d{1,9}(\.\d{1,9}){0,3}(-[\w.-]+)?(\+[\w.-]+)?$/;
@@ -114,7 +125,7 @@ export const INSTANCE_FIELDS = {
     type: 'check',
     expected: `a check with members out of ${CHECK_MEMBERS.join(', ')}`,
     accepts: (check) => isMap(check) && Object.keys(check).every((name) => CHECK_MEMBERS.includes(name)),
-    help: 'A health check, such as http=/healthz,interval=5s or tcp or grpc.',
+    help: 'A health check, such as http=/healthz,interval=5s,headers.Host=shop.example or tcp or grpc.',
   },
 } satisfies Record<keyof InstancePut, Field>;
 
@@ -156,7 +167,9 @@ export class FieldError extends KvError {
 /** Throws a `FieldError` unless `field` accepts the value. */
 export function checkValue(name: string, field: Field, value: unknown, where?: string): void {
   if (field.accepts(value)) return;
-  const got = typeof value === 'number' ? value : orElse(() => JSON.stringify(value), typeof value);
+  // A check may hold a secret, also under a misspelled name.
+  const shown = field.type === 'check' && isMap(value) ? Object.keys(value) : value;
+  const got = typeof shown === 'number' ? shown : orElse(() => JSON.stringify(shown), typeof shown);
   throw new FieldError(name, `${field.expected}, got ${abridged(String(got), 60)}`, where);
 }
 
@@ -226,6 +239,8 @@ export function parseRegistration(body: unknown): Registration {
   if (!put.check) return { put, ttlSeconds, lease };
   const check = parseCheck(put.check);
   if (Array.isArray(check)) throw new FieldError(check[0], check[1]);
+  if (Object.values(check.headers ?? {}).includes(HIDDEN_VALUE))
+    throw new FieldError('check.headers', `their real values, which responses show as ${HIDDEN_VALUE}`);
   const at = hostAndPort(put);
   if (at === undefined || (check.port ?? at.port) === undefined)
     throw new FieldError('check', 'a host and a port to probe: give address and port, or a url with both');

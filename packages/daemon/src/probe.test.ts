@@ -46,16 +46,20 @@ test('no connection goes to an address outside the networks, however it is writt
   assert.equal(seen.connections, 0);
 });
 
-test('a name is resolved once, is sent as the host, and a redirect is not followed', async (t) => {
+test('a name is resolved once, and is sent as the host, also after a redirect', async (t) => {
   const requests: string[] = [];
   const redirect: RequestListener = ({ headers, url }, response) => {
-    requests.push(`${headers.host}${url}`);
-    response.writeHead(302, { location: '/secret' }).end('secret');
+    requests.push(`${headers.host}${url} ${headers['user-agent']}`);
+    response.writeHead(url === '/up' ? 302 : 503, { location: '/secret' }).end('secret');
   };
   const { seen, probe, port } = await setup(t, createServer(redirect));
-  const result = await probe('127.0.0.1', 'db.test', { http: '/up' }, ['10.0.0.1', '127.0.0.1']);
-  assert.deepEqual(result, { health: 'passing', reason: `GET /up at db.test:${port}: status 302` });
-  assert.deepEqual([requests, seen.lookups], [[`db.test:${port}/up`], 1]);
+  const check = { http: '/up', headers: { 'User-Agent': 'own' } };
+  const result = await probe('127.0.0.1', 'db.test', check, ['10.0.0.1', '127.0.0.1']);
+  assert.deepEqual(result, {
+    health: 'critical',
+    reason: `GET /up at db.test:${port}: status 503 after 1 redirect`,
+  });
+  assert.deepEqual([requests, seen.lookups], [[`db.test:${port}/up own`, `db.test:${port}/secret own`], 1]);
   assert.equal((await probe('127.0.0.1', 'db.test', { tcp: true }, ['127.0.0.1'])).health, 'passing');
 });
 

@@ -8,7 +8,7 @@ import { probeGrpc, probeHttp, probeTcp } from '@muster/sdk/health-probes';
 import { sharedLookup } from '@muster/sdk/lookup';
 
 const HEADERS = { 'user-agent': 'muster-health-check' };
-/** As in Kubernetes, certificates are not verified. Instances seldom have one for their address, and no secret is sent. */
+/** As in Kubernetes, certificates are not verified. Instances seldom have one for their address. */
 const TLS = { rejectUnauthorized: false };
 /** These errors say that this server lacks descriptors, ports or memory, and nothing about the instance. */
 const OWN_TROUBLE = /\b(EMFILE|ENFILE|EADDRNOTAVAIL|ENOBUFS|ENOMEM)\b/;
@@ -57,7 +57,8 @@ async function probeAt(addresses: LookupAddress[], request: ProbeRequest): Promi
   // Node expects the answer later, when its socket has listeners for errors.
   const lookup: LookupFunction = (_, { all }, answer) =>
     setImmediate(() => (all ? answer(null, addresses) : answer(null, address, family)));
-  const target = { host, port, timeoutMs, lookup, tls: tls ? TLS : undefined, headers: HEADERS };
+  const headers = { ...HEADERS, ...check.headers };
+  const target = { host, port, timeoutMs, lookup, tls: tls ? TLS : undefined, headers };
   const { health, reason } = await (check.http !== undefined
     ? probeHttp(target, check.http)
     : check.grpc !== undefined

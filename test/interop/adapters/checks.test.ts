@@ -2,7 +2,10 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { Resolver } from 'node:dns/promises';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { describe, type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
 import { parse } from 'yaml';
@@ -59,6 +62,21 @@ async function untilReplaced(endpoints: readonly string[], dnsPort: number, ...f
   await until(() => ctl(endpoints, [...flags, 'put', key, '{"url":"tcp://127.0.0.1:1"}']));
   await untilDns(dnsPort, 1);
   await ctl(endpoints, [...flags, 'del', key]);
+}
+
+/** Starts a server that passes only with a `Host` and a secret, behind a redirect. Resolves with its declaration. */
+async function guarded(t: TestContext): Promise<string> {
+  const server = createServer(({ url, headers }, response) => {
+    if (url === '/health') response.writeHead(307, { location: `http://${headers.host}/health/` });
+    else if (headers.host !== 'shop.example' || headers.authorization !== 'Bearer s3cret')
+      response.writeHead(401);
+    response.end();
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => server.close());
+  const { check } = parse(/^check:.*?(?=^```)/ms.exec(GUIDE)?.[0] ?? '');
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  return JSON.stringify({ services: { shop: { a: { url, check } } } });
 }
 
 const isProber = (log: string) => /now runs the health checks(?![\s\S]*no longer runs)/.test(log);
@@ -147,10 +165,17 @@ describe('checks that the registry runs', { concurrency: true }, () => {
       await v3('role/grant', { name, perm });
     }
     await v3('enable', {});
-    const apply = (user: string) =>
-      ctl([etcd.url], [`--user=${user}:secret`, 'service', 'apply', '-'], server.file);
+    const as = (user: string, args: string[], input = '') =>
+      ctl([etcd.url], [`--user=${user}:secret`, ...args], input);
+    const apply = (user: string, file = server.file) => as(user, ['service', 'apply', '-'], file);
     await assert.rejects(apply('ann'), /readwrite on the prefix \/muster\/_health\/checks\/default\//);
     assert.match((await apply('root')).stderr, /no server runs health checks.*--health-check-networks/);
+    const shop = await guarded(t);
+    await assert.rejects(
+      apply('checks', shop),
+      /readwrite on the prefix \/muster-secrets\/checks\/default\/shop\//,
+    );
+    await apply('root', shop);
 
     const ports = await freePorts(3);
     const user = '--health-check-user=checks:secret';
@@ -163,6 +188,11 @@ describe('checks that the registry runs', { concurrency: true }, () => {
     await Promise.all([second?.start(), refused?.start()]);
     const dns = await until(() => dnsPortIn(second?.log()));
     await untilDns(dns, server.port);
+    const readAll = async () => (await as('checks', ['get', '--prefix', '/muster/'])).stdout;
+    await until(async () => /needs read on the prefix \/muster-secrets\/checks\//.test(await readAll()));
+    await as('root', ['role', 'grant-permission', 'checks', 'read', '/muster-secrets/checks/', '--prefix']);
+    await until(async () => /status 200 after 1 redirect/.test(await readAll()));
+    assert.doesNotMatch((await readAll()) + first?.log(), /s3cret/);
     await first?.stop();
     await server.stop();
     await untilReplaced([etcd.url], dns, '--user=root:secret');

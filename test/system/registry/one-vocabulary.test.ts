@@ -40,7 +40,14 @@ const FIELDS: Record<keyof typeof REGISTRATION_FIELDS, [good: unknown, bad: unkn
   ttl: ['1m', '1s'],
   permanent: [true, 'yes'],
   check: [
-    { http: '/ill', interval: '2s', timeout: '1s', failures: 1, passes: 4 },
+    {
+      http: '/ill',
+      headers: { Host: 'shop.example', 'X-Key': '007' },
+      interval: '2s',
+      timeout: '1s',
+      failures: 1,
+      passes: 4,
+    },
     { http: '/', every: '5s' },
   ],
 };
@@ -61,7 +68,7 @@ const { permanent, check, ...LEASED } = pickGood(FIELDS);
 const { namespace, id } = LEASED as { namespace: string; id: string };
 const PERMANENT = { namespace, id, url: LEASED.url, permanent, check };
 const PROGRAM = `console.log('started');
-  http.createServer((request, response) => response.writeHead(request.url === '/ill' ? 503 : 200).end()).listen(process.env.PORT)`;
+  http.createServer((request, response) => response.writeHead(request.url + request.headers.host + request.headers['x-key'] === '/illshop.example007' ? 503 : 200).end()).listen(process.env.PORT)`;
 const START_MS = 60_000;
 
 let cluster: MusterCluster;
@@ -76,7 +83,11 @@ function toItems(value: unknown): string[] {
   if (typeof value !== 'object') return [String(value)];
   return Array.isArray(value)
     ? value
-    : Object.entries(value as Values).map(([name, one]) => (one === true ? name : `${name}=${one}`));
+    : Object.entries(value as Values).flatMap(([name, one]) =>
+        one === true
+          ? name
+          : toItems(one).map((item) => `${name}${typeof one === 'object' ? '.' : '='}${item}`),
+      );
 }
 
 const toFlags = (fields: Record<string, Field>, values: Values) =>
@@ -240,9 +251,10 @@ describe('every field is registered', () => {
       await until(async () => (await list(`${way}-permanent`))[0]?.health === 'critical');
       const [stored] = await list(`${way}-permanent`);
       // `run` probes its program itself, and has found it ill.
+      const shown = { ...(check as Values), headers: { Host: '(hidden)', 'X-Key': '(hidden)' } };
       assert.deepEqual(
         [stored?.permanent, stored?.leaseId, stored?.check],
-        [true, undefined, way.startsWith('run') ? undefined : check],
+        [true, undefined, way.startsWith('run') ? undefined : shown],
       );
     });
   }

@@ -1004,7 +1004,10 @@ export interface components {
          *     `/muster/_health/checks/<namespace>/<service>/<id>`. Responses show it with its defaults.
          */
         HealthCheck: {
-            /** @description A path to GET. A status below 400 passes, and 429 is a `warning`. Redirects are not followed. */
+            /**
+             * @description A path to GET. A status from 200 to 299 passes, and 429 is a `warning`. Up to 10 redirects are followed if they keep
+             *     the scheme, host and port. Any other redirect fails.
+             */
             http?: string;
             /** @description With `true` the check passes if the port accepts a connection. */
             tcp?: boolean;
@@ -1014,6 +1017,13 @@ export interface components {
             port?: number;
             /** @description Defaults to whether the `url` has https, grpcs or wss. The certificate is not verified. */
             tls?: boolean;
+            /**
+             * @description Headers for `http` and `grpc`, such as `Host` or `Authorization`. Responses show each value as `(hidden)`. The values are
+             *     kept in `/muster-secrets/checks/<namespace>/<service>/<id>`, which needs the permission to read and write it.
+             */
+            headers?: {
+                [key: string]: string;
+            };
             /** @description From `1s` to `1h`. The default is `10s`. */
             interval?: string;
             /** @description From `100ms` to `1m`, and at most the interval. The default is `2s`, or the interval if that is less. */

@@ -61,12 +61,22 @@ test('what cannot work is refused with the field', async () => {
     [{ check: { http: '/a\r\nb: c' } }, /a path such as/],
     [{ check: { tcp: true, interval: '10ms' } }, /interval: expected 1s to 1h/],
     [{ check: { tcp: true, timeout: '11s' } }, /no more than the interval/],
+    [{ check: { tcp: true, headers: { a: 'secret' } } }, /headers: expected http or grpc/],
+    [{ check: { http: '/', header: { a: 'secret' } } }, /a check with members out of/],
+    [{ check: { http: '/', headers: ['a: secret'] } }, /headers: expected 1 to 16/],
+    [{ check: { http: '/', headers: { a: 'secret', A: 'secret' } } }, /different names/],
+    [{ check: { http: '/', headers: { 'a: secret': 'b' } } }, /names of letters/],
+    [{ check: { http: '/', headers: { a: 'secret\n' } } }, /for a a text of/],
+    [{ check: { http: '/', headers: { Connection: 'close' } } }, /no Connection/],
+    [{ check: { http: '/', headers: { Host: 'http://secret' } } }, /for Host a name such as/],
+    [{ check: { http: '/', headers: { Host: '(hidden)' } } }, /their real values/],
     [{ port: undefined, check: { tcp: true } }, /a host and a port/],
   ];
   for (const [fields, expected] of cases) {
     const { status, detail = '' } = await json<Problem>(put({ ...AT, ...fields }));
     assert.equal(status, 400, JSON.stringify(fields));
     assert.match(detail, expected);
+    assert.doesNotMatch(detail, /secret/);
   }
 });
 

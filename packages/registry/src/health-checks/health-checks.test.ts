@@ -40,7 +40,7 @@ function setup(t: TestContext) {
     await setImmediate();
   };
   const register = (id: string, put: InstancePut = {}, ns?: string) => {
-    const check = parseCheck({ tcp: true, ...put.check }) as StoredCheck;
+    const check = parseCheck({ ...(!put.check?.http && { tcp: true }), ...put.check }) as StoredCheck;
     const whole = { address: id, port: 1, permanent: true, ...put, check };
     return writer.register(toName(id, ns), whole.permanent ? whole : { ...whole, ttl: 3600 }, {});
   };
@@ -215,6 +215,48 @@ test('a check ends with its instance, its lease or its removal, and leaves no ke
   assert.deepEqual([checks.size, probes], [0, 0]);
   const index = { key: utf8('/muster/_health/checks/'), rangeEnd: utf8('/muster/_health/checks0') };
   assert.equal((await store.range(index)).count, 0);
+});
+
+test("a check's headers are kept apart, go only where they were meant for, and end with the check", async (t) => {
+  const { store, writer, toName, run, register, shown, start } = setup(t);
+  const sent = new Set<string>();
+  start('one', async ({ host, check }) => {
+    sent.add(`${host} ${check.headers?.key}`);
+    return PASS;
+  });
+  const probed = async () => {
+    sent.clear();
+    await run(4000, 250);
+    return [...sent];
+  };
+  const findHolders = async () =>
+    (await store.range({ key: utf8('/'), rangeEnd: utf8('0') })).kvs
+      .filter(({ value }) => utf8Text(value).includes('s3cret'))
+      .map(({ key }) => utf8Text(key));
+  const check = (key: string) => ({ http: '/', interval: '1s', headers: { key } });
+  await register('a', { check: check('s3cret') });
+  assert.deepEqual(await probed(), ['a s3cret']);
+  assert.deepEqual((await shown('a')).check?.headers, { key: '(hidden)' });
+  assert.deepEqual(await findHolders(), ['/muster-secrets/checks/default/db/a']);
+  assert.equal((await register('a', { check: check('s3cret') })).written, false);
+  assert.equal((await register('a', { check: check('s3cret 2') })).written, true);
+  assert.deepEqual(await probed(), ['a s3cret 2']);
+
+  const key = instanceKey(toName('a'));
+  const document = JSON.parse(utf8Text((await store.range({ key })).kvs[0]?.value ?? assert.fail()));
+  const changes = [{ address: 'b' }, { port: 2 }, { check: { ...document.check, http: '/other' } }];
+  for (const change of changes) {
+    await store.put({ key, value: utf8(JSON.stringify({ ...document, ...change })) });
+    assert.deepEqual(await probed(), []);
+    assert.match((await shown('a')).verdict?.reason ?? '', /headers were not given for this address/);
+  }
+
+  await register('a');
+  await register('b', { check: check('s3cret') });
+  await writer.deregister(toName('b'), undefined, {});
+  const { lease } = await register('c', { check: check('s3cret'), permanent: false });
+  await store.leaseRevoke({ id: lease });
+  assert.deepEqual(await findHolders(), []);
 });
 
 test('one server probes, and hands over at once to one that starts from the stored verdicts', async (t) => {

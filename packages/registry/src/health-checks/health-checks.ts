@@ -7,6 +7,7 @@ import { Session } from '../election/session.ts';
 import { PROBER_ELECTION } from '../store/check-keys.ts';
 import type { RegistryContext } from '../store/context.ts';
 import { Follower } from './follow.ts';
+import { withHeaders } from './headers.ts';
 import { createExaminer, type Probe, Prober } from './prober.ts';
 import { answerQuestions } from './second-opinions.ts';
 
@@ -37,8 +38,8 @@ export class HealthChecks {
 
   constructor(context: RegistryContext & { readonly log: Log<'info'> }, options: Options) {
     this.#session = new Session(context, options.credentials);
+    this.#options = { ...options, probe: withHeaders(this.#session, options.probe) };
     this.#log = context.log;
-    this.#options = options;
     const { signal } = this.#closed;
     const candidate = {
       election: PROBER_ELECTION,

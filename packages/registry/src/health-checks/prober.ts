@@ -3,7 +3,6 @@ import { LIMITS, Limiter } from '@muster/admission';
 import type { Timer } from '@muster/base';
 import {
   decodeStored,
-  hostAndPort,
   ifModRevision,
   parseDurationMs,
   type StoredCheck,
@@ -12,6 +11,8 @@ import {
 } from '@muster/contract';
 import type { Compare, KeyValue, RequestOp } from '@muster/kv';
 import type { Session } from '../election/session.ts';
+import { toSecretsKey } from '../store/check-keys.ts';
+import { findDestination } from '../store/check-secrets.ts';
 import { type InstanceId, instanceKey } from '../store/instances.ts';
 import { type ProbeResult, Results } from './results.ts';
 import { type Examine, type Question, SecondOpinions } from './second-opinions.ts';
@@ -24,6 +25,8 @@ export type ProbeRequest = {
   readonly tls: boolean;
   readonly timeoutMs: number;
   readonly check: StoredCheck;
+  /** The key with the values of the check's headers, if it has any. */
+  readonly secretsKey?: string | undefined;
 };
 
 /** Makes one probe. It must not reject, and must end by itself. */
@@ -36,7 +39,6 @@ const STARTING_PAUSE_MS = 500;
 /** A failure does not count if this process was stalled for more than this part of the timeout. */
 const STALLED_PART = 0.25;
 const WRITE_ATTEMPTS = 3;
-const TLS_SCHEMES = /^(https|grpcs|wss):/i;
 const NO_PORT: ProbeResult = { health: 'unknown', reason: 'not probed: the instance has no host and port' };
 
 /** What an instance's document says about its check. Equal `signature`s mean equal probes. */
@@ -236,11 +238,11 @@ export function createExaminer(session: Session, probe: Probe): Examine {
 
 function decodeDeclaration(kv: KeyValue | undefined): Declaration | undefined {
   const stored = kv && decodeStored(kv.value);
-  if (!stored?.check) return undefined;
-  const { check, verdict, url = '' } = stored;
-  const at = hostAndPort(stored);
-  const port = check.port ?? at?.port;
-  const [tls, timeoutMs] = [check.tls ?? TLS_SCHEMES.test(url), parseDurationMs(check.timeout) as number];
-  const request = at && port ? { host: at.host, port, tls, timeoutMs, check } : undefined;
+  if (!kv || !stored?.check) return undefined;
+  const { check, verdict } = stored;
+  const destination = findDestination(stored);
+  const timeoutMs = parseDurationMs(check.timeout) as number;
+  const secretsKey = check.headers && toSecretsKey(kv.key);
+  const request = destination && { ...destination, check, timeoutMs, secretsKey };
   return { check, request, verdict, signature: JSON.stringify([kv?.createRevision, request ?? check]) };
 }

@@ -19,6 +19,15 @@ export function toSpan(prefix: string): { readonly key: Uint8Array; readonly ran
   return { key, rangeEnd: prefixEnd(key) };
 }
 
+/** The headers of checks are kept here. It is outside `REGISTRY_PREFIX`, which the readers of all namespaces may read. */
+export const CHECK_SECRETS_PREFIX = '/muster-secrets/checks/';
+
+/** Returns the key of the headers that belong to the instance with this key. */
+export function toSecretsKey(instanceKey: Uint8Array): string {
+  const [, , ns, , service, id] = utf8Text(instanceKey).split('/');
+  return `${CHECK_SECRETS_PREFIX}${ns}/${service}/${id}`;
+}
+
 export function checkIndexKey({ ns, service, id }: InstanceId): Uint8Array {
   return utf8(`${CHECK_INDEX_PREFIX}${ns}/${service}/${id}`);
 }

@@ -5,6 +5,7 @@ import { type Clock, equalBytes, prefixEnd, utf8, utf8TextOrUndefined } from '@m
 import {
   decodeStored,
   type Heartbeat,
+  hideHeaders,
   type Instance,
   type InstanceFilter,
   type InstanceOverride,
@@ -60,7 +61,7 @@ const NOT_COPIED = new Set(['leaseId', 'ttl', 'status', 'health', 'permanent']);
 
 /**
  * Builds the document to store. It keeps the override and the registration time of `before`, and its verdict if that is
- * about the same address.
+ * about the same address. It lacks the values of a check's headers.
  */
 export function buildDocument(
   put: InstancePut,
@@ -75,6 +76,7 @@ export function buildDocument(
   if (put.permanent) stored.permanent = true;
   else stored.ttl = ttlSeconds;
   stored.registeredAt = before?.registeredAt ?? new Date(nowMs).toISOString();
+  if (put.check) stored.check = hideHeaders(put.check);
   if (before?.override) stored.override = before.override;
   if (put.check && before?.verdict && isAt(put, before)) stored.verdict = before.verdict;
   return stored as StoredInstance;

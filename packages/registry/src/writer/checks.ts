@@ -1,50 +1,81 @@
 /** What a registration with a health check needs besides its document. */
 
-import { EMPTY_BYTES, prefixEnd, utf8, utf8Text } from '@muster/base';
-import { ifModRevision, KvError, permitted, type StoredInstance } from '@muster/contract';
-import type { CallOptions, EtcdApi, KeyValue, RequestOp } from '@muster/kv';
-import { CHECK_INDEX_PREFIX, checkIndexKey, PROBER_ELECTION } from '../store/check-keys.ts';
+import { EMPTY_BYTES, equalBytes, prefixEnd, utf8, utf8Text } from '@muster/base';
+import {
+  decodeStored,
+  type HealthCheck,
+  ifModRevision,
+  KvError,
+  permitted,
+  type StoredInstance,
+} from '@muster/contract';
+import type { CallOptions, Compare, EtcdApi, KeyValue, RequestOp } from '@muster/kv';
+import { checkIndexKey, PROBER_ELECTION, toSecretsKey } from '../store/check-keys.ts';
+import { encodeSecrets, findDestination } from '../store/check-secrets.ts';
 import type { Change, Transaction } from './compare-and-set.ts';
 
 /** A registration is answered without the warning rather than late. */
 const WARNING_TIMEOUT_MS = 500;
 
-/** Returns the compares and operations that enter an instance into the index of checks, under its own lease. */
-export async function planIndexEntry(
-  { context, name, call }: Change,
-  { lease, stored }: { readonly lease: bigint; readonly stored: StoredInstance },
+/**
+ * Returns the compares and operations that enter an instance into the index of checks and store its check's `headers`, both
+ * under its own lease. There are no operations if the store has all that already.
+ */
+export async function planCheckKeys(
+  change: Change,
+  lease: bigint,
+  stored: StoredInstance,
+  headers: HealthCheck['headers'],
 ): Promise<Transaction> {
-  if (!stored.check) return { compares: [], operations: [] };
-  const key = checkIndexKey(name);
-  const { kvs } = await context.api.range({ key }, call).catch((error) => {
-    if (KvError.from(error).code !== 'PERMISSION_DENIED') throw error;
-    const detail = `a check needs the permission readwrite on the prefix ${CHECK_INDEX_PREFIX}${name.ns}/${name.service}/`;
-    throw new KvError('PERMISSION_DENIED', { detail });
-  });
-  const put: RequestOp = { type: 'put', put: { key, value: EMPTY_BYTES, lease } };
-  return {
-    compares: [ifModRevision(key, kvs[0]?.modRevision)],
-    operations: kvs[0]?.lease === lease ? [] : [put],
+  const plan = { compares: [] as Compare[], operations: [] as RequestOp[] };
+  if (!stored.check) return plan;
+  const { context, name, call } = change;
+  const add = async (what: string, key: Uint8Array, value: Uint8Array) => {
+    const { kvs } = await context.api.range({ key }, call).catch((error) => {
+      if (KvError.from(error).code !== 'PERMISSION_DENIED') throw error;
+      const prefix = utf8Text(key).slice(0, -name.id.length);
+      const detail = `${what} needs the permission readwrite on the prefix ${prefix}`;
+      throw new KvError('PERMISSION_DENIED', { detail });
+    });
+    const [kv] = kvs;
+    plan.compares.push(ifModRevision(key, kv?.modRevision));
+    if (kv?.lease !== lease || !equalBytes(kv.value, value))
+      plan.operations.push({ type: 'put', put: { key, value, lease } });
   };
+  await add('a check', checkIndexKey(name), EMPTY_BYTES);
+  const destination = headers && findDestination(stored);
+  if (destination)
+    await add('a check with headers', utf8(toSecretsKey(change.key)), encodeSecrets(headers, destination));
+  return plan;
 }
 
 /**
- * Takes an instance out of the index, provided that its key still has `modRevision`, which is 0 after a deletion. It never
- * rejects, because the prober ignores an entry without a check.
+ * Deletes the keys that the check `before` needed and the check `after` does not, provided that the instance's key still has
+ * `modRevision`, which is 0 after a deletion. It never rejects, because the prober ignores such keys.
  */
-export async function unindex({ context, name, key, call }: Change, modRevision: number): Promise<void> {
+export async function deleteCheckKeys(
+  { context, name, key, call }: Change,
+  modRevision: number,
+  before: HealthCheck | undefined,
+  after?: HealthCheck,
+): Promise<void> {
   const compare = [ifModRevision(key, modRevision)];
-  const success: RequestOp[] = [{ type: 'deleteRange', deleteRange: { key: checkIndexKey(name) } }];
-  await context.api
-    .txn({ compare, success, failure: [] }, { ...call, internal: true })
-    .catch((err) =>
-      context.log.debug({ err, ...name }, 'could not take an instance out of the index of checks'),
-    );
+  const unused = [
+    ...(before && !after ? [checkIndexKey(name)] : []),
+    ...(before?.headers && !after?.headers ? [utf8(toSecretsKey(key))] : []),
+  ];
+  // In front of a remote cluster, the caller may have the permission for only one of them.
+  for (const one of unused) {
+    const success: RequestOp[] = [{ type: 'deleteRange', deleteRange: { key: one } }];
+    await context.api
+      .txn({ compare, success, failure: [] }, { ...call, internal: true })
+      .catch((err) => context.log.debug({ err, ...name }, 'could not delete a key of a former check'));
+  }
 }
 
-/** A search is enough to tell, and is cheaper than parsing. */
-export function mayHaveCheck({ value }: KeyValue): boolean {
-  return utf8Text(value).includes('"check"');
+/** A search is cheaper than parsing, and most instances have no check. */
+export function decodeCheck({ value }: KeyValue): HealthCheck | undefined {
+  return utf8Text(value).includes('"check"') ? decodeStored(value)?.check : undefined;
 }
 
 /** Returns a warning if no server runs the checks. It never rejects, and says nothing if it cannot tell. */

@@ -12,7 +12,7 @@ import {
 } from '@muster/contract';
 import { revokeUnused } from '@muster/etcd';
 import type { Compare, KeyValue, RequestOp, ResponseHeader } from '@muster/kv';
-import { mayHaveCheck, unindex } from './checks.ts';
+import { decodeCheck, deleteCheckKeys } from './checks.ts';
 import { CAS_ATTEMPTS, type Change, putIf, readInstance } from './compare-and-set.ts';
 import { conflict, noSuchInstance, takenOver } from './errors.ts';
 
@@ -93,7 +93,7 @@ async function deleteIf(
   if (modRevision !== undefined && kv.modRevision !== modRevision) return 'conflict';
   if (lease !== undefined && kv.lease !== lease) throw takenOver(name, kv.lease);
   if (!result.succeeded) return 'conflict';
-  if (mayHaveCheck(kv)) await unindex(change, 0);
+  await deleteCheckKeys(change, 0, decodeCheck(kv));
   if (kv.lease !== 0n) await revokeUnused(context, kv.lease, call);
   return result.header;
 }

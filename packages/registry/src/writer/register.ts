@@ -13,7 +13,7 @@ import {
 import { isImplicitLease, revokePrevious, revokeUnused } from '@muster/etcd';
 import type { KeyValue, ResponseHeader } from '@muster/kv';
 import { buildDocument, diffHeartbeat, encodeStored, isAt, isSameDocument } from '../store/instances.ts';
-import { planIndexEntry, unindex } from './checks.ts';
+import { deleteCheckKeys, planCheckKeys } from './checks.ts';
 import { CAS_ATTEMPTS, type Change, putIf, readInstance } from './compare-and-set.ts';
 import { removeIfMisleading } from './deregister.ts';
 import { conflict, expired, takenOver, takesNoLease } from './errors.ts';
@@ -63,7 +63,7 @@ export async function register(
       // A lease that the caller named may exist already with a shorter TTL.
       if (!put.permanent) stored.ttl = Math.min(ttlSeconds, held.ttlSeconds);
       const value = encodeStored(stored);
-      const index = await planIndexEntry(change, { lease: held.lease, stored });
+      const index = await planCheckKeys(change, held.lease, stored, put.check?.headers);
       const isIndexed = index.operations.length === 0;
       if (kept && kv?.lease === kept.lease && isIndexed && isSameDocument(kv, value, stored)) {
         const { modRevision, createRevision } = kv;
@@ -76,7 +76,7 @@ export async function register(
       if (typeof outcome === 'string') continue;
       used = held;
       const modRevision = outcome.revision ?? 0;
-      if (listed?.check && !stored.check) await unindex(change, modRevision);
+      if (listed?.check) await deleteCheckKeys(change, modRevision, listed.check, stored.check);
       // The lease changes with the owner and with the TTL.
       if (kv && kv.lease !== held.lease) await revokePrevious(context, key, kv, call);
       const createRevision = kv?.createRevision ?? modRevision;

@@ -13,8 +13,8 @@ import { probeGrpc, probeHttp, probeTcp, type Verdict } from './health-probes.ts
 export type Check = (
   | {
       /**
-       * A path, such as `/healthz`, which is requested in HTTP/1.1 or HTTP/2. A status below 400 is `passing`, 429 is
-       * `warning`, and anything else is `critical`.
+       * A path, such as `/healthz`, which is requested in HTTP/1.1 or HTTP/2. A status from 200 to 299 is `passing`, 429 is
+       * `warning`, and anything else is `critical`. Redirects are followed if they keep the scheme, host and port.
        */
       readonly http: string;
     }
@@ -38,6 +38,8 @@ export type Check = (
   readonly port?: number;
   /** Whether the probe uses TLS. Default: as the instance's URL says. */
   readonly tls?: boolean;
+  /** Headers for `http` and `grpc`, such as `Host` or `Authorization`. Readers of the service do not see their values. */
+  readonly headers?: Readonly<Record<string, string>>;
   /** How many results in a row worsen the health, and how many improve it. Default: 1. */
   readonly failures?: number;
   readonly passes?: number;
@@ -82,6 +84,7 @@ function probe(check: Check, url: URL, isHttp2: boolean | undefined): Promise<Ve
     headers: {
       ...unsampledHeaders(),
       ...(auth && { authorization: `Basic ${Buffer.from(auth).toString('base64')}` }),
+      ...check.headers,
     },
   };
   const { http, grpc } = check as { http?: string; grpc?: true | string };

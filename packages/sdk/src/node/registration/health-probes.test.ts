@@ -18,12 +18,12 @@ async function serve(t: TestContext, server: net.Server): Promise<ProbeTarget> {
 const brief = ({ health, reason }: Verdict) => `${health}: ${reason.replace(/^.*? at \S+ /, '')}`;
 const ignoreErrors = (socket: Socket) => void socket.on('error', () => {}).resume();
 
-test('the status decides, in HTTP/1.1 and HTTP/2, without following a redirect or waiting for the body', async (t) => {
+test('the status decides, in HTTP/1.1 and HTTP/2, without waiting for the body', async (t) => {
   const answer = (request: { url?: string | undefined }, response: http.ServerResponse) =>
-    void response.writeHead(Number(request.url?.slice(1)), { location: '/500' }).write('and so on');
+    void response.writeHead(Number(request.url?.slice(1))).write('and so on');
   for (const server of [http.createServer(answer), http2.createServer(answer as never)]) {
     const target = await serve(t, server);
-    const healths = { 200: 'passing', 302: 'passing', 404: 'critical', 429: 'warning', 503: 'critical' };
+    const healths = { 200: 'passing', 302: 'critical', 404: 'critical', 429: 'warning', 503: 'critical' };
     for (const [status, health] of Object.entries(healths)) {
       assert.deepEqual(await probeHttp(target, `/${status}`), {
         health,
@@ -32,6 +32,31 @@ test('the status decides, in HTTP/1.1 and HTTP/2, without following a redirect o
       });
     }
   }
+});
+
+test('a redirect is followed only if it stays on the instance, and each request has the headers', async (t) => {
+  const seen = new Set<string>();
+  const answer = ({ url = '', headers }: http.IncomingMessage, response: http.ServerResponse) => {
+    seen.add(`${headers.host ?? headers[':authority']} ${headers['x-key']}`);
+    const location = url === '/loop' ? url : new URL(url, 'http://a').searchParams.get('to');
+    response.writeHead(location ? 307 : Number(url.slice(1)), location ? { location } : {}).end();
+  };
+  const elsewhere = await serve(
+    t,
+    net.createServer(() => assert.fail('the probe has left the instance')),
+  );
+  for (const server of [http.createServer(answer), http2.createServer(answer as never)]) {
+    const target = { ...(await serve(t, server)), headers: { Host: 'shop.example', 'X-Key': 'secret' } };
+    const follow = async (to: string) => brief(await probeHttp(target, `/?to=${encodeURIComponent(to)}`));
+    assert.equal(await follow('/503'), 'critical: status 503 after 1 redirect');
+    assert.equal(await follow('?to=429'), 'warning: status 429 after 2 redirects');
+    assert.equal(await follow('/loop'), 'critical: status 307 after 10 redirects');
+    for (const own of ['shop.example', `SHOP.example:${target.port}`, `127.0.0.1:${target.port}`])
+      assert.equal(await follow(`http://${own}/200`), 'passing: status 200 after 1 redirect');
+    for (const other of [`//127.0.0.1:${elsewhere.port}`, '//login.example', 'https://shop.example', '//['])
+      assert.equal(await follow(`${other}/200`), 'critical: status 307, to another scheme, host or port');
+  }
+  assert.deepEqual([...seen], ['shop.example secret']);
 });
 
 test('a closed port, a silent server and another protocol each have their reason', async (t) => {

@@ -1,13 +1,14 @@
 /**
  * Probes a server's health over HTTP, TCP or gRPC. Each probe opens a connection of its own, ends it within the timeout,
- * and never rejects. This module imports only Node, so that other programs than the SDK can run the same probes.
+ * and never rejects. This module imports nothing of the SDK, so that other programs than the SDK can run the same probes.
  */
-import { once } from 'node:events';
+import { once, setMaxListeners } from 'node:events';
 import http, { type IncomingMessage } from 'node:http';
 import http2, { type ClientHttp2Stream, type IncomingHttpHeaders } from 'node:http2';
 import https from 'node:https';
-import { connect, isIPv6, type LookupFunction, type Socket } from 'node:net';
+import { connect, isIP, isIPv6, type LookupFunction, type Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
+import { orElse } from '@muster/base';
 
 export type ProbeTarget = {
   /** A name or an IP address, without brackets. */
@@ -19,7 +20,7 @@ export type ProbeTarget = {
   readonly tls?: ConnectionOptions | undefined;
   /** Resolves `host` in place of `dns.lookup`. */
   readonly lookup?: LookupFunction;
-  /** Further headers of the request, with lowercase names. */
+  /** Further headers of the request. `Host` also names the server for TLS. */
   readonly headers?: Readonly<Record<string, string>>;
 };
 
@@ -46,6 +47,9 @@ const GRPC_FAILURES: Readonly<Record<string, string>> = {
 };
 /** A server that speaks only HTTP/2 answers HTTP/1.1 with a frame, hangs up, or refuses it in the TLS handshake. */
 const NOT_HTTP1 = /^HPE_|^ECONNRESET$|^EPIPE$|no.application.protocol/i;
+const REDIRECT_STATUSES = [301, 302, 303, 307, 308];
+const REDIRECTS_MAX = 10;
+const PORT = /:\d+$/;
 const NO_ALPN_MATCH = /NO_APPLICATION_PROTOCOL$/;
 
 /** The verdict is `passing` if the port accepts a connection. Nothing is sent. */
@@ -67,26 +71,40 @@ export function hangUp(socket: Socket, timeoutMs: number): void {
 }
 
 /**
- * Requests `path` in HTTP/1.1, or in HTTP/2 if the server does not speak that or `isHttp2` is set. A status below 400 is
- * `passing`, 429 is `warning`, and anything else is `critical`. Redirects are not followed, and the body is not read.
+ * Requests `path` in HTTP/1.1, or in HTTP/2 if the server does not speak that or `isHttp2` is set. A status from 200 to 299
+ * is `passing`, 429 is `warning`, and anything else is `critical`. It follows redirects that stay on the target, and reads no body.
  */
 export function probeHttp(target: ProbeTarget, path: string, isHttp2 = false): Promise<Verdict> {
   return probe(`GET ${path}`, target, async (signal) => {
-    const overHttp2 = async () => {
-      const { headers } = await requestHttp2(target, { ':path': path }, undefined, signal);
-      return { ...verdictOfStatus(Number(headers[':status'])), isHttp2: true };
-    };
-    if (isHttp2) return overHttp2();
-    try {
-      return verdictOfStatus(await statusOverHttp1(target, path, signal));
-    } catch (error) {
-      const { code = '', message } = error as NodeJS.ErrnoException;
-      if (!NOT_HTTP1.test(code) && !NOT_HTTP1.test(message)) throw error;
-      return overHttp2().catch((second) => {
-        throw new Error(`${describeError(error)}; in HTTP/2: ${describeError(second)}`);
-      });
+    for (let [at, redirects] = [path, 0]; ; redirects++) {
+      const head = await requestHead(target, at, isHttp2, signal);
+      const { status, location } = head;
+      isHttp2 = head.isHttp2;
+      const isRedirect = REDIRECT_STATUSES.includes(status) && location !== undefined;
+      const next = isRedirect ? resolveRedirect(target, at, location) : undefined;
+      if (next !== undefined && redirects < REDIRECTS_MAX) {
+        at = next;
+        continue;
+      }
+      const health = status >= 200 && status < 300 ? 'passing' : status === 429 ? 'warning' : 'critical';
+      // A location may repeat a secret, so the reason does not quote it.
+      const after = redirects > 0 ? ` after ${redirects} redirect${redirects > 1 ? 's' : ''}` : '';
+      const away = isRedirect && next === undefined ? ', to another scheme, host or port' : '';
+      return { health, reason: `status ${status}${after}${away}`, ...(isHttp2 && { isHttp2 }) };
     }
   });
+}
+
+/** Returns the path of a location on the target. A server names itself by its address or the request's `Host`. */
+function resolveRedirect(target: ProbeTarget, from: string, location: string): string | undefined {
+  const scheme = target.tls ? 'https' : 'http';
+  const authority = formatAuthority(target);
+  const { host = authority } = lowercaseHeaders(target);
+  const own = [host, `${host.replace(PORT, '')}:${target.port}`, authority];
+  const url = orElse(() => new URL(location, `${scheme}://${host}${from}`), undefined);
+  if (!url) return undefined;
+  const { origin, pathname, search } = url;
+  return own.some((one) => new URL(`${scheme}://${one}`).origin === origin) ? pathname + search : undefined;
 }
 
 /**
@@ -127,6 +145,8 @@ async function probe(
   ask: (signal: AbortSignal) => Promise<Verdict>,
 ): Promise<Verdict> {
   const ended = new AbortController();
+  // Each request of a chain of redirects listens.
+  setMaxListeners(0, ended.signal);
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
     timer = setTimeout(() => reject(new Error(`no answer within ${target.timeoutMs} ms`)), target.timeoutMs);
@@ -157,19 +177,46 @@ function describeError(error: unknown): string {
   return typeof code === 'string' && !text.includes(code) ? `${text} (${code})` : text;
 }
 
-function verdictOfStatus(status: number): Verdict {
-  const health = status < 400 ? 'passing' : status === 429 ? 'warning' : 'critical';
-  return { health, reason: `status ${status}` };
+/** The later of two names that differ only in case wins. */
+function lowercaseHeaders({ headers = {} }: ProbeTarget): Record<string, string> {
+  return Object.fromEntries(Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value]));
 }
 
-function statusOverHttp1(target: ProbeTarget, path: string, signal: AbortSignal): Promise<number> {
-  const { host, port, tls, lookup, headers = {} } = target;
+type Head = { readonly status: number; readonly location: string | undefined; readonly isHttp2: boolean };
+
+async function requestHead(
+  target: ProbeTarget,
+  path: string,
+  isHttp2: boolean,
+  signal: AbortSignal,
+): Promise<Head> {
+  const overHttp2 = async () => {
+    const { headers } = await requestHttp2(target, { ':path': path }, undefined, signal);
+    return { status: Number(headers[':status']), location: headers.location, isHttp2: true };
+  };
+  if (isHttp2) return overHttp2();
+  try {
+    const { statusCode = 500, headers } = await requestHttp1(target, path, signal);
+    return { status: statusCode, location: headers.location, isHttp2 };
+  } catch (error) {
+    const { code = '', message } = error as NodeJS.ErrnoException;
+    if (!NOT_HTTP1.test(code) && !NOT_HTTP1.test(message)) throw error;
+    return overHttp2().catch((second) => {
+      throw new Error(`${describeError(error)}; in HTTP/2: ${describeError(second)}`);
+    });
+  }
+}
+
+/** Node takes the server's name for TLS from `Host`. */
+function requestHttp1(target: ProbeTarget, path: string, signal: AbortSignal): Promise<IncomingMessage> {
+  signal.throwIfAborted();
+  const { host, port, tls, lookup } = target;
   // Without ALPN, Node's server for HTTP/2 would answer 403 in HTTP/1.0.
   const secure = tls && { ...tls, ALPNProtocols: ['http/1.1'] };
+  const headers = lowercaseHeaders(target);
   const options = { ...secure, host, port, path, headers, lookup, signal, agent: false };
   return new Promise((resolve, reject) => {
-    const answered = (response: IncomingMessage) => resolve(response.resume().statusCode ?? 500);
-    (tls ? https : http).get(options, answered).on('error', reject);
+    (tls ? https : http).get(options, (response) => resolve(response.resume())).on('error', reject);
   });
 }
 
@@ -190,14 +237,20 @@ function requestHttp2(
   return new Promise((resolve, reject) => {
     signal.throwIfAborted();
     const origin = `${target.tls ? 'https' : 'http'}://${formatAuthority(target)}`;
+    const { host, ...headers } = lowercaseHeaders(target);
+    const servername = host?.replace(PORT, '').replace(/^\[|\]$/g, '');
     const session = http2.connect(origin, {
       ...target.tls,
+      ...(servername && !isIP(servername) && { servername }),
       lookup: target.lookup,
       settings: { enablePush: false },
     });
     session.on('error', reject);
     signal.addEventListener('abort', () => session.destroy());
-    const stream = session.request({ ...target.headers, ...request }, { endStream: !body });
+    const stream = session.request(
+      { ...headers, ...(host && { ':authority': host }), ...request },
+      { endStream: !body },
+    );
     const trailers = {};
     stream.on('error', reject);
     stream.on('close', () => reject(new Error('the server hung up without an answer')));

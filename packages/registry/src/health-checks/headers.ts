@@ -1,0 +1,33 @@
+/** Gives a probe the values of its check's headers, which the instance's document lacks. */
+import { utf8 } from '@muster/base';
+import { unless } from '@muster/contract';
+import type { Session } from '../election/session.ts';
+import { CHECK_SECRETS_PREFIX } from '../store/check-keys.ts';
+import { decodeSecrets } from '../store/check-secrets.ts';
+import type { Probe } from './prober.ts';
+import type { ProbeResult } from './results.ts';
+
+const NOT_PERMITTED: ProbeResult = {
+  health: 'unknown',
+  reason: `not probed: for the check's headers, --health-check-user needs read on the prefix ${CHECK_SECRETS_PREFIX}`,
+};
+const NOT_STORED: ProbeResult = {
+  health: 'unknown',
+  reason: "not probed: the check's headers were not given for this address: register the instance again",
+};
+
+/** Returns a probe that reads the headers each time, so a new secret applies at once. It rejects if the store does not answer. */
+export function withHeaders(session: Session, probe: Probe): Probe {
+  return async (request) => {
+    if (!request.secretsKey) return probe(request);
+    const key = utf8(request.secretsKey);
+    const found = await unless(
+      'PERMISSION_DENIED',
+      session.call((call) => session.context.api.range({ key }, call)),
+    );
+    if (!found) return NOT_PERMITTED;
+    const [kv] = found.kvs;
+    const headers = kv && decodeSecrets(kv.value, request);
+    return headers ? probe({ ...request, check: { ...request.check, headers } }) : NOT_STORED;
+  };
+}
