@@ -1,8 +1,8 @@
-export { type Attempt, getErrorCode } from './attempt/attempt.ts';
+export { type Attempt, getErrorCode, mayBeIdleClose } from './attempt/attempt.ts';
 export { Call, type CallSpan } from './attempt/call.ts';
-export type { Connections } from './attempt/connections.ts';
+export { type Connections, INSTANCE_IDLE_MS } from './attempt/connections.ts';
 export { DECODING, type Decoded, isCorrupt } from './attempt/decompression-errors.ts';
-export { type CallOptions, DispatcherCall } from './attempt/dispatcher-call.ts';
+export { type CallOptions, DispatcherCall, isIdempotent } from './attempt/dispatcher-call.ts';
 export { copyHeaders, MISDIRECTED, qualifyName, readHeader, SERVICE_HEADER } from './attempt/headers.ts';
 export { rewriteLocation } from './attempt/redirects.ts';
 export { REPLAY_BYTES_MAX } from './attempt/replayable-body.ts';

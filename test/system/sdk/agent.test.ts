@@ -10,6 +10,7 @@ import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { after, afterEach, before, describe, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { type Client, connect } from '@muster/sdk';
 import { WebSocket, WebSocketServer } from 'ws';
@@ -229,6 +230,73 @@ describe('muster.agent', () => {
     const accepted = once(server, 'connection');
     await call('http://idle.muster/');
     await once((await accepted)[0], 'end');
+  });
+
+  /** Like uvicorn, it announces no timeout. Its own timeout ends each connection just as a second request arrives. */
+  async function closingInstance(name: string) {
+    const used = new WeakSet<Socket>();
+    const made = await instance(name, 'a', (req, res) => {
+      if (used.has(req.socket))
+        return void (req.url === '/reset' ? req.socket.resetAndDestroy() : req.socket.destroy());
+      used.add(req.socket);
+      if (req.url !== '/hang') echo('a')(req, res);
+    });
+    made.server.keepAliveTimeout = 0;
+    return made;
+  }
+
+  test('sends no POST over a connection that has been idle for a second, and neither does fetch', async () => {
+    await closingInstance('quiet');
+    const post = { method: 'POST' };
+    const both = () =>
+      Promise.all([
+        call('http://quiet.muster/', post),
+        muster.fetch('http://quiet.muster/', post).then((response) => response.json()),
+      ]);
+    await both();
+    await sleep(1000);
+    await both();
+    // The process is blocked, so no timer closes the connection.
+    await call('http://quiet.muster/').then(() => sleep(0));
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1000);
+    await call('http://quiet.muster/', post);
+  });
+
+  test('repeats a GET that meets the end of an idle connection, also at the only instance, as fetch does', async () => {
+    const { port } = await closingInstance('closing');
+    for (const path of ['/end', '/reset', '/end']) {
+      const url = `http://closing.muster${path}`;
+      for (const headers of [{ 'x-user': 'ann' }, ['Host', 'closing.muster', 'X-User', 'ann']]) {
+        const echoed = await call(url, { headers });
+        assert.deepEqual([echoed.url, echoed.headers.host, echoed.headers['x-user']], [path, `127.0.0.1:${port}`, 'ann']);
+      }
+      for (let i = 0; i < 2; i++) assert.equal((await (await muster.fetch(url)).json()).id, 'a');
+    }
+  });
+
+  test('repeats no request that is unsafe to repeat, and ends a repeated one when asked', async () => {
+    let onHang = () => {};
+    const { server } = await closingInstance('careful');
+    server.on('request', (req) => req.url === '/hang' && !req.socket.destroyed && onHang());
+    const url = 'http://careful.muster/';
+    /** Leaves an idle connection, unless this machine takes too long. */
+    const warm = () => call(url).then(() => sleep(0));
+    for (const [method, body] of [['POST'], ['PUT', 'four']]) {
+      await until(async () => {
+        await warm();
+        const request = begin(url, { method }).end(body);
+        const outcome = await echoOf(request).catch((error) => error.code);
+        if (request.reusedSocket) assert.equal(outcome, 'ECONNRESET');
+        return request.reusedSocket;
+      });
+    }
+    await warm();
+    const aborted = new AbortController();
+    onHang = () => aborted.abort();
+    await assert.rejects(call(`${url}hang`, { signal: aborted.signal }), { name: 'AbortError' });
+    await warm();
+    const slow = begin(`${url}hang`, { timeout: 200 }).end();
+    await assert.rejects(responseTo(slow.on('timeout', () => slow.destroy(new Error('too slow')))), /too slow/);
   });
 
   test('fails with NO_INSTANCE, or with the last failure to connect', async () => {

@@ -31,6 +31,14 @@ export function getErrorCode(error: unknown): unknown {
   return codes.find((one) => one !== 'ECONNREFUSED' && one !== 'EADDRNOTAVAIL') ?? code;
 }
 
+/** Whether a request may have met a server that was closing its connection as idle. undici tells if that was a new one. */
+export function mayBeIdleClose(error: unknown): boolean {
+  const { code, socket } = (error ?? {}) as { code?: unknown; socket?: { bytesRead?: number } };
+  return (
+    code === 'ECONNRESET' || code === 'EPIPE' || (code === 'UND_ERR_SOCKET' && Boolean(socket?.bytesRead))
+  );
+}
+
 /** The call that an attempt belongs to. */
 type ParentCall = Pick<
   Call,

@@ -4,7 +4,7 @@ import { MusterError, toMusterError } from '@muster/contract/client';
 import type { Balancer, ChoiceOptions, Scheme } from '../pick/balancer.ts';
 import type { Target } from '../pick/outlier-detection.ts';
 import type { RoutedRequest, Subset } from '../route/route.ts';
-import { Attempt } from './attempt.ts';
+import { Attempt, mayBeIdleClose } from './attempt.ts';
 import { joinBasePath } from './base-path.ts';
 import type { CallClock, ConnectTimer, Wait } from './connect-timer.ts';
 import type { Connections } from './connections.ts';
@@ -76,6 +76,8 @@ export abstract class Call implements RoutedRequest {
   #retries = 0;
   #crashes = 0;
   #ejectedTried = 0;
+  /** This instance may get the request a second time, over a new connection. */
+  #hungUp: Target | undefined;
   #wait: Wait | undefined;
   /** The attempt whose wait for a connection is to be cut short if another instance turns up. */
   #slow: Attempt | undefined;
@@ -130,6 +132,7 @@ export abstract class Call implements RoutedRequest {
     }
     if (this.scheme === 'https' && !connections.origin.startsWith('https:'))
       throw createNotEncryptedError(target);
+    if (target === this.#hungUp) connections.renewPool();
     const attempt = new Attempt(this.#service, target, this, nowMs);
     this.#attempts = append(this.#attempts, attempt);
     this.#endWait();
@@ -158,6 +161,11 @@ export abstract class Call implements RoutedRequest {
     if (!this.#attempts.includes(failed)) return true;
     this.#attempts = retry === 'never' ? [] : this.#attempts.filter((other) => other !== failed);
     if (retry === 'sent' && this.#mayRepeat(failed)) {
+      // A sound instance that has only closed an idle connection is better than a last resort.
+      if (!failed.wasCutOff && mayBeIdleClose(error) && !this.#hasServingLeft()) {
+        this.#tried = this.#tried.filter((target) => target !== failed.target);
+        this.#hungUp = failed.target;
+      }
       this.#service.clock.schedule(RETRY_PAUSE_MS, () => this.#goOn(true, error) || this.#giveUp(error));
       return true;
     }
@@ -229,6 +237,11 @@ export abstract class Call implements RoutedRequest {
     // The budget spares a service that is slow to accept connections, which an ejected or stalled instance does not show.
     if (slow.target.errorRate(this.#service.clock.nowMs()) === 1 || this.#service.budget.spend())
       this.#send(next);
+  }
+
+  #hasServingLeft(): boolean {
+    const next = this.#next();
+    return next !== undefined && isServing(next.instance);
   }
 
   #next(): Target | undefined {

@@ -3,6 +3,12 @@ import { type Dispatcher, Pool } from 'undici/index.js';
 import { INSTANCE_CONNECT_TIMEOUT_MS } from '../source/probe.ts';
 import { qualifyName } from './headers.ts';
 
+/**
+ * An idle connection is closed after this time, unless the instance has announced its own in `Keep-Alive`. A request fails if
+ * it meets the server's closing, which gunicorn does unannounced after 2 s, uvicorn after 5 s, and few servers before 1 s.
+ */
+export const INSTANCE_IDLE_MS = 750;
+
 export type ConnectionOptions = {
   /** The namespace that requests name, so that a server of another service can refuse them. Default: `default`. */
   readonly namespace?: string | undefined;
@@ -20,9 +26,10 @@ export class Connections {
   readonly prefix: string;
   readonly serviceHeader: string;
   readonly tls: object | undefined;
-  readonly pool: Pick<Dispatcher, 'dispatch'> & { close(): unknown };
+  pool: Pick<Dispatcher, 'dispatch'> & { close(): unknown };
   /** The connections of `node:http`. The first request that needs them sets this. */
   agent: { close(): void } | undefined;
+  readonly #openPool: () => Connections['pool'];
 
   constructor(instance: Instance, { namespace, getTls, openPool }: ConnectionOptions) {
     this.url = instance.url as string;
@@ -31,9 +38,16 @@ export class Connections {
     this.prefix = pathname.replace(/\/+$/, '');
     this.serviceHeader = `${qualifyName(namespace, instance.service)}@${host}`;
     this.tls = origin.startsWith('https:') ? getTls?.(instance) : undefined;
-    this.pool =
-      openPool?.(origin) ??
-      new Pool(origin, { connect: { ...this.tls, timeout: INSTANCE_CONNECT_TIMEOUT_MS } });
+    const connect = { ...this.tls, timeout: INSTANCE_CONNECT_TIMEOUT_MS };
+    this.#openPool = () =>
+      openPool?.(origin) ?? new Pool(origin, { keepAliveTimeout: INSTANCE_IDLE_MS, connect });
+    this.pool = this.#openPool();
+  }
+
+  /** Gives the next request a new connection. undici cannot close only the idle ones of a pool. */
+  renewPool(): void {
+    void this.pool.close();
+    this.pool = this.#openPool();
   }
 
   /** Closes the connections once they are idle. */

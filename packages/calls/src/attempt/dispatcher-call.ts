@@ -27,6 +27,10 @@ const IDEMPOTENT: ReadonlySet<string> = new Set([
 /** An idempotency key lets the server recognize a duplicate, which makes a retry safe. */
 const IDEMPOTENCY_KEYS = ['idempotency-key', 'x-idempotency-key'];
 
+/** Whether its method or an idempotency key makes a request safe to send twice. */
+export const isIdempotent = (call: Call): boolean =>
+  IDEMPOTENT.has(call.method) || IDEMPOTENCY_KEYS.some((name) => /[^\s,]/.test(call.getHeader(name) ?? ''));
+
 /** A call that `fetch` or another user of undici has dispatched. */
 export class DispatcherCall extends Call {
   readonly #options: CallOptions;
@@ -99,7 +103,6 @@ export class DispatcherCall extends Call {
   }
 
   protected get isIdempotent(): boolean {
-    const hasKey = IDEMPOTENCY_KEYS.some((name) => /[^\s,]/.test(this.getHeader(name) ?? ''));
-    return this.#options.idempotent ?? (IDEMPOTENT.has(this.method) || hasKey);
+    return this.#options.idempotent ?? isIdempotent(this);
   }
 }

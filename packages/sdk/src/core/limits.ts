@@ -154,7 +154,7 @@ export const LOCK_WAITERS_MAX = 10_000;
 /** The backoff before rejoining a lock's queue after a failure. */
 export const QUEUE_BACKOFF = { firstMs: 100, maxMs: 5_000 } as const;
 
-/** `muster.agent` closes a connection that has been idle for this long, as Node's global agents do. */
+/** `muster.agent` keeps an idle connection for at most this long, as Node's global agents do. */
 export const AGENT_IDLE_MS = 5_000;
 /** A new view waits this long for the registry before it starts with the instances of the `cacheFile`. */
 export const CACHE_FALLBACK_MS = 500;

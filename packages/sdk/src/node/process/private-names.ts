@@ -28,6 +28,10 @@ export function rewriteHead(request: http.ClientRequest, edit: (head: string) =>
 export const readHead = (response: http.ServerResponse): string =>
   (response as { _header?: string })._header ?? '';
 
+/** Returns the head that a request has sent, with the headers that Node has added. */
+export const readHead = (request: http.ClientRequest): string | undefined =>
+  (request as { _header?: string })._header;
+
 /** Tells from the options that an agent gets whether the request came through `node:https`. */
 export const isFromHttps = (options: RequestOptions): boolean =>
   (options._defaultAgent as { protocol?: string } | undefined)?.protocol === 'https:';

@@ -5,6 +5,8 @@ import {
   type Attempt,
   Call,
   type Connections,
+  isIdempotent,
+  mayBeIdleClose,
   readHeader,
   rewriteLocation,
   type Scheme,
@@ -12,6 +14,7 @@ import {
 import { failRequest } from '../../process/private-names.ts';
 import { holdWrites } from './hold-writes.ts';
 import { InstanceAgent } from './instance-agent.ts';
+import { replaceRequest } from './request-copy.ts';
 import { addressTo } from './request-head.ts';
 
 export type AgentCallOptions = RequestOptions & { readonly affinity?: string | undefined };
@@ -20,19 +23,21 @@ const TIMED_OUT = { name: 'TimeoutError' };
 
 /**
  * A call that a user of `node:http` has made. A `ClientRequest` can be written only once, so it goes on to another
- * instance only while it has no connection.
+ * instance only while it has no connection. The exception is one without a body that may have met an idle connection's end.
  */
 export class AgentCall extends Call {
   readonly hasBodyFailed = false;
-  protected readonly isIdempotent = false;
-  readonly #request: ClientRequest;
+  /** This becomes true when a copy takes the request's place. */
+  protected isIdempotent = false;
+  readonly #original: ClientRequest;
+  #request: ClientRequest;
   readonly #options: AgentCallOptions;
   #isWaiting = true;
   #timeout: NodeJS.Timeout | undefined;
 
   constructor(request: ClientRequest, options: AgentCallOptions, scheme: Scheme, path: string) {
     super(scheme, request.method, path, options.affinity);
-    this.#request = request;
+    this.#request = this.#original = request;
     this.#options = options;
   }
 
@@ -74,15 +79,30 @@ export class AgentCall extends Call {
       }
       this.#stopWaiting();
       attempt.sent();
-      report(this.#request, attempt, connections.prefix);
+      report(this.#request, attempt, connections.prefix, (error) => this.#retry(attempt, error));
       return true;
     };
     try {
-      connections.agent ??= new InstanceAgent(connections);
-      (connections.agent as InstanceAgent).connect(this.#request, this.#options, { connected, failed });
+      const agent = (connections.agent ??= new InstanceAgent(connections)) as InstanceAgent;
+      // A retry must not meet the same fate.
+      if (this.isIdempotent) agent.closeIdle();
+      agent.connect(this.#request, this.#options, { connected, failed });
     } catch (error) {
       failed(error as Error);
     }
+  }
+
+  /** Returns whether a copy has taken the request's place, which reports the error if it cannot be sent. */
+  #retry(attempt: Attempt, error: Error): boolean {
+    const { reusedSocket, socket, destroyed } = this.#request;
+    const isIdleClose = reusedSocket && !destroyed && isCausedByPeer(socket, error) && mayBeIdleClose(error);
+    const copy = isIdleClose && isIdempotent(this) && replaceRequest(this.#request, this.#options);
+    if (!copy) return false;
+    this.#request = copy;
+    this.#isWaiting = this.isIdempotent = true;
+    if (attempt.failed(error, false, false)) this.waitIfUnconnected();
+    else this.fail(error);
+    return true;
   }
 
   /** Without an error, the request reports the one with which it was destroyed. */
@@ -108,7 +128,7 @@ export class AgentCall extends Call {
     const { headers } = this.#options;
     return Array.isArray(headers)
       ? readHeader(headers.flat(), name)
-      : this.#request.getHeader(name)?.toString();
+      : this.#original.getHeader(name)?.toString();
   }
 }
 
@@ -116,7 +136,7 @@ export class AgentCall extends Call {
  * Reports to an attempt what becomes of its request. Listeners would not do, because Node treats a request differently
  * if it has some for `response`, `upgrade` or `error`.
  */
-function report(request: ClientRequest, attempt: Attempt, prefix: string): void {
+function report(request: ClientRequest, attempt: Attempt, prefix: string, retry: (error: Error) => boolean): void {
   const emit = request.emit as (...values: unknown[]) => boolean;
   const onData = () => attempt.received();
   let response: IncomingMessage | undefined;
@@ -124,6 +144,8 @@ function report(request: ClientRequest, attempt: Attempt, prefix: string): void 
   let hasTimedOut = false;
   let isOver = false;
   request.emit = (event: string | symbol, ...values: unknown[]) => {
+    if (isOver) return emit.call(request, event, ...values);
+    if (event === 'error' && !response && retry(values[0] as Error)) return (isOver = true);
     if (event === 'response') {
       response = values[0] as IncomingMessage;
       const status = response.statusCode as number;
@@ -136,7 +158,7 @@ function report(request: ClientRequest, attempt: Attempt, prefix: string): void 
       attempt.upgraded(statusCode as number, rawHeaders, values[1] as Socket);
     } else if (event === 'error') failure ??= values[0] as Error;
     else if (event === 'timeout') hasTimedOut = true;
-    else if (event === 'close' && !isOver) {
+    else if (event === 'close') {
       isOver = true;
       const { socket } = request;
       socket?.off('data', onData);

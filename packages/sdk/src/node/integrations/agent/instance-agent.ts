@@ -1,10 +1,13 @@
 import http, { type ClientRequest } from 'node:http';
 import https, { type RequestOptions } from 'node:https';
 import { isIP, type Socket } from 'node:net';
-import { type Connections, INSTANCE_CONNECT_TIMEOUT_MS } from '@muster/calls';
+import { type Connections, INSTANCE_CONNECT_TIMEOUT_MS, INSTANCE_IDLE_MS } from '@muster/calls';
 import { AGENT_IDLE_MS } from '../../../core/limits.ts';
 import type { Agent } from '../../process/private-names.ts';
 import { errors } from '../../transport/undici.ts';
+
+/** Node lowers an agent's timeout to a second less than a server announces. This is the highest that it takes. */
+const UNANNOUNCED_MS = 2 ** 31 - 1;
 
 /** A request's wait for a connection. One of the two methods is called. */
 export type Waiter = {
@@ -23,6 +26,8 @@ export class InstanceAgent {
   readonly #isTls: boolean;
   /** Node calls `reuseSocket` or `createConnection` within `addRequest`, and they take the waiter from here. */
   #waiter: Waiter | undefined;
+  /** The newest idle connection is too old from then on. Its timer comes too late if the process was blocked. */
+  #idleUntilMs = 0;
 
   constructor({ origin, tls }: Connections) {
     const { protocol, hostname, port } = new URL(origin);
@@ -30,13 +35,22 @@ export class InstanceAgent {
     this.#isTls = protocol === 'https:';
     // Without a server name, Node would take the request's `Host`.
     this.#address = { host, port: port || (this.#isTls ? 443 : 80), servername: isIP(host) ? '' : host };
-    const options = { ...tls, keepAlive: true, timeout: AGENT_IDLE_MS } as https.AgentOptions;
+    const options = { ...tls, keepAlive: true, timeout: UNANNOUNCED_MS } as https.AgentOptions;
     const agent = new (this.#isTls ? https : http).Agent(options) as Agent;
-    const { reuseSocket, createConnection, getName } = agent;
+    const { keepSocketAlive, reuseSocket, createConnection, getName } = agent;
     // Node builds and hashes the name of a socket's pool three times for each request.
     agent.getName = (options = {}) => (this.#isPlain(options) ? origin : getName.call(agent, options));
-    agent.reuseSocket = (socket, request) => {
+    agent.keepSocketAlive = (socket: Socket) => {
+      const isKept = keepSocketAlive.call(agent, socket);
+      const announcedMs = socket.timeout || UNANNOUNCED_MS;
+      const idleMs = announcedMs < UNANNOUNCED_MS ? Math.min(announcedMs, AGENT_IDLE_MS) : INSTANCE_IDLE_MS;
+      socket.setTimeout(idleMs);
+      this.#idleUntilMs = performance.now() + idleMs;
+      return isKept;
+    };
+    agent.reuseSocket = (socket: Socket, request) => {
       reuseSocket.call(agent, socket, request);
+      socket.setTimeout(0);
       this.#waiter?.connected();
     };
     agent.createConnection = (options, done) => {
@@ -54,6 +68,7 @@ export class InstanceAgent {
 
   /** Gives the request a connection, unless the waiter refuses it. `options` are the request's own. */
   connect(request: ClientRequest, options: RequestOptions, waiter: Waiter): void {
+    if (performance.now() > this.#idleUntilMs) this.closeIdle();
     this.#waiter = waiter;
     this.#agent.addRequest(
       request,
@@ -65,6 +80,10 @@ export class InstanceAgent {
   /** Closes the idle connections now, and the others when their requests are complete. */
   close(): void {
     this.#agent.maxFreeSockets = 0;
+    this.closeIdle();
+  }
+
+  closeIdle(): void {
     for (const socket of Object.values(this.#agent.freeSockets).flat()) socket?.destroy();
   }
 
