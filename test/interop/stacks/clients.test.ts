@@ -5,7 +5,7 @@ import { createServer, type RequestListener } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { after, before, describe, type TestContext, test } from 'node:test';
 import { type Client, connect } from '@muster/sdk';
-import { WebSocketServer } from 'ws';
+import { WebSocket, WebSocketServer } from 'ws';
 import { Child } from '../../support/child.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { nodeOf } from '../../support/npm.ts';
@@ -112,6 +112,25 @@ describe('calls by name through node:http', () => {
       socket.send('welcome', () => socket.close()),
     );
     assert.equal(await (await startCaller(t, CHAT))(), 'welcome');
+  });
+
+  test('@fastify/http-proxy passes on requests and WebSockets, and closes one that finds no instance', async (t) => {
+    const source = `import { gateway } from './fastify-proxy.js';
+      console.log(await gateway.listen({ host: '127.0.0.1', port: 0 }));`;
+    const env = envOf(cluster.endpoints);
+    const child = new Child(process.execPath, ['--input-type=module', '-e', source], { cwd, env });
+    t.after(() => child.stop('SIGKILL'));
+    await child.ready(async () => assert.match(child.output, /http:\S+\n/), 60_000);
+    const url = /http:\S+/.exec(child.output)?.[0] as string;
+    await serve(t, 'listed'.repeat(20));
+    const [code, reason] = await once(new WebSocket(url), 'close');
+    assert.match(`${code} ${reason}`, /^1011 no instance of orders/, child.output);
+    const server = await serve(t, 'orders', (req, res) => req.pipe(res));
+    new WebSocketServer({ server }).on('connection', (socket) =>
+      socket.send('welcome', () => socket.close()),
+    );
+    await until(async () => (await (await fetch(url, { method: 'POST', body: 'tea' })).text()) === 'tea');
+    assert.equal(String((await once(new WebSocket(url), 'message'))[0]), 'welcome');
   });
 
   test('connect-node calls a method', async (t) => {

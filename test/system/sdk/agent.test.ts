@@ -12,7 +12,7 @@ import { pipeline } from 'node:stream/promises';
 import { after, afterEach, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { type Client, connect } from '@muster/sdk';
+import { type Client, connect, MusterError } from '@muster/sdk';
 import { WebSocket, WebSocketServer } from 'ws';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
@@ -268,7 +268,10 @@ describe('muster.agent', () => {
       const url = `http://closing.muster${path}`;
       for (const headers of [{ 'x-user': 'ann' }, ['Host', 'closing.muster', 'X-User', 'ann']]) {
         const echoed = await call(url, { headers });
-        assert.deepEqual([echoed.url, echoed.headers.host, echoed.headers['x-user']], [path, `127.0.0.1:${port}`, 'ann']);
+        assert.deepEqual(
+          [echoed.url, echoed.headers.host, echoed.headers['x-user']],
+          [path, `127.0.0.1:${port}`, 'ann'],
+        );
       }
       for (let i = 0; i < 2; i++) assert.equal((await (await muster.fetch(url)).json()).id, 'a');
     }
@@ -296,7 +299,10 @@ describe('muster.agent', () => {
     await assert.rejects(call(`${url}hang`, { signal: aborted.signal }), { name: 'AbortError' });
     await warm();
     const slow = begin(`${url}hang`, { timeout: 200 }).end();
-    await assert.rejects(responseTo(slow.on('timeout', () => slow.destroy(new Error('too slow')))), /too slow/);
+    await assert.rejects(
+      responseTo(slow.on('timeout', () => slow.destroy(new Error('too slow')))),
+      /too slow/,
+    );
   });
 
   test('fails with NO_INSTANCE, or with the last failure to connect', async () => {
@@ -345,6 +351,24 @@ describe('muster.agent', () => {
     assert.equal(String((await once(socket, 'message'))[0]), 'hello');
     socket.close();
     await once(socket, 'close');
+  });
+
+  test("fails a WebSocket with a message that a proxy can use as a close frame's reason", async () => {
+    const name = 'nobody'.repeat(10);
+    await deadInstance('listed'.repeat(10), 'x');
+    await using away = connect({ endpoints: 'http://127.0.0.1:1', timeout: '1s', logger: QUIET });
+    const lookup: Options['lookup'] = (host, _options, done) =>
+      done(Object.assign(new Error(`getaddrinfo ENOTFOUND ${host}`), { code: 'ENOTFOUND' }), '');
+    const ways = {
+      NO_INSTANCE: { agent: muster.agent },
+      DEADLINE: { agent: away.agent },
+      ENOTFOUND: { lookup },
+    };
+    for (const [code, options] of Object.entries(ways)) {
+      const [error] = await once(new WebSocket(`ws://${name}.muster/`, options), 'error');
+      assert.deepEqual([error.code, error instanceof MusterError], [code, code !== 'ENOTFOUND']);
+      assert.ok(error.message.includes(name) && Buffer.byteLength(error.message) <= 123, error.message);
+    }
   });
 
   test('leaves other hosts to the global agents, with their default ports', async () => {

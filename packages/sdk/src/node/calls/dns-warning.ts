@@ -2,12 +2,14 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { Socket } from 'node:net';
 import type { Logger } from '../../core/events.ts';
+import { fitsCloseReason } from './close-reason.ts';
 
 const CHANNEL = 'net.client.socket';
 const REMEDY =
   'Call muster.install(), or give the library muster.agent, muster.dispatcher or muster.fetch. ' +
   'msw 2 and nock 14 bypass install() for node:http, but not muster.agent. ' +
   'For other protocols, take the address from view.pick().';
+const SHORT_REMEDY = ': use muster.agent or muster.install()';
 /** Names may come from untrusted input, as in a proxy. */
 const WARNINGS_MAX = 20;
 
@@ -33,10 +35,10 @@ function onLookup(error: Error | null, _address: unknown, _family: unknown, host
   if (/\.muster\.?$/i.test(host)) reportLookup(host, error);
 }
 
-/** Warns once for each host, if a client is open, and adds the remedy to the lookup's error. */
+/** Warns once for each host, if a client is open, and adds a remedy to the lookup's error, which may be a WebSocket's. */
 export function reportLookup(host: string, error?: Error | null): void {
   const what = `${host} was looked up in DNS, because the connection did not go through Muster's client.`;
-  if (error) error.message += `: ${what} ${REMEDY}`;
+  if (error && fitsCloseReason(error.message + SHORT_REMEDY)) error.message += SHORT_REMEDY;
   if (warned.has(host) || warned.size >= WARNINGS_MAX) return;
   warned.add(host);
   state.loggers.at(-1)?.warn(`Muster: ${what} ${REMEDY}`);

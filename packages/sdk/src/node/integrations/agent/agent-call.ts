@@ -11,6 +11,7 @@ import {
   rewriteLocation,
   type Scheme,
 } from '@muster/calls';
+import { abridgeForCloseReason } from '../../calls/close-reason.ts';
 import { failRequest } from '../../process/private-names.ts';
 import { holdWrites } from './hold-writes.ts';
 import { InstanceAgent } from './instance-agent.ts';
@@ -111,7 +112,8 @@ export class AgentCall extends Call {
     this.span?.end(error);
     this.#stopWaiting();
     this.abandon();
-    failRequest(this.#request, error);
+    const isWebSocket = /websocket/i.test(this.getHeader('upgrade') ?? '');
+    failRequest(this.#request, error && isWebSocket ? abridgeForCloseReason(error) : error);
   }
 
   #stopWaiting(): void {
@@ -136,7 +138,12 @@ export class AgentCall extends Call {
  * Reports to an attempt what becomes of its request. Listeners would not do, because Node treats a request differently
  * if it has some for `response`, `upgrade` or `error`.
  */
-function report(request: ClientRequest, attempt: Attempt, prefix: string, retry: (error: Error) => boolean): void {
+function report(
+  request: ClientRequest,
+  attempt: Attempt,
+  prefix: string,
+  retry: (error: Error) => boolean,
+): void {
   const emit = request.emit as (...values: unknown[]) => boolean;
   const onData = () => attempt.received();
   let response: IncomingMessage | undefined;
