@@ -7,6 +7,7 @@ import {
   type ConfigChange,
   connect,
   type InvalidConfig,
+  jsonCodec,
   type LiveConfig,
 } from '@muster/sdk';
 import type { StandardSchemaV1 } from '@standard-schema/spec';
@@ -93,6 +94,18 @@ describe('live configuration', { timeout: 60_000 }, () => {
       await heard;
       assert.deepEqual([config.value, config.invalid?.message], [255, 'it is not UTF-8 text']);
     }
+  });
+
+  test('a plain watch of its prefix warns of a value that is not JSON, and delivers the next', async () => {
+    await write('plain/a', '{');
+    const seen: unknown[] = [];
+    for await (const change of muster.watch('config/plain/', { codec: jsonCodec() })) {
+      seen.push(change.type === 'put' ? change.entry.value : change.type);
+      if (change.type === 'synced') await write('plain/a', '2');
+      if (change.type === 'put') break;
+    }
+    assert.deepEqual(seen, ['invalid', 'synced', 2]);
+    assert.match(warnings.at(-1) ?? '', /config\/plain\/a is not JSON/);
   });
 
   test('keeps the last value through a deletion and through what is not JSON', async () => {

@@ -35,7 +35,7 @@ export function parseKeyIdentity(identity: string): DecodedKey {
   return decodeKey(identity[0] === 'b' ? { keyBase64: identity.slice(1) } : { key: identity.slice(1) });
 }
 
-function decodeKey(wire: WireKey): DecodedKey {
+export function decodeKey(wire: WireKey): DecodedKey {
   if (wire.keyBase64 === undefined) return { key: wire.key ?? '' };
   const keyBytes = decodeBase64(wire.keyBase64);
   return { key: new TextDecoder().decode(keyBytes), keyBytes };

@@ -141,6 +141,7 @@ export async function get<T = string>(
   await begun.ready;
   for await (const { changes } of begun.batches()) {
     const [first] = changes;
+    if (first?.type === 'invalid') throw first.error;
     return first?.type === 'put' ? first.entry : null;
   }
   throw closedError('the client');

@@ -13,6 +13,7 @@ import { type InstanceTls, parseInstanceTls } from './calls/instance-tls.ts';
 import { listServices } from './calls/service-names.ts';
 import { CallsByName } from './calls-by-name.ts';
 import type { Client } from './client-types.ts';
+import { withWarning } from './codec-warning.ts';
 import { CacheFile } from './discovery/cache-file.ts';
 import type { ViewManagerOptions } from './discovery/view-manager.ts';
 import { agent, createAgent } from './integrations/agent/name-agent.ts';
@@ -133,6 +134,7 @@ function buildClient(
     ...common,
     ...locks,
     kv,
+    watch: (selector, how) => common.watch(selector, { ...how, codec: withWarning(how?.codec, logger) }),
     services: {
       register: (what) =>
         detached(() =>

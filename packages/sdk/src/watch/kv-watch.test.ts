@@ -2,9 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock, Prng } from '@muster/base';
 import { FakeTransport } from '../../test/fake-transport.ts';
+import type { MusterError } from '../core/errors.ts';
 import { SILENT_LOGGER } from '../core/events.ts';
 import { WATCH_CREDIT } from '../core/limits.ts';
-import { type RawValue, rawCodec } from '../kv/codec.ts';
+import type { RawValue } from '../kv/codec.ts';
 import { Connection } from '../transport/connection.ts';
 import { Endpoints } from '../transport/endpoints.ts';
 import { KvWatch, type WatchOptions } from './kv-watch.ts';
@@ -45,16 +46,34 @@ test('a bookmark that overtakes a waiting change moves the cursor, not the revis
   assert.deepEqual(seen.at(-1), [5, '9', ['delete']]);
 });
 
-test('a value that is not text ends a watch of its prefix, unless the watch has rawCodec', async () => {
-  const first = async (options: WatchOptions<RawValue>) => {
-    const { watch, socket, id } = watching(options);
-    const entry = { key: 'k1', valueBase64: '/w==', createRevision: 5, modRevision: 5, version: 1 };
-    socket.say({ t: 'ev', id, rev: 5, events: [{ type: 'put', entry }] });
-    for await (const change of watch) if (change.type === 'put') return change.entry.value;
-    return undefined;
-  };
-  await assert.rejects(first({}), { code: 'BAD_RESPONSE', message: /k1 is not UTF-8 text/ });
-  assert.deepEqual(await first({ codec: rawCodec }), Uint8Array.of(255));
+test('a value that the codec refuses is reported, and the others arrive', async () => {
+  const { watch, socket, id } = watching({ previous: true });
+  const versions = { createRevision: 5, modRevision: 5, version: 1 };
+  const [bad, good] = [
+    { key: 'k1', valueBase64: '/w==', ...versions },
+    { key: 'k2', value: 'two', ...versions },
+  ];
+  socket.say({
+    t: 'ev',
+    id,
+    rev: 5,
+    events: [
+      { type: 'put', entry: bad },
+      { type: 'put', entry: good },
+    ],
+  });
+  const mended = { ...good, key: 'k1', value: 'one', modRevision: 6 };
+  socket.say({ t: 'ev', id, rev: 6, events: [{ type: 'put', entry: mended, prev: bad }] });
+  const seen: unknown[] = [];
+  for await (const change of watch) {
+    if (change.type === 'invalid') seen.push([change.key, (change.error as MusterError).code]);
+    if (change.type === 'put' && seen.push([change.entry.value, change.prev]) === 3) break;
+  }
+  assert.deepEqual(seen, [
+    ['k1', 'BAD_RESPONSE'],
+    ['two', undefined],
+    ['one', undefined],
+  ]);
 });
 
 for (const reason of ['compacted', 'epoch'] as const) {

@@ -5,7 +5,7 @@ import type { Off } from '../core/events.ts';
 import type { FirstReads } from '../core/first-reads.ts';
 import { checkOptions } from '../core/options.ts';
 import { type Codec, chooseCodec } from '../kv/codec.ts';
-import { type Entry, parseKeyIdentity, toEntry } from '../kv/entry.ts';
+import { decodeKey, type Entry, parseKeyIdentity, toEntry } from '../kv/entry.ts';
 import type { Connection } from '../transport/connection.ts';
 import { type Cursor, type Position, parseCursor, toCursor } from './cursor.ts';
 import { KV_SHAPE } from './item-shapes.ts';
@@ -24,7 +24,7 @@ export type WatchOptions<T> = {
   readonly from?: Cursor;
   /** Whether to deliver the existing keys first. The default is true, but false with `repair: false`. `from` overrides it. */
   readonly snapshot?: boolean;
-  /** Includes the previous entry in each change, which keeps the whole selection in memory. Default: false. */
+  /** Includes the previous entry in each change unless the codec refuses it. That keeps the whole selection in memory. Default: false. */
   readonly previous?: boolean;
   /**
    * By default, a watch whose history was compacted reports the difference to the current state. With `false` it skips
@@ -53,6 +53,15 @@ export type Change<T> =
       readonly keyBytes?: Uint8Array;
       readonly prev?: Entry<T>;
       readonly cause: 'live' | 'repair';
+    }
+  /** This takes the place of a `put` whose value the codec has refused with `error`. The watch goes on. */
+  | {
+      readonly type: 'invalid';
+      readonly key: string;
+      readonly keyBytes?: Uint8Array;
+      readonly error: unknown;
+      readonly prev?: Entry<T>;
+      readonly cause: 'live' | 'snapshot' | 'repair';
     }
   /**
    * Everything up to `cursor` has been delivered. This follows a snapshot or repair, or starts a watch that has no snapshot.
@@ -232,9 +241,18 @@ export class KvWatch<T> implements Watch<T> {
   }
 
   #change(change: SessionChange<KvItem>, epoch: string): Change<T> {
-    const prev = change.prev && { prev: toEntry(change.prev, this.#codec) };
+    let prev: { prev: Entry<T> } | undefined;
+    try {
+      prev = change.prev && { prev: toEntry(change.prev, this.#codec) };
+    } catch {
+      // That value was reported when it was written.
+    }
     if (change.type === 'put') {
-      return { type: 'put', entry: toEntry(change.item, this.#codec, epoch), cause: change.cause, ...prev };
+      try {
+        return { type: 'put', entry: toEntry(change.item, this.#codec, epoch), cause: change.cause, ...prev };
+      } catch (error) {
+        return { type: 'invalid', ...decodeKey(change.item), error, cause: change.cause, ...prev };
+      }
     }
     return { type: 'delete', ...parseKeyIdentity(change.identity), cause: change.cause, ...prev };
   }

@@ -72,7 +72,7 @@ async function searchAndWatch(
   const selectors = wanted.ranges.map(toSelector);
   if (from === undefined || selectors.length > WATCHES_MAX || selectors.includes(undefined)) return;
   const apply = (change: Change<string | Uint8Array>): boolean => {
-    if (change.type === 'synced') return false;
+    if (change.type === 'synced' || change.type === 'invalid') return false;
     if (change.type === 'delete') return present.delete(toText(change.keyBytes ?? change.key));
     const { key, keyBytes = key, value } = change.entry;
     const entry = { ...change.entry, key: toText(keyBytes), value: toText(value) };
