@@ -54,8 +54,8 @@ export type ConnectOptions = CommonOptions & {
   /** The zone that this program runs in. Calls by name prefer instances in this zone while those have capacity. */
   readonly zone?: string;
   /**
-   * A file in which the client keeps the last known instances of the services that it follows. If the registry does not
-   * respond when the program starts, views and calls by name use them. A damaged file is ignored with a warning.
+   * A file in which the client keeps the last known instances of the services that it follows, and its configurations. If the
+   * registry does not respond when the program starts, views, calls by name and `config` use them. A damaged file is ignored with a warning.
    */
   readonly cacheFile?: string | URL;
 };
@@ -112,7 +112,7 @@ function buildClient(
   options: ViewManagerOptions,
 ): Client {
   const { client: common, watchOnAnySocket: watch } = core;
-  const { restClient, namespace, prng, logger } = options;
+  const { restClient, namespace, prng, logger, cache } = options;
   const kv = withListRetry(common.kv);
   const calls = new CallsByName(common, INTEGRATIONS, options);
   const { locks, manager } = createProcessLocks({ kv, restClient, prng, logger, randomId, self, watch });
@@ -149,7 +149,11 @@ function buildClient(
     },
     agent: createAgent(calls.start),
     install: () => calls.install(),
-    config: (name, schema) => interruptible('config', liveConfig(client, name, schema, logger)),
+    config: (name, schema) =>
+      interruptible(
+        'config',
+        liveConfig(client, name, schema, { logger, cache, endpoints: restClient.endpoints }),
+      ),
     close: () => (closing ??= close()),
     [Symbol.asyncDispose]: () => client.close(),
   };

@@ -9,9 +9,13 @@ import {
 import type { Client } from '../client.ts';
 import { closedError, MusterError, toMusterError } from '../core/errors.ts';
 import { Listeners, type Logger, type Off } from '../core/events.ts';
-import { CONFIG_RETRY_MS } from '../core/limits.ts';
+import { CACHE_FALLBACK_MS, CONFIG_RETRY_MS } from '../core/limits.ts';
 import { checkEvent } from '../core/options.ts';
 import { type RawValue, rawCodec, type StandardIssue, type StandardSchema } from '../kv/codec.ts';
+import type { Endpoints } from '../transport/endpoints.ts';
+import { parseCursor } from '../watch/cursor.ts';
+import type { CacheFile, Origin } from './discovery/cache-file.ts';
+import { isSameCluster, isSameStore } from './discovery/cached-view.ts';
 import { nodeClock } from './process/node-clock.ts';
 
 export type ConfigChange<T> = {
@@ -41,16 +45,24 @@ export interface LiveConfig<T> extends AsyncDisposable {
 }
 
 type Registry = Pick<Client, 'watch' | 'kv'>;
-type Written = { readonly raw: RawValue | undefined; readonly revision: number };
+type Options = {
+  readonly logger: Logger;
+  readonly cache: CacheFile | undefined;
+  readonly endpoints: Endpoints;
+};
+type Written = { readonly raw: RawValue | undefined; readonly origin: Origin };
 /** A valid value, and the text that it was parsed from. */
-type Valid<T> = { readonly value: T; readonly raw: RawValue | undefined };
+type Valid<T> = { readonly value: T; readonly raw: string | undefined; readonly origin: Origin };
+type Checked<T> = Valid<T> | { readonly message: string };
+
+const LOST = 'it is missing since the registry was wiped or restored: write it again';
 
 /** Resolves with the first valid value. Rejects with `INVALID_CONFIG` if there is none. */
 export async function liveConfig<T>(
   registry: Registry,
   name: string,
   schema: StandardSchema<T>,
-  logger: Logger,
+  options: Options,
 ): Promise<LiveConfig<T>> {
   if (!isConfigName(name)) {
     throw new MusterError('BAD_REQUEST', `config: expected a name such as orders, got ${String(name)}`);
@@ -59,7 +71,7 @@ export async function liveConfig<T>(
     const expected = 'expected a schema of zod, valibot, arktype or another that follows standardschema.dev';
     throw new MusterError('BAD_REQUEST', `config ${name}: ${expected}`);
   }
-  const config = new FollowedConfig(registry, name, schema, logger);
+  const config = new FollowedConfig(registry, name, schema, options);
   try {
     await config.begin();
   } catch (error) {
@@ -74,7 +86,7 @@ class FollowedConfig<T> implements LiveConfig<T> {
   readonly #key: string;
   readonly #name: string;
   readonly #schema: StandardSchema<T>;
-  readonly #logger: Logger;
+  readonly #options: Options;
   readonly #changes = new Listeners<ConfigChange<T>>();
   readonly #refusals = new Listeners<InvalidConfig>();
   readonly #closed = new AbortController();
@@ -82,12 +94,12 @@ class FollowedConfig<T> implements LiveConfig<T> {
   #used!: Valid<T>;
   #invalid: InvalidConfig | undefined;
 
-  constructor(registry: Registry, name: string, schema: StandardSchema<T>, logger: Logger) {
+  constructor(registry: Registry, name: string, schema: StandardSchema<T>, options: Options) {
     this.#registry = registry;
     this.#name = name;
     this.#key = configKey(name);
     this.#schema = schema;
-    this.#logger = logger;
+    this.#options = options;
   }
 
   get value(): T {
@@ -113,23 +125,52 @@ class FollowedConfig<T> implements LiveConfig<T> {
     return this.close();
   }
 
-  /** Loads the first value. If the stored one is invalid, it falls back to the latest valid version in the history. */
+  /** Loads the first value: the stored one, or the saved one if the registry does not answer soon. */
   async begin(): Promise<void> {
     const states = this.#watchKey();
-    const { done, value: first } = await states.next();
+    const first = states.next();
+    const answered = new AbortController();
+    const stopWaiting = () => answered.abort();
+    first.then(stopWaiting, stopWaiting);
+    const saved = await this.#loadSaved();
+    if (saved) await sleep(nodeClock, CACHE_FALLBACK_MS, answered.signal);
+    if (saved && !answered.signal.aborted) {
+      this.#used = saved;
+      const { cache, logger } = this.#options;
+      const at = new Date(saved.origin.savedAt).toISOString();
+      logger.warn(
+        `Muster: the registry has not sent ${this.#key} yet, so the value saved at ${at} in ${cache?.path} is used`,
+      );
+      return void this.#follow(states, first);
+    }
+    const { done, value: written } = await first;
     if (done) throw closedError('the client');
-    const checked = await this.#check(first.raw);
-    if ('value' in checked) this.#used = checked;
-    else await this.#fallBack(first, checked.message);
+    const checked = await this.#checkWritten(written, saved);
+    if ('value' in checked) this.#use(checked);
+    else await this.#fallBack(written, checked.message, saved);
     void this.#follow(states);
   }
 
-  async #fallBack(written: Written, message: string): Promise<void> {
+  /** A saved value that this program's schema refuses counts as none. */
+  async #loadSaved(): Promise<Valid<T> | undefined> {
+    const saved = await this.#options.cache?.loadConfig(this.#key);
+    if (!saved) return undefined;
+    const { text, ...origin } = saved;
+    const checked = await this.#check(text ?? undefined, origin);
+    return 'value' in checked ? checked : undefined;
+  }
+
+  /** Uses the latest valid version in the history, or else the value that was saved from this cluster. */
+  async #fallBack(written: Written, message: string, saved: Valid<T> | undefined): Promise<void> {
     for (const raw of await this.#readHistory()) {
-      const checked = await this.#check(raw);
+      const checked = await this.#check(raw, written.origin);
       if ('message' in checked) continue;
-      this.#used = checked;
+      this.#use(checked);
       return this.#refuse(written, message);
+    }
+    if (saved && isSameCluster(this.#options.endpoints, saved.origin)) {
+      this.#used = saved;
+      return this.#keep(written, message);
     }
     const remedy = `write a valid value, for example with: npx --no-install musterd ctl config set ${this.#name} '{…}'`;
     const what = written.raw === undefined ? 'does not exist' : 'does not match its schema';
@@ -151,15 +192,20 @@ class FollowedConfig<T> implements LiveConfig<T> {
     return [...texts].sort(([a], [b]) => b - a).map(([, text]) => text);
   }
 
-  async #follow(states: AsyncGenerator<Written>): Promise<void> {
+  /** `first` is a state that has been asked for already. */
+  async #follow(states: AsyncGenerator<Written>, first?: Promise<IteratorResult<Written>>): Promise<void> {
     for (let current = states; !this.#closed.signal.aborted; current = this.#watchKey()) {
       try {
+        const pending = current === states ? await first : undefined;
+        if (pending?.done === false) await this.#take(pending.value);
         for await (const written of current) await this.#take(written);
         return;
       } catch (thrown) {
         const error = toMusterError(thrown);
         if (error.code === 'CLOSED' || this.#closed.signal.aborted) return;
-        this.#logger.warn(`Muster: ${this.#key} cannot be watched; keeping its last value: ${error.message}`);
+        this.#options.logger.warn(
+          `Muster: ${this.#key} cannot be watched; keeping its last value: ${error.message}`,
+        );
         await sleep(nodeClock, CONFIG_RETRY_MS, this.#closed.signal);
       }
     }
@@ -168,42 +214,63 @@ class FollowedConfig<T> implements LiveConfig<T> {
   async *#watchKey(): AsyncGenerator<Written> {
     const watch = this.#registry.watch({ key: this.#key }, { codec: rawCodec, signal: this.#closed.signal });
     let raw: RawValue | undefined;
-    for await (const { changes, revision } of watch.batches()) {
+    for await (const { changes, revision, cursor } of watch.batches()) {
       for (const change of changes) {
         if (change.type === 'put') raw = change.entry.value;
         else if (change.type === 'delete') raw = undefined;
       }
-      yield { raw, revision };
+      const { epoch } = parseCursor(cursor);
+      yield {
+        raw,
+        origin: { savedAt: Date.now(), endpoints: this.#options.endpoints.urls, epoch, revision },
+      };
     }
   }
 
   async #take(written: Written): Promise<void> {
     const used = this.#used;
-    if (written.raw === used.raw) {
-      this.#invalid = undefined;
-      return;
-    }
-    const checked = await this.#check(written.raw);
+    const { raw, origin } = written;
+    if (raw === used.raw) return this.#use({ ...used, origin });
+    const checked = await this.#checkWritten(written, used);
     if (this.#closed.signal.aborted) return;
-    if ('message' in checked) return this.#refuse(written, checked.message);
-    this.#invalid = undefined;
-    this.#used = checked;
-    this.#changes.emit({ value: checked.value, before: used.value, revision: written.revision });
+    if ('message' in checked) return this.#keep(written, checked.message);
+    this.#use(checked);
+    this.#changes.emit({ value: checked.value, before: used.value, revision: origin.revision });
   }
 
-  #refuse({ revision }: Written, message: string): void {
+  #use(valid: Valid<T>): void {
+    this.#used = valid;
+    this.#invalid = undefined;
+    this.#options.cache?.saveConfig(this.#key, { ...valid.origin, text: valid.raw ?? null });
+  }
+
+  /** Goes on with the value in use. If it was lost, it belongs to no store, even when a wiped etcd reaches its revision again. */
+  #keep(written: Written, message: string): void {
+    if (message === LOST) this.#use({ ...this.#used, origin: { ...this.#used.origin, epoch: '' } });
+    this.#refuse(written, message);
+  }
+
+  #refuse({ origin: { revision } }: Written, message: string): void {
     if (this.#invalid?.message === message && this.#invalid.revision === revision) return;
     this.#invalid = { revision, message };
     const fields = { key: this.#key, revision };
-    this.#logger.warn(
+    this.#options.logger.warn(
       `Muster: ${this.#key} is invalid at revision ${revision}; keeping the last valid value: ${message}`,
       fields,
     );
     this.#refusals.emit(this.#invalid);
   }
 
+  /** Nobody has deleted a key that a wipe has taken, so the schema's default does not replace its `last` value. */
+  async #checkWritten({ raw, origin }: Written, last: Valid<T> | undefined): Promise<Checked<T>> {
+    const isGone = raw === undefined && last?.raw !== undefined;
+    const isLost =
+      isGone && isSameCluster(this.#options.endpoints, last.origin) && !isSameStore(origin, last.origin);
+    return isLost ? { message: LOST } : this.#check(raw, origin);
+  }
+
   /** A missing key is validated as `undefined`, so that the schema can supply a default. */
-  async #check(raw: RawValue | undefined): Promise<Valid<T> | { readonly message: string }> {
+  async #check(raw: RawValue | undefined, origin: Origin): Promise<Checked<T>> {
     if (raw instanceof Uint8Array) return { message: 'it is not UTF-8 text' };
     let parsed: unknown;
     try {
@@ -215,7 +282,7 @@ class FollowedConfig<T> implements LiveConfig<T> {
       const result = await this.#schema['~standard'].validate(parsed);
       if (result.issues) return { message: result.issues.map(describeIssue).join('; ') };
       freeze(result.value);
-      return { value: result.value, raw };
+      return { value: result.value, raw, origin };
     } catch (error) {
       return { message: `the schema failed: ${String(error)}` };
     }

@@ -4,6 +4,7 @@ import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from '
 import { dirname, join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { connect } from '@muster/sdk';
+import { z } from 'zod';
 import { temporaryDirectory } from '../../../support/at-exit.ts';
 import { until } from '../../../support/until.ts';
 import { count, keysOf, portOf, rig } from './rig.ts';
@@ -99,9 +100,50 @@ describe('with a cacheFile', { concurrency: 4 }, () => {
     assert.deepEqual(keysOf(await count(200, () => view.fetch('/'), 10)), ['a', 'b']);
   });
 
-  test('instances that were saved from another cluster are not called', async (t) => {
-    const { cacheFile } = await saved(t);
+  test('a configuration outlasts a registry that is down or comes back empty, but not its deletion', async (t) => {
+    const { member, client, cacheFile, startEmpty, warnings } = await saved(t);
+    const schema = z.number().default(0);
+    const start = async () => {
+      const muster = client({ cacheFile });
+      return { muster, config: await muster.config('rate', schema) };
+    };
+    const first = await start();
+    await first.muster.config('unset', schema);
+    await first.muster.kv.put('config/rate', '1');
+    await first.muster.kv.put('config/rate', '"invalid"');
+    await until(() => first.config.invalid ?? false);
+    await first.muster.close();
+    const second = await start();
+    assert.equal(second.config.value, 1);
+    await second.muster.close();
+
+    await member.stop();
+    const third = await start();
+    assert.deepEqual([third.config.value, (await third.muster.config('unset', schema)).value], [1, 0]);
+    assert.ok(warnings.some((line) => /config\/rate yet, so the value saved at .* is used/.test(line)));
+    await startEmpty();
+    assert.match((await until(() => third.config.invalid ?? false)).message, /wiped or restored/);
+    assert.equal(third.config.value, 1);
+    await third.muster.close();
+
+    const { muster, config } = await start();
+    await until(() => config.invalid ?? false);
+    assert.equal(config.value, 1);
+    await muster.kv.put('config/rate', '2');
+    await until(() => config.value === 2 && !config.invalid);
+    await muster.kv.delete('config/rate');
+    await until(() => config.value === 0);
+  });
+
+  test('what was saved from another cluster is not used', async (t) => {
+    const { cacheFile, client: own } = await saved(t);
+    const earlier = own({ cacheFile });
+    await earlier.kv.put('config/rate', '1');
+    await earlier.config('rate', z.number());
+    await earlier.close();
     const { client } = await rig(t);
+    const config = await client({ cacheFile }).config('rate', z.number().default(0));
+    await until(() => config.value === 0);
     const view = await client({ cacheFile }).services.discover('orders');
     // On a slow machine the view starts from the file.
     await until(() => !view.stale);

@@ -11,32 +11,37 @@ import { CACHE_WRITE_MS, TRACKED_SERVICES_MAX } from '../../core/limits.ts';
 import type { InstanceFilter } from '../../services/service-view.ts';
 import { nodeClock } from '../process/node-clock.ts';
 
-/** What a view held at some time. `savedAt` is in milliseconds since 1970, and `epoch` and `revision` are the store's. */
-export type Saved = {
+/** When and from which store something was saved. `savedAt` is in milliseconds since 1970. */
+export type Origin = {
   readonly savedAt: number;
   /** The members that the client was configured with. */
   readonly endpoints: readonly string[];
   readonly epoch: string;
   readonly revision: number;
-  readonly instances: readonly Instance[];
 };
+
+/** What a view held. */
+export type Saved = Origin & { readonly instances: readonly Instance[] };
+/** The last valid text of a configuration, or `null` if its key did not exist. */
+type SavedConfig = Origin & { readonly text: string | null };
+type Entry = Saved | SavedConfig;
 
 const FORMAT = 'muster-cache-1';
 /** The writer rests longer after a larger file, so that a large service costs no more each second than a small one. */
 const CHARS_PER_MS = 500;
 
 /**
- * Keeps the last known instances of each view in one JSON file. The file is replaced atomically, and processes may share
+ * Keeps the last known instances of each view, and the last valid text of each configuration, in one JSON file. The file is replaced atomically, and processes may share
  * it. No method rejects: a file that cannot be read or written causes a warning.
  */
 export class CacheFile {
   readonly path: string;
   readonly #namespace: string;
   readonly #logger: Logger;
-  /** The views that have changed since the last write. */
-  readonly #changed = new Map<string, () => Saved>();
+  /** The entries that have changed since the last write. */
+  readonly #changed = new Map<string, () => Entry>();
   readonly #closed = new AbortController();
-  #reading: Promise<Map<string, Saved>> | undefined;
+  #reading: Promise<Map<string, Entry>> | undefined;
   #writing: Promise<void> | undefined;
   readonly #warned = new Set<string>();
 
@@ -54,28 +59,48 @@ export class CacheFile {
 
   /** Resolves with what was last saved for this view, if that has any instance. */
   async load(name: string, filter: InstanceFilter): Promise<Saved | undefined> {
-    this.#reading ??= this.#read().finally(() => (this.#reading = undefined));
-    const views = await this.#reading;
-    const key = this.#toKey(name, filter);
-    const saved = this.#changed.get(key)?.() ?? views.get(key);
-    if (saved) return saved.instances.length > 0 ? saved : undefined;
+    const find = await this.#open();
+    const saved = find(this.#toKey(name, filter));
+    if (saved && 'instances' in saved) return saved.instances.length > 0 ? saved : undefined;
     // Which names share the view of all services depends on the order of the first calls.
-    const all = views.get(this.#toKey('*', filter));
-    const instances = all?.instances.filter(({ service }) => service === name) ?? [];
-    return all && instances.length > 0 ? { ...all, instances } : undefined;
+    const all = find(this.#toKey('*', filter));
+    if (!all || !('instances' in all)) return undefined;
+    const instances = all.instances.filter(({ service }) => service === name);
+    return instances.length > 0 ? { ...all, instances } : undefined;
+  }
+
+  /** Resolves with what was last saved for the configuration at this key. */
+  async loadConfig(key: string): Promise<SavedConfig | undefined> {
+    const saved = (await this.#open())(key);
+    return saved && 'text' in saved ? saved : undefined;
   }
 
   /** Notes that a view has changed. `current` is called when the file is next written. */
   save(name: string, filter: InstanceFilter, current: () => Saved): void {
-    if (this.#closed.signal.aborted) return;
-    this.#changed.set(this.#toKey(name, filter), current);
-    this.#writing ??= this.#writeAll();
+    this.#note(this.#toKey(name, filter), current);
+  }
+
+  saveConfig(key: string, saved: SavedConfig): void {
+    this.#note(key, () => saved);
   }
 
   /** Writes what is pending, and ignores later changes. */
   async close(): Promise<void> {
     this.#closed.abort();
     await this.#writing;
+  }
+
+  /** Resolves with a function that finds an entry, also one that is not written yet. */
+  async #open(): Promise<(key: string) => Entry | undefined> {
+    this.#reading ??= this.#read().finally(() => (this.#reading = undefined));
+    const entries = await this.#reading;
+    return (key) => this.#changed.get(key)?.() ?? entries.get(key);
+  }
+
+  #note(key: string, current: () => Entry): void {
+    if (this.#closed.signal.aborted) return;
+    this.#changed.set(key, current);
+    this.#writing ??= this.#writeAll();
   }
 
   #toKey(name: string, filter: InstanceFilter): string {
@@ -89,7 +114,7 @@ export class CacheFile {
       for (const [key, current] of this.#changed) {
         const saved = current();
         views.delete(key);
-        if (saved.instances.length > 0) views.set(key, saved);
+        if ('text' in saved || saved.instances.length > 0) views.set(key, saved);
       }
       const written = [...this.#changed].filter(([key]) => views.has(key));
       this.#changed.clear();
@@ -119,7 +144,7 @@ export class CacheFile {
     }
   }
 
-  async #read(): Promise<Map<string, Saved>> {
+  async #read(): Promise<Map<string, Entry>> {
     try {
       const { format, views } = JSON.parse(await readFile(this.path, 'utf8'));
       if (format !== FORMAT || !views.every(isEntry)) throw new Error(`expected the format ${FORMAT}`);
@@ -138,11 +163,12 @@ export class CacheFile {
   }
 }
 
-function isEntry([key, { savedAt, endpoints, epoch, revision, instances }]: [string, Saved]): boolean {
+function isEntry([key, entry]: [string, Entry]): boolean {
+  const { savedAt, endpoints, epoch, revision } = entry;
   return (
     areAll('string', key, epoch, ...endpoints) &&
     areAll('number', savedAt, revision) &&
-    instances.every(isInstance)
+    ('text' in entry ? areAll('string', entry.text ?? '') : entry.instances.every(isInstance))
   );
 }
 

@@ -6,7 +6,7 @@ import { CACHE_FALLBACK_MS, CONFIG_RETRY_MS } from '../../core/limits.ts';
 import type { Diff, DiscoverOptions, Instance, InternalView, Stale } from '../../services/service-view.ts';
 import type { Endpoints } from '../../transport/endpoints.ts';
 import { nodeClock } from '../process/node-clock.ts';
-import type { CacheFile, Saved } from './cache-file.ts';
+import type { CacheFile, Origin, Saved } from './cache-file.ts';
 
 /** The application never gets such a view itself, but one that passes on to it. */
 export type View = Omit<InternalView, typeof Symbol.asyncDispose>;
@@ -50,11 +50,11 @@ export function withCache(
 }
 
 /** Whether the view shows the store that the instances were saved from, and not one that was wiped or restored since. */
-export const isSameStore = (view: View, { epoch, revision }: Saved): boolean =>
+export const isSameStore = (view: Pick<View, 'epoch' | 'revision'>, { epoch, revision }: Origin): boolean =>
   view.epoch === epoch && view.revision >= revision;
 
 /** A wiped store and another cluster, such as that of staging, differ only in their addresses. */
-export const isSameCluster = ({ urls }: Endpoints, { endpoints }: Saved): boolean =>
+export const isSameCluster = ({ urls }: Endpoints, { endpoints }: Origin): boolean =>
   urls.some((url) => endpoints.includes(url));
 
 /** Returns the saved instances that the view lacks. */
