@@ -106,6 +106,23 @@ describe('calls by name through node:http', () => {
     });
   }
 
+  test('got and axios survive a server that hangs up on connections that have been idle', async (t) => {
+    const used = new WeakSet<object>();
+    await serve(t, 'closing', ({ socket }, res) =>
+      used.has(socket) ? socket.destroy() : used.add(socket) && res.end('ok'),
+    );
+    const app = `
+      import { connect } from '@muster/sdk';
+      import axios from 'axios';
+      import got from 'got';
+      const [{ agent }, url] = [connect(), 'http://closing.muster/'];
+      const get = async () =>
+        (await axios.get(url, { httpAgent: agent })).data + (await got(url, { agent: { http: agent }, retry: { limit: 0 } }).text());
+      const app = (req, res) => get().then((text) => res.end(text), (error) => res.writeHead(502).end(error.stack));`;
+    const call = await startCaller(t, app);
+    for (let i = 0; i < 2; i++) assert.equal(await call(), 'okok');
+  });
+
   test('ws opens a socket', async (t) => {
     const server = await serve(t, 'chat');
     new WebSocketServer({ server }).on('connection', (socket) =>

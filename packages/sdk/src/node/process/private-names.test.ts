@@ -54,6 +54,7 @@ test('a server is among the handles, and gets a head that was edited after it wa
   assert.match(readHead(request) ?? '', /^GET \/afterwards .*\r\nConnection: close\r\n\r\n$/s);
   const [response] = await once(request.end(), 'response');
   assert.equal(await text(response), '/afterwards');
+  assert.equal(Reflect.get(request, 'res'), response);
 });
 
 test('a response knows the head that it has written', () => {

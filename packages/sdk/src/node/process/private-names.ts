@@ -32,6 +32,10 @@ export const readHead = (response: http.ServerResponse): string =>
 export const readHead = (request: http.ClientRequest): string | undefined =>
   (request as { _header?: string })._header;
 
+/** Libraries such as got look here to tell whether a request that has closed was answered. */
+export const setResponse = (request: http.ClientRequest, res: http.IncomingMessage): void =>
+  void Object.assign(request, { res });
+
 /** Tells from the options that an agent gets whether the request came through `node:https`. */
 export const isFromHttps = (options: RequestOptions): boolean =>
   (options._defaultAgent as { protocol?: string } | undefined)?.protocol === 'https:';

@@ -1,7 +1,7 @@
 /** A `ClientRequest` can be written only once, so a retry sends a copy, whose events the caller gets from the original. */
 import http, { type ClientRequest, type IncomingMessage, type RequestOptions } from 'node:http';
 import { readHeader, SERVICE_HEADER } from '@muster/calls';
-import { readHead } from '../../process/private-names.ts';
+import { readHead, setResponse } from '../../process/private-names.ts';
 
 /** This is taken before a test replaces it. */
 const { ClientRequest: RealRequest } = http;
@@ -35,13 +35,18 @@ export function replaceRequest(original: ClientRequest, options: RequestOptions)
 
 function forwardEvents(copy: ClientRequest, original: ClientRequest): void {
   const emit = original.emit.bind(original) as (...values: unknown[]) => boolean;
-  original.emit = (event: string | symbol, ...values: unknown[]) =>
-    event === 'error' || event === 'close' || emit(event, ...values);
+  original.emit = (event: string | symbol, ...values: unknown[]) => {
+    // Libraries do not cancel a request that looks destroyed.
+    if (event === 'close') original.destroyed = copy.destroyed;
+    return event === 'error' || event === 'close' || emit(event, ...values);
+  };
+  copy.on('close', () => (original.destroyed = true));
   // Node takes an upgrade only if somebody listens for it.
   const upgrade = original.listenerCount('upgrade') > 0 ? ['upgrade'] : [];
   for (const event of ['information', 'continue', 'timeout', 'error', 'close', ...upgrade])
     copy.on(event, (...values: unknown[]) => emit(event, ...values));
   copy.on('response', (response: IncomingMessage) => {
+    setResponse(original, response);
     if (!emit('response', response)) response.resume();
   });
 }
