@@ -51,7 +51,7 @@ test('a server is among the handles, and gets a head that was edited after it wa
   });
   request.flushHeaders();
   rewriteHead(request, (head) => head.replace('/before', '/afterwards'));
-  assert.match(readHead(request) ?? '', /^GET \/afterwards .*\r\nConnection: close\r\n\r\n$/s);
+  assert.match(readHead(request), /^GET \/afterwards .*\r\nConnection: close\r\n\r\n$/s);
   const [response] = await once(request.end(), 'response');
   assert.equal(await text(response), '/afterwards');
   assert.equal(Reflect.get(request, 'res'), response);

@@ -24,13 +24,9 @@ export function rewriteHead(request: http.ClientRequest, edit: (head: string) =>
   if (queued) queued.data = rendered._header + queued.data.slice(before.length);
 }
 
-/** Returns the head that a response has sent. `getHeader` does not know the fields that were passed to `writeHead`. */
-export const readHead = (response: http.ServerResponse): string =>
-  (response as { _header?: string })._header ?? '';
-
-/** Returns the head that a request has sent, with the headers that Node has added. */
-export const readHead = (request: http.ClientRequest): string | undefined =>
-  (request as { _header?: string })._header;
+/** Returns the head that a request or a response has sent. `getHeader` does not know the fields that were passed to `writeHead`. */
+export const readHead = (message: http.OutgoingMessage): string =>
+  (message as { _header?: string })._header ?? '';
 
 /** Libraries such as got look here to tell whether a request that has closed was answered. */
 export const setResponse = (request: http.ClientRequest, res: http.IncomingMessage): void =>

@@ -13,9 +13,9 @@ const NO_AGENT = { keepAlive: true, addRequest() {} } as unknown as http.Agent;
  * has a body. The original reports neither this failure nor its closing.
  */
 export function replaceRequest(original: ClientRequest, options: RequestOptions): ClientRequest | undefined {
-  const lines = readHead(original)?.split('\r\n').slice(1, -2);
-  const headers = lines?.flatMap((line) => /^(.*?): ?(.*)$/s.exec(line)?.slice(1) ?? []);
-  if (!headers || !original.writableEnded) return undefined;
+  const lines = readHead(original).split('\r\n').slice(1, -2);
+  const headers = lines.flatMap((line) => /^(.*?): ?(.*)$/s.exec(line)?.slice(1) ?? []);
+  if (headers.length === 0 || !original.writableEnded) return undefined;
   if (readHeader(headers, 'transfer-encoding') || Number(readHeader(headers, 'content-length')))
     return undefined;
   // The former instance's `Host` gives way to a service's name, which the next instance's will replace.
