@@ -1,5 +1,5 @@
 /** Programs in four languages that call `xds:///…` over and over, and the gRPC server that answers them. */
-import { execFileSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
@@ -91,7 +91,8 @@ type CallerOptions = {
 /** Starts callers with the bootstrap file that `musterd init xds URL` writes in a folder named `shop`. */
 export async function startCallers(url: string, options: CallerOptions = {}) {
   const { targets = [ORDERS], libraries = Object.keys(COMMANDS) as Library[] } = options;
-  const said = execFileSync(process.execPath, [MUSTERD, 'init', 'xds', url], {
+  // Blocking here would stall the instances of the tests that run beside this one, whose drains then give up.
+  const { stdout: said } = await promisify(execFile)(process.execPath, [MUSTERD, 'init', 'xds', url], {
     cwd: temporaryDirectory('shop'),
     env: { ...process.env, ...options.env },
     encoding: 'utf8',

@@ -118,8 +118,10 @@ describe('xDS', { concurrency: 3 }, () => {
     await using callers = await startCallers(urlOf(world.ports[1]), { libraries: ['grpc-go', 'grpcio'] });
     await world.untilSeen(callers, [a, b, c]);
     const drain = { waitForObservers: true, timeout: '10m' } as const;
+    // A drain waits only briefly for its own write, which is slow while the callers of other tests start.
+    await a.registration.update({ status: 'draining' });
     const report = await a.registration.drain(drain);
-    assert.deepEqual([report.allSeen, report.seen], [true, 2]);
+    assert.deepEqual([report.allSeen, report.seen], [true, 2], JSON.stringify(report));
     assert.match(report.observers[0]?.client ?? '', /shop/);
 
     for (const [{ registration }, port] of [
@@ -131,6 +133,7 @@ describe('xDS', { concurrency: 3 }, () => {
       const request = { typeUrl: ASSIGNMENT, resourceNames: ['orders'] };
       call.send(REQUEST, { ...request, node: { id: 'slow' } });
       call.send(REQUEST, { ...request, responseNonce: (await call.next(RESPONSE)).nonce });
+      await registration.update({ status: 'draining' });
       let isDrained = false;
       const drained = registration.drain(drain).finally(() => (isDrained = true));
       const { nonce } = await call.next(RESPONSE);
