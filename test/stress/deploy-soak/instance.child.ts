@@ -1,0 +1,25 @@
+/** An instance of `web` over HTTP and of `orders` over gRPC. It leaves its stop to the SDK, and prints a line when it has registered. */
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { connect } from '@muster/sdk';
+import { serveGrpc } from '../../interop/adapters/xds-callers.ts';
+
+const [id = '', host = ''] = process.argv.slice(2);
+const { services } = connect();
+const server = createServer(async (request, response) => {
+  request.resume();
+  await sleep(Math.random() * 200);
+  response.end(id);
+}).listen(0, host);
+await once(server, 'listening');
+const grpc = await serveGrpc(id, host);
+const tags = ['traefik.enable=true', 'traefik.http.routers.web.rule=PathPrefix(`/`)'];
+await services.register({ name: 'web', id, server, tags });
+await services.register({
+  name: 'orders',
+  id,
+  url: `http://${host}:${grpc.port}`,
+  shutdown: { stop: grpc.stop },
+});
+console.log('registered');
