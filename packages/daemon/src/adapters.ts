@@ -51,7 +51,7 @@ export const ADAPTER_FLAGS = {
   'health-check-networks': flag(
     parseNetworkNames,
     '',
-    'Networks in which this server may probe instances and resolve their names, such as 10.0.0.0/8. Without any, it runs no checks.',
+    'Networks in which this server may probe instances, such as 10.0.0.0/8. Without any, it runs no checks.',
   ),
   'health-check-user': flag(
     parseUser,
@@ -129,11 +129,10 @@ const ADAPTERS: Record<string, (values: AdapterValues, host: Host) => Promise<Li
     if (!needsAddresses && values['listen-consul-urls'].length === 0) return undefined;
     const { Reach } = await import('@muster/registry/reach');
     const warn = throttleWarnings(log, clock, NETWORK_WARNINGS.lines, NETWORK_WARNINGS.periodMs);
-    const { probe, resolve } =
-      networks.length > 0
-        ? (await import('./network.ts')).networkWithin(parseNetworks(networks.join()), warn)
-        : {};
-    const options = { probe, resolve: needsAddresses ? resolve : undefined, credentials };
+    const isAllowed = networks.length > 0 ? parseNetworks(networks.join()) : undefined;
+    const { probe, resolve } = (await import('./network.ts')).networkWithin(isAllowed ?? (() => true), warn);
+    // Resolving a name connects to nothing that a registration has chosen, so it needs no permission.
+    const options = { probe: isAllowed && probe, resolve: needsAddresses ? resolve : undefined, credentials };
     const reach = new Reach(registry.context, registry.catalog, options);
     registry.cache.supplyWith(reach);
     return { addresses: networks, close: async () => reach.close() };
