@@ -31,7 +31,7 @@ const [haproxy, traefik] = [debianProgram('haproxy'), condaProgram('traefik')];
 const locate = (name: string) => fileURLToPath(new URL(name, import.meta.url));
 const locateGuide = (name: string) => new URL(`../../../docs/guide/${name}.md`, import.meta.url);
 const HEAP_ENV = {
-  NODE_OPTIONS: `--expose-gc --import=${locate('report-heap.ts')}`,
+  NODE_OPTIONS: `--expose-gc --import=${locate('report-heap.child.ts')}`,
   HEAP_REPORT_SECONDS: String(LENGTH_MS / 60_000),
 };
 
