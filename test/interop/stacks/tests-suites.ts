@@ -77,7 +77,7 @@ for (const origin of ['http://orders.muster', 'https://orders.muster', 'http://u
 eachCaller('passes through to an instance', async (call, name) => {
   mock('http://orders.muster');
   if (replacesAgents && name === 'axios with install()') {
-    await assert.rejects(call('http://orders.muster/a'), /msw 2 and nock 14 .* muster.agent/);
+    await assert.rejects(call('http://orders.muster/a'), /ENOTFOUND orders.muster: use muster.agent/);
     return;
   }
   assert.equal(await call('http://orders.muster/a?b'), 'real /a?b hello');
