@@ -185,6 +185,7 @@ export const LEASES: readonly Planted[] = [
       },
     ],
     oracle: ['lease'],
+    options: ['--workloads', 'lease', '--faults', 'fullDisk'],
   },
   {
     id: 'election-ordered-by-modification',

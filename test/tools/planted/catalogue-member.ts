@@ -160,7 +160,8 @@ export const MEMBER: readonly Planted[] = [
         replace: '      count++;',
       },
     ],
-    oracle: ['memory'],
+    // In some runs the clients get stuck first.
+    oracle: ['memory', 'liveness'],
   },
   {
     id: 'writes-wait-without-a-bound',
