@@ -168,7 +168,7 @@ export class Target {
       const fields = { target: this.name, count: leftOut.length, instances: leftOut.slice(0, 5) };
       this.#host.warn(
         fields,
-        'xDS leaves out instances: register them with an IP address and a port, or set --health-check-networks for host names',
+        'xDS leaves out instances: register them with a port, and with an IP address or a name that resolves',
       );
     }
     [this.#source, this.#isEmpty, this.#leftOut] = [snapshot, isEmpty, leftOut.length];

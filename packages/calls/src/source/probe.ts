@@ -4,7 +4,7 @@ import type { Off } from '@muster/contract/client';
 
 /** An instance that accepts no connection within this time is unreachable. */
 export const INSTANCE_CONNECT_TIMEOUT_MS = 3_000;
-/** HTTP requires a server to refuse a request without `Host` (RFC 9112, 3.2), so this reaches no handler. */
+/** HTTP requires a server to refuse a request without `Host` (RFC 9112, 3.2), so this reaches no handler of a server that complies. */
 const REQUEST = 'OPTIONS / HTTP/1.1\r\nUser-Agent: muster-probe\r\n\r\n';
 /** The wait for the answer. It outlasts the 3 s in which a forwarder finds that a host of its network is gone. */
 const ANSWER_MS = 5_000;
