@@ -193,7 +193,10 @@ describe('the React example, with users and tokens of 5 s', { skip: CHROMIUM ===
           now
         );
       });
-      assert.deepEqual({ keys: seen.keys, instances: seen.instances }, written);
+      assert.deepEqual(seen.keys, written.keys);
+      // A view that falls behind gets its changes merged, so it may leave a state out, but none comes twice or late.
+      const inOrder = written.instances?.filter((revision) => seen.instances.includes(revision));
+      assert.deepEqual(seen.instances, inOrder);
       assert.deepEqual(errors, []);
       assert.doesNotMatch([...urls, ...log, backend.output].join('\n'), /eyJ/, 'a token is shown');
     }
