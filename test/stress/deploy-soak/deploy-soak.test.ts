@@ -124,18 +124,15 @@ function findHeapPeaks(log: string, startMs: number): number[] {
 }
 
 /** Each member restarts once in each quarter, by turns in order and by a kill. */
-async function restartMembers(
-  t: TestContext,
-  members: readonly MusterMember[],
-  startMs: number,
-): Promise<void> {
+async function restartMembers(members: readonly MusterMember[], startMs: number): Promise<void> {
   for (let i = 0; i < RESTARTS; i++) {
     await sleep(startMs + ((i + 0.5) * LENGTH_MS) / RESTARTS - Date.now());
     const [member, signal] = [
       members[i % members.length] as MusterMember,
       i % 2 ? 'SIGKILL' : 'SIGTERM',
     ] as const;
-    t.diagnostic(`${new Date().toISOString()} ${member.name} restarts by ${signal}`);
+    // A diagnostic would appear only at the end, and the runner aborts a silent test.
+    console.log(`${new Date().toISOString()} ${member.name} restarts by ${signal}`);
     await member.stop(signal);
     await member.start();
   }
@@ -183,7 +180,7 @@ test('no call fails and no heap grows while instances are replaced and members r
     while (Date.now() < startMs + LENGTH_MS) count = await deploy();
     t.diagnostic(`${count - INSTANCES} instances were replaced`);
   };
-  await Promise.all([keepDeploying(), restartMembers(t, members, startMs)]);
+  await Promise.all([keepDeploying(), restartMembers(members, startMs)]);
 
   await Promise.all(grpcCallers.map((caller) => caller.next(1)));
   for (const { name, calls } of httpCallers) t.diagnostic(`${name} made ${calls} calls`);
