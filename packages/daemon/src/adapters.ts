@@ -129,10 +129,9 @@ const ADAPTERS: Record<string, (values: AdapterValues, host: Host) => Promise<Li
     if (!needsAddresses && values['listen-consul-urls'].length === 0) return undefined;
     const { Reach } = await import('@muster/registry/reach');
     const warn = throttleWarnings(log, clock, NETWORK_WARNINGS.lines, NETWORK_WARNINGS.periodMs);
-    const isAllowed = networks.length > 0 ? parseNetworks(networks.join()) : undefined;
-    const { probe, resolve } = (await import('./network.ts')).networkWithin(isAllowed ?? (() => true), warn);
-    // Resolving a name connects to nothing that a registration has chosen, so it needs no permission.
-    const options = { probe: isAllowed && probe, resolve: needsAddresses ? resolve : undefined, credentials };
+    const isAllowed = networks.length > 0 ? parseNetworks(networks.join()) : () => true;
+    const { probe, resolve } = (await import('./network.ts')).networkWithin(isAllowed, warn);
+    const options = { probe, resolve: needsAddresses ? resolve : undefined, credentials };
     const reach = new Reach(registry.context, registry.catalog, options);
     registry.cache.supplyWith(reach);
     return { addresses: networks, close: async () => reach.close() };

@@ -1,4 +1,4 @@
-/** How a server reaches instances on behalf of its adapters' clients. It keeps to the networks of its health checks. */
+/** How a server reaches instances on behalf of its adapters' clients. It keeps to the networks of its health checks, if it has any. */
 import { isIP, type LookupFunction } from 'node:net';
 import type { Log } from '@muster/base';
 import { hostAndPort, isWildcard } from '@muster/contract';

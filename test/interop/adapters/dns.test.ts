@@ -17,7 +17,7 @@ import { goProgram } from '../../support/go.ts';
 import { freePorts } from '../../support/ports.ts';
 import { configOf } from '../../support/proxies.ts';
 import { until } from '../../support/until.ts';
-import { type Consumer, NETWORKS, World } from './world.ts';
+import { type Consumer, World } from './world.ts';
 
 const GUIDE = new URL('../../../docs/guide/dns.md', import.meta.url);
 const HOST = '127.0.0.1';
@@ -98,7 +98,7 @@ async function startProxies(t: TestContext, world: World): Promise<Proxy[]> {
 
 describe('DNS', { concurrency: true, timeout: 200_000 }, () => {
   const skip = skipWithout('dig', 'haproxy') || (caddy === undefined && 'needs caddy');
-  const flags = (port: number) => [`--listen-dns=${HOST}:${port}`, NETWORKS];
+  const flags = (port: number) => [`--listen-dns=${HOST}:${port}`];
 
   test('dig, HAProxy and Caddy follow a service while the leader is killed', { skip }, async (t) => {
     await using world = await World.start({ flags });

@@ -42,7 +42,6 @@ type Options = {
   readonly register?: Partial<RegisterOptions>;
 };
 
-export const NETWORKS = '--health-check-networks=127.0.0.0/8';
 const QUIET = { info() {}, warn() {} };
 const CALLERS = 4;
 const CALLS_PER_STEP = 50;
@@ -128,7 +127,7 @@ export class World implements AsyncDisposable {
     await this.untilSeen(consumers, []);
   }
 
-  /** Two instances lose the registry, and keep their calls. The service must be empty, and the members need `NETWORKS`. */
+  /** Two instances lose the registry, and keep their calls. The service must be empty. */
   async outlastRegistry(consumers: readonly Consumer[]): Promise<void> {
     const lost = [await this.add('lost1', { ttl: '2s' }), await this.add('lost2', { ttl: '2s' })];
     for (const { cutOff } of lost) cutOff();

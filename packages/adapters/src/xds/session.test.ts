@@ -196,7 +196,7 @@ test('an assignment follows a host name, and falls back on a critical instance, 
   const { registry, put, open } = await setup();
   let address = '10.0.0.5';
   registry.cache.supplyWith(
-    new Reach(registry.context, registry.catalog, { resolve: async () => [address] }),
+    new Reach(registry.context, registry.catalog, { probe: () => () => {}, resolve: async () => [address] }),
   );
   await put('orders', 'a', { url: 'grpc://db.test:1' });
   const client = open();

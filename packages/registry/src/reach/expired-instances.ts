@@ -41,20 +41,15 @@ type Followed = {
 type InstanceEvent = { readonly ns: string; readonly service: string; readonly event: Event };
 
 const SUSPECTS_MAX = 100_000;
-/** This bridges a short partition, and limits the calls to whatever takes the address of a dead instance. */
-const UNPROBED_MS = 120_000;
 const RETRY_MS = 1000;
 /** What probes find is published at most this often. */
 const ANNOUNCE_MS = 50;
 const NO_CHANGE: Change = { added: [], changed: [], removed: [] };
 
-export const isCallable = ({ status, weight }: Instance): boolean =>
-  (status === 'up' || status === 'draining') && weight > 0;
-
 export class ExpiredInstances {
   readonly #session: Session;
   readonly #catalog: Catalog;
-  readonly #probe: Probe | undefined;
+  readonly #probe: Probe;
   readonly #onChange: (ns: string, service: string) => void;
   /** By namespace and service. */
   readonly #followed = new Map<string, Map<string, Followed>>();
@@ -74,7 +69,7 @@ export class ExpiredInstances {
   constructor(
     session: Session,
     catalog: Catalog,
-    probe: Probe | undefined,
+    probe: Probe,
     onChange: (ns: string, service: string) => void,
   ) {
     this.#session = session;
@@ -211,9 +206,6 @@ export class ExpiredInstances {
       const hasExpired = instance.status === 'up' && instance.leaseId && this.#count < SUSPECTS_MAX;
       const removed = [{ instance, reason: hasExpired ? 'expired' : 'deregistered' } as const];
       one.emit(event.type === 'put' ? { ...NO_CHANGE, added: [instance] } : { ...NO_CHANGE, removed });
-      // Without a probe, the best guess is that the suspects are dead, since another instance still reaches the registry.
-      if (!this.#probe && event.type === 'put' && isCallable(instance))
-        for (const suspect of one.retaining.suspects) one.retaining.reportAbsent(suspect);
       touched.add(one);
       yield;
     }
@@ -235,10 +227,6 @@ export class ExpiredInstances {
       },
       async close() {},
     };
-    const wait: Probe = (_, done) => {
-      const timer = clock.schedule(UNPROBED_MS, () => done('refused'));
-      return () => clock.cancel(timer);
-    };
     const probe: Probe = (url, done) => {
       let timer: Timer;
       const check = (): void => {
@@ -246,7 +234,7 @@ export class ExpiredInstances {
         timer = clock.schedule(PROBE_INTERVAL_MS, check);
       };
       check();
-      const cancel = (this.#probe ?? wait)(url, (result) => {
+      const cancel = this.#probe(url, (result) => {
         clock.cancel(timer);
         done(result);
       });
@@ -281,7 +269,7 @@ export class ExpiredInstances {
       services.delete(service);
       if (services.size === 0) this.#followed.delete(ns);
     }
-    if (isSame(suspects, published)) return;
+    if (isSameList(suspects, published)) return;
     this.#count += suspects.length - published.length;
     one.published = suspects;
     this.#onChange(ns, service);
@@ -290,7 +278,7 @@ export class ExpiredInstances {
   /** Consul's clients notice a change only by a higher revision, so the result of a probe is published after a write. */
   async #announce(probed: Followed): Promise<void> {
     const { api, clock } = this.#session.context;
-    if (!isSame(probed.retaining.suspects, probed.published)) this.#probed.add(probed);
+    if (!isSameList(probed.retaining.suspects, probed.published)) this.#probed.add(probed);
     if (this.#isAnnouncing) return;
     this.#isAnnouncing = true;
     while (this.#probed.size > 0 && !this.#isClosed) {
@@ -307,5 +295,5 @@ export class ExpiredInstances {
   }
 }
 
-const isSame = (a: readonly Instance[], b: readonly Instance[]): boolean =>
-  a.length === b.length && a.every((instance, i) => instance === b[i]);
+export const isSameList = <T>(a: readonly T[], b: readonly T[]): boolean =>
+  a.length === b.length && a.every((item, i) => item === b[i]);

@@ -16,7 +16,7 @@ const summarize = (snapshot: Snapshot): string =>
     .entries.map(({ value }) => value.id + ('trusted' in value ? '?' : 'suspect' in value ? '??' : ''))
     .join();
 
-async function setup({ isRemote = false, hasNetworks = true } = {}) {
+async function setup({ isRemote = false } = {}) {
   const cluster = new SimCluster(3, 1);
   const member = await cluster.elect();
   const { clock } = cluster;
@@ -48,7 +48,7 @@ async function setup({ isRemote = false, hasNetworks = true } = {}) {
       return world.hosts.get(host);
     },
   };
-  registry.cache.supplyWith(new Reach(registry.context, registry.catalog, hasNetworks ? network : {}));
+  registry.cache.supplyWith(new Reach(registry.context, registry.catalog, network));
   await cluster.run(500);
   const call = { internal: true };
   const toName = (path: string) => {
@@ -137,24 +137,6 @@ test('an expired instance goes when another service has registered at its addres
   await register('billing/b', 1);
   await cluster.run(25_000);
   assert.equal(await shownAfter(0), '');
-});
-
-test('without networks, an expired instance is the very last resort, and only for two minutes', async () => {
-  const { register, expire, deregister, shownAfter } = await setup({ hasNetworks: false });
-  for (const [i, id] of ['a', 'b', 'c'].entries()) await register(id, i + 1);
-  await register('sick', 4, { health: 'critical' });
-  await expire('a', 'b', 'c');
-  assert.equal(await shownAfter(500), 'sick');
-  await expire('sick');
-  assert.equal(await shownAfter(500), 'a??,b??,c??');
-  await register('billing/a', 1);
-  assert.equal(await shownAfter(110_000), 'b??,c??');
-  assert.equal(await shownAfter(10_000), '');
-  await register('crashed', 5);
-  await register('last', 6);
-  await expire('crashed');
-  await deregister('last');
-  assert.equal(await shownAfter(500), '', 'the others have not lost the registry');
 });
 
 test('host names are resolved before the first answer, are followed, and outlast the resolver and the quorum', async () => {

@@ -12,15 +12,14 @@ import type { Catalog } from '../catalog/catalog.ts';
 import { type ServiceState, Snapshot } from '../catalog/snapshot.ts';
 import { Session } from '../election/session.ts';
 import type { RegistryContext } from '../store/context.ts';
-import { ExpiredInstances, isCallable } from './expired-instances.ts';
+import { ExpiredInstances, isSameList } from './expired-instances.ts';
 import { HostNames, RESOLVE_MS, type Resolve } from './host-names.ts';
 
 /** Both functions must keep to the networks that the operator has allowed. */
 export type Network = { readonly probe: Probe; readonly resolve: Resolve };
 
 type Options = {
-  /** Without it, an expired instance stays for a while, but only counts if its service has no other that can be called. */
-  readonly probe?: Probe | undefined;
+  readonly probe: Probe;
   /** Without it, host names stay as they are. */
   readonly resolve?: Resolve | undefined;
   /** A stand-alone gateway needs these if the cluster has users. */
@@ -42,7 +41,6 @@ export class Reach implements Supplier {
   readonly context: RegistryContext;
   readonly expired: ExpiredInstances;
   readonly hosts: HostNames | undefined;
-  readonly canProbe: boolean;
   /** The listeners of each `<namespace>/<service>`. */
   readonly listeners = new Map<string, Set<() => void>>();
   readonly #closed = new AbortController();
@@ -51,7 +49,6 @@ export class Reach implements Supplier {
     const session = new Session(context, credentials);
     this.context = context;
     this.hosts = resolve && new HostNames(resolve, context.clock);
-    this.canProbe = probe !== undefined;
     this.expired = new ExpiredInstances(session, catalog, probe, (ns, service) => {
       for (const name of [service, '*'])
         for (const listener of this.listeners.get(`${ns}/${name}`) ?? []) listener();
@@ -114,14 +111,14 @@ class ServiceReach implements Supplement {
   }
 
   async apply(registered: Snapshot, changedAt: number): Promise<Snapshot> {
-    const { context, expired, canProbe } = this.#reach;
+    const { context, expired } = this.#reach;
     const last = this.#last;
     const isChanged = last?.registered.services.digest !== registered.services.digest;
     if (isChanged) await this.#awaitExpiries(changedAt);
     const suspects = expired.list(this.#ns, this.#service);
     const kept = !isChanged && last && isSameList(suspects, last.suspects) ? last : undefined;
     const scheduler = getScheduler(context.clock);
-    const states = kept?.states ?? (await scheduler.run(addSuspects(registered.states, suspects, canProbe)));
+    const states = kept?.states ?? (await scheduler.run(addSuspects(registered.states, suspects)));
     // Only the adapters that read a single service need addresses.
     if (!kept && this.#reach.hosts && this.#service !== '*')
       this.#names = await scheduler.run(listHostNames(states));
@@ -178,9 +175,6 @@ class ServiceReach implements Supplement {
 
 const NO_ADDRESSES: readonly string[] = [];
 
-const isSameList = <T>(a: readonly T[], b: readonly T[]): boolean =>
-  a.length === b.length && a.every((item, i) => item === b[i]);
-
 function* listHostNames(states: readonly ServiceState[]): Steps<string[]> {
   const names = new Set<string>();
   for (const [i, { value }] of (states[0]?.instances ?? []).entries()) {
@@ -200,14 +194,12 @@ const merged = new WeakMap<
 function* addSuspects(
   states: readonly ServiceState[],
   lists: Parts['suspects'],
-  areProbed: boolean,
 ): Steps<readonly ServiceState[]> {
   if (lists.length === 0) return states;
   const byName = new Map(states.map((state) => [state.summary.value.name, state]));
   for (const suspects of lists) {
     const name = suspects[0]?.service as string;
     const from = byName.get(name);
-    if (!areProbed && from?.instances.some(({ value }) => isCallable(value))) continue;
     let last = merged.get(suspects);
     if (!last || last.from !== from)
       merged.set(suspects, (last = { from, state: mergeState(name, from, suspects) }));
