@@ -2352,6 +2352,8 @@ components:
         status: { $ref: "#/components/schemas/InstanceStatus" }
         health: { $ref: "#/components/schemas/InstanceHealth" }
         load: { type: number, minimum: 0 }
+        loadProbes: { type: boolean, description: The instance answers load probes. }
+        warmup: { $ref: "#/components/schemas/Seconds" }
         ttl: { $ref: "#/components/schemas/Seconds" }
         leaseId: { $ref: "#/components/schemas/LeaseId" }
         permanent: { type: boolean, description: Registers without a lease. It excludes `ttl` and `leaseId`. }
@@ -2398,6 +2400,12 @@ components:
         load: { type: number }
         loadReportedAt:
           { type: string, format: date-time, description: When a heartbeat brought this `load`. }
+        loadProbes: { type: boolean, description: The instance answers load probes. }
+        warmup: { type: integer, description: The seconds in which its share rises to its weight. }
+        servingSince:
+          type: string
+          format: date-time
+          description: When an instance with a `warmup` last began to get calls, by the receiving server's clock.
         ttl: { type: integer, description: Seconds }
         leaseId: { $ref: "#/components/schemas/LeaseId" }
         permanent: { type: boolean, description: It has no lease and stays until it is deregistered. }

@@ -3,7 +3,7 @@ import { constants, networkInterfaces } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isatty } from 'node:tty';
 import { deferred } from '@muster/base';
-import { isLoopback } from '@muster/contract';
+import { isLoopback, parseSeconds } from '@muster/contract';
 import type { Check, Registration } from '@muster/sdk';
 import { createHealthCheck } from '@muster/sdk/health-check';
 import { Failure } from './failure.ts';
@@ -197,7 +197,7 @@ async function register(registry: OpenRegistry, options: RunOptions, port: numbe
     host = now;
     return true;
   };
-  const { check = { tcp: true }, health = 'passing', ttl, ...description } = fields;
+  const { check = { tcp: true }, health = 'passing', ttl, warmup, ...description } = fields;
   const probe = createHealthCheck(check as Check, async () => formatUrl(scheme, host, port));
   registration = await registry.muster.services.register({
     ...description,
@@ -205,6 +205,7 @@ async function register(registry: OpenRegistry, options: RunOptions, port: numbe
     url: publish(host),
     ...(id !== undefined && { id }),
     ...(ttl !== undefined && { ttl: ttlSeconds * 1000 }),
+    ...(warmup !== undefined && { warmup: (parseSeconds(warmup) as number) * 1000 }),
     ...(check.interval !== undefined && { healthInterval: check.interval as `${number}s` }),
     health: async () => {
       let probed = await probe();

@@ -6,6 +6,9 @@ export { type CallOptions, DispatcherCall, isIdempotent } from './attempt/dispat
 export { copyHeaders, MISDIRECTED, qualifyName, readHeader, SERVICE_HEADER } from './attempt/headers.ts';
 export { rewriteLocation } from './attempt/redirects.ts';
 export { REPLAY_BYTES_MAX } from './attempt/replayable-body.ts';
+export { formatAnswer, LOAD_PROBE, type LoadReport } from './load/exchange.ts';
+export { LoadMeter, LoopMeter } from './load/load-meter.ts';
+export { type OpenProbeConnection, openProbeConnection } from './load/probe-connection.ts';
 export type { Explanation, Scheme } from './pick/balancer.ts';
 export type { Route, RoutedRequest, Subset } from './route/route.ts';
 export { formatList, ServicePool, type ServicePoolOptions } from './service-pool.ts';

@@ -1,3 +1,4 @@
+import { AsyncResource } from 'node:async_hooks';
 import { type Chance, longTimers } from '@muster/base';
 import { instanceIdentity, isServing } from '@muster/contract';
 import { closedError, Listeners, MusterError, type Off } from '@muster/contract/client';
@@ -8,7 +9,9 @@ import { type CallClock, ConnectTimer } from './attempt/connect-timer.ts';
 import { type ConnectionOptions, Connections } from './attempt/connections.ts';
 import { type CallOptions, DispatcherCall } from './attempt/dispatcher-call.ts';
 import { RetryBudget } from './attempt/retry-budget.ts';
-import { Balancer, type ChoiceOptions, type Explanation } from './pick/balancer.ts';
+import { LoadProbes } from './load/load-probes.ts';
+import { type OpenProbeConnection, openProbeConnection } from './load/probe-connection.ts';
+import { Balancer, type Choice, type ChoiceOptions, type Explanation } from './pick/balancer.ts';
 import type { Outcome, Target } from './pick/outlier-detection.ts';
 import type { Route, Subset } from './route/route.ts';
 import type { Change, Instance, Source } from './source/source.ts';
@@ -30,6 +33,8 @@ export type ServicePoolOptions = ConnectionOptions & {
    * instance wait for that, so it must take a bounded time. Returns false if it does nothing.
    */
   readonly refresh?: (done: () => void) => boolean;
+  /** Replaces the connections for load probes. */
+  readonly openProbeConnection?: OpenProbeConnection;
   /** These replace time and chance, so that `test/tools/sim/calls` can run the calls on virtual time. */
   readonly clock?: CallClock;
   readonly prng?: Chance;
@@ -52,6 +57,7 @@ export class ServicePool extends Dispatcher implements Upstream {
   readonly #source: Source;
   readonly #options: ServicePoolOptions;
   readonly #balancer: Balancer;
+  readonly #probes: LoadProbes;
   /** The connection pools, by instance identity. */
   readonly #connections = new Map<string, Connections>();
   readonly #off: Off;
@@ -70,6 +76,13 @@ export class ServicePool extends Dispatcher implements Upstream {
     this.#source = source;
     this.#options = options;
     this.#balancer = new Balancer({ clock, prng, zone });
+    const open = options.openProbeConnection ?? openProbeConnection;
+    const connect = (target: Target, onAnswer: Parameters<typeof open>[1]) => {
+      const connections = this.getConnections(target);
+      if (connections.prefix) throw new Error('a probe would not reach an instance whose URL has a path');
+      return open(connections, onAnswer);
+    };
+    this.#probes = new LoadProbes({ clock, prng, connect });
     for (const instance of source.all) this.#balancer.set(instance);
     this.#off = source.on('change', (change) => this.#onChange(change));
   }
@@ -95,12 +108,31 @@ export class ServicePool extends Dispatcher implements Upstream {
     }
     if (target) {
       if (target.isCutOff || target.errorRate(nowMs) === 1 || !isServing(target.instance)) this.refresh();
-      call.start(this, target, subset, nowMs);
+      if (!this.#probe(call, target, subset, nowMs)) call.start(this, target, subset, nowMs);
     } else if (!this.refresh(() => this.start(call))) {
       const problem = this.#describeNoInstance();
       const described = this.#balancer.size === 0 ? this.#options.describeEmpty?.(this.#name) : '';
       void Promise.resolve(described).then((end = '') => call.fail(createNoInstanceError(problem + end)));
     }
+  }
+
+  /** Returns whether the call starts later, when instances have reported their load. */
+  #probe(call: Call, target: Target, subset: Subset | undefined, nowMs: number): boolean {
+    const balancer = this.#balancer;
+    const improve =
+      target.instance.loadProbes && this.#probes.prepare(balancer.last as Choice, balancer.latencyMs, nowMs);
+    if (!improve) return false;
+    // Tracers look for a request's parent in the context in which it is sent.
+    const context = new AsyncResource('MusterCall');
+    improve((choice) =>
+      context.runInAsyncScope(() => {
+        const { target: chosen } = (balancer.last = choice);
+        const isValid = balancer.has(chosen) && isServing(chosen.instance);
+        if (isValid && !this.#isClosed) call.start(this, chosen, subset, this.clock.nowMs());
+        else this.start(call);
+      }),
+    );
+    return true;
   }
 
   /** Picks an instance for a client that connects by itself. The route sees an empty method and path, and no headers. */
@@ -175,22 +207,27 @@ export class ServicePool extends Dispatcher implements Upstream {
     this.#isClosed = true;
     this.#off();
     this.connectTimer.close();
+    this.#probes.close();
     this.closed.emit();
     for (const identity of this.#connections.keys()) this.#disconnect(identity);
     await this.#source.close();
   }
 
   #onChange({ added, changed, removed }: Change): void {
+    const idle: string[] = [];
     for (const instance of added) this.#balancer.set(instance);
     for (const { after } of changed) {
       this.#balancer.set(after);
-      if (after.status !== 'up' || (after.suspect && !after.trusted))
-        this.#disconnect(instanceIdentity(after));
+      if (after.status !== 'up' || (after.suspect && !after.trusted)) idle.push(instanceIdentity(after));
     }
     for (const { instance } of removed) {
       const identity = instanceIdentity(instance);
       this.#balancer.delete(identity);
+      idle.push(identity);
+    }
+    for (const identity of idle) {
       this.#disconnect(identity);
+      this.#probes.forget(identity);
     }
     this.#freshUntilMs = 0;
     for (const resume of this.#waiting?.splice(0) ?? []) resume();
@@ -212,6 +249,7 @@ export class ServicePool extends Dispatcher implements Upstream {
 
 const createSystemClock = (): CallClock => ({
   nowMs: () => performance.now(),
+  wallMs: Date.now,
   ...longTimers<NodeJS.Timeout>(setTimeout, clearTimeout),
 });
 

@@ -83,7 +83,13 @@ export {
   serviceOfPrefix,
   servicesPrefix,
 } from './service-keys.ts';
-export { instanceIdentity, isServing, pickServing, REGISTRATION_TTL_MS } from './serving.ts';
+export {
+  computeSlowStart,
+  instanceIdentity,
+  isServing,
+  pickServing,
+  REGISTRATION_TTL_MS,
+} from './serving.ts';
 
 export {
   CALLER_RETURN_MS,

@@ -17,6 +17,8 @@ import {
 } from './resources.ts';
 
 export const WEIGHT_MAX = 1_000_000;
+/** No ttl or warm-up is longer. */
+export const DAY_SECONDS = 86_400;
 /** The largest registration has about 300 parts. Every reader of a service parses its documents, so they are bounded. */
 export const DOCUMENT_BOUNDS = { depth: 64, parts: 4096 };
 /** A registration has the same limit. Parsing a much longer host name would block the thread. */
@@ -37,6 +39,11 @@ export type StoredInstance = {
   load?: number;
   /** When a heartbeat brought `load`, as an ISO 8601 timestamp. */
   loadReportedAt?: string;
+  loadProbes?: true;
+  /** Seconds. */
+  warmup?: number;
+  /** When an instance with a `warmup` last began to get calls, as an ISO 8601 timestamp. */
+  servingSince?: string;
   /** Seconds. */
   ttl?: number;
   /** An ISO 8601 timestamp. */
@@ -191,6 +198,9 @@ function cleaned(from: Record<string, unknown>): StoredInstance {
   if (isTime(registeredAt)) stored.registeredAt = registeredAt;
   if (isWithin(load, 0, Number.MAX_VALUE)) stored.load = load;
   if (isTime(loadReportedAt)) stored.loadReportedAt = loadReportedAt;
+  if (from.loadProbes === true) stored.loadProbes = true;
+  if (Number.isInteger(from.warmup) && isWithin(from.warmup, 1, DAY_SECONDS)) stored.warmup = from.warmup;
+  if (isTime(from.servingSince)) stored.servingSince = from.servingSince;
   if (isObject(from.metadata)) stored.metadata = textMembers(from.metadata);
   if (from.permanent === true) stored.permanent = true;
   if (check && !Array.isArray(check)) stored.check = check;

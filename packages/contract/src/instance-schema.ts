@@ -7,7 +7,7 @@ import { parseSeconds } from './durations.ts';
 import { KvError } from './errors.ts';
 import { HIDDEN_VALUE, parseCheck } from './health-check.ts';
 import { hostAndPort, isInstanceHost, isInstanceUrl, isWildcard } from './instance-address.ts';
-import { isWithin, WEIGHT_MAX } from './instance-document.ts';
+import { DAY_SECONDS, isWithin, WEIGHT_MAX } from './instance-document.ts';
 import { leaseIdFromHex } from './json-codec.ts';
 import { parseUrl } from './parse-url.ts';
 import { INSTANCE_HEALTHS, INSTANCE_STATUSES, type InstanceFilter, type InstancePut } from './resources.ts';
@@ -29,7 +29,7 @@ export type Field = {
 
 export type Fields = Readonly<Record<string, Field>>;
 
-const TTL_SECONDS = { least: 2, most: 86_400, usual: REGISTRATION_TTL_MS / 1000 };
+const TTL_SECONDS = { least: 2, usual: REGISTRATION_TTL_MS / 1000 };
 const CHECK_MEMBERS = [
   'http',
   'tcp',
@@ -104,21 +104,24 @@ export const INSTANCE_FIELDS = {
     accepts: (load) => isWithin(load, 0, Number.MAX_VALUE),
     help: 'How busy the instance is, in a unit of your choice.',
   },
+  loadProbes: {
+    ...boolean(),
+    flag: 'load-probes',
+    help: 'The instance answers load probes. The SDK sets this for a server of node:http or node:https.',
+  },
+  warmup: {
+    ...seconds(1),
+    help: 'The time in which its share of the calls rises from a tenth to its weight, such as 30s.',
+  },
   ttl: {
-    type: 'number',
-    expected: `a time from ${TTL_SECONDS.least}s to 24h`,
-    accepts: (ttl) =>
-      (typeof ttl === 'string' || typeof ttl === 'number') &&
-      isWithin(parseSeconds(ttl), TTL_SECONDS.least, TTL_SECONDS.most),
+    ...seconds(TTL_SECONDS.least),
     help: `How long the registration outlives a killed owner. The default is ${TTL_SECONDS.usual}s.`,
   },
   leaseId: text('up to 16 hexadecimal digits in lowercase, other than 0', (id) =>
     /^(?!0+$)[\da-f]{1,16}$/.test(id),
   ),
   permanent: {
-    type: 'boolean',
-    expected: 'true or false',
-    accepts: (permanent) => typeof permanent === 'boolean',
+    ...boolean(),
     help: 'Register without a lease, so that the instance never expires.',
   },
   check: {
@@ -249,6 +252,17 @@ export function parseRegistration(body: unknown): Registration {
 
 function text(expected: string, accepts: (text: string) => boolean): Field {
   return { type: 'text', expected, accepts: (value) => typeof value === 'string' && accepts(value) };
+}
+
+function boolean(): Field {
+  return { type: 'boolean', expected: 'true or false', accepts: (value) => typeof value === 'boolean' };
+}
+
+function seconds(least: number): Field {
+  const accepts = (time: unknown) =>
+    (typeof time === 'string' || typeof time === 'number') &&
+    isWithin(parseSeconds(time), least, DAY_SECONDS);
+  return { type: 'number', expected: `a time from ${least}s to 24h`, accepts };
 }
 
 function oneOf(words: readonly string[]): Field {

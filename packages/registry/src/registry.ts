@@ -198,7 +198,8 @@ export class Registry {
   async pick(query: InstanceQuery, call: CallOptions) {
     const { context } = this;
     const { header, snapshot } = await this.catalog.read(query, call);
-    const picked = await context.inSlices(call, snapshot.pick(query.filter ?? {}, context.prng.float()));
+    const steps = snapshot.pick(query.filter ?? {}, context.prng.float(), context.clock.wallMs());
+    const picked = await context.inSlices(call, steps);
     if (picked) return { header, picked };
     const detail = `no instance of ${query.service} is up, not critical, has a URL or an address with a port, and passes the filters`;
     throw new KvError('NO_INSTANCE', { detail });

@@ -42,7 +42,7 @@ export function assertEqualsScan(
   }));
   same('services', snapshot.services, services);
   const serving = instances.filter(isServing);
-  const picks = [0, 0.999_999].map((draw) => runSteps(snapshot.pick({}, draw))?.value);
+  const picks = [0, 0.999_999].map((draw) => runSteps(snapshot.pick({}, draw, 0))?.value);
   assert.deepEqual(picks, [serving[0], serving.at(-1)], 'the picks differ from a scan');
   const overrides = kvs.flatMap(({ key, value, modRevision }) => {
     const name = parseOverrideKey(key, ns);

@@ -37,6 +37,8 @@ const FIELDS: Record<keyof typeof REGISTRATION_FIELDS, [good: unknown, bad: unkn
   status: ['maintenance', 'UP'],
   health: ['warning', 'fine'],
   load: [12, 'high'],
+  loadProbes: [true, 'yes'],
+  warmup: ['2m', '25h'],
   ttl: ['1m', '1s'],
   permanent: [true, 'yes'],
   check: [

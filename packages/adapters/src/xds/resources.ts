@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import { create, type DescMessage, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
 import { groupBy, type Steps } from '@muster/base';
-import { hostAndPort, type Instance, isServing } from '@muster/contract';
+import { computeSlowStart, hostAndPort, type Instance, isServing } from '@muster/contract';
 import { encodeFramed, type GrpcStatus } from '@muster/etcd';
 import type { Snapshot } from '@muster/registry';
 import { BestRanked, type Endpoint, findEndpoints, rankInstance } from '../shared/endpoints.ts';
@@ -96,25 +96,30 @@ type Assignment = {
   readonly isEmpty: boolean;
   /** The ids of serving instances that have no IP address or no port. */
   readonly leftOut: readonly string[];
+  /** The time until slow start next raises a weight, which may be infinite. */
+  readonly validMs: number;
 };
 
 /**
  * Returns the instances that get calls as a `ClusterLoadAssignment`. gRPC's round robin ignores the weights of endpoints but
  * honours those of localities, so the instances of each weight form a locality. By default Envoy does the opposite.
  */
-export function* encodeAssignment(name: string, snapshot: Snapshot): Steps<Assignment> {
+export function* encodeAssignment(name: string, snapshot: Snapshot, wallMs: number): Steps<Assignment> {
   const best = new BestRanked<Encoded>();
   const leftOut: string[] = [];
   // An acknowledgement tells a drain that the client's calls have ended, so only the gap in a deploy is bridged.
   const mayUseDraining = snapshot.states.some(({ summary }) => summary.value.status.starting);
   let steps = 0;
+  let validMs = Number.POSITIVE_INFINITY;
   for (const { value } of (yield* snapshot.instances({})).entries) {
     if (++steps % STEP_INSTANCES === 0) yield;
     const rank = value.status !== 'draining' || mayUseDraining ? rankInstance(value) : undefined;
     if (rank === undefined) continue;
     const usable = listUsable(value, snapshot);
     if (usable.length === 0 && isServing(value)) leftOut.push(value.id);
-    for (const one of usable) best.add(rank, one);
+    const { part, risesInMs } = computeSlowStart(value, wallMs);
+    validMs = Math.min(validMs, risesInMs);
+    for (const one of usable) best.add(rank, part < 1 ? { ...one, weight: one.weight * part } : one);
   }
   const merged = new Map<string, Encoded>();
   for (const one of best.items) {
@@ -136,7 +141,7 @@ export function* encodeAssignment(name: string, snapshot: Snapshot): Steps<Assig
     endpoints.push(encodeLocality(`weight ${weight}`, share, parts));
   }
   const bytes = encoded(ClusterLoadAssignmentSchema, { clusterName: name, endpoints });
-  return { bytes, isEmpty: merged.size === 0, leftOut };
+  return { bytes, isEmpty: merged.size === 0, leftOut, validMs };
 }
 
 /** A `DiscoveryResponse` with gRPC's prefix. Its nonce and version are a digest, so any stream can be sent the same frame. */

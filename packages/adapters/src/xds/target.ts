@@ -1,7 +1,7 @@
 /** What follows `xds:///`, and the assignment that all streams which ask for it share. */
 
 import { type ClientId, getScheduler, type Limiter } from '@muster/admission';
-import { abridged, type Clock } from '@muster/base';
+import { abridged, type Clock, type Timer } from '@muster/base';
 import {
   DEFAULT_NAMESPACE,
   GrpcCode,
@@ -55,6 +55,8 @@ export type Version = {
   revision: number | undefined;
 };
 
+/** The steps of slow start are published at most this often. */
+const REWEIGH_MS = 1000;
 const NO_QUORUM = new KvError('NO_LEADER');
 
 /** One target as one user may see it. */
@@ -76,6 +78,9 @@ export class Target {
   #isEmpty = false;
   #isBusy = false;
   #leftOut = 0;
+  /** Waits for the next step of slow start. */
+  #reweigh: Timer | undefined;
+  #isOutdated = false;
 
   constructor(host: TargetHost, name: string, credentials: Credentials | undefined) {
     this.#host = host;
@@ -139,6 +144,7 @@ export class Target {
     this.#subscription?.close();
     this.#subscription = undefined;
     this.#release?.();
+    if (this.#reweigh) this.#host.clock.cancel(this.#reweigh);
   }
 
   /** A client may know instances from a member that is ahead of this one. */
@@ -154,7 +160,8 @@ export class Target {
     for (;;) {
       const { state, revision = 0 } = this.#subscription ?? {};
       const source = getSource(state);
-      if (source === undefined || source === this.#source) break;
+      if (source === undefined || (source === this.#source && !this.#isOutdated)) break;
+      this.#isOutdated = false;
       if (source instanceof KvError) this.#fail(source);
       else await this.#assign(source, revision);
     }
@@ -162,8 +169,15 @@ export class Target {
   }
 
   async #assign(snapshot: Snapshot, revision: number): Promise<void> {
-    const steps = encodeAssignment(this.name, snapshot);
-    const { bytes, isEmpty, leftOut } = await getScheduler(this.#host.clock).run(steps, { connection: this });
+    const { clock } = this.#host;
+    const steps = encodeAssignment(this.name, snapshot, clock.wallMs());
+    const { bytes, isEmpty, leftOut, validMs } = await getScheduler(clock).run(steps, { connection: this });
+    if (this.#reweigh) clock.cancel(this.#reweigh);
+    if (validMs < Number.POSITIVE_INFINITY && this.#subscription)
+      this.#reweigh = clock.schedule(Math.max(validMs, REWEIGH_MS), () => {
+        this.#isOutdated = true;
+        void this.#update();
+      });
     if (leftOut.length > this.#leftOut) {
       const fields = { target: this.name, count: leftOut.length, instances: leftOut.slice(0, 5) };
       this.#host.warn(

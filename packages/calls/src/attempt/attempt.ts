@@ -59,6 +59,7 @@ export class Attempt {
   #state: 'connecting' | 'overtaken' | 'sent' | 'misdirected' = 'connecting';
   #response: ResponseProgress | undefined;
   #isOver = false;
+  #isLong = false;
 
   constructor(service: Service, target: Target, call: ParentCall, sinceMs: number) {
     this.target = target;
@@ -118,7 +119,7 @@ export class Attempt {
   finished(): void {
     this.#call.span?.end();
     this.#isOver = true;
-    this.target.requestEnded();
+    this.#isLong = this.target.requestEnded(this.sinceMs, true);
     this.target.responded();
     this.#recordEnding(this.#response?.complete, this.#response?.heardMs);
   }
@@ -154,7 +155,7 @@ export class Attempt {
     // undici also reports what the caller's handler throws at the end of a response.
     if (this.#isOver) return !this.#response;
     this.#isOver = true;
-    this.target.requestEnded();
+    this.#isLong = this.target.requestEnded(this.sinceMs, false);
     const nowMs = this.#service.clock.nowMs();
     const code = getErrorCode(error);
     const { name } = (error ?? {}) as { name?: unknown };
@@ -197,7 +198,8 @@ export class Attempt {
   #recordEnding(outcome: Outcome | undefined, nowMs?: number): void {
     // A status of 500 or above, or a misdirected request, has been counted already.
     if (!outcome || !this.#response || this.#response.status >= 500 || this.#state === 'misdirected') return;
-    const { latencyMs, status } = this.#response;
+    const { status } = this.#response;
+    const latencyMs = this.#isLong ? Number.NaN : this.#response.latencyMs;
     // After a redirect, the body that `fetch` returns is not this one.
     if (this.#call.decoding && outcome !== 'broken' && status < 300 && this.#response.isEncoded) {
       void this.#call.decoding().then((isCorrupt) => this.#record(isCorrupt ? 'broken' : outcome, latencyMs));

@@ -3,7 +3,7 @@ import type { Clock, Timer } from '@muster/base';
 /** If connecting takes longer than this, the request also connects to another instance. RFC 8305 recommends this delay. */
 const CONNECT_ATTEMPT_DELAY_MS = 250;
 
-export type CallClock = Pick<Clock, 'nowMs' | 'schedule' | 'cancel'>;
+export type CallClock = Pick<Clock, 'nowMs' | 'wallMs' | 'schedule' | 'cancel'>;
 
 /** One call's wait for a connection. The waits of a service form a ring, oldest first. */
 export class Wait {

@@ -1,5 +1,5 @@
 import type { Chance, Clock } from '@muster/base';
-import { instanceIdentity } from '@muster/contract';
+import { computeSlowStart, instanceIdentity } from '@muster/contract';
 import type { Subset } from '../route/route.ts';
 import type { Instance } from '../source/source.ts';
 import { pickLeastLoaded } from './least-loaded.ts';
@@ -8,7 +8,7 @@ import { explainExclusion, PRIORITIES, type Priority, PrioritySet } from './prio
 import type { Accepts, WeightedSet } from './weighted-set.ts';
 
 type BalancerOptions = {
-  readonly clock: Pick<Clock, 'nowMs'>;
+  readonly clock: Pick<Clock, 'nowMs' | 'wallMs'>;
   readonly prng: Chance;
   /** The zone of this client. */
   readonly zone?: string | undefined;
@@ -28,6 +28,18 @@ export type ChoiceOptions = {
   /** The instances that this request has already tried. */
   readonly not?: readonly Target[] | undefined;
 };
+
+/** An instance that was chosen, and why. `candidates` are those that would have done as well, if there was such a choice. */
+export type Choice = {
+  readonly target: Target;
+  readonly why: () => string;
+  readonly candidates?: WeightedSet;
+};
+
+/** Weights follow slow start with at most this delay. */
+const REWEIGH_MS = 100;
+/** The weight of one latency in the average of the service. */
+const LATENCY_WEIGHT = 0.1;
 
 /** The priority levels for each scheme, with the number of changes that they have seen. */
 type Levels = Map<Scheme | undefined, { readonly priorities: PrioritySet; seen: number }>;
@@ -65,7 +77,11 @@ export class Balancer {
   /** `explain` describes the choices for the scheme and the subset of the last request. */
   #scheme: Scheme | undefined;
   #subset = ALL;
-  #last: { readonly target: Target; readonly why: () => string } | undefined;
+  /** The instances in slow start. */
+  readonly #warming = new Set<Target>();
+  #reweighAtMs = Number.POSITIVE_INFINITY;
+  #logLatency: number | undefined;
+  last: Choice | undefined;
 
   constructor(options: BalancerOptions) {
     this.#options = options;
@@ -76,19 +92,32 @@ export class Balancer {
     return this.#targets.size;
   }
 
+  /** The geometric moving average of the time until the headers of successful responses, or 0 before the first. */
+  get latencyMs(): number {
+    return Math.expm1(this.#logLatency ?? 0);
+  }
+
+  /** Whether this instance has not been deleted. */
+  has(target: Target): boolean {
+    return this.#targets.get(target.identity) === target;
+  }
+
   /** Adds an instance, or replaces the one with its id. */
   set(instance: Instance): void {
     const known = this.#targets.get(instanceIdentity(instance));
     const target = known ?? new Target(instance);
     if (known) known.update(instance);
     else this.#targets.set(target.identity, target);
+    this.#weigh(target);
     this.#logChange(target);
   }
 
   delete(identity: string): void {
     const target = this.#targets.get(identity);
     this.#targets.delete(identity);
-    if (target) this.#logChange(target);
+    if (!target) return;
+    this.#warming.delete(target);
+    this.#logChange(target);
   }
 
   /** Returns `undefined` if no instance can be called, even as a last resort. */
@@ -125,6 +154,10 @@ export class Balancer {
     latencyMs?: number,
     nowMs = this.#options.clock.nowMs(),
   ): void {
+    if (outcome === 'answered' && (latencyMs ?? Number.NaN) >= 0) {
+      const sample = Math.log1p(latencyMs as number);
+      this.#logLatency = sample + ((this.#logLatency ?? sample) - sample) * (1 - LATENCY_WEIGHT);
+    }
     if (target.record(outcome, sinceMs, nowMs, latencyMs ?? nowMs - sinceMs)) this.#logChange(target);
   }
 
@@ -145,10 +178,28 @@ export class Balancer {
           explainExclusion(target.instance) ??
           this.#describe(target, priorities, nowMs) + describeExpiry(target.instance),
         inFlight: target.inFlight,
-        latencyMs: target.latencyMs(nowMs),
+        latencyMs: target.latencyMs,
       })),
-      last: this.#last && { instance: this.#last.target.instance, why: this.#last.why() },
+      last: this.last && { instance: this.last.target.instance, why: this.last.why() },
     };
+  }
+
+  #weigh(target: Target): void {
+    const { clock } = this.#options;
+    const { part, risesInMs } = computeSlowStart(target.instance, clock.wallMs());
+    target.weight = target.instance.weight * part;
+    if (part === 1) return void this.#warming.delete(target);
+    this.#warming.add(target);
+    this.#reweighAtMs = Math.min(this.#reweighAtMs, clock.nowMs() + Math.max(risesInMs, REWEIGH_MS));
+  }
+
+  #reweigh(): void {
+    this.#reweighAtMs = Number.POSITIVE_INFINITY;
+    for (const target of this.#warming) {
+      const { weight } = target;
+      this.#weigh(target);
+      if (target.weight !== weight) this.#logChange(target);
+    }
   }
 
   /** The log keeps as many changes as there are instances. Levels that have missed more are quicker to build again. */
@@ -158,6 +209,7 @@ export class Balancer {
   }
 
   #getPriorities(scheme: Scheme | undefined, nowMs: number): PrioritySet {
+    if (nowMs >= this.#reweighAtMs) this.#reweigh();
     const subset = this.#subset;
     let levels = this.#levels.get(subset);
     if (!levels) this.#levels.set(subset, (levels = new Map()));
@@ -167,11 +219,10 @@ export class Balancer {
       if (!known || from < 0)
         levels.set(scheme, (known = { priorities: new PrioritySet(this.#options.zone), seen: 0 }));
       for (const target of from < 0 ? this.#targets.values() : this.#log.slice(from)) {
-        const { identity, instance } = target;
+        const { instance } = target;
         known.priorities.delete(target);
         const fits = !scheme || URLS_FOR[scheme].test(instance.url ?? '');
-        if (fits && this.#targets.get(identity) === target && subset.includes(instance))
-          known.priorities.add(target, nowMs);
+        if (fits && this.has(target) && subset.includes(instance)) known.priorities.add(target, nowMs);
       }
       known.seen = this.#changes;
     }
@@ -209,9 +260,9 @@ export class Balancer {
     const owner = affinity === undefined ? undefined : candidates.pickByHash(affinity, accepts);
     const picked =
       affinity === undefined
-        ? pickLeastLoaded(candidates, accepts, this.#options.prng, remark, nowMs)
+        ? pickLeastLoaded(candidates, accepts, this.#options.prng, this.latencyMs, remark, nowMs)
         : owner && { target: owner, why: () => `affinity ${JSON.stringify(affinity)}${remark}` };
-    if (picked) this.#last = picked;
+    if (picked) this.last = picked;
     return picked?.target;
   }
 
@@ -227,6 +278,8 @@ export class Balancer {
     const errorRate = target.errorRate(nowMs);
     if (errorRate > ERROR_RATE.reliable)
       return `called less after errors in ${Math.round(errorRate * 100)} % of its recent calls`;
+    if (this.#warming.has(target))
+      return `warming up, with ${Math.round((100 * target.weight) / target.instance.weight)} % of its weight`;
     const { zone } = this.#options;
     if (!priorities.locality) return 'serving';
     const percent = Math.round(priorities.locality.localRatio * 100);

@@ -4,37 +4,64 @@ import type { Accepts, WeightedSet } from './weighted-set.ts';
 
 /** An instance counts as slower than another only when it takes more than this many times as long. */
 const LATENCY_TOLERANCE = 2;
+/**
+ * An instance is drawn much more often as the second of two than its small weight deserves. So between very unequal weights,
+ * both the tolerance for latency and that for requests beyond an instance's share grow by up to this much.
+ */
+const UNEQUAL_TOLERANCE = { latency: 2, requests: 1.5 } as const;
 
-/** The power of two choices: draws two by weight, and takes the one expected to respond sooner. `remark` goes into the reason. */
+/**
+ * The power of two choices: draws two by weight, and keeps the first unless the second is expected to respond sooner.
+ * `latencyMs` is what the service's calls usually take, and `remark` goes into the reason.
+ */
 export function pickLeastLoaded(
   candidates: WeightedSet,
   accepts: Accepts | undefined,
   chance: Chance,
+  latencyMs: number,
   remark: string,
   nowMs: number,
 ) {
   const [first, second] = candidates.pickTwo(chance, accepts);
   if (!first) return undefined;
   if (!second) return { target: first, why: () => `the only one${remark}` };
-  const weight = candidates.total / candidates.size;
-  const isSecond = isSooner(second, first, weight, nowMs);
-  const target = isSecond ? second : first;
-  const other = isSecond ? first : second;
-  const busy = target.inFlight;
-  const otherBusy = other.inFlight;
-  const why = () =>
-    `the less loaded of two drawn by weight${remark}, with ${busy} calls in flight; ${other.instance.id} had ${otherBusy}`;
-  return { target, why };
+  const [firstLoad, secondLoad] = [first.getLoad(latencyMs, nowMs), second.getLoad(latencyMs, nowMs)];
+  const isSecond = isSooner(second, secondLoad, first, firstLoad, LATENCY_TOLERANCE, nowMs);
+  const why = () => {
+    const loads = `${first.instance.id} had ${firstLoad} calls in flight, and ${second.instance.id} ${secondLoad}`;
+    return `the ${isSecond ? 'less loaded' : 'first'} of two drawn by weight${remark}: ${loads}`;
+  };
+  return { target: isSecond ? second : first, why, candidates };
 }
 
-/** Returns whether `one` is expected to respond before `other`. `weight` is the average weight of all candidates. */
-function isSooner(one: Target, other: Target, weight: number, nowMs: number): boolean {
-  if (one.isEjected(nowMs) !== other.isEjected(nowMs)) return other.isEjected(nowMs);
-  const work = ({ inFlight, instance }: Target) => (inFlight * weight) / instance.weight + 1;
-  const latency = one.isMeasured ? one.latencyMs(nowMs) : undefined;
-  const otherLatency = other.isMeasured ? other.latencyMs(nowMs) : undefined;
+/** Returns whether `rival` should take a call from the instance that was `drawn`, given their numbers of requests. */
+export function isSooner(
+  rival: Target,
+  rivalLoad: number,
+  drawn: Target,
+  load: number,
+  latencyTolerance: number,
+  nowMs: number,
+): boolean {
+  if (rival.isEjected(nowMs) !== drawn.isEjected(nowMs)) return drawn.isEjected(nowMs);
+  const weight = drawn.weight + rival.weight;
+  const skew = Math.abs(drawn.weight - rival.weight) / weight;
+  const ratio = compareLatencies(drawn, rival, latencyTolerance + skew * UNEQUAL_TOLERANCE.latency, nowMs);
+  if (ratio !== 1) {
+    const work = (requests: number, one: Target) => (requests * weight) / 2 / one.weight + 1;
+    return work(rivalLoad, rival) < work(load, drawn) * ratio;
+  }
+  const beyondShare = load - ((load + rivalLoad) * drawn.weight) / weight;
+  return beyondShare > 0.25 + skew * UNEQUAL_TOLERANCE.requests;
+}
+
+/** Returns how many times as long `one` takes as `other`, or 1 if that is within the tolerance. */
+function compareLatencies(one: Target, other: Target, tolerance: number, nowMs: number): number {
+  if (!one.isMeasured || !other.isMeasured) return 1;
   // Adding 1 makes differences below a millisecond irrelevant.
-  const ratio = latency === undefined || otherLatency === undefined ? 1 : (latency + 1) / (otherLatency + 1);
-  const isAlike = ratio <= LATENCY_TOLERANCE && ratio >= 1 / LATENCY_TOLERANCE;
-  return work(one) * (isAlike ? 1 : ratio) < work(other);
+  const [own, others] = [(one.latencyMs as number) + 1, (other.latencyMs as number) + 1];
+  if (own <= others * tolerance && others <= own * tolerance) return 1;
+  // A slow instance gets no calls, so its latency has to fade for it to be tried again.
+  const ratio = own > others ? (own * one.fade(nowMs)) / others : (others * other.fade(nowMs)) / own;
+  return ratio <= tolerance ? 1 : own > others ? ratio : 1 / ratio;
 }

@@ -5,6 +5,10 @@ import { hashText } from './rendezvous-hash.ts';
 
 /** The time constant with which a measured latency or error rate decays. */
 const LATENCY_DECAY_MS = 10_000;
+/** The weight of one latency in the average is the time since the last, in these bounds. It counts as at most `ratio` times the average. */
+const SAMPLE = { fullMs: 5_000, least: 0.03, most: 0.25, ratio: 4 } as const;
+/** A request is long, like a stream or a long poll, if one that was sent this much later is answered before it. */
+const LONG = { leastMs: 10, latencies: 8 } as const;
 /** An instance is ejected after this many consecutive failures, or after one failure to connect. */
 export const CONSECUTIVE_FAILURES = 5;
 /** The weight of one request in an instance's error rate. */
@@ -78,6 +82,8 @@ export class Target {
   readonly serial = targetsMade++;
   /** The hash of `identity`, for affinity. */
   readonly hash: number;
+  /** The instance's weight, as slow start leaves it. */
+  weight: number;
   inFlight = 0;
   /** The reason for the last ejection. */
   ejectionReason = '';
@@ -88,6 +94,8 @@ export class Target {
   #unanswered = 0;
   #firstAskedMs = 0;
   #lastAskedMs = 0;
+  /** When the requests in flight began, without those that have turned out to be long. */
+  readonly #queued: number[] = [];
   #lastAbort = { waitedMs: 0, atMs: 0 };
   /** The moving average of errors per request, now and at the last error. */
   #errorRate = 0;
@@ -97,12 +105,14 @@ export class Target {
   #failures = 0;
   /** Broken responses are counted apart, because the good headers of the next one must not excuse them. */
   #broken = 0;
-  #latencyMs: number | undefined;
+  /** The geometric moving average of the time until response headers. */
+  latencyMs: number | undefined;
   #latencyAtMs = 0;
   #samples = 0;
 
   constructor(instance: Instance) {
     this.instance = instance;
+    this.weight = instance.weight;
     this.identity = instanceIdentity(instance);
     this.hash = hashText(this.identity);
   }
@@ -122,10 +132,35 @@ export class Target {
     if (this.inFlight++ === 0) this.#unanswered = 0;
     if (this.#unanswered++ === 0) this.#firstAskedMs = nowMs;
     this.#lastAskedMs = nowMs;
+    this.#queued.push(nowMs);
   }
 
-  requestEnded(): void {
+  /** Records the end of the request that began at `sinceMs`. Returns whether it was long, so that its latency says nothing. */
+  requestEnded(sinceMs: number, isAnswered: boolean): boolean {
     assert(this.inFlight-- > 0, 'only a request in flight can end');
+    const queued = this.#queued;
+    const index = queued.indexOf(sinceMs);
+    if (index < 0) return true;
+    queued.copyWithin(index, index + 1).pop();
+    const longBeforeMs = isAnswered ? sinceMs - getLongMs(this.latencyMs ?? 0) : Number.NEGATIVE_INFINITY;
+    while ((queued[0] as number) < longBeforeMs) queued.shift();
+    return false;
+  }
+
+  /** Counts the requests in flight, without those that have turned out to be long. */
+  countQueued(): number {
+    return this.#queued.length;
+  }
+
+  /**
+   * Counts the requests that a further one may have to wait for, in a service whose calls usually take `latencyMs`. If they
+   * are all overdue, only a further request can show whether they are long, so the result is 0 after growing pauses.
+   */
+  getLoad(latencyMs: number, nowMs: number): number {
+    const queued = this.#queued;
+    if (queued.length === 0) return 0;
+    const pauseMs = getLongMs(latencyMs) + LONG.latencies * (this.#lastAskedMs - (queued[0] as number));
+    return nowMs - this.#lastAskedMs > pauseMs ? 0 : queued.length;
   }
 
   /** Records that a response has ended or is flowing, so that the requests which still wait are merely slow. */
@@ -140,7 +175,7 @@ export class Target {
     // The requests may be long polls, which only a further request can show.
     if (nowMs - this.#lastAskedMs > STALL.trialMs + this.#lastAskedMs - this.#firstAskedMs) return false;
     return (
-      isOnTrial || nowMs - this.#firstAskedMs >= Math.max(STALL.ms, STALL.latencies * (this.#latencyMs ?? 0))
+      isOnTrial || nowMs - this.#firstAskedMs >= Math.max(STALL.ms, STALL.latencies * (this.latencyMs ?? 0))
     );
   }
 
@@ -158,9 +193,9 @@ export class Target {
     return nowMs < this.ejectedUntilMs;
   }
 
-  /** Returns the average time until response headers. It decays, so that a slow instance is eventually tried again. */
-  latencyMs(nowMs: number): number | undefined {
-    return this.#latencyMs === undefined ? undefined : this.#latencyMs * this.#decay(nowMs);
+  /** Returns how much the last latency still counts, from 1 to 0. */
+  fade(nowMs: number): number {
+    return Math.exp((this.#latencyAtMs - nowMs) / LATENCY_DECAY_MS);
   }
 
   /** Whether `latencyMs` rests on more than the first request. */
@@ -168,7 +203,10 @@ export class Target {
     return this.#samples > 1;
   }
 
-  /** Records the outcome of a request that began at `sinceMs`. Returns whether that started or ended an ejection. */
+  /**
+   * Records the outcome of a request that began at `sinceMs`. Returns whether that started or ended an ejection.
+   * `latencyMs` is `NaN` for a long request.
+   */
   record(outcome: Outcome, sinceMs: number, nowMs: number, latencyMs: number): boolean {
     this.#count(ERRORS[outcome], nowMs);
     switch (outcome) {
@@ -255,18 +293,24 @@ export class Target {
   }
 
   #measure(tookMs: number, nowMs: number): void {
-    // The second sample replaces the first, which includes connecting and code that runs for the first time.
-    const kept = ++this.#samples <= 2 ? 0 : this.#decay(nowMs);
-    this.#latencyMs = (this.#latencyMs ?? 0) * kept + tookMs * (1 - kept);
+    if (Number.isNaN(tookMs)) return;
+    const average = this.latencyMs ?? tookMs;
+    // The first samples may include connecting, and code that runs for the first time.
+    if (++this.#samples <= 2) this.latencyMs = Math.min(average, tookMs);
+    else {
+      const base = (tookMs < average ? Math.max(tookMs, average * this.fade(nowMs)) : average) + 1;
+      const weight = clamp((nowMs - this.#latencyAtMs) / SAMPLE.fullMs, SAMPLE.least, SAMPLE.most);
+      this.latencyMs = base * clamp((tookMs + 1) / base, 1 / SAMPLE.ratio, SAMPLE.ratio) ** weight - 1;
+    }
     this.#latencyAtMs = nowMs;
   }
 
   /** Doing no work is quick, and must not attract requests. Skipping the sample would let the average decay to zero. */
   #measureNoFaster(tookMs: number, nowMs: number): void {
-    if (this.#latencyMs !== undefined) this.#measure(Math.max(tookMs, this.#latencyMs), nowMs);
-  }
-
-  #decay(nowMs: number): number {
-    return Math.exp((this.#latencyAtMs - nowMs) / LATENCY_DECAY_MS);
+    if (this.latencyMs !== undefined) this.#measure(Math.max(tookMs, this.latencyMs), nowMs);
   }
 }
+
+const clamp = (value: number, least: number, most: number) => Math.min(most, Math.max(least, value));
+
+const getLongMs = (latencyMs: number) => Math.max(LONG.leastMs, LONG.latencies * latencyMs);

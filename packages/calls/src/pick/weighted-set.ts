@@ -25,6 +25,10 @@ export class WeightedSet {
     return this.#sums[1] as number;
   }
 
+  has(target: Target): boolean {
+    return this.#indexes.has(target);
+  }
+
   /** Adds an instance with its present weight, which must be positive. */
   add(target: Target): void {
     assert(!this.#indexes.has(target), 'an instance is added to a set only once');
@@ -34,7 +38,7 @@ export class WeightedSet {
       for (const [i, weight] of weights.entries()) this.#setWeight(i, weight);
     }
     this.#indexes.set(target, this.size);
-    this.#setWeight(this.#targets.push(target) - 1, target.instance.weight);
+    this.#setWeight(this.#targets.push(target) - 1, target.weight);
     this.#hash?.add(target);
   }
 
@@ -63,18 +67,24 @@ export class WeightedSet {
     return [first, second];
   }
 
+  /** Draws an instance. It gives up if few are accepted, and so takes logarithmic time in any case. */
+  pickOne(chance: Chance, accepts: Accepts | undefined, draws = DRAWS_MAX): Target | undefined {
+    for (let left = draws; left > 0; left--) {
+      const target = this.#findAt(chance.float() * this.total);
+      if (!accepts || accepts(target)) return target;
+    }
+    return undefined;
+  }
+
   pickByHash(key: string, accepts?: Accepts): Target | undefined {
     return (this.#hash ??= new RendezvousHash(this.#targets)).pick(key, accepts);
   }
 
   #draw(chance: Chance, accepts: Accepts | undefined, except?: Target): Target | undefined {
-    for (let draws = Math.min(this.size, DRAWS_MAX); draws > 0; draws--) {
-      const target = this.#findAt(chance.float() * this.total);
-      if (!accepts || accepts(target)) return target;
-    }
+    const drawn = this.pickOne(chance, accepts, Math.min(this.size, DRAWS_MAX));
+    if (drawn) return drawn;
     const accepted = this.#targets.filter((target) => target !== except && accepts?.(target));
-    const weighted = accepted.map((target) => ({ target, weight: target.instance.weight }));
-    return pickByWeight(weighted, chance.float())?.target;
+    return pickByWeight(accepted, chance.float());
   }
 
   #findAt(point: number): Target {

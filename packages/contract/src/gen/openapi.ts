@@ -1057,6 +1057,9 @@ export interface components {
             status?: components["schemas"]["InstanceStatus"];
             health?: components["schemas"]["InstanceHealth"];
             load?: number;
+            /** @description The instance answers load probes. */
+            loadProbes?: boolean;
+            warmup?: components["schemas"]["Seconds"];
             ttl?: components["schemas"]["Seconds"];
             leaseId?: components["schemas"]["LeaseId"];
             /** @description Registers without a lease. It excludes `ttl` and `leaseId`. */
@@ -1101,6 +1104,15 @@ export interface components {
              * @description When a heartbeat brought this `load`.
              */
             loadReportedAt?: string;
+            /** @description The instance answers load probes. */
+            loadProbes?: boolean;
+            /** @description The seconds in which its share rises to its weight. */
+            warmup?: number;
+            /**
+             * Format: date-time
+             * @description When an instance with a `warmup` last began to get calls, by the receiving server's clock.
+             */
+            servingSince?: string;
             /** @description Seconds */
             ttl?: number;
             leaseId?: components["schemas"]["LeaseId"];

@@ -1,6 +1,7 @@
 /** What readers get from the catalog. A snapshot never changes, so it keeps the answers that were computed from it. */
 import type { Steps } from '@muster/base';
 import {
+  computeSlowStart,
   type Instance,
   type InstanceFilter,
   type InstanceOverride,
@@ -30,9 +31,11 @@ export type ServiceState = {
   readonly bytes: number;
 };
 
-/** The instances that get calls, each with the sum of the weights up to its own. */
-type Choices = { readonly entries: readonly Entry<Instance>[]; readonly upTo: readonly number[] };
+/** The instances that get calls, each with the sum of the weights up to its own. Slow start raises one at `untilMs`. */
+type Choices = { readonly entries: readonly Entry<Instance>[]; upTo: readonly number[]; untilMs: number };
 
+/** A pick follows slow start with at most this delay. */
+const REWEIGH_MS = 100;
 const AT_ADDRESS_MAX = 16;
 /** One step of a query looks at this much. */
 const STEP_BYTES = 128 * 1024;
@@ -87,17 +90,17 @@ export class Snapshot {
     );
   }
 
-  /** Chooses by weight among the serving instances that pass the filter. `draw` is uniform in [0, 1). */
-  *pick(filter: InstanceFilter, draw: number): Steps<Entry<Instance> | undefined> {
+  /** Chooses by weight among the serving instances that pass the filter. `draw` is uniform in [0, 1), and `wallMs` is the time since 1970. */
+  *pick(filter: InstanceFilter, draw: number, wallMs: number): Steps<Entry<Instance> | undefined> {
     const query = `pick ${JSON.stringify(filter)}`;
     let choices = this.#answers.get(query) as Choices | undefined;
     if (choices === undefined) {
       const matches = instanceMatcher(filter);
       const entries = yield* this.#select((one) => isServing(one) && matches(one));
-      let sum = 0;
-      const upTo = entries.map(({ value }) => (sum += value.weight));
-      choices = this.#keep(query, { entries, upTo }, entries.length * REFERENCE_BYTES);
+      const unweighed = { entries, upTo: [], untilMs: Number.NEGATIVE_INFINITY };
+      choices = this.#keep(query, unweighed, entries.length * REFERENCE_BYTES);
     }
+    if (wallMs >= choices.untilMs) weigh(choices, wallMs);
     const drawn = draw * (choices.upTo.at(-1) ?? 0);
     return choices.entries[lowerBound(choices.upTo, (sum) => sum < drawn)];
   }
@@ -150,4 +153,16 @@ export class Snapshot {
     this.#answerBytes += bytes;
     return answer;
   }
+}
+
+/** Adds up the weights as slow start leaves them at this time. */
+function weigh(choices: Choices, wallMs: number): void {
+  let sum = 0;
+  let validMs = Number.POSITIVE_INFINITY;
+  choices.upTo = choices.entries.map(({ value }) => {
+    const { part, risesInMs } = computeSlowStart(value, wallMs);
+    validMs = Math.min(validMs, risesInMs);
+    return (sum += value.weight * part);
+  });
+  choices.untilMs = wallMs + Math.max(validMs, REWEIGH_MS);
 }

@@ -6,14 +6,14 @@ import {
   ifModRevision,
   parseDurationMs,
   type StoredCheck,
+  type StoredInstance,
   type Verdict,
-  withMembers,
 } from '@muster/contract';
 import type { Compare, KeyValue, RequestOp } from '@muster/kv';
 import type { Session } from '../election/session.ts';
 import { toSecretsKey } from '../store/check-keys.ts';
 import { findDestination } from '../store/check-secrets.ts';
-import { type InstanceId, instanceKey } from '../store/instances.ts';
+import { type InstanceId, instanceKey, updateDocument } from '../store/instances.ts';
 import { type ProbeResult, Results } from './results.ts';
 import { type Examine, type Question, SecondOpinions } from './second-opinions.ts';
 import { Stalls } from './stalls.ts';
@@ -203,7 +203,7 @@ export class Prober {
 
   /** A verdict that cannot be stored is dropped. The next result brings it again if it still holds. */
   async #store(one: RunningCheck, verdict: Verdict): Promise<void> {
-    const { api, log } = this.#session.context;
+    const { api, clock, log } = this.#session.context;
     const key = instanceKey(one.name);
     for (let attempt = 0; attempt < WRITE_ATTEMPTS && !one.aborted; attempt++) {
       const [kv] = (await this.#session.call((call) => api.range({ key }, call))).kvs;
@@ -212,7 +212,7 @@ export class Prober {
         declared?.signature === one.signature && declared.verdict?.reason === one.verdict?.reason;
       if (!kv || !isSame || one.aborted) return;
       const compare = [...this.#fence, ifModRevision(key, kv.modRevision)];
-      const value = withMembers(kv.value, { verdict });
+      const value = updateDocument(kv.value, decodeStored(kv.value) as StoredInstance, { verdict }, clock);
       const success: RequestOp[] = [{ type: 'put', put: { key, value, ignoreLease: true } }];
       if (!(await this.#session.call((call) => api.txn({ compare, success, failure: [] }, call))).succeeded)
         continue;

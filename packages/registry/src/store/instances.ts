@@ -3,6 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type Clock, equalBytes, prefixEnd, utf8, utf8TextOrUndefined } from '@muster/base';
 import {
+  computeEffectiveFields,
   decodeStored,
   type Heartbeat,
   hideHeaders,
@@ -11,10 +12,13 @@ import {
   type InstanceOverride,
   type InstancePut,
   instanceOfKey,
+  isServing,
   OVERRIDE_SUFFIX,
+  parseSeconds,
   type StoredInstance,
   servicesPrefix,
   shownInstance,
+  withMembers,
 } from '@muster/contract';
 import type { CallOptions, EtcdApi, KeyValue } from '@muster/kv';
 import { compileVersionFilter } from './version-filter.ts';
@@ -57,7 +61,7 @@ export function checkAccess(
   return api.range({ key, rangeEnd, serializable, countOnly: true, uncounted: true }, call);
 }
 
-const NOT_COPIED = new Set(['leaseId', 'ttl', 'status', 'health', 'permanent']);
+const NOT_COPIED = new Set(['leaseId', 'ttl', 'status', 'health', 'permanent', 'warmup', 'loadProbes']);
 
 /**
  * Builds the document to store. It keeps the override and the registration time of `before`, and its verdict if that is
@@ -75,11 +79,40 @@ export function buildDocument(
   stored.health = put.health ?? 'unknown';
   if (put.permanent) stored.permanent = true;
   else stored.ttl = ttlSeconds;
+  if (put.loadProbes) stored.loadProbes = true;
+  if (put.warmup !== undefined) stored.warmup = parseSeconds(put.warmup);
   stored.registeredAt = before?.registeredAt ?? new Date(nowMs).toISOString();
   if (put.check) stored.check = hideHeaders(put.check);
   if (before?.override) stored.override = before.override;
   if (put.check && before?.verdict && isAt(put, before)) stored.verdict = before.verdict;
   return stored as StoredInstance;
+}
+
+/**
+ * Returns `servingSince` for a document with a `warmup`. Slow start begins whenever the instance begins to get calls. `before`
+ * is the former document of the same owner.
+ */
+export function trackServing(
+  before: StoredInstance | undefined,
+  after: StoredInstance,
+  clock: Clock,
+): Pick<StoredInstance, 'servingSince'> {
+  if (after.warmup === undefined) return {};
+  const getsCalls = (own: StoredInstance) => isServing({ ...own, ...computeEffectiveFields(own) });
+  const begins = getsCalls(after) && !(before && getsCalls(before));
+  const servingSince = begins ? new Date(clock.wallMs()).toISOString() : before?.servingSince;
+  return servingSince === undefined ? {} : { servingSince };
+}
+
+/** Sets fields of the stored document `value`, which decodes to `before`, as `withMembers` does. */
+export function updateDocument(
+  value: Uint8Array,
+  before: StoredInstance,
+  members: Parameters<typeof withMembers>[1],
+  clock: Clock,
+): Uint8Array {
+  const after = { ...before, ...members } as StoredInstance;
+  return withMembers(value, { ...members, ...trackServing(before, after, clock) });
 }
 
 /** Whether a registration names the address that is stored. */

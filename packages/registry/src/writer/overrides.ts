@@ -12,7 +12,6 @@ import {
   KvError,
   type StoredInstance,
   unless,
-  withMembers,
 } from '@muster/contract';
 import type { StoreContext } from '@muster/etcd';
 import type { CallOptions, Compare, KeyValue, RequestOp, ResponseHeader } from '@muster/kv';
@@ -22,6 +21,7 @@ import {
   instanceKey,
   isSameOverride,
   overrideKey,
+  updateDocument,
 } from '../store/instances.ts';
 import { CAS_ATTEMPTS, type Change, putIf, readInstance } from './compare-and-set.ts';
 import { conflict, malformed, noSuchInstance } from './errors.ts';
@@ -86,7 +86,12 @@ export async function patchOverride(
       return { ...current, kv };
     const isEmpty = Object.keys(override).length === 0;
     await context.yieldToParse(kv, call);
-    const value = withMembers(kv.value, { override: isEmpty ? undefined : override });
+    const value = updateDocument(
+      kv.value,
+      before,
+      { override: isEmpty ? undefined : override },
+      context.clock,
+    );
     const header = await putIf(
       change,
       kv,

@@ -8,11 +8,18 @@ import {
   leaseIdFromHex,
   parseRegistration,
   type StoredInstance,
-  withMembers,
 } from '@muster/contract';
 import { isImplicitLease, revokePrevious, revokeUnused } from '@muster/etcd';
 import type { KeyValue, ResponseHeader } from '@muster/kv';
-import { buildDocument, diffHeartbeat, encodeStored, isAt, isSameDocument } from '../store/instances.ts';
+import {
+  buildDocument,
+  diffHeartbeat,
+  encodeStored,
+  isAt,
+  isSameDocument,
+  trackServing,
+  updateDocument,
+} from '../store/instances.ts';
 import { deleteCheckKeys, planCheckKeys } from './checks.ts';
 import { CAS_ATTEMPTS, type Change, putIf, readInstance } from './compare-and-set.ts';
 import { removeIfMisleading } from './deregister.ts';
@@ -53,6 +60,7 @@ export async function register(
       if (own && before) stored.health = put.health ?? before.health;
       // Another owner is another process, which has not passed the check yet.
       if (!own && !put.permanent) delete stored.verdict;
+      Object.assign(stored, trackServing(own || put.permanent ? listed : undefined, stored, context.clock));
       const kept = put.permanent
         ? NO_LEASE
         : own && (await renewOwnLease(change, own, before, wanted, ttlSeconds));
@@ -108,7 +116,7 @@ export async function heartbeat(change: Change, beat: Heartbeat): Promise<Regist
     const before = decodeStored(kv.value);
     const news = before && diffHeartbeat(beat, before, context.clock);
     if (before === undefined || news === undefined) return registered;
-    const value = withMembers(kv.value, news);
+    const value = updateDocument(kv.value, before, news, context.clock);
     const outcome = await putIf(change, kv, { value, ignoreLease: true }).catch((error) =>
       removeIfMisleading(change, error, kv, { ...before, ...news }),
     );

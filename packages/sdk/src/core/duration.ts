@@ -18,3 +18,7 @@ export function durationMs(value: Duration, option: string): number {
     `${option}: expected milliseconds or text such as 500ms, 15s or 2m; got ${JSON.stringify(value)}`,
   );
 }
+
+/** Writes a number of milliseconds as text, because REST would take it for seconds. */
+export const formatDuration = <T>(value: T | number): T | string =>
+  typeof value === 'number' ? `${Math.ceil(value)}ms` : value;

@@ -1,7 +1,7 @@
 import { type Timer, waitAtMost } from '@muster/base';
 import { type HealthCheck, idToHex } from '@muster/contract';
 import { abortable } from '../core/abort.ts';
-import { type Duration, durationMs } from '../core/duration.ts';
+import { type Duration, durationMs, formatDuration } from '../core/duration.ts';
 import { MusterError } from '../core/errors.ts';
 import type { Off } from '../core/events.ts';
 import type { FirstReads } from '../core/first-reads.ts';
@@ -28,7 +28,7 @@ import {
 
 /** The fields of an instance that `update` can change. The default `status` is `up`, and the default `weight` is 1. */
 export type InstanceDescription = Readonly<
-  Omit<InstanceDocument, 'tags' | 'health' | 'permanent' | 'check'>
+  Omit<InstanceDocument, 'tags' | 'health' | 'permanent' | 'check' | 'warmup' | 'loadProbes'>
 > & {
   readonly tags?: readonly string[];
 };
@@ -41,6 +41,10 @@ export type RegisterOptions = InstanceDescription & {
   readonly id?: string;
   /** How long the registry keeps the instance without a renewal, from 2 s to 24 h. Default: 15 s. */
   readonly ttl?: Duration;
+  /** Slow start: the time in which the instance's share of the calls rises from a tenth to its weight, from 1 s to 24 h. */
+  readonly warmup?: Duration;
+  /** Whether the instance answers load probes. Default: true with a `server` of `node:http` or `node:https`, which then does. */
+  readonly loadProbes?: boolean;
   /**
    * Registers without a lease. The instance outlasts the client and the process, until the registration is drained or
    * closed, or an operator removes it. Give it an `id`, so that the next start replaces it.
@@ -131,6 +135,8 @@ export const REGISTER_OPTIONS = {
   name: 1,
   id: 1,
   ttl: 1,
+  warmup: 1,
+  loadProbes: 1,
   permanent: 1,
   check: 1,
   health: 1,
@@ -194,7 +200,7 @@ async function register(
   options: ServicesOptions,
   begun?: (registration: InternalRegistration) => void,
 ): Promise<InternalRegistration> {
-  const { name, id, ttl = REGISTRATION_TTL_MS, healthInterval, signal, ...description } = what;
+  const { name, id, ttl = REGISTRATION_TTL_MS, warmup, healthInterval, signal, ...description } = what;
   checkName(name);
   checkOptions('services.register', what, REGISTER_OPTIONS);
   if (what.url === undefined && (what.address === undefined || what.port === undefined)) {
@@ -207,7 +213,7 @@ async function register(
       // An id, like a name, has at most 128 characters.
       id: id ?? `${name.slice(0, 119)}-${idToHex(options.randomId()).slice(-8)}`,
       ttlSeconds: ttlSeconds(ttl),
-      document: { status: 'up', ...toDocument(description) },
+      document: { status: 'up', ...toDocument({ ...description, warmup: formatDuration(warmup) }) },
       ...(typeof what.health === 'function' && { health: what.health }),
       ...(healthInterval && { healthIntervalMs: durationMs(healthInterval, 'healthInterval') }),
     },

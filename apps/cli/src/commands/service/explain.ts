@@ -10,7 +10,7 @@ export const serviceExplain: Run<typeof EXPLAIN_FLAGS> = async (call: Call<typeo
   const { zone } = call.flags;
   const documents = await readSome(call, readServiceName(call.args, 'explain'));
   const balancer = new Balancer({
-    clock: { nowMs: () => performance.now() },
+    clock: { nowMs: () => performance.now(), wallMs: Date.now },
     prng: { float: Math.random },
     zone: zone === '' ? undefined : zone,
   });

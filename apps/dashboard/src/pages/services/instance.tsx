@@ -87,6 +87,7 @@ function Details({ instance }: { readonly instance: Instance }) {
             ['Version', instance.version],
             ['Zone', instance.zone],
             ['Weight', overridden('weight', number(instance.weight))],
+            ['Warm-up', instance.warmup && `${instance.warmup} s`],
             ['Tags', (tags.length > 0 || 'tags' in override) && overridden('tags', tags.join(', '))],
             [
               'Lease',

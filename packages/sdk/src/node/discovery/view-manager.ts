@@ -1,5 +1,12 @@
 import type { Chance } from '@muster/base';
-import { RetainingSource, ServicePool, type ServicePoolOptions, type Source } from '@muster/calls';
+import {
+  type OpenProbeConnection,
+  openProbeConnection,
+  RetainingSource,
+  ServicePool,
+  type ServicePoolOptions,
+  type Source,
+} from '@muster/calls';
 import {
   checkValues,
   DEFAULT_NAMESPACE,
@@ -13,6 +20,8 @@ import type { Connection } from '../../transport/connection.ts';
 import type { RestClient } from '../../transport/rest-client.ts';
 import { createEmptyDescriber } from '../calls/service-names.ts';
 import { nodeClock } from '../process/node-clock.ts';
+import { areSocketsMocked } from '../process/private-names.ts';
+import { suppressed } from '../process/trace-context.ts';
 import { validate } from '../registration/validation.ts';
 import { watchAddressReuse } from './address-reuse.ts';
 import type { CacheFile } from './cache-file.ts';
@@ -49,7 +58,12 @@ export class ViewManager {
 
   constructor(discover: Discover, options: ViewManagerOptions) {
     const { cache, restClient, logger } = options;
-    this.#options = { ...options, clock: nodeClock, describeEmpty: createEmptyDescriber(restClient) };
+    this.#options = {
+      ...options,
+      clock: nodeClock,
+      describeEmpty: createEmptyDescriber(restClient),
+      openProbeConnection: openUntraced,
+    };
     this.#memberCheck = new MemberCheck(options.connection, nodeClock);
     this.#discoverLive = discover;
     this.#discover = cache ? withCache(discover, cache, restClient.endpoints, logger) : discover;
@@ -143,3 +157,10 @@ export class ViewManager {
     if (!view.stale) save();
   }
 }
+
+/** Neither an instrumentation of `node:net` nor a mock of sockets is to see a load probe. */
+const openUntraced: OpenProbeConnection = (...how) => {
+  if (areSocketsMocked()) throw new Error('sockets are mocked');
+  const { ask, close } = openProbeConnection(...how);
+  return { ask: () => suppressed(ask), close };
+};

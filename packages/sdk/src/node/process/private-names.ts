@@ -36,6 +36,26 @@ export const setResponse = (request: http.ClientRequest, res: http.IncomingMessa
 export const isFromHttps = (options: RequestOptions): boolean =>
   (options._defaultAgent as { protocol?: string } | undefined)?.protocol === 'https:';
 
+type ServedSocket = {
+  parser?: {
+    onIncoming(request: http.IncomingMessage & { upgrade?: boolean }, keepsAlive: boolean): number;
+  } | null;
+  _httpMessage?: unknown;
+};
+
+/**
+ * Shows `take` each request on a server's connection before Node makes a response for it, and so before any listener or
+ * diagnostics channel. If it returns true, Node ignores the request. It does not see upgrades or pipelined requests.
+ */
+export function interceptRequests(socket: object, take: (request: http.IncomingMessage) => boolean): void {
+  const served = socket as ServedSocket;
+  const { parser } = served;
+  const onIncoming = parser?.onIncoming;
+  if (!onIncoming) return;
+  parser.onIncoming = (request, keepsAlive) =>
+    !request.upgrade && !served._httpMessage && take(request) ? 0 : onIncoming(request, keepsAlive);
+}
+
 /** Lists the servers and sockets of this process. */
 export const listHandles = (): unknown[] =>
   (process as { _getActiveHandles?(): unknown[] })._getActiveHandles?.() ?? [];

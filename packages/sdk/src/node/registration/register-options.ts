@@ -10,7 +10,7 @@ import {
   REGISTRATION_FIELDS,
   readVariables,
 } from '@muster/contract';
-import type { Duration } from '../../core/duration.ts';
+import { type Duration, formatDuration } from '../../core/duration.ts';
 import { checkOptions, omitUndefined } from '../../core/options.ts';
 import { REGISTER_OPTIONS } from '../../services/services.ts';
 import type { AppServer } from './app-server.ts';
@@ -44,8 +44,9 @@ export function resolveOptions(
   const decided = given.health ?? given.check;
   const env = given.port === undefined ? process.env : { ...process.env, MUSTER_URL: '' };
   const variables = readVariables(FIELDS, env, { ...given, health: decided, check: decided }, endpoints);
-  // The variable counts seconds, as REST does.
-  if (typeof variables.ttl === 'number') variables.ttl = `${variables.ttl}s`;
+  // The variables count seconds, as REST does.
+  for (const time of ['ttl', 'warmup'])
+    if (typeof variables[time] === 'number') variables[time] = `${variables[time]}s`;
   const options = { ...variables, ...omitUndefined(given) } as RegisterOptions;
   checkFields(options);
   if (!own || (variables.port ?? variables.url) === undefined) return options;
@@ -71,7 +72,8 @@ function checkFields(options: RegisterOptions): void {
     ...(server && { url: 'http://localhost' }),
     ...fields,
     health: typeof health === 'function' ? undefined : health,
-    ttl: typeof ttl === 'number' ? `${Math.ceil(ttl)}ms` : ttl,
+    ttl: formatDuration(ttl),
+    warmup: formatDuration(fields.warmup),
     check: isFrequent ? { ...sent, interval: '1s' } : sent,
   });
 }

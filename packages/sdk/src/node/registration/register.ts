@@ -18,6 +18,7 @@ import {
   type ShutdownOptions,
 } from './graceful-shutdown.ts';
 import { type Check, createHealthCheck } from './health-check.ts';
+import { answerLoadProbes } from './load-probes.ts';
 import { serveName } from './misdirected.ts';
 import { resolveOptions, toRestCheck } from './register-options.ts';
 import { ServerUrl } from './server-url.ts';
@@ -71,12 +72,18 @@ export async function registerInstance(
   // A server that is being stopped is expected to fail its check.
   const warn = (text: string) => isLeaving || say(text);
   const checked = toHealthOptions(what, own, warn);
+  const loadProbes = what.loadProbes !== false && server && answerLoadProbes(server);
   // The server accepts calls for the name from now on, and for as long as the registration lasts.
   const port = what.port ?? parseUrlPort(what.url ?? '');
   const endServing = serveName(qualifyName(namespace, what.name), server, port);
   try {
     const url = what.url ?? (derived && (await derived.first()));
-    const all = { ...common, ...(url !== undefined && { url }), ...checked };
+    const all = {
+      ...common,
+      ...(url !== undefined && { url }),
+      ...(loadProbes && { loadProbes }),
+      ...checked,
+    };
     const registration = await client.services.register(all, (begun) => {
       begun.on('state', ({ state }) => {
         if (state === 'gone') endServing(isLeaving);

@@ -1,0 +1,67 @@
+/**
+ * Sends load probes over a bare socket. An HTTP client would take several times the work, and would show each probe to
+ * the application's tracer.
+ */
+import type { Socket } from 'node:net';
+import { buildConnector } from 'undici/index.js';
+import type { Connections } from '../attempt/connections.ts';
+import { INSTANCE_CONNECT_TIMEOUT_MS } from '../source/probe.ts';
+import { formatProbe, type LoadReport, parseAnswer } from './exchange.ts';
+
+export type ProbeConnection = {
+  /** Sends a probe, over a new connection if need be. Call it again only after the answer, or after `close`. */
+  ask(): void;
+  /** Hangs up. An answer that is still due does not come. */
+  close(): void;
+};
+
+/** `onAnswer` is called later, once for each probe. It gets `undefined` if there was no usable answer. */
+export type OpenProbeConnection = (
+  to: Pick<Connections, 'origin' | 'tls'>,
+  onAnswer: (report: LoadReport | undefined) => void,
+) => ProbeConnection;
+
+const IDLE_MS = 10_000;
+const HEAD_CHARS_MAX = 8192;
+
+export const openProbeConnection: OpenProbeConnection = ({ origin, tls }, onAnswer) => {
+  const { protocol, host, hostname, port } = new URL(origin);
+  const address = { protocol, host, hostname: hostname.replace(/^\[|\]$/g, ''), port };
+  const probe = Buffer.from(formatProbe(host));
+  const connect = buildConnector({ ...tls, timeout: INSTANCE_CONNECT_TIMEOUT_MS });
+  let socket: Socket | undefined;
+  /** What has come of the answer. It is absent while none is due. */
+  let head: string | undefined;
+  const close = () => {
+    socket?.destroy();
+    socket = head = undefined;
+  };
+  const fail = () => {
+    const wasDue = head !== undefined;
+    close();
+    if (wasDue) onAnswer(undefined);
+  };
+  const take = (chunk: Buffer) => {
+    if (head === undefined) return close();
+    head += chunk.toString('latin1');
+    const end = head.indexOf('\r\n\r\n');
+    if (end < 0 && head.length < HEAD_CHARS_MAX) return;
+    const report = end === head.length - 4 ? parseAnswer(head) : undefined;
+    if (!report) return fail();
+    head = undefined;
+    onAnswer(report);
+  };
+  const open = () => {
+    // undici's types omit that a connector returns its socket.
+    const opened = connect(address, () => {}) as unknown as Socket;
+    const end = () => socket === opened && fail();
+    return opened.unref().setTimeout(IDLE_MS, end).on('data', take).on('end', end).on('close', end);
+  };
+  return {
+    ask() {
+      head = '';
+      (socket ??= open()).write(probe);
+    },
+    close,
+  };
+};
