@@ -178,13 +178,14 @@ export class EndpointChannel {
       stream.destroy(Object.assign(new Error(details), { code: GrpcCode.UNAVAILABLE, details }));
   }
 
-  /** Fails reads of keys, renewals and the calls that wait for a permit, so that they move to another endpoint. */
+  /** Fails reads of keys, watches, renewals and the calls that wait for a permit, so that they move to another endpoint. */
   abandonReads(): void {
     this.#abandoned++;
     for (const call of this.#calls) {
       if (!call.mayMove) continue;
       call.giveUp(new CallFailure(GrpcCode.UNAVAILABLE, `${this.endpoint.url} does not answer`, false));
     }
+    this.endStreams();
   }
 
   /** Counts a renewal on a shared stream as a waiting call, so that it too notices a frozen member and leaves it. */

@@ -153,7 +153,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
   attach(watch: RemoteWatch): void {
     for (const [stream, channel] of this.#streams) {
       if (stream.stale || stream.size >= CLIENT_LIMITS.watchesPerStream) continue;
-      // A stream to a frozen member stays open until a ping goes unanswered, long after calls have left that member.
+      // A stream to a frozen member can stay open until a ping goes unanswered, long after calls have left that member.
       if (!channel.healthy && this.#sender.balancer.channels.some(({ healthy }) => healthy)) continue;
       return this.#add(watch, stream);
     }
