@@ -46,6 +46,17 @@ test('a silent member is left once another has welcomed the client', () => {
   assert.deepEqual([counts.done, frozen.closed], [1, 1000]);
 });
 
+test('a late answer on the old socket leaves time for changes, which a gateway fetches after it has moved', () => {
+  const { clock, transport, counts, run, answer } = setup();
+  const gateway = transport.socket;
+  run();
+  clock.advance(600);
+  answer(gateway);
+  assert.equal(counts.done, 0);
+  clock.advance(300);
+  assert.equal(counts.done, 1);
+});
+
 test('while no member answers, one check ends in time and no other begins', () => {
   const { clock, transport, counts, run } = setup();
   run();

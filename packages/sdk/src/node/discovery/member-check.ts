@@ -7,7 +7,7 @@ const PATIENCE_MS = 250;
 const SLOWNESS_DECAY_MS = 30_000;
 /** Calls wait at most this long for the member, and as long again for the next one. */
 const WAIT_MS = 2_000;
-/** On a new socket, the views' missed changes may come this much later than the answer. */
+/** On a new socket, or from a gateway that has changed its member, the views' missed changes may follow the answer this much later. */
 const CATCH_UP_MS = 250;
 
 type Check = { readonly listeners: Set<() => void>; readonly timers: Timer[]; attachment?: Attachment };
@@ -72,11 +72,11 @@ export class MemberCheck {
         if (frame.t === 'end' && frame.problem?.status === 503) return 'again';
         if (frame.t !== 'snap' && frame.t !== 'end') return 'ok';
         check.attachment?.close();
-        if (link !== connection.link()) after(CATCH_UP_MS, end);
-        else {
-          this.#noteDelay(clock.nowMs() - sinceMs);
-          end();
-        }
+        const hasMoved = link !== connection.link();
+        const delayMs = clock.nowMs() - sinceMs;
+        if (!hasMoved) this.#noteDelay(delayMs);
+        if (hasMoved || delayMs > PATIENCE_MS) after(CATCH_UP_MS, end);
+        else end();
         return 'ok';
       },
       bookmark() {},
