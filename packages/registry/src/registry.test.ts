@@ -158,3 +158,33 @@ test('the history tells what has changed', async (t) => {
     ],
   );
 });
+
+test('slow start begins whenever an instance begins to get calls, and picks follow it', async (t) => {
+  const { registry } = setup(t);
+  let wallMs = 0;
+  t.mock.method(registry.context.clock, 'wallMs', () => wallMs);
+  const fields = { url: 'http://10.0.0.1', warmup: '100s', ttl: '1h' };
+  const steps: [() => Promise<unknown>, begins: boolean][] = [
+    [() => registry.register(A, { ...fields, status: 'starting' }, {}), false],
+    [() => registry.register(A, fields, {}), true],
+    [() => registry.register(A, { ...fields, zone: 'eu' }, {}), false],
+    [() => registry.heartbeat(A, { health: 'critical' }, {}), false],
+    [() => registry.heartbeat(A, { health: 'passing' }, {}), true],
+    [() => registry.patchOverride(A, { status: 'maintenance' }, {}), false],
+    [() => registry.clearOverride(A, {}), true],
+    [() => registry.register(A, { ...fields, leaseId: 'abc' }, {}), true],
+  ];
+  for (const [step, begins] of steps) {
+    wallMs += 200_000;
+    await step();
+    const { servingSince } = (await registry.getInstance(A, {})).instance;
+    assert.equal(servingSince === new Date(wallMs).toISOString(), begins, String(step));
+  }
+  await registry.register(B, { url: 'http://10.0.0.2', ttl: '1h' }, {});
+  for (const expected of [1 / 11, 1 / 3, 1 / 2]) {
+    const picks = await Promise.all(Array.from({ length: 2000 }, () => registry.pick(ORDERS, {})));
+    const share = picks.filter(({ picked }) => picked.value.id === 'a').length / picks.length;
+    assert.ok(Math.abs(share - expected) < 0.03, `${share} instead of ${expected}`);
+    wallMs += 50_000;
+  }
+});

@@ -243,7 +243,7 @@ describe('every field is registered', () => {
   for (const [way, register] of Object.entries(REGISTER)) {
     test(`through ${way}`, async (t) => {
       await register(t, way, LEASED);
-      const { namespace: _, ...expected } = { ...LEASED, ttl: 60 } as Values;
+      const { namespace: _, ...expected } = { ...LEASED, ttl: 60, warmup: 120 } as Values;
       const show = (one: Instance) =>
         Object.fromEntries(Object.keys(expected).map((name) => [name, (one as Values)[name]]));
       await until(async () => (await list(way))[0]?.health === LEASED.health);

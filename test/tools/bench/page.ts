@@ -7,6 +7,7 @@ export const HEADINGS = {
   registry: '## The registry',
   store: '## The store',
   calls: '## Calls by name',
+  busy: '## Calls to a busy service',
   console: '## The console',
   adapters: "## DNS and Consul's API",
 };

@@ -416,3 +416,24 @@ test('the names of a stream and the targets of an address are bounded', async ()
   first.session.close();
   assert.deepEqual(await second.news(3000), ['c=']);
 });
+
+test('slow start raises a weight step by step, without a write', async () => {
+  const { cluster, registry, open } = await setup();
+  const register = (id: string, more: object) =>
+    cluster.wait(
+      registry.register({ ns: 'default', service: 'orders', id }, { permanent: true, ...more }, {}),
+    );
+  await register('warm', { url: 'http://10.0.0.1:1' });
+  await register('cold', { url: 'http://10.0.0.1:2', warmup: '50s' });
+  const client = open();
+  await client.ask(['orders']);
+  const parts = new Set<number>();
+  for (let second = 0; second < 60; second++) {
+    const localities = localitiesIn(client.last.resources[0]?.value as Uint8Array);
+    const [cold, warm = cold] = localities.map(({ weight = 0 }) => weight);
+    parts.add(Math.round((10 * (cold as number)) / (warm as number)));
+    await client.answer();
+    await cluster.run(800);
+  }
+  assert.deepEqual([...parts], [1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
+});

@@ -17,7 +17,7 @@ const LOOP_DECAY_MS = 1000;
 const LOOP_SATURATED = 0.9;
 
 /** The times are totals since any moment, as `performance.eventLoopUtilization()` gives them. */
-export type ReadLoop = () => { readonly active: number; readonly idle: number };
+type ReadLoop = () => { readonly active: number; readonly idle: number };
 
 /** Requests that wait for the event loop are still in the kernel, so their wait is estimated from its utilization. */
 export class LoopMeter {
@@ -51,7 +51,7 @@ export class LoopMeter {
 }
 
 /** A request in flight, and the number of those that were there before it. */
-export type Metered = { readonly sinceMs: number; readonly ahead: number };
+type Metered = { readonly sinceMs: number; readonly ahead: number };
 
 /**
  * Counts the requests of one server, and finds out whether they queue. Many in flight do not show that, because they may all

@@ -285,7 +285,7 @@ class Round {
         best = one;
     const describe = (one: Target) => {
       const requests = this.#reports.get(one);
-      return `${one.instance.id} ${requests === undefined ? 'had not answered' : `reported ${requests} requests`}`;
+      return `${one.instance.id} ${requests === undefined ? 'had not answered' : `reported ${requests} in flight`}`;
     };
     const why = () =>
       `the least loaded of ${asked.length} that were probed: ${asked.map(describe).join(', ')}`;

@@ -74,7 +74,7 @@ test('a balancer gives each instance calls by its weight', () => {
 test('a balancer keeps the work in flight even', () => {
   const view = many(10);
   const { balancer, choose } = balancerWith();
-  for (let i = 0; i < 1_000; i++) choose(view).inFlight++;
+  for (let i = 0; i < 1_000; i++) choose(view).requestStarted(0);
   const busy = balancer.explain().instances.map(({ inFlight }) => inFlight);
   assert.ok(Math.max(...busy) - Math.min(...busy) <= 5, String(busy));
 });
@@ -89,6 +89,78 @@ test('a balancer gives a slow instance less', () => {
     hear(quick, 'answered', 5);
   }
   for (let i = 0; i < 20; i++) assert.equal(choose(two), quick);
+});
+
+/** Makes calls with a fixed number in flight, and returns the part that `id` gets. `getTookMs` gives each call's time. */
+function measureShare(
+  { balancer, clock, choose }: ReturnType<typeof balancerWith>,
+  view: readonly Instance[],
+  { id = 'small', inFlight = 4, calls = 4_000 },
+  getTookMs: (id: string, call: number) => number,
+): number {
+  let [sent, got] = [0, 0];
+  const send = () => {
+    const [target, sinceMs] = [choose(view), clock.nowMs()];
+    if (target.instance.id === id) got++;
+    target.requestStarted(sinceMs);
+    clock.schedule(getTookMs(target.instance.id, sent++), () => {
+      const isLong = target.requestEnded(sinceMs, true);
+      target.responded();
+      balancer.record(target, 'answered', sinceMs, isLong ? Number.NaN : clock.nowMs() - sinceMs);
+      if (sent < calls) send();
+    });
+  };
+  for (let i = 0; i < inFlight; i++) send();
+  while (sent < calls) clock.advance(100);
+  return got / sent;
+}
+
+const CANARY = [instance('large', { weight: 95 }), instance('small', { weight: 5 })];
+
+test('weights set shares with any number of calls in flight, however much latencies vary', () => {
+  for (const inFlight of [1, 4, 16, 40, 200]) {
+    const prng = new Prng(inFlight);
+    const share = measureShare(balancerWith(), CANARY, { inFlight, calls: 20_000 }, () =>
+      prng.exponential(20),
+    );
+    assert.ok(share > 0.04 && share < 0.06, `${share} with ${inFlight} in flight`);
+  }
+  const rarely = measureShare(balancerWith(), CANARY, { inFlight: 1 }, () => 2_000);
+  assert.ok(rarely > 0.04 && rarely < 0.06, `${rarely} of rare calls`);
+});
+
+test('a small instance helps out while the large one is really overloaded', () => {
+  const share = measureShare(balancerWith(), CANARY, {}, (id) => (id === 'large' ? 400 : 20));
+  assert.ok(share > 0.5, String(share));
+});
+
+test('neither an odd sample nor a few long requests swing the traffic', () => {
+  const view = many(2);
+  for (const odd of [0, 1, 2, 3, 50]) {
+    const share = measureShare(balancerWith(), view, { id: 'i-0', inFlight: 1, calls: 400 }, (_, call) =>
+      call === odd ? 5_000 : 5,
+    );
+    assert.ok(share > 0.42 && share < 0.58, `${share} after an odd call ${odd}`);
+  }
+  const rig = balancerWith();
+  const polled = rig.findTarget(view, 'i-0');
+  for (let i = 0; i < 3; i++) polled.requestStarted(0);
+  const share = measureShare(rig, view, { id: 'i-0', inFlight: 1, calls: 400 }, () => 2);
+  assert.ok(share > 0.42 && share < 0.58, `${share} beside long polls`);
+});
+
+test('a warming instance gets more and more calls, and all if it is the only one', () => {
+  const { balancer, clock, spread } = balancerWith();
+  const cold = instance('cold', { warmup: 100, servingSince: new Date(clock.wallMs()).toISOString() });
+  const view = [cold, instance('warm')];
+  near(spread(view, 4_000).cold, 4_000 / 11);
+  clock.advance(50_000);
+  near(spread(view).cold, 2_000 / 3);
+  assert.equal(balancer.explain().instances[0]?.why, 'warming up, with 50 % of its weight');
+  assert.deepEqual(spread([cold]), { cold: 2_000 });
+  clock.advance(50_000);
+  near(spread(view).cold, 1_000);
+  assert.equal(balancer.explain().instances[0]?.why, 'serving');
 });
 
 test('a slow first request does not starve an instance', () => {
@@ -211,10 +283,7 @@ test('a balancer says why an instance was chosen, and which get nothing', () => 
   const { instance: chosen } = choose(view);
   const { instances, last } = balancer.explain();
   assert.equal(last?.instance, chosen);
-  assert.match(
-    last?.why ?? '',
-    /^the less loaded of two drawn by weight, with 0 calls in flight; i-\d had 0$/,
-  );
+  assert.match(last?.why ?? '', /^the first of two drawn by weight: i-\d had 0 calls in flight, and i-\d 0$/);
   assert.deepEqual(
     instances.map(({ instance, called, why }) => [instance.id, called, why]),
     [

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { IS_STRESS, SEED } from '../../../support/stress.ts';
+import { runScene } from './queues.ts';
 import { runCallsSeed } from './run.ts';
+import { BUSY_SCENES, USUAL_SETTING } from './scenes.ts';
 
 const SEEDS = IS_STRESS ? 10_000 : 300;
 
@@ -11,3 +13,14 @@ test(`calls by name keep their invariants in ${SEEDS} simulated outages`, async 
     assert.equal(violation, undefined, `replay with: npm run sim:calls -- --from ${seed} --seeds 1`);
   }
 });
+
+for (const scene of BUSY_SCENES)
+  test(`60 callers are nearly as quick as a chooser that knows every queue: ${scene}`, () => {
+    const [own, best] = (['muster', 'all-knowing'] as const).map((way) =>
+      runScene({ ...USUAL_SETTING, scene }, 1, way),
+    );
+    assert.ok(
+      own && best && own.medianMs <= 1.8 * best.medianMs && own.p99Ms <= 1.5 * best.p99Ms,
+      JSON.stringify([own, best]),
+    );
+  });

@@ -37,12 +37,15 @@ export class Fleet {
   readonly instances: SimInstance[] = [];
   readonly #parts: FleetOptions;
   readonly #ttl: number;
+  /** The wait that the instances report to load probes. With 0, they answer none. */
+  readonly #waitMs: number;
   /** If the instances are behind forwarders, this is how long those take to find that their target is dead. */
   readonly #forwardMs: number | undefined;
 
   constructor(parts: FleetOptions) {
     this.#parts = parts;
     this.#ttl = parts.prng.pick([2, 5, 15, 30]);
+    this.#waitMs = parts.prng.pick([0, 0, 20, 500]);
     this.#forwardMs = parts.prng.pick([undefined, undefined, undefined, 1, 400, 3_100]);
     if (this.#forwardMs) parts.note(`forwarders give up after ${this.#forwardMs} ms`);
   }
@@ -146,7 +149,15 @@ export class Fleet {
 
   #server(service: string, id: string): Server {
     const latencyMs = this.#parts.prng.pick([2, 10, 40]);
-    return { service, id, latencyMs, behaviour: 'healthy', requests: 0, resets: new Set() };
+    return {
+      service,
+      id,
+      latencyMs,
+      waitMs: this.#waitMs,
+      behaviour: 'healthy',
+      requests: 0,
+      resets: new Set(),
+    };
   }
 
   /** Renews the lease, registers again, or lets the lease expire. Returns whether there is more to do later. */
@@ -163,7 +174,13 @@ export class Fleet {
   }
 
   #put({ id, url, zone, declared }: SimInstance, status = declared.status): void {
-    const rest = { health: declared.health, weight: 1, metadata: {}, ttl: this.#ttl } as const;
+    const rest = {
+      health: declared.health,
+      weight: 1,
+      metadata: {},
+      ttl: this.#ttl,
+      loadProbes: this.#waitMs > 0,
+    } as const;
     this.#parts.registry.put({ service: SERVICE, id, url, status, ...rest, tags: [], ...(zone && { zone }) });
   }
 

@@ -5,6 +5,7 @@ import {
   type Dial,
   INSTANCE_CONNECT_TIMEOUT_MS,
   MISDIRECTED,
+  type OpenProbeConnection,
   type Probe,
   qualifyName,
   SERVICE_HEADER,
@@ -19,6 +20,8 @@ export type Server = {
   readonly service: string;
   readonly id: string;
   readonly latencyMs: number;
+  /** The wait that it reports to load probes. */
+  readonly waitMs: number;
   behaviour: Behaviour;
   requests: number;
   /** Each function breaks the connection of one request in flight. */
@@ -83,6 +86,19 @@ export class SimNetwork {
       return true;
     },
   });
+
+  /** A server that hangs or fails claims to be idle. */
+  readonly openProbeConnection: OpenProbeConnection = ({ origin }, onAnswer) => {
+    let generation = 0;
+    const ask = (asked = generation) =>
+      this.#connect(origin, (found) => {
+        if (asked !== generation) return;
+        if (typeof found !== 'object' || !('behaviour' in found)) return onAnswer(undefined);
+        const requests = found.behaviour === 'healthy' ? found.resets.size + this.#prng.int(0, 2) : 0;
+        onAnswer({ requests, waitMs: found.waitMs });
+      });
+    return { ask, close: () => void generation++ };
+  };
 
   #connect(origin: string, done: (found: Port | undefined) => void): void {
     this.#clock.schedule(CONNECT_MS, () => {

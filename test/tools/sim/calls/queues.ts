@@ -10,7 +10,7 @@ import type { Dispatcher } from 'undici';
  * - `blocking`: the work holds the event loop, so that requests and probes wait in the kernel.
  * - `unqueued`: an instance works on any number of requests at a time.
  */
-export type Scene = 'even' | 'uneven' | 'noisy' | 'blocking' | 'unqueued';
+type Scene = 'even' | 'uneven' | 'noisy' | 'blocking' | 'unqueued';
 
 export type Setting = {
   readonly scene: Scene;
@@ -63,7 +63,7 @@ class QueueingInstance {
     this.workers = this.#isBlocking ? 1 : 2 * size;
     this.#getSlowdown = () => {
       if (scene === 'noisy') return Math.floor(clock.nowMs() / 1000) % length === index ? 5 : 1;
-      return this.#isBlocking ? 1 / size : scene === 'uneven' && index < length / 3 ? 2 : 1;
+      return scene === 'uneven' && index < length / 3 ? 2 : 1;
     };
     if (scene === 'unqueued') this.#busy = Number.NEGATIVE_INFINITY;
     const loop = new LoopMeter(() => ({ active: this.#activeMs, idle: clock.nowMs() - this.#activeMs }));
@@ -145,11 +145,11 @@ class World {
     };
   }
 
-  createPool(Pool: typeof ServicePool): Caller {
+  createPool(): Caller {
     const { weights, silent } = this.#setting;
     const toIndex = (origin: string) => Number(origin.slice('http://i'.length));
     const described = weights.map((weight, i) => ({ url: `http://i${i}`, weight, loadProbes: i >= silent }));
-    const pool = new Pool('orders', createFixedSource('orders', described), {
+    const pool = new ServicePool('orders', createFixedSource('orders', described), {
       clock: this.clock,
       prng: this.#prng,
       openPool: (origin) => ({
@@ -216,17 +216,13 @@ class World {
 }
 
 /** Sends the same requests for each seed, through a pool for each caller or through one chooser that knows every queue. */
-export function runScene(
-  setting: Setting,
-  seed: number,
-  way: 'all-knowing' | typeof ServicePool = ServicePool,
-): Measured {
+export function runScene(setting: Setting, seed: number, way: 'muster' | 'all-knowing' = 'muster'): Measured {
   const world = new World(setting, seed);
   const { clock, instances } = world;
   const callers =
     way === 'all-knowing'
       ? [world.createAllKnowing()]
-      : Array.from({ length: setting.callers }, () => world.createPool(way));
+      : Array.from({ length: setting.callers }, () => world.createPool());
   const gapMs = 1 / setting.load / instances.reduce((sum, { capacity }) => sum + capacity, 0);
   const prng = new Prng(seed);
   const times: number[] = [];

@@ -12,6 +12,7 @@ import { Endpoints } from '../../../../packages/sdk/src/transport/endpoints.ts';
 import { Fleet, SERVICE, type SimInstance } from './fleet.ts';
 import { type Forwarder, type Server, SimNetwork } from './network.ts';
 import { MEMBERS, SimRegistry } from './registry.ts';
+import { runSceneSeed, type SceneInvariant } from './scenes.ts';
 
 /**
  * - `misdirected`: a call reached another service.
@@ -35,13 +36,16 @@ export type Invariant =
   | 'outdated'
   | 'expired'
   | 'crashes'
-  | 'unfinished';
+  | 'unfinished'
+  | SceneInvariant;
 export type Result = {
   readonly calls: number;
   readonly violation: { readonly invariant: Invariant; readonly text: string } | undefined;
   readonly timeline: readonly string[];
 };
 
+/** A scene with queues takes as long as fifty outages, so only one seed in so many also has one. */
+const SCENE_EVERY = 20;
 const RUN_MS = 120_000;
 const STEP_MS = 250;
 /** This is shorter than the SDK's timeout for connecting. */
@@ -120,13 +124,14 @@ class Run {
     });
     const check = new MemberCheck(connection, clock);
     const view = new LiveServiceView(SERVICE, {}, { ...common, connection });
-    const { openPool, probe } = network;
+    const { openPool, openProbeConnection, probe } = network;
     this.#source = new RetainingSource(view, { clock, prng, probe });
     const refresh = (done: () => void) => !view.stale && check.run('key', done);
     this.#service = new ServicePool(SERVICE, this.#source, {
       clock,
       prng,
       openPool,
+      openProbeConnection,
       refresh,
       zone: zones[0],
     });
@@ -280,5 +285,6 @@ const isHealthy = ({ state, behaviour }: SimInstance) => state === 'up' && behav
 export async function runCallsSeed(seed: number): Promise<Result> {
   const run = new Run(seed);
   await run.run();
+  if (!run.violation && seed % SCENE_EVERY === 0) return runSceneSeed(seed);
   return { calls: run.calls.length, violation: run.violation, timeline: run.timeline };
 }

@@ -2,6 +2,7 @@
 import { Server as HttpServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { Server as HttpsServer } from 'node:https';
 import type { Socket } from 'node:net';
+import { performance } from 'node:perf_hooks';
 import { formatAnswer, LOAD_PROBE, LoadMeter, LoopMeter } from '@muster/calls';
 import { interceptRequests } from '../process/private-names.ts';
 

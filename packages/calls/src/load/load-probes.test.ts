@@ -1,0 +1,166 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ManualClock, Prng } from '@muster/base';
+import { ServicePool } from '../service-pool.ts';
+import { createFixedSource } from '../source/list-source.ts';
+import type { LoadReport } from './exchange.ts';
+
+const CALL_MS = 20;
+
+/** What an instance does. By default it has two requests, queues, and answers a probe after a millisecond. */
+type Behaviour = {
+  requests?: number;
+  waitMs?: number;
+  answerMs?: number;
+  isMalformed?: true;
+  status?: number;
+};
+
+function setUp(count: number, behave: (index: number) => Behaviour, takesPart = (_: number) => true) {
+  const clock = new ManualClock();
+  const described = Array.from({ length: count }, (_, i) => ({
+    url: `http://i${i}`,
+    id: `i${i}`,
+    loadProbes: takesPart(i),
+  }));
+  const source = createFixedSource('orders', described);
+  const toIndex = (origin: string) => Number(origin.slice('http://i'.length));
+  const seen = { calls: [] as number[], probes: [] as number[], heldMs: [] as number[], connections: 0 };
+  const pool = new ServicePool('orders', source, {
+    clock,
+    prng: new Prng(1),
+    openPool: (origin) => ({
+      close() {},
+      dispatch({ path }, handler) {
+        seen.calls.push(toIndex(origin));
+        seen.heldMs.push(clock.nowMs() - Number(path.slice(1)));
+        handler.onConnect?.(() => {});
+        clock.schedule(CALL_MS, () => {
+          handler.onHeaders?.(behave(toIndex(origin)).status ?? 200, [], () => {}, '');
+          handler.onComplete?.(null);
+        });
+        return true;
+      },
+    }),
+    openProbeConnection({ origin }, onAnswer) {
+      let generation = seen.connections++;
+      const ask = (asked = generation) => {
+        const { requests = 2, waitMs = 10, answerMs = 1, isMalformed } = behave(toIndex(origin));
+        const report: LoadReport | undefined = isMalformed ? undefined : { requests, waitMs };
+        seen.probes.push(toIndex(origin));
+        if (Number.isFinite(answerMs))
+          clock.schedule(answerMs, () => asked === generation && onAnswer(report));
+      };
+      return { ask, close: () => void generation++ };
+    },
+  });
+  const errors: Error[] = [];
+  const handler = {
+    onConnect() {},
+    onHeaders: () => true,
+    onComplete() {},
+    onError: (error: Error) => errors.push(error),
+  };
+  const send = () => pool.dispatch({ method: 'GET', path: `/${clock.nowMs()}` }, handler);
+  /** Makes calls one after another, and returns what the instances saw of them. */
+  const run = (calls: number) => {
+    Object.assign(seen, { calls: [], probes: [], heldMs: [] });
+    for (let i = 0; i < calls; i++) {
+      send();
+      clock.advance(5 * CALL_MS);
+    }
+    assert.deepEqual([errors, seen.calls.length], [[], calls]);
+    return { ...seen, getShare: (index: number) => seen.calls.filter((one) => one === index).length / calls };
+  };
+  run(20);
+  return { clock, source, pool, seen, errors, send, run };
+}
+
+const isNear = (share: number, expected: number) => Math.abs(share - expected) < 0.05;
+
+test('while instances queue, a call goes to the least loaded of three, and `explain` says so', () => {
+  const { pool, run } = setUp(3, (i) => ({ requests: [4, 1, 2][i] as number }));
+  assert.equal(run(50).getShare(1), 1);
+  const { instance, why } = pool.explain().last ?? {};
+  assert.equal(instance?.id, 'i1');
+  assert.match(why ?? '', /^the least loaded of 3 that were probed: .*i1 reported 1 in flight/);
+});
+
+test('while nothing queues, no call waits, and one instance gets a probe now and then', () => {
+  const { run } = setUp(10, () => ({ waitMs: 0 }));
+  const { heldMs, probes, connections } = run(200);
+  assert.deepEqual([Math.max(...heldMs), connections], [0, 1]);
+  assert.ok(probes.length <= 11, `${probes.length} probes in 20 s`);
+});
+
+test('no call waits for instances that are far away', () => {
+  const { heldMs, probes } = setUp(4, () => ({ answerMs: 20 })).run(600);
+  assert.equal(Math.max(...heldMs.slice(20)), 0);
+  assert.ok(probes.length < 80, `${probes.length} probes in a minute`);
+});
+
+test('an instance that does not take part gets its share and no probes', () => {
+  const { getShare, probes } = setUp(
+    4,
+    (i) => ({ requests: i }),
+    (i) => i > 0,
+  ).run(1_000);
+  assert.ok(isNear(getShare(0), 0.25), String(getShare(0)));
+  assert.ok(!probes.includes(0));
+});
+
+test('an instance whose answers are missing, slow or malformed keeps its share, and holds up no call', () => {
+  for (const fault of [
+    { answerMs: Number.POSITIVE_INFINITY },
+    { answerMs: 300 },
+    { isMalformed: true },
+  ] as const) {
+    const { getShare, heldMs } = setUp(4, (i) => (i === 0 ? fault : {})).run(1_000);
+    assert.ok(isNear(getShare(0), 0.25), `${JSON.stringify(fault)}: ${getShare(0)}`);
+    assert.ok(Math.max(...heldMs) <= 3, `${JSON.stringify(fault)}: ${Math.max(...heldMs)} ms`);
+  }
+});
+
+test('if all fall silent, a few calls wait for as long as the queues would have taken, and then none', () => {
+  let answerMs = 1;
+  const { run } = setUp(6, () => ({ answerMs }));
+  answerMs = Number.POSITIVE_INFINITY;
+  const held = run(300).heldMs.filter((ms) => ms > 0);
+  assert.ok(held.length <= 6 && Math.max(...held) <= 10, String(held));
+});
+
+test('an instance that is idle because it refuses requests attracts none', () => {
+  for (const status of [503, 404]) {
+    const { getShare } = setUp(4, (i) => (i === 0 ? { requests: 0, status } : {})).run(1_000);
+    assert.ok(getShare(0) < 0.27, `${status}: ${getShare(0)}`);
+  }
+});
+
+test('calls that share probes spread over the instances', () => {
+  const { clock, seen, send } = setUp(3, (i) => ({ requests: i }));
+  Object.assign(seen, { calls: [], probes: [] });
+  for (let i = 0; i < 30; i++) send();
+  clock.advance(5);
+  assert.equal(seen.probes.length, 3);
+  for (const i of [0, 1, 2]) assert.ok(seen.calls.filter((one) => one === i).length >= 9, String(seen.calls));
+});
+
+test('a call that waits for probes goes to no instance that leaves meanwhile, and fails if the pool closes', async () => {
+  const { clock, source, pool, seen, errors, send } = setUp(3, (i) => ({ requests: i + 1, answerMs: i + 1 }));
+  seen.calls.length = 0;
+  for (let i = 0; i < 10; i++) send();
+  clock.advance(1.5);
+  source.apply({ removed: source.all.slice(0, 1).map((instance) => ({ instance, reason: 'deregistered' })) });
+  clock.advance(100);
+  assert.deepEqual([seen.calls.length, seen.calls.includes(0)], [10, false]);
+  send();
+  await pool.close();
+  assert.match(String(errors), /closed/);
+});
+
+test('a caller of a large service probes a subset that changes slowly, and in time calls all instances', () => {
+  const { calls, probes, connections } = setUp(400, (i) => ({ requests: 1 + (i % 2) })).run(1_000);
+  assert.ok(connections < 160, `${connections} connections in 100 s`);
+  assert.ok(probes.length > 2_900 && new Set(calls).size > 60);
+  assert.ok(calls.filter((i) => i % 2 === 0).length > 750);
+});

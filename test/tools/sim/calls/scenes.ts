@@ -1,0 +1,85 @@
+/** What must hold when instances queue. Each seed draws a setting for one of the invariants. */
+import { Prng } from '@muster/base';
+import { type Measured, runScene, type Setting } from './queues.ts';
+
+/**
+ * - `slow`: calls took much longer than through a chooser that knows every queue.
+ * - `shares`: an instance's part of the calls was far from its part of the weights.
+ * - `probes`: an instance was probed that does not answer probes, or many calls were although nothing queued.
+ */
+export type SceneInvariant = 'slow' | 'shares' | 'probes';
+type Violation = { readonly invariant: SceneInvariant; readonly text: string };
+
+export const BUSY_SCENES = ['even', 'uneven', 'noisy', 'blocking'] as const;
+export const USUAL_SETTING: Setting = {
+  scene: 'even',
+  callers: 60,
+  weights: Array(12).fill(1),
+  load: 0.85,
+  roundTripMs: 0.6,
+  silent: 0,
+  seconds: 12,
+};
+/** The tail of one short run is a matter of luck, so a seed may exceed what the median of several runs may not. */
+const RATIO_MAX = { median: 1.8, p99: 2.5 } as const;
+
+const sum = (values: readonly number[]) => values.reduce((a, b) => a + b, 0);
+
+function checkLatency(setting: Setting, { medianMs, p99Ms }: Measured, seed: number): Violation | undefined {
+  const best = runScene(setting, seed, 'all-knowing');
+  if (medianMs <= RATIO_MAX.median * best.medianMs && p99Ms <= RATIO_MAX.p99 * best.p99Ms) return undefined;
+  const format = (...times: number[]) => times.map(Math.round).join(' and ');
+  const text = `${format(medianMs, p99Ms)} ms, against ${format(best.medianMs, best.p99Ms)} ms`;
+  return { invariant: 'slow', text };
+}
+
+/** A share may be off by a third of itself or of the rest, and by five standard deviations of chance. */
+function checkShares({ weights }: Setting, { shares, calls }: Measured): Violation | undefined {
+  for (const [i, share] of shares.entries()) {
+    const due = (weights[i] as number) / sum(weights);
+    if (Math.abs(share - due) > Math.min(due, 1 - due) / 3 + 5 * Math.sqrt((due * (1 - due)) / calls))
+      return { invariant: 'shares', text: `i${i} got ${share.toFixed(3)} instead of ${due.toFixed(3)}` };
+  }
+  return undefined;
+}
+
+function checkProbes({ scene, silent }: Setting, { probes, calls }: Measured): Violation | undefined {
+  const isWasteful = sum(probes.slice(0, silent)) > 0 || (scene === 'unqueued' && sum(probes) > calls);
+  return isWasteful ? { invariant: 'probes', text: `${probes} probes for ${calls} calls` } : undefined;
+}
+
+function drawSetting(prng: Prng): { readonly setting: Setting; readonly isAboutLatency: boolean } {
+  const [callers, count] = prng.pick([
+    [1, 6],
+    [10, 6],
+    [60, 12],
+    [150, 12],
+  ] as const);
+  const usual = { ...USUAL_SETTING, callers, weights: Array(count).fill(1), seconds: 4 };
+  const kind = prng.pick(['latency', 'latency', 'weights', 'weights', 'silent'] as const);
+  if (kind === 'latency')
+    return { setting: { ...usual, scene: prng.pick(BUSY_SCENES) }, isAboutLatency: true };
+  const weights = prng.pick([
+    [95, 5],
+    [1, 1, 1, 3],
+    [10, 10, 1],
+    [1, 2],
+  ]);
+  const scene = prng.pick(['even', 'unqueued', 'blocking'] as const);
+  // An event loop is as quick with any weight, so the heaviest instance limits the service.
+  const usable = scene === 'blocking' ? sum(weights) / Math.max(...weights) / weights.length : 1;
+  const setting: Setting =
+    kind === 'silent'
+      ? { ...usual, scene, silent: count / 2 }
+      : { ...usual, scene, weights, load: usable * prng.pick([0.1, 0.3, 0.6, 0.85]), seconds: 8 };
+  return { setting, isAboutLatency: false };
+}
+
+export function runSceneSeed(seed: number) {
+  const { setting, isAboutLatency } = drawSetting(new Prng(`scene ${seed}`));
+  const measured = runScene(setting, seed);
+  const violation =
+    checkProbes(setting, measured) ??
+    (isAboutLatency ? checkLatency(setting, measured, seed) : checkShares(setting, measured));
+  return { calls: measured.calls, violation, timeline: [JSON.stringify(setting)] };
+}
