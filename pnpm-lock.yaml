@@ -166,6 +166,9 @@ importers:
       '@muster/base':
         specifier: workspace:*
         version: link:../../packages/base
+      '@muster/calls':
+        specifier: workspace:*
+        version: link:../../packages/calls
       '@muster/cli':
         specifier: workspace:*
         version: link:../cli
@@ -187,6 +190,9 @@ importers:
       lmdb:
         specifier: 3.5.9
         version: 3.5.9
+      undici:
+        specifier: ^7.30.5
+        version: 7.30.5
     devDependencies:
       '@types/node':
         specifier: ^20.19.0

@@ -9,6 +9,9 @@ export const HELP = `Muster, a service registry for the project in this folder.
   musterd run NAME -- COMMAND ...    Run a program as an instance of service NAME: it gets a PORT, is registered when
                                      the port answers, and drained and deregistered when it is told to end.
                                      Flags describe it: --version, --zone, --address, --meta and more.
+    --upstream orders                Let it call the service orders at $ORDERS_URL, balanced and retried.
+    --proxy                          Let it call any service at http://NAME.muster/, by the proxy variables.
+  musterd proxy                      Run that proxy alone, at 127.0.0.1:7878, also for http://NAME.localhost:7878/.
   musterd url NAME                   Print the URL of a healthy instance. Filters narrow the choice: --zone, --version.
   musterd ctl VERB ...               etcdctl's verbs and more: get, put, watch, service list. musterd ctl --help
   musterd server [FLAGS]             Run a single member, for production.

@@ -1,4 +1,5 @@
-/** Selects the registry and the credentials for `run` and `url` from flags, environment and project. */
+/** Selects the registry and the credentials for `run`, `proxy` and `url` from flags, environment and project. */
+import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { type Flags, formatFlags, parseLine, string } from '@muster/cli/service-flags';
 import { checkValues, DEFAULT_NAMESPACE, NAME_FIELDS, servicesPrefix } from '@muster/contract';
@@ -18,8 +19,7 @@ const REGISTRY_FLAGS = {
 const REGISTRY_HELP =
   'MUSTER_ENDPOINTS selects the registry. Credentials come from MUSTER_USER and related variables, or from flags:';
 
-/** A command whose one argument is the name of a service. */
-type ServiceCommand = {
+type Command = {
   readonly name: string;
   readonly usage: string;
   readonly summary: string;
@@ -27,11 +27,25 @@ type ServiceCommand = {
 };
 type FlagValues = Readonly<Record<string, unknown>>;
 
-/** Parses a command line as `ctl` does, and returns what `read` makes of it. A mistake, and `--help`, throw a `Failure`. */
+/** Works like `parseFlags`, for a command whose one argument is the name of a service. */
 export function parseCommand<T>(
-  command: ServiceCommand,
+  command: Command,
   argv: readonly string[],
   read: (service: string, flags: FlagValues) => T,
+): T {
+  return parseFlags(command, argv, (args, flags) => {
+    if (args.length !== 1)
+      throw new Error(`expected the name of a service: ${command.name} ${command.usage}`);
+    checkValues(NAME_FIELDS, { name: args[0] });
+    return read(args[0] as string, flags);
+  });
+}
+
+/** Parses a command line as `ctl` does, and returns what `read` makes of it. A mistake, and `--help`, throw a `Failure`. */
+export function parseFlags<T>(
+  command: Command,
+  argv: readonly string[],
+  read: (args: readonly string[], flags: FlagValues) => T,
 ): T {
   const usage = `${command.name} ${command.usage}`;
   try {
@@ -45,13 +59,15 @@ export function parseCommand<T>(
       formatFlags(REGISTRY_FLAGS),
     ];
     if (help) throw new Failure(texts.join('\n').trimEnd(), 0);
-    if (args.length !== 1) throw new Error(`expected the name of a service: ${usage}`);
-    checkValues(NAME_FIELDS, { name: args[0] });
-    return read(args[0] as string, values);
+    return read(args, values);
   } catch (error) {
     throw error instanceof Failure ? error : new Failure((error as Error).message, 2);
   }
 }
+
+/** Names a client after the service for which it works. The map leaves out what follows that name. */
+export const formatClientName = (name: string): string =>
+  `${name} on ${hostname().slice(0, 40)}, process ${process.pid}`;
 
 export type OpenRegistry = Registry & { readonly muster: Client };
 

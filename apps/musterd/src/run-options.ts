@@ -11,6 +11,7 @@ import {
   readVariables,
 } from '@muster/contract';
 import { endpoints } from './project.ts';
+import { PROXY_FIELDS, parseUpstreams } from './proxy/options.ts';
 import { parseCommand } from './registry-client.ts';
 
 const SECONDS = {
@@ -41,6 +42,15 @@ const FIELDS = {
     ...SECONDS,
     help: 'Then wait for up to this many seconds until the program has no connections. The default is until 7.5 s after the signal.',
   },
+  upstream: {
+    ...PROXY_FIELDS.upstream,
+    help: 'A service that the program calls. For orders, it gets ORDERS_URL and ORDERS_ADDR. NAME=PORT fixes the port.',
+  },
+  proxy: {
+    ...INSTANCE_FIELDS.permanent,
+    help: "Sets the program's proxy variables, so that it can call http://NAME.muster/.",
+  },
+  cacheFile: PROXY_FIELDS.cacheFile,
 } satisfies Fields;
 /** These hold for whatever else the program registers or calls. The others describe only the instance of `run`. */
 const INHERITED = ['namespace', 'address', 'zone', 'version'];
@@ -65,6 +75,9 @@ type Values = InstancePut & {
   scheme?: string;
   linger?: number;
   finish?: number;
+  upstream?: string[];
+  proxy?: boolean;
+  cacheFile?: string;
 };
 
 /** Throws a `Failure` for a bad value. It leaves in the environment only those variables that the program is to inherit. */
@@ -86,7 +99,18 @@ export function parseRunOptions(args: readonly string[]) {
         process.env[formatVariable(name, field)] = String(values[name]);
       else delete process.env[formatVariable(name, field)];
     }
-    const { namespace: _, id, listenPort, scheme, linger, finish, ...fields } = values as Values;
+    const {
+      namespace: _,
+      id,
+      listenPort,
+      scheme,
+      linger,
+      finish,
+      upstream,
+      proxy,
+      cacheFile,
+      ...fields
+    } = values as Values;
     // The check is for the program's own port, which may not be known yet.
     const { ttlSeconds } = parseRegistration({ ...fields, url: 'http://localhost' });
     const { url = '' } = fields;
@@ -95,6 +119,7 @@ export function parseRunOptions(args: readonly string[]) {
     const spoken =
       scheme ?? (port && port === parseUrlPort(url) ? new URL(url).protocol.slice(0, -1) : 'http');
     const times = { lingerMs: linger && linger * 1000, finishMs: finish && finish * 1000 };
-    return { name, command, flags, id, fields, ttlSeconds, port, scheme: spoken, ...times };
+    const calls = { upstreams: parseUpstreams(upstream), setsProxy: proxy, cacheFile };
+    return { name, command, flags, id, fields, ttlSeconds, port, scheme: spoken, ...times, ...calls };
   });
 }

@@ -4,13 +4,20 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { isatty } from 'node:tty';
 import { deferred } from '@muster/base';
 import { isLoopback, parseSeconds } from '@muster/contract';
-import type { Check, Registration } from '@muster/sdk';
+import type { Check, Client, Registration } from '@muster/sdk';
 import { createHealthCheck } from '@muster/sdk/health-check';
 import { Failure } from './failure.ts';
 import { addressTowards, answers, freePort, isFinishing, waitForConnections } from './ports.ts';
 import { Program } from './process-group.ts';
 import { describeForeign, endpoints } from './project.ts';
-import { checkPermission, describeRefusal, type OpenRegistry, openRegistry } from './registry-client.ts';
+import { addProxyVariables, formatUpstreamVariables } from './proxy/options.ts';
+import {
+  checkPermission,
+  describeRefusal,
+  formatClientName,
+  type OpenRegistry,
+  openRegistry,
+} from './registry-client.ts';
 import { parseRunOptions, type RunOptions } from './run-options.ts';
 import { onStop } from './stop-signals.ts';
 
@@ -37,17 +44,21 @@ const say = (text: string) => void process.stderr.write(`musterd: ${text}\n`);
 
 export async function run(args: readonly string[]): Promise<void> {
   const options = parseRunOptions(args);
-  const registry = openRegistry(options.flags);
+  const registry = openRegistry(options.flags, {
+    clientName: formatClientName(options.name),
+    ...(options.cacheFile && { cacheFile: options.cacheFile }),
+  });
   const { muster } = registry;
   await checkAccess(registry, options.name);
   if (options.port !== undefined && (await answers(`http://localhost:${options.port}`))) {
     const mend = 'end that one, or choose another port';
     throw new Failure(`port ${options.port} is in use by another program: ${mend}`);
   }
+  const env = await startProxy(muster, options);
   const port = options.port ?? (await freePort(0)) ?? 0;
   // A closed terminal must not crash this process and orphan the program.
   process.stderr.on('error', () => {});
-  const program = new Program(substitutePort(options.command, port), { ...process.env, PORT: String(port) });
+  const program = new Program(substitutePort(options.command, port), { ...env, PORT: String(port) });
   const ended = new AbortController();
   let registration: Registration | undefined;
   // If registering fails, the program keeps running.
@@ -71,16 +82,45 @@ export async function run(args: readonly string[]): Promise<void> {
   const how = await program.ended;
   ended.abort();
   const marked = settled.then(() => (stop.isAsked || how === 0 ? undefined : markFailed(registration)));
-  const left = marked.then(() => registration?.close()).then(() => muster.close());
-  await Promise.race([left, pause(LEAVE_TIMEOUT_MS), stop.hurried.then(() => pause(HURRIED_LEAVE_MS))]);
+  const leave = (left: Promise<unknown>) =>
+    Promise.race([left, pause(LEAVE_TIMEOUT_MS), stop.hurried.then(() => pause(HURRIED_LEAVE_MS))]);
+  // The processes that the program has left running may still need the proxy.
+  const isProxying = env !== process.env;
+  await leave(marked.then(() => registration?.close()).then(() => (isProxying ? undefined : muster.close())));
   if (stop.isAsked || typeof how === 'string') {
     const rest = `the processes that ${options.command[0]} left running`;
     setTimeout(() => say(`waiting for ${rest}`), STILL_RUNS_MS);
     if (await program.endRest(() => isFinishing(port)))
       say(`${rest} were killed: they did not end at SIGTERM`);
   }
+  if (isProxying) await Promise.race([muster.close(), pause(HURRIED_LEAVE_MS)]);
   if (how instanceof Failure) say(how.message);
   leaveAs(how instanceof Failure ? how.exitCode : how);
+}
+
+/** Opens the ports through which the program calls services, if it does, and returns its environment. */
+async function startProxy(
+  muster: Client,
+  { upstreams, setsProxy, port }: RunOptions,
+): Promise<NodeJS.ProcessEnv> {
+  if (upstreams.length === 0 && !setsProxy) return process.env;
+  const proxy = new (await import('./proxy/proxy.ts')).ServiceProxy(muster, say);
+  const env = { ...process.env };
+  try {
+    for (const one of upstreams) {
+      if (one.port === port)
+        throw new Failure(`--upstream ${one.service}: port ${port} is the program's own`, 2);
+      Object.assign(
+        env,
+        formatUpstreamVariables(one.service, await proxy.listen('127.0.0.1', one.port, one.service)),
+      );
+    }
+    return setsProxy ? addProxyVariables(env, await proxy.listen('127.0.0.1', 0)) : env;
+  } catch (error) {
+    proxy.close();
+    await muster.close();
+    throw error;
+  }
 }
 
 /** Otherwise the deregistration would look like a drain, for which no alert fires. It never rejects. */

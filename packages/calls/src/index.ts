@@ -1,11 +1,21 @@
 export { type Attempt, getErrorCode, mayBeIdleClose } from './attempt/attempt.ts';
 export { Call, type CallSpan } from './attempt/call.ts';
-export { type Connections, INSTANCE_IDLE_MS } from './attempt/connections.ts';
+export { type Connections, INSTANCE_IDLE_MS, startsWithSettings } from './attempt/connections.ts';
 export { DECODING, type Decoded, isCorrupt } from './attempt/decompression-errors.ts';
 export { type CallOptions, DispatcherCall, isIdempotent } from './attempt/dispatcher-call.ts';
-export { copyHeaders, MISDIRECTED, qualifyName, readHeader, SERVICE_HEADER } from './attempt/headers.ts';
+export type { LegacyHandler } from './attempt/forwarding-handler.ts';
+export {
+  copyHeaders,
+  groupHeaders,
+  MISDIRECTED,
+  qualifyName,
+  readHeader,
+  SERVICE_HEADER,
+} from './attempt/headers.ts';
+export { HTTP2_OPTIONS, HTTP2_WINDOW } from './attempt/http2-pool.ts';
 export { rewriteLocation } from './attempt/redirects.ts';
 export { REPLAY_BYTES_MAX } from './attempt/replayable-body.ts';
+export { dispatchOverTcp } from './attempt/tcp-pool.ts';
 export { formatAnswer, LOAD_PROBE, type LoadReport } from './load/exchange.ts';
 export { LoadMeter, LoopMeter } from './load/load-meter.ts';
 export { type OpenProbeConnection, openProbeConnection } from './load/probe-connection.ts';

@@ -60,6 +60,7 @@ export class ServicePool extends Dispatcher implements Upstream {
   readonly #probes: LoadProbes;
   /** The connection pools, by instance identity. */
   readonly #connections = new Map<string, Connections>();
+  readonly #protocolGuess = { isHttp2: false };
   readonly #off: Off;
   /** The calls that wait for a refresh. This is absent while none is running. */
   #waiting: (() => void)[] | undefined;
@@ -79,7 +80,8 @@ export class ServicePool extends Dispatcher implements Upstream {
     const open = options.openProbeConnection ?? openProbeConnection;
     const connect = (target: Target, onAnswer: Parameters<typeof open>[1]) => {
       const connections = this.getConnections(target);
-      if (connections.prefix) throw new Error('a probe would not reach an instance whose URL has a path');
+      if (connections.prefix || !connections.origin)
+        throw new Error(`a probe would not reach ${connections.url}`);
       return open(connections, onAnswer);
     };
     this.#probes = new LoadProbes({ clock, prng, connect });
@@ -187,13 +189,8 @@ export class ServicePool extends Dispatcher implements Upstream {
     const known = this.#connections.get(identity);
     if (known && known.url === instance.url) return known;
     this.#disconnect(identity);
-    if (!/^https?:/i.test(instance.url as string))
-      throw new MusterError(
-        'BAD_REQUEST',
-        `${identity} is registered with ${instance.url}: expected an http or https url`,
-      );
     try {
-      const opened = new Connections(instance, this.#options);
+      const opened = new Connections(instance, this.#options, this.#protocolGuess);
       this.#connections.set(identity, opened);
       return opened;
     } catch (error) {

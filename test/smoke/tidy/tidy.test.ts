@@ -103,7 +103,7 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
     ],
     types: [],
   },
-  'apps/musterd': { values: ['base', 'cli', 'contract', 'gateway-app', 'sdk', 'server'], types: [] },
+  'apps/musterd': { values: ['base', 'calls', 'cli', 'contract', 'gateway-app', 'sdk', 'server'], types: [] },
   'apps/dev': { values: ['musterd', 'sdk'], types: [] },
   // Of disk: what a snapshot file says, and a data directory made of one; both work without a server.
   'apps/cli': {

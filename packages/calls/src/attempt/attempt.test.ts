@@ -5,12 +5,14 @@ import { Balancer } from '../pick/balancer.ts';
 import { Target } from '../pick/outlier-detection.ts';
 import type { Instance } from '../source/source.ts';
 import { Attempt } from './attempt.ts';
+import { Connections } from './connections.ts';
 
 function isLeftOutAfter(code: string, name = 'Error'): boolean {
   const clock = new ManualClock();
-  const target = new Target({ service: 'orders', id: 'a' } as Instance);
+  const target = new Target({ service: 'orders', id: 'a', url: 'http://a' } as Instance);
   const balancer = new Balancer({ clock: clock, prng: new Prng(1) });
   const owner = {
+    scheme: 'http' as const,
     span: undefined,
     decoding: undefined,
     hasBodyFailed: false,
@@ -19,11 +21,13 @@ function isLeftOutAfter(code: string, name = 'Error'): boolean {
     tryNext: () => false,
     settled() {},
   };
-  new Attempt({ clock: clock, record: balancer.record.bind(balancer) }, target, owner, 0).failed(
-    { code, name },
-    false,
-    false,
-  );
+  new Attempt(
+    { clock: clock, record: balancer.record.bind(balancer) },
+    target,
+    new Connections(target.instance, {}),
+    owner,
+    0,
+  ).failed({ code, name }, false, false);
   return target.isEjected(clock.nowMs());
 }
 

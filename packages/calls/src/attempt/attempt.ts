@@ -3,6 +3,7 @@ import type { Instance } from '@muster/contract';
 import { MusterError } from '@muster/contract/client';
 import type { Outcome, Target } from '../pick/outlier-detection.ts';
 import type { Call, Upstream } from './call.ts';
+import type { Connections } from './connections.ts';
 import type { RawHeaders } from './headers.ts';
 import { type Ending, ResponseProgress } from './response-progress.ts';
 
@@ -42,7 +43,7 @@ export function mayBeIdleClose(error: unknown): boolean {
 /** The call that an attempt belongs to. */
 type ParentCall = Pick<
   Call,
-  'span' | 'decoding' | 'hasBodyFailed' | 'isBodyWhole' | 'connected' | 'tryNext' | 'settled'
+  'scheme' | 'span' | 'decoding' | 'hasBodyFailed' | 'isBodyWhole' | 'connected' | 'tryNext' | 'settled'
 >;
 
 /** The service that an attempt reports to. */
@@ -51,7 +52,9 @@ type Service = Pick<Upstream, 'clock' | 'record'>;
 /** One request to one instance. It reports its outcome to the balancer. */
 export class Attempt {
   readonly target: Target;
+  readonly connections: Connections;
   readonly sinceMs: number;
+  readonly isHttp2: boolean;
   /** The instance broke connections before this request, which is therefore not to blame if it does so again. */
   readonly wasCutOff: boolean;
   readonly #service: Service;
@@ -61,7 +64,9 @@ export class Attempt {
   #isOver = false;
   #isLong = false;
 
-  constructor(service: Service, target: Target, call: ParentCall, sinceMs: number) {
+  constructor(service: Service, target: Target, connections: Connections, call: ParentCall, sinceMs: number) {
+    this.connections = connections;
+    this.isHttp2 = connections.isHttp2 || call.scheme === 'grpc';
     this.target = target;
     this.#service = service;
     this.#call = call;
@@ -116,12 +121,15 @@ export class Attempt {
   }
 
   /** Records that the response is complete. */
-  finished(): void {
+  finished(trailers: RawHeaders = null): void {
     this.#call.span?.end();
     this.#isOver = true;
     this.#isLong = this.target.requestEnded(this.sinceMs, true);
     this.target.responded();
-    this.#recordEnding(this.#response?.complete, this.#response?.heardMs);
+    this.#recordEnding(
+      this.isHttp2 ? this.#response?.judgeGrpc(trailers) : this.#response?.complete,
+      this.#response?.heardMs,
+    );
   }
 
   /** An upgraded connection counts as a request in flight until it closes. */
@@ -180,14 +188,24 @@ export class Attempt {
       this.#recordEnding(outcome);
       return false;
     }
+    if (
+      !isOwn &&
+      this.connections.learnFrom(error, this.isHttp2, this.#call.scheme === 'grpc') &&
+      this.#call.isBodyWhole
+    )
+      return this.#handOver('unread', error, reported);
     if (this.#state === 'overtaken' || (isAborted && !wasSent)) this.#record('unclear');
     else if (isAborted) this.#record(isTimeout ? 'failed' : 'aborted');
     else if (this.#state === 'misdirected' || (!wasSent && code === 'ECONNREFUSED')) this.#record('absent');
     else if (!isOwn && !LOCAL_RESOURCE_CODES.has(code)) this.#record(wasSent ? 'failed' : 'unreachable');
     if (!isOwn && wasSent) this.target.isCutOff = true;
     if (!isOwn && this.#state !== 'overtaken') span?.attemptFailed(this.target.instance, reported);
-    const goesOn = this.#call.tryNext(this, isOwn ? 'never' : wasSent ? 'sent' : 'unsent', error as Error);
-    if (!goesOn) span?.end(reported);
+    return this.#handOver(isOwn ? 'never' : wasSent ? 'sent' : 'unsent', error, reported);
+  }
+
+  #handOver(retry: Parameters<Call['tryNext']>[1], error: unknown, reported: unknown): boolean {
+    const goesOn = this.#call.tryNext(this, retry, error as Error);
+    if (!goesOn) this.#call.span?.end(reported);
     return goesOn;
   }
 

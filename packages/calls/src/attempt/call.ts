@@ -78,6 +78,7 @@ export abstract class Call implements RoutedRequest {
   #ejectedTried = 0;
   /** This instance may get the request a second time, over a new connection. */
   #hungUp: Target | undefined;
+  #secondChance: Target | undefined;
   #wait: Wait | undefined;
   /** The attempt whose wait for a connection is to be cut short if another instance turns up. */
   #slow: Attempt | undefined;
@@ -96,7 +97,7 @@ export abstract class Call implements RoutedRequest {
   protected abstract get isIdempotent(): boolean;
   abstract getHeader(name: string): string | undefined;
   /** Sends the request to `path` of one instance, and reports what happens to `attempt`. */
-  protected abstract transmit(attempt: Attempt, connections: Connections, path: string): void;
+  protected abstract transmit(attempt: Attempt, path: string): void;
   /** Reports an error to a caller that has received nothing else yet. */
   abstract fail(error: Error): void;
 
@@ -123,7 +124,12 @@ export abstract class Call implements RoutedRequest {
 
   #attempt(target: Target, nowMs: number): void {
     const connections = this.#service.getConnections(target);
-    const path = joinBasePath(connections.prefix, this.path);
+    if (!connections.origin && this.scheme !== 'tcp')
+      throw new MusterError(
+        'BAD_REQUEST',
+        `${target.identity} is registered with ${connections.url}: expected an http or https url`,
+      );
+    const path = this.scheme === 'tcp' ? '' : joinBasePath(connections.prefix, this.path);
     // The request itself is wrong, so it is not retried.
     if (path instanceof MusterError) {
       this.abandon();
@@ -133,11 +139,11 @@ export abstract class Call implements RoutedRequest {
     if (this.scheme === 'https' && !connections.origin.startsWith('https:'))
       throw createNotEncryptedError(target);
     if (target === this.#hungUp) connections.renewPool();
-    const attempt = new Attempt(this.#service, target, this, nowMs);
+    const attempt = new Attempt(this.#service, target, connections, this, nowMs);
     this.#attempts = append(this.#attempts, attempt);
     this.#endWait();
     if (this.isBodyWhole) this.#wait = this.#service.connectTimer.start(this, attempt.sinceMs);
-    this.transmit(attempt, connections, path);
+    this.transmit(attempt, path);
   }
 
   /** Called when an attempt has a connection. Returns whether it may send the request. */
@@ -157,7 +163,7 @@ export abstract class Call implements RoutedRequest {
    * Called after a failure without a response. Returns whether the request goes on at another instance, in which case
    * `error` is reported only if none is left for it.
    */
-  tryNext(failed: Attempt, retry: 'unsent' | 'sent' | 'never', error: Error): boolean {
+  tryNext(failed: Attempt, retry: 'unread' | 'unsent' | 'sent' | 'never', error: Error): boolean {
     if (!this.#attempts.includes(failed)) return true;
     this.#attempts = retry === 'never' ? [] : this.#attempts.filter((other) => other !== failed);
     if (retry === 'sent' && this.#mayRepeat(failed)) {
@@ -169,7 +175,14 @@ export abstract class Call implements RoutedRequest {
       this.#service.clock.schedule(RETRY_PAUSE_MS, () => this.#goOn(true, error) || this.#giveUp(error));
       return true;
     }
-    if (retry === 'unsent' && this.#goOn(false, error)) return true;
+    // The instance wants another protocol or a new connection, so it gets a second chance.
+    if (retry === 'unread' && this.#secondChance !== failed.target && !failed.connections.isClosed) {
+      this.#secondChance = failed.target;
+      this.#tried = this.#tried.filter((target) => target !== failed.target);
+      this.#send(failed.target);
+      return true;
+    }
+    if ((retry === 'unsent' || retry === 'unread') && this.#goOn(false, error)) return true;
     this.settled();
     return false;
   }

@@ -2,6 +2,7 @@ import type { Instance } from '@muster/contract';
 import { type Dispatcher, Pool } from 'undici/index.js';
 import { INSTANCE_CONNECT_TIMEOUT_MS } from '../source/probe.ts';
 import { qualifyName } from './headers.ts';
+import { NO_HTTP2, openHttp2Pool, REFUSED_STREAM } from './http2-pool.ts';
 
 /**
  * An idle connection is closed after this time, unless the instance has announced its own in `Keep-Alive`. A request fails if
@@ -15,44 +16,91 @@ export type ConnectionOptions = {
   /** Returns options of `tls.connect` for an instance with an `https` URL, before the first connection to it. */
   readonly getTls?: (instance: Instance) => object | undefined;
   /** Replaces undici's `Pool`. */
-  readonly openPool?: (origin: string) => Connections['pool'];
+  readonly openPool?: (origin: string) => HttpPool;
 };
+
+/** The instances of a service are usually alike, so each is first taken to speak what another was last found to. */
+type ProtocolGuess = { isHttp2: boolean };
+
+type HttpPool = Pick<Dispatcher, 'dispatch'> & { close(): unknown };
+
+/** These schemes promise HTTP/2, without TLS unless they end in `s`. */
+const HTTP2_URL = /^(?:grpc(s?)|h2c):/i;
+
+/** Whether a server has begun with a SETTINGS frame, as those of HTTP/2 do. `bytes` has a character for each byte. */
+export const startsWithSettings = (bytes: string): boolean =>
+  bytes.startsWith('\x04\0\0\0\0\0', 3) && bytes[0] === '\0';
 
 /** The connections to one instance at one URL. */
 export class Connections {
   readonly url: string;
+  /** It is empty unless the URL's scheme stands for HTTP. */
   readonly origin: string;
   /** The path of the instance's URL, without a trailing slash. */
   readonly prefix: string;
   readonly serviceHeader: string;
   readonly tls: object | undefined;
-  pool: Pick<Dispatcher, 'dispatch'> & { close(): unknown };
+  isClosed = false;
   /** The connections of `node:http`. The first request that needs them sets this. */
   agent: { close(): void } | undefined;
-  readonly #openPool: () => Connections['pool'];
+  readonly #openPool: ConnectionOptions['openPool'];
+  readonly #guess: ProtocolGuess;
+  /** Whether the instance speaks only HTTP/2, if its URL says so or a request has shown it. */
+  #isHttp2: boolean | undefined;
+  #http1: HttpPool | undefined;
+  #http2: HttpPool | undefined;
 
-  constructor(instance: Instance, { namespace, getTls, openPool }: ConnectionOptions) {
+  constructor(
+    instance: Instance,
+    { namespace, getTls, openPool }: ConnectionOptions,
+    guess = { isHttp2: false },
+  ) {
     this.url = instance.url as string;
-    const { origin, host, pathname } = new URL(this.url);
-    this.origin = origin;
-    this.prefix = pathname.replace(/\/+$/, '');
+    this.#isHttp2 = HTTP2_URL.test(this.url) || undefined;
+    this.#guess = guess;
+    const { protocol, origin, host, pathname } = new URL(this.url.replace(HTTP2_URL, 'http$1:'));
+    this.origin = /^https?:/.test(protocol) ? origin : '';
+    this.prefix = this.origin && pathname.replace(/\/+$/, '');
     this.serviceHeader = `${qualifyName(namespace, instance.service)}@${host}`;
-    this.tls = origin.startsWith('https:') ? getTls?.(instance) : undefined;
+    this.tls = protocol === 'https:' ? getTls?.(instance) : undefined;
+    this.#openPool = openPool;
+  }
+
+  get isHttp2(): boolean {
+    return this.#isHttp2 ?? this.#guess.isHttp2;
+  }
+
+  getPool(isHttp2: boolean): HttpPool {
+    if (isHttp2) return (this.#http2 ??= openHttp2Pool(this.origin, this.tls));
+    if (this.#http1) return this.#http1;
     const connect = { ...this.tls, timeout: INSTANCE_CONNECT_TIMEOUT_MS };
-    this.#openPool = () =>
-      openPool?.(origin) ?? new Pool(origin, { keepAliveTimeout: INSTANCE_IDLE_MS, connect });
-    this.pool = this.#openPool();
+    const options = { keepAliveTimeout: INSTANCE_IDLE_MS, connect };
+    return (this.#http1 = this.#openPool?.(this.origin) ?? new Pool(this.origin, options));
+  }
+
+  /** Returns whether the server has not processed a request that failed with this error, and may do so if it is sent again. */
+  learnFrom(error: unknown, wasHttp2: boolean, needsHttp2: boolean): boolean {
+    const { code, name, data } = (error ?? {}) as { code?: unknown; name?: unknown; data?: unknown };
+    if (code === REFUSED_STREAM) return true;
+    const isWrongProtocol =
+      code === 'ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL' ||
+      (wasHttp2 ? code === NO_HTTP2 : name === 'HTTPParserError' && startsWithSettings(String(data)));
+    if (!isWrongProtocol || (wasHttp2 && (needsHttp2 || this.#isHttp2))) return false;
+    this.#isHttp2 = this.#guess.isHttp2 = !wasHttp2;
+    return true;
   }
 
   /** Gives the next request a new connection. undici cannot close only the idle ones of a pool. */
   renewPool(): void {
-    void this.pool.close();
-    this.pool = this.#openPool();
+    void this.#http1?.close();
+    this.#http1 = undefined;
   }
 
   /** Closes the connections once they are idle. */
   close(): void {
-    void this.pool.close();
+    this.isClosed = true;
+    void this.#http1?.close();
+    void this.#http2?.close();
     this.agent?.close();
   }
 }

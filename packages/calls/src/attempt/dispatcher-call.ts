@@ -1,15 +1,19 @@
 import type { Dispatcher } from 'undici';
 import type { Attempt } from './attempt.ts';
 import { Call } from './call.ts';
-import type { Connections } from './connections.ts';
 import { DECODING, type Decoded } from './decompression-errors.ts';
 import { createForwardingHandler, fail } from './forwarding-handler.ts';
 import { copyHeaders, readHeader } from './headers.ts';
 import { ReplayableBody } from './replayable-body.ts';
+import { dispatchOverTcp } from './tcp-pool.ts';
 
 export type CallOptions = Dispatcher.DispatchOptions & {
   /** Requests with the same key go to the same instance while it is serving. */
   readonly affinity?: string | undefined;
+  /** A proxy sets this: `grpc` always uses HTTP/2, and `tcp` only connects, and reports that as an upgrade. */
+  readonly scheme?: 'grpc' | 'tcp' | undefined;
+  /** A proxy sets this to replace the instance's own host in `Host`. It does not apply over TLS. */
+  readonly virtualHost?: string | undefined;
   /** undici reads this option, although its types omit it. */
   servername?: string | undefined;
 };
@@ -40,8 +44,8 @@ export class DispatcherCall extends Call {
 
   /** A request with an `https:` origin goes only to `https` instances. Otherwise the origin is ignored. */
   constructor(options: CallOptions, handler: Dispatcher.DispatchHandler & Decoded) {
-    const { origin, method, path, affinity } = options;
-    super(/^https:/i.test(String(origin)) ? 'https' : 'http', method, path, affinity);
+    const { origin, method, path, affinity, scheme } = options;
+    super(scheme ?? (/^https:/i.test(String(origin)) ? 'https' : 'http'), method, path, affinity);
     this.decoding = handler[DECODING];
     this.#options = options;
     this.#handler = handler;
@@ -68,18 +72,20 @@ export class DispatcherCall extends Call {
     super.start(...how);
   }
 
-  protected transmit(
-    attempt: Attempt,
-    { origin, prefix, pool, serviceHeader }: Connections,
-    path: string,
-  ): void {
-    const headers = this.#headers;
+  protected transmit(attempt: Attempt, path: string): void {
+    const { connections } = attempt;
+    const { origin, prefix, serviceHeader } = connections;
+    const handler = createForwardingHandler(this.#handler, attempt, prefix);
+    if (this.scheme === 'tcp') return dispatchOverTcp(connections.url, handler);
+    const { virtualHost } = this.#options;
+    let headers = this.#headers;
     headers[headers.length - 1] = serviceHeader;
+    if (virtualHost && !origin.startsWith('https:')) headers = ['host', virtualHost, ...headers];
     // The copy keeps the shape of the original, because adding a property to a spread object is slow in V8.
     const options = { ...this.#options, origin, path, headers };
     if (options.servername) options.servername = undefined;
     if (options.body) options.body = this.#body.forAttempt() ?? null;
-    const handler = createForwardingHandler(this.#handler, attempt, prefix);
+    const pool = connections.getPool(attempt.isHttp2);
     if (this.span) this.span.suppress(() => pool.dispatch(options, handler));
     else pool.dispatch(options, handler);
   }

@@ -75,7 +75,7 @@ class ForwardingHandler implements Handler {
   }
 
   onResponseEnd(controller: Controller, trailers: Headers): void {
-    this.#attempt.finished();
+    this.#attempt.finished(trailers);
     this.#to.onResponseEnd?.(controller, trailers);
   }
 
@@ -86,7 +86,7 @@ class ForwardingHandler implements Handler {
 }
 
 /** The handler interface of undici 6 and 7, whose own types are incomplete. */
-type LegacyHandler = {
+export type LegacyHandler = {
   onConnect(abort: (reason?: Error) => void, context?: unknown): void;
   onResponseStarted?(): void;
   onHeaders(status: number, headers: Buffer[], resume: () => void, text: string): boolean;
@@ -149,7 +149,7 @@ class LegacyForwardingHandler implements LegacyHandler {
   }
 
   onComplete(trailers: string[] | null): void {
-    this.#attempt.finished();
+    this.#attempt.finished(trailers);
     this.#to.onComplete(trailers);
   }
 

@@ -57,3 +57,17 @@ export function readHeader(headers: RawHeaders, name: string): string | undefine
 /** Comparing the lengths first spares decoding most names. */
 const isNamed = (header: string | Buffer, name: string): boolean =>
   header.length === name.length && String(header).toLowerCase() === name;
+
+/** HTTP/2 forbids these, which concern one connection of HTTP/1.1. */
+const OF_HTTP1 = /^(?:connection|keep-alive|proxy-connection|transfer-encoding|upgrade|http2-settings)$/;
+
+/** Converts a list of alternating names and values to what `node:http2` sends. */
+export function groupHeaders(list: readonly string[]): Record<string, string | string[]> {
+  const grouped: Record<string, string | string[]> = Object.create(null);
+  for (let i = 0; i < list.length; i += 2) {
+    const [name, value] = [String(list[i]).toLowerCase(), list[i + 1]];
+    if (value === undefined || OF_HTTP1.test(name) || (name === 'te' && value !== 'trailers')) continue;
+    grouped[name] = name in grouped ? [grouped[name] as string, value].flat() : value;
+  }
+  return grouped;
+}

@@ -10,7 +10,18 @@ const AT_ONCE_MS = 50;
 export type Ending = 'cancelled' | 'timeout' | 'cut';
 
 /** Responses of these types may be silent for any length of time. */
-const STREAM_TYPES = /event-stream|ndjson|jsonl|json-seq|stream\+json|stream=|x-mixed-replace/i;
+const STREAM_TYPES =
+  /event-stream|ndjson|jsonl|json-seq|stream\+json|stream=|x-mixed-replace|application\/grpc/i;
+
+/** The statuses of gRPC that stand for one from 500 on, or for 429. The others but 0 are the request's fault. */
+const GRPC_OUTCOMES: Readonly<Record<string, Outcome>> = {
+  2: 'broken',
+  4: 'broken',
+  8: 'throttled',
+  13: 'broken',
+  14: 'broken',
+  15: 'broken',
+};
 
 /** Servers compress a body once, and a proxy at most once more. */
 const CODINGS_MAX = 2;
@@ -49,6 +60,12 @@ export class ResponseProgress {
   get complete(): Outcome {
     if (this.status < 300 || this.status === 304) return 'answered';
     return this.status < 400 ? 'redirected' : this.status === 429 ? 'throttled' : 'refused';
+  }
+
+  /** Works like `complete`, but knows that gRPC sends its failures with the status 200. */
+  judgeGrpc(trailers: RawHeaders): Outcome {
+    const status = readHeader(trailers, 'grpc-status') ?? this.#header('grpc-status') ?? '0';
+    return status === '0' ? this.complete : (GRPC_OUTCOMES[Number(status)] ?? 'refused');
   }
 
   /** Whether a server of another service has refused the request unread. */

@@ -15,7 +15,7 @@ type BalancerOptions = {
 };
 
 /** What a request can be sent to. One over `http` may also go to an instance with an `https` URL. */
-const URLS_FOR = { http: /^https?:/i, https: /^https:/i } as const;
+const URLS_FOR = { http: /^https?:/i, https: /^https:/i, grpc: /^(?:grpcs?|h2c):/i, tcp: /^/ } as const;
 export type Scheme = keyof typeof URLS_FOR;
 
 export type ChoiceOptions = {

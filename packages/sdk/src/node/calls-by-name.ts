@@ -23,6 +23,9 @@ import type { Dispatch, Integration, SendFetch } from './integrations/integratio
 import { releaseOlderClients } from './process/hot-reload.ts';
 import { detached } from './process/trace-context.ts';
 
+/** For `musterd proxy`, which starts calls without the detour of a dispatcher. */
+export const CALLS_OF_CLIENTS = new WeakMap<object, CallsByName>();
+
 /** Calls by name for one client: `fetch`, the dispatcher, and load balancing on views. */
 export class CallsByName {
   readonly fetch: Fetch;
@@ -69,6 +72,10 @@ export class CallsByName {
     if (pool) pool.start(call);
     else this.#called.start(service, call);
   };
+
+  follow(service: string): Promise<void> {
+    return this.#called.follow(service);
+  }
 
   install(): Off {
     for (const one of this.#integrations) one.setUp?.();

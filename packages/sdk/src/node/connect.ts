@@ -11,7 +11,7 @@ import { CONSOLE } from '../transport/slow-call-warnings.ts';
 import { SOCKET_CONTEXTS, type SocketContext } from '../watch/socket-context.ts';
 import { type InstanceTls, parseInstanceTls } from './calls/instance-tls.ts';
 import { listServices } from './calls/service-names.ts';
-import { CallsByName } from './calls-by-name.ts';
+import { CALLS_OF_CLIENTS, CallsByName } from './calls-by-name.ts';
 import type { Client } from './client-types.ts';
 import { withWarning } from './codec-warning.ts';
 import { CacheFile } from './discovery/cache-file.ts';
@@ -158,6 +158,7 @@ function buildClient(
     [Symbol.asyncDispose]: () => client.close(),
   };
   SOCKET_CONTEXTS.set(client, SOCKET_CONTEXTS.get(common) as SocketContext);
+  CALLS_OF_CLIENTS.set(client, calls);
   return client;
 }
 

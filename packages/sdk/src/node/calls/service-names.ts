@@ -1,3 +1,4 @@
+import { nearest } from '@muster/base';
 import { formatList } from '@muster/calls';
 import type { ServiceList } from '@muster/contract';
 import { NAMES_CACHE_MS } from '../../core/limits.ts';
@@ -33,9 +34,10 @@ export function createEmptyDescriber(restClient: RestClient): (service: string) 
     if (!names) return '';
     if (names.includes(service)) return ', or none matches the filter of this view';
     const capital = names.find((name) => name.toLowerCase() === service);
-    const how =
-      capital &&
-      `: host names are lowercase, so call it as (await muster.services.discover('${capital}')).fetch('/')`;
+    const near = nearest(service, names);
+    const how = capital
+      ? `: host names are lowercase, so call it as (await muster.services.discover('${capital}')).fetch('/')`
+      : near && `. Did you mean ${near}?`;
     return `; there are ${formatList(names) || 'no services'}${how ?? ''}`;
   };
 }

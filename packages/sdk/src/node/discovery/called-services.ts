@@ -45,6 +45,11 @@ export class CalledServices {
     }
   }
 
+  /** Follows a service ahead of its first call. It rejects as that call would if the instances stay unknown. */
+  async follow(name: string): Promise<void> {
+    await (this.#services.get(name) ?? this.#open(name)).opened;
+  }
+
   end(): void {
     this.#isEnded = true;
     this.forgetAll();

@@ -4,7 +4,6 @@ import type { Socket } from 'node:net';
 import {
   type Attempt,
   Call,
-  type Connections,
   isIdempotent,
   mayBeIdleClose,
   readHeader,
@@ -61,7 +60,8 @@ export class AgentCall extends Call {
     if (timeout) this.#timeout = setTimeout(() => request.emit('timeout'), timeout).unref();
   }
 
-  protected transmit(attempt: Attempt, connections: Connections, path: string): void {
+  protected transmit(attempt: Attempt, path: string): void {
+    const { connections } = attempt;
     if (!this.#isWaiting) {
       // The request was destroyed while the instances were being listed.
       attempt.failed(undefined, true, false);
@@ -84,6 +84,8 @@ export class AgentCall extends Call {
       return true;
     };
     try {
+      if (connections.isHttp2)
+        throw new Error(`${connections.url} speaks only HTTP/2: call it with muster.fetch`);
       const agent = (connections.agent ??= new InstanceAgent(connections)) as InstanceAgent;
       // A retry must not meet the same fate.
       if (this.isIdempotent) agent.closeIdle();

@@ -1,0 +1,83 @@
+/** `musterd proxy`: runs the proxy alone, as a sidecar or for a whole host. */
+import { setTimeout as pause } from 'node:timers/promises';
+import { createFieldFlags, readFieldFlags } from '@muster/cli/service-flags';
+import { type Fields, NAME_FIELDS, REGISTRATION_FIELDS } from '@muster/contract';
+import { formatClientName, openRegistry, parseFlags } from '../registry-client.ts';
+import { onStop } from '../stop-signals.ts';
+import { splitAuthority } from './access.ts';
+import { PROXY_FIELDS, parseUpstreams } from './options.ts';
+import { ServiceProxy } from './proxy.ts';
+
+export const PROXY_PORT = 7878;
+/** After SIGTERM the proxy serves until it has been unused for `quietMs`, which outlasts a drain. Docker kills it after ten seconds. */
+const OUTLIVE = { quietMs: 3_500, mostMs: 9_000 } as const;
+
+const FIELDS = {
+  listen: {
+    type: 'text',
+    expected: `an address such as 127.0.0.1:${PROXY_PORT}`,
+    accepts: (text) => parseAddress(String(text)) !== undefined,
+    help: `Where it serves all services by their names. Upstreams get the same host. The default is 127.0.0.1:${PROXY_PORT}.`,
+  },
+  ...PROXY_FIELDS,
+  name: {
+    ...NAME_FIELDS.name,
+    help: 'The service for which it calls, as drains and the map show it. The default is proxy.',
+  },
+  namespace: NAME_FIELDS.namespace,
+  zone: { ...REGISTRATION_FIELDS.zone, help: 'Prefers instances in this zone.' },
+} satisfies Fields;
+
+const COMMAND = {
+  name: 'musterd proxy',
+  usage: '[FLAGS]',
+  summary: `Balances and retries the calls of programs in any language. Set http_proxy to its address and call http://NAME.muster/,
+open http://NAME.localhost:${PROXY_PORT}/, or give a service a port of its own with --upstream NAME=PORT.`,
+  flags: createFieldFlags(FIELDS, { hasVariables: false }),
+};
+
+type Values = Partial<Record<'listen' | 'cacheFile' | 'name' | 'namespace' | 'zone', string>> & {
+  upstream?: string[];
+};
+
+function parseAddress(text: string): { readonly host: string; readonly port: number } | undefined {
+  const { name, port = -1 } = splitAuthority(/^\d+$/.test(text) ? `:${text}` : text) ?? {};
+  return port < 0 || port > 65_535 ? undefined : { host: name || '127.0.0.1', port };
+}
+
+const say = (text: string) => void process.stderr.write(`musterd: ${text}\n`);
+
+export async function runProxy(args: readonly string[]): Promise<void> {
+  const [flags, values] = parseFlags(COMMAND, args, (words, flags) => {
+    if (words.length > 0)
+      throw new Error(`expected only flags, got ${words[0]}: did you mean --upstream ${words[0]}=PORT?`);
+    return [flags, readFieldFlags(FIELDS, flags) as Values] as const;
+  });
+  const { listen = String(PROXY_PORT), upstream, name = 'proxy', ...options } = values;
+  const { host, port } = parseAddress(listen) as { host: string; port: number };
+  const { muster } = openRegistry(flags, { ...options, clientName: formatClientName(name) });
+  const proxy = new ServiceProxy(muster, say);
+  const stopped = new Promise<string>((resolve) => onStop(resolve, () => process.exit(0)));
+  const shown = host.includes(':') ? `[${host}]` : host;
+  try {
+    const bound = await proxy.listen(host, port);
+    for (const { service, port } of parseUpstreams(upstream))
+      say(`${service} is at ${shown}:${await proxy.listen(host, port, service)}`);
+    say(`the proxy serves all services at http://${shown}:${bound}`);
+    if ((await stopped) === 'SIGTERM') await outlive(proxy);
+  } finally {
+    proxy.close();
+    await muster.close();
+  }
+  process.exit(0);
+}
+
+/** A sidecar gets the signal together with its program, which still makes calls while it drains. */
+async function outlive(proxy: ServiceProxy): Promise<void> {
+  const sinceMs = performance.now();
+  say(`the proxy ends when it is no longer used, within ${OUTLIVE.mostMs / 1000} s`);
+  for (let nowMs = sinceMs; nowMs - sinceMs < OUTLIVE.mostMs; nowMs = performance.now()) {
+    if (proxy.connections === 0 && nowMs - Math.max(sinceMs, proxy.usedAtMs) >= OUTLIVE.quietMs) return;
+    await pause(100);
+  }
+}

@@ -1,0 +1,108 @@
+/** Serves HTTP/2 without TLS, as gRPC's clients speak it. */
+import { constants, createServer, type IncomingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
+import type { Socket } from 'node:net';
+import { groupHeaders, HTTP2_OPTIONS, HTTP2_WINDOW } from '@muster/calls';
+import { type Exchange, type Head, splitHeaders } from './exchange.ts';
+
+const STREAMS_MAX = 10_000;
+
+/** Takes a socket whose first bytes have been put back. */
+export function serveHttp2(socket: Socket, handle: (exchange: Exchange) => void): void {
+  const settings = { ...HTTP2_OPTIONS.settings, maxConcurrentStreams: STREAMS_MAX };
+  // A server that does not listen is only a table of options, and knows no other connection.
+  const server = createServer({ ...HTTP2_OPTIONS, settings });
+  server.on('session', (session) =>
+    session.once('connect', () => session.destroyed || session.setLocalWindowSize(HTTP2_WINDOW)),
+  );
+  server.on(
+    'stream',
+    (stream: ServerHttp2Stream, pseudo: IncomingHttpHeaders, _flags: number, raw: string[]) =>
+      handle(new Http2Exchange(stream, pseudo, raw)),
+  );
+  socket.allowHalfOpen = false;
+  server.emit('connection', socket);
+}
+
+class Http2Exchange implements Exchange {
+  readonly method: string;
+  readonly target: string;
+  readonly headers: string[];
+  readonly known: Head['known'];
+  readonly body: Exchange['body'];
+  readonly isHttp2 = true;
+  isOver = false;
+  hasResponded = false;
+  onCancel: Exchange['onCancel'];
+  onDrain: Exchange['onDrain'];
+  readonly #stream: ServerHttp2Stream;
+  /** The head waits for a moment, because gRPC wants a status that comes without a body to end the stream. */
+  #head: Record<string, unknown> | undefined;
+  #trailers: readonly string[] = [];
+
+  constructor(stream: ServerHttp2Stream, pseudo: IncomingHttpHeaders, raw: readonly string[]) {
+    this.#stream = stream;
+    this.method = pseudo[':method'] as string;
+    this.target = pseudo[':path'] ?? '';
+    // HTTP/1.1 has all cookies in one header, as Node has joined them.
+    const fields = raw.filter((_, i) => !/^(?::|cookie$)/.test(raw[i - (i % 2)] as string));
+    const { headers, known } = splitHeaders(pseudo.cookie ? [...fields, 'cookie', pseudo.cookie] : fields);
+    this.headers = headers;
+    this.known = { ...known, host: pseudo[':authority'] ?? known.host ?? '' };
+    const chunks = () => stream.iterator({ destroyOnReturn: false });
+    this.body = stream.endAfterHeaders ? null : { [Symbol.asyncIterator]: chunks };
+    const cancel = () => {
+      if (this.isOver) return;
+      this.isOver = true;
+      this.onCancel?.();
+    };
+    stream.on('error', cancel).on('aborted', cancel).on('close', cancel);
+    stream.on('drain', () => this.onDrain?.());
+  }
+
+  get #isGone(): boolean {
+    return this.isOver || this.#stream.closed || this.#stream.destroyed;
+  }
+
+  respond(status: number, { headers }: Head): void {
+    if (this.#isGone) return;
+    const head = { ...groupHeaders(headers), ':status': status };
+    if (status < 200) return this.#stream.additionalHeaders(head);
+    this.hasResponded = true;
+    this.#head = head;
+    if (!('grpc-status' in head)) this.#sendHead(false);
+  }
+
+  write(chunk: Buffer): boolean {
+    if (this.#isGone) return true;
+    this.#sendHead(false);
+    // Node has ended the response to a HEAD.
+    return this.#stream.writableEnded || this.#stream.write(chunk);
+  }
+
+  end(trailers: readonly string[]): void {
+    if (this.#isGone) return;
+    const stream = this.#stream;
+    this.#trailers = trailers;
+    this.#sendHead(trailers.length === 0);
+    this.isOver = true;
+    stream.end().resume();
+  }
+
+  destroy(): void {
+    if (!this.#isGone) this.#stream.destroy(new Error('the response was cut short'));
+  }
+
+  #sendHead(isAll: boolean): void {
+    const [stream, head] = [this.#stream, this.#head];
+    if (!head) return;
+    this.#head = undefined;
+    stream.once('wantTrailers', () => {
+      try {
+        stream.sendTrailers(groupHeaders(this.#trailers));
+      } catch {
+        stream.close(constants.NGHTTP2_INTERNAL_ERROR);
+      }
+    });
+    stream.respond(head as never, { endStream: isAll, waitForTrailers: !isAll, sendDate: false } as never);
+  }
+}

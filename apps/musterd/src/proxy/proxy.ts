@@ -1,0 +1,301 @@
+/** Gives programs in any language the SDK's calls by name. docs/reference/proxy.md has its rules. */
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
+import { type CallOptions, DispatcherCall, type LegacyHandler, startsWithSettings } from '@muster/calls';
+import { isLoopback, isServiceName, parseUrl } from '@muster/contract';
+import type { Client } from '@muster/sdk';
+import { CALLS_OF_CLIENTS, type CallsByName } from '@muster/sdk/calls';
+import { Failure } from '../failure.ts';
+import { checkPage, isPrivateName, splitAuthority } from './access.ts';
+import { type Exchange, Refusal } from './exchange.ts';
+import { Http1Connection } from './http1.ts';
+import { serveHttp2 } from './http2.ts';
+import { awaitProtocol } from './protocol-detection.ts';
+import { Relay } from './relay.ts';
+import { explainFailure, Forwarder, isGrpc, join, sendRefusal, sendText } from './responses.ts';
+
+const CONNECTIONS_MAX = 20_000;
+/** A client that says nothing for this long may be waiting for a greeting, as those of MySQL and SMTP do. */
+const SILENCE_MS = 100;
+const FOLLOW_AGAIN_MS = 5_000;
+const WARN_EVERY_MS = 10_000;
+const SERVICE_HOST = /^(.+)\.(muster|localhost)\.?$/;
+const WHOLE_URL = /^(https?):\/\/([^/?#]*)(.*)$/i;
+/** Some clients offer these with ordinary requests, and go on without them. */
+const OPTIONAL_UPGRADE = /^(?:h2c|TLS\/)/i;
+
+/** A port of the proxy, or a tunnel through one. With a `service`, all that arrives is for it. */
+type Entrance = {
+  readonly service: string | undefined;
+  readonly port: number;
+  readonly relays: boolean;
+  /** Who has been seen to speak first. */
+  first?: 'client' | 'server';
+};
+
+export class ServiceProxy {
+  /** When a request or a connection last began. */
+  usedAtMs = Number.NEGATIVE_INFINITY;
+  readonly #muster: Client;
+  readonly #calls: CallsByName;
+  readonly #warn: (text: string) => void;
+  readonly #relay = new Relay(
+    process.env,
+    (url) => isLoopback(url.origin) && this.#ports.has(Number(url.port)),
+  );
+  /** Names this proxy in `Via`. */
+  readonly #pseudonym = `muster-${randomBytes(4).toString('hex')}`;
+  readonly #ports = new Map<number, Server>();
+  readonly #sockets = new Set<Socket>();
+  #warnedAtMs = Number.NEGATIVE_INFINITY;
+
+  /** `warn` hears what no response can say. The proxy variables of the environment are read now. */
+  constructor(muster: Client, warn: (text: string) => void) {
+    this.#muster = muster;
+    this.#calls = CALLS_OF_CLIENTS.get(muster) as CallsByName;
+    this.#warn = warn;
+  }
+
+  get connections(): number {
+    return this.#sockets.size;
+  }
+
+  /**
+   * Opens a port for one `service`, or else for all by their names. Resolves with its number, which is a free one for 0.
+   * Rejects with a `Failure`.
+   */
+  async listen(host: string, port: number, service?: string): Promise<number> {
+    const server = createServer({
+      allowHalfOpen: true,
+      noDelay: true,
+      keepAlive: true,
+      keepAliveInitialDelay: 60_000,
+    });
+    server.maxConnections = CONNECTIONS_MAX;
+    await once(server.listen({ host, port, backlog: 4096 }), 'listening').catch(({ code, message }) => {
+      const why =
+        code === 'EADDRINUSE' ? 'another program has that port: end it, or choose another' : message;
+      throw new Failure(
+        `the proxy cannot listen on ${host}:${port}${service ? ` for ${service}` : ''}: ${why}`,
+      );
+    });
+    const bound = server.address() as AddressInfo;
+    const entrance: Entrance = { service, port: bound.port, relays: isLoopback(bound.address) };
+    this.#ports.set(bound.port, server);
+    server.on('error', ({ message }) => this.#warnRarely(`the proxy cannot accept a connection: ${message}`));
+    server.on('drop', () =>
+      this.#warnRarely(`the proxy refuses connections beyond ${CONNECTIONS_MAX} on a port`),
+    );
+    server.on('connection', (socket) => {
+      this.#sockets.add(socket.on('error', () => {}).on('close', () => this.#sockets.delete(socket)));
+      this.#accept(socket, entrance);
+    });
+    if (service) this.#follow(service);
+    return bound.port;
+  }
+
+  /** Closes the ports, and cuts all connections. */
+  close(): void {
+    for (const server of this.#ports.values()) server.close();
+    this.#ports.clear();
+    for (const socket of this.#sockets) socket.destroy();
+  }
+
+  /** A service that is known before its first call can be called although the registry is down by then. */
+  #follow(service: string): void {
+    this.#calls.follow(service).catch(({ code, message }) => {
+      if (code === 'CLOSED' || this.#ports.size === 0) return;
+      if (code !== 'DEADLINE') this.#warnRarely(`${service} cannot be called: ${message}`);
+      setTimeout(() => this.#follow(service), FOLLOW_AGAIN_MS).unref();
+    });
+  }
+
+  #warnRarely(text: string): void {
+    if (performance.now() - this.#warnedAtMs < WARN_EVERY_MS) return;
+    this.#warnedAtMs = performance.now();
+    this.#warn(text);
+  }
+
+  #accept(socket: Socket, entrance: Entrance): void {
+    const { service, first } = entrance;
+    this.usedAtMs = performance.now();
+    let hangUp = () => {};
+    const stop = awaitProtocol(socket, (protocol) => {
+      hangUp();
+      entrance.first = 'client';
+      const handle = (exchange: Exchange) => this.#handle(exchange, entrance);
+      if (protocol === 'http2') serveHttp2(socket, handle);
+      else if (protocol === 'http1' || !service) new Http1Connection(socket, handle);
+      else this.#connect(service, socket, (instance) => join(socket, instance));
+    });
+    if (!service || first === 'client') return;
+    hangUp = this.#awaitGreeting(service, socket, first ? 0 : SILENCE_MS, (instance) => {
+      stop();
+      entrance.first = 'server';
+      join(socket, instance);
+    });
+  }
+
+  /** Connects to an instance after `delayMs`, and calls `done` if that speaks first. The result gives up. */
+  #awaitGreeting(
+    service: string,
+    client: Socket,
+    delayMs: number,
+    done: (instance: Socket) => void,
+  ): () => void {
+    const wanted = new AbortController();
+    const listen = (instance: Socket) => {
+      const hangUp = () => void instance.destroy();
+      wanted.signal.addEventListener('abort', hangUp);
+      instance
+        .once('end', () => client.destroy())
+        .once('data', (greeting) => {
+          wanted.signal.removeEventListener('abort', hangUp);
+          // A server of HTTP/2 greets too, but its calls are balanced one by one.
+          if (startsWithSettings(greeting.toString('latin1'))) return hangUp();
+          instance.pause().removeAllListeners('end').unshift(greeting);
+          done(instance);
+        });
+    };
+    const timer = setTimeout(() => this.#connect(service, client, listen, wanted.signal), delayMs);
+    const giveUp = () => {
+      clearTimeout(timer);
+      wanted.abort();
+    };
+    client.once('close', giveUp);
+    return giveUp;
+  }
+
+  /** Connects to an instance for `client`, which is closed if there is none. */
+  #connect(service: string, client: Socket, done: (instance: Socket) => void, signal?: AbortSignal): void {
+    const isWanted = () => !client.destroyed && !signal?.aborted;
+    const fail = (error: Error) => {
+      if (!isWanted()) return;
+      this.#warnRarely(explainFailure(error, service, false).message);
+      client.destroy();
+    };
+    const onUpgrade = (_status: number, _headers: unknown, instance: Socket) => {
+      instance.on('error', () => {});
+      const isLoop =
+        this.#ports.has(instance.remotePort as number) &&
+        (isLoopback(instance.remoteAddress ?? '') || instance.remoteAddress === instance.localAddress);
+      if (isLoop) fail(new Error('it is registered at a port of this proxy'));
+      if (isWanted()) done(instance);
+      else instance.destroy();
+    };
+    const handler = { onConnect() {}, onUpgrade, onError: fail };
+    this.#calls.start(
+      service,
+      new DispatcherCall({ method: 'CONNECT', path: '', scheme: 'tcp' }, handler as never),
+    );
+  }
+
+  #handle(exchange: Exchange, entrance: Entrance): void {
+    this.usedAtMs = performance.now();
+    try {
+      this.#route(exchange, entrance);
+    } catch (error) {
+      sendRefusal(exchange, explainFailure(error as Error, 'the destination', false));
+    }
+  }
+
+  #route(exchange: Exchange, entrance: Entrance): void {
+    const { method, target, known } = exchange;
+    const isTunnel = method === 'CONNECT';
+    const [, scheme, named, rest = target] = (target[0] !== '/' && WHOLE_URL.exec(target)) || [];
+    const authority = isTunnel ? target : (named ?? known.host ?? '');
+    const path = rest[0] === '/' || rest === '*' ? rest : `/${rest}`;
+    const { name = '', port } = splitAuthority(authority) ?? {};
+    checkPage(known);
+    const [, label, zone] = SERVICE_HOST.exec(name) ?? [];
+    const isProxied = isTunnel || named !== undefined;
+    const isByName = zone === 'muster' || (zone && (!isProxied || port === entrance.port));
+    const service = entrance.service ?? (isByName ? label : undefined);
+    if (isTunnel && (entrance.service || !exchange.hijack))
+      throw new Refusal(405, 'METHOD_NOT_ALLOWED', 'CONNECT needs HTTP/1.1, and the port for all services');
+    // A server that passes on a request keeps its own `Host`, which has another port.
+    if (!isProxied && !isPrivateName(name) && !zone && (!service || port === entrance.port))
+      throw new Refusal(
+        403,
+        'PERMISSION_DENIED',
+        `${name} is not a name of this proxy: use its address, NAME.muster or NAME.localhost`,
+      );
+    if (service === undefined)
+      return isProxied
+        ? this.#relayTo(`${scheme ?? 'http'}://${authority}`, path, exchange, entrance)
+        : this.#serveRoot(exchange, port);
+    if (!isServiceName(service))
+      throw new Refusal(400, 'BAD_REQUEST', `${service} is not the name of a service`);
+    if (isTunnel) return this.#accept(exchange.hijack?.(200, []) as Socket, { ...entrance, service });
+    const options = this.#toOptions(exchange, service, path);
+    options.origin = scheme?.length === 5 ? 'https://service' : 'http://service';
+    // A page's server compares `Origin` with `Host`, and builds its redirects from it.
+    if (zone === 'localhost') options.virtualHost = authority;
+    this.#calls.start(service, new DispatcherCall(options, new Forwarder(exchange, service) as never));
+  }
+
+  /** A service may pass a request's headers on to another through the same proxy, so only the same destination makes a loop. */
+  #toOptions(exchange: Exchange, destination: string, path: string) {
+    const { method, headers, known, body } = exchange;
+    const via = `${this.#pseudonym} (${destination})`;
+    if (known.via?.includes(via)) throw describeLoop(destination);
+    headers.push('via', `${exchange.isHttp2 ? 2 : 1.1} ${via}`);
+    const upgrade = known.upgrade && !body && !OPTIONAL_UPGRADE.test(known.upgrade) ? known.upgrade : null;
+    const scheme = isGrpc(exchange) ? ('grpc' as const) : undefined;
+    // The client decides how long it waits.
+    const times = { headersTimeout: 0, bodyTimeout: 0 };
+    const options = {
+      origin: '',
+      method,
+      path,
+      headers,
+      body: body as never,
+      upgrade,
+      scheme,
+      virtualHost: undefined as string | undefined,
+      ...times,
+    };
+    return options satisfies CallOptions;
+  }
+
+  #relayTo(origin: string, path: string, exchange: Exchange, { relays }: Entrance): void {
+    const url = parseUrl(origin);
+    if (!url) throw new Refusal(400, 'BAD_REQUEST', `expected a host, got ${origin}`);
+    if (!relays)
+      throw new Refusal(
+        403,
+        'PERMISSION_DENIED',
+        `${url.host} is no service, and this proxy relays other hosts only on loopback`,
+      );
+    if (exchange.method === 'CONNECT' && isLoopback(url.origin) && this.#ports.has(Number(url.port)))
+      throw describeLoop(url.host);
+    const handler: LegacyHandler = new Forwarder(exchange, url.host);
+    this.#relay.dispatch(url, this.#toOptions(exchange, url.host, path), handler);
+  }
+
+  #serveRoot(exchange: Exchange, port: number | undefined): void {
+    if (exchange.known.via?.includes(this.#pseudonym)) throw describeLoop(exchange.known.host ?? '');
+    const toUrl = (name: string) => `http://${name}.localhost${port ? `:${port}` : ''}/`;
+    if (exchange.target !== '/' || !/^(?:GET|HEAD)$/.test(exchange.method))
+      throw new Refusal(404, 'NOT_FOUND', `this is a proxy: name a service, as in ${toUrl('orders')}`);
+    this.#muster.services.names().then(
+      (names) => {
+        const items = names.filter(isServiceName).map((name) => `<li><a href="${toUrl(name)}">${name}</a>\n`);
+        const list =
+          items.length > 0 ? `<ul>\n${items.join('')}</ul>` : '<p>No service is registered yet.</p>';
+        const head =
+          '<!doctype html>\n<html lang="en">\n<meta name="color-scheme" content="light dark">\n<title>Services</title>';
+        sendText(exchange, 200, 'text/html; charset=utf-8', `${head}\n<h1>Services</h1>\n${list}\n`);
+      },
+      (error) => sendRefusal(exchange, explainFailure(error, 'the registry', false)),
+    );
+  }
+}
+
+const describeLoop = (destination: string) =>
+  new Refusal(
+    508,
+    'LOOP_DETECTED',
+    `the request for ${destination} has come back to this proxy: check the URLs of its instances`,
+  );

@@ -1,0 +1,172 @@
+/**
+ * Sends requests to one instance over HTTP/2, with or without TLS. gRPC needs what undici's own HTTP/2 lacks: both directions
+ * streaming at once, and word of the requests that a server has refused unread.
+ */
+import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from 'node:http2';
+import { Readable } from 'node:stream';
+import { Agent, Dispatcher } from 'undici/index.js';
+import { INSTANCE_CONNECT_TIMEOUT_MS } from '../source/probe.ts';
+import type { LegacyHandler } from './forwarding-handler.ts';
+import { groupHeaders } from './headers.ts';
+
+/** The code of the error for a request that the server has not processed (RFC 9113, 8.7). */
+export const REFUSED_STREAM = 'REFUSED_STREAM';
+/** That for a server that has accepted the connection, and then not sent its settings. */
+export const NO_HTTP2 = 'NO_HTTP2';
+const IDLE_MS = 30_000;
+/** The default of 64 KiB would limit a stream to that much for each round trip. */
+export const HTTP2_OPTIONS = { settings: { initialWindowSize: 2 ** 20 }, maxSessionMemory: 1024 };
+export const HTTP2_WINDOW = 2 ** 24;
+
+type Session = { readonly session: ClientHttp2Session; readonly ready: Promise<void>; streams: number };
+
+/** Returns a dispatcher that takes handlers of either kind. An `Agent` translates them. */
+export function openHttp2Pool(origin: string, tls: object | undefined): Dispatcher {
+  return new Agent({ factory: () => new Http2Pool(origin, tls) });
+}
+
+class Http2Pool extends Dispatcher {
+  readonly #origin: string;
+  readonly #tls: object | undefined;
+  readonly #sessions = new Set<Session>();
+  #isClosed = false;
+
+  constructor(origin: string, tls: object | undefined) {
+    super();
+    this.#origin = origin;
+    this.#tls = tls;
+  }
+
+  override dispatch(options: Dispatcher.DispatchOptions, given: Dispatcher.DispatchHandler): boolean {
+    const handler = given as LegacyHandler;
+    const one = [...this.#sessions].find(hasRoom) ?? this.#connect();
+    if (one.streams++ === 0) one.session.ref();
+    one.ready
+      .then(() => exchange(one.session, options, handler))
+      .catch((error) => handler.onError(error))
+      .finally(() => {
+        if (--one.streams > 0) return;
+        one.session.unref();
+        if (this.#isClosed) one.session.close();
+      });
+    return true;
+  }
+
+  override async close(): Promise<void> {
+    this.#isClosed = true;
+    for (const { session, streams } of this.#sessions) if (streams === 0) session.close();
+  }
+
+  /** A forwarder accepts connections for a dead server, so only the server's settings show that it is there. */
+  #connect(): Session {
+    const options = { ...this.#tls, ...HTTP2_OPTIONS, keepAlive: true, keepAliveInitialDelay: IDLE_MS };
+    const session = connect(this.#origin, options);
+    const late = () =>
+      session.destroy(createError('UND_ERR_CONNECT_TIMEOUT', `${this.#origin} does not answer`));
+    const timer = setTimeout(late, INSTANCE_CONNECT_TIMEOUT_MS).unref();
+    const ready = new Promise<void>((resolve, reject) => {
+      const fail = (cause?: Error & { code?: string }) => {
+        const isOfProtocol = !cause || /^ERR_HTTP2|^ECONNRESET$/.test(cause.code ?? '');
+        reject(isOfProtocol ? createError(NO_HTTP2, `${this.#origin} does not speak HTTP/2`) : cause);
+      };
+      session.on('error', fail).once('close', fail);
+      session.once('remoteSettings', () => {
+        if (session.destroyed) return;
+        session.setLocalWindowSize(HTTP2_WINDOW);
+        resolve();
+      });
+    }).finally(() => clearTimeout(timer));
+    const one: Session = { session, ready, streams: 0 };
+    session.setTimeout(IDLE_MS);
+    session.on('timeout', () => one.streams === 0 && session.close());
+    session.once('close', () => this.#sessions.delete(one));
+    this.#sessions.add(one);
+    return one;
+  }
+}
+
+function hasRoom({ session, streams }: Session): boolean {
+  if (session.closed || session.destroyed) return false;
+  return session.connecting || streams < (session.remoteSettings.maxConcurrentStreams ?? streams + 1);
+}
+
+const createError = (code: string, message: string) => Object.assign(new Error(message), { code });
+
+const toBuffers = (list: readonly string[]) => list.map((text) => Buffer.from(text, 'latin1'));
+
+/** Resolves when the response is complete, and rejects with what the handler is to be told. */
+function exchange(session: ClientHttp2Session, options: Dispatcher.DispatchOptions, handler: LegacyHandler) {
+  return new Promise<void>((resolve, reject) => {
+    let stream: ClientHttp2Stream | undefined;
+    let isOver = false;
+    const end = (error?: Error) => {
+      if (isOver) return;
+      isOver = true;
+      stream?.close(error ? constants.NGHTTP2_CANCEL : constants.NGHTTP2_NO_ERROR);
+      stream?.resume();
+      error ? reject(error) : resolve();
+    };
+    /** What a handler throws fails the request, as in undici. */
+    const guard =
+      <T extends unknown[]>(run: (...values: T) => void) =>
+      (...values: T) => {
+        try {
+          if (!isOver) run(...values);
+        } catch (error) {
+          end(error as Error);
+        }
+      };
+    handler.onConnect((reason) => end(reason ?? createError('UND_ERR_ABORTED', 'the request was aborted')));
+    if (isOver) return;
+    const opened = (stream = send(session, options, end));
+    let [hasResponded, trailers]: [boolean, string[]] = [false, []];
+    const respond = (head: { ':status'?: number }, _: number, raw: string[]) => {
+      hasResponded ||= (head[':status'] as number) >= 200;
+      // The status is the only pseudo-header, and comes first.
+      if (
+        handler.onHeaders(head[':status'] as number, toBuffers(raw.slice(2)), () => opened.resume(), '') ===
+        false
+      )
+        opened.pause();
+    };
+    const fail = () => {
+      const isRefused = opened.rstCode === constants.NGHTTP2_REFUSED_STREAM;
+      end(createError(isRefused ? REFUSED_STREAM : 'UND_ERR_SOCKET', 'the instance has ended the stream'));
+    };
+    const finish = () => {
+      // Node also ends a stream that was reset, or whose connection broke.
+      if (!hasResponded || opened.rstCode) return fail();
+      handler.onComplete(toBuffers(trailers) as never);
+      end();
+    };
+    opened.on('headers', guard(respond)).on('response', guard(respond as never));
+    opened.on('trailers', (_, __, raw: string[]) => (trailers = raw));
+    opened.on(
+      'data',
+      guard((chunk: Buffer) => handler.onData(chunk) === false && opened.pause()),
+    );
+    opened.on('end', guard(finish)).on('error', fail).on('close', fail);
+  });
+}
+
+/** Opens a stream, and starts to write the body to it. */
+function send(
+  session: ClientHttp2Session,
+  { method, path, headers, body, upgrade }: Dispatcher.DispatchOptions,
+  fail: (error: Error) => void,
+): ClientHttp2Stream {
+  if (upgrade)
+    throw createError('UND_ERR_NOT_SUPPORTED', 'an instance that speaks only HTTP/2 takes no upgrade');
+  if (session.closed || session.destroyed)
+    throw createError(REFUSED_STREAM, 'the instance is closing its connection');
+  const { host, ...fields } = groupHeaders(headers as string[]);
+  const head = { ...fields, ':method': method, ':path': path, ...(host && { ':authority': String(host) }) };
+  const stream = session.request(head, { endStream: !body });
+  if (typeof body === 'string' || body instanceof Uint8Array) stream.end(body);
+  else if (body) {
+    const source = body instanceof Readable ? body : Readable.from(body as never, { objectMode: false });
+    source.on('error', fail).pipe(stream);
+    stream.once('close', () => source.destroy());
+  }
+  return stream;
+}

@@ -1,0 +1,35 @@
+import { connect } from 'node:net';
+import { hostAndPort } from '@muster/contract';
+import type { Dispatcher } from 'undici';
+import { INSTANCE_CONNECT_TIMEOUT_MS } from '../source/probe.ts';
+import type { LegacyHandler } from './forwarding-handler.ts';
+
+/**
+ * Connects to the host and port of a URL, and gives the socket to the handler as that of an upgrade. So a connection in any
+ * protocol is balanced like a call. The handler must be of undici's older kind.
+ */
+export function dispatchOverTcp(url: string, given: Dispatcher.DispatchHandler): void {
+  const handler = given as LegacyHandler;
+  const { host, port } = hostAndPort({ url }) ?? {};
+  const fail = (code: string, message: string) => socket.destroy(Object.assign(new Error(message), { code }));
+  const timeout = INSTANCE_CONNECT_TIMEOUT_MS;
+  const socket = connect({
+    host,
+    port: port ?? 0,
+    timeout,
+    allowHalfOpen: true,
+    noDelay: true,
+    keepAlive: true,
+  });
+  if (port === undefined) fail('EINVAL', `${url} has no port`);
+  const onError = (error: Error) => handler.onError(error);
+  socket.on('error', onError).on('timeout', () => fail('UND_ERR_CONNECT_TIMEOUT', `${url} does not answer`));
+  socket.once('connect', () => {
+    try {
+      handler.onConnect((reason) => socket.destroy(reason ?? new Error('the connection was aborted')));
+    } catch (error) {
+      socket.destroy(error as Error);
+    }
+    if (!socket.destroyed) handler.onUpgrade(101, null, socket.setTimeout(0).off('error', onError));
+  });
+}
