@@ -6,6 +6,7 @@ import { createServer } from 'node:net';
 import { delimiter } from 'node:path';
 import { after, test } from 'node:test';
 import { Child } from '../support/child.ts';
+import { getLocalhost } from '../support/localhost.ts';
 import { planStart, type StartPlan, spawnStart, waitUntilUp } from '../support/npm-start.ts';
 import { until } from '../support/until.ts';
 
@@ -66,6 +67,9 @@ test('it starts, tells of deaths, stops in order, and finds its data again', asy
     };
     assert.deepEqual([service, peers.map(({ id }) => id)], ['orders', ['payments-1']]);
   });
+
+  const [, viaProxy = ''] = /^ {2}curl (http:\/\/orders\.localhost:\d+\/)$/m.exec(first.output) ?? [];
+  assert.equal(JSON.parse((await getLocalhost(viaProxy)).text).service, 'orders');
 
   const twice = start(plan);
   assert.equal(await twice.exited, 'exit code 0');

@@ -1,8 +1,9 @@
 export const HELP = `Muster, a service registry for the project in this folder.
 
-  musterd                            Serve one member with its console, until Ctrl-C. Data in .muster/.
+  musterd                            Serve one member with its console and a proxy, until Ctrl-C. Data in .muster/.
     --ephemeral                      Keep no data.
     --port 2400                      Use this port instead of 2379, and the next one for peers.
+    --local-proxy 7900               Serve http://NAME.localhost:7900/ instead of port 7878. 0 turns the proxy off.
     --members 3                      A cluster whose members you can kill.
     --FLAG ...                       Any flag of a member: musterd server --help
 

@@ -44,16 +44,21 @@ export class Project {
     return Number(port) || undefined;
   }
 
+  /** The port that its proxy had last, which bookmarks name. */
+  get lastProxyPort(): number | undefined {
+    return Number(readJson<Note>(this.#note)?.proxyPort) || undefined;
+  }
+
   write(note: Note): void {
     this.prepare();
     writeJson(this.#note, note);
     for (const port of listPorts(note)) this.#claim(port, note);
   }
 
-  /** Removes this process's pid from the note. The URLs stay, so that the next start reuses the port. */
+  /** Removes this process's pid from the note. The rest stays, so that the next start reuses the ports. */
   leave(): void {
     const note = runningFor(this.#project);
-    if (note?.pid === process.pid) this.write({ urls: note.urls });
+    if (note?.pid === process.pid) this.write({ urls: note.urls, proxyPort: note.proxyPort });
   }
 
   /** Records for the user's other projects that this one holds the port. Without a `pid` it releases the port. */

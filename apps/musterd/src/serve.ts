@@ -25,6 +25,8 @@ import { Failure } from './failure.ts';
 import { HELP } from './help.ts';
 import { Member } from './member-process.ts';
 import { describePortUser, Project } from './project.ts';
+import { PROXY_PORT } from './proxy/port.ts';
+import { openProjectProxy, type ProjectProxy } from './proxy/project-proxy.ts';
 import { onStop } from './stop-signals.ts';
 
 const SLOW_START_MS = 10_000;
@@ -72,35 +74,46 @@ async function serveProject(options: ServeOptions): Promise<void> {
   project.prepare();
   const { lastPort } = project;
   const directory = ephemeral ? mkdtempSync(join(tmpdir(), 'musterd-')) : project.directory;
+  const wanted = line.given.has('local-proxy')
+    ? line.values['local-proxy']
+    : (project.lastProxyPort ?? PROXY_PORT);
+  let proxy: ProjectProxy | undefined;
   try {
     const plans = await planCluster(options, line, directory, lastPort);
-    const running = { pid: process.pid, urls: plans.map(({ url }) => url) };
+    if (wanted !== 0) proxy = await openProjectProxy(plans, wanted);
+    const proxyPort = proxy?.port;
+    const running = { pid: process.pid, urls: plans.map(({ url }) => url), proxyPort };
     // Write the note early, so that programs starting now wait for this registry instead of trying port 2379.
     project.write(running);
-    const members = start(plans, ephemeral ? directory : undefined);
+    const members = start(plans, ephemeral ? directory : undefined, proxyPort);
     process.exitCode = await runUntilSignal(members, () => {
       // Write it again: a second `musterd` may have overwritten it meanwhile.
       project.write(running);
       if (options.port !== undefined) say(describePorts(plans));
+      if (proxy && proxyPort !== wanted) say(`Port ${wanted} is in use, so the proxy has ${proxyPort}.`);
       say(
         formatBanner(members, options, line, {
           directory: ephemeral ? undefined : project.directory,
           lastPort,
+          proxyPort,
         }),
       );
     });
   } finally {
+    await proxy?.close();
     project.leave();
     if (ephemeral) rmSync(directory, { recursive: true, force: true });
     if (ephemeral && !hadFolder) rmSync(project.directory, { recursive: true, force: true });
   }
 }
 
-function start(plans: readonly MemberPlan[], passing: string | undefined): Member[] {
+function start(plans: readonly MemberPlan[], passing: string | undefined, proxyPort = 0): Member[] {
   // If this process is killed, the members remove the temporary directory.
   const removed = passing === undefined ? {} : { MUSTERD_REMOVE: passing };
   const env = { ...process.env, NODE_COMPILE_CACHE: codeCache(), ...removed };
-  return plans.map((plan) => new Member(plan, env));
+  return plans.map(
+    (plan) => new Member({ ...plan, flags: [...plan.flags, `--local-proxy=${proxyPort}`] }, env),
+  );
 }
 
 /** Calls `onServing` once all members serve. Resolves with the exit status when they have ended. */
@@ -133,14 +146,18 @@ function describePorts(plans: readonly MemberPlan[]): string {
 }
 
 /** `directory` is where the data is kept, or `undefined` with --ephemeral. */
-type ProjectState = { readonly directory: string | undefined; readonly lastPort: number | undefined };
+type ProjectState = {
+  readonly directory: string | undefined;
+  readonly lastPort: number | undefined;
+  readonly proxyPort: number | undefined;
+};
 
-/** The startup message has four lines, plus more for an unusual port or a cluster. */
+/** The startup message has five lines, plus more for an unusual port or a cluster. */
 function formatBanner(
   members: readonly Member[],
   options: ServeOptions,
   line: CommandLine,
-  { directory, lastPort }: ProjectState,
+  { directory, lastPort, proxyPort }: ProjectState,
 ): string {
   const url = members[0]?.plan.url ?? '';
   const port = Number(new URL(url).port);
@@ -148,6 +165,11 @@ function formatBanner(
   const data = line.given.has('data-dir') ? line.values['data-dir'] : directory && relative('', directory);
   const lines = [
     `The console:    ${url}/ui/`,
+    ...(proxyPort
+      ? [
+          `The proxy:      http://127.0.0.1:${proxyPort}/, and each service at http://NAME.localhost:${proxyPort}/`,
+        ]
+      : []),
     `From a shell:   curl -X PUT ${url}/v1/kv/hello -d world`,
     `From Node:      import { connect } from '@muster/sdk'; const muster = connect();`,
     `To stop:        Ctrl-C. The data ${data ? `stays in ${data.replace(/\/$/, '')}/` : 'is gone then'}.`,

@@ -52,6 +52,12 @@ export function parsePositive(text: string): number {
   return value;
 }
 
+export function parsePort(text: string): number {
+  const value = parseUnsigned(text);
+  if (value > 65_535) throw new BadValue('expected a port, which is at most 65535');
+  return value;
+}
+
 function inRange(value: number): number {
   if (!Number.isSafeInteger(value)) throw new BadValue('value out of range');
   return value;

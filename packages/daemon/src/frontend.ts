@@ -52,13 +52,15 @@ type FrontendOptions = Omit<
   readonly memberUrls: () => readonly string[];
   /** The directory of the built web pages. */
   readonly dashboardDir: string;
+  /** The port of a proxy on this machine, for the console's links. */
+  readonly proxyPort?: number;
 };
 
 /** In the result, `http` and `connectionLimiter` are options for `ClientPort`. Closing `gateway` also closes its rate limiter. */
 export async function openFrontend(runtime: Runtime, options: FrontendOptions) {
   const { policy, log, refusals } = runtime;
   const { role, memberUrls, limits } = options;
-  const staticFiles = await openStaticFiles(options.dashboardDir);
+  const staticFiles = await openStaticFiles(options.dashboardDir, options.proxyPort);
   const originPolicy = new OriginPolicy({ ...policy.pages, memberUrls }, refusals);
   const rate = await openRatePolicy({ ...runtime, ...options, ...policy.rate });
   const registry = new Registry({ ...runtime, ...options });

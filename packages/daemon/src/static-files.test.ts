@@ -23,6 +23,13 @@ describe('static files', () => {
   });
   afterEach(() => rm(directory, { recursive: true }));
 
+  it("tell the console a proxy's port, at each path of its page", async () => {
+    await write({ 'index.html': START });
+    const file = await openStaticFiles(directory, 7900);
+    for (const path of ['/', '/ui', '/ui/'])
+      assert.match(textOf(await file(path)), /<meta name="proxy-port" content="7900">/, path);
+  });
+
   it('are served below /ui/, the start page at /ui/ and /, hashed names for ever', async () => {
     await write({ 'index.html': START, 'assets/main-Ab3dE_9x.js': 'x', 'sdk.js': 'y', 'docs/a.js': 'z' });
     const file = await openStaticFiles(directory);

@@ -70,6 +70,7 @@ const NOT_BUILT = `<!doctype html>
  */
 export async function openStaticFiles(
   directory: string,
+  proxyPort = 0,
 ): Promise<(path: string) => Promise<StaticFile | undefined>> {
   await filesBelow(directory);
   const loaded = new Map<Part, Promise<ReadonlyMap<string, StaticFile>>>();
@@ -78,7 +79,7 @@ export async function openStaticFiles(
     if (part === undefined) return undefined;
     let files = loaded.get(part);
     if (files === undefined) {
-      files = load(directory, part);
+      files = load(directory, part, proxyPort ? `<meta name="proxy-port" content="${proxyPort}">` : '');
       loaded.set(part, files);
       // The cause may pass, such as too many open files.
       files.catch(() => loaded.delete(part));
@@ -93,8 +94,12 @@ function findPart(path: string): Part | undefined {
   return /^\/(ui\/|ui$|$)/.test(path) ? CONSOLE : undefined;
 }
 
-/** Reads a part as a whole, so that its files still fit together after the installation has been upgraded. */
-async function load(directory: string, { toPath, policy, page }: Part): Promise<Map<string, StaticFile>> {
+/** Reads a part as a whole, so that its files still fit together after the installation has been upgraded. Its page gets `meta`. */
+async function load(
+  directory: string,
+  { toPath, policy, page }: Part,
+  meta: string,
+): Promise<Map<string, StaticFile>> {
   const files = new Map<string, StaticFile>();
   let bytes = 0;
   for (const name of await filesBelow(directory)) {
@@ -107,12 +112,17 @@ async function load(directory: string, { toPath, policy, page }: Part): Promise<
     files.set(path, createFile(name, content, policy));
   }
   if (page === undefined) return files;
-  const createPage = (text: string) => createFile('index.html', new TextEncoder().encode(text), policy);
-  const start = files.get(`/${page.folder}/index.html`) ?? createPage(NOT_BUILT);
-  files.set(`/${page.folder}/`, start);
+  const start = files.get(`/${page.folder}/index.html`);
+  const text = start ? new TextDecoder().decode(start.body) : NOT_BUILT;
+  const createPage = (tags: string) =>
+    createFile(
+      'index.html',
+      new TextEncoder().encode(text.replace(/<meta charset="utf-8"[^>]*>/, `$&${tags}`)),
+      policy,
+    );
+  files.set(`/${page.folder}/`, createPage(meta));
   // Links stay relative, because a proxy may add a path prefix.
-  const text = new TextDecoder().decode(start.body);
-  const outside = createPage(text.replace(/<meta charset="utf-8"[^>]*>/, `$&<base href="${page.folder}/">`));
+  const outside = createPage(`<base href="${page.folder}/">${meta}`);
   for (const path of page.outside) files.set(path, outside);
   return files;
 }

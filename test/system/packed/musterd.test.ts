@@ -22,7 +22,8 @@ const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const MB = 1_000_000;
 const FETCHED_MAX = 32 * MB;
 const FIRST_ANSWER_MAX_MS = 5_000;
-const BANNER = /^The console: +(\S+)\/ui\/\nFrom a shell: +(.*)\nFrom Node: +(.*)\nTo stop: +(.*)$/m;
+const BANNER =
+  /^The console: +(\S+)\/ui\/\nThe proxy: .*\nFrom a shell: +(.*)\nFrom Node: +(.*)\nTo stop: +(.*)$/m;
 
 let tarball = '';
 /** A project that has the package. */
@@ -48,7 +49,7 @@ function terminal(line: string, cwd: string, node = machine): Child {
 const musterd = (args: string, cwd = project, node?: NodeVersion) =>
   terminal(`${join(project, 'node_modules/.bin/musterd')} ${args}`, cwd, node);
 
-/** What the four lines say. */
+/** What the lines of the banner say. */
 async function banner(child: Child) {
   await child.ready(async () => assert.match(child.output, BANNER), 60_000);
   const [, url = '', curl = '', sdk = '', stop = ''] = BANNER.exec(child.output) ?? [];
@@ -293,7 +294,8 @@ describe('musterd from npm', () => {
     const registry = musterd('', cwd);
     const { url } = await banner(registry);
     const said = BANNER.exec(registry.output)?.[0].replace(`{ endpoints: '${url}' }`, '') ?? '';
-    assert.ok(readme.includes(`$ npx musterd\n${said.replaceAll(url, 'http://127.0.0.1:2379')}\n`), said);
+    const usual = said.replace(/^The proxy:.*/m, (line) => line.replace(/:\d+/g, ':7878'));
+    assert.ok(readme.includes(`$ npx musterd\n${usual.replaceAll(url, 'http://127.0.0.1:2379')}\n`), said);
 
     const [, code = ''] = /^```js\n([\s\S]*?)^```/m.exec(readme) ?? [];
     const [, run = ''] = /^npx musterd (run .*)$/m.exec(readme) ?? [];

@@ -15,8 +15,9 @@ const PROJECT = process.env.MUSTER_PROJECT_DIR ?? process.cwd();
 
 const USAGE = `npm start -- [--bare] [FLAGS]
 
-Runs musterd --members 3 --port 2379, with DNS on port 8600, Consul's API on 8500 and xDS on 8502, and three sample
-services, which --bare leaves out. FLAGS go to musterd, for instance --port 12379, --ephemeral or --listen-dns=.
+Runs musterd --members 3 --port 2379, with the proxy on port 7878, DNS on 8600, Consul's API on 8500 and xDS on 8502,
+and three sample services, which --bare leaves out. FLAGS go to musterd,
+for instance --port 12379, --ephemeral or --listen-dns=.
 The data stays in .muster/, in the clone or in the folder that MUSTER_PROJECT_DIR names.`;
 
 const ADAPTERS = [
@@ -90,7 +91,7 @@ function startNode(
 }
 
 async function startSamples(): Promise<void> {
-  const urls = runningFor(PROJECT)?.urls ?? [];
+  const { urls = [], proxyPort } = runningFor(PROJECT) ?? {};
   if (!flags.bare) await Promise.all(SAMPLES.map((one) => startSample({ ...one, muster: urls.join() })));
   if (isStopping) return;
   const [, dnsHost, dnsPort] = /^\[?([^,\]]+)\]?:(\d+)/.exec(adapters[0]?.address ?? '') ?? [];
@@ -100,7 +101,7 @@ ${adapters.map(({ line }) => line).join('\n')}
 Things to try in another terminal:
   curl ${urls[0]}/v1/services/orders/instances
   curl -N '${urls[1]}/v1/watch?prefix=hello'
-${dnsPort ? `  dig @${dnsHost} -p ${dnsPort} +short orders.muster SRV\n` : ''}
+${proxyPort ? `  curl http://orders.localhost:${proxyPort}/\n` : ''}${dnsPort ? `  dig @${dnsHost} -p ${dnsPort} +short orders.muster SRV\n` : ''}
 Muster is up${flags.bare ? '' : ', with the sample services orders and payments'}. Ctrl-C stops everything in order.`);
 }
 

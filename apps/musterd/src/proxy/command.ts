@@ -6,9 +6,9 @@ import { formatClientName, openRegistry, parseFlags } from '../registry-client.t
 import { onStop } from '../stop-signals.ts';
 import { splitAuthority } from './access.ts';
 import { PROXY_FIELDS, parseUpstreams } from './options.ts';
+import { PROXY_PORT } from './port.ts';
 import { ServiceProxy } from './proxy.ts';
 
-export const PROXY_PORT = 7878;
 /** After SIGTERM the proxy serves until it has been unused for `quietMs`, which outlasts a drain. Docker kills it after ten seconds. */
 const OUTLIVE = { quietMs: 3_500, mostMs: 9_000 } as const;
 

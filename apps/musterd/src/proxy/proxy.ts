@@ -1,21 +1,19 @@
 /** Gives programs in any language the SDK's calls by name. docs/reference/proxy.md has its rules. */
 import { randomBytes } from 'node:crypto';
-import { once } from 'node:events';
-import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
+import type { AddressInfo, Server, Socket } from 'node:net';
 import { type CallOptions, DispatcherCall, type LegacyHandler, startsWithSettings } from '@muster/calls';
 import { isLoopback, isServiceName, parseUrl } from '@muster/contract';
 import type { Client } from '@muster/sdk';
 import { CALLS_OF_CLIENTS, type CallsByName } from '@muster/sdk/calls';
-import { Failure } from '../failure.ts';
 import { checkPage, isPrivateName, splitAuthority } from './access.ts';
 import { type Exchange, Refusal } from './exchange.ts';
 import { Http1Connection } from './http1.ts';
 import { serveHttp2 } from './http2.ts';
+import { openPort } from './port.ts';
 import { awaitProtocol } from './protocol-detection.ts';
 import { Relay } from './relay.ts';
 import { explainFailure, Forwarder, isGrpc, join, sendRefusal, sendText } from './responses.ts';
 
-const CONNECTIONS_MAX = 20_000;
 /** A client that says nothing for this long may be waiting for a greeting, as those of MySQL and SMTP do. */
 const SILENCE_MS = 100;
 const FOLLOW_AGAIN_MS = 5_000;
@@ -66,26 +64,17 @@ export class ServiceProxy {
    * Rejects with a `Failure`.
    */
   async listen(host: string, port: number, service?: string): Promise<number> {
-    const server = createServer({
-      allowHalfOpen: true,
-      noDelay: true,
-      keepAlive: true,
-      keepAliveInitialDelay: 60_000,
-    });
-    server.maxConnections = CONNECTIONS_MAX;
-    await once(server.listen({ host, port, backlog: 4096 }), 'listening').catch(({ code, message }) => {
-      const why =
-        code === 'EADDRINUSE' ? 'another program has that port: end it, or choose another' : message;
-      throw new Failure(
-        `the proxy cannot listen on ${host}:${port}${service ? ` for ${service}` : ''}: ${why}`,
-      );
-    });
+    return this.serve(await openPort(host, port, service), service);
+  }
+
+  /** Works like `listen`, on a port that `openPort` has opened. */
+  serve(server: Server, service?: string): number {
     const bound = server.address() as AddressInfo;
     const entrance: Entrance = { service, port: bound.port, relays: isLoopback(bound.address) };
     this.#ports.set(bound.port, server);
     server.on('error', ({ message }) => this.#warnRarely(`the proxy cannot accept a connection: ${message}`));
     server.on('drop', () =>
-      this.#warnRarely(`the proxy refuses connections beyond ${CONNECTIONS_MAX} on a port`),
+      this.#warnRarely(`the proxy refuses connections beyond ${server.maxConnections} on a port`),
     );
     server.on('connection', (socket) => {
       this.#sockets.add(socket.on('error', () => {}).on('close', () => this.#sockets.delete(socket)));

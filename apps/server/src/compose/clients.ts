@@ -44,6 +44,7 @@ export async function serveClients(
     askOthers: askOthers(member),
     ownMetrics: () => ownMetrics(metrics, member),
     version: () => ({ server: ETCD_VERSION, cluster: ETCD_CLUSTER_VERSION, storage: ETCD_STORAGE_VERSION }),
+    proxyPort: config.proxyPort,
     dashboardDir: findDashboardDir(config),
   });
   const { registry, gateway, v1, http, connectionLimiter } = frontend;

@@ -94,6 +94,7 @@ export function buildConfig(line: CommandLine, warnings: string[] = []) {
     etcdJson: values['enable-grpc-gateway'],
     gateway: readGatewayLimits(line),
     adapters: values as AdapterValues,
+    proxyPort: values['local-proxy'],
     dashboardDir: values['dashboard-dir'] || undefined,
     ...readLogging(line),
     shutdownMs: values['shutdown-timeout'],

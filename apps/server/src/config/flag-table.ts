@@ -11,6 +11,7 @@ import {
   parseInteger,
   parseNames,
   parseNetworks,
+  parsePort,
   parsePositive,
   parsePositiveDuration,
   parseText,
@@ -309,6 +310,12 @@ const GATEWAY = {
     parseText,
     '',
     'Directory of the built dashboard. Empty: the one of this installation.',
+  ),
+  // Kubernetes would set MUSTER_PROXY_PORT for a service named muster-proxy.
+  'local-proxy': own(
+    parsePort,
+    '0',
+    'The port of a proxy on this machine, through which the console links to services. Only plain musterd starts that proxy itself.',
   ),
 };
 

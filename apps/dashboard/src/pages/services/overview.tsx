@@ -15,6 +15,7 @@ import { sortedServices, toneOfService } from './condition.ts';
 import { useServices } from './data.ts';
 import { Departures } from './departures.tsx';
 import { InstanceBadges, ServiceBadges, ServingBar } from './parts.tsx';
+import { hasProxy, ProxyLink } from './proxy-link.tsx';
 
 const NAMESPACES_EVERY_MS = 15_000;
 const ADDRESS = /^(\w+:\/\/)?([\w.-]+|\[[\da-f:.]+\]):\d{1,5}\/?$/i;
@@ -33,6 +34,12 @@ const COLUMNS: readonly Column<ServiceSummary>[] = [
     ),
   },
 ];
+
+const LINK: Column<ServiceSummary> = {
+  title: 'Address',
+  class: 'wide-only',
+  cell: ({ name }) => <ProxyLink service={name} />,
+};
 
 export function Overview() {
   const resource = useServices(namespace.value);
@@ -70,7 +77,13 @@ function Services({ services }: { readonly services: readonly ServiceSummary[] }
       <Totals services={services} />
       <div class="card">
         {rows.length > 0 && (
-          <Table key={search} label="Services" columns={COLUMNS} rows={rows} getKey={({ name }) => name} />
+          <Table
+            key={search}
+            label="Services"
+            columns={hasProxy() ? [...COLUMNS, LINK] : COLUMNS}
+            rows={rows}
+            getKey={({ name }) => name}
+          />
         )}
         {rows.length === 0 &&
           (ADDRESS.test(search) ? (

@@ -18,6 +18,7 @@ import {
 import { useInstances } from './data.ts';
 import { Departures } from './departures.tsx';
 import { InstanceBadges, ServiceBadges, trailTo } from './parts.tsx';
+import { ProxyLink } from './proxy-link.tsx';
 
 /** Each of these asks all members for their callers. The page of an instance always shows its drain. */
 const DRAINS_SHOWN = 2;
@@ -66,6 +67,7 @@ export function ServicePage({ service }: { readonly service: string }) {
   return (
     <>
       <PageTitle title={service} trail={trailTo()} note={note}>
+        <ProxyLink service={service} />
         <a class="button" href={href(['history'], { service })}>
           History
         </a>

@@ -7,8 +7,12 @@ import { dirname, join } from 'node:path';
 import { orElse } from '@muster/base';
 
 /** The file that `musterd` writes for a project. Without a `pid`, it has stopped and will try to reuse these URLs. */
-export type Note = { readonly pid?: number; readonly urls: readonly string[] };
-export type Running = Required<Note>;
+export type Note = {
+  readonly pid?: number;
+  readonly urls: readonly string[];
+  readonly proxyPort?: number | undefined;
+};
+export type Running = Note & { readonly pid: number };
 
 /** The path is relative to the project's folder. */
 export const NOTE_FILE = join('.muster', 'registry.json');

@@ -1,0 +1,62 @@
+/** The proxy of plain `musterd`. It is loaded at its first connection, so an unused one costs neither time nor memory. */
+import type { AddressInfo, Server, Socket } from 'node:net';
+import { DEFAULT_NAMESPACE } from '@muster/contract';
+import type { MemberPlan } from '../cluster-plan.ts';
+import { openPort, PROXY_PORT } from './port.ts';
+
+const PORTS_TRIED = 100;
+
+const warn = (text: string) => void process.stderr.write(`musterd: ${text}\n`);
+
+export type ProjectProxy = { readonly port: number; close(): Promise<void> };
+
+/** Takes the port that is `wanted`, or else the first free one from 7878 on. */
+export async function openProjectProxy(plans: readonly MemberPlan[], wanted: number): Promise<ProjectProxy> {
+  const server = await takePort(plans, wanted);
+  const early = new Set<Socket>();
+  let loaded: Promise<(() => Promise<void>) | undefined> | undefined;
+  const load = async () => {
+    const [{ ServiceProxy }, { formatClientName, openRegistry }] = await Promise.all([
+      import('./proxy.ts'),
+      import('../registry-client.ts'),
+    ]);
+    // The option `endpoints` would keep the client from reading a login from the environment.
+    process.env.MUSTER_ENDPOINTS = plans.map(({ url }) => url).join();
+    const { muster } = openRegistry(
+      {},
+      { namespace: DEFAULT_NAMESPACE, clientName: formatClientName('proxy') },
+    );
+    const proxy = new ServiceProxy(muster, warn);
+    if (server.listening) proxy.serve(server.off('connection', hold));
+    for (const socket of early) server.emit('connection', socket);
+    return () => {
+      proxy.close();
+      return muster.close();
+    };
+  };
+  const hold = (socket: Socket) => {
+    early.add(socket.on('error', () => {}).on('close', () => early.delete(socket)));
+    loaded ??= load().catch(({ message }) => {
+      warn(`the proxy is off until the next start: ${message}`);
+      void close();
+      return undefined;
+    });
+  };
+  server.on('connection', hold);
+  const close = async () => {
+    server.close();
+    for (const socket of early) socket.destroy();
+    await (await loaded)?.();
+  };
+  return { port: (server.address() as AddressInfo).port, close };
+}
+
+async function takePort(plans: readonly MemberPlan[], wanted: number): Promise<Server> {
+  for (const port of [wanted, ...Array.from({ length: PORTS_TRIED }, (_, i) => PROXY_PORT + i)]) {
+    // The members do not listen yet.
+    if (plans.some(({ flags }) => new RegExp(`:${port}\\b`).test(flags.join()))) continue;
+    const server = await openPort('127.0.0.1', port).catch(() => undefined);
+    if (server) return server;
+  }
+  return openPort('127.0.0.1', 0);
+}
