@@ -305,7 +305,7 @@ Managing members:
 Only in the SDK:
   CONNECT_FAILED:
     cause: The connection failed before a server received the request, so the call had no effect.
-    remedy: Check `endpoints` or `MUSTER_ENDPOINTS`, that the registry runs, and that its certificate is trusted. For a page, check `--cors`.
+    remedy: Check `endpoints` or `MUSTER_ENDPOINTS`, that the registry runs, and that its certificate is trusted. For a page, check `--cors`. The [proxy](proxy.md#errors) uses this code and the next for instances.
   CONNECTION_LOST:
     cause: The connection broke after the request was sent, so a write may have been applied.
     remedy: If the error is `ambiguous`, read before you repeat the write. The SDK retries by itself with `ifRevision` or `idempotent`.

@@ -16,7 +16,7 @@ export function formatFlagsPage(): string {
 
 # Flags
 
-These are the flags of a [member](#a-member) and of a [stand-alone gateway](#a-stand-alone-gateway), each with its default.
+These are the flags of a [member](#a-member), a [stand-alone gateway](#a-stand-alone-gateway) and [the proxy](#the-proxy), each with its default.
 [Configuration](../operating/configuration.md) explains files, variables and the differences from etcd.
 
 ## A member
@@ -28,5 +28,10 @@ ${readHelp('server')}\`\`\`
 
 \`\`\`text
 ${readHelp('gateway')}\`\`\`
+
+## The proxy
+
+\`\`\`text
+${readHelp('proxy')}\`\`\`
 `;
 }

@@ -8,7 +8,7 @@ import { portsInARow } from './ports.ts';
 const MAIN = fileURLToPath(new URL('../../apps/dev/src/start/main.ts', import.meta.url));
 
 export type StartPlan = {
-  /** The first member's client port. The members take six ports in a row, and DNS the next one. */
+  /** The first member's client port. The members take six ports in a row, and DNS and the proxy the next two. */
   readonly port: number;
   readonly endpoints: readonly string[];
   readonly flags: readonly string[];
@@ -16,12 +16,12 @@ export type StartPlan = {
 };
 
 export async function planStart(): Promise<StartPlan> {
-  const port = await portsInARow(7);
+  const port = await portsInARow(8);
   const adapters = [`--listen-dns=127.0.0.1:${port + 6}`, '--listen-consul-urls=', '--listen-xds-urls='];
   return {
     port,
     endpoints: [0, 2, 4].map((offset) => `http://127.0.0.1:${port + offset}`),
-    flags: ['--port', String(port), ...adapters],
+    flags: ['--port', String(port), `--local-proxy=${port + 7}`, ...adapters],
     env: { MUSTER_PROJECT_DIR: temporaryDirectory('start') },
   };
 }

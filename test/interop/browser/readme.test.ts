@@ -20,7 +20,7 @@ const USUAL_PORTS = ['2379', '2381', '2383'];
 const find = (pattern: RegExp): string =>
   pattern.exec(README)?.[1] ?? assert.fail(`the README has nothing like ${pattern}`);
 
-describe('the README', { skip: skipWithout('chromium', 'curl', 'dig', 'jq') }, () => {
+describe('the README', { skip: skipWithout('chromium', 'curl', 'dig', 'jq', 'python3') }, () => {
   const cwd = join(temporaryDirectory('readme'), 'hello');
   const children: Child[] = [];
   let plan: StartPlan;
@@ -33,6 +33,7 @@ describe('the README', { skip: skipWithout('chromium', 'curl', 'dig', 'jq') }, (
       .replace(/127\.0\.0\.1:(2379|2381|2383)/g, (_, port) => {
         return new URL(plan.endpoints[USUAL_PORTS.indexOf(port)] as string).host;
       })
+      .replace('localhost:7878', `localhost:${plan.port + 7}`)
       .replace('-p 8600', `-p ${plan.port + 6}`);
   const run = async (command: string) => {
     const options = { cwd, env, timeout: 30_000 };

@@ -1,18 +1,26 @@
 /** Every command in the `console` blocks of docs/guide runs against a member and prints what is shown. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
+import { temporaryDirectory } from '../../support/at-exit.ts';
+import { Child } from '../../support/child.ts';
 import { skipWithout } from '../../support/debian.ts';
 import { dnsPortIn } from '../../support/dns.ts';
 import { startMuster } from '../../support/muster.ts';
+import { portsInARow } from '../../support/ports.ts';
+import { MUSTERD } from '../../support/programs.ts';
 
 const GUIDES = new URL('../../../docs/guide/', import.meta.url);
 
+/** This guide needs a project, and commands that keep running. */
+const WITH_MUSTERD = 'other-languages.md';
+
 for (const page of readdirSync(GUIDES)) {
   const blocks = readFileSync(new URL(page, GUIDES), 'utf8').match(/(?<=^```console\n)[\s\S]*?(?=^```)/gm);
-  if (blocks === null) continue;
+  if (blocks === null || page === WITH_MUSTERD) continue;
   test(`the commands of ${page} run`, { skip: skipWithout('curl', 'dig', 'jq') }, async (t) => {
     const cluster = await startMuster(1, { flags: ['--listen-dns=127.0.0.1:0'] });
     t.after(() => cluster.close());
@@ -26,3 +34,37 @@ for (const page of readdirSync(GUIDES)) {
     }
   });
 }
+
+test(`the programs and commands of ${WITH_MUSTERD} run`, {
+  skip: skipWithout('curl', 'python3'),
+}, async (t) => {
+  const port = await portsInARow(5);
+  const guide = readFileSync(new URL(WITH_MUSTERD, GUIDES), 'utf8')
+    .replace(/\b(?:7878|790[01])\b/g, (usual) => `${port + 2 + ['7878', '7900', '7901'].indexOf(usual)}`)
+    .replaceAll('npx musterd', `'${process.execPath}' '${MUSTERD}'`);
+  const options = { cwd: temporaryDirectory('guide'), env: { ...process.env, MUSTER_ENDPOINTS: '' } };
+  const children: Child[] = [];
+  t.after(async () => {
+    for (const child of children) await child.stop('SIGINT');
+  });
+  const keepRunning = async (script: string) => {
+    const child = new Child('sh', ['-c', script.trimEnd().replace(/.*$/, 'exec $&')], options);
+    children.unshift(child);
+    await child.ready(async () => assert.match(child.output, /To stop:|is registered at|serves all/), 60_000);
+  };
+  await keepRunning(`'${process.execPath}' '${MUSTERD}' --port ${port} --local-proxy ${port + 2}`);
+  let steps = 0;
+  for (const [, file, kind, code = ''] of guide.matchAll(
+    /(?:This is `(\S+)`:\n\n)?^```(\w+)\n(.*?)^```/gms,
+  )) {
+    if (file) writeFileSync(join(options.cwd, file), code);
+    else if (kind === 'sh') await keepRunning(code);
+    for (const step of kind === 'console' ? code.split(/^\$ /m).slice(1) : []) {
+      const [command = '', ...expected] = step.trimEnd().split('\n');
+      const { stdout } = await promisify(execFile)('sh', ['-c', command], { ...options, timeout: 60_000 });
+      assert.equal(stdout.trimEnd(), expected.join('\n'), command);
+      steps++;
+    }
+  }
+  assert.ok(steps >= 5, `${steps} steps`);
+});
