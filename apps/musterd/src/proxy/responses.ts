@@ -67,6 +67,7 @@ const toTexts = (list: readonly unknown[] | null): string[] =>
 
 /** Passes the response of an instance or another host on to the client, and the client's cancellation back. */
 export class Forwarder implements LegacyHandler {
+  readonly waitsForBody = true;
   readonly #exchange: Exchange;
   readonly #destination: string;
   #wasSent = false;

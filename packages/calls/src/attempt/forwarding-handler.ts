@@ -7,6 +7,7 @@ import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { Dispatcher } from 'undici';
 import type { Attempt } from './attempt.ts';
+import { MISDIRECTED, readHeader } from './headers.ts';
 import { rewriteLocation } from './redirects.ts';
 import { checkHead } from './response-progress.ts';
 
@@ -87,6 +88,11 @@ class ForwardingHandler implements Handler {
 
 /** The handler interface of undici 6 and 7, whose own types are incomplete. */
 export type LegacyHandler = {
+  /**
+   * A proxy sets this to get a head that announces a length only when the body begins. Servers such as uvicorn write the two
+   * apart, and a request can be repeated if its instance dies in between.
+   */
+  readonly waitsForBody?: boolean;
   onConnect(abort: (reason?: Error) => void, context?: unknown): void;
   onResponseStarted?(): void;
   onHeaders(status: number, headers: Buffer[], resume: () => void, text: string): boolean;
@@ -104,6 +110,7 @@ class LegacyForwardingHandler implements LegacyHandler {
   readonly #prefix: string;
   #isAborted = false;
   #isPaused = false;
+  #held: Parameters<LegacyHandler['onHeaders']> | undefined;
 
   constructor(to: LegacyHandler, attempt: Attempt, prefix: string) {
     this.#to = to;
@@ -127,6 +134,15 @@ class LegacyForwardingHandler implements LegacyHandler {
 
   onHeaders(status: number, headers: Buffer[], resume: () => void, text: string): boolean {
     checkHead(status, headers);
+    const mayWait = this.#to.waitsForBody && status >= 200 && status !== MISDIRECTED;
+    if (!mayWait || !readHeader(headers, 'content-length'))
+      return this.#passHead(status, headers, resume, text);
+    this.#held = [status, headers, resume, text];
+    return true;
+  }
+
+  #passHead(status: number, headers: Buffer[], resume: () => void, text: string): boolean {
+    this.#held = undefined;
     this.#attempt.answered(status, headers);
     rewriteLocation(this.#prefix, status, headers);
     const own = () => {
@@ -143,12 +159,14 @@ class LegacyForwardingHandler implements LegacyHandler {
   }
 
   onData(chunk: Buffer): boolean {
+    if (this.#held) this.#passHead(...this.#held);
     this.#attempt.received();
     this.#isPaused = this.#to.onData(chunk) === false;
     return !this.#isPaused;
   }
 
   onComplete(trailers: string[] | null): void {
+    if (this.#held) this.#passHead(...this.#held);
     this.#attempt.finished(trailers);
     this.#to.onComplete(trailers);
   }
