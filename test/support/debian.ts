@@ -1,10 +1,12 @@
 /** The programs and libraries that tests take from Debian's packages. */
-import { existsSync } from 'node:fs';
+import { existsSync, globSync } from 'node:fs';
 import { delimiter, resolve } from 'node:path';
 import { missing } from './missing.ts';
 
 const ARCHITECTURE = process.arch === 'arm64' ? 'aarch64' : 'x86_64';
 const PYTHON_MODULES = '/usr/lib/python3/dist-packages';
+/** Each release of Debian has another version. */
+const POSTGRESQL = '/usr/lib/postgresql/*/bin';
 
 /** Each entry has the package, and the file if that is not a command of the entry's name. */
 const PROGRAMS = {
@@ -20,11 +22,14 @@ const PROGRAMS = {
   javac: ['default-jdk-headless'],
   jq: ['jq'],
   libfaketime: ['libfaketime', `/usr/lib/${ARCHITECTURE}-linux-gnu/faketime/libfaketimeMT.so.1`],
+  mariadb: ['mariadb-client-core'],
+  mariadbd: ['mariadb-server-core'],
   'mkfs.ext4': ['e2fsprogs'],
   mvn: ['maven'],
   nginx: ['nginx-light'],
   openssl: ['openssl'],
   patroni: ['patroni', `${PYTHON_MODULES}/patroni/dcs/etcd3.py`],
+  postgres: ['postgresql', `${POSTGRESQL}/postgres`],
   prometheus: ['prometheus'],
   promtool: ['prometheus'],
   python3: ['python3', '/usr/bin/python3'],
@@ -56,6 +61,7 @@ export function missingPackages(): string[] {
 
 function find(name: Name): string | undefined {
   const [, file = name] = PROGRAMS[name];
+  if (file.includes('*')) return globSync(file)[0];
   // Servers such as nginx are not on the path of a user without root.
   const folders = [...(process.env.PATH ?? '').split(delimiter), '/usr/sbin'];
   return folders.map((folder) => resolve(folder, file)).find((path) => existsSync(path));

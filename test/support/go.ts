@@ -1,6 +1,7 @@
 /** The programs that tests take from Go's modules. */
 import { execFile, spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, renameSync } from 'node:fs';
+import { hash } from 'node:crypto';
+import { existsSync, mkdirSync, readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -19,14 +20,29 @@ const PROGRAMS = {
   'etcd-client-3.5.0': 'test/tools/foreign/go-clients/build.sh 3.5.0 "$1"',
   // etcd 3.7.5 uses this release too, so Go has compiled a part of it already.
   'grpc-xds-1.83.2': 'test/tools/foreign/xds-client/build.sh 1.83.2 "$1"',
+  'proxy-caller': 'test/tools/foreign/xds-client/build.sh 1.83.2 "$1" test/tools/foreign/proxy-clients',
+  'shop-orders': 'go build -C apps/examples/polyglot-shop/orders -buildvcs=false -o "$1" .',
   h2spec:
     'GOBIN="$1.bin" go install github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible && mv "$1.bin/h2spec" "$1" && rmdir "$1.bin"',
   'helm-chart': 'test/tools/foreign/helm-chart/build.sh 3.19.0 "$1"',
 } as const;
 
+type Name = keyof typeof PROGRAMS;
+
+/** A change to these files makes a program out of date. The others have a version in their names. */
+const SOURCES: Partial<Record<Name, readonly string[]>> = {
+  'proxy-caller': ['test/tools/foreign/proxy-clients/main.go'],
+  'shop-orders': ['main.go', 'go.mod', 'go.sum'].map((file) => `apps/examples/polyglot-shop/orders/${file}`),
+};
+
+function locate(name: Name): string {
+  const text = SOURCES[name]?.map((path) => readFileSync(join(ROOT, path), 'utf8')).join();
+  return join(CACHE, text ? `${name}-${hash('sha256', text).slice(0, 8)}` : name);
+}
+
 /** Returns the path of a program. If it is not built, this warns and returns `undefined`, or throws in CI. */
-export function goProgram(name: keyof typeof PROGRAMS): string | undefined {
-  const path = join(CACHE, name);
+export function goProgram(name: Name): string | undefined {
+  const path = locate(name);
   return existsSync(path) ? path : missing(name);
 }
 
@@ -34,7 +50,7 @@ export function goProgram(name: keyof typeof PROGRAMS): string | undefined {
 export async function buildGoPrograms(): Promise<void> {
   mkdirSync(CACHE, { recursive: true });
   for (const [name, build] of Object.entries(PROGRAMS)) {
-    const path = join(CACHE, name);
+    const path = locate(name as Name);
     if (existsSync(path)) continue;
     if (spawnSync('go', ['version']).status !== 0)
       throw new Error(`${name} is built with Go: install Go, and try again.`);

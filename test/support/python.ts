@@ -9,6 +9,7 @@ const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const HOME = join(ROOT, 'node_modules/.cache/muster-test/python');
 const REQUIREMENTS = [
   'test/interop/python/requirements.txt',
+  'apps/examples/polyglot-shop/requirements.txt',
   'apps/examples/stacks/openapi-python-client/requirements.txt',
 ].map((path) => join(ROOT, path));
 /** Says what was installed, and where: a virtual environment cannot be moved. */
@@ -25,7 +26,7 @@ export function pythonProgram(name: 'openapi-python-client' | 'python' | 'schema
 /** Installs the pinned versions, unless they are there. Throws if that fails. */
 export function installPythonPrograms(): void {
   if (isInstalled()) return;
-  console.log('Installing schemathesis, grpcio and openapi-python-client with pip...');
+  console.log("Installing schemathesis, FastAPI and Python's clients with pip...");
   execFileSync('/usr/bin/python3', ['-m', 'venv', '--clear', HOME], { stdio: 'inherit' });
   const files = REQUIREMENTS.flatMap((path) => ['--requirement', path]);
   execFileSync(join(HOME, 'bin/pip'), ['install', '--quiet', '--no-deps', ...files], { stdio: 'inherit' });

@@ -22,18 +22,19 @@ public class XdsCaller {
     }
   }
 
+  static final MethodDescriptor<String, String> WHO =
+      MethodDescriptor.newBuilder(new Text(), new Text())
+          .setType(MethodDescriptor.MethodType.UNARY)
+          .setFullMethodName("shop.Orders/Who")
+          .build();
+
   static void call(String target) {
     var channel = Grpc.newChannelBuilder(target, InsecureChannelCredentials.create()).build();
-    var who =
-        MethodDescriptor.newBuilder(new Text(), new Text())
-            .setType(MethodDescriptor.MethodType.UNARY)
-            .setFullMethodName("shop.Orders/Who")
-            .build();
     while (true) {
       String answer;
       try {
         var options = CallOptions.DEFAULT.withDeadlineAfter(60, TimeUnit.SECONDS);
-        answer = ClientCalls.blockingUnaryCall(channel, who, options, "");
+        answer = ClientCalls.blockingUnaryCall(channel, WHO, options, "");
       } catch (StatusRuntimeException error) {
         answer = "! " + error.getStatus().getCode().value() + " " + error.getMessage().replace('\n', ' ');
       }
