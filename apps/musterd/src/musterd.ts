@@ -6,7 +6,7 @@ import { HELP } from './help.ts';
 
 const COMMANDS: Readonly<Record<string, (args: readonly string[]) => Promise<void>>> = {
   run: async (args) => (await import('./run.ts')).run(args),
-  proxy: async (args) => (await import('./proxy/command.ts')).runProxy(args),
+  proxy: async (args) => (await import('./proxy-command.ts')).runProxy(args),
   url: async (args) => (await import('./url.ts')).url(args),
   ctl: async (args) => (await import('./ctl.ts')).ctl(args),
   server: async (args) => {

@@ -119,7 +119,7 @@ async function startProxy(
   } catch (error) {
     proxy.close();
     await muster.close();
-    throw error;
+    throw error instanceof Failure ? error : new Failure((error as Error).message);
   }
 }
 

@@ -25,8 +25,8 @@ import { Failure } from './failure.ts';
 import { HELP } from './help.ts';
 import { Member } from './member-process.ts';
 import { describePortUser, Project } from './project.ts';
+import { openProjectProxy, type ProjectProxy } from './project-proxy.ts';
 import { PROXY_PORT } from './proxy/port.ts';
-import { openProjectProxy, type ProjectProxy } from './proxy/project-proxy.ts';
 import { onStop } from './stop-signals.ts';
 
 const SLOW_START_MS = 10_000;

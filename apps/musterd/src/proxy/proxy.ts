@@ -28,7 +28,7 @@ type Entrance = {
   readonly service: string | undefined;
   readonly port: number;
   readonly relays: boolean;
-  /** Who has been seen to speak first. */
+  /** The side that has been seen to speak first. */
   first?: 'client' | 'server';
 };
 
@@ -61,7 +61,7 @@ export class ServiceProxy {
 
   /**
    * Opens a port for one `service`, or else for all by their names. Resolves with its number, which is a free one for 0.
-   * Rejects with a `Failure`.
+   * Rejects with an error for the user.
    */
   async listen(host: string, port: number, service?: string): Promise<number> {
     return this.serve(await openPort(host, port, service), service);

@@ -127,7 +127,7 @@ export class Attempt {
     this.#isLong = this.target.requestEnded(this.sinceMs, true);
     this.target.responded();
     this.#recordEnding(
-      this.isHttp2 ? this.#response?.judgeGrpc(trailers) : this.#response?.complete,
+      this.isHttp2 ? this.#response?.classifyGrpc(trailers) : this.#response?.complete,
       this.#response?.heardMs,
     );
   }

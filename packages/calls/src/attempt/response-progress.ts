@@ -63,7 +63,7 @@ export class ResponseProgress {
   }
 
   /** Works like `complete`, but knows that gRPC sends its failures with the status 200. */
-  judgeGrpc(trailers: RawHeaders): Outcome {
+  classifyGrpc(trailers: RawHeaders): Outcome {
     const status = readHeader(trailers, 'grpc-status') ?? this.#header('grpc-status') ?? '0';
     return status === '0' ? this.complete : (GRPC_OUTCOMES[Number(status)] ?? 'refused');
   }

@@ -2,12 +2,13 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { createFieldFlags, readFieldFlags } from '@muster/cli/service-flags';
 import { type Fields, NAME_FIELDS, REGISTRATION_FIELDS } from '@muster/contract';
-import { formatClientName, openRegistry, parseFlags } from '../registry-client.ts';
-import { onStop } from '../stop-signals.ts';
-import { splitAuthority } from './access.ts';
-import { PROXY_FIELDS, parseUpstreams } from './options.ts';
-import { PROXY_PORT } from './port.ts';
-import { ServiceProxy } from './proxy.ts';
+import { Failure } from './failure.ts';
+import { splitAuthority } from './proxy/access.ts';
+import { PROXY_FIELDS, parseUpstreams } from './proxy/options.ts';
+import { PROXY_PORT } from './proxy/port.ts';
+import { ServiceProxy } from './proxy/proxy.ts';
+import { formatClientName, openRegistry, parseFlags } from './registry-client.ts';
+import { onStop } from './stop-signals.ts';
 
 /** After SIGTERM the proxy serves until it has been unused for `quietMs`, which outlasts a drain. Docker kills it after ten seconds. */
 const OUTLIVE = { quietMs: 3_500, mostMs: 9_000 } as const;
@@ -65,6 +66,8 @@ export async function runProxy(args: readonly string[]): Promise<void> {
       say(`${service} is at ${shown}:${await proxy.listen(host, port, service)}`);
     say(`the proxy serves all services at http://${shown}:${bound}`);
     if ((await stopped) === 'SIGTERM') await outlive(proxy);
+  } catch (error) {
+    throw new Failure((error as Error).message);
   } finally {
     proxy.close();
     await muster.close();
