@@ -99,10 +99,13 @@ function exchange(session: ClientHttp2Session, options: Dispatcher.DispatchOptio
   return new Promise<void>((resolve, reject) => {
     let stream: ClientHttp2Stream | undefined;
     let isOver = false;
+    const cancelled = new AbortController();
     const end = (error?: Error) => {
       if (isOver) return;
       isOver = true;
-      stream?.close(error ? constants.NGHTTP2_CANCEL : constants.NGHTTP2_NO_ERROR);
+      // `close` would first end the body in order, and the instance would take a part of it for the whole.
+      if (error) cancelled.abort();
+      else stream?.close();
       stream?.resume();
       error ? reject(error) : resolve();
     };
@@ -118,7 +121,7 @@ function exchange(session: ClientHttp2Session, options: Dispatcher.DispatchOptio
       };
     handler.onConnect((reason) => end(reason ?? createError('UND_ERR_ABORTED', 'the request was aborted')));
     if (isOver) return;
-    const opened = (stream = send(session, options, end));
+    const opened = (stream = send(session, options, cancelled.signal, end));
     let [hasResponded, trailers]: [boolean, string[]] = [false, []];
     const respond = (head: { ':status'?: number }, _: number, raw: string[]) => {
       hasResponded ||= (head[':status'] as number) >= 200;
@@ -153,6 +156,7 @@ function exchange(session: ClientHttp2Session, options: Dispatcher.DispatchOptio
 function send(
   session: ClientHttp2Session,
   { method, path, headers, body, upgrade }: Dispatcher.DispatchOptions,
+  signal: AbortSignal,
   fail: (error: Error) => void,
 ): ClientHttp2Stream {
   if (upgrade)
@@ -161,7 +165,7 @@ function send(
     throw createError(REFUSED_STREAM, 'the instance is closing its connection');
   const { host, ...fields } = groupHeaders(headers as string[]);
   const head = { ...fields, ':method': method, ':path': path, ...(host && { ':authority': String(host) }) };
-  const stream = session.request(head, { endStream: !body });
+  const stream = session.request(head, { endStream: !body, signal });
   if (typeof body === 'string' || body instanceof Uint8Array) stream.end(body);
   else if (body) {
     const source = body instanceof Readable ? body : Readable.from(body as never, { objectMode: false });
