@@ -106,7 +106,7 @@ function exchange(session: ClientHttp2Session, options: Dispatcher.DispatchOptio
       // `close` would first end the body in order, and the instance would take a part of it for the whole.
       if (error) cancelled.abort();
       else stream?.close();
-      stream?.resume();
+      stream?.removeAllListeners('readable').resume();
       error ? reject(error) : resolve();
     };
     /** What a handler throws fails the request, as in undici. */
@@ -122,15 +122,23 @@ function exchange(session: ClientHttp2Session, options: Dispatcher.DispatchOptio
     handler.onConnect((reason) => end(reason ?? createError('UND_ERR_ABORTED', 'the request was aborted')));
     if (isOver) return;
     const opened = (stream = send(session, options, cancelled.signal, end));
-    let [hasResponded, trailers]: [boolean, string[]] = [false, []];
+    let [hasResponded, isPaused, trailers]: [boolean, boolean, string[]] = [false, false, []];
     const respond = (head: { ':status'?: number }, _: number, raw: string[]) => {
       hasResponded ||= (head[':status'] as number) >= 200;
       // The status is the only pseudo-header, and comes first.
-      if (
-        handler.onHeaders(head[':status'] as number, toBuffers(raw.slice(2)), () => opened.resume(), '') ===
-        false
-      )
-        opened.pause();
+      isPaused = handler.onHeaders(head[':status'] as number, toBuffers(raw.slice(2)), resume, '') === false;
+    };
+    // The rest of a closed stream is passed on at once, because Node drops it when the connection ends.
+    const read = guard(() => {
+      while (!isOver && (!isPaused || opened.closed)) {
+        const chunk = opened.read();
+        if (chunk === null) return;
+        isPaused = handler.onData(chunk) === false;
+      }
+    });
+    const resume = () => {
+      isPaused = false;
+      queueMicrotask(read);
     };
     const fail = () => {
       const isRefused = opened.rstCode === constants.NGHTTP2_REFUSED_STREAM;
@@ -144,10 +152,7 @@ function exchange(session: ClientHttp2Session, options: Dispatcher.DispatchOptio
     };
     opened.on('headers', guard(respond)).on('response', guard(respond as never));
     opened.on('trailers', (_, __, raw: string[]) => (trailers = raw));
-    opened.on(
-      'data',
-      guard((chunk: Buffer) => handler.onData(chunk) === false && opened.pause()),
-    );
+    opened.on('readable', () => (isPaused ? setImmediate(read) : read()));
     opened.on('end', guard(finish)).on('error', fail).on('close', fail);
   });
 }
