@@ -75,7 +75,7 @@ export type Exchange = Head & {
   /** The one who responds sets these. */
   onCancel: (() => void) | undefined;
   onDrain: (() => void) | undefined;
-  /** An informational status may come before the final one. It throws if the protocol cannot carry the headers. */
+  /** An informational status may come before the final one. */
   respond(status: number, head: Head, text?: string): void;
   /** Returns false if nothing more should be written before `onDrain`. */
   write(chunk: Buffer): boolean;

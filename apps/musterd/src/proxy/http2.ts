@@ -1,5 +1,5 @@
 /** Serves HTTP/2 without TLS, as gRPC's clients speak it. */
-import { constants, createServer, type IncomingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
+import { createServer, type IncomingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
 import { groupHeaders, HTTP2_OPTIONS, HTTP2_WINDOW } from '@muster/calls';
 import { type Exchange, type Head, splitHeaders } from './exchange.ts';
@@ -99,10 +99,15 @@ class Http2Exchange implements Exchange {
     stream.once('wantTrailers', () => {
       try {
         stream.sendTrailers(groupHeaders(this.#trailers));
-      } catch {
-        stream.close(constants.NGHTTP2_INTERNAL_ERROR);
+      } catch (error) {
+        stream.destroy(error as Error);
       }
     });
-    stream.respond(head as never, { endStream: isAll, waitForTrailers: !isAll, sendDate: false } as never);
+    try {
+      stream.respond(head as never, { endStream: isAll, waitForTrailers: !isAll, sendDate: false } as never);
+    } catch (error) {
+      // Node refuses some headers, such as two of `ETag`.
+      stream.destroy(error as Error);
+    }
   }
 }
