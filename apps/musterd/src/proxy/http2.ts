@@ -57,6 +57,7 @@ class Http2Exchange implements Exchange {
     };
     stream.on('error', cancel).on('aborted', cancel).on('close', cancel);
     stream.on('drain', () => this.onDrain?.());
+    if (known.expect && this.body) this.respond(100, splitHeaders([]));
   }
 
   get #isGone(): boolean {
