@@ -14,8 +14,8 @@ import { awaitProtocol } from './protocol-detection.ts';
 import { Relay } from './relay.ts';
 import { explainFailure, Forwarder, isGrpc, join, sendRefusal, sendText } from './responses.ts';
 
-/** A client that says nothing for this long may be waiting for a greeting, as those of MySQL and SMTP do. */
-const SILENCE_MS = 100;
+/** A client that is silent for this long may await a greeting, as with MySQL. It depends on who spoke first last time. */
+const SILENCE_MS = { unknown: 100, server: 0, client: 1_000 } as const;
 const FOLLOW_AGAIN_MS = 5_000;
 const WARN_EVERY_MS = 10_000;
 const SERVICE_HOST = /^(.+)\.(muster|localhost)\.?$/;
@@ -118,8 +118,8 @@ export class ServiceProxy {
       else if (protocol === 'http1' || !service) new Http1Connection(socket, handle);
       else this.#connect(service, socket, (instance) => join(socket, instance));
     });
-    if (!service || first === 'client') return;
-    hangUp = this.#awaitGreeting(service, socket, first ? 0 : SILENCE_MS, (instance) => {
+    if (!service) return;
+    hangUp = this.#awaitGreeting(service, socket, SILENCE_MS[first ?? 'unknown'], (instance) => {
       stop();
       entrance.first = 'server';
       join(socket, instance);
