@@ -195,7 +195,8 @@ export class ServiceProxy {
     const [, scheme, named, rest = target] = (target[0] !== '/' && WHOLE_URL.exec(target)) || [];
     const authority = isTunnel ? target : (named ?? known.host ?? '');
     const path = rest[0] === '/' || rest === '*' ? rest : `/${rest}`;
-    const { name = '', port } = splitAuthority(authority) ?? {};
+    const { name, port } = splitAuthority(authority) ?? {};
+    if (name === undefined) throw new Refusal(400, 'BAD_REQUEST', `expected a host, got ${authority}`);
     checkPage(known);
     const [, label, zone] = SERVICE_HOST.exec(name) ?? [];
     const isProxied = isTunnel || named !== undefined;
@@ -204,7 +205,7 @@ export class ServiceProxy {
     if (isTunnel && (entrance.service || !exchange.hijack))
       throw new Refusal(405, 'METHOD_NOT_ALLOWED', 'CONNECT needs HTTP/1.1, and the port for all services');
     // A server that passes on a request keeps its own `Host`, which has another port.
-    if (!isProxied && !isPrivateName(name) && !zone && (!service || port === entrance.port))
+    if (!isProxied && !isPrivateName(name) && !zone && (!service || (port ?? 80) === entrance.port))
       throw new Refusal(
         403,
         'PERMISSION_DENIED',
