@@ -9,6 +9,8 @@ import { fuzz, MEMBER_FLAGS, replay, TARGETS } from '../tools/fuzz/runner.ts';
 const SHORT_MS = IS_STRESS ? 3000 : 0;
 /** A hunt goes on beyond its time until it has tried this many. */
 const CASES_MIN = 20;
+/** Responses can be mixed up only when connections to instances are reused. */
+const PROXY_CASES_MIN = 200;
 const seeds = readFileSync(new URL('../tools/fuzz/seeds.txt', import.meta.url), 'utf8')
   .split('\n')
   .filter((line) => line !== '' && !line.startsWith('#'))
@@ -30,7 +32,8 @@ describe('almost right input', { timeout: 120_000 }, () => {
   for (const target of Object.keys(TARGETS)) {
     const seed = String(SEED);
     test(`to ${target}, seed ${seed}`, async () => {
-      const { cases, finding } = await fuzz(member, target, seed, SHORT_MS, CASES_MIN);
+      const least = target === 'proxy' ? PROXY_CASES_MIN : CASES_MIN;
+      const { cases, finding } = await fuzz(member, target, seed, SHORT_MS, least);
       assert.equal(finding && `${finding.target} ${finding.seed}: ${finding.error.message}`, undefined);
       assert.ok(cases >= CASES_MIN, `only ${cases} cases`);
     });

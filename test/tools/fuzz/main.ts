@@ -1,6 +1,7 @@
 /**
- * `npm run fuzz -- [--minutes N] [--target name] [--seed text]`: the decoders of a real member, by inputs that are almost
- * right. A failing seed is printed and belongs into seeds.txt, from where every test run replays it.
+ * `npm run fuzz -- [--minutes N] [--target name] [--seed text] [--pause MS]`: the decoders of a real member and the port of
+ * the proxy, by inputs that are almost right. A pause after each input leaves the processor to others. A failing seed is
+ * printed and belongs into seeds.txt, from where every test run replays it.
  */
 import { randomBytes } from 'node:crypto';
 import { parseArgs } from 'node:util';
@@ -11,6 +12,7 @@ import { Tally } from './target.ts';
 const { values } = parseArgs({
   options: {
     minutes: { type: 'string', default: '60' },
+    pause: { type: 'string', default: '0' },
     target: { type: 'string' },
     seed: { type: 'string', default: randomBytes(4).toString('hex') },
   },
@@ -26,7 +28,14 @@ for (const name of names) {
   const [member] = cluster.members;
   if (!member) throw new Error('no member');
   const started = performance.now();
-  const { cases, memory, curve, slowestMs, tally, finding } = await fuzz(member, name, values.seed, shareMs);
+  const { cases, memory, curve, slowestMs, tally, finding } = await fuzz(
+    member,
+    name,
+    values.seed,
+    shareMs,
+    0,
+    Number(values.pause),
+  );
   const { early, peak } = memory;
   const seconds = Math.round((performance.now() - started) / 1000);
   console.log(`${name}: ${cases} cases in ${seconds} s, seed ${values.seed}, RSS ${early} -> ${peak} MiB`);

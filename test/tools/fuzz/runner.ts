@@ -1,6 +1,7 @@
 /** Runs one target against a member and looks after the member meanwhile. */
 import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
+import { setTimeout as pause } from 'node:timers/promises';
 import { Prng } from '@muster/base';
 import type { MusterMember } from '../../support/muster.ts';
 import { openDecoders } from './decoders.ts';
@@ -9,6 +10,7 @@ import { openGrpc } from './grpc.ts';
 import { openHttp2 } from './http2.ts';
 import { openJson } from './json.ts';
 import { openPeer } from './peer.ts';
+import { openProxy } from './proxy.ts';
 import { ANSWER_MS, answered, type Open, Violation } from './target.ts';
 import { openWebSocket } from './websocket.ts';
 
@@ -20,6 +22,7 @@ export const TARGETS: Readonly<Record<string, Open>> = {
   peer: openPeer,
   dns: openDns,
   decoders: openDecoders,
+  proxy: openProxy,
 };
 
 /** The flags of the member that the targets are opened on. */
@@ -71,6 +74,7 @@ export async function fuzz(
   seed: string,
   durationMs: number,
   casesMin = 0,
+  pauseMs = 0,
 ): Promise<Outcome> {
   const target = await (TARGETS[name] as Open)(member);
   const started = performance.now();
@@ -83,6 +87,7 @@ export async function fuzz(
       try {
         await target.run(new Prng(mine));
         await watch.look();
+        if (pauseMs > 0) await pause(pauseMs);
       } catch (error) {
         finding ??= { target: name, seed: mine, error: await watch.explained(error as Error) };
       }
@@ -94,7 +99,7 @@ export async function fuzz(
   };
   process.on('uncaughtException', uncaught);
   await Promise.all(Array.from({ length: AT_ONCE }, lane));
-  target.close();
+  await target.close();
   process.off('uncaughtException', uncaught);
   if (finding === undefined) {
     try {
@@ -115,7 +120,7 @@ export async function replay(member: MusterMember, name: string, seed: string): 
     await target.run(new Prng(seed));
     await new MemberWatch(member, performance.now()).healthy();
   } finally {
-    target.close();
+    await target.close();
   }
 }
 

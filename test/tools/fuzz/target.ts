@@ -8,7 +8,7 @@ export type Target = {
   readonly tally?: Tally;
   /** One input, derived from `prng` alone. Throws `Violation` when the answer is none that a client may get. */
   run(prng: Prng): Promise<void>;
-  close(): void;
+  close(): unknown;
 };
 
 export type Open = (member: MusterMember) => Promise<Target> | Target;
