@@ -29,7 +29,7 @@ const COMMANDS = {
   python: [pythonProgram('python') as string, join(SOURCES, 'caller.py')],
   go: [goProgram('proxy-caller') as string],
   java: javaProgram('ProxyCaller') as string[],
-  node: [process.execPath, join(SOURCES, 'caller.mjs')],
+  node: [process.execPath, join(SOURCES, 'caller.js')],
 };
 
 type Language = keyof typeof COMMANDS;
@@ -293,7 +293,8 @@ describe('once the proxy is gone', () => {
 
   checkEach(
     'loopback, the address of cloud credentials and an earlier NO_PROXY are exempt',
-    isAny,
+    // grpc-java has been given no proxy at all.
+    ({ name }) => name !== 'grpc-java',
     async (client) => {
       tunnels.length = 0;
       const ipv6 = missesIpv6(client) ? [] : ['[::1]'];
