@@ -337,3 +337,16 @@ test('curl reaches a service by its .localhost name, through the proxy and throu
     );
   assert.ok((await curl(`http://127.0.0.1:${stage.proxy.port}/`)).includes(`href="http://${local}/"`));
 });
+
+test('a GET is repeated if its instance dies between the head and the body, which uvicorn writes apart', async () => {
+  for (const version of VERSIONS) {
+    let requests = 0;
+    const answer = ({ socket }: IncomingMessage, response: ServerResponse) => {
+      if (requests++ === 0) socket.end('HTTP/1.1 200 OK\r\ncontent-length: 5\r\n\r\n');
+      else response.setHeader('content-length', 5).end('whole');
+    };
+    const host = await stage.serve(createServer(answer), createServer(answer));
+    assert.deepEqual([(await stage.call(version, host)).body, requests], ['whole', 2]);
+    assert.equal((await stage.call(version, host, { method: 'HEAD' })).headers['content-length'], '5');
+  }
+});
