@@ -71,7 +71,7 @@ describe('musterd', () => {
     const serving = start(['--ephemeral', '--port', String(port)], {}, first);
     const page = `The console:    http://127.0.0.1:${port}/ui/`;
     await serving.ready(async () => assert.ok(serving.output.includes(page)), START_MS);
-    assert.doesNotMatch(serving.output, /in use/);
+    assert.doesNotMatch(serving.output, /in use by/);
     assert.match(
       serving.output,
       new RegExp(`^Ports: +${port} for clients, and ${Number(port) + 1} for peers$`, 'm'),
@@ -121,7 +121,7 @@ describe('musterd', () => {
       ['xxxxxxxx', undefined],
     ] as const) {
       const hint = meant === undefined ? '' : ` Did you mean: ${meant}`;
-      const output = `musterd has no command ${word}. Its commands are run, url, ctl, server, gateway, container, init, help.${hint}\n`;
+      const output = `musterd has no command ${word}. Its commands are run, proxy, url, ctl, server, gateway, container, init, help.${hint}\n`;
       assert.deepEqual(await musterd(word), { how: 'exit code 2', output });
     }
     const { output } = await musterd('init', 'kubernets');

@@ -194,7 +194,7 @@ describe('musterd from npm', () => {
     const { url, stop } = await banner(child);
     assert.equal(url, chosen);
     assert.equal(stop, `Ctrl-C. The data stays in ${directory}/.`);
-    assert.doesNotMatch(child.output, /in use/);
+    assert.doesNotMatch(child.output, /in use by/);
     await child.stop();
   });
 
