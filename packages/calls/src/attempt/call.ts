@@ -94,6 +94,10 @@ export abstract class Call implements RoutedRequest {
   abstract get hasBodyFailed(): boolean;
   /** The request can be sent from its start. */
   abstract get isBodyWhole(): boolean;
+  /** A read that a failed attempt had begun may outgrow the body's recording while the call waits for a retry. */
+  protected get isBodyLost(): boolean {
+    return false;
+  }
   protected abstract get isIdempotent(): boolean;
   abstract getHeader(name: string): string | undefined;
   /** Sends the request to `path` of one instance, and reports what happens to `attempt`. */
@@ -258,6 +262,7 @@ export abstract class Call implements RoutedRequest {
   }
 
   #next(): Target | undefined {
+    if (this.isBodyLost) return undefined;
     const next = this.#service.choose({
       scheme: this.scheme,
       affinity: this.affinity,

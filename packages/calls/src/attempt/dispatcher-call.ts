@@ -108,6 +108,10 @@ export class DispatcherCall extends Call {
     return this.#body.isWhole;
   }
 
+  protected override get isBodyLost(): boolean {
+    return this.#body.isLost;
+  }
+
   protected get isIdempotent(): boolean {
     return this.#options.idempotent ?? isIdempotent(this);
   }

@@ -41,6 +41,11 @@ export class ReplayableBody {
     return this.#isInMemory || this.#recording?.isWhole === true;
   }
 
+  /** Whether no further attempt can have the body. */
+  get isLost(): boolean {
+    return this.#recording?.isWhole === false;
+  }
+
   /** Returns what one attempt passes to undici. */
   forAttempt(): Body {
     return (this.#recording?.replay() as Body | undefined) ?? this.#body;
