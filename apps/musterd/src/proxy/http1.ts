@@ -4,6 +4,7 @@ import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';
 import { REPLAY_BYTES_MAX } from '@muster/calls';
 import { type Exchange, type Head, Refusal } from './exchange.ts';
+import { countChunks } from './garbage.ts';
 import { BodyParser, HEAD_BYTES_MAX, parseHead, type RequestHead } from './http1-parser.ts';
 import { sendRefusal } from './responses.ts';
 
@@ -154,7 +155,7 @@ export class Http1Connection {
     const body = new Readable({ read: resume }).on('error', () => {}).on('close', resume);
     this.#upload = { parser: new BodyParser(framing), body };
     // A call records the start of an iterable for a retry, but not that of a stream.
-    return { [Symbol.asyncIterator]: () => body[Symbol.asyncIterator]() };
+    return countChunks(body);
   }
 
   #skip(bytes: number): void {

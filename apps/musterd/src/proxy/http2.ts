@@ -3,6 +3,7 @@ import { createServer, type IncomingHttpHeaders, type ServerHttp2Stream } from '
 import type { Socket } from 'node:net';
 import { groupHeaders, HTTP2_OPTIONS, HTTP2_WINDOW } from '@muster/calls';
 import { type Exchange, type Head, splitHeaders } from './exchange.ts';
+import { countChunks } from './garbage.ts';
 
 const STREAMS_MAX = 10_000;
 
@@ -48,8 +49,7 @@ class Http2Exchange implements Exchange {
     const { headers, known } = splitHeaders(pseudo.cookie ? [...fields, 'cookie', pseudo.cookie] : fields);
     this.headers = headers;
     this.known = { ...known, host: pseudo[':authority'] ?? known.host ?? '' };
-    const chunks = () => stream.iterator({ destroyOnReturn: false });
-    this.body = stream.endAfterHeaders ? null : { [Symbol.asyncIterator]: chunks };
+    this.body = stream.endAfterHeaders ? null : countChunks(stream.iterator({ destroyOnReturn: false }));
     const cancel = () => {
       if (this.isOver) return;
       this.isOver = true;

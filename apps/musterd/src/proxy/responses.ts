@@ -5,6 +5,7 @@ import type { Duplex } from 'node:stream';
 import { getErrorCode, type LegacyHandler } from '@muster/calls';
 import { GrpcCode } from '@muster/contract';
 import { type Exchange, Refusal, splitHeaders } from './exchange.ts';
+import { countChunk } from './garbage.ts';
 
 export const isGrpc = ({ isHttp2, known }: Exchange): boolean =>
   isHttp2 && /^application\/grpc($|[+;])/.test(known['content-type'] ?? '');
@@ -59,6 +60,7 @@ export function join(one: Socket, other: Socket): void {
       .on('error', () => {})
       .on('close', close)
       .pipe(to);
+    from.on('data', countChunk);
   }
 }
 
@@ -98,6 +100,7 @@ export class Forwarder implements LegacyHandler {
   }
 
   onData(chunk: Buffer): boolean {
+    countChunk(chunk);
     return this.#exchange.write(chunk);
   }
 

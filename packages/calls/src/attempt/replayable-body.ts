@@ -99,6 +99,8 @@ class Recording {
     let link = this.#head;
     const chunks: AsyncIterator<Uint8Array> = {
       next: () => {
+        // A dead link in V8's old generation would keep all later chunks until a full collection.
+        if (!this.#head && !link.chunk && chunks === this.#lastReader) return this.#read();
         link.chunk ??= this.#read();
         link.next ??= {};
         const { chunk, next } = link;
