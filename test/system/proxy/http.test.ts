@@ -45,7 +45,7 @@ async function checkBackpressure(to: Writable, from: Readable | Promise<Readable
     assert.ok(bytes < BUFFERED_BYTES_MAX, 'the proxy goes on reading what nobody takes from it');
   }
   to.off('drain', write).end();
-  for await (const part of await from) received.update(part);
+  for await (const part of (await from).iterator({ destroyOnReturn: false })) received.update(part);
   assert.equal(received.digest('hex'), sent.digest('hex'));
 }
 
@@ -244,6 +244,19 @@ test('a slow client gets all of a response that ends with its connection', async
   await once(socket.end(`HTTP/1.1 200 OK\r\n\r\n${'x'.repeat(150_000)}`), 'finish');
   await stage.call('HTTP/1.1', 'localhost', { path: '/nothing' });
   assert.equal((await text((await response).body)).length, 150_000);
+});
+
+test('a tunnel holds back the side that writes, in each direction', async () => {
+  const server = createTcpServer({ allowHalfOpen: true });
+  const accepted = once(server, 'connection');
+  const { port } = await listen(server);
+  const client = connect({ port: stage.proxy.port, host: '127.0.0.1', allowHalfOpen: true });
+  client.write(`CONNECT 127.0.0.1:${port} HTTP/1.1\r\n\r\n`);
+  await once(client, 'readable');
+  assert.match(String(client.read()), /^HTTP\/1.1 200 /);
+  const [instance] = await accepted;
+  await checkBackpressure(client, instance);
+  await checkBackpressure(instance, client);
 });
 
 test('pipelined requests are answered in order, also after an upload whose rest is dropped', async () => {

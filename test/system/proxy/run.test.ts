@@ -50,7 +50,7 @@ async function runShop(flags: readonly string[] = [], env: NodeJS.ProcessEnv = {
 
 async function readVariables(flags: readonly string[], env: NodeJS.ProcessEnv = {}) {
   const [output] = await awaitOutput(
-    run(flags, ['sh', '-c', 'env | grep -iE "^(orders|_9|java_tool|\\w*proxy)"; echo done'], env),
+    run(flags, ['sh', '-c', 'env | grep -iE "^(orders|_9|java_tool|\\w*_proxy=)"; echo done'], env),
     /.*^done$/ms,
   );
   return Object.fromEntries([...output.matchAll(/^(\w+)=(.*)/gm)].map(([, name, value]) => [name, value]));

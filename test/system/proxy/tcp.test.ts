@@ -18,6 +18,14 @@ const createReverser = (id: string, greeting = '') =>
     socket.write(greeting);
   });
 
+// This comes first, because the proxy warns only now and then.
+test('without an instance the connection is closed, and the proxy says why', async () => {
+  const { socket, ended } = openSocket(stage.proxy.findUpstream('absent'));
+  socket.write('*1\r\n');
+  assert.equal(await ended, '');
+  await awaitOutput(stage.proxy.child, /no instance of absent is registered/);
+});
+
 test('connections whose client speaks first are spread, pass by a dead instance, and may be half closed', async () => {
   await register(stage.muster, 'cache', 'redis://127.0.0.1:1');
   for (const id of ['a', 'b']) await addInstance(stage.muster, 'cache', createReverser(id), 'redis');
@@ -66,11 +74,4 @@ test('an instance may close its side first, and still gets what the client sends
   assert.match(await ended, /^HTTP\/1.1 200 OK\r\n\r\nbye$/);
   socket.end('last words');
   assert.equal(await heard.promise, 'last words');
-});
-
-test('without an instance the connection is closed, and the proxy says why', async () => {
-  const { socket, ended } = openSocket(stage.proxy.findUpstream('absent'));
-  socket.write('*1\r\n');
-  assert.equal(await ended, '');
-  await awaitOutput(stage.proxy.child, /no instance of \w+ is registered/);
 });
