@@ -3,11 +3,17 @@ import assert from 'node:assert/strict';
 import { createHash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import { createServer as createHttp2Server, type Http2Session, type ServerHttp2Stream } from 'node:http2';
+import {
+  connect as connectHttp2,
+  createServer as createHttp2Server,
+  type Http2Session,
+  type ServerHttp2Stream,
+} from 'node:http2';
 import { connect, createServer as createTcpServer } from 'node:net';
 import type { Readable, Writable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { describe, test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { WebSocket, WebSocketServer } from 'ws';
 import { http2Fields, http2Frame } from '../../support/http2-frames.ts';
 import { addInstance, listen, register } from '../../support/musterd-proxy.ts';
@@ -306,6 +312,31 @@ test('an instance whose headers HTTP/2 cannot carry fails only its own call', as
   (upload as unknown as Readable).resume();
   await new Promise((resolve) => upload.on('close', resolve));
   assert.equal((await stage.call('HTTP/1.1', 'localhost', { path: '/nothing' })).status, 404);
+});
+
+test('the reset of one stream does not stall a paused response beside it', async () => {
+  const server = createServer();
+  const host = await stage.serve(server);
+  const session = connectHttp2(`http://127.0.0.1:${stage.proxy.port}`, {
+    settings: { initialWindowSize: 2 ** 20 },
+  });
+  await once(session, 'connect');
+  session.setLocalWindowSize(2 ** 24);
+  const get = () => text(session.request({ ':authority': host }));
+  const [body, [, paused]] = [get(), await once(server, 'request')];
+  // The body alone fills the stream's buffer.
+  paused.writeHead(200, { 'content-length': 2 ** 16 }).flushHeaders();
+  const [refused, [, reset]] = [assert.rejects(get()), await once(server, 'request')];
+  await stage.call('HTTP/1.1', 'localhost', { path: '/nothing' });
+  // The proxy is to read both responses in one turn. HTTP/2 cannot carry the second.
+  stage.proxy.child.process.kill('SIGSTOP');
+  paused.end(Buffer.alloc(2 ** 16));
+  reset.writeHead(200, { etag: ['1', '2'] }).end();
+  await setImmediate();
+  stage.proxy.child.process.kill('SIGCONT');
+  await refused;
+  assert.equal((await body).length, 2 ** 16);
+  session.close();
 });
 
 test('a WebSocket passes with its subprotocol and its code of closing, and so does a refusal of one', async () => {

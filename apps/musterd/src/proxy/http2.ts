@@ -56,7 +56,8 @@ class Http2Exchange implements Exchange {
       this.onCancel?.();
     };
     stream.on('error', cancel).on('aborted', cancel).on('close', cancel);
-    stream.on('drain', () => this.onDrain?.());
+    // The reset of another stream can emit this inside undici's parser, which must not be entered again.
+    stream.on('drain', () => process.nextTick(() => this.onDrain?.()));
     if (known.expect && this.body) this.respond(100, splitHeaders([]));
   }
 
