@@ -8,6 +8,7 @@ export const HEADINGS = {
   store: '## The store',
   calls: '## Calls by name',
   busy: '## Calls to a busy service',
+  proxy: '## The proxy',
   console: '## The console',
   adapters: "## DNS and Consul's API",
 };

@@ -30,6 +30,7 @@ const { values } = parseArgs({
     write: { type: 'boolean' },
     earlier: { type: 'string' },
     ways: text('muster,earlier,random,haproxy,all-knowing'),
+    scenes: text(Object.keys(SCENES).join()),
     callers: text(60),
     instances: text(12),
     silent: text(0),
@@ -150,7 +151,7 @@ async function measure(scene: SceneName, send: Send, seed: number): Promise<[num
 }
 
 const results = new Map<string, { label: string; medianMs: number; p99Ms: number }[]>();
-for (const scene of Object.keys(SCENES) as SceneName[]) {
+for (const scene of values.scenes.split(',') as SceneName[]) {
   const runs = ways.map((): [number, number][] => []);
   for (let run = 1; run <= Number(values.runs); run++)
     for (const [i, { send }] of ways.entries()) runs[i]?.push(await measure(scene, send, run));

@@ -21,6 +21,7 @@ import { withAnySignal } from '../process/any-signal.ts';
 import { foregroundClock } from '../process/node-clock.ts';
 import { onShutdown, SIGNALS } from '../process/shutdown-hooks.ts';
 import type { AppServer } from './app-server.ts';
+import type { RegisterContext } from './register.ts';
 import { settingMs } from './validation.ts';
 
 export type DrainOptions = {
@@ -89,6 +90,7 @@ export class GracefulShutdown {
   readonly #leave: InternalRegistration['drain'];
   readonly #registration: InternalRegistration;
   readonly #restClient: RestClient;
+  readonly #isConnected: () => boolean;
   readonly #settings: ShutdownSettings;
   readonly #server: AppServer | undefined;
   readonly #warn: (text: string) => void;
@@ -101,7 +103,7 @@ export class GracefulShutdown {
 
   constructor(
     registration: InternalRegistration,
-    restClient: RestClient,
+    { restClient, client }: Pick<RegisterContext, 'restClient' | 'client'>,
     settings: ShutdownSettings,
     warn: (text: string) => void,
     server?: AppServer,
@@ -109,6 +111,7 @@ export class GracefulShutdown {
     this.#leave = registration.drain.bind(registration);
     this.#registration = registration;
     this.#restClient = restClient;
+    this.#isConnected = () => client.status().state === 'open';
     this.#settings = settings;
     this.#warn = warn;
     this.#server = server;
@@ -191,15 +194,24 @@ export class GracefulShutdown {
   }
 
   async #waitFor({ observersMs, lingerMs, hasWork }: Wait, cut: AbortSignal): Promise<DrainReport> {
+    const lateMs = await this.#awaitConfirmation(observersMs / 2, cut);
     const sinceMs = foregroundClock.nowMs();
     // Callers cannot see a drain that the registry has not recorded, so waiting for them would be pointless.
     const isConfirmed = this.#registration.state === 'draining';
-    const report = isConfirmed ? await this.#pollObservers(observersMs, cut) : createEmptyReport(UNCONFIRMED);
+    const report = isConfirmed ? await this.#pollObservers(observersMs - lateMs, cut) : createEmptyReport(UNCONFIRMED);
     const doubtMs = hasWork && isConfirmed && !report.allSeen ? STOP_LINGER_MS : 0;
     const leastMs = lingerMs ?? Math.max(doubtMs, Math.min(1000 * (report.linger ?? 0), observersMs));
     const leftMs = leastMs - (foregroundClock.nowMs() - sinceMs);
     await sleep(foregroundClock, Math.max(leftMs, report.seen > 0 ? LAST_CALLS_MS : 0), cut);
     return report;
+  }
+
+  /** A registry that is electing or slow records the drain late, and callers go on calling until then. Returns the time taken. */
+  async #awaitConfirmation(timeoutMs: number, cut: AbortSignal): Promise<number> {
+    const isDue = () => this.#registration.state === 'registered' && this.#isConnected() && !cut.aborted;
+    let waitedMs = 0;
+    for (; waitedMs < timeoutMs && isDue(); waitedMs += LAST_CALLS_MS) await sleep(foregroundClock, LAST_CALLS_MS, cut);
+    return waitedMs;
   }
 
   /** Waits for the observers in short polls, so that one frozen member cannot block the drain. */

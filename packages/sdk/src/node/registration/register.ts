@@ -89,7 +89,7 @@ export async function registerInstance(
         if (state === 'gone') endServing(isLeaving);
         isLeaving = state === 'draining' || state === 'gone';
       });
-      graceful = new GracefulShutdown(begun, restClient, settings, say, own);
+      graceful = new GracefulShutdown(begun, context, settings, say, own);
       if (shutdown !== false) graceful.addHooks();
     });
     warnOfLoss(registration, logger);
