@@ -9,6 +9,7 @@ import { type CallClock, ConnectTimer } from './attempt/connect-timer.ts';
 import { type ConnectionOptions, Connections } from './attempt/connections.ts';
 import { type CallOptions, DispatcherCall } from './attempt/dispatcher-call.ts';
 import { RetryBudget } from './attempt/retry-budget.ts';
+import { LoopMeter } from './load/load-meter.ts';
 import { LoadProbes } from './load/load-probes.ts';
 import { type OpenProbeConnection, openProbeConnection } from './load/probe-connection.ts';
 import { Balancer, type Choice, type ChoiceOptions, type Explanation } from './pick/balancer.ts';
@@ -35,9 +36,10 @@ export type ServicePoolOptions = ConnectionOptions & {
   readonly refresh?: (done: () => void) => boolean;
   /** Replaces the connections for load probes. */
   readonly openProbeConnection?: OpenProbeConnection;
-  /** These replace time and chance, so that `test/tools/sim/calls` can run the calls on virtual time. */
+  /** These replace time, chance and the state of the event loop, so that `test/tools/sim/calls` can run the calls on virtual time. */
   readonly clock?: CallClock;
   readonly prng?: Chance;
+  readonly isSaturated?: () => boolean;
 };
 
 /**
@@ -84,7 +86,12 @@ export class ServicePool extends Dispatcher implements Upstream {
         throw new Error(`a probe would not reach ${connections.url}`);
       return open(connections, onAnswer);
     };
-    this.#probes = new LoadProbes({ clock, prng, connect });
+    this.#probes = new LoadProbes({
+      clock,
+      prng,
+      connect,
+      isSaturated: options.isSaturated ?? isLoopSaturated,
+    });
     for (const instance of source.all) this.#balancer.set(instance);
     this.#off = source.on('change', (change) => this.#onChange(change));
   }
@@ -243,6 +250,9 @@ export class ServicePool extends Dispatcher implements Upstream {
     this.#connections.delete(identity);
   }
 }
+
+let loop: LoopMeter | undefined;
+const isLoopSaturated = () => (loop ??= new LoopMeter()).measure().isSaturated;
 
 const createSystemClock = (): CallClock => ({
   nowMs: () => performance.now(),

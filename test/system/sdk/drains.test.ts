@@ -110,3 +110,15 @@ test('a drain waits for the callers that a restarted or removed member may have 
   assert.ok((await post(`${first}/v3/cluster/member/remove`, { ID: header.member_id })).ok);
   await drainWaits('after-removal');
 });
+
+test('a drain that the registry records late still waits for its callers', async () => {
+  const registration = await register('late');
+  await caller('late', 'patient', 0);
+  const others = cluster.members.slice(1);
+  for (const { process } of others) process?.kill('SIGSTOP');
+  const drained = registration.drain({ waitForObservers: true, timeout: '60s' });
+  // The status is awaited for a second in any case.
+  await delay(1_500);
+  for (const { process } of others) process?.kill('SIGCONT');
+  assert.deepEqual(names(await drained), ['patient has seen it']);
+});

@@ -44,7 +44,7 @@ async function callUntilProbed(view: ServiceView, call: () => Promise<string>): 
   await until(async () => {
     await Promise.all(Array.from({ length: 12 }, callOne));
     await callOne();
-    return /that were probed: .* reported \d+ in flight/.test(view.explain().last?.why ?? '');
+    return /those probed: .* reported \d+ in flight/.test(view.explain().last?.why ?? '');
   });
 }
 

@@ -76,7 +76,7 @@ export const CALL_BUGS = [
     'CRASHES_MAX = 2',
     'CRASHES_MAX = 3',
   ),
-  bug('load-is-not-probed', 'slow', 'load/load-probes.ts', 'CHOICES = 3', 'CHOICES = 1'),
+  bug('load-is-not-probed', 'slow', 'load/load-probes.ts', 'CHOICES = 4', 'CHOICES = 1'),
   bug('blocked-loop-goes-unnoticed', 'slow', 'load/load-meter.ts', 'WORK_MIN_MS = 2', 'WORK_MIN_MS = 2000'),
   bug('any-correlation-counts', 'probes', 'load/load-meter.ts', 'SIGNIFICANCE = 3', 'SIGNIFICANCE = 0'),
   bug('small-instance-takes-all', 'shares', 'pick/least-loaded.ts', 'requests: 1.5', 'requests: -0.2'),

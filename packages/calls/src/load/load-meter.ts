@@ -1,4 +1,5 @@
 /** What an instance measures to answer load probes. */
+import { performance } from 'node:perf_hooks';
 import type { LoadReport } from './exchange.ts';
 
 /** The statistics cover about this many of the latest requests. */
@@ -27,7 +28,7 @@ export class LoopMeter {
   #last: ReturnType<ReadLoop>;
   readonly #recent = { active: 0, all: 0, requests: 0 };
 
-  constructor(read: ReadLoop) {
+  constructor(read: ReadLoop = performance.eventLoopUtilization) {
     this.#read = read;
     this.#last = read();
   }
@@ -38,9 +39,11 @@ export class LoopMeter {
     const active = now.active - last.active;
     const all = active + now.idle - last.idle;
     const kept = Math.exp(-all / LOOP_DECAY_MS);
-    recent.active = recent.active * kept + active;
-    recent.all = recent.all * kept + all;
-    recent.requests = recent.requests * kept + this.requests;
+    // A long time without probes says little about now.
+    const weight = all > LOOP_DECAY_MS ? (LOOP_DECAY_MS / all) ** 2 : 1;
+    recent.active = recent.active * kept + active * weight;
+    recent.all = recent.all * kept + all * weight;
+    recent.requests = recent.requests * kept + this.requests * weight;
     this.#last = now;
     this.requests = 0;
     const utilization = Math.min(recent.active / recent.all || 0, LOOP_SATURATED);

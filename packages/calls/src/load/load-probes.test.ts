@@ -26,9 +26,11 @@ function setUp(count: number, behave: (index: number) => Behaviour, takesPart = 
   const source = createFixedSource('orders', described);
   const toIndex = (origin: string) => Number(origin.slice('http://i'.length));
   const seen = { calls: [] as number[], probes: [] as number[], heldMs: [] as number[], connections: 0 };
+  const caller = { isSaturated: false };
   const pool = new ServicePool('orders', source, {
     clock,
     prng: new Prng(1),
+    isSaturated: () => caller.isSaturated,
     openPool: (origin) => ({
       close() {},
       dispatch({ path }, handler) {
@@ -73,17 +75,19 @@ function setUp(count: number, behave: (index: number) => Behaviour, takesPart = 
     return { ...seen, getShare: (index: number) => seen.calls.filter((one) => one === index).length / calls };
   };
   run(20);
-  return { clock, source, pool, seen, errors, send, run };
+  return { caller, clock, source, pool, seen, errors, send, run };
 }
 
 const isNear = (share: number, expected: number) => Math.abs(share - expected) < 0.05;
 
-test('while instances queue, a call goes to the least loaded of three, and `explain` says so', () => {
-  const { pool, run } = setUp(3, (i) => ({ requests: [4, 1, 2][i] as number }));
-  assert.equal(run(50).getShare(1), 1);
+test('while instances queue, a call goes to one that is less loaded than usual, and `explain` says so', () => {
+  const { pool, run } = setUp(3, (i) => ({ requests: [4, 1, 4][i] as number }));
+  const { getShare, probes } = run(100);
+  assert.equal(getShare(1), 1);
+  assert.ok(probes.length < 230, `${probes.length} probes`);
   const { instance, why } = pool.explain().last ?? {};
   assert.equal(instance?.id, 'i1');
-  assert.match(why ?? '', /^the least loaded of 3 that were probed: .*i1 reported 1 in flight/);
+  assert.match(why ?? '', /^the least loaded of those probed: .*i1 reported 1 in flight/);
 });
 
 test('while nothing queues, no call waits, and one instance gets a probe now and then', () => {
@@ -91,6 +95,12 @@ test('while nothing queues, no call waits, and one instance gets a probe now and
   const { heldMs, probes, connections } = run(200);
   assert.deepEqual([Math.max(...heldMs), connections], [0, 1]);
   assert.ok(probes.length <= 11, `${probes.length} probes in 20 s`);
+});
+
+test('a caller that would read the answers late does not ask', () => {
+  const { caller, run } = setUp(4, () => ({}));
+  caller.isSaturated = true;
+  assert.deepEqual(run(10).probes, []);
 });
 
 test('no call waits for instances that are far away', () => {
@@ -141,7 +151,7 @@ test('calls that share probes spread over the instances', () => {
   Object.assign(seen, { calls: [], probes: [] });
   for (let i = 0; i < 30; i++) send();
   clock.advance(5);
-  assert.equal(seen.probes.length, 3);
+  assert.ok(seen.probes.length <= 9, `${seen.probes.length} probes`);
   for (const i of [0, 1, 2]) assert.ok(seen.calls.filter((one) => one === i).length >= 9, String(seen.calls));
 });
 
@@ -149,7 +159,7 @@ test('a call that waits for probes goes to no instance that leaves meanwhile, an
   const { clock, source, pool, seen, errors, send } = setUp(3, (i) => ({ requests: i + 1, answerMs: i + 1 }));
   seen.calls.length = 0;
   for (let i = 0; i < 10; i++) send();
-  clock.advance(1.5);
+  clock.advance(0.5);
   source.apply({ removed: source.all.slice(0, 1).map((instance) => ({ instance, reason: 'deregistered' })) });
   clock.advance(100);
   assert.deepEqual([seen.calls.length, seen.calls.includes(0)], [10, false]);
@@ -161,6 +171,6 @@ test('a call that waits for probes goes to no instance that leaves meanwhile, an
 test('a caller of a large service probes a subset that changes slowly, and in time calls all instances', () => {
   const { calls, probes, connections } = setUp(400, (i) => ({ requests: 1 + (i % 2) })).run(1_000);
   assert.ok(connections < 160, `${connections} connections in 100 s`);
-  assert.ok(probes.length > 2_900 && new Set(calls).size > 60);
+  assert.ok(probes.length > 1_000 && new Set(calls).size > 60);
   assert.ok(calls.filter((i) => i % 2 === 0).length > 750);
 });

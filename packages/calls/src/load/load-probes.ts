@@ -1,18 +1,18 @@
 /**
  * A caller that is one of many has hardly any requests in flight, so its own counts say nothing about an instance. While
- * instances queue, it therefore asks three for their load before each call. docs/internals/decisions/0055-load-probes.md
+ * instances queue, it therefore asks them for their load before each call. docs/internals/decisions/0055-load-probes.md
  * explains the design.
  */
-import type { Chance, Timer } from '@muster/base';
+import type { Chance } from '@muster/base';
 import { isServing } from '@muster/contract';
 import type { CallClock } from '../attempt/connect-timer.ts';
 import type { Choice } from '../pick/balancer.ts';
-import { isSooner } from '../pick/least-loaded.ts';
 import type { Target } from '../pick/outlier-detection.ts';
 import type { LoadReport } from './exchange.ts';
 import type { ProbeConnection } from './probe-connection.ts';
+import { type Hear, ProbeRound } from './probe-round.ts';
 
-const CHOICES = 3;
+const CHOICES = 4;
 /** Calls ask first while a wait of at least `leastMs` was reported lately. They wait for answers that long, up to `mostMs`. */
 const WAIT = { leastMs: 2, mostMs: 200, decayMs: 3000 } as const;
 /** A probe pays only if the wait that it may save is this many round trips. */
@@ -23,8 +23,10 @@ const INSTANCE_PAUSE = { firstMs: 100, mostMs: 10_000 } as const;
 /** Those to a service without queues go to one instance for this long, so that they need no new connections. */
 const SCOUT_MS = 30_000;
 const TIMEOUT_MS = 1000;
-/** The latencies that a caller has seen are older than the reports, so only a great difference counts. */
-const LATENCY_TOLERANCE = 6;
+/** The weight of one report in the average load. */
+const LOAD_WEIGHT = 0.05;
+/** Two round trips that differ by at most this part show the distance. A busy event loop delays each answer differently. */
+const SAME_DISTANCE = 0.15;
 /** A caller probes a random subset of a large service, in which one instance is replaced in each period. */
 const SUBSET = { size: 48, periodMs: 1000 } as const;
 /** An instance may take another's call if its error rate is at most `times` that one's, `plus` some. */
@@ -33,11 +35,11 @@ const ERRORS_TOLERATED = { times: 2, plus: 0.015 } as const;
 type LoadProbesOptions = {
   readonly clock: CallClock;
   readonly prng: Chance;
+  /** Whether this process is so busy that it would read the answers late. */
+  isSaturated(): boolean;
   /** It may throw. */
   connect(target: Target, onAnswer: (report: LoadReport | undefined) => void): ProbeConnection;
 };
-
-type Listener = (target: Target, report: LoadReport | undefined) => void;
 
 /** An instance that is probed. */
 type Probed = {
@@ -46,8 +48,9 @@ type Probed = {
   connection: ProbeConnection | undefined;
   /** When the probe was sent whose answer is due, and who waits for that. */
   askedAtMs: number | undefined;
-  readonly listeners: Listener[];
-  /** About the least of the latest round trips. It is 0 before the first, and infinite after a failure. */
+  readonly listeners: Hear[];
+  lastTookMs: number;
+  /** The distance. It is 0 until that is known, and infinite after a failure. */
   roundTripMs: number;
   readonly pause: Pause;
 };
@@ -82,6 +85,7 @@ export class LoadProbes {
   readonly #pause = new Pause(SERVICE_PAUSE);
   #scout: { readonly identity: string; readonly untilMs: number } | undefined;
   #replacedAtMs = 0;
+  #usualLoad = 0;
 
   constructor(options: LoadProbesOptions) {
     this.#options = options;
@@ -100,14 +104,18 @@ export class LoadProbes {
       return undefined;
     }
     this.#pause.reset();
+    if (this.#options.isSaturated()) return undefined;
     const asked = this.#draw(choice, waitMs, nowMs);
     // An instance that has not answered for so long is busy, and not worth waiting for.
     const awaited = asked.filter(({ askedAtMs = nowMs }) => nowMs - askedAtMs < waitMs);
     if (asked.length < 2 || awaited.length === 0) return undefined;
-    return (done: (choice: Choice) => void): void => {
-      const round = new Round(this.#options.clock, choice, asked, awaited.length, waitMs, done);
-      for (const one of awaited) this.#ask(one, nowMs, round.hear);
-    };
+    const { clock } = this.#options;
+    const questions = awaited.map((one) => ({
+      target: one.target,
+      ask: (hear: Hear) => this.#ask(one, clock.nowMs(), hear),
+    }));
+    return (done: (choice: Choice) => void): void =>
+      new ProbeRound(clock, questions, this.#usualLoad, (best) => done(best ?? choice)).start(waitMs);
   }
 
   /** Closes the connection to an instance. Calls that wait for its answer go on. */
@@ -179,7 +187,14 @@ export class LoadProbes {
       this.forget(this.#probed.keys().next().value as string);
     }
     const pause = new Pause(INSTANCE_PAUSE);
-    const idle = { connection: undefined, askedAtMs: undefined, listeners: [], roundTripMs: 0, pause };
+    const idle = {
+      connection: undefined,
+      askedAtMs: undefined,
+      listeners: [],
+      lastTookMs: 0,
+      roundTripMs: 0,
+      pause,
+    };
     const probed: Probed = { target, url: instance.url, ...idle };
     this.#probed.set(identity, probed);
     return probed;
@@ -194,7 +209,7 @@ export class LoadProbes {
   }
 
   /** Calls share a probe that is under way. */
-  #ask(probed: Probed, nowMs: number, listener?: Listener): void {
+  #ask(probed: Probed, nowMs: number, listener?: Hear): void {
     if (listener) probed.listeners.push(listener);
     if (probed.askedAtMs !== undefined) return;
     probed.askedAtMs = nowMs;
@@ -212,8 +227,10 @@ export class LoadProbes {
     const nowMs = this.#options.clock.nowMs();
     if (report) {
       const tookMs = nowMs - (probed.askedAtMs ?? nowMs);
-      // A busy event loop delays some answers, but distance delays all of them.
-      probed.roundTripMs = probed.roundTripMs ? Math.min(tookMs, probed.roundTripMs * 1.25) : tookMs;
+      const isRepeated = Math.abs(tookMs - probed.lastTookMs) <= SAME_DISTANCE * tookMs;
+      probed.roundTripMs = isRepeated ? tookMs : Math.min(tookMs, probed.roundTripMs);
+      probed.lastTookMs = tookMs;
+      this.#usualLoad += (report.requests - this.#usualLoad) * LOAD_WEIGHT;
       if (report.waitMs > this.#getWaitMs(nowMs))
         Object.assign(this.#wait, { ms: Math.min(report.waitMs, WAIT.mostMs), atMs: nowMs });
     } else {
@@ -221,74 +238,6 @@ export class LoadProbes {
       probed.connection?.close();
     }
     probed.askedAtMs = undefined;
-    for (const listener of probed.listeners.splice(0)) listener(probed.target, report);
+    for (const listener of probed.listeners.splice(0)) listener(report);
   }
-}
-
-/** One call's wait for answers. An instance whose event loop is busy answers late, so the first idle one wins. */
-class Round {
-  readonly #clock: CallClock;
-  readonly #choice: Choice;
-  readonly #asked: readonly Probed[];
-  readonly #reports = new Map<Target, number>();
-  readonly #done: (choice: Choice) => void;
-  readonly #sinceMs: number;
-  readonly #endMs: number;
-  #due: number;
-  #timer: Timer | undefined;
-
-  constructor(
-    clock: CallClock,
-    choice: Choice,
-    asked: readonly Probed[],
-    due: number,
-    waitMs: number,
-    done: (choice: Choice) => void,
-  ) {
-    [this.#clock, this.#choice, this.#asked, this.#due, this.#done] = [clock, choice, asked, due, done];
-    this.#sinceMs = clock.nowMs();
-    this.#endMs = this.#sinceMs + waitMs;
-    this.#timer = clock.schedule(waitMs, this.#decide);
-  }
-
-  readonly hear: Listener = (target, report) => {
-    if (!this.#timer) return;
-    if (report) this.#reports.set(target, report.requests);
-    const isSettled = report ? this.#getLoad(target) === 0 : target === this.#asked[0]?.target;
-    if (!report && isSettled) this.#reports.clear();
-    if (--this.#due === 0 || isSettled) return this.#decide();
-    if (!report || this.#reports.size > 1) return;
-    // The others have until twice their round trip.
-    const lateMs = this.#sinceMs + 2 * Math.max(...this.#asked.map(({ roundTripMs }) => roundTripMs));
-    this.#clock.cancel(this.#timer);
-    const leftMs = Math.min(lateMs, this.#endMs) - this.#clock.nowMs();
-    this.#timer = this.#clock.schedule(Math.max(0, leftMs) + 1, this.#decide);
-  };
-
-  /** Calls that share a probe would otherwise all go to the same instance. */
-  #getLoad(target: Target): number {
-    return Math.max(this.#reports.get(target) ?? 0, target.countQueued());
-  }
-
-  readonly #decide = (): void => {
-    if (this.#timer) this.#clock.cancel(this.#timer);
-    this.#timer = undefined;
-    const nowMs = this.#clock.nowMs();
-    const asked = this.#asked.map(({ target }) => target);
-    const load = (target: Target) => this.#getLoad(target);
-    let best: Target | undefined;
-    for (const one of asked)
-      if (
-        this.#reports.has(one) &&
-        (!best || isSooner(one, load(one), best, load(best), LATENCY_TOLERANCE, nowMs))
-      )
-        best = one;
-    const describe = (one: Target) => {
-      const requests = this.#reports.get(one);
-      return `${one.instance.id} ${requests === undefined ? 'had not answered' : `reported ${requests} in flight`}`;
-    };
-    const why = () =>
-      `the least loaded of ${asked.length} that were probed: ${asked.map(describe).join(', ')}`;
-    this.#done(best ? { target: best, why } : this.#choice);
-  };
 }

@@ -23,12 +23,13 @@ export type OpenProbeConnection = (
 
 const IDLE_MS = 10_000;
 const HEAD_CHARS_MAX = 8192;
+/** All sockets read into this, which spares a stream and a buffer for each answer. */
+const READ_BUFFER = Buffer.alloc(1024);
 
 export const openProbeConnection: OpenProbeConnection = ({ origin, tls }, onAnswer) => {
   const { protocol, host, hostname, port } = new URL(origin);
   const address = { protocol, host, hostname: hostname.replace(/^\[|\]$/g, ''), port };
   const probe = Buffer.from(formatProbe(host));
-  const connect = buildConnector({ ...tls, timeout: INSTANCE_CONNECT_TIMEOUT_MS });
   let socket: Socket | undefined;
   /** What has come of the answer. It is absent while none is due. */
   let head: string | undefined;
@@ -41,9 +42,9 @@ export const openProbeConnection: OpenProbeConnection = ({ origin, tls }, onAnsw
     close();
     if (wasDue) onAnswer(undefined);
   };
-  const take = (chunk: Buffer) => {
+  const take = (length: number) => {
     if (head === undefined) return close();
-    head += chunk.toString('latin1');
+    head += READ_BUFFER.toString('latin1', 0, length);
     const end = head.indexOf('\r\n\r\n');
     if (end < 0 && head.length < HEAD_CHARS_MAX) return;
     const report = end === head.length - 4 ? parseAnswer(head) : undefined;
@@ -51,11 +52,13 @@ export const openProbeConnection: OpenProbeConnection = ({ origin, tls }, onAnsw
     head = undefined;
     onAnswer(report);
   };
+  const onread = { buffer: READ_BUFFER, callback: take };
+  const connect = buildConnector({ ...tls, timeout: INSTANCE_CONNECT_TIMEOUT_MS, onread } as object);
   const open = () => {
     // undici's types omit that a connector returns its socket.
     const opened = connect(address, () => {}) as unknown as Socket;
     const end = () => socket === opened && fail();
-    return opened.unref().setTimeout(IDLE_MS, end).on('data', take).on('end', end).on('close', end);
+    return opened.unref().setTimeout(IDLE_MS, end).on('end', end).on('close', end);
   };
   return {
     ask() {

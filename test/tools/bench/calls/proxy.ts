@@ -23,7 +23,9 @@ import { HEADINGS, writePart } from '../page.ts';
 import { machine } from '../report.ts';
 import { cpuSeconds, residentBytes } from '../servers.ts';
 
-const { values } = parseArgs({ options: { write: { type: 'boolean' }, rounds: { type: 'string', default: '15' } } });
+const { values } = parseArgs({
+  options: { write: { type: 'boolean' }, rounds: { type: 'string', default: '15' } },
+});
 const LOAD = { connections: 32, seconds: 4 };
 
 const cluster = await startMuster(1);
@@ -48,7 +50,9 @@ function configureEnvoy(port: number): string {
     route_config: { virtual_hosts: [{ name: 'bench', domains: ['*'], routes }] },
     http_filters: [{ name: 'router', typed_config: type('http.router.v3.Router') }],
   };
-  const listeners = [{ address: locate(port), filter_chains: [{ filters: [{ name: 'http', typed_config: manager }] }] }];
+  const listeners = [
+    { address: locate(port), filter_chains: [{ filters: [{ name: 'http', typed_config: manager }] }] },
+  ];
   const endpoints = [{ lb_endpoints: ports.map((one) => ({ endpoint: { address: locate(one) } })) }];
   const clusters = [{ name: 'bench', load_assignment: { cluster_name: 'bench', endpoints } }];
   return JSON.stringify({ static_resources: { listeners, clusters } });
@@ -67,7 +71,13 @@ const flags = ['proxy', '--listen=0', `--upstream=bench=${ownPort}`];
 const env = { MUSTER_ENDPOINTS: cluster.endpoints.join() };
 const proxies = [
   await start(ownPort, process.execPath, [join(folder, 'node_modules/.bin/musterd'), ...flags], { env }),
-  await start(envoyPort, findEnvoy() as string, ['--concurrency', '1', '--disable-hot-restart', '--config-yaml', configureEnvoy(envoyPort)]),
+  await start(envoyPort, findEnvoy() as string, [
+    '--concurrency',
+    '1',
+    '--disable-hot-restart',
+    '--config-yaml',
+    configureEnvoy(envoyPort),
+  ]),
 ];
 
 async function measure({ url, pid }: (typeof proxies)[number]) {
@@ -90,7 +100,8 @@ for (let round = -1; round < Number(values.rounds); round++)
 const [own = [], envoy = []] = rounds;
 const ratios = own.map(({ cpuUs }, i) => cpuUs / (envoy[i]?.cpuUs as number));
 const rows = ['`musterd proxy`', 'Envoy 1.40.0'].map((name, i) => {
-  const summarize = (what: 'perSecond' | 'cpuUs') => median((rounds[i] ?? []).map((one) => one[what])).toFixed(0);
+  const summarize = (what: 'perSecond' | 'cpuUs') =>
+    median((rounds[i] ?? []).map((one) => one[what])).toFixed(0);
   const megabytes = (residentBytes(proxies[i]?.pid as number).all / 1e6).toFixed(0);
   return `| ${name} | ${summarize('perSecond')} | ${summarize('cpuUs')} | ${megabytes} |`;
 });

@@ -152,6 +152,7 @@ class World {
     const pool = new ServicePool('orders', createFixedSource('orders', described), {
       clock: this.clock,
       prng: this.#prng,
+      isSaturated: () => false,
       openPool: (origin) => ({
         close() {},
         dispatch: ({ path }, handler) => {

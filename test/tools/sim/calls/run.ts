@@ -132,6 +132,7 @@ class Run {
       prng,
       openPool,
       openProbeConnection,
+      isSaturated: () => false,
       refresh,
       zone: zones[0],
     });

@@ -198,7 +198,9 @@ export class GracefulShutdown {
     const sinceMs = foregroundClock.nowMs();
     // Callers cannot see a drain that the registry has not recorded, so waiting for them would be pointless.
     const isConfirmed = this.#registration.state === 'draining';
-    const report = isConfirmed ? await this.#pollObservers(observersMs - lateMs, cut) : createEmptyReport(UNCONFIRMED);
+    const report = isConfirmed
+      ? await this.#pollObservers(observersMs - lateMs, cut)
+      : createEmptyReport(UNCONFIRMED);
     const doubtMs = hasWork && isConfirmed && !report.allSeen ? STOP_LINGER_MS : 0;
     const leastMs = lingerMs ?? Math.max(doubtMs, Math.min(1000 * (report.linger ?? 0), observersMs));
     const leftMs = leastMs - (foregroundClock.nowMs() - sinceMs);
@@ -210,7 +212,8 @@ export class GracefulShutdown {
   async #awaitConfirmation(timeoutMs: number, cut: AbortSignal): Promise<number> {
     const isDue = () => this.#registration.state === 'registered' && this.#isConnected() && !cut.aborted;
     let waitedMs = 0;
-    for (; waitedMs < timeoutMs && isDue(); waitedMs += LAST_CALLS_MS) await sleep(foregroundClock, LAST_CALLS_MS, cut);
+    for (; waitedMs < timeoutMs && isDue(); waitedMs += LAST_CALLS_MS)
+      await sleep(foregroundClock, LAST_CALLS_MS, cut);
     return waitedMs;
   }
 

@@ -2,7 +2,6 @@
 import { Server as HttpServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { Server as HttpsServer } from 'node:https';
 import type { Socket } from 'node:net';
-import { performance } from 'node:perf_hooks';
 import { formatAnswer, LOAD_PROBE, LoadMeter, LoopMeter } from '@muster/calls';
 import { interceptRequests } from '../process/private-names.ts';
 
@@ -20,7 +19,7 @@ export function answerLoadProbes(server: object): boolean {
   if (!(isTls || server instanceof HttpServer) || process.versions.bun || process.versions.deno) return false;
   if (answering.has(server)) return true;
   answering.add(server);
-  const meter = new LoadMeter((loop ??= new LoopMeter(performance.eventLoopUtilization)));
+  const meter = new LoadMeter((loop ??= new LoopMeter()));
   const emit = server.emit as (...values: unknown[]) => boolean;
   server.emit = (event: string | symbol, ...values: unknown[]) => {
     if (event !== 'request') {
@@ -44,7 +43,8 @@ function measure(response: ServerResponse, meter: LoadMeter): void {
 function answerOn(socket: Socket, meter: LoadMeter): void {
   const answer = (request: IncomingMessage): boolean => {
     if (request.url !== LOAD_PROBE.path || request.method !== LOAD_PROBE.method) return false;
-    request.resume();
+    // Without a header besides `Host`, there is no body to discard.
+    if (request.rawHeaders.length > 2) request.resume();
     // A caller reads each answer before it asks again.
     if (socket.writableLength > 0) socket.destroy();
     else socket.write(formatAnswer(meter.report(performance.now())), 'latin1');

@@ -1,0 +1,110 @@
+import type { Timer } from '@muster/base';
+import type { CallClock } from '../attempt/connect-timer.ts';
+import type { Choice } from '../pick/balancer.ts';
+import { isSooner } from '../pick/least-loaded.ts';
+import type { Target } from '../pick/outlier-detection.ts';
+import type { LoadReport } from './exchange.ts';
+
+export type Hear = (report: LoadReport | undefined) => void;
+type Question = { readonly target: Target; ask(hear: Hear): void };
+
+/** The latencies that a caller has seen are older than the reports, so only a great difference counts. */
+const LATENCY_TOLERANCE = 6;
+/** After this time without an answer, or half the time that the call may wait, it asks all the others. */
+const HEDGE_MS = 5;
+/** A load that is this much below the usual one ends the search. */
+const GOOD_MARGIN = 0.25;
+/** Instances that usually report less have their queues in the kernel, and tell by answering late. */
+const BLOCKING_LOAD = 0.25;
+
+/**
+ * One call's search for an instance that is less loaded than usual. It asks one after another, which takes half the probes of
+ * asking all. Where the first to answer is the best, it asks all at once.
+ */
+export class ProbeRound {
+  readonly #clock: CallClock;
+  readonly #questions: readonly Question[];
+  readonly #usualLoad: number;
+  readonly #done: (choice: Choice | undefined) => void;
+  readonly #reports = new Map<Target, number>();
+  #asked = 0;
+  #answered = 0;
+  #timer: Timer | undefined;
+
+  /** The first question is for the instance that has the call unless another is better. `done` is called once. */
+  constructor(
+    clock: CallClock,
+    questions: readonly Question[],
+    usualLoad: number,
+    done: (choice: Choice | undefined) => void,
+  ) {
+    this.#clock = clock;
+    this.#questions = questions;
+    this.#usualLoad = usualLoad;
+    this.#done = done;
+  }
+
+  /** The round ends within `waitMs`. */
+  start(waitMs: number): void {
+    const hedgeMs = Math.min(HEDGE_MS, waitMs / 2);
+    const endMs = this.#clock.nowMs() + waitMs;
+    const hedge = () => {
+      const leftMs = endMs - this.#clock.nowMs();
+      // Once there is an answer, the silent ones are not worth a longer wait.
+      if (this.#asked === this.#questions.length && (this.#reports.size > 0 || leftMs <= 0))
+        return this.#decide();
+      this.#timer = this.#clock.schedule(Math.min(hedgeMs, Math.max(0, leftMs)), hedge);
+      this.#ask(this.#questions.length);
+    };
+    this.#timer = this.#clock.schedule(hedgeMs, hedge);
+    this.#ask(this.#usualLoad < BLOCKING_LOAD ? this.#questions.length : 1);
+  }
+
+  #ask(upTo: number): void {
+    while (this.#timer && this.#asked < upTo) {
+      const { target, ask } = this.#questions[this.#asked++] as Question;
+      ask((report) => this.#hear(target, report));
+    }
+  }
+
+  #hear(target: Target, report: LoadReport | undefined): void {
+    if (!this.#timer) return;
+    const { length, 0: first } = this.#questions;
+    if (report) this.#reports.set(target, report.requests);
+    else if (target === first?.target)
+      return this.#end({ target, why: () => 'drawn by weight, and it reports no load' });
+    const isGood = report && this.#getLoad(target) <= Math.max(0, this.#usualLoad - GOOD_MARGIN);
+    if (++this.#answered === length || isGood) this.#decide();
+    else if (this.#answered === this.#asked) this.#ask(this.#asked + 1);
+  }
+
+  /** Calls that share a probe would otherwise all go to the same instance. */
+  #getLoad(target: Target): number {
+    return Math.max(this.#reports.get(target) ?? 0, target.countQueued());
+  }
+
+  #decide(): void {
+    const nowMs = this.#clock.nowMs();
+    const asked = this.#questions.slice(0, this.#asked).map(({ target }) => target);
+    let best: Target | undefined;
+    for (const one of asked.filter((target) => this.#reports.has(target)))
+      if (!best || isSooner(one, this.#getLoad(one), best, this.#getLoad(best), LATENCY_TOLERANCE, nowMs))
+        best = one;
+    const describe = (one: Target) => {
+      const requests = this.#reports.get(one);
+      return `${one.instance.id} ${requests === undefined ? 'had not answered' : `reported ${requests} in flight`}`;
+    };
+    this.#end(
+      best && {
+        target: best,
+        why: () => `the least loaded of those probed: ${asked.map(describe).join(', ')}`,
+      },
+    );
+  }
+
+  #end(choice: Choice | undefined): void {
+    if (this.#timer) this.#clock.cancel(this.#timer);
+    this.#timer = undefined;
+    this.#done(choice);
+  }
+}
