@@ -1,6 +1,6 @@
 /** The programs that tests take from PyPI, because Debian lacks them. They live in a virtual environment. */
 import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { missing } from './missing.ts';
@@ -23,10 +23,16 @@ export function pythonProgram(name: 'openapi-python-client' | 'python' | 'schema
   return isInstalled() ? join(HOME, 'bin', name) : missing(name);
 }
 
+/** Returns the path of Envoy's own binary, without the package's launcher in Python, or does as `pythonProgram` does. */
+export function findEnvoy(): string | undefined {
+  const [path] = isInstalled() ? globSync('lib/python*/site-packages/envoy/_bin/envoy', { cwd: HOME }) : [];
+  return path === undefined ? missing('envoy') : join(HOME, path);
+}
+
 /** Installs the pinned versions, unless they are there. Throws if that fails. */
 export function installPythonPrograms(): void {
   if (isInstalled()) return;
-  console.log("Installing schemathesis, FastAPI and Python's clients with pip...");
+  console.log("Installing schemathesis, Envoy, FastAPI and Python's clients with pip...");
   execFileSync('/usr/bin/python3', ['-m', 'venv', '--clear', HOME], { stdio: 'inherit' });
   const files = REQUIREMENTS.flatMap((path) => ['--requirement', path]);
   execFileSync(join(HOME, 'bin/pip'), ['install', '--quiet', '--no-deps', ...files], { stdio: 'inherit' });

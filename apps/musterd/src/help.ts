@@ -20,6 +20,7 @@ export const HELP = `Muster, a service registry for the project in this folder.
   musterd init compose|systemd|kubernetes|helm|alerts
                                      Write the files that production needs.
   musterd init xds [URL]             Write the bootstrap file with which gRPC clients dial xds:///orders.
+  musterd init envoy [URL]           Write the bootstrap file with which Envoy serves http://orders.muster/.
   musterd help COMMAND               Explain one of these.
 
 Commands use the registry in MUSTER_ENDPOINTS, or else this project's, or else http://127.0.0.1:2379. To log in,

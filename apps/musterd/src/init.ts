@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { nearest } from '@muster/base';
 import { MUSTER_VERSION } from '@muster/server/version';
+import { ENVOY_HELP, initEnvoy } from './envoy-bootstrap.ts';
 import { Failure } from './failure.ts';
 import { readJson } from './project.ts';
 import { initXds, XDS_HELP } from './xds-bootstrap.ts';
@@ -79,16 +80,17 @@ helm install my ./muster --set image.registry=YOUR.REGISTRY   (muster/README.md 
 export async function init(args: readonly string[]): Promise<void> {
   const isHelp = args.some((arg) => /^(-h|--?help)$/.test(arg));
   if (args[0] === 'xds' && !isHelp) return initXds(args.slice(1));
+  if (args[0] === 'envoy' && !isHelp) return initEnvoy(args.slice(1));
   const target =
     args.length === 1 && Object.hasOwn(TARGETS, args[0] ?? '') ? TARGETS[args[0] ?? ''] : undefined;
   if (target === undefined) {
     const names = Object.keys(TARGETS);
     if (isHelp)
       throw new Failure(
-        `musterd init ${names.join('|')}\nWrites the files that production needs.\n\n${XDS_HELP}`,
+        `musterd init ${names.join('|')}\nWrites the files that production needs.\n\n${XDS_HELP}\n\n${ENVOY_HELP}`,
         0,
       );
-    names.push('xds');
+    names.push('xds', 'envoy');
     const near = nearest(args[0] ?? '', names) ?? 'compose';
     throw new Failure(`expected one of ${names.join(', ')}: musterd init ${near}`, 2);
   }

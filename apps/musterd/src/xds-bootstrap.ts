@@ -4,26 +4,22 @@ import { basename, resolve } from 'node:path';
 import { Failure } from './failure.ts';
 
 const FILE = 'xds-bootstrap.json';
-const DEFAULT_URL = 'http://127.0.0.1:8502';
+export const DEFAULT_XDS_URL = 'http://127.0.0.1:8502';
 const USAGE = 'musterd init xds [URL]';
 
 export const XDS_HELP = `${USAGE}
 Writes ${FILE}, with which gRPC clients dial xds:///orders. URL is where they reach --listen-xds-urls, by default
-${DEFAULT_URL}. With https, the file names the certificates in MUSTER_CACERT, MUSTER_CERT and MUSTER_KEY.`;
+${DEFAULT_XDS_URL}. With https, the file names the certificates in MUSTER_CACERT, MUSTER_CERT and MUSTER_KEY.`;
 
 export function initXds(args: readonly string[]): void {
-  const [given = DEFAULT_URL] = args;
+  const [given = DEFAULT_XDS_URL] = args;
   if (args.length > 1 || given.includes(',')) {
     const why = 'a running gRPC client does not move to a second one';
     throw new Failure(`expected one URL, since ${why}: name a load balancer in front of the members`, 2);
   }
-  const [, scheme = 'http', address] =
-    /^(?:(https?):\/\/)?((?:[\w.-]+|\[[\da-f:.]+\]):\d{1,5})\/?$/i.exec(given) ?? [];
-  if (address === undefined)
-    throw new Failure(`${given}: expected a URL with a port: musterd init xds ${DEFAULT_URL}`, 2);
+  const { scheme, address } = parseXdsUrl(given, 'xds');
   if (existsSync(FILE)) throw new Failure(`nothing was written: ${FILE} would be overwritten`);
-  const credentials =
-    scheme.toLowerCase() === 'https' ? { type: 'tls', config: tlsFiles() } : { type: 'insecure' };
+  const credentials = scheme === 'https' ? { type: 'tls', config: findTlsFiles() } : { type: 'insecure' };
   const bootstrap = {
     xds_servers: [{ server_uri: address, channel_creds: [credentials], server_features: ['xds_v3'] }],
     // The id names the caller among a service's observers. grpc-js fails every call without a locality.
@@ -36,7 +32,16 @@ and start each program that dials xds:///orders with GRPC_XDS_BOOTSTRAP=${resolv
 `);
 }
 
-function tlsFiles(): Record<string, string> {
+/** `target` is the word after `musterd init`, for the error. */
+export function parseXdsUrl(given: string, target: string): { scheme: string; address: string } {
+  const [, scheme = 'http', address] =
+    /^(?:(https?):\/\/)?((?:[\w.-]+|\[[\da-f:.]+\]):\d{1,5})\/?$/i.exec(given) ?? [];
+  if (address === undefined)
+    throw new Failure(`${given}: expected a URL with a port: musterd init ${target} ${DEFAULT_XDS_URL}`, 2);
+  return { scheme: scheme.toLowerCase(), address };
+}
+
+export function findTlsFiles(): Record<string, string> {
   const { MUSTER_CACERT, MUSTER_CERT, MUSTER_KEY } = process.env;
   const files = {
     ca_certificate_file: MUSTER_CACERT,

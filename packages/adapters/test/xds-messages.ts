@@ -3,11 +3,11 @@ import { create, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/p
 import type { Codec } from '@muster/etcd';
 import {
   ClusterLoadAssignmentSchema,
-  ClusterSchema,
   DiscoveryRequestSchema,
   type DiscoveryResponse,
   DiscoveryResponseSchema,
   LocalityLbEndpointsSchema,
+  ResourceError_ResourceNameSchema,
 } from '../src/xds/gen/xds_pb.js';
 
 export const ADS = '/envoy.service.discovery.v3.AggregatedDiscoveryService';
@@ -41,9 +41,8 @@ export function localitiesIn(assignment: Uint8Array) {
 /** Returns `Listener a b`, `Cluster a b`, `a=10.0.0.1:80,10.0.0.2:80`, or `a!7` for an error with its code. */
 export function summaryOf({ typeUrl, resources, resourceErrors }: DiscoveryResponse): string {
   const type = typeUrl.split('.').at(-1);
-  // The name is the first field of all three.
-  const nameOf = (value: Uint8Array) =>
-    fromBinary(ClusterSchema, value.subarray(0, 2 + (value[1] ?? 0))).name;
+  // The name is the first field of every type.
+  const nameOf = (value: Uint8Array) => fromBinary(ResourceError_ResourceNameSchema, value).name;
   if (type !== 'ClusterLoadAssignment')
     return [type, ...resources.map(({ value }) => nameOf(value))].join(' ');
   return [

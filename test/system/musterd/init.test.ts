@@ -159,7 +159,7 @@ it('overwrites nothing, and says what it can write', () => {
   assert.equal(nomad.status, 2);
   assert.match(
     nomad.stderr,
-    /^expected one of compose, systemd, kubernetes, helm, alerts, xds: musterd init compose$/m,
+    /^expected one of compose, systemd, kubernetes, helm, alerts, xds, envoy: musterd init compose$/m,
   );
 });
 
@@ -178,4 +178,20 @@ it('writes a bootstrap file for xDS, and says what is wrong with an address', ()
   assert.match(said('[::1]:8502'), /^1 nothing was written: xds-bootstrap.json would be overwritten/);
   assert.match(said('http://muster'), /^2 http:\/\/muster: expected a URL with a port/);
   assert.match(said('a:8502,b:8502'), /^2 expected one URL.*load balancer/);
+});
+
+it('writes a bootstrap file for Envoy, and says what is wrong with its arguments', () => {
+  const cwd = written('envoy');
+  const { node } = parse(readFileSync(join(cwd, 'envoy.yaml'), 'utf8'));
+  assert.deepEqual(node.metadata, { listen: '127.0.0.1:10000', namespace: 'default' });
+  const run = (...args: string[]) => {
+    const options = { cwd, encoding: 'utf8', env: { ...process.env, MUSTER_CACERT: '' } } as const;
+    const { status, stderr } = spawnSync(process.execPath, [MAIN, 'init', 'envoy', ...args], options);
+    return `${status} ${stderr}`;
+  };
+  assert.match(run('--listen', '[::]:80', '[::1]:8502'), /^1 nothing was written: envoy.yaml would be/);
+  assert.match(run('--listen=localhost:80'), /^2 --listen localhost:80: expected an IP address and a port/);
+  assert.match(run('http://muster'), /^2 http:\/\/muster: expected a URL with a port: musterd init envoy/);
+  assert.match(run('a:8502,b:8502'), /^2 expected one URL.*load balancer/);
+  assert.match(run('https://muster:8502'), /^2 with https.*set MUSTER_CACERT/);
 });

@@ -1,4 +1,4 @@
-/** Serves xDS to gRPC clients, so that they find the instances of `xds:///orders`. See docs/guide/xds.md. */
+/** Serves xDS to gRPC clients, so that they find the instances of `xds:///orders`, and to Envoy. See docs/guide/xds.md. */
 import { LIMITS, Limiter } from '@muster/admission';
 import { throttleWarnings } from '@muster/base';
 import { GrpcCode } from '@muster/contract';

@@ -16,14 +16,18 @@ import {
   LocalityLbEndpointsSchema,
 } from './gen/xds_pb.js';
 
-const typeUrl = (name: string): string => `type.googleapis.com/envoy.${name}`;
+export const typeUrl = (name: string): string => `type.googleapis.com/envoy.${name}`;
 export const LISTENER = typeUrl('config.listener.v3.Listener');
 export const CLUSTER = typeUrl('config.cluster.v3.Cluster');
 export const ASSIGNMENT = typeUrl('config.endpoint.v3.ClusterLoadAssignment');
-const MANAGER = typeUrl('extensions.filters.network.http_connection_manager.v3.HttpConnectionManager');
+export const ROUTES = typeUrl('config.route.v3.RouteConfiguration');
+export const MANAGER = typeUrl('extensions.filters.network.http_connection_manager.v3.HttpConnectionManager');
 const ROUTER = typeUrl('extensions.filters.http.router.v3.Router');
-const EDS = 3;
+export const HTTP_FILTERS = [{ name: 'router', typedConfig: { typeUrl: ROUTER } }];
+export const EDS = 3;
 const V3 = 2;
+export const SAME_STREAM = { ads: {}, resourceApiVersion: V3 };
+const GRPC_PREFIX_BYTES = 5;
 
 /** The weights of an assignment's localities add up to about this, since gRPC takes only whole numbers of 32 bits. */
 const WEIGHT_SUM = 1_000_000;
@@ -31,23 +35,24 @@ const WEIGHT_SUM = 1_000_000;
 const ENDPOINT_WEIGHT_MAX = 10_000;
 const STEP_INSTANCES = 64;
 
-const encoded = <Schema extends DescMessage>(schema: Schema, fields: MessageInitShape<Schema>): Uint8Array =>
-  toBinary(schema, create(schema, fields));
+export const encoded = <Schema extends DescMessage>(
+  schema: Schema,
+  fields: MessageInitShape<Schema>,
+): Uint8Array => toBinary(schema, create(schema, fields));
 
 /** Returns a listener that routes every call to the cluster of the same name. */
 export function encodeListener(name: string): Uint8Array {
   const routes = [{ match: { prefix: '' }, route: { cluster: name } }];
   const value = encoded(HttpConnectionManagerSchema, {
     routeConfig: { name, virtualHosts: [{ name, domains: ['*'], routes }] },
-    httpFilters: [{ name: 'router', typedConfig: { typeUrl: ROUTER } }],
+    httpFilters: HTTP_FILTERS,
   });
   return encoded(ListenerSchema, { name, apiListener: { apiListener: { typeUrl: MANAGER, value } } });
 }
 
 /** Returns a cluster that takes its endpoints from the same stream. */
 export function encodeCluster(name: string): Uint8Array {
-  const edsConfig = { ads: {}, resourceApiVersion: V3 };
-  return encoded(ClusterSchema, { name, type: EDS, edsClusterConfig: { edsConfig } });
+  return encoded(ClusterSchema, { name, type: EDS, edsClusterConfig: { edsConfig: SAME_STREAM } });
 }
 
 type Socket = { readonly address: string; readonly portValue: number };
@@ -171,9 +176,20 @@ export function buildErrorResponse(name: string, { code, message }: GrpcStatus):
   return framed({ typeUrl: ASSIGNMENT, resourceErrors });
 }
 
+/** Joins responses of one type without encoding them again. Protobuf appends their resources, and keeps the last nonce. */
+export function mergeResponses(responses: readonly Response[], nonce: string): Response {
+  return joinParts(
+    responses.map(({ frame }) => frame.subarray(GRPC_PREFIX_BYTES)),
+    nonce,
+  );
+}
+
 function framed(fields: MessageInitShape<typeof DiscoveryResponseSchema>): Response {
   const body = encoded(DiscoveryResponseSchema, fields);
-  const nonce = createHash('sha256').update(body).digest('hex').slice(0, 16);
-  const message = Buffer.concat([body, encoded(DiscoveryResponseSchema, { versionInfo: nonce, nonce })]);
+  return joinParts([body], createHash('sha256').update(body).digest('hex').slice(0, 16));
+}
+
+function joinParts(parts: readonly Uint8Array[], nonce: string): Response {
+  const message = Buffer.concat([...parts, encoded(DiscoveryResponseSchema, { versionInfo: nonce, nonce })]);
   return { nonce, frame: encodeFramed({ write: (writer) => writer.raw(message), read() {} }, undefined) };
 }

@@ -13,7 +13,7 @@ import { Reach } from '@muster/registry/reach';
 import { login, permissionOf, withUsers } from '../../../member/test/auth-harness.ts';
 import { SimCluster } from '../../../member/test/sim-cluster.ts';
 import { localitiesIn, RESPONSE, type Request, requestBytes, summaryOf } from '../../test/xds-messages.ts';
-import { ASSIGNMENT, CLUSTER, LISTENER } from './resources.ts';
+import { ASSIGNMENT, CLUSTER, LISTENER, ROUTES } from './resources.ts';
 import { AdsSession, NAMES_MAX, type SessionHost } from './session.ts';
 import { parseTarget } from './target.ts';
 
@@ -436,4 +436,126 @@ test('slow start raises a weight step by step, without a write', async () => {
     await cluster.run(800);
   }
   assert.deepEqual([...parts], [1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
+});
+
+const toTargets = (...services: string[]) => services.map((name) => `${name}.default._ns.muster`);
+
+/** Asks for all clusters, as Envoy does first. */
+function openEnvoy(client: Client, metadata: Record<string, string> = {}, versionInfo = ''): Client {
+  const fields = Object.fromEntries(
+    Object.entries(metadata).map(([key, stringValue]) => [key, { stringValue }]),
+  );
+  client.send({ typeUrl: CLUSTER, versionInfo, node: { userAgentName: 'envoy', metadata: { fields } } });
+  return client;
+}
+
+test('Envoy gets a listener, routes, and a cluster for each service that speaks plain HTTP or gRPC', async () => {
+  const { cluster, member, put, open, host } = await setup();
+  await put('orders', 'a', 1);
+  await put('stock', 'a', { url: 'grpc://10.0.0.1:2' });
+  await put('orders.b._ns', 'a', 1);
+  const key = instanceKey({ ns: 'b.default', service: 'orders', id: 'a' });
+  await cluster.wait(member.api.put({ key, value: utf8('{"url":"http://10.0.0.1:9"}') }, { internal: true }));
+  await put('db', 'a', { url: 'postgres://10.0.0.1:3' });
+  await put('vault', 'a', { url: 'https://10.0.0.1:4' });
+  const envoy = openEnvoy(open());
+  assert.deepEqual(await envoy.news(), ['Cluster orders.muster stock.muster']);
+  const [orders, stock] = toTargets('orders', 'stock') as [string, string];
+  assert.deepEqual(await envoy.ask([orders, stock]), [`${orders}=10.0.0.1:1 ${stock}=10.0.0.1:2`]);
+  await envoy.answer();
+  for (let i = 0; i < 2; i++) {
+    envoy.send({ typeUrl: LISTENER });
+    envoy.send({ typeUrl: ROUTES, resourceNames: ['muster'] });
+    assert.deepEqual(await envoy.news(), i === 0 ? ['Listener muster', 'RouteConfiguration muster'] : []);
+  }
+  // Envoy applies a changed cluster only when it has the assignment again.
+  await put('orders', 'a', { url: 'grpc://10.0.0.1:1' });
+  assert.deepEqual(await envoy.news(), ['Cluster orders.muster stock.muster', `${orders}=10.0.0.1:1`]);
+  const elsewhere = openEnvoy(open(), { namespace: 'eu.v2' });
+  assert.deepEqual(await elsewhere.news(), ['Cluster']);
+  const [port, ns] = [openEnvoy(open(), { listen: 'me:80' }), openEnvoy(open(), { namespace: 'a/b' })];
+  assert.match(`${port.status?.message} ${ns.status?.message}`, /metadata\.listen.*metadata\.namespace/);
+  for (const { session } of [envoy, elsewhere]) session.close();
+  await envoy.news(2000);
+  assert.deepEqual([host.targets.size, host.limiter.used], [0, 0]);
+});
+
+test("Envoy's clusters come with their services, and go five minutes after them", async () => {
+  const { cluster, member, put, open, observers } = await setup();
+  const envoy = openEnvoy(open());
+  assert.deepEqual(await envoy.news(), ['Cluster']);
+  const revision = await put('orders', 'a', 1);
+  assert.deepEqual(await envoy.news(1500), ['Cluster orders.muster']);
+  await envoy.ask(toTargets('orders'));
+  assert.equal(observers[0]?.seen(), 0);
+  await envoy.answer();
+  assert.equal(observers[0]?.seen(), revision);
+  const key = instanceKey({ ns: 'default', service: 'orders', id: 'a' });
+  await cluster.wait(member.api.deleteRange({ key }, { internal: true }));
+  assert.deepEqual(await envoy.news(290_000), [`${toTargets('orders')}=`]);
+  assert.deepEqual(await envoy.news(20_000), ['Cluster']);
+});
+
+test('one answer of Envoy covers the changes of many services', async () => {
+  const { put, open, observers } = await setup();
+  const services = Array.from({ length: NAMES_MAX + 1 }, (_, i) => `s${i}`);
+  for (const service of services) await put(service, 'a', 1);
+  const envoy = openEnvoy(open());
+  assert.equal((await envoy.news(10_000)).length, 1);
+  assert.equal((await envoy.ask(toTargets(...services))).length, 1);
+  await put('s0', 'a', 2);
+  const revision = await put('s1', 'a', 2);
+  assert.deepEqual(await envoy.news(), []);
+  assert.equal((await envoy.answer()).length, 1);
+  await envoy.answer();
+  assert.deepEqual(new Set(observers.map(({ seen }) => seen())), new Set([revision]));
+});
+
+test('Envoy gets only as many clusters as it can name in one request', async () => {
+  const { put, open, logged } = await setup();
+  for (let i = 0; i < 1400; i++) await put(`${i}`.padEnd(128, 's'), 'a', 1);
+  const envoy = openEnvoy(open());
+  const names = (await envoy.news(10_000)).join().split(' ').slice(1);
+  const resourceNames = toTargets(...names.map((name) => name.replace('.muster', '')));
+  assert.ok(names.length > 1000 && requestBytes({ resourceNames }).length < 200 * 1024, `${names.length}`);
+  assert.equal(logged.filter((line) => /too many services.*namespaces/.test(line)).length, 1);
+});
+
+test('Envoy gets the clusters that its user may read, and no list in place of a refusal', async () => {
+  const { cluster, member, put, open } = await setup({ user: { user: 'ann' } });
+  await withUsers(cluster, [['read', ...ORDERS]]);
+  for (const service of ['orders', 'secret']) await put(service, 'a', 1);
+  const [envoy, forger] = [openEnvoy(open()), openEnvoy(open('forged'))];
+  assert.deepEqual(await envoy.news(), ['Cluster orders.muster']);
+  assert.deepEqual([forger.frames, forger.status?.code], [[], GrpcCode.UNAUTHENTICATED]);
+  await envoy.ask(toTargets('orders'));
+  await envoy.answer();
+  const root = await login(cluster, member, 'root');
+  await cluster.wait(
+    member.api.roleRevokePermission({ role: 'r', ...permissionOf('read', ...ORDERS) }, root),
+  );
+  const late = await envoy.news(3000);
+  assert.deepEqual([late, envoy.status], [[`${toTargets('orders')}!7`], undefined]);
+  const refused = openEnvoy(open());
+  assert.deepEqual([await refused.news(), refused.status?.code], [[], GrpcCode.PERMISSION_DENIED]);
+  assert.match(refused.status?.message ?? '', /set --xds-user/);
+});
+
+test('an outage takes no cluster from Envoy, even if it comes from another member', async () => {
+  const { put, open, loseQuorum, regainQuorum } = await setup();
+  await put('orders', 'a', 1);
+  const envoy = openEnvoy(open());
+  await envoy.news();
+  const { versionInfo } = envoy.last;
+  await loseQuorum();
+  assert.deepEqual(await envoy.news(400_000), []);
+  const [fresh, back] = [openEnvoy(open()), openEnvoy(open(), {}, versionInfo)];
+  const [ahead, unknown] = [openEnvoy(open(), {}, 'newer'), openEnvoy(open(), { namespace: 'unknown' })];
+  await back.ask(toTargets('orders'));
+  await ahead.ask(toTargets('orders', 'newer'));
+  assert.deepEqual(await fresh.news(10_000), ['Cluster orders.muster']);
+  for (const client of [back, ahead]) assert.doesNotMatch((await client.news()).join(), /Cluster/);
+  assert.deepEqual([unknown.frames, unknown.status?.code], [[], GrpcCode.UNAVAILABLE]);
+  await regainQuorum();
+  assert.ok((await ahead.news(3000)).includes('Cluster orders.muster'));
 });

@@ -13,8 +13,12 @@ import {
   buildUnreachableResponse,
   CLUSTER,
   LISTENER,
+  mergeResponses,
+  type Response,
+  ROUTES,
 } from './resources.ts';
-import { Target, type TargetHost, type Version } from './target.ts';
+import { isFatal, Target, type TargetHost, type Version } from './target.ts';
+import { ENVOY_NAMES_MAX, readSettings, type Settings, Wildcard } from './wildcard.ts';
 
 export type SessionHost = TargetHost & {
   /** As whom streams without a token read. */
@@ -40,7 +44,10 @@ type Watch = {
   leave?: ((isLost: boolean) => void) | undefined;
 };
 
-/** The most names of one type on a stream, and the most assignments that wait for its answer. */
+/** An assignment that waits for the client's answer. */
+type Offer = { readonly watch: Watch; readonly version: Version };
+
+/** The most names of one type on a stream, and the most responses that wait for its answer. */
 export const NAMES_MAX = 1000;
 /** The memory of a name of one type besides its text, and how often that is kept. */
 const NAME_BYTES = 512;
@@ -49,6 +56,10 @@ const NAME_COPIES = 8;
 const PATIENCE_MS = 2000;
 /** A new stream is ended sooner if the store is away, so that its client tries its next server. */
 const FAIL_FAST_MS = 400;
+/** Envoy answers each response with all its names, so it gets many assignments in one, until that has this size. */
+const BATCH_BYTES = 256 * 1024;
+/** An exchange with Envoy costs in proportion to its targets. The next one waits this long for each of them. */
+const REST_MS_PER_TARGET = 0.1;
 
 export class AdsSession implements StreamSession<Uint8Array> {
   ready = true;
@@ -59,12 +70,19 @@ export class AdsSession implements StreamSession<Uint8Array> {
   readonly #observer: { client: string; readonly address: string };
   readonly #names = new Map([LISTENER, CLUSTER, ASSIGNMENT].map((type) => [type, new Set<string>()]));
   readonly #watches = new Map<string, Watch>();
+  /** The names that may need something. Only these are looked at, since Envoy has thousands. */
+  readonly #due = new Set<string>();
   /** The types of which the client has asked for a name since their last response. */
   readonly #owed = new Set<string>();
   /** By nonce, in the order in which they were sent. */
-  readonly #unanswered = new Map<string, { readonly watch: Watch; readonly version: Version }>();
+  readonly #unanswered = new Map<string, readonly Offer[]>();
   #hasAskedForAssignments = false;
   #isJava = false;
+  /** Absent if the client is not Envoy. */
+  #envoy: Settings | undefined;
+  #wildcard: Wildcard | undefined;
+  #batches = 0;
+  #restUntilMs = 0;
   #hasResponded = false;
   #isFull = false;
   #isClosed = false;
@@ -114,6 +132,7 @@ export class AdsSession implements StreamSession<Uint8Array> {
     this.#isClosed = true;
     this.#host.stats.streams--;
     this.#withdrawFlush?.();
+    this.#wildcard?.close();
     if (this.#timer) this.#host.clock.cancel(this.#timer);
     for (const [name, watch] of this.#watches) {
       watch.leave?.(true);
@@ -126,9 +145,10 @@ export class AdsSession implements StreamSession<Uint8Array> {
     const { typeUrl, resourceNames, node, errorDetail } = request;
     this.#observer.client ||= abridged(node?.id ?? '', 128);
     this.#isJava ||= node?.userAgentName === 'gRPC Java';
-    const before = this.#names.get(typeUrl);
-    if (before === undefined) {
-      const text = 'an xDS client asks for a type that is not served: Muster serves only gRPC clients';
+    if (node?.userAgentName === 'envoy') this.#envoy ??= readSettings(node);
+    if (!this.#names.has(typeUrl) && !(this.#envoy && typeUrl === ROUTES)) {
+      const text =
+        'an xDS client asks for a type that is not served: Muster serves only gRPC clients and Envoy';
       this.#host.warn({ ...this.#observer, type: abridged(typeUrl, 256) }, text);
       return [];
     }
@@ -138,16 +158,47 @@ export class AdsSession implements StreamSession<Uint8Array> {
       this.#host.warn(fields, 'an xDS client has rejected an update, and keeps what it had');
     }
     if (typeUrl === ASSIGNMENT) this.#settle(request);
+    else if (this.#envoy) {
+      (this.#wildcard ??= this.#openWildcard(this.#envoy)).take(request);
+      return [];
+    }
     const names = new Set(resourceNames);
-    if (names.size > NAMES_MAX) {
-      const text = `a stream may follow ${NAMES_MAX} targets, not ${names.size}: close the channels that are not used`;
+    const most = this.#envoy ? ENVOY_NAMES_MAX : NAMES_MAX;
+    if (names.size > most) {
+      const text = `a stream may follow ${most} targets, not ${names.size}: close the channels that are not used`;
       throw new GrpcStatus(GrpcCode.RESOURCE_EXHAUSTED, text);
     }
+    return this.#replaceNames(typeUrl, names);
+  }
+
+  /** Returns the names that are new. */
+  #replaceNames(typeUrl: string, names: Set<string>): string[] {
+    const before = this.#names.get(typeUrl) as Set<string>;
+    const added = [...names].filter((name) => !before.has(name));
+    if (added.length === 0 && names.size === before.size) return [];
     this.#names.set(typeUrl, names);
     for (const name of before) if (!names.has(name)) this.#unsubscribe(typeUrl, name);
     const all = [...this.#names.values()].flatMap((some) => [...some]);
     const held = all.reduce((sum, name) => sum + NAME_BYTES + NAME_COPIES * name.length, 0);
-    return this.#stream.retain(held) ? [...names].filter((name) => !before.has(name)) : [];
+    return this.#stream.retain(held) ? added : [];
+  }
+
+  #openWildcard(settings: Settings): Wildcard {
+    const { token, source } = this.#stream.options;
+    const follow = (names: readonly string[]) => {
+      const added = this.#replaceNames(CLUSTER, new Set(names));
+      const pending = this.#queue.advance(this.#clientId, this.#subscribe(CLUSTER, added, false));
+      return pending?.catch((error) => this.#stream.end(toGrpcStatus(error)));
+    };
+    return new Wildcard(this.#host, settings, {
+      credentials: token ? { token } : this.#host.user,
+      source,
+      listAssignments: () => this.#names.get(ASSIGNMENT) as Set<string>,
+      findTarget: (name) => this.#watches.get(name)?.target,
+      follow,
+      send: (frame) => this.#send(frame),
+      end: (status) => this.#stream.end(status),
+    });
   }
 
   *#subscribe(typeUrl: string, names: readonly string[], mayHaveEndpoints: boolean): Steps<void> {
@@ -156,6 +207,7 @@ export class AdsSession implements StreamSession<Uint8Array> {
       const watch = this.#watches.get(name) ?? this.#watch(name);
       // A client that comes back asks for all it has at once, and says which version. A new one waits for the cluster.
       if (typeUrl === ASSIGNMENT) watch.isBlank = watch.hasCluster === true && !mayHaveEndpoints;
+      this.#due.add(name);
       yield;
     }
     this.#owed.add(typeUrl);
@@ -164,12 +216,14 @@ export class AdsSession implements StreamSession<Uint8Array> {
 
   /** A client may answer only the last of several responses, and its answer then holds for all of them. */
   #settle({ responseNonce, errorDetail }: DiscoveryRequest): void {
-    for (const [nonce, { watch, version }] of this.#unanswered) {
+    for (const [nonce, offers] of this.#unanswered) {
       if (!this.#unanswered.has(responseNonce)) return;
       this.#unanswered.delete(nonce);
-      if (watch.sent !== version) continue;
-      watch.isUnanswered = false;
-      if (errorDetail === undefined && version.revision !== undefined) watch.accepted = version;
+      for (const { watch, version } of offers) {
+        if (watch.sent !== version) continue;
+        watch.isUnanswered = false;
+        if (errorDetail === undefined && version.revision !== undefined) watch.accepted = version;
+      }
     }
   }
 
@@ -183,7 +237,7 @@ export class AdsSession implements StreamSession<Uint8Array> {
     const key = this.#toKey(name);
     const target = targets.get(key) ?? new Target(this.#host, name, token ? { token } : user);
     targets.set(key, target);
-    target.listeners.add(this.#wake);
+    target.listeners.add(this.#onVersion);
     const watch = { target };
     this.#watches.set(name, watch);
     target.follow(this.#clientId, source);
@@ -202,15 +256,30 @@ export class AdsSession implements StreamSession<Uint8Array> {
 
   #unwatch(name: string, { target }: Watch): void {
     this.#watches.delete(name);
-    target.listeners.delete(this.#wake);
+    this.#due.delete(name);
+    target.listeners.delete(this.#onVersion);
     if (target.listeners.size > 0) return;
     target.close();
     this.#host.targets.delete(this.#toKey(name));
   }
 
+  readonly #onVersion = (name: string): void => {
+    this.#due.add(name);
+    this.#wake();
+  };
+
   readonly #wake = (): void => {
-    if (this.#isClosed) return;
-    this.#withdrawFlush ??= this.#queue.enqueue(this.#clientId, () => {
+    if (this.#isClosed || this.#withdrawFlush) return;
+    const { clock } = this.#host;
+    if (clock.nowMs() < this.#restUntilMs) {
+      const timer = clock.schedule(this.#restUntilMs - clock.nowMs(), () => {
+        [this.#withdrawFlush, this.#restUntilMs] = [undefined, 0];
+        this.#wake();
+      });
+      this.#withdrawFlush = () => clock.cancel(timer);
+      return;
+    }
+    this.#withdrawFlush = this.#queue.enqueue(this.#clientId, () => {
       this.#withdrawFlush = undefined;
       // A request that is being taken wakes the session again.
       if (this.ready) this.#flush();
@@ -218,7 +287,7 @@ export class AdsSession implements StreamSession<Uint8Array> {
   };
 
   #flush(): void {
-    const targets = [...this.#watches.values()].map(({ target }) => target);
+    const targets = [...this.#due].map((name) => (this.#watches.get(name) as Watch).target);
     if (targets.some((target) => target.failure)) {
       const isAway =
         !this.#hasResponded && targets.every((one) => one.failure?.code === GrpcCode.UNAVAILABLE);
@@ -226,6 +295,7 @@ export class AdsSession implements StreamSession<Uint8Array> {
     }
     // Clients back off, show the reason and try their next server only if a stream ends without any response.
     this.#hasResponded ||= targets.some((target) => target.latest && !isFatal(target.failure));
+    if (this.#envoy) return this.#flushEnvoy(targets);
     if (!this.#hasResponded) return;
     for (const [typeUrl, kind] of [
       [LISTENER, 'listener'],
@@ -238,16 +308,53 @@ export class AdsSession implements StreamSession<Uint8Array> {
       if (typeUrl === CLUSTER) for (const watch of watches) watch.hasCluster = true;
       this.#send(buildResponse(typeUrl, values).frame);
     }
-    for (const watch of this.#listWatches(ASSIGNMENT)) if (!this.#isClosed) this.#offer(watch);
+    for (const [watch, response] of this.#takeDue()) this.#sendOffers(response, [watch]);
+  }
+
+  #flushEnvoy(due: readonly Target[]): void {
+    this.#restUntilMs = this.#host.clock.nowMs() + this.#watches.size * REST_MS_PER_TARGET;
+    if (this.#isFull) return;
+    for (const name of this.#wildcard?.flush(due) ?? []) {
+      const watch = this.#watches.get(name);
+      if (watch === undefined) continue;
+      [watch.sent, watch.isUnanswered] = [undefined, false];
+      this.#due.add(name);
+    }
+    if (!this.#hasResponded) return;
+    const batch = new Map<Watch, Response>();
+    let bytes = 0;
+    const sendBatch = () => {
+      this.#sendOffers(mergeResponses([...batch.values()], `${++this.#batches}`), [...batch.keys()]);
+      batch.clear();
+      bytes = 0;
+    };
+    for (const [watch, response] of this.#takeDue()) {
+      batch.set(watch, response);
+      if ((bytes += response.frame.length) >= BATCH_BYTES) sendBatch();
+    }
+    if (batch.size > 0) sendBatch();
   }
 
   #listWatches(typeUrl: string): Watch[] {
     return [...(this.#names.get(typeUrl) ?? [])].flatMap((name) => this.#watches.get(name) ?? []);
   }
 
-  #offer(watch: Watch): void {
+  /** Yields the assignments to send. A name stays due while it has no valid assignment, or its newest is unsent. */
+  *#takeDue(): Generator<readonly [Watch, Response]> {
+    for (const name of this.#due) {
+      const watch = this.#watches.get(name) as Watch;
+      const isAsked = this.#names.get(ASSIGNMENT)?.has(name);
+      const response = isAsked ? this.#offer(watch) : undefined;
+      const { latest, failure } = watch.target;
+      if (latest && !failure && (!isAsked || watch.sent === latest.version)) this.#due.delete(name);
+      if (response) yield [watch, response];
+    }
+  }
+
+  /** Returns the assignment if it can be sent now, which the caller must then do. */
+  #offer(watch: Watch): Response | undefined {
     const { target } = watch;
-    if (target.latest === undefined) return;
+    if (target.latest === undefined) return undefined;
     const { version } = target.latest;
     // Only a client that may read the service can hold up its drains.
     if (version.revision !== undefined && target.service) {
@@ -259,15 +366,21 @@ export class AdsSession implements StreamSession<Uint8Array> {
       watch.leave = undefined;
     }
     const mustWait = this.#isFull || watch.isUnanswered || this.#unanswered.size >= NAMES_MAX;
-    if (mustWait || watch.sent === version) return;
+    if (mustWait || watch.sent === version) return undefined;
     watch.sent = version;
     watch.isUnanswered = true;
     watch.isBlank &&= version.revision === undefined;
     // Without an assignment, the calls of a forbidden target would wait for 15 s, or in grpc-js until their deadline.
     const isDenied = watch.isBlank && target.failure?.code === GrpcCode.PERMISSION_DENIED;
     const usual = this.#isJava && target.isEmpty ? buildUnreachableResponse(target.name) : target.latest;
-    const { nonce, frame } = isDenied ? buildEmptyResponse(target.name) : usual;
-    this.#unanswered.set(nonce, { watch, version });
+    return isDenied ? buildEmptyResponse(target.name) : usual;
+  }
+
+  #sendOffers({ nonce, frame }: Response, watches: readonly Watch[]): void {
+    this.#unanswered.set(
+      nonce,
+      watches.map((watch) => ({ watch, version: watch.sent as Version })),
+    );
     this.#send(frame);
   }
 
@@ -288,10 +401,6 @@ export class AdsSession implements StreamSession<Uint8Array> {
     else this.#wake();
   }
 }
-
-/** A missing permission concerns one name. The other failures are likely to hold for any name that the client adds. */
-const isFatal = (status: GrpcStatus | undefined): boolean =>
-  status !== undefined && status.code !== GrpcCode.PERMISSION_DENIED;
 
 function decode(bytes: Uint8Array): DiscoveryRequest {
   try {

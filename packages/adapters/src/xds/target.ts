@@ -13,6 +13,7 @@ import {
 import { GrpcStatus } from '@muster/etcd';
 import type { Credentials, ServiceCache, Snapshot, Subscription } from '@muster/registry';
 import { takeScope } from '../shared/zone-names.ts';
+import { encodeProxyCluster, findProtocol, type Protocol } from './envoy-resources.ts';
 import {
   ASSIGNMENT,
   buildEmptyResponse,
@@ -62,12 +63,15 @@ const NO_QUORUM = new KvError('NO_LEADER');
 /** One target as one user may see it. */
 export class Target {
   /** Each is called when there is a new version. */
-  readonly listeners = new Set<() => void>();
+  readonly listeners = new Set<(name: string) => void>();
   readonly name: string;
   /** Absent if the name is invalid. */
   readonly service: Service | undefined;
   readonly listener: Uint8Array;
   readonly cluster: Uint8Array;
+  /** The cluster for Envoy. It outlasts the instances, and is absent if there were none yet, or none that Envoy can call. */
+  proxyCluster: Uint8Array | undefined;
+  #protocol: Protocol | undefined;
   readonly #host: TargetHost;
   readonly #credentials: Credentials | undefined;
   #subscription: Subscription | undefined;
@@ -185,6 +189,11 @@ export class Target {
         'xDS leaves out instances: register them with a port, and with an IP address or a name that resolves',
       );
     }
+    const protocol = findProtocol(snapshot);
+    if (protocol && protocol !== this.#protocol && this.service) {
+      this.#protocol = protocol;
+      this.proxyCluster = encodeProxyCluster(this.service.name, this.name, protocol);
+    }
     [this.#source, this.#isEmpty, this.#leftOut] = [snapshot, isEmpty, leftOut.length];
     this.#publish(buildResponse(ASSIGNMENT, [bytes]), revision);
   }
@@ -207,17 +216,30 @@ export class Target {
   #publish({ nonce, frame }: Response, revision: number | undefined): void {
     if (this.#latest?.nonce === nonce) this.#latest.version.revision = revision;
     else this.#latest = { nonce, frame, version: { revision } };
-    for (const listener of this.listeners) listener();
+    for (const listener of this.listeners) listener(this.name);
   }
 
   #toStatus(error: KvError): GrpcStatus {
-    const text = `Muster cannot read ${this.name}: ${error.detail ?? error.message}`;
-    if (!isRefusal(error)) return new GrpcStatus(GrpcCode.UNAVAILABLE, text);
-    const isToken = this.#credentials !== undefined && 'token' in this.#credentials;
-    const remedy = `${isToken ? 'send a valid token of' : 'set --xds-user to'} a user who may read the service`;
-    const code = error.row.http === 401 ? GrpcCode.UNAUTHENTICATED : GrpcCode.PERMISSION_DENIED;
-    return new GrpcStatus(code, `${text}: ${remedy}`);
+    return toReadStatus(error, this.name, this.#credentials);
   }
 }
+
+/** Says why `subject` cannot be read, and what mends a refusal. */
+export function toReadStatus(
+  error: KvError,
+  subject: string,
+  credentials: Credentials | undefined,
+): GrpcStatus {
+  const text = `Muster cannot read ${subject}: ${error.detail ?? error.message}`;
+  if (!isRefusal(error)) return new GrpcStatus(GrpcCode.UNAVAILABLE, text);
+  const isToken = credentials !== undefined && 'token' in credentials;
+  const remedy = `${isToken ? 'send a valid token of' : 'set --xds-user to'} a user who may read the service`;
+  const code = error.row.http === 401 ? GrpcCode.UNAUTHENTICATED : GrpcCode.PERMISSION_DENIED;
+  return new GrpcStatus(code, `${text}: ${remedy}`);
+}
+
+/** A missing permission concerns one name. The other failures are likely to hold for any name that the client adds. */
+export const isFatal = (status: GrpcStatus | undefined): boolean =>
+  status !== undefined && status.code !== GrpcCode.PERMISSION_DENIED;
 
 const getSource = (state: Subscription['state']) => (state instanceof KvError ? state : state?.snapshot);

@@ -138,6 +138,11 @@ export declare type Node = Message<"muster.xds.Node"> & {
   id: string;
 
   /**
+   * @generated from field: muster.xds.Struct metadata = 3;
+   */
+  metadata?: Struct | undefined;
+
+  /**
    * @generated from field: string user_agent_name = 6;
    */
   userAgentName: string;
@@ -148,6 +153,54 @@ export declare type Node = Message<"muster.xds.Node"> & {
  * Use `create(NodeSchema)` to create a new message.
  */
 export declare const NodeSchema: GenMessage<Node>;
+
+/**
+ * @generated from message muster.xds.Struct
+ */
+export declare type Struct = Message<"muster.xds.Struct"> & {
+  /**
+   * @generated from field: map<string, muster.xds.Struct.Value> fields = 1;
+   */
+  fields: { [key: string]: Struct_Value };
+};
+
+/**
+ * Describes the message muster.xds.Struct.
+ * Use `create(StructSchema)` to create a new message.
+ */
+export declare const StructSchema: GenMessage<Struct>;
+
+/**
+ * @generated from message muster.xds.Struct.Value
+ */
+export declare type Struct_Value = Message<"muster.xds.Struct.Value"> & {
+  /**
+   * @generated from field: string string_value = 3;
+   */
+  stringValue: string;
+};
+
+/**
+ * Describes the message muster.xds.Struct.Value.
+ * Use `create(Struct_ValueSchema)` to create a new message.
+ */
+export declare const Struct_ValueSchema: GenMessage<Struct_Value>;
+
+/**
+ * @generated from message muster.xds.Duration
+ */
+export declare type Duration = Message<"muster.xds.Duration"> & {
+  /**
+   * @generated from field: int32 seconds = 1;
+   */
+  seconds: number;
+};
+
+/**
+ * Describes the message muster.xds.Duration.
+ * Use `create(DurationSchema)` to create a new message.
+ */
+export declare const DurationSchema: GenMessage<Duration>;
 
 /**
  * @generated from message muster.xds.Status
@@ -217,6 +270,16 @@ export declare type Listener = Message<"muster.xds.Listener"> & {
   name: string;
 
   /**
+   * @generated from field: muster.xds.Address address = 2;
+   */
+  address?: Address | undefined;
+
+  /**
+   * @generated from field: repeated muster.xds.Listener.FilterChain filter_chains = 3;
+   */
+  filterChains: Listener_FilterChain[];
+
+  /**
    * @generated from field: muster.xds.Listener.ApiListener api_listener = 19;
    */
   apiListener?: Listener_ApiListener | undefined;
@@ -245,9 +308,56 @@ export declare type Listener_ApiListener = Message<"muster.xds.Listener.ApiListe
 export declare const Listener_ApiListenerSchema: GenMessage<Listener_ApiListener>;
 
 /**
+ * @generated from message muster.xds.Listener.Filter
+ */
+export declare type Listener_Filter = Message<"muster.xds.Listener.Filter"> & {
+  /**
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * @generated from field: muster.xds.Any typed_config = 4;
+   */
+  typedConfig?: Any | undefined;
+};
+
+/**
+ * Describes the message muster.xds.Listener.Filter.
+ * Use `create(Listener_FilterSchema)` to create a new message.
+ */
+export declare const Listener_FilterSchema: GenMessage<Listener_Filter>;
+
+/**
+ * @generated from message muster.xds.Listener.FilterChain
+ */
+export declare type Listener_FilterChain = Message<"muster.xds.Listener.FilterChain"> & {
+  /**
+   * @generated from field: repeated muster.xds.Listener.Filter filters = 3;
+   */
+  filters: Listener_Filter[];
+};
+
+/**
+ * Describes the message muster.xds.Listener.FilterChain.
+ * Use `create(Listener_FilterChainSchema)` to create a new message.
+ */
+export declare const Listener_FilterChainSchema: GenMessage<Listener_FilterChain>;
+
+/**
  * @generated from message muster.xds.HttpConnectionManager
  */
 export declare type HttpConnectionManager = Message<"muster.xds.HttpConnectionManager"> & {
+  /**
+   * @generated from field: string stat_prefix = 2;
+   */
+  statPrefix: string;
+
+  /**
+   * @generated from field: muster.xds.HttpConnectionManager.Rds rds = 3;
+   */
+  rds?: HttpConnectionManager_Rds | undefined;
+
   /**
    * @generated from field: muster.xds.RouteConfiguration route_config = 4;
    */
@@ -257,6 +367,21 @@ export declare type HttpConnectionManager = Message<"muster.xds.HttpConnectionMa
    * @generated from field: repeated muster.xds.HttpConnectionManager.HttpFilter http_filters = 5;
    */
   httpFilters: HttpConnectionManager_HttpFilter[];
+
+  /**
+   * @generated from field: repeated muster.xds.HttpConnectionManager.UpgradeConfig upgrade_configs = 23;
+   */
+  upgradeConfigs: HttpConnectionManager_UpgradeConfig[];
+
+  /**
+   * @generated from field: muster.xds.Duration stream_idle_timeout = 24;
+   */
+  streamIdleTimeout?: Duration | undefined;
+
+  /**
+   * @generated from field: bool strip_any_host_port = 42;
+   */
+  stripAnyHostPort: boolean;
 };
 
 /**
@@ -285,6 +410,43 @@ export declare type HttpConnectionManager_HttpFilter = Message<"muster.xds.HttpC
  * Use `create(HttpConnectionManager_HttpFilterSchema)` to create a new message.
  */
 export declare const HttpConnectionManager_HttpFilterSchema: GenMessage<HttpConnectionManager_HttpFilter>;
+
+/**
+ * @generated from message muster.xds.HttpConnectionManager.Rds
+ */
+export declare type HttpConnectionManager_Rds = Message<"muster.xds.HttpConnectionManager.Rds"> & {
+  /**
+   * @generated from field: muster.xds.ConfigSource config_source = 1;
+   */
+  configSource?: ConfigSource | undefined;
+
+  /**
+   * @generated from field: string route_config_name = 2;
+   */
+  routeConfigName: string;
+};
+
+/**
+ * Describes the message muster.xds.HttpConnectionManager.Rds.
+ * Use `create(HttpConnectionManager_RdsSchema)` to create a new message.
+ */
+export declare const HttpConnectionManager_RdsSchema: GenMessage<HttpConnectionManager_Rds>;
+
+/**
+ * @generated from message muster.xds.HttpConnectionManager.UpgradeConfig
+ */
+export declare type HttpConnectionManager_UpgradeConfig = Message<"muster.xds.HttpConnectionManager.UpgradeConfig"> & {
+  /**
+   * @generated from field: string upgrade_type = 1;
+   */
+  upgradeType: string;
+};
+
+/**
+ * Describes the message muster.xds.HttpConnectionManager.UpgradeConfig.
+ * Use `create(HttpConnectionManager_UpgradeConfigSchema)` to create a new message.
+ */
+export declare const HttpConnectionManager_UpgradeConfigSchema: GenMessage<HttpConnectionManager_UpgradeConfig>;
 
 /**
  * @generated from message muster.xds.RouteConfiguration
@@ -362,6 +524,11 @@ export declare type Route_RouteMatch = Message<"muster.xds.Route.RouteMatch"> & 
    * @generated from field: optional string prefix = 1;
    */
   prefix?: string | undefined;
+
+  /**
+   * @generated from field: repeated muster.xds.HeaderMatcher headers = 6;
+   */
+  headers: HeaderMatcher[];
 };
 
 /**
@@ -378,6 +545,21 @@ export declare type Route_RouteAction = Message<"muster.xds.Route.RouteAction"> 
    * @generated from field: string cluster = 1;
    */
   cluster: string;
+
+  /**
+   * @generated from field: string cluster_header = 2;
+   */
+  clusterHeader: string;
+
+  /**
+   * @generated from field: muster.xds.Duration timeout = 8;
+   */
+  timeout?: Duration | undefined;
+
+  /**
+   * @generated from field: muster.xds.RetryPolicy retry_policy = 9;
+   */
+  retryPolicy?: RetryPolicy | undefined;
 };
 
 /**
@@ -385,6 +567,111 @@ export declare type Route_RouteAction = Message<"muster.xds.Route.RouteAction"> 
  * Use `create(Route_RouteActionSchema)` to create a new message.
  */
 export declare const Route_RouteActionSchema: GenMessage<Route_RouteAction>;
+
+/**
+ * @generated from message muster.xds.HeaderMatcher
+ */
+export declare type HeaderMatcher = Message<"muster.xds.HeaderMatcher"> & {
+  /**
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * @generated from field: muster.xds.HeaderMatcher.StringMatcher string_match = 13;
+   */
+  stringMatch?: HeaderMatcher_StringMatcher | undefined;
+};
+
+/**
+ * Describes the message muster.xds.HeaderMatcher.
+ * Use `create(HeaderMatcherSchema)` to create a new message.
+ */
+export declare const HeaderMatcherSchema: GenMessage<HeaderMatcher>;
+
+/**
+ * @generated from message muster.xds.HeaderMatcher.RegexMatcher
+ */
+export declare type HeaderMatcher_RegexMatcher = Message<"muster.xds.HeaderMatcher.RegexMatcher"> & {
+  /**
+   * @generated from field: string regex = 2;
+   */
+  regex: string;
+};
+
+/**
+ * Describes the message muster.xds.HeaderMatcher.RegexMatcher.
+ * Use `create(HeaderMatcher_RegexMatcherSchema)` to create a new message.
+ */
+export declare const HeaderMatcher_RegexMatcherSchema: GenMessage<HeaderMatcher_RegexMatcher>;
+
+/**
+ * @generated from message muster.xds.HeaderMatcher.StringMatcher
+ */
+export declare type HeaderMatcher_StringMatcher = Message<"muster.xds.HeaderMatcher.StringMatcher"> & {
+  /**
+   * @generated from field: muster.xds.HeaderMatcher.RegexMatcher safe_regex = 5;
+   */
+  safeRegex?: HeaderMatcher_RegexMatcher | undefined;
+};
+
+/**
+ * Describes the message muster.xds.HeaderMatcher.StringMatcher.
+ * Use `create(HeaderMatcher_StringMatcherSchema)` to create a new message.
+ */
+export declare const HeaderMatcher_StringMatcherSchema: GenMessage<HeaderMatcher_StringMatcher>;
+
+/**
+ * @generated from message muster.xds.RetryPolicy
+ */
+export declare type RetryPolicy = Message<"muster.xds.RetryPolicy"> & {
+  /**
+   * @generated from field: string retry_on = 1;
+   */
+  retryOn: string;
+
+  /**
+   * @generated from field: muster.xds.UInt32Value num_retries = 2;
+   */
+  numRetries?: UInt32Value | undefined;
+
+  /**
+   * @generated from field: repeated muster.xds.RetryPolicy.RetryHostPredicate retry_host_predicate = 5;
+   */
+  retryHostPredicate: RetryPolicy_RetryHostPredicate[];
+
+  /**
+   * @generated from field: int32 host_selection_retry_max_attempts = 6;
+   */
+  hostSelectionRetryMaxAttempts: number;
+};
+
+/**
+ * Describes the message muster.xds.RetryPolicy.
+ * Use `create(RetryPolicySchema)` to create a new message.
+ */
+export declare const RetryPolicySchema: GenMessage<RetryPolicy>;
+
+/**
+ * @generated from message muster.xds.RetryPolicy.RetryHostPredicate
+ */
+export declare type RetryPolicy_RetryHostPredicate = Message<"muster.xds.RetryPolicy.RetryHostPredicate"> & {
+  /**
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * @generated from field: muster.xds.Any typed_config = 3;
+   */
+  typedConfig?: Any | undefined;
+};
+
+/**
+ * Describes the message muster.xds.RetryPolicy.RetryHostPredicate.
+ * Use `create(RetryPolicy_RetryHostPredicateSchema)` to create a new message.
+ */
+export declare const RetryPolicy_RetryHostPredicateSchema: GenMessage<RetryPolicy_RetryHostPredicate>;
 
 /**
  * `lb_policy` is absent, which means ROUND_ROBIN.
@@ -408,6 +695,31 @@ export declare type Cluster = Message<"muster.xds.Cluster"> & {
    * @generated from field: muster.xds.Cluster.EdsClusterConfig eds_cluster_config = 3;
    */
   edsClusterConfig?: Cluster_EdsClusterConfig | undefined;
+
+  /**
+   * @generated from field: muster.xds.Duration connect_timeout = 4;
+   */
+  connectTimeout?: Duration | undefined;
+
+  /**
+   * @generated from field: muster.xds.CircuitBreakers circuit_breakers = 10;
+   */
+  circuitBreakers?: CircuitBreakers | undefined;
+
+  /**
+   * @generated from field: muster.xds.OutlierDetection outlier_detection = 19;
+   */
+  outlierDetection?: OutlierDetection | undefined;
+
+  /**
+   * @generated from field: muster.xds.Cluster.CommonLbConfig common_lb_config = 27;
+   */
+  commonLbConfig?: Cluster_CommonLbConfig | undefined;
+
+  /**
+   * @generated from field: map<string, muster.xds.Any> typed_extension_protocol_options = 36;
+   */
+  typedExtensionProtocolOptions: { [key: string]: Any };
 };
 
 /**
@@ -424,6 +736,11 @@ export declare type Cluster_EdsClusterConfig = Message<"muster.xds.Cluster.EdsCl
    * @generated from field: muster.xds.ConfigSource eds_config = 1;
    */
   edsConfig?: ConfigSource | undefined;
+
+  /**
+   * @generated from field: string service_name = 2;
+   */
+  serviceName: string;
 };
 
 /**
@@ -431,6 +748,160 @@ export declare type Cluster_EdsClusterConfig = Message<"muster.xds.Cluster.EdsCl
  * Use `create(Cluster_EdsClusterConfigSchema)` to create a new message.
  */
 export declare const Cluster_EdsClusterConfigSchema: GenMessage<Cluster_EdsClusterConfig>;
+
+/**
+ * @generated from message muster.xds.Cluster.Percent
+ */
+export declare type Cluster_Percent = Message<"muster.xds.Cluster.Percent"> & {
+  /**
+   * @generated from field: double value = 1;
+   */
+  value: number;
+};
+
+/**
+ * Describes the message muster.xds.Cluster.Percent.
+ * Use `create(Cluster_PercentSchema)` to create a new message.
+ */
+export declare const Cluster_PercentSchema: GenMessage<Cluster_Percent>;
+
+/**
+ * @generated from message muster.xds.Cluster.CommonLbConfig
+ */
+export declare type Cluster_CommonLbConfig = Message<"muster.xds.Cluster.CommonLbConfig"> & {
+  /**
+   * @generated from field: muster.xds.Cluster.Percent healthy_panic_threshold = 1;
+   */
+  healthyPanicThreshold?: Cluster_Percent | undefined;
+};
+
+/**
+ * Describes the message muster.xds.Cluster.CommonLbConfig.
+ * Use `create(Cluster_CommonLbConfigSchema)` to create a new message.
+ */
+export declare const Cluster_CommonLbConfigSchema: GenMessage<Cluster_CommonLbConfig>;
+
+/**
+ * @generated from message muster.xds.CircuitBreakers
+ */
+export declare type CircuitBreakers = Message<"muster.xds.CircuitBreakers"> & {
+  /**
+   * @generated from field: repeated muster.xds.CircuitBreakers.Thresholds thresholds = 1;
+   */
+  thresholds: CircuitBreakers_Thresholds[];
+};
+
+/**
+ * Describes the message muster.xds.CircuitBreakers.
+ * Use `create(CircuitBreakersSchema)` to create a new message.
+ */
+export declare const CircuitBreakersSchema: GenMessage<CircuitBreakers>;
+
+/**
+ * @generated from message muster.xds.CircuitBreakers.Thresholds
+ */
+export declare type CircuitBreakers_Thresholds = Message<"muster.xds.CircuitBreakers.Thresholds"> & {
+  /**
+   * @generated from field: muster.xds.UInt32Value max_connections = 2;
+   */
+  maxConnections?: UInt32Value | undefined;
+
+  /**
+   * @generated from field: muster.xds.UInt32Value max_pending_requests = 3;
+   */
+  maxPendingRequests?: UInt32Value | undefined;
+
+  /**
+   * @generated from field: muster.xds.UInt32Value max_requests = 4;
+   */
+  maxRequests?: UInt32Value | undefined;
+
+  /**
+   * @generated from field: muster.xds.UInt32Value max_retries = 5;
+   */
+  maxRetries?: UInt32Value | undefined;
+};
+
+/**
+ * Describes the message muster.xds.CircuitBreakers.Thresholds.
+ * Use `create(CircuitBreakers_ThresholdsSchema)` to create a new message.
+ */
+export declare const CircuitBreakers_ThresholdsSchema: GenMessage<CircuitBreakers_Thresholds>;
+
+/**
+ * @generated from message muster.xds.OutlierDetection
+ */
+export declare type OutlierDetection = Message<"muster.xds.OutlierDetection"> & {
+  /**
+   * @generated from field: muster.xds.UInt32Value max_ejection_percent = 4;
+   */
+  maxEjectionPercent?: UInt32Value | undefined;
+
+  /**
+   * @generated from field: muster.xds.UInt32Value enforcing_consecutive_5xx = 5;
+   */
+  enforcingConsecutive5xx?: UInt32Value | undefined;
+
+  /**
+   * @generated from field: muster.xds.UInt32Value enforcing_success_rate = 6;
+   */
+  enforcingSuccessRate?: UInt32Value | undefined;
+
+  /**
+   * @generated from field: muster.xds.UInt32Value enforcing_consecutive_gateway_failure = 11;
+   */
+  enforcingConsecutiveGatewayFailure?: UInt32Value | undefined;
+};
+
+/**
+ * Describes the message muster.xds.OutlierDetection.
+ * Use `create(OutlierDetectionSchema)` to create a new message.
+ */
+export declare const OutlierDetectionSchema: GenMessage<OutlierDetection>;
+
+/**
+ * @generated from message muster.xds.HttpProtocolOptions
+ */
+export declare type HttpProtocolOptions = Message<"muster.xds.HttpProtocolOptions"> & {
+  /**
+   * @generated from field: muster.xds.HttpProtocolOptions.ExplicitHttpConfig explicit_http_config = 3;
+   */
+  explicitHttpConfig?: HttpProtocolOptions_ExplicitHttpConfig | undefined;
+};
+
+/**
+ * Describes the message muster.xds.HttpProtocolOptions.
+ * Use `create(HttpProtocolOptionsSchema)` to create a new message.
+ */
+export declare const HttpProtocolOptionsSchema: GenMessage<HttpProtocolOptions>;
+
+/**
+ * @generated from message muster.xds.HttpProtocolOptions.Http2ProtocolOptions
+ */
+export declare type HttpProtocolOptions_Http2ProtocolOptions = Message<"muster.xds.HttpProtocolOptions.Http2ProtocolOptions"> & {
+};
+
+/**
+ * Describes the message muster.xds.HttpProtocolOptions.Http2ProtocolOptions.
+ * Use `create(HttpProtocolOptions_Http2ProtocolOptionsSchema)` to create a new message.
+ */
+export declare const HttpProtocolOptions_Http2ProtocolOptionsSchema: GenMessage<HttpProtocolOptions_Http2ProtocolOptions>;
+
+/**
+ * @generated from message muster.xds.HttpProtocolOptions.ExplicitHttpConfig
+ */
+export declare type HttpProtocolOptions_ExplicitHttpConfig = Message<"muster.xds.HttpProtocolOptions.ExplicitHttpConfig"> & {
+  /**
+   * @generated from field: muster.xds.HttpProtocolOptions.Http2ProtocolOptions http2_protocol_options = 2;
+   */
+  http2ProtocolOptions?: HttpProtocolOptions_Http2ProtocolOptions | undefined;
+};
+
+/**
+ * Describes the message muster.xds.HttpProtocolOptions.ExplicitHttpConfig.
+ * Use `create(HttpProtocolOptions_ExplicitHttpConfigSchema)` to create a new message.
+ */
+export declare const HttpProtocolOptions_ExplicitHttpConfigSchema: GenMessage<HttpProtocolOptions_ExplicitHttpConfig>;
 
 /**
  * @generated from message muster.xds.ConfigSource

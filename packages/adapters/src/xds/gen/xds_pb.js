@@ -12,7 +12,7 @@ import { fileDesc, messageDesc } from "@bufbuild/protobuf/codegenv2";
  * Describes the file xds.proto.
  */
 export const file_xds = /*@__PURE__*/
-  fileDesc("Cgl4ZHMucHJvdG8SCm11c3Rlci54ZHMitAEKEERpc2NvdmVyeVJlcXVlc3QSFAoMdmVyc2lvbl9pbmZvGAEgASgJEh4KBG5vZGUYAiABKAsyEC5tdXN0ZXIueGRzLk5vZGUSFgoOcmVzb3VyY2VfbmFtZXMYAyADKAkSEAoIdHlwZV91cmwYBCABKAkSFgoOcmVzcG9uc2Vfbm9uY2UYBSABKAkSKAoMZXJyb3JfZGV0YWlsGAYgASgLMhIubXVzdGVyLnhkcy5TdGF0dXMiogEKEURpc2NvdmVyeVJlc3BvbnNlEhQKDHZlcnNpb25faW5mbxgBIAEoCRIiCglyZXNvdXJjZXMYAiADKAsyDy5tdXN0ZXIueGRzLkFueRIQCgh0eXBlX3VybBgEIAEoCRINCgVub25jZRgFIAEoCRIyCg9yZXNvdXJjZV9lcnJvcnMYByADKAsyGS5tdXN0ZXIueGRzLlJlc291cmNlRXJyb3IilgEKDVJlc291cmNlRXJyb3ISPQoNcmVzb3VyY2VfbmFtZRgBIAEoCzImLm11c3Rlci54ZHMuUmVzb3VyY2VFcnJvci5SZXNvdXJjZU5hbWUSKAoMZXJyb3JfZGV0YWlsGAIgASgLMhIubXVzdGVyLnhkcy5TdGF0dXMaHAoMUmVzb3VyY2VOYW1lEgwKBG5hbWUYASABKAkiKwoETm9kZRIKCgJpZBgBIAEoCRIXCg91c2VyX2FnZW50X25hbWUYBiABKAkiJwoGU3RhdHVzEgwKBGNvZGUYASABKAUSDwoHbWVzc2FnZRgCIAEoCSImCgNBbnkSEAoIdHlwZV91cmwYASABKAkSDQoFdmFsdWUYAiABKAwiHAoLVUludDMyVmFsdWUSDQoFdmFsdWUYASABKA0ihgEKCExpc3RlbmVyEgwKBG5hbWUYASABKAkSNgoMYXBpX2xpc3RlbmVyGBMgASgLMiAubXVzdGVyLnhkcy5MaXN0ZW5lci5BcGlMaXN0ZW5lcho0CgtBcGlMaXN0ZW5lchIlCgxhcGlfbGlzdGVuZXIYASABKAsyDy5tdXN0ZXIueGRzLkFueSLUAQoVSHR0cENvbm5lY3Rpb25NYW5hZ2VyEjQKDHJvdXRlX2NvbmZpZxgEIAEoCzIeLm11c3Rlci54ZHMuUm91dGVDb25maWd1cmF0aW9uEkIKDGh0dHBfZmlsdGVycxgFIAMoCzIsLm11c3Rlci54ZHMuSHR0cENvbm5lY3Rpb25NYW5hZ2VyLkh0dHBGaWx0ZXIaQQoKSHR0cEZpbHRlchIMCgRuYW1lGAEgASgJEiUKDHR5cGVkX2NvbmZpZxgEIAEoCzIPLm11c3Rlci54ZHMuQW55IlIKElJvdXRlQ29uZmlndXJhdGlvbhIMCgRuYW1lGAEgASgJEi4KDXZpcnR1YWxfaG9zdHMYAiADKAsyFy5tdXN0ZXIueGRzLlZpcnR1YWxIb3N0Ik8KC1ZpcnR1YWxIb3N0EgwKBG5hbWUYASABKAkSDwoHZG9tYWlucxgCIAMoCRIhCgZyb3V0ZXMYAyADKAsyES5tdXN0ZXIueGRzLlJvdXRlIrABCgVSb3V0ZRIrCgVtYXRjaBgBIAEoCzIcLm11c3Rlci54ZHMuUm91dGUuUm91dGVNYXRjaBIsCgVyb3V0ZRgCIAEoCzIdLm11c3Rlci54ZHMuUm91dGUuUm91dGVBY3Rpb24aLAoKUm91dGVNYXRjaBITCgZwcmVmaXgYASABKAlIAIgBAUIJCgdfcHJlZml4Gh4KC1JvdXRlQWN0aW9uEg8KB2NsdXN0ZXIYASABKAkiqQEKB0NsdXN0ZXISDAoEbmFtZRgBIAEoCRIMCgR0eXBlGAIgASgFEkAKEmVkc19jbHVzdGVyX2NvbmZpZxgDIAEoCzIkLm11c3Rlci54ZHMuQ2x1c3Rlci5FZHNDbHVzdGVyQ29uZmlnGkAKEEVkc0NsdXN0ZXJDb25maWcSLAoKZWRzX2NvbmZpZxgBIAEoCzIYLm11c3Rlci54ZHMuQ29uZmlnU291cmNlIoQBCgxDb25maWdTb3VyY2USPAoDYWRzGAMgASgLMi8ubXVzdGVyLnhkcy5Db25maWdTb3VyY2UuQWdncmVnYXRlZENvbmZpZ1NvdXJjZRIcChRyZXNvdXJjZV9hcGlfdmVyc2lvbhgGIAEoBRoYChZBZ2dyZWdhdGVkQ29uZmlnU291cmNlIkAKFUNsdXN0ZXJMb2FkQXNzaWdubWVudBIUCgxjbHVzdGVyX25hbWUYASABKAkSEQoJZW5kcG9pbnRzGAIgAygMItUBChNMb2NhbGl0eUxiRW5kcG9pbnRzEjoKCGxvY2FsaXR5GAEgASgLMigubXVzdGVyLnhkcy5Mb2NhbGl0eUxiRW5kcG9pbnRzLkxvY2FsaXR5EiwKDGxiX2VuZHBvaW50cxgCIAMoCzIWLm11c3Rlci54ZHMuTGJFbmRwb2ludBI2ChVsb2FkX2JhbGFuY2luZ193ZWlnaHQYAyABKAsyFy5tdXN0ZXIueGRzLlVJbnQzMlZhbHVlGhwKCExvY2FsaXR5EhAKCHN1Yl96b25lGAMgASgJIqkBCgpMYkVuZHBvaW50EjEKCGVuZHBvaW50GAEgASgLMh8ubXVzdGVyLnhkcy5MYkVuZHBvaW50LkVuZHBvaW50EjYKFWxvYWRfYmFsYW5jaW5nX3dlaWdodBgEIAEoCzIXLm11c3Rlci54ZHMuVUludDMyVmFsdWUaMAoIRW5kcG9pbnQSJAoHYWRkcmVzcxgBIAEoCzITLm11c3Rlci54ZHMuQWRkcmVzcyJ6CgdBZGRyZXNzEjkKDnNvY2tldF9hZGRyZXNzGAEgASgLMiEubXVzdGVyLnhkcy5BZGRyZXNzLlNvY2tldEFkZHJlc3MaNAoNU29ja2V0QWRkcmVzcxIPCgdhZGRyZXNzGAIgASgJEhIKCnBvcnRfdmFsdWUYAyABKA1iBnByb3RvMw");
+  fileDesc("Cgl4ZHMucHJvdG8SCm11c3Rlci54ZHMitAEKEERpc2NvdmVyeVJlcXVlc3QSFAoMdmVyc2lvbl9pbmZvGAEgASgJEh4KBG5vZGUYAiABKAsyEC5tdXN0ZXIueGRzLk5vZGUSFgoOcmVzb3VyY2VfbmFtZXMYAyADKAkSEAoIdHlwZV91cmwYBCABKAkSFgoOcmVzcG9uc2Vfbm9uY2UYBSABKAkSKAoMZXJyb3JfZGV0YWlsGAYgASgLMhIubXVzdGVyLnhkcy5TdGF0dXMiogEKEURpc2NvdmVyeVJlc3BvbnNlEhQKDHZlcnNpb25faW5mbxgBIAEoCRIiCglyZXNvdXJjZXMYAiADKAsyDy5tdXN0ZXIueGRzLkFueRIQCgh0eXBlX3VybBgEIAEoCRINCgVub25jZRgFIAEoCRIyCg9yZXNvdXJjZV9lcnJvcnMYByADKAsyGS5tdXN0ZXIueGRzLlJlc291cmNlRXJyb3IilgEKDVJlc291cmNlRXJyb3ISPQoNcmVzb3VyY2VfbmFtZRgBIAEoCzImLm11c3Rlci54ZHMuUmVzb3VyY2VFcnJvci5SZXNvdXJjZU5hbWUSKAoMZXJyb3JfZGV0YWlsGAIgASgLMhIubXVzdGVyLnhkcy5TdGF0dXMaHAoMUmVzb3VyY2VOYW1lEgwKBG5hbWUYASABKAkiUQoETm9kZRIKCgJpZBgBIAEoCRIkCghtZXRhZGF0YRgDIAEoCzISLm11c3Rlci54ZHMuU3RydWN0EhcKD3VzZXJfYWdlbnRfbmFtZRgGIAEoCSKgAQoGU3RydWN0Ei4KBmZpZWxkcxgBIAMoCzIeLm11c3Rlci54ZHMuU3RydWN0LkZpZWxkc0VudHJ5Gh0KBVZhbHVlEhQKDHN0cmluZ192YWx1ZRgDIAEoCRpHCgtGaWVsZHNFbnRyeRILCgNrZXkYASABKAkSJwoFdmFsdWUYAiABKAsyGC5tdXN0ZXIueGRzLlN0cnVjdC5WYWx1ZToCOAEiGwoIRHVyYXRpb24SDwoHc2Vjb25kcxgBIAEoBSInCgZTdGF0dXMSDAoEY29kZRgBIAEoBRIPCgdtZXNzYWdlGAIgASgJIiYKA0FueRIQCgh0eXBlX3VybBgBIAEoCRINCgV2YWx1ZRgCIAEoDCIcCgtVSW50MzJWYWx1ZRINCgV2YWx1ZRgBIAEoDSLhAgoITGlzdGVuZXISDAoEbmFtZRgBIAEoCRIkCgdhZGRyZXNzGAIgASgLMhMubXVzdGVyLnhkcy5BZGRyZXNzEjcKDWZpbHRlcl9jaGFpbnMYAyADKAsyIC5tdXN0ZXIueGRzLkxpc3RlbmVyLkZpbHRlckNoYWluEjYKDGFwaV9saXN0ZW5lchgTIAEoCzIgLm11c3Rlci54ZHMuTGlzdGVuZXIuQXBpTGlzdGVuZXIaNAoLQXBpTGlzdGVuZXISJQoMYXBpX2xpc3RlbmVyGAEgASgLMg8ubXVzdGVyLnhkcy5BbnkaPQoGRmlsdGVyEgwKBG5hbWUYASABKAkSJQoMdHlwZWRfY29uZmlnGAQgASgLMg8ubXVzdGVyLnhkcy5BbnkaOwoLRmlsdGVyQ2hhaW4SLAoHZmlsdGVycxgDIAMoCzIbLm11c3Rlci54ZHMuTGlzdGVuZXIuRmlsdGVyIrEEChVIdHRwQ29ubmVjdGlvbk1hbmFnZXISEwoLc3RhdF9wcmVmaXgYAiABKAkSMgoDcmRzGAMgASgLMiUubXVzdGVyLnhkcy5IdHRwQ29ubmVjdGlvbk1hbmFnZXIuUmRzEjQKDHJvdXRlX2NvbmZpZxgEIAEoCzIeLm11c3Rlci54ZHMuUm91dGVDb25maWd1cmF0aW9uEkIKDGh0dHBfZmlsdGVycxgFIAMoCzIsLm11c3Rlci54ZHMuSHR0cENvbm5lY3Rpb25NYW5hZ2VyLkh0dHBGaWx0ZXISSAoPdXBncmFkZV9jb25maWdzGBcgAygLMi8ubXVzdGVyLnhkcy5IdHRwQ29ubmVjdGlvbk1hbmFnZXIuVXBncmFkZUNvbmZpZxIxChNzdHJlYW1faWRsZV90aW1lb3V0GBggASgLMhQubXVzdGVyLnhkcy5EdXJhdGlvbhIbChNzdHJpcF9hbnlfaG9zdF9wb3J0GCogASgIGkEKCkh0dHBGaWx0ZXISDAoEbmFtZRgBIAEoCRIlCgx0eXBlZF9jb25maWcYBCABKAsyDy5tdXN0ZXIueGRzLkFueRpRCgNSZHMSLwoNY29uZmlnX3NvdXJjZRgBIAEoCzIYLm11c3Rlci54ZHMuQ29uZmlnU291cmNlEhkKEXJvdXRlX2NvbmZpZ19uYW1lGAIgASgJGiUKDVVwZ3JhZGVDb25maWcSFAoMdXBncmFkZV90eXBlGAEgASgJIlIKElJvdXRlQ29uZmlndXJhdGlvbhIMCgRuYW1lGAEgASgJEi4KDXZpcnR1YWxfaG9zdHMYAiADKAsyFy5tdXN0ZXIueGRzLlZpcnR1YWxIb3N0Ik8KC1ZpcnR1YWxIb3N0EgwKBG5hbWUYASABKAkSDwoHZG9tYWlucxgCIAMoCRIhCgZyb3V0ZXMYAyADKAsyES5tdXN0ZXIueGRzLlJvdXRlIssCCgVSb3V0ZRIrCgVtYXRjaBgBIAEoCzIcLm11c3Rlci54ZHMuUm91dGUuUm91dGVNYXRjaBIsCgVyb3V0ZRgCIAEoCzIdLm11c3Rlci54ZHMuUm91dGUuUm91dGVBY3Rpb24aWAoKUm91dGVNYXRjaBITCgZwcmVmaXgYASABKAlIAIgBARIqCgdoZWFkZXJzGAYgAygLMhkubXVzdGVyLnhkcy5IZWFkZXJNYXRjaGVyQgkKB19wcmVmaXgajAEKC1JvdXRlQWN0aW9uEg8KB2NsdXN0ZXIYASABKAkSFgoOY2x1c3Rlcl9oZWFkZXIYAiABKAkSJQoHdGltZW91dBgIIAEoCzIULm11c3Rlci54ZHMuRHVyYXRpb24SLQoMcmV0cnlfcG9saWN5GAkgASgLMhcubXVzdGVyLnhkcy5SZXRyeVBvbGljeSLIAQoNSGVhZGVyTWF0Y2hlchIMCgRuYW1lGAEgASgJEj0KDHN0cmluZ19tYXRjaBgNIAEoCzInLm11c3Rlci54ZHMuSGVhZGVyTWF0Y2hlci5TdHJpbmdNYXRjaGVyGh0KDFJlZ2V4TWF0Y2hlchINCgVyZWdleBgCIAEoCRpLCg1TdHJpbmdNYXRjaGVyEjoKCnNhZmVfcmVnZXgYBSABKAsyJi5tdXN0ZXIueGRzLkhlYWRlck1hdGNoZXIuUmVnZXhNYXRjaGVyIo0CCgtSZXRyeVBvbGljeRIQCghyZXRyeV9vbhgBIAEoCRIsCgtudW1fcmV0cmllcxgCIAEoCzIXLm11c3Rlci54ZHMuVUludDMyVmFsdWUSSAoUcmV0cnlfaG9zdF9wcmVkaWNhdGUYBSADKAsyKi5tdXN0ZXIueGRzLlJldHJ5UG9saWN5LlJldHJ5SG9zdFByZWRpY2F0ZRIpCiFob3N0X3NlbGVjdGlvbl9yZXRyeV9tYXhfYXR0ZW1wdHMYBiABKAUaSQoSUmV0cnlIb3N0UHJlZGljYXRlEgwKBG5hbWUYASABKAkSJQoMdHlwZWRfY29uZmlnGAMgASgLMg8ubXVzdGVyLnhkcy5BbnkivwUKB0NsdXN0ZXISDAoEbmFtZRgBIAEoCRIMCgR0eXBlGAIgASgFEkAKEmVkc19jbHVzdGVyX2NvbmZpZxgDIAEoCzIkLm11c3Rlci54ZHMuQ2x1c3Rlci5FZHNDbHVzdGVyQ29uZmlnEi0KD2Nvbm5lY3RfdGltZW91dBgEIAEoCzIULm11c3Rlci54ZHMuRHVyYXRpb24SNQoQY2lyY3VpdF9icmVha2VycxgKIAEoCzIbLm11c3Rlci54ZHMuQ2lyY3VpdEJyZWFrZXJzEjcKEW91dGxpZXJfZGV0ZWN0aW9uGBMgASgLMhwubXVzdGVyLnhkcy5PdXRsaWVyRGV0ZWN0aW9uEjwKEGNvbW1vbl9sYl9jb25maWcYGyABKAsyIi5tdXN0ZXIueGRzLkNsdXN0ZXIuQ29tbW9uTGJDb25maWcSYAogdHlwZWRfZXh0ZW5zaW9uX3Byb3RvY29sX29wdGlvbnMYJCADKAsyNi5tdXN0ZXIueGRzLkNsdXN0ZXIuVHlwZWRFeHRlbnNpb25Qcm90b2NvbE9wdGlvbnNFbnRyeRpWChBFZHNDbHVzdGVyQ29uZmlnEiwKCmVkc19jb25maWcYASABKAsyGC5tdXN0ZXIueGRzLkNvbmZpZ1NvdXJjZRIUCgxzZXJ2aWNlX25hbWUYAiABKAkaGAoHUGVyY2VudBINCgV2YWx1ZRgBIAEoARpOCg5Db21tb25MYkNvbmZpZxI8ChdoZWFsdGh5X3BhbmljX3RocmVzaG9sZBgBIAEoCzIbLm11c3Rlci54ZHMuQ2x1c3Rlci5QZXJjZW50GlUKIlR5cGVkRXh0ZW5zaW9uUHJvdG9jb2xPcHRpb25zRW50cnkSCwoDa2V5GAEgASgJEh4KBXZhbHVlGAIgASgLMg8ubXVzdGVyLnhkcy5Bbnk6AjgBIqICCg9DaXJjdWl0QnJlYWtlcnMSOgoKdGhyZXNob2xkcxgBIAMoCzImLm11c3Rlci54ZHMuQ2lyY3VpdEJyZWFrZXJzLlRocmVzaG9sZHMa0gEKClRocmVzaG9sZHMSMAoPbWF4X2Nvbm5lY3Rpb25zGAIgASgLMhcubXVzdGVyLnhkcy5VSW50MzJWYWx1ZRI1ChRtYXhfcGVuZGluZ19yZXF1ZXN0cxgDIAEoCzIXLm11c3Rlci54ZHMuVUludDMyVmFsdWUSLQoMbWF4X3JlcXVlc3RzGAQgASgLMhcubXVzdGVyLnhkcy5VSW50MzJWYWx1ZRIsCgttYXhfcmV0cmllcxgFIAEoCzIXLm11c3Rlci54ZHMuVUludDMyVmFsdWUihgIKEE91dGxpZXJEZXRlY3Rpb24SNQoUbWF4X2VqZWN0aW9uX3BlcmNlbnQYBCABKAsyFy5tdXN0ZXIueGRzLlVJbnQzMlZhbHVlEjoKGWVuZm9yY2luZ19jb25zZWN1dGl2ZV81eHgYBSABKAsyFy5tdXN0ZXIueGRzLlVJbnQzMlZhbHVlEjcKFmVuZm9yY2luZ19zdWNjZXNzX3JhdGUYBiABKAsyFy5tdXN0ZXIueGRzLlVJbnQzMlZhbHVlEkYKJWVuZm9yY2luZ19jb25zZWN1dGl2ZV9nYXRld2F5X2ZhaWx1cmUYCyABKAsyFy5tdXN0ZXIueGRzLlVJbnQzMlZhbHVlIusBChNIdHRwUHJvdG9jb2xPcHRpb25zElAKFGV4cGxpY2l0X2h0dHBfY29uZmlnGAMgASgLMjIubXVzdGVyLnhkcy5IdHRwUHJvdG9jb2xPcHRpb25zLkV4cGxpY2l0SHR0cENvbmZpZxoWChRIdHRwMlByb3RvY29sT3B0aW9ucxpqChJFeHBsaWNpdEh0dHBDb25maWcSVAoWaHR0cDJfcHJvdG9jb2xfb3B0aW9ucxgCIAEoCzI0Lm11c3Rlci54ZHMuSHR0cFByb3RvY29sT3B0aW9ucy5IdHRwMlByb3RvY29sT3B0aW9ucyKEAQoMQ29uZmlnU291cmNlEjwKA2FkcxgDIAEoCzIvLm11c3Rlci54ZHMuQ29uZmlnU291cmNlLkFnZ3JlZ2F0ZWRDb25maWdTb3VyY2USHAoUcmVzb3VyY2VfYXBpX3ZlcnNpb24YBiABKAUaGAoWQWdncmVnYXRlZENvbmZpZ1NvdXJjZSJAChVDbHVzdGVyTG9hZEFzc2lnbm1lbnQSFAoMY2x1c3Rlcl9uYW1lGAEgASgJEhEKCWVuZHBvaW50cxgCIAMoDCLVAQoTTG9jYWxpdHlMYkVuZHBvaW50cxI6Cghsb2NhbGl0eRgBIAEoCzIoLm11c3Rlci54ZHMuTG9jYWxpdHlMYkVuZHBvaW50cy5Mb2NhbGl0eRIsCgxsYl9lbmRwb2ludHMYAiADKAsyFi5tdXN0ZXIueGRzLkxiRW5kcG9pbnQSNgoVbG9hZF9iYWxhbmNpbmdfd2VpZ2h0GAMgASgLMhcubXVzdGVyLnhkcy5VSW50MzJWYWx1ZRocCghMb2NhbGl0eRIQCghzdWJfem9uZRgDIAEoCSKpAQoKTGJFbmRwb2ludBIxCghlbmRwb2ludBgBIAEoCzIfLm11c3Rlci54ZHMuTGJFbmRwb2ludC5FbmRwb2ludBI2ChVsb2FkX2JhbGFuY2luZ193ZWlnaHQYBCABKAsyFy5tdXN0ZXIueGRzLlVJbnQzMlZhbHVlGjAKCEVuZHBvaW50EiQKB2FkZHJlc3MYASABKAsyEy5tdXN0ZXIueGRzLkFkZHJlc3MiegoHQWRkcmVzcxI5Cg5zb2NrZXRfYWRkcmVzcxgBIAEoCzIhLm11c3Rlci54ZHMuQWRkcmVzcy5Tb2NrZXRBZGRyZXNzGjQKDVNvY2tldEFkZHJlc3MSDwoHYWRkcmVzcxgCIAEoCRISCgpwb3J0X3ZhbHVlGAMgASgNYgZwcm90bzM");
 
 /**
  * Describes the message muster.xds.DiscoveryRequest.
@@ -50,163 +50,303 @@ export const NodeSchema = /*@__PURE__*/
   messageDesc(file_xds, 3);
 
 /**
+ * Describes the message muster.xds.Struct.
+ * Use `create(StructSchema)` to create a new message.
+ */
+export const StructSchema = /*@__PURE__*/
+  messageDesc(file_xds, 4);
+
+/**
+ * Describes the message muster.xds.Struct.Value.
+ * Use `create(Struct_ValueSchema)` to create a new message.
+ */
+export const Struct_ValueSchema = /*@__PURE__*/
+  messageDesc(file_xds, 4, 0);
+
+/**
+ * Describes the message muster.xds.Duration.
+ * Use `create(DurationSchema)` to create a new message.
+ */
+export const DurationSchema = /*@__PURE__*/
+  messageDesc(file_xds, 5);
+
+/**
  * Describes the message muster.xds.Status.
  * Use `create(StatusSchema)` to create a new message.
  */
 export const StatusSchema = /*@__PURE__*/
-  messageDesc(file_xds, 4);
+  messageDesc(file_xds, 6);
 
 /**
  * Describes the message muster.xds.Any.
  * Use `create(AnySchema)` to create a new message.
  */
 export const AnySchema = /*@__PURE__*/
-  messageDesc(file_xds, 5);
+  messageDesc(file_xds, 7);
 
 /**
  * Describes the message muster.xds.UInt32Value.
  * Use `create(UInt32ValueSchema)` to create a new message.
  */
 export const UInt32ValueSchema = /*@__PURE__*/
-  messageDesc(file_xds, 6);
+  messageDesc(file_xds, 8);
 
 /**
  * Describes the message muster.xds.Listener.
  * Use `create(ListenerSchema)` to create a new message.
  */
 export const ListenerSchema = /*@__PURE__*/
-  messageDesc(file_xds, 7);
+  messageDesc(file_xds, 9);
 
 /**
  * Describes the message muster.xds.Listener.ApiListener.
  * Use `create(Listener_ApiListenerSchema)` to create a new message.
  */
 export const Listener_ApiListenerSchema = /*@__PURE__*/
-  messageDesc(file_xds, 7, 0);
+  messageDesc(file_xds, 9, 0);
+
+/**
+ * Describes the message muster.xds.Listener.Filter.
+ * Use `create(Listener_FilterSchema)` to create a new message.
+ */
+export const Listener_FilterSchema = /*@__PURE__*/
+  messageDesc(file_xds, 9, 1);
+
+/**
+ * Describes the message muster.xds.Listener.FilterChain.
+ * Use `create(Listener_FilterChainSchema)` to create a new message.
+ */
+export const Listener_FilterChainSchema = /*@__PURE__*/
+  messageDesc(file_xds, 9, 2);
 
 /**
  * Describes the message muster.xds.HttpConnectionManager.
  * Use `create(HttpConnectionManagerSchema)` to create a new message.
  */
 export const HttpConnectionManagerSchema = /*@__PURE__*/
-  messageDesc(file_xds, 8);
+  messageDesc(file_xds, 10);
 
 /**
  * Describes the message muster.xds.HttpConnectionManager.HttpFilter.
  * Use `create(HttpConnectionManager_HttpFilterSchema)` to create a new message.
  */
 export const HttpConnectionManager_HttpFilterSchema = /*@__PURE__*/
-  messageDesc(file_xds, 8, 0);
+  messageDesc(file_xds, 10, 0);
+
+/**
+ * Describes the message muster.xds.HttpConnectionManager.Rds.
+ * Use `create(HttpConnectionManager_RdsSchema)` to create a new message.
+ */
+export const HttpConnectionManager_RdsSchema = /*@__PURE__*/
+  messageDesc(file_xds, 10, 1);
+
+/**
+ * Describes the message muster.xds.HttpConnectionManager.UpgradeConfig.
+ * Use `create(HttpConnectionManager_UpgradeConfigSchema)` to create a new message.
+ */
+export const HttpConnectionManager_UpgradeConfigSchema = /*@__PURE__*/
+  messageDesc(file_xds, 10, 2);
 
 /**
  * Describes the message muster.xds.RouteConfiguration.
  * Use `create(RouteConfigurationSchema)` to create a new message.
  */
 export const RouteConfigurationSchema = /*@__PURE__*/
-  messageDesc(file_xds, 9);
+  messageDesc(file_xds, 11);
 
 /**
  * Describes the message muster.xds.VirtualHost.
  * Use `create(VirtualHostSchema)` to create a new message.
  */
 export const VirtualHostSchema = /*@__PURE__*/
-  messageDesc(file_xds, 10);
+  messageDesc(file_xds, 12);
 
 /**
  * Describes the message muster.xds.Route.
  * Use `create(RouteSchema)` to create a new message.
  */
 export const RouteSchema = /*@__PURE__*/
-  messageDesc(file_xds, 11);
+  messageDesc(file_xds, 13);
 
 /**
  * Describes the message muster.xds.Route.RouteMatch.
  * Use `create(Route_RouteMatchSchema)` to create a new message.
  */
 export const Route_RouteMatchSchema = /*@__PURE__*/
-  messageDesc(file_xds, 11, 0);
+  messageDesc(file_xds, 13, 0);
 
 /**
  * Describes the message muster.xds.Route.RouteAction.
  * Use `create(Route_RouteActionSchema)` to create a new message.
  */
 export const Route_RouteActionSchema = /*@__PURE__*/
-  messageDesc(file_xds, 11, 1);
+  messageDesc(file_xds, 13, 1);
+
+/**
+ * Describes the message muster.xds.HeaderMatcher.
+ * Use `create(HeaderMatcherSchema)` to create a new message.
+ */
+export const HeaderMatcherSchema = /*@__PURE__*/
+  messageDesc(file_xds, 14);
+
+/**
+ * Describes the message muster.xds.HeaderMatcher.RegexMatcher.
+ * Use `create(HeaderMatcher_RegexMatcherSchema)` to create a new message.
+ */
+export const HeaderMatcher_RegexMatcherSchema = /*@__PURE__*/
+  messageDesc(file_xds, 14, 0);
+
+/**
+ * Describes the message muster.xds.HeaderMatcher.StringMatcher.
+ * Use `create(HeaderMatcher_StringMatcherSchema)` to create a new message.
+ */
+export const HeaderMatcher_StringMatcherSchema = /*@__PURE__*/
+  messageDesc(file_xds, 14, 1);
+
+/**
+ * Describes the message muster.xds.RetryPolicy.
+ * Use `create(RetryPolicySchema)` to create a new message.
+ */
+export const RetryPolicySchema = /*@__PURE__*/
+  messageDesc(file_xds, 15);
+
+/**
+ * Describes the message muster.xds.RetryPolicy.RetryHostPredicate.
+ * Use `create(RetryPolicy_RetryHostPredicateSchema)` to create a new message.
+ */
+export const RetryPolicy_RetryHostPredicateSchema = /*@__PURE__*/
+  messageDesc(file_xds, 15, 0);
 
 /**
  * Describes the message muster.xds.Cluster.
  * Use `create(ClusterSchema)` to create a new message.
  */
 export const ClusterSchema = /*@__PURE__*/
-  messageDesc(file_xds, 12);
+  messageDesc(file_xds, 16);
 
 /**
  * Describes the message muster.xds.Cluster.EdsClusterConfig.
  * Use `create(Cluster_EdsClusterConfigSchema)` to create a new message.
  */
 export const Cluster_EdsClusterConfigSchema = /*@__PURE__*/
-  messageDesc(file_xds, 12, 0);
+  messageDesc(file_xds, 16, 0);
+
+/**
+ * Describes the message muster.xds.Cluster.Percent.
+ * Use `create(Cluster_PercentSchema)` to create a new message.
+ */
+export const Cluster_PercentSchema = /*@__PURE__*/
+  messageDesc(file_xds, 16, 1);
+
+/**
+ * Describes the message muster.xds.Cluster.CommonLbConfig.
+ * Use `create(Cluster_CommonLbConfigSchema)` to create a new message.
+ */
+export const Cluster_CommonLbConfigSchema = /*@__PURE__*/
+  messageDesc(file_xds, 16, 2);
+
+/**
+ * Describes the message muster.xds.CircuitBreakers.
+ * Use `create(CircuitBreakersSchema)` to create a new message.
+ */
+export const CircuitBreakersSchema = /*@__PURE__*/
+  messageDesc(file_xds, 17);
+
+/**
+ * Describes the message muster.xds.CircuitBreakers.Thresholds.
+ * Use `create(CircuitBreakers_ThresholdsSchema)` to create a new message.
+ */
+export const CircuitBreakers_ThresholdsSchema = /*@__PURE__*/
+  messageDesc(file_xds, 17, 0);
+
+/**
+ * Describes the message muster.xds.OutlierDetection.
+ * Use `create(OutlierDetectionSchema)` to create a new message.
+ */
+export const OutlierDetectionSchema = /*@__PURE__*/
+  messageDesc(file_xds, 18);
+
+/**
+ * Describes the message muster.xds.HttpProtocolOptions.
+ * Use `create(HttpProtocolOptionsSchema)` to create a new message.
+ */
+export const HttpProtocolOptionsSchema = /*@__PURE__*/
+  messageDesc(file_xds, 19);
+
+/**
+ * Describes the message muster.xds.HttpProtocolOptions.Http2ProtocolOptions.
+ * Use `create(HttpProtocolOptions_Http2ProtocolOptionsSchema)` to create a new message.
+ */
+export const HttpProtocolOptions_Http2ProtocolOptionsSchema = /*@__PURE__*/
+  messageDesc(file_xds, 19, 0);
+
+/**
+ * Describes the message muster.xds.HttpProtocolOptions.ExplicitHttpConfig.
+ * Use `create(HttpProtocolOptions_ExplicitHttpConfigSchema)` to create a new message.
+ */
+export const HttpProtocolOptions_ExplicitHttpConfigSchema = /*@__PURE__*/
+  messageDesc(file_xds, 19, 1);
 
 /**
  * Describes the message muster.xds.ConfigSource.
  * Use `create(ConfigSourceSchema)` to create a new message.
  */
 export const ConfigSourceSchema = /*@__PURE__*/
-  messageDesc(file_xds, 13);
+  messageDesc(file_xds, 20);
 
 /**
  * Describes the message muster.xds.ConfigSource.AggregatedConfigSource.
  * Use `create(ConfigSource_AggregatedConfigSourceSchema)` to create a new message.
  */
 export const ConfigSource_AggregatedConfigSourceSchema = /*@__PURE__*/
-  messageDesc(file_xds, 13, 0);
+  messageDesc(file_xds, 20, 0);
 
 /**
  * Describes the message muster.xds.ClusterLoadAssignment.
  * Use `create(ClusterLoadAssignmentSchema)` to create a new message.
  */
 export const ClusterLoadAssignmentSchema = /*@__PURE__*/
-  messageDesc(file_xds, 14);
+  messageDesc(file_xds, 21);
 
 /**
  * Describes the message muster.xds.LocalityLbEndpoints.
  * Use `create(LocalityLbEndpointsSchema)` to create a new message.
  */
 export const LocalityLbEndpointsSchema = /*@__PURE__*/
-  messageDesc(file_xds, 15);
+  messageDesc(file_xds, 22);
 
 /**
  * Describes the message muster.xds.LocalityLbEndpoints.Locality.
  * Use `create(LocalityLbEndpoints_LocalitySchema)` to create a new message.
  */
 export const LocalityLbEndpoints_LocalitySchema = /*@__PURE__*/
-  messageDesc(file_xds, 15, 0);
+  messageDesc(file_xds, 22, 0);
 
 /**
  * Describes the message muster.xds.LbEndpoint.
  * Use `create(LbEndpointSchema)` to create a new message.
  */
 export const LbEndpointSchema = /*@__PURE__*/
-  messageDesc(file_xds, 16);
+  messageDesc(file_xds, 23);
 
 /**
  * Describes the message muster.xds.LbEndpoint.Endpoint.
  * Use `create(LbEndpoint_EndpointSchema)` to create a new message.
  */
 export const LbEndpoint_EndpointSchema = /*@__PURE__*/
-  messageDesc(file_xds, 16, 0);
+  messageDesc(file_xds, 23, 0);
 
 /**
  * Describes the message muster.xds.Address.
  * Use `create(AddressSchema)` to create a new message.
  */
 export const AddressSchema = /*@__PURE__*/
-  messageDesc(file_xds, 17);
+  messageDesc(file_xds, 24);
 
 /**
  * Describes the message muster.xds.Address.SocketAddress.
  * Use `create(Address_SocketAddressSchema)` to create a new message.
  */
 export const Address_SocketAddressSchema = /*@__PURE__*/
-  messageDesc(file_xds, 17, 0);
+  messageDesc(file_xds, 24, 0);
 

@@ -1,0 +1,109 @@
+/** Encodes what makes Envoy a proxy for `http://orders.muster/`: one listener, its routes, and a cluster for each service. */
+
+import { isIP } from 'node:net';
+import { abridged } from '@muster/base';
+import { invalidArgument } from '@muster/etcd';
+import type { Snapshot } from '@muster/registry';
+import {
+  ClusterSchema,
+  HttpConnectionManagerSchema,
+  HttpProtocolOptionsSchema,
+  ListenerSchema,
+  RouteConfigurationSchema,
+} from './gen/xds_pb.js';
+import { EDS, encoded, HTTP_FILTERS, MANAGER, SAME_STREAM, typeUrl } from './resources.ts';
+
+/** The name of the listener and of its routes. */
+export const PROXY_NAME = 'muster';
+
+const PREVIOUS_HOSTS = 'extensions.retry.host.previous_hosts.v3.PreviousHostsPredicate';
+const PROTOCOL_OPTIONS = 'extensions.upstreams.http.v3.HttpProtocolOptions';
+const NO_TIMEOUT = { seconds: 0 };
+/** After these failures no instance has received the request. */
+const UNSENT = 'connect-failure,refused-stream,reset-before-request';
+const IDEMPOTENT = 'GET|HEAD|OPTIONS|TRACE|PUT|DELETE|QUERY';
+/** The default allows three retries at a time, so a dead instance would fail calls under any load. */
+const CIRCUIT_LIMIT = { value: 100_000 };
+
+/** Returns the listener for an address such as `127.0.0.1:10000`. Throws if that is not valid. */
+export function encodeProxyListener(listen: string): Uint8Array {
+  const [, v6, v4, port] = /^(?:\[(.+)\]|([^:]+)):(\d{1,5})$/.exec(listen) ?? [];
+  const socketAddress = { address: v6 ?? v4 ?? '', portValue: Number(port) };
+  if (isIP(socketAddress.address) === 0 || socketAddress.portValue > 65_535)
+    throw invalidArgument(
+      `node.metadata.listen is ${abridged(listen, 64)}: write one such as 127.0.0.1:10000`,
+    );
+  const value = encoded(HttpConnectionManagerSchema, {
+    statPrefix: PROXY_NAME,
+    // Routes inside the listener could not change without cutting its requests.
+    rds: { configSource: SAME_STREAM, routeConfigName: PROXY_NAME },
+    httpFilters: HTTP_FILTERS,
+    upgradeConfigs: [{ upgradeType: 'websocket' }],
+    streamIdleTimeout: NO_TIMEOUT,
+    stripAnyHostPort: true,
+  });
+  const filterChains = [{ filters: [{ name: 'http', typedConfig: { typeUrl: MANAGER, value } }] }];
+  return encoded(ListenerSchema, { name: PROXY_NAME, address: { socketAddress }, filterChains });
+}
+
+/** Returns routes that send each request to the cluster that is named like its host. */
+export function encodeProxyRoutes(): Uint8Array {
+  const buildAction = (retryOn: string) => ({
+    clusterHeader: ':authority',
+    timeout: NO_TIMEOUT,
+    retryPolicy: {
+      retryOn,
+      numRetries: { value: 4 },
+      retryHostPredicate: [{ name: 'previous_hosts', typedConfig: { typeUrl: typeUrl(PREVIOUS_HOSTS) } }],
+      hostSelectionRetryMaxAttempts: 20,
+    },
+  });
+  const headers = [{ name: ':method', stringMatch: { safeRegex: { regex: IDEMPOTENT } } }];
+  const routes = [
+    { match: { prefix: '', headers }, route: buildAction(`${UNSENT},reset`) },
+    { match: { prefix: '' }, route: buildAction(UNSENT) },
+  ];
+  // The domain `*` would also expose the bootstrap's own cluster.
+  const virtualHosts = [{ name: PROXY_NAME, domains: ['*.muster'], routes }];
+  return encoded(RouteConfigurationSchema, { name: PROXY_NAME, virtualHosts });
+}
+
+export type Protocol = 'HTTP/1.1' | 'HTTP/2' | 'other';
+
+/** Returns what the scheme of a service's first instance says, or `undefined` if it has none. */
+export function findProtocol({ states }: Snapshot): Protocol | undefined {
+  const instance = states[0]?.instances[0]?.value;
+  if (instance === undefined) return undefined;
+  const { url = 'http:' } = instance;
+  if (/^(?:http|ws):/i.test(url)) return 'HTTP/1.1';
+  return /^(?:grpc|h2c):/i.test(url) ? 'HTTP/2' : 'other';
+}
+
+/** Returns the cluster of a service, which takes its endpoints from the assignment `target`. */
+export function encodeProxyCluster(
+  service: string,
+  target: string,
+  protocol: Protocol,
+): Uint8Array | undefined {
+  if (protocol === 'other') return undefined;
+  const value = encoded(HttpProtocolOptionsSchema, { explicitHttpConfig: { http2ProtocolOptions: {} } });
+  const http2 = { [`envoy.${PROTOCOL_OPTIONS}`]: { typeUrl: typeUrl(PROTOCOL_OPTIONS), value } };
+  const [maxConnections, maxPendingRequests, maxRequests, maxRetries] = Array(4).fill(CIRCUIT_LIMIT);
+  return encoded(ClusterSchema, {
+    name: `${service}.muster`,
+    type: EDS,
+    edsClusterConfig: { edsConfig: SAME_STREAM, serviceName: target },
+    connectTimeout: { seconds: 3 },
+    circuitBreakers: { thresholds: [{ maxConnections, maxPendingRequests, maxRequests, maxRetries }] },
+    // Five failed connections or statuses from 502 to 504 in a row eject an instance. Other errors may be the caller's fault.
+    outlierDetection: {
+      enforcingConsecutiveGatewayFailure: { value: 100 },
+      enforcingConsecutive5xx: { value: 0 },
+      enforcingSuccessRate: { value: 0 },
+      maxEjectionPercent: { value: 100 },
+    },
+    // Ejected instances get calls only when next to no other is left, instead of when half are ejected.
+    commonLbConfig: { healthyPanicThreshold: { value: 1 } },
+    typedExtensionProtocolOptions: protocol === 'HTTP/2' ? http2 : {},
+  });
+}
