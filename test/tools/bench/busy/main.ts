@@ -1,5 +1,5 @@
 /**
- * `node test/tools/bench/calls/busy.ts [--write] [--earlier SDK] [--callers n] [--instances n] [--load part] [--silent n] …`
+ * `node test/tools/bench/busy/main.ts [--write] [--earlier SDK] [--callers n] [--instances n] [--load part] [--silent n] …`
  *
  * Measures how long calls take when many callers share a busy service. `--earlier` adds the entry module of another build's
  * SDK, and `--silent` is the number of instances that answer no load probes. With `--write` the result goes into
@@ -63,7 +63,7 @@ const relay =
 const urls: string[] = [];
 for (let index = 0; index < count; index++) {
   const workerData = { endpoints, index, count, loadProbes: index >= Number(values.silent) };
-  const instance = new Worker(new URL('busy-instance.child.ts', import.meta.url), { workerData });
+  const instance = new Worker(new URL('instance.child.ts', import.meta.url), { workerData });
   const port = await ask(instance);
   urls.push(`http://127.0.0.1:${relay ? await ask(relay, port) : port}`);
   await ask(instance, urls[index]);
@@ -187,7 +187,7 @@ if (values.write) {
 
 ${setting}. A request takes ${WORK_MS} ms of work on average. Each cell has the median and the 99th
 percentile of the latency in milliseconds, as medians of ${values.runs} runs with the same requests for all. HAProxy and the all-knowing chooser
-see every request, and the chooser costs nothing. Written by \`node test/tools/bench/calls/busy.ts --write\` on ${new Date().toISOString().slice(0, 10)}, with Node
+see every request, and the chooser costs nothing. Written by \`node test/tools/bench/busy/main.ts --write\` on ${new Date().toISOString().slice(0, 10)}, with Node
 ${process.versions.node} on ${machine()}.
 
 ${table}

@@ -1,5 +1,5 @@
 /**
- * `node test/tools/bench/calls/proxy.ts [--write] [--rounds n]`
+ * `node test/tools/bench/proxy/main.ts [--write] [--rounds n]`
  *
  * Measures the CPU time that a request costs in the packed `musterd proxy` and in Envoy with one worker. With `--write` the result goes
  * into `docs/benchmarks.md`.
@@ -32,7 +32,7 @@ const cluster = await startMuster(1);
 const muster = connect({ endpoints: cluster.endpoints });
 const ports: number[] = [];
 for (const id of ['a', 'b']) {
-  const child = fork(new URL('server.child.ts', import.meta.url));
+  const child = fork(new URL('../calls/server.child.ts', import.meta.url));
   process.on('exit', () => child.kill());
   const [port] = (await once(child, 'message')) as [number];
   ports.push(port);
@@ -108,7 +108,7 @@ const rows = ['`musterd proxy`', 'Envoy 1.40.0'].map((name, i) => {
 const text = `${HEADINGS.proxy}
 
 \`wrk\` sends GET requests over ${LOAD.connections} connections to two instances that answer at once. Each proxy serves them on one thread, and its
-CPU time includes all its other threads. Written by \`node test/tools/bench/calls/proxy.ts --write\` on ${new Date().toISOString().slice(0, 10)}, with Node
+CPU time includes all its other threads. Written by \`node test/tools/bench/proxy/main.ts --write\` on ${new Date().toISOString().slice(0, 10)}, with Node
 ${process.versions.node} on ${machine()}.
 
 | proxy | requests/s | CPU for each request, µs | resident afterwards, MB |
