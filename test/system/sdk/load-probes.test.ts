@@ -111,6 +111,19 @@ test('a server reports the requests of all callers, and stays usable after a pro
   assert.match(await exchange(PROBE.replace('OPTIONS', 'GET')), /^HTTP\/1.1 200 .*mine$/s);
 });
 
+test('a request that follows a probe on its connection has no timeout, as behind a reverse proxy', async (t) => {
+  const server = http.createServer(({ socket }, response) => response.end(`timeout ${socket.timeout ?? 0}`));
+  server.listen(0, '127.0.0.1');
+  await using _ = await muster.services.register({ name: 'proxied', server, shutdown: false });
+  t.after(() => server.close());
+  const socket = dial((server.address() as AddressInfo).port, '127.0.0.1').setEncoding('latin1');
+  t.after(() => socket.destroy());
+  socket.write(PROBE);
+  await once(socket, 'data');
+  socket.write(PROBE.replace('OPTIONS', 'GET'));
+  assert.match((await once(socket, 'data'))[0], /timeout 0$/);
+});
+
 test('a program takes part by the documented exchange, and fails no call if it answers badly', async (t) => {
   let answer = 'HTTP/1.1 204 No Content\r\nServer: other\r\nMuster-Load: requests=1, wait=100\r\n\r\n';
   let probes = 0;

@@ -41,8 +41,16 @@ function measure(response: ServerResponse, meter: LoadMeter): void {
 }
 
 function answerOn(socket: Socket, meter: LoadMeter): void {
+  /** The socket's own timeout, while that for probes replaces it. */
+  let ownTimeoutMs: number | undefined;
   const answer = (request: IncomingMessage): boolean => {
-    if (request.url !== LOAD_PROBE.path || request.method !== LOAD_PROBE.method) return false;
+    if (request.url !== LOAD_PROBE.path || request.method !== LOAD_PROBE.method) {
+      // A reverse proxy sends probes and calls over the same connection.
+      if (ownTimeoutMs !== undefined) socket.setTimeout(ownTimeoutMs);
+      ownTimeoutMs = undefined;
+      return false;
+    }
+    ownTimeoutMs ??= socket.timeout ?? 0;
     // Without a header besides `Host`, there is no body to discard.
     if (request.rawHeaders.length > 2) request.resume();
     // A caller reads each answer before it asks again.
