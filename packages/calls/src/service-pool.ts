@@ -131,6 +131,7 @@ export class ServicePool extends Dispatcher implements Upstream {
     const improve =
       target.instance.loadProbes && this.#probes.prepare(balancer.last as Choice, balancer.latencyMs, nowMs);
     if (!improve) return false;
+    call.prepareToWait();
     // Tracers look for a request's parent in the context in which it is sent.
     const context = new AsyncResource('MusterCall');
     improve((choice) =>

@@ -105,6 +105,9 @@ export abstract class Call implements RoutedRequest {
   /** Reports an error to a caller that has received nothing else yet. */
   abstract fail(error: Error): void;
 
+  /** Called before a wait for `start`, during which the caller goes on with what it has passed. */
+  prepareToWait(): void {}
+
   /** Makes the first attempt. The later ones stay within `subset`. */
   start(service: Upstream, target: Target, subset: Subset | undefined, nowMs: number): void {
     assert(this.#tried.length === 0, 'a call starts once');

@@ -37,7 +37,7 @@ export const isIdempotent = (call: Call): boolean =>
 
 /** A call that `fetch` or another user of undici has dispatched. */
 export class DispatcherCall extends Call {
-  readonly #options: CallOptions;
+  #options: CallOptions;
   readonly #handler: Dispatcher.DispatchHandler;
   #copied: string[] | undefined;
   #body!: ReplayableBody;
@@ -60,10 +60,24 @@ export class DispatcherCall extends Call {
     return readHeader(this.#headers, name);
   }
 
+  /** Like undici, this reads the options and listens for errors of the body before `dispatch` returns. */
+  override prepareToWait(): void {
+    this.#options = { ...this.#options };
+    try {
+      this.#readOptions();
+    } catch {
+      // `start` reports that.
+    }
+  }
+
+  #readOptions(): void {
+    this.#body ??= new ReplayableBody(this.#options.body);
+    this.#copied = this.#headers;
+  }
+
   override start(...how: Parameters<Call['start']>): void {
     try {
-      this.#copied = this.#headers;
-      this.#body = new ReplayableBody(this.#options.body);
+      this.#readOptions();
     } catch (error) {
       // The headers are malformed.
       this.fail(error as Error);

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
+import { PassThrough } from 'node:stream';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { ManualClock, Prng } from '@muster/base';
 import { ServicePool } from '../service-pool.ts';
 import { createFixedSource } from '../source/list-source.ts';
@@ -26,6 +28,7 @@ function setUp(count: number, behave: (index: number) => Behaviour, takesPart = 
   const source = createFixedSource('orders', described);
   const toIndex = (origin: string) => Number(origin.slice('http://i'.length));
   const seen = { calls: [] as number[], probes: [] as number[], heldMs: [] as number[], connections: 0 };
+  const requests: string[] = [];
   const caller = { isSaturated: false };
   const pool = new ServicePool('orders', source, {
     clock,
@@ -33,7 +36,8 @@ function setUp(count: number, behave: (index: number) => Behaviour, takesPart = 
     isSaturated: () => caller.isSaturated,
     openPool: (origin) => ({
       close() {},
-      dispatch({ path }, handler) {
+      dispatch({ method, path, headers }, handler) {
+        requests.push(`${method} ${(headers as string[])[1]}`);
         seen.calls.push(toIndex(origin));
         seen.heldMs.push(clock.nowMs() - Number(path.slice(1)));
         handler.onConnect?.(() => {});
@@ -75,7 +79,7 @@ function setUp(count: number, behave: (index: number) => Behaviour, takesPart = 
     return { ...seen, getShare: (index: number) => seen.calls.filter((one) => one === index).length / calls };
   };
   run(20);
-  return { caller, clock, source, pool, seen, errors, send, run };
+  return { caller, clock, source, pool, seen, errors, send, run, handler, requests };
 }
 
 const isNear = (share: number, expected: number) => Math.abs(share - expected) < 0.05;
@@ -166,6 +170,25 @@ test('a call that waits for probes goes to no instance that leaves meanwhile, an
   send();
   await pool.close();
   assert.match(String(errors), /closed/);
+});
+
+test('a call that waits for probes is sent as it was made, although its options are used again', () => {
+  const { clock, pool, handler, requests } = setUp(3, () => ({}));
+  const options = { method: 'GET', path: '/', headers: { user: 'ann' } };
+  requests.length = 0;
+  pool.dispatch(options, handler);
+  options.method = 'DELETE';
+  options.headers.user = 'bob';
+  clock.advance(100);
+  assert.deepEqual(requests, ['GET ann']);
+});
+
+test('the error of a body whose call waits for probes is not uncaught', async () => {
+  const { pool, handler } = setUp(3, () => ({}));
+  const body = new PassThrough();
+  pool.dispatch({ method: 'POST', path: '/', body }, handler);
+  body.destroy(new Error('the upload was abandoned'));
+  await setImmediate();
 });
 
 test('a caller of a large service probes a subset that changes slowly, and in time calls all instances', () => {
