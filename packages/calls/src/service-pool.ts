@@ -118,7 +118,9 @@ export class ServicePool extends Dispatcher implements Upstream {
     if (target) {
       if (target.isCutOff || target.errorRate(nowMs) === 1 || !isServing(target.instance)) this.refresh();
       if (!this.#probe(call, target, subset, nowMs)) call.start(this, target, subset, nowMs);
-    } else if (!this.refresh(() => this.start(call))) {
+    } else {
+      call.prepareToWait();
+      if (this.refresh(() => this.start(call))) return;
       const problem = this.#describeNoInstance();
       const described = this.#balancer.size === 0 ? this.#options.describeEmpty?.(this.#name) : '';
       void Promise.resolve(described).then((end = '') => call.fail(createNoInstanceError(problem + end)));

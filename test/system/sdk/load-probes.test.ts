@@ -7,6 +7,7 @@ import { readFileSync } from 'node:fs';
 import http from 'node:http';
 import https from 'node:https';
 import { type AddressInfo, createServer, connect as dial } from 'node:net';
+import { PassThrough } from 'node:stream';
 import { after, before, type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Client, connect, type ServiceView } from '@muster/sdk';
@@ -167,6 +168,13 @@ test('a program takes part by the documented exchange, and fails no call if it a
       return probes > before + 1;
     });
   }
+});
+
+test('the error of a body is not uncaught while a first call waits for the instances', async () => {
+  const body = new PassThrough();
+  const call = muster.dispatcher.request({ origin: 'http://nobody.muster', path: '/', method: 'POST', body });
+  body.destroy(new Error('the upload was abandoned'));
+  await assert.rejects(call);
 });
 
 test('a server takes no part if it is told not to', async (t) => {

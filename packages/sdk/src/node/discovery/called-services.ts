@@ -38,6 +38,7 @@ export class CalledServices {
     service.lastCall = ++this.#calls;
     if (service.pool) service.pool.start(call);
     else {
+      call.prepareToWait();
       service.opened.then(
         (pool) => pool.start(call),
         (error) => call.fail(error),
