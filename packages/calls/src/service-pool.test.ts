@@ -5,7 +5,7 @@ import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
-import { Prng } from '@muster/base';
+import { longTimers, Prng } from '@muster/base';
 import { createFixedSource, type Route, ServicePool, type Subset } from './index.ts';
 
 const STABLE: Subset = { name: 'stable', includes: ({ version }) => version === '1' };
@@ -45,7 +45,9 @@ async function startProxy(t: TestContext, route = byRequest) {
     'orders',
     instances.map(({ server: _, ...instance }) => instance),
   );
-  const pool = new ServicePool('orders', source, { route, prng: new Prng(1) });
+  // With a real clock, a busy machine could make an instance look slow.
+  const clock = { ...longTimers<NodeJS.Timeout>(setTimeout, clearTimeout), nowMs: () => 1, wallMs: Date.now };
+  const pool = new ServicePool('orders', source, { route, clock, prng: new Prng(1) });
   t.after(() => pool.close());
   const proxy = await listen(t, (request, response) => {
     const { method = 'GET', url: path = '/', headers } = request;

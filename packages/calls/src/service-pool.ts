@@ -140,7 +140,7 @@ export class ServicePool extends Dispatcher implements Upstream {
       context.runInAsyncScope(() => {
         const { target: chosen } = (balancer.last = choice);
         const isValid = balancer.has(chosen) && isServing(chosen.instance);
-        if (isValid && !this.#isClosed) call.start(this, chosen, subset, this.clock.nowMs());
+        if (isValid) call.start(this, chosen, subset, this.clock.nowMs());
         else this.start(call);
       }),
     );
@@ -211,10 +211,11 @@ export class ServicePool extends Dispatcher implements Upstream {
 
   /** Closes the source and all connections. Requests in flight still complete. */
   override async close(): Promise<void> {
+    // The calls that wait for probes start now.
+    this.#probes.close();
     this.#isClosed = true;
     this.#off();
     this.connectTimer.close();
-    this.#probes.close();
     this.closed.emit();
     for (const identity of this.#connections.keys()) this.#disconnect(identity);
     await this.#source.close();

@@ -159,7 +159,7 @@ test('calls that share probes spread over the instances', () => {
   for (const i of [0, 1, 2]) assert.ok(seen.calls.filter((one) => one === i).length >= 9, String(seen.calls));
 });
 
-test('a call that waits for probes goes to no instance that leaves meanwhile, and fails if the pool closes', async () => {
+test('a call that waits for probes goes to no instance that leaves meanwhile, and outlasts the pool', async () => {
   const { clock, source, pool, seen, errors, send } = setUp(3, (i) => ({ requests: i + 1, answerMs: i + 1 }));
   seen.calls.length = 0;
   for (let i = 0; i < 10; i++) send();
@@ -169,7 +169,7 @@ test('a call that waits for probes goes to no instance that leaves meanwhile, an
   assert.deepEqual([seen.calls.length, seen.calls.includes(0)], [10, false]);
   send();
   await pool.close();
-  assert.match(String(errors), /closed/);
+  assert.deepEqual([seen.calls.length, errors], [11, []]);
 });
 
 test('a call that waits for probes is sent as it was made, although its options are used again', () => {

@@ -210,6 +210,7 @@ export class LoadProbes {
 
   /** Calls share a probe that is under way. */
   #ask(probed: Probed, nowMs: number, listener?: Hear): void {
+    if (this.#probed.get(probed.target.identity) !== probed) return listener?.(undefined);
     if (listener) probed.listeners.push(listener);
     if (probed.askedAtMs !== undefined) return;
     probed.askedAtMs = nowMs;

@@ -39,7 +39,7 @@ const SAMPLES: readonly unknown[] = [
   ]),
 ];
 /** JSON Schema cannot say all that these demand, so the document allows more. */
-const STRICTER = ['url', 'address', 'ttl'];
+const STRICTER = ['url', 'address', 'ttl', 'warmup'];
 
 function assertAgrees(name: string, field: Field, schema: JsonSchema): void {
   const isDocumented = ajv.compile({ ...schema, components: document.root.components });
