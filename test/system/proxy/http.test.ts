@@ -394,3 +394,16 @@ test('a GET is repeated if its instance dies between the head and the body, whic
     assert.equal((await stage.call(version, host, { method: 'HEAD' })).headers['content-length'], '5');
   }
 });
+
+test('a 304 passes although it has the length of the body that it leaves out', async () => {
+  for (const version of VERSIONS) {
+    let requests = 0;
+    const answer = (_: IncomingMessage, response: ServerResponse) => {
+      requests++;
+      response.writeHead(304, { 'content-length': 5, etag: '"a"' }).end();
+    };
+    const host = await stage.serve(createServer(answer), createServer(answer));
+    const { status, headers, body } = await stage.call(version, host);
+    assert.deepEqual([status, headers.etag, body, requests], [304, '"a"', '', 1]);
+  }
+});

@@ -172,6 +172,8 @@ class LegacyForwardingHandler implements LegacyHandler {
   }
 
   onError(error: Error): void {
+    // A 304 ends with its head, but undici misses the body whose length that may name (RFC 9110, 8.6).
+    if (this.#held?.[0] === 304) return this.onComplete([]);
     if (!this.#attempt.failed(error, this.#isAborted, this.#isPaused)) this.#to.onError(error);
   }
 
