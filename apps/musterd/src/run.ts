@@ -182,7 +182,7 @@ async function findHost(hosts: readonly string[], port: number): Promise<string 
 /** Waits for the registry, and then for the program. Resolves with the host at which that answers. */
 async function waitForHost(
   registry: OpenRegistry,
-  { name, fields, scheme }: RunOptions,
+  { name, fields, scheme, upstreams, setsProxy }: RunOptions,
   port: number,
   signal: AbortSignal,
 ): Promise<string> {
@@ -209,12 +209,14 @@ async function waitForHost(
       `no registry answers at ${endpoints(registry).join(', ')}. Start one with: npx --no-install musterd`,
   );
   const hosts = listHosts(routes, fields);
+  const excuse =
+    upstreams.length > 0 || setsProxy ? 'That is fine if it only calls services. If not, does' : 'Does';
   return poll(
     // The second look finds a better address if the program began to listen during the first.
     async () => (await findHost(hosts, port)) && findHost(hosts, port),
     PROGRAM_SLOW_MS,
     () =>
-      `nothing answers at ${hosts.map((one) => formatUrl(scheme, one, port)).join(' or ')}. Does it listen on the port that PORT says? --port names another, and '$PORT' needs quotes in a command, or your shell puts nothing there`,
+      `nothing answers at ${hosts.map((one) => formatUrl(scheme, one, port)).join(' or ')}. ${excuse} it listen on the port that PORT says? --port names another, and '$PORT' needs quotes in a command, or your shell puts nothing there`,
   );
 }
 

@@ -99,6 +99,12 @@ describe('musterd run', () => {
     await awaitOutput(child, /^an order http:\/\/127.0.0.1:1\.$/m);
   });
 
+  test('a program that only calls is told that it need not listen', async () => {
+    const child = run(['--upstream', 'orders'], ['sleep', '60']);
+    const [notice] = await awaitOutput(child, /is not registered yet.*nothing answers.*\n/);
+    assert.match(notice, /That is fine if it only calls/);
+  });
+
   test('a bad flag or a taken port stops it before the program starts', async () => {
     const { port } = await listen(createServer());
     for (const [flags, code, message] of [
