@@ -165,13 +165,16 @@ describe('Envoy', { skip: program === undefined }, () => {
 
     const grpc = await serveGrpc('by gRPC', '127.0.0.1');
     t.after(grpc.kill);
-    await register(member, ['stock'], `grpc://127.0.0.1:${grpc.port}`, 'eu.v2');
-    const options = { 'grpc.default_authority': 'stock.muster', 'grpc.enable_http_proxy': 0 };
-    const channel = new Client(`127.0.0.1:${envoy.port}`, credentials.createInsecure(), options);
-    t.after(() => channel.close());
-    const ask = (done: (error: Error | null, id?: string) => void) =>
-      channel.makeUnaryRequest('/shop.Orders/Who', (sent: string) => Buffer.from(sent), String, '', done);
-    assert.equal(await until(promisify(ask)), 'by gRPC');
+    // A plain `musterd run` registers a server of gRPC with `http://`.
+    for (const [service, scheme] of Object.entries({ stock: 'grpc', plain: 'http' })) {
+      await register(member, [service], `${scheme}://127.0.0.1:${grpc.port}`, 'eu.v2');
+      const options = { 'grpc.default_authority': `${service}.muster`, 'grpc.enable_http_proxy': 0 };
+      const channel = new Client(`127.0.0.1:${envoy.port}`, credentials.createInsecure(), options);
+      t.after(() => channel.close());
+      const ask = (done: (error: Error | null, id?: string) => void) =>
+        channel.makeUnaryRequest('/shop.Orders/Who', (sent: string) => Buffer.from(sent), String, '', done);
+      assert.equal(await until(promisify(ask)), 'by gRPC');
+    }
 
     const failing = createServer((_, response) => response.writeHead(503).end('busy')).listen(0, '127.0.0.1');
     t.after(() => failing.close().closeAllConnections());

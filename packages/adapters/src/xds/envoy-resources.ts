@@ -86,8 +86,12 @@ export function encodeProxyCluster(
   protocol: Protocol,
 ): Uint8Array | undefined {
   if (protocol === 'other') return undefined;
-  const value = encoded(HttpProtocolOptionsSchema, { explicitHttpConfig: { http2ProtocolOptions: {} } });
-  const http2 = { [`envoy.${PROTOCOL_OPTIONS}`]: { typeUrl: typeUrl(PROTOCOL_OPTIONS), value } };
+  const http2 = { http2ProtocolOptions: {} };
+  // `http://` may be a server of gRPC too, which only the caller's version tells.
+  const config =
+    protocol === 'HTTP/2' ? { explicitHttpConfig: http2 } : { useDownstreamProtocolConfig: http2 };
+  const value = encoded(HttpProtocolOptionsSchema, config);
+  const options = { [`envoy.${PROTOCOL_OPTIONS}`]: { typeUrl: typeUrl(PROTOCOL_OPTIONS), value } };
   const [maxConnections, maxPendingRequests, maxRequests, maxRetries] = Array(4).fill(CIRCUIT_LIMIT);
   return encoded(ClusterSchema, {
     name: `${service}.muster`,
@@ -104,6 +108,6 @@ export function encodeProxyCluster(
     },
     // Ejected instances get calls only when next to no other is left, instead of when half are ejected.
     commonLbConfig: { healthyPanicThreshold: { value: 1 } },
-    typedExtensionProtocolOptions: protocol === 'HTTP/2' ? http2 : {},
+    typedExtensionProtocolOptions: options,
   });
 }

@@ -867,6 +867,11 @@ export declare type HttpProtocolOptions = Message<"muster.xds.HttpProtocolOption
    * @generated from field: muster.xds.HttpProtocolOptions.ExplicitHttpConfig explicit_http_config = 3;
    */
   explicitHttpConfig?: HttpProtocolOptions_ExplicitHttpConfig | undefined;
+
+  /**
+   * @generated from field: muster.xds.HttpProtocolOptions.UseDownstreamHttpConfig use_downstream_protocol_config = 4;
+   */
+  useDownstreamProtocolConfig?: HttpProtocolOptions_UseDownstreamHttpConfig | undefined;
 };
 
 /**
@@ -902,6 +907,22 @@ export declare type HttpProtocolOptions_ExplicitHttpConfig = Message<"muster.xds
  * Use `create(HttpProtocolOptions_ExplicitHttpConfigSchema)` to create a new message.
  */
 export declare const HttpProtocolOptions_ExplicitHttpConfigSchema: GenMessage<HttpProtocolOptions_ExplicitHttpConfig>;
+
+/**
+ * @generated from message muster.xds.HttpProtocolOptions.UseDownstreamHttpConfig
+ */
+export declare type HttpProtocolOptions_UseDownstreamHttpConfig = Message<"muster.xds.HttpProtocolOptions.UseDownstreamHttpConfig"> & {
+  /**
+   * @generated from field: muster.xds.HttpProtocolOptions.Http2ProtocolOptions http2_protocol_options = 2;
+   */
+  http2ProtocolOptions?: HttpProtocolOptions_Http2ProtocolOptions | undefined;
+};
+
+/**
+ * Describes the message muster.xds.HttpProtocolOptions.UseDownstreamHttpConfig.
+ * Use `create(HttpProtocolOptions_UseDownstreamHttpConfigSchema)` to create a new message.
+ */
+export declare const HttpProtocolOptions_UseDownstreamHttpConfigSchema: GenMessage<HttpProtocolOptions_UseDownstreamHttpConfig>;
 
 /**
  * @generated from message muster.xds.ConfigSource
