@@ -127,7 +127,7 @@ describe('musterd', () => {
     const { output } = await musterd('init', 'kubernets');
     assert.equal(
       output,
-      'expected one of compose, systemd, kubernetes, helm, alerts, xds: musterd init kubernetes\n',
+      'expected one of compose, systemd, kubernetes, helm, alerts, xds, envoy: musterd init kubernetes\n',
     );
   });
 
