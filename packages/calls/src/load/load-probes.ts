@@ -23,7 +23,7 @@ const INSTANCE_PAUSE = { firstMs: 100, mostMs: 10_000 } as const;
 /** Those to a service without queues go to one instance for this long, so that they need no new connections. */
 const SCOUT_MS = 30_000;
 const TIMEOUT_MS = 1000;
-/** The weight of one report in the average load. */
+/** The weight of one report in the average load. One that is far above counts less, or it would make the others look idle. */
 const LOAD_WEIGHT = 0.05;
 /** Two round trips that differ by at most this part show the distance. A busy event loop delays each answer differently. */
 const SAME_DISTANCE = 0.15;
@@ -231,7 +231,7 @@ export class LoadProbes {
       const isRepeated = Math.abs(tookMs - probed.lastTookMs) <= SAME_DISTANCE * tookMs;
       probed.roundTripMs = isRepeated ? tookMs : Math.min(tookMs, probed.roundTripMs);
       probed.lastTookMs = tookMs;
-      this.#usualLoad += (report.requests - this.#usualLoad) * LOAD_WEIGHT;
+      this.#usualLoad += (Math.min(report.requests, 2 * this.#usualLoad + 1) - this.#usualLoad) * LOAD_WEIGHT;
       if (report.waitMs > this.#getWaitMs(nowMs))
         Object.assign(this.#wait, { ms: Math.min(report.waitMs, WAIT.mostMs), atMs: nowMs });
     } else {

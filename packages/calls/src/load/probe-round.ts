@@ -12,8 +12,8 @@ type Question = { readonly target: Target; ask(hear: Hear): void };
 const LATENCY_TOLERANCE = 6;
 /** After this time without an answer, or half the time that the call may wait, it asks all the others. */
 const HEDGE_MS = 5;
-/** A load that is this much below the usual one ends the search. */
-const GOOD_MARGIN = 0.25;
+/** A load ends the search if it is this many standard deviations below the usual one, were loads a matter of chance. */
+const GOOD_MARGIN = 0.8;
 /** Instances that usually report less have their queues in the kernel, and tell by answering late. */
 const BLOCKING_LOAD = 0.25;
 
@@ -73,7 +73,9 @@ export class ProbeRound {
     if (report) this.#reports.set(target, report.requests);
     else if (target === first?.target)
       return this.#end({ target, why: () => 'drawn by weight, and it reports no load' });
-    const isGood = report && this.#getLoad(target) <= Math.max(0, this.#usualLoad - GOOD_MARGIN);
+    const isGood =
+      report &&
+      this.#getLoad(target) <= Math.max(0, this.#usualLoad - GOOD_MARGIN * Math.sqrt(this.#usualLoad));
     if (++this.#answered === length || isGood) this.#decide();
     else if (this.#answered === this.#asked) this.#ask(this.#asked + 1);
   }

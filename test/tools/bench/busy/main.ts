@@ -137,7 +137,8 @@ async function measure(scene: SceneName, send: Send, seed: number): Promise<[num
   const startMs = performance.now();
   const calls: Promise<number>[] = [];
   for (let dueMs = 0; dueMs < WARM_MS + 1000 * Number(values.seconds); dueMs += prng.exponential(gapMs)) {
-    if (startMs + dueMs > performance.now() + 1) await sleep(startMs + dueMs - performance.now());
+    const earlyMs = startMs + dueMs - performance.now();
+    if (earlyMs > 1) await sleep(earlyMs);
     const sentMs = performance.now();
     const init = { signal: AbortSignal.timeout(TIMEOUT_MS), ...(body && { method: 'POST', body }) };
     const sent = send(scene, `/${scene}/${Math.round(prng.exponential(WORK_MS))}`, init, prng.float());
