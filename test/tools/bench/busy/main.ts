@@ -151,6 +151,8 @@ async function measure(scene: SceneName, send: Send, seed: number): Promise<[num
   return [choose(times, 0.5), choose(times, 0.99)];
 }
 
+// Otherwise the first to be measured would pay for compiling the instances' code.
+await measure('even', (ways[0] as Way).send, 0);
 const results = new Map<string, { label: string; medianMs: number; p99Ms: number }[]>();
 for (const scene of values.scenes.split(',') as SceneName[]) {
   const runs = ways.map((): [number, number][] => []);
@@ -187,8 +189,8 @@ if (values.write) {
     `${HEADINGS.busy}
 
 ${setting}. A request takes ${WORK_MS} ms of work on average. Each cell has the median and the 99th
-percentile of the latency in milliseconds, as medians of ${values.runs} runs with the same requests for all. HAProxy and the all-knowing chooser
-see every request, and the chooser costs nothing. Written by \`node test/tools/bench/busy/main.ts --write\` on ${new Date().toISOString().slice(0, 10)}, with Node
+percentile of the latency in milliseconds, ${values.runs === '1' ? 'from one run' : `as medians of ${values.runs} runs`} with the same requests for all. HAProxy and the all-knowing chooser
+see every request, and the chooser costs nothing. Written by \`node test/tools/bench/busy/main.ts --write --runs ${values.runs} --seconds ${values.seconds}\` on ${new Date().toISOString().slice(0, 10)}, with Node
 ${process.versions.node} on ${machine()}.
 
 ${table}
