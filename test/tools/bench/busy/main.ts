@@ -183,7 +183,7 @@ if (values.write) {
     };
     return [title, row.map(toBar)] as const;
   });
-  writeFileSync(CHART, drawChart(`The 99th percentile of calls in ms, when ${setting}`, new Map(bars), 1200));
+  writeFileSync(CHART, drawChart(`p99 of calls in ms: ${setting}`, new Map(bars), 1200));
   writePart(
     'busy',
     `${HEADINGS.busy}
