@@ -205,8 +205,9 @@ class Run {
     if (!isReachable || interruptedAtMs > beganMs - NEWS.reconnectMs) return;
     // What a member sends when it resumes is a burst, of which a view may take a part late.
     if (resumedAtMs > beganMs - 2 * BURST_PAUSE_MS) return;
-    // Each host that is gone takes a tenth of the call's time.
-    if ([...this.#network.ports.values()].filter((port) => port === 'vanished').length > 5) return;
+    // Each host that is gone takes a tenth of the call's time, and so does the wait for their load.
+    const goneMax = this.#fleet.instances[0]?.waitMs ? 4 : 5;
+    if ([...this.#network.ports.values()].filter((port) => port === 'vanished').length > goneMax) return;
     const unknown = findable.find((one) => isStillHealthy(one) && this.#registry.has(one.id));
     if (unknown) this.#fail('outdated', `${error.message}, although ${unknown.id} is registered`);
   }

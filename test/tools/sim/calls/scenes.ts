@@ -66,8 +66,8 @@ function drawSetting(prng: Prng): { readonly setting: Setting; readonly isAboutL
     [1, 2],
   ]);
   const scene = prng.pick(['even', 'unqueued', 'blocking'] as const);
-  // An event loop is as quick with any weight, so the heaviest instance limits the service.
-  const usable = scene === 'blocking' ? sum(weights) / Math.max(...weights) / weights.length : 1;
+  // An event loop is as quick with any weight, so the heaviest instance limits the service, and must not be overloaded.
+  const usable = scene === 'blocking' ? (0.7 * sum(weights)) / Math.max(...weights) / weights.length : 1;
   const setting: Setting =
     kind === 'silent'
       ? { ...usual, scene, silent: count / 2 }
