@@ -111,7 +111,7 @@ export class GracefulShutdown {
     this.#leave = registration.drain.bind(registration);
     this.#registration = registration;
     this.#restClient = restClient;
-    this.#isConnected = () => client.status().state === 'open';
+    this.#isConnected = () => ['open', 'draining'].includes(client.status().state);
     this.#settings = settings;
     this.#warn = warn;
     this.#server = server;
