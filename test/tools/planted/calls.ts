@@ -78,6 +78,18 @@ export const CALL_BUGS = [
   ),
   bug('load-is-not-probed', 'slow', 'load/load-probes.ts', 'CHOICES = 4', 'CHOICES = 1'),
   bug('blocked-loop-goes-unnoticed', 'slow', 'load/load-meter.ts', 'WORK_MIN_MS = 2', 'WORK_MIN_MS = 2000'),
-  bug('any-correlation-counts', 'probes', 'load/load-meter.ts', 'SIGNIFICANCE = 3', 'SIGNIFICANCE = 0'),
-  bug('small-instance-takes-all', 'shares', 'pick/least-loaded.ts', 'requests: 1.5', 'requests: -0.2'),
+  bug(
+    'any-latency-is-a-queue',
+    'probes',
+    'load/load-meter.ts',
+    'this.#estimateWaitMs())',
+    'this.#latencyMs)',
+  ),
+  bug(
+    'small-instance-takes-all',
+    'shares',
+    'pick/least-loaded.ts',
+    'beyondShare > 0.25 + skew * UNEQUAL_TOLERANCE.requests',
+    'rivalLoad < load',
+  ),
 ];
