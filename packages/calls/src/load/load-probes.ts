@@ -21,7 +21,7 @@ const ROUND_TRIPS_MIN = 2;
 const SERVICE_PAUSE = { firstMs: 250, mostMs: 2000 } as const;
 const INSTANCE_PAUSE = { firstMs: 100, mostMs: 10_000 } as const;
 /** Those to a service without queues go to one instance for this long, so that they need no new connections. */
-const SCOUT_MS = 30_000;
+const SAMPLED_MS = 30_000;
 const TIMEOUT_MS = 1000;
 /** The weight of one report in the average load. One that is far above counts less, or it would make the others look idle. */
 const LOAD_WEIGHT = 0.05;
@@ -83,7 +83,7 @@ export class LoadProbes {
   readonly #probed = new Map<string, Probed>();
   readonly #wait = { ms: 0, atMs: 0 };
   readonly #pause = new Pause(SERVICE_PAUSE);
-  #scout: { readonly identity: string; readonly untilMs: number } | undefined;
+  #sampled: { readonly identity: string; readonly untilMs: number } | undefined;
   #replacedAtMs = 0;
   #usualLoad = 0;
 
@@ -100,7 +100,7 @@ export class LoadProbes {
     if (!candidates || latencyMs < 2 * WAIT.leastMs || !isServing(target.instance)) return undefined;
     const waitMs = this.#getWaitMs(nowMs);
     if (waitMs < WAIT.leastMs) {
-      if (this.#pause.elapse(nowMs)) this.#sendScout(target, nowMs);
+      if (this.#pause.elapse(nowMs)) this.#sample(target, nowMs);
       return undefined;
     }
     this.#pause.reset();
@@ -135,12 +135,12 @@ export class LoadProbes {
   }
 
   /** Finds out in the background whether the service has begun to queue. */
-  #sendScout(chosen: Target, nowMs: number): void {
-    const former = this.#scout && nowMs < this.#scout.untilMs && this.#probed.get(this.#scout.identity);
+  #sample(chosen: Target, nowMs: number): void {
+    const former = this.#sampled && nowMs < this.#sampled.untilMs && this.#probed.get(this.#sampled.identity);
     const isKept = former && former.askedAtMs === undefined && Number.isFinite(former.roundTripMs);
     const probed = isKept ? former : this.#find(chosen, nowMs);
     if (!probed) return;
-    if (!isKept) this.#scout = { identity: chosen.identity, untilMs: nowMs + SCOUT_MS };
+    if (!isKept) this.#sampled = { identity: chosen.identity, untilMs: nowMs + SAMPLED_MS };
     this.#ask(probed, nowMs);
   }
 
