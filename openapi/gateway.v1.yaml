@@ -993,6 +993,7 @@ paths:
         Sets fields of `override`, which is stored separately from the owner's fields and takes precedence. `null`
         clears a field. The override outlives the registration and applies again when the instance registers again.
         One exception lets instances shut down: an override `up` does not hide the owner's `draining`.
+        A `reason` goes into the event, and stays with the override until its `status` changes.
         An instance that is `malformed` cannot be changed, and the response is 409.
         `If-Match` and `If-None-Match` make the change conditional.
       parameters:
@@ -1006,7 +1007,7 @@ paths:
         content:
           application/json:
             schema: { $ref: "#/components/schemas/InstancePatch" }
-            example: { status: draining }
+            example: { status: draining, reason: its disk is failing }
           application/merge-patch+json: { schema: { $ref: "#/components/schemas/InstancePatch" } }
       responses:
         "200":
@@ -1169,7 +1170,7 @@ paths:
       summary: Renew a registration
       description: |
         A permanent instance takes no heartbeats, and the response is 409.
-        The body is optional. A changed `health` is stored. A changed `load` alone is stored at most once a minute, and only
+        The body is optional. A changed `health` is stored, with its `healthReason`. A changed `load` alone is stored at most once a minute, and only
         if it differs by more than a tenth, because every write stays in the history. If the instance has expired, the response is 404
         `INSTANCE_EXPIRED`; register again with PUT.
 
@@ -1221,8 +1222,8 @@ paths:
         service.
 
         Callers that acknowledge nothing are listed in `unknown`, and `linger` says how long to give them. These are event
-        streams with `calls`, gRPC watches of the service's or the namespace's prefix, stand-alone gateways whose clients follow the
-        service, and whoever has used DNS, Consul's API or a long poll for it in the last 10 s. Plain reads of this API and
+        streams with `calls`, gRPC watches of the service's or the namespace's prefix at a member,
+        and whoever has used DNS, Consul's API or a long poll for it in the last 10 s. Plain reads of this API and
         scrapes do not count.
       parameters:
         - $ref: "#/components/parameters/ns"
@@ -1236,7 +1237,7 @@ paths:
         - $ref: "#/components/parameters/timeout"
       responses:
         "200":
-          description: The combined reports of all members
+          description: The combined reports of all servers
           headers:
             X-Store-Revision: { $ref: "#/components/headers/X-Store-Revision" }
           content:
@@ -1257,7 +1258,7 @@ paths:
       tags: [services]
       summary: List who calls whom in a namespace
       description: |
-        Counts the observers of all services, on all members, by caller and called service. The registry does not see
+        Counts the observers of all services, on all servers, by caller and called service. The registry does not see
         requests: a client counts while it subscribes to a service with `calls`, as the SDK in Node does, or follows it by xDS.
 
         A client belongs to a service if its socket also subscribes to the `key` of one of that service's instances. The
@@ -1275,12 +1276,144 @@ paths:
         - $ref: "#/components/parameters/timeout"
       responses:
         "200":
-          description: The combined reports of all members
+          description: The combined reports of all servers
           headers:
             X-Store-Revision: { $ref: "#/components/headers/X-Store-Revision" }
             X-Store-Epoch: { $ref: "#/components/headers/X-Store-Epoch" }
           content:
             application/json: { schema: { $ref: "#/components/schemas/CallList" } }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
+  /v1/services/{name}/traffic:
+    parameters:
+      - $ref: "#/components/parameters/serviceName"
+    get:
+      operationId: getTraffic
+      tags: [services]
+      summary: Count the recent calls to a service, with their errors and latency
+      description: |
+        Adds up what the callers have reported to all servers. Each attempt counts for the instance that it went to. Servers
+        keep the reports of five minutes in memory, so one that restarts has lost its part.
+      parameters:
+        - $ref: "#/components/parameters/ns"
+        - $ref: "#/components/parameters/trafficBy"
+        - $ref: "#/components/parameters/trafficWindow"
+        - name: points
+          in: query
+          description: Adds `points` to the first 20 rows, for charts.
+          schema: { type: boolean }
+        - $ref: "#/components/parameters/namespace"
+        - $ref: "#/components/parameters/timeout"
+      responses:
+        "200":
+          description: The combined reports of all servers
+          headers:
+            X-Store-Revision: { $ref: "#/components/headers/X-Store-Revision" }
+            X-Store-Epoch: { $ref: "#/components/headers/X-Store-Epoch" }
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Traffic" } }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
+  /v1/traffic:
+    get:
+      operationId: listTraffic
+      tags: [services]
+      summary: Count the recent calls to all services of a namespace
+      description: Works like the traffic of one service, for all services that the user may read.
+      parameters:
+        - $ref: "#/components/parameters/ns"
+        - $ref: "#/components/parameters/trafficBy"
+        - $ref: "#/components/parameters/trafficWindow"
+        - $ref: "#/components/parameters/namespace"
+        - $ref: "#/components/parameters/timeout"
+      responses:
+        "200":
+          description: The combined reports of all servers
+          headers:
+            X-Store-Revision: { $ref: "#/components/headers/X-Store-Revision" }
+            X-Store-Epoch: { $ref: "#/components/headers/X-Store-Epoch" }
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Traffic" } }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
+  /v1/events:
+    get:
+      operationId: listEvents
+      tags: [services]
+      summary: List what has happened to services, when, and who did it
+      description: |
+        Lists the events of the services and configurations that the user may read, newest first. For older ones, pass the
+        response's `next` as `before`. To follow, pass its `cursor` as `after`, together with `wait`.
+      parameters:
+        - $ref: "#/components/parameters/ns"
+        - name: service
+          in: query
+          description: Only this service, and the configurations whose names are or begin with its name and a slash.
+          schema: { $ref: "#/components/schemas/ServiceName" }
+        - name: instance
+          in: query
+          description: Only the instances with this id.
+          schema: { $ref: "#/components/schemas/InstanceId" }
+        - name: type
+          in: query
+          description: Only these types.
+          schema: { type: array, items: { $ref: "#/components/schemas/EventType" }, minItems: 1, maxItems: 16 }
+        - name: since
+          in: query
+          description: Only events of this last period, such as `1h` or `7d`, or from this time on, such as `2026-12-31T20:00:00Z`.
+          schema: { type: string, minLength: 2, maxLength: 40 }
+        - name: limit
+          in: query
+          description: The most events in a response. The default is 100.
+          schema: { type: integer, minimum: 1, maximum: 1000 }
+        - name: before
+          in: query
+          description: The `next` of an earlier response.
+          schema: { $ref: "#/components/schemas/Cursor" }
+        - name: after
+          in: query
+          description: |
+            The `cursor` of an earlier response. Only events that were recorded since are listed. If they exceed `limit`,
+            the response has the oldest ones, so none is skipped.
+          schema: { $ref: "#/components/schemas/Cursor" }
+        - name: wait
+          in: query
+          description: With `after`, wait up to this long (at most 10m) until there is an event.
+          schema: { $ref: "#/components/schemas/Duration" }
+        - $ref: "#/components/parameters/namespace"
+        - $ref: "#/components/parameters/timeout"
+      responses:
+        "200":
+          description: A page of events
+          headers:
+            X-Store-Revision: { $ref: "#/components/headers/X-Store-Revision" }
+            X-Store-Epoch: { $ref: "#/components/headers/X-Store-Epoch" }
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/EventList" } }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
@@ -1298,7 +1431,7 @@ paths:
       summary: List the revisions at which instances changed, around one revision
       description: |
         Finds the revisions before and after `at` that registered, changed or removed an instance. `at` defaults to the
-        newest revision. A compacted one gets 410 `COMPACTED` with `compactRevision`. The store keeps no clock times.
+        newest revision. A compacted one gets 410 `COMPACTED` with `compactRevision`. `GET /v1/events` has the times.
 
         The search reads the store's history, so it takes longer the more other keys have changed in between.
       parameters:
@@ -1799,6 +1932,16 @@ components:
         description: Namespace of services.,
         schema: { $ref: "#/components/schemas/Namespace" },
       }
+    trafficBy:
+      name: by
+      in: query
+      description: What a row stands for. `service` gives one row for each service.
+      schema: { type: string, enum: [service, version, instance, zone, caller], default: version }
+    trafficWindow:
+      name: window
+      in: query
+      description: How far to look back, up to the default of `5m`. It is rounded up to the start of ten seconds.
+      schema: { $ref: "#/components/schemas/Duration" }
     filterStatus:
       {
         name: status,
@@ -2261,6 +2404,7 @@ components:
       enum: [passing, warning, critical, unknown]
       description: The observed health.
     Tags: { type: array, maxItems: 64, items: { type: string, minLength: 1, maxLength: 2048 } }
+    Reason: { type: string, maxLength: 500 }
     Weight: { type: number, minimum: 0, maximum: 1000000 }
     Metadata:
       type: object
@@ -2351,6 +2495,7 @@ components:
         metadata: { $ref: "#/components/schemas/Metadata" }
         status: { $ref: "#/components/schemas/InstanceStatus" }
         health: { $ref: "#/components/schemas/InstanceHealth" }
+        healthReason: { $ref: "#/components/schemas/Reason" }
         load: { type: number, minimum: 0 }
         loadProbes: { type: boolean, description: The instance answers load probes. }
         warmup: { $ref: "#/components/schemas/Seconds" }
@@ -2365,6 +2510,7 @@ components:
         status: { $ref: "#/components/schemas/InstanceStatus" }
         weight: { $ref: "#/components/schemas/Weight" }
         tags: { $ref: "#/components/schemas/Tags" }
+        reason: { $ref: "#/components/schemas/Reason" }
     InstancePatch:
       type: object
       additionalProperties: false
@@ -2373,11 +2519,13 @@ components:
         status: { oneOf: [{ $ref: "#/components/schemas/InstanceStatus" }, { type: "null" }] }
         weight: { oneOf: [{ $ref: "#/components/schemas/Weight" }, { type: "null" }] }
         tags: { oneOf: [{ $ref: "#/components/schemas/Tags" }, { type: "null" }] }
+        reason: { oneOf: [{ $ref: "#/components/schemas/Reason" }, { type: "null" }] }
     Heartbeat:
       type: object
       additionalProperties: false
       properties:
         health: { $ref: "#/components/schemas/InstanceHealth" }
+        healthReason: { $ref: "#/components/schemas/Reason" }
         load: { type: number, minimum: 0 }
         leaseId: { $ref: "#/components/schemas/LeaseId" }
     Instance:
@@ -2397,6 +2545,7 @@ components:
         metadata: { type: object, additionalProperties: { type: string } }
         status: { $ref: "#/components/schemas/InstanceStatus" }
         health: { $ref: "#/components/schemas/InstanceHealth" }
+        healthReason: { type: string, description: Why the owner reports the health that it does }
         load: { type: number }
         loadReportedAt:
           { type: string, format: date-time, description: When a heartbeat brought this `load`. }
@@ -2480,14 +2629,10 @@ components:
         service: { type: string }
         revision:
           type: integer
-          description: |
-            The requested revision. It defaults to the store's current one, or on a stand-alone gateway to the latest change
-            of a registered instance.
+          description: The requested revision. It defaults to the store's current one.
         allSeen:
           type: boolean
-          description: |
-            True if `waiting` is 0 and `unknown` is empty. A member does not know the callers behind a stand-alone gateway,
-            so it can report true while they still call the instance. A stand-alone gateway always reports false.
+          description: True if `waiting` is 0 and `unknown` is empty.
         seen: { type: integer, description: How many observers have seen the change }
         waiting: { type: integer, description: How many have not }
         unknown:
@@ -2508,7 +2653,7 @@ components:
         memberSilent:
           type: boolean
           description: |
-            True if a member did not report. Its callers may not have seen the change, and need some seconds to move to
+            True if a member or a gateway did not report. Its callers may not have seen the change, and need some seconds to move to
             another member. A request with `wait` does not wait for that, so ask again. Otherwise it is absent.
         observers:
           type: array
@@ -2538,6 +2683,94 @@ components:
           type: array
           items: { type: string }
           description: Describes callers that could not be listed, such as those of a member that did not respond.
+    TrafficCounts:
+      type: object
+      required: [calls, errors, p50Ms, p99Ms]
+      properties:
+        calls: { type: integer }
+        errors:
+          type: integer
+          description: |
+            Calls with a status from 500 on or such a status of gRPC, a failed or broken connection, a timeout, or no instance.
+        p50Ms:
+          type: [number, "null"]
+          description: The median time until the response's headers, within 1 %. It is null if no call was sent.
+        p99Ms: { type: [number, "null"], description: The 99th percentile of that time }
+    TrafficRow:
+      description: |
+        It has the member that `by` names. That is null for the calls that found no instance or exceed the server's number
+        of rows, and for callers that the user may not read. An instance without a version or a zone has an empty one.
+      allOf:
+        - $ref: "#/components/schemas/TrafficCounts"
+        - type: object
+          required: [service]
+          properties:
+            service: { type: string }
+            version: { type: [string, "null"] }
+            instance: { type: [string, "null"] }
+            zone: { type: [string, "null"] }
+            caller:
+              type: [string, "null"]
+              description: The first service that the caller registers, or else the name of its program
+            isProgram: { type: boolean, description: "True if `caller` names a program. Otherwise it is absent." }
+            noInstance: { type: integer, description: "How many of the calls found no instance, if any" }
+            failingSince:
+              type: string
+              format: date-time
+              description: |
+                Present if at least 5 % of the calls failed in some ten seconds of the window. It is the time since when that
+                has gone on without a pause of more than a minute, which may lie before the window.
+            points:
+              type: array
+              description: The counts for each ten seconds that had calls, oldest first. The last may be incomplete.
+              items:
+                allOf:
+                  - $ref: "#/components/schemas/TrafficCounts"
+                  - { type: object, required: [time], properties: { time: { type: string, format: date-time } } }
+    Traffic:
+      type: object
+      required: [from, to, rows, unknown]
+      properties:
+        from: { type: string, format: date-time, description: The start of the window }
+        to: { type: string, format: date-time }
+        rows:
+          type: array
+          items: { $ref: "#/components/schemas/TrafficRow" }
+          description: At most 5,000. Those with the most errors come first, and then those with the most calls.
+        more: { type: boolean, description: True if rows were left out }
+        unknown:
+          type: array
+          items: { type: string }
+          description: Describes callers whose reports are missing, such as those of a member that did not respond.
+    EventType:
+      type: string
+      enum: [registered, deregistered, expired, health, status, updated, override, config, gap]
+      description: |
+        `status` is a change of the status that the owner declares, and `updated` one of its url, version, zone or weight.
+        `gap` says that events are missing, because the store was compacted while no server was recording.
+    Event:
+      type: object
+      required: [time, type, revision]
+      properties:
+        time: { type: string, format: date-time, description: When the recording server saw the change }
+        type: { $ref: "#/components/schemas/EventType" }
+        service: { type: string, description: For `config` this is the first segment of its name. A `gap` has none. }
+        instance: { type: string }
+        version: { type: string, description: The instance's version }
+        config: { type: string, description: The name of the configuration }
+        from: { type: string, description: "What has changed, as it was, such as `passing` or `weight=5`" }
+        to: { type: string, description: "The same afterwards. It is absent if an override or a configuration is gone." }
+        user: { type: string, description: "Who made the change, if that was an operator whose name is known" }
+        address: { type: string, description: The operator's IP address }
+        reason: { type: string, description: "What the operator gave as a reason, or what a health check found" }
+        revision: { type: integer, description: The store's revision of the change }
+    EventList:
+      type: object
+      required: [events, cursor]
+      properties:
+        events: { type: array, items: { $ref: "#/components/schemas/Event" } }
+        cursor: { $ref: "#/components/schemas/Cursor" }
+        next: { $ref: "#/components/schemas/Cursor" }
     InstanceChange:
       type: object
       description: An instance that was added has no `before`, and one that was removed has no `after`.

@@ -63,6 +63,7 @@ export {
   INSTANCE_FILTERS,
   NAME_FIELDS,
   parseRegistration,
+  REASON,
   type Registration,
 } from './instance-schema.ts';
 export { countParts, hasInexactNumber, JSON_PARTS_MAX, LONG_JSON_NAME, passedBound } from './json-bounds.ts';

@@ -48,6 +48,9 @@ export const CARET_RANGE = /^\^v?\d{1,9}(\.\d{1,9}){0,3}(-[\w.-]+)?(\+[\w.-]+)?$
 /** The other ranges of npm and its like, such as `~2.1` or `2.x`, would pass for an exact version and select nothing. */
 const OTHER_RANGE = /^[\^~<>=!]|^v?(\d+\.)+x(\.x)*$|\*|\|\|| - /i;
 
+/** Why a health is reported, or an override is set. */
+export const REASON = text('text of up to 500 characters', (reason) => isText(reason, 0, 500));
+
 /** These say where a registration is kept. REST has them in the URL. */
 export const NAME_FIELDS = {
   name: text(`a service's name ${NAME_RULE} 128 of those and '._-'`, isServiceName),
@@ -98,6 +101,11 @@ export const INSTANCE_FIELDS = {
   metadata: { ...metadata(), help: 'Metadata, such as team=blue. Repeat the flag for more.' },
   status: { ...oneOf(INSTANCE_STATUSES), help: 'The status that the instance declares. The default is up.' },
   health: { ...oneOf(INSTANCE_HEALTHS), help: 'The health that the instance reports.' },
+  healthReason: {
+    ...REASON,
+    flag: 'health-reason',
+    help: 'Why the instance reports that health.',
+  },
   load: {
     type: 'number',
     expected: 'a number of at least 0',

@@ -369,6 +369,7 @@ export interface paths {
          * @description Sets fields of `override`, which is stored separately from the owner's fields and takes precedence. `null`
          *     clears a field. The override outlives the registration and applies again when the instance registers again.
          *     One exception lets instances shut down: an override `up` does not hide the owner's `draining`.
+         *     A `reason` goes into the event, and stays with the override until its `status` changes.
          *     An instance that is `malformed` cannot be changed, and the response is 409.
          *     `If-Match` and `If-None-Match` make the change conditional.
          */
@@ -452,7 +453,7 @@ export interface paths {
         /**
          * Renew a registration
          * @description A permanent instance takes no heartbeats, and the response is 409.
-         *     The body is optional. A changed `health` is stored. A changed `load` alone is stored at most once a minute, and only
+         *     The body is optional. A changed `health` is stored, with its `healthReason`. A changed `load` alone is stored at most once a minute, and only
          *     if it differs by more than a tenth, because every write stays in the history. If the instance has expired, the response is 404
          *     `INSTANCE_EXPIRED`; register again with PUT.
          *
@@ -484,8 +485,8 @@ export interface paths {
          *     service.
          *
          *     Callers that acknowledge nothing are listed in `unknown`, and `linger` says how long to give them. These are event
-         *     streams with `calls`, gRPC watches of the service's or the namespace's prefix, stand-alone gateways whose clients follow the
-         *     service, and whoever has used DNS, Consul's API or a long poll for it in the last 10 s. Plain reads of this API and
+         *     streams with `calls`, gRPC watches of the service's or the namespace's prefix at a member,
+         *     and whoever has used DNS, Consul's API or a long poll for it in the last 10 s. Plain reads of this API and
          *     scrapes do not count.
          */
         get: operations["listObservers"];
@@ -506,13 +507,77 @@ export interface paths {
         };
         /**
          * List who calls whom in a namespace
-         * @description Counts the observers of all services, on all members, by caller and called service. The registry does not see
+         * @description Counts the observers of all services, on all servers, by caller and called service. The registry does not see
          *     requests: a client counts while it subscribes to a service with `calls`, as the SDK in Node does, or follows it by xDS.
          *
          *     A client belongs to a service if its socket also subscribes to the `key` of one of that service's instances. The
          *     SDK does so for each instance that it registers. Other clients are grouped by their name.
          */
         get: operations["listCalls"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/services/{name}/traffic": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                name: components["parameters"]["serviceName"];
+            };
+            cookie?: never;
+        };
+        /**
+         * Count the recent calls to a service, with their errors and latency
+         * @description Adds up what the callers have reported to all servers. Each attempt counts for the instance that it went to. Servers
+         *     keep the reports of five minutes in memory, so one that restarts has lost its part.
+         */
+        get: operations["getTraffic"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/traffic": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Count the recent calls to all services of a namespace
+         * @description Works like the traffic of one service, for all services that the user may read.
+         */
+        get: operations["listTraffic"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/events": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List what has happened to services, when, and who did it
+         * @description Lists the events of the services and configurations that the user may read, newest first. For older ones, pass the
+         *     response's `next` as `before`. To follow, pass its `cursor` as `after`, together with `wait`.
+         */
+        get: operations["listEvents"];
         put?: never;
         post?: never;
         delete?: never;
@@ -531,7 +596,7 @@ export interface paths {
         /**
          * List the revisions at which instances changed, around one revision
          * @description Finds the revisions before and after `at` that registered, changed or removed an instance. `at` defaults to the
-         *     newest revision. A compacted one gets 410 `COMPACTED` with `compactRevision`. The store keeps no clock times.
+         *     newest revision. A compacted one gets 410 `COMPACTED` with `compactRevision`. `GET /v1/events` has the times.
          *
          *     The search reads the store's history, so it takes longer the more other keys have changed in between.
          */
@@ -994,6 +1059,7 @@ export interface components {
          */
         InstanceHealth: "passing" | "warning" | "critical" | "unknown";
         Tags: string[];
+        Reason: string;
         Weight: number;
         Metadata: {
             [key: string]: string;
@@ -1056,6 +1122,7 @@ export interface components {
             metadata?: components["schemas"]["Metadata"];
             status?: components["schemas"]["InstanceStatus"];
             health?: components["schemas"]["InstanceHealth"];
+            healthReason?: components["schemas"]["Reason"];
             load?: number;
             /** @description The instance answers load probes. */
             loadProbes?: boolean;
@@ -1070,14 +1137,17 @@ export interface components {
             status?: components["schemas"]["InstanceStatus"];
             weight?: components["schemas"]["Weight"];
             tags?: components["schemas"]["Tags"];
+            reason?: components["schemas"]["Reason"];
         };
         InstancePatch: {
             status?: components["schemas"]["InstanceStatus"] | null;
             weight?: components["schemas"]["Weight"] | null;
             tags?: components["schemas"]["Tags"] | null;
+            reason?: components["schemas"]["Reason"] | null;
         };
         Heartbeat: {
             health?: components["schemas"]["InstanceHealth"];
+            healthReason?: components["schemas"]["Reason"];
             load?: number;
             leaseId?: components["schemas"]["LeaseId"];
         };
@@ -1098,6 +1168,8 @@ export interface components {
             };
             status: components["schemas"]["InstanceStatus"];
             health: components["schemas"]["InstanceHealth"];
+            /** @description Why the owner reports the health that it does */
+            healthReason?: string;
             load?: number;
             /**
              * Format: date-time
@@ -1179,15 +1251,9 @@ export interface components {
         };
         ObserverList: {
             service: string;
-            /**
-             * @description The requested revision. It defaults to the store's current one, or on a stand-alone gateway to the latest change
-             *     of a registered instance.
-             */
+            /** @description The requested revision. It defaults to the store's current one. */
             revision: number;
-            /**
-             * @description True if `waiting` is 0 and `unknown` is empty. A member does not know the callers behind a stand-alone gateway,
-             *     so it can report true while they still call the instance. A stand-alone gateway always reports false.
-             */
+            /** @description True if `waiting` is 0 and `unknown` is empty. */
             allSeen: boolean;
             /** @description How many observers have seen the change */
             seen: number;
@@ -1207,7 +1273,7 @@ export interface components {
              */
             linger?: number;
             /**
-             * @description True if a member did not report. Its callers may not have seen the change, and need some seconds to move to
+             * @description True if a member or a gateway did not report. Its callers may not have seen the change, and need some seconds to move to
              *     another member. A request with `wait` does not wait for that, so ask again. Otherwise it is absent.
              */
             memberSilent?: boolean;
@@ -1232,6 +1298,95 @@ export interface components {
             more?: boolean;
             /** @description Describes callers that could not be listed, such as those of a member that did not respond. */
             unknown: string[];
+        };
+        TrafficCounts: {
+            calls: number;
+            /** @description Calls with a status from 500 on or such a status of gRPC, a failed or broken connection, a timeout, or no instance. */
+            errors: number;
+            /** @description The median time until the response's headers, within 1 %. It is null if no call was sent. */
+            p50Ms: number | null;
+            /** @description The 99th percentile of that time */
+            p99Ms: number | null;
+        };
+        /**
+         * @description It has the member that `by` names. That is null for the calls that found no instance or exceed the server's number
+         *     of rows, and for callers that the user may not read. An instance without a version or a zone has an empty one.
+         */
+        TrafficRow: components["schemas"]["TrafficCounts"] & {
+            service: string;
+            version?: string | null;
+            instance?: string | null;
+            zone?: string | null;
+            /** @description The first service that the caller registers, or else the name of its program */
+            caller?: string | null;
+            /** @description True if `caller` names a program. Otherwise it is absent. */
+            isProgram?: boolean;
+            /** @description How many of the calls found no instance, if any */
+            noInstance?: number;
+            /**
+             * Format: date-time
+             * @description Present if at least 5 % of the calls failed in some ten seconds of the window. It is the time since when that
+             *     has gone on without a pause of more than a minute, which may lie before the window.
+             */
+            failingSince?: string;
+            /** @description The counts for each ten seconds that had calls, oldest first. The last may be incomplete. */
+            points?: (components["schemas"]["TrafficCounts"] & {
+                /** Format: date-time */
+                time: string;
+            })[];
+        };
+        Traffic: {
+            /**
+             * Format: date-time
+             * @description The start of the window
+             */
+            from: string;
+            /** Format: date-time */
+            to: string;
+            /** @description At most 5,000. Those with the most errors come first, and then those with the most calls. */
+            rows: components["schemas"]["TrafficRow"][];
+            /** @description True if rows were left out */
+            more?: boolean;
+            /** @description Describes callers whose reports are missing, such as those of a member that did not respond. */
+            unknown: string[];
+        };
+        /**
+         * @description `status` is a change of the status that the owner declares, and `updated` one of its url, version, zone or weight.
+         *     `gap` says that events are missing, because the store was compacted while no server was recording.
+         * @enum {string}
+         */
+        EventType: "registered" | "deregistered" | "expired" | "health" | "status" | "updated" | "override" | "config" | "gap";
+        Event: {
+            /**
+             * Format: date-time
+             * @description When the recording server saw the change
+             */
+            time: string;
+            type: components["schemas"]["EventType"];
+            /** @description For `config` this is the first segment of its name. A `gap` has none. */
+            service?: string;
+            instance?: string;
+            /** @description The instance's version */
+            version?: string;
+            /** @description The name of the configuration */
+            config?: string;
+            /** @description What has changed, as it was, such as `passing` or `weight=5` */
+            from?: string;
+            /** @description The same afterwards. It is absent if an override or a configuration is gone. */
+            to?: string;
+            /** @description Who made the change, if that was an operator whose name is known */
+            user?: string;
+            /** @description The operator's IP address */
+            address?: string;
+            /** @description What the operator gave as a reason, or what a health check found */
+            reason?: string;
+            /** @description The store's revision of the change */
+            revision: number;
+        };
+        EventList: {
+            events: components["schemas"]["Event"][];
+            cursor: components["schemas"]["Cursor"];
+            next?: components["schemas"]["Cursor"];
         };
         /** @description An instance that was added has no `before`, and one that was removed has no `after`. */
         InstanceChange: {
@@ -1555,6 +1710,10 @@ export interface components {
         prev: boolean;
         /** @description Namespace of services. */
         ns: components["schemas"]["Namespace"];
+        /** @description What a row stands for. `service` gives one row for each service. */
+        trafficBy: "service" | "version" | "instance" | "zone" | "caller";
+        /** @description How far to look back, up to the default of `5m`. It is rounded up to the start of ten seconds. */
+        trafficWindow: components["schemas"]["Duration"];
         filterStatus: components["schemas"]["InstanceStatus"][];
         filterHealth: components["schemas"]["InstanceHealth"][];
         filterZone: string;
@@ -3126,7 +3285,8 @@ export interface operations {
             content: {
                 /**
                  * @example {
-                 *       "status": "draining"
+                 *       "status": "draining",
+                 *       "reason": "its disk is failing"
                  *     }
                  */
                 "application/json": components["schemas"]["InstancePatch"];
@@ -3377,7 +3537,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description The combined reports of all members */
+            /** @description The combined reports of all servers */
             200: {
                 headers: {
                     "X-Store-Revision": components["headers"]["X-Store-Revision"];
@@ -3421,7 +3581,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description The combined reports of all members */
+            /** @description The combined reports of all servers */
             200: {
                 headers: {
                     "X-Store-Revision": components["headers"]["X-Store-Revision"];
@@ -3430,6 +3590,157 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["CallList"];
+                };
+            };
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+        };
+    };
+    getTraffic: {
+        parameters: {
+            query?: {
+                /** @description Namespace of services. */
+                ns?: components["parameters"]["ns"];
+                /** @description What a row stands for. `service` gives one row for each service. */
+                by?: components["parameters"]["trafficBy"];
+                /** @description How far to look back, up to the default of `5m`. It is rounded up to the start of ten seconds. */
+                window?: components["parameters"]["trafficWindow"];
+                /** @description Adds `points` to the first 20 rows, for charts. */
+                points?: boolean;
+            };
+            header?: {
+                /** @description The same as `ns`, which takes precedence. */
+                "X-Namespace"?: components["parameters"]["namespace"];
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+            };
+            path: {
+                name: components["parameters"]["serviceName"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The combined reports of all servers */
+            200: {
+                headers: {
+                    "X-Store-Revision": components["headers"]["X-Store-Revision"];
+                    "X-Store-Epoch": components["headers"]["X-Store-Epoch"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Traffic"];
+                };
+            };
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+        };
+    };
+    listTraffic: {
+        parameters: {
+            query?: {
+                /** @description Namespace of services. */
+                ns?: components["parameters"]["ns"];
+                /** @description What a row stands for. `service` gives one row for each service. */
+                by?: components["parameters"]["trafficBy"];
+                /** @description How far to look back, up to the default of `5m`. It is rounded up to the start of ten seconds. */
+                window?: components["parameters"]["trafficWindow"];
+            };
+            header?: {
+                /** @description The same as `ns`, which takes precedence. */
+                "X-Namespace"?: components["parameters"]["namespace"];
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The combined reports of all servers */
+            200: {
+                headers: {
+                    "X-Store-Revision": components["headers"]["X-Store-Revision"];
+                    "X-Store-Epoch": components["headers"]["X-Store-Epoch"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Traffic"];
+                };
+            };
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+        };
+    };
+    listEvents: {
+        parameters: {
+            query?: {
+                /** @description Namespace of services. */
+                ns?: components["parameters"]["ns"];
+                /** @description Only this service, and the configurations whose names are or begin with its name and a slash. */
+                service?: components["schemas"]["ServiceName"];
+                /** @description Only the instances with this id. */
+                instance?: components["schemas"]["InstanceId"];
+                /** @description Only these types. */
+                type?: components["schemas"]["EventType"][];
+                /** @description Only events of this last period, such as `1h` or `7d`, or from this time on, such as `2026-12-31T20:00:00Z`. */
+                since?: string;
+                /** @description The most events in a response. The default is 100. */
+                limit?: number;
+                /** @description The `next` of an earlier response. */
+                before?: components["schemas"]["Cursor"];
+                /**
+                 * @description The `cursor` of an earlier response. Only events that were recorded since are listed. If they exceed `limit`,
+                 *     the response has the oldest ones, so none is skipped.
+                 */
+                after?: components["schemas"]["Cursor"];
+                /** @description With `after`, wait up to this long (at most 10m) until there is an event. */
+                wait?: components["schemas"]["Duration"];
+            };
+            header?: {
+                /** @description The same as `ns`, which takes precedence. */
+                "X-Namespace"?: components["parameters"]["namespace"];
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description A page of events */
+            200: {
+                headers: {
+                    "X-Store-Revision": components["headers"]["X-Store-Revision"];
+                    "X-Store-Epoch": components["headers"]["X-Store-Epoch"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["EventList"];
                 };
             };
             400: components["responses"]["Problem"];

@@ -3,10 +3,14 @@ import { utf8Text } from '@muster/base';
 import type {
   ClusterState,
   ClusterStatus,
+  EventList,
+  EventType,
   History,
   HistoryDiff,
   Instance,
   InstancePatch,
+  Traffic,
+  TrafficBy,
 } from '@muster/contract';
 import type { Client } from '../client.ts';
 import { MusterError } from '../core/errors.ts';
@@ -15,8 +19,8 @@ import { CALL_OPTIONS, type CallOptions, parseJsonBody } from '../transport/rest
 import type { HttpRequest, HttpResponse } from '../transport/transport.ts';
 import { SOCKET_CONTEXTS } from '../watch/socket-context.ts';
 
-/** Parameters that are `undefined` are left out. */
-export type Query = Readonly<Record<string, string | number | boolean | undefined>>;
+/** Parameters that are `undefined` are left out, and a list repeats its parameter. */
+export type Query = Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
 
 /** A request as data, so that it can be both sent and shown. `T` is the body of its response. */
 export type ApiRequest<T = unknown> = {
@@ -37,8 +41,9 @@ export type ApiResponse<T> = Omit<HttpResponse, 'body'> & { readonly body: T };
 
 /** Returns `?a=1&b=2`, or nothing if no value is defined. */
 export function encodeQuery(query: Query = {}): string {
-  const pairs = Object.entries(query).filter(([, value]) => value !== undefined);
-  const text = pairs.map(([name, value]) => `${name}=${encodeURIComponent(String(value))}`).join('&');
+  const text = Object.entries(query)
+    .flatMap(([name, values = []]) => [values].flat().map((one) => `${name}=${encodeURIComponent(one)}`))
+    .join('&');
   return text && `?${text}`;
 }
 
@@ -92,7 +97,7 @@ function locateInstance({ service, id, ns }: InstanceName) {
   return { path, query: { ns } };
 }
 
-/** Overrides an instance's status or weight, even if it registers again. `null` clears a field. */
+/** Overrides an instance's status or weight, even if it registers again. `null` clears a field, and a `reason` goes into the event. */
 export function overrideInstance(instance: InstanceName, patch: InstancePatch): ApiRequest<Instance> {
   return { method: 'PATCH', ...locateInstance(instance), body: patch };
 }
@@ -114,4 +119,39 @@ export const getHistory = (query: HistoryQuery = {}): ApiRequest<History> => ({ 
 /** Compares the services at a revision with the present ones. */
 export function diffHistory(query: HistoryQuery = {}): ApiRequest<HistoryDiff> {
   return { path: '/v1/history/diff', query };
+}
+
+/** The parameters of `GET /v1/events`. Durations are texts such as `1h`. */
+type EventQuery = {
+  ns?: string;
+  service?: string | undefined;
+  instance?: string | undefined;
+  type?: readonly EventType[] | undefined;
+  since?: string | undefined;
+  limit?: number | undefined;
+  before?: string | undefined;
+  after?: string | undefined;
+  wait?: string | undefined;
+};
+
+/**
+ * Lists what has happened, newest first. Pass a response's `next` as `before` for older events, and its `cursor` as `after`
+ * to follow. With `wait`, give `send` a longer `timeout`.
+ *
+ * @example
+ * const { body } = await send(muster, listEvents({ service: 'orders', since: '1h' }));
+ */
+export const listEvents = (query: EventQuery = {}): ApiRequest<EventList> => ({ path: '/v1/events', query });
+
+/** Without `service` it selects all services that the user may read, and takes no `points`. */
+type TrafficQuery = { ns?: string; service?: string; by?: TrafficBy; window?: string; points?: boolean };
+
+/**
+ * Counts the calls of the last five minutes, with their errors and latency.
+ *
+ * @example
+ * const { body } = await send(muster, getTraffic({ service: 'orders', by: 'version' }));
+ */
+export function getTraffic({ service, ...query }: TrafficQuery = {}): ApiRequest<Traffic> {
+  return { path: `/v1${service === undefined ? '' : `/services/${encodeURIComponent(service)}`}/traffic`, query };
 }
