@@ -1,0 +1,52 @@
+/** Says in words what an event means. */
+import type { RegistryEvent } from '@muster/contract';
+import type { Tone } from '../../ui/badge.tsx';
+
+/** The tones of the values of `health` and `status`. */
+const TONES = new Map<string | undefined, Tone>([
+  ['passing', 'good'],
+  ['up', 'good'],
+  ['warning', 'warn'],
+  ['draining', 'warn'],
+  ['critical', 'bad'],
+  ['down', 'bad'],
+]);
+
+export const getStateTone = (state: string | undefined): Tone => TONES.get(state) ?? 'neutral';
+
+/** The subject and the predicate make a sentence. The tone is that of the state to which the event has led. */
+type Wording = { readonly subject: string; readonly predicate: string; readonly tone: Tone };
+
+export function wordEvent({ type, service, instance, version, config, from, to }: RegistryEvent): Wording {
+  const subject = type === 'gap' ? 'Events' : (config ?? [service, instance].filter(Boolean).join('/'));
+  const say = (predicate: string, tone: Tone = 'neutral') => ({ subject, predicate, tone });
+  const before = from ? ` from ${from}` : '';
+  switch (type) {
+    case 'registered':
+      return say(version ? `registered with version ${version}` : 'registered', 'good');
+    case 'deregistered':
+      return say('deregistered');
+    case 'expired':
+      return say('expired: its lease was not renewed', 'bad');
+    case 'health':
+    case 'status':
+      return say(`went${before} to ${to}`, getStateTone(to));
+    case 'updated':
+      return say(`changed${before} to ${to ?? 'nothing'}`);
+    case 'override': {
+      if (to === undefined) return say(`had its override${from ? ` ${from}` : ''} cleared`, 'good');
+      const text = to.replace('status=', '').replace('weight=', 'weight ');
+      return say(`was set to ${text}`, getStateTone(/status=(\w+)/.exec(to)?.[1]));
+    }
+    case 'config':
+      return say(to === undefined ? 'was deleted as a configuration' : `was configured: ${to}`);
+    case 'gap':
+      return say('are missing: the store was compacted while no server was recording', 'warn');
+  }
+}
+
+/** Returns a sentence such as `orders/o1 went from passing to critical`. */
+export function describeEvent(event: RegistryEvent): string {
+  const { subject, predicate } = wordEvent(event);
+  return `${subject} ${predicate}`;
+}

@@ -1,0 +1,65 @@
+import type { RegistryEvent } from '@muster/contract';
+import { href } from '../../ui/location.ts';
+import { wordEvent } from './describe-event.ts';
+import './event-list.css';
+
+export { describeEvent } from './describe-event.ts';
+
+const DAY = new Intl.DateTimeFormat('en-US', { dateStyle: 'full' });
+const TIME = new Intl.DateTimeFormat('en-US', { timeStyle: 'medium', hourCycle: 'h23' });
+
+/** Shows events in the order given, under their days in the reader's time zone. A time leads to the services as they were. */
+export function EventList({ events }: { readonly events: readonly RegistryEvent[] }) {
+  const days = Map.groupBy(events, ({ time }) => DAY.format(Date.parse(time)));
+  const today = DAY.format(Date.now());
+  return (
+    <div class="events">
+      {[...days].map(([day, ofDay]) => (
+        <div key={day}>
+          <h3>{day === today ? 'Today' : day}</h3>
+          <ol>
+            {ofDay.map((event) => (
+              <EventRow
+                key={`${event.revision} ${event.type} ${event.service}/${event.instance}`}
+                event={event}
+              />
+            ))}
+          </ol>
+        </div>
+      ))}
+    </div>
+  );
+}
+
+function EventRow({ event }: { readonly event: RegistryEvent }) {
+  const { time, service, instance, config, user, address, reason, revision } = event;
+  const { subject, predicate, tone } = wordEvent(event);
+  const path = config
+    ? ['config', ...config.split('/')]
+    : service && ['services', service, ...(instance ? [instance] : [])];
+  return (
+    <li data-tone={tone}>
+      <a
+        class="muted"
+        href={href(['history'], { service, revision, time })}
+        title="Show the services as they were"
+      >
+        <time dateTime={time}>{TIME.format(Date.parse(time))}</time>
+      </a>{' '}
+      <p>
+        {path ? <a href={href(path)}>{subject}</a> : subject} {predicate}{' '}
+        {(user ?? address) && (
+          <span class="muted">
+            {user && (
+              <>
+                by <strong>{user}</strong>{' '}
+              </>
+            )}
+            {address && `from ${address}`}
+          </span>
+        )}{' '}
+        {reason && <q>{reason}</q>}
+      </p>
+    </li>
+  );
+}
