@@ -251,8 +251,8 @@ async function register(registry: OpenRegistry, options: RunOptions, port: numbe
     ...(check.interval !== undefined && { healthInterval: check.interval as `${number}s` }),
     health: async () => {
       let probed = await probe();
-      if (probed === 'critical' && (await move())) probed = await probe();
-      return probed === 'passing' ? health : probed;
+      if (probed.health === 'critical' && (await move())) probed = await probe();
+      return probed.health === 'passing' ? { health, reason: fields.healthReason } : probed;
     },
     shutdown: false,
     signal,

@@ -16,6 +16,7 @@ export { HTTP2_OPTIONS, HTTP2_WINDOW } from './attempt/http2-pool.ts';
 export { rewriteLocation } from './attempt/redirects.ts';
 export { REPLAY_BYTES_MAX } from './attempt/replayable-body.ts';
 export { dispatchOverTcp } from './attempt/tcp-pool.ts';
+export { TrafficMeter } from './attempt/traffic-meter.ts';
 export { formatAnswer, LOAD_PROBE, type LoadReport } from './load/exchange.ts';
 export { LoadMeter, LoopMeter } from './load/load-meter.ts';
 export { type OpenProbeConnection, openProbeConnection } from './load/probe-connection.ts';

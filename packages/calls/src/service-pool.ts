@@ -9,6 +9,7 @@ import { type CallClock, ConnectTimer } from './attempt/connect-timer.ts';
 import { type ConnectionOptions, Connections } from './attempt/connections.ts';
 import { type CallOptions, DispatcherCall } from './attempt/dispatcher-call.ts';
 import { RetryBudget } from './attempt/retry-budget.ts';
+import type { TrafficMeter } from './attempt/traffic-meter.ts';
 import { LoopMeter } from './load/load-meter.ts';
 import { LoadProbes } from './load/load-probes.ts';
 import { type OpenProbeConnection, openProbeConnection } from './load/probe-connection.ts';
@@ -34,6 +35,8 @@ export type ServicePoolOptions = ConnectionOptions & {
    * instance wait for that, so it must take a bounded time. Returns false if it does nothing.
    */
   readonly refresh?: (done: () => void) => boolean;
+  /** Counts the attempts for a report to the registry. */
+  readonly meter?: TrafficMeter | undefined;
   /** Replaces the connections for load probes. */
   readonly openProbeConnection?: OpenProbeConnection;
   /** These replace time, chance and the state of the event loop, so that `test/tools/sim/calls` can run the calls on virtual time. */
@@ -121,6 +124,7 @@ export class ServicePool extends Dispatcher implements Upstream {
     } else {
       call.prepareToWait();
       if (this.refresh(() => this.start(call))) return;
+      this.#options.meter?.record(undefined, 'absent', 0);
       const problem = this.#describeNoInstance();
       const described = this.#balancer.size === 0 ? this.#options.describeEmpty?.(this.#name) : '';
       void Promise.resolve(described).then((end = '') => call.fail(createNoInstanceError(problem + end)));
@@ -190,6 +194,11 @@ export class ServicePool extends Dispatcher implements Upstream {
   record(target: Target, outcome: Outcome, sinceMs: number, latencyMs?: number, nowMs?: number): void {
     const { ejectedUntilMs } = target;
     this.#balancer.record(target, outcome, sinceMs, latencyMs, nowMs);
+    this.#options.meter?.record(
+      target.instance,
+      outcome,
+      latencyMs ?? (nowMs ?? this.clock.nowMs()) - sinceMs,
+    );
     if (target.ejectedUntilMs > ejectedUntilMs) this.#freshUntilMs = 0;
     if (outcome === 'absent') this.#source.reportAbsent?.(target.instance);
   }

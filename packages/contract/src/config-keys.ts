@@ -27,7 +27,8 @@ export function isConfigName(name: unknown): name is string {
   return typeof name === 'string' && NAME.test(name);
 }
 
-export const configKey = (name: string): string => `config/${name}`;
+export const CONFIG_PREFIX = 'config/';
+export const configKey = (name: string): string => CONFIG_PREFIX + name;
 export const configVersionsPrefix = (name: string): string => `${configKey(name)}@`;
 
 export function encodeConfigVersion({ number: _, ...version }: ConfigVersion): string {

@@ -1,6 +1,7 @@
 export { isAuthError, isRefusal, NO_SPACE_REMEDY, permitted, unless } from './auth-errors.ts';
 export { ifAbsent, ifLease, ifModRevision } from './compares.ts';
 export {
+  CONFIG_PREFIX,
   type ConfigVersion,
   configKey,
   configVersionsPrefix,
@@ -42,8 +43,10 @@ export {
   socketAddress,
 } from './instance-address.ts';
 export {
+  type Author,
   computeEffectiveFields,
   DOCUMENT_BOUNDS,
+  decodeAuthor,
   decodeOverride,
   decodeStored,
   type StoredInstance,
@@ -105,7 +108,10 @@ export {
   type KvEvent,
   type KvItem,
   type KvSelection,
+  LATENCY_SKETCH,
   RENEW_IDS_MAX,
+  REPORT_BYTES_MAX,
+  type ReportRow,
   type ServerFrame,
   type ServiceEvent,
   type ServiceItem,

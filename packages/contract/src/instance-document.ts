@@ -36,6 +36,7 @@ export type StoredInstance = {
   metadata?: Record<string, string>;
   status: InstanceStatus;
   health: InstanceHealth;
+  healthReason?: string;
   load?: number;
   /** When a heartbeat brought `load`, as an ISO 8601 timestamp. */
   loadReportedAt?: string;
@@ -56,6 +57,16 @@ export type StoredInstance = {
   verdict?: Verdict;
 };
 
+/** The member `changedBy` of a document says who has made its latest change. Only events show it. */
+export type Author = {
+  readonly action: 'register' | 'override' | 'deregister';
+  /** The revision of the document that was replaced, or 0. With any other, a direct write has only copied this member. */
+  readonly replaces: number;
+  readonly user?: string | undefined;
+  readonly address?: string | undefined;
+  readonly reason?: string | undefined;
+};
+
 /** The parts of a stored key-value pair that are needed here. */
 type StoredValue = {
   readonly value: Uint8Array;
@@ -70,8 +81,8 @@ type StoredValue = {
  */
 export function computeEffectiveFields(
   own: Partial<StoredInstance>,
-): InstanceOverride & { health?: InstanceHealth } {
-  const { override = {} } = own;
+): Omit<InstanceOverride, 'reason'> & { health?: InstanceHealth } {
+  const { reason: _, ...override } = own.override ?? {};
   const set: InstanceOverride =
     own.status === 'draining' && override.status === 'up' ? { ...override, status: 'draining' } : override;
   if (own.check === undefined) return set;
@@ -115,10 +126,11 @@ export function shownInstance(
  */
 export function withMembers(
   value: Uint8Array,
-  members: Partial<StoredInstance> | { readonly override: InstanceOverride | undefined },
+  members: { readonly [Name in keyof StoredInstance]?: StoredInstance[Name] | undefined },
+  changedBy?: Author,
 ): Uint8Array {
   const own = parseExactJson(documentText(value) as string) as object;
-  const changed = utf8(JSON.stringify({ ...own, ...members }));
+  const changed = utf8(JSON.stringify({ ...own, ...members, changedBy }));
   if (!passedBound(changed, DOCUMENT_BOUNDS)) return changed;
   const detail = `the instance's document would have more than ${DOCUMENT_BOUNDS.parts} parts: replace it with PUT`;
   throw new KvError('CONFLICT', { detail });
@@ -126,7 +138,18 @@ export function withMembers(
 
 export function decodeOverride(value: Uint8Array): InstanceOverride {
   const parsed = parsedObject(value);
-  return parsed === undefined ? {} : mutable(parsed);
+  return parsed === undefined ? {} : cleanOverride(parsed);
+}
+
+/** Returns the `changedBy` of a document, if it has one. */
+export function decodeAuthor(value: Uint8Array): Author | undefined {
+  const { changedBy } = parsedObject(value) ?? {};
+  if (!isObject(changedBy) || typeof changedBy.replaces !== 'number') return undefined;
+  const action = (['register', 'override', 'deregister'] as const).find((one) => one === changedBy.action);
+  const [user, address, reason] = [changedBy.user, changedBy.address, changedBy.reason].map((text) =>
+    isReason(text) ? text : undefined,
+  );
+  return action && { action, replaces: changedBy.replaces, user, address, reason };
 }
 
 /** Returns `undefined` unless the value is a JSON object within `DOCUMENT_BOUNDS`: a client may write anything there. */
@@ -198,6 +221,7 @@ function cleaned(from: Record<string, unknown>): StoredInstance {
   if (isTime(registeredAt)) stored.registeredAt = registeredAt;
   if (isWithin(load, 0, Number.MAX_VALUE)) stored.load = load;
   if (isTime(loadReportedAt)) stored.loadReportedAt = loadReportedAt;
+  if (isReason(from.healthReason)) stored.healthReason = from.healthReason;
   if (from.loadProbes === true) stored.loadProbes = true;
   if (Number.isInteger(from.warmup) && isWithin(from.warmup, 1, DAY_SECONDS)) stored.warmup = from.warmup;
   if (isTime(from.servingSince)) stored.servingSince = from.servingSince;
@@ -209,7 +233,8 @@ function cleaned(from: Record<string, unknown>): StoredInstance {
   Object.assign(stored, own);
   stored.status = isUncallable || isMisstated ? 'down' : (own.status ?? 'up');
   stored.health = health ?? 'unknown';
-  if (isObject(override)) stored.override = mutable(isFutile ? { ...override, status: undefined } : override);
+  if (isObject(override))
+    stored.override = cleanOverride(isFutile ? { ...override, status: undefined } : override);
   return stored as StoredInstance;
 }
 
@@ -237,6 +262,16 @@ function mutable(from: Record<string, unknown>): InstanceOverride {
   if (Array.isArray(tags)) fields.tags = tags.filter(isLabel);
   return fields;
 }
+
+function cleanOverride(from: Record<string, unknown>): InstanceOverride {
+  const fields = mutable(from);
+  if (isReason(from.reason)) fields.reason = from.reason;
+  return fields;
+}
+
+/** A valid reason has 500 characters, each of up to two units. */
+const isReason = (value: unknown): value is string =>
+  typeof value === 'string' && value !== '' && value.length <= 1000;
 
 /** Readers group instances by such texts, and could not hash longer ones. */
 const isLabel = (value: unknown): value is string =>

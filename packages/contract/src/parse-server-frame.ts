@@ -4,6 +4,7 @@ import type { FrameResult, ServerFrame } from './ws-frames.ts';
 /** An example of the fields that a client relies on in each frame. Others pass, so the protocol can grow. */
 const EXAMPLES: Readonly<Record<ServerFrame['t'], Readonly<Record<string, unknown>>>> = {
   welcome: { epoch: '', rev: 1, heartbeatMs: 1 },
+  limits: {},
   subd: { mode: '', rev: 1 },
   snap: { rev: 1, items: [], more: true },
   ev: { rev: 1, events: [] },

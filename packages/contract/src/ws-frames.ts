@@ -23,6 +23,24 @@ export const CALLER_RETURN_MS = 8_000;
 /** A `renew` frame names at most this many leases. */
 export const RENEW_IDS_MAX = 64;
 
+/** A longer `report` frame is dropped. */
+export const REPORT_BYTES_MAX = 32 * 1024;
+/** Latencies are counted in the bins of a DDSketch (Masson et al., VLDB 2019). The last bin begins at eight minutes. */
+export const LATENCY_SKETCH = { relativeAccuracy: 0.01, lastBin: 1000 } as const;
+
+/** What the calls of one client to one instance have met since its last report. */
+export type ReportRow = {
+  readonly service: string;
+  /** It is absent for calls that found no instance, and empty for the sum of several instances. */
+  readonly instance?: string;
+  readonly version?: string;
+  readonly zone?: string;
+  readonly calls: number;
+  readonly errors: number;
+  /** Pairs of a bin's index and its count. The sketch's unit is the microsecond. */
+  readonly latency?: readonly number[];
+};
+
 /** The two close codes that clients send. They stand alone so that browser bundles can omit `CloseCode`. */
 export const CLOSE_BAD_FRAME = 4400;
 export const CLOSE_SILENT = 4408;
@@ -91,6 +109,8 @@ export type ClientFrame =
    * with those of other clients. The next one must wait for `renewed`.
    */
   | { readonly t: 'renew'; readonly ids: readonly string[]; readonly lingerMs?: number }
+  /** Reports on calls to services that this socket follows with `calls`. `t` must come first. It gets no answer. */
+  | { readonly t: 'report'; readonly ns?: string; readonly rows: readonly ReportRow[] }
   /** Replaces the connection's token. It is allowed before `hello`. */
   | { readonly t: 'auth'; readonly token: string };
 
@@ -171,8 +191,12 @@ export type ServerFrame =
         readonly credit: number;
         /** The most ids in a `renew` frame. A server that omits this does not know that frame. */
         readonly leases?: number;
+        /** The time between two `report` frames. A server that omits this wants none. */
+        reportMs?: number;
       };
     }
+  /** Replaces limits of `welcome`. */
+  | { readonly t: 'limits'; readonly reportMs: number }
   | WithId<StreamFrame>
   | { readonly t: 'err'; readonly problem: Problem }
   | { readonly t: 'goaway'; readonly afterMs: number; readonly reason: GoawayReason }

@@ -118,6 +118,11 @@ export class CallsByName {
     };
   }
 
+  /** Sends the counts of the latest calls, while the socket is still open. */
+  report(): void {
+    this.#views.reporter?.flush();
+  }
+
   async close(): Promise<void> {
     for (const off of this.#offs) off();
     this.#called.end();

@@ -58,12 +58,17 @@ export type ConnectOptions = CommonOptions & {
    * registry does not respond when the program starts, views, calls by name and `config` use them. A damaged file is ignored with a warning.
    */
   readonly cacheFile?: string | URL;
+  /**
+   * Whether the client tells the registry the numbers, errors and latencies of its calls by name, for each instance. Reports hold
+   * no paths, headers or bodies. Default: MUSTER_REPORT_TRAFFIC, or else true.
+   */
+  readonly reportTraffic?: boolean;
 };
 
 /**
  * Creates a client for Node. It returns at once and connects on first use. Without `endpoints`, it finds the registry
  * through the environment or the project's `musterd`, and takes credentials from the environment. With `endpoints` it
- * reads only MUSTER_NAMESPACE and MUSTER_ZONE, so that a password never goes to an unintended server.
+ * reads only MUSTER_NAMESPACE, MUSTER_ZONE and MUSTER_REPORT_TRAFFIC, so that a password never goes to an unintended server.
  *
  * @example
  * await using muster = connect({ endpoints: 'http://127.0.0.1:2379', zone: 'eu-1' });
@@ -73,11 +78,11 @@ export function connect(given: ConnectOptions = {}): Client {
     throw new MusterError('BAD_REQUEST', `expected connect({ endpoints: '${given}' }), got a string`);
   }
   const options = withLocation(given);
-  const { zone, instanceTls, cacheFile, ...common } = options;
-  checkConnectOptions(options, { zone: 1, instanceTls: 1, cacheFile: 1 });
+  const { zone, instanceTls, cacheFile, reportTraffic = true, ...common } = options;
+  checkConnectOptions(options, { zone: 1, instanceTls: 1, cacheFile: 1, reportTraffic: 1 });
   const { logger = CONSOLE, clientName: self = programName(), namespace } = options;
   const cache = cacheFile === undefined ? undefined : new CacheFile(cacheFile, namespace, logger);
-  const calls = { zone, namespace, cache, getTls: parseInstanceTls(instanceTls) };
+  const calls = { zone, namespace, cache, reportTraffic, getTls: parseInstanceTls(instanceTls) };
   if (options.tls) checkOptions('tls', options.tls, { ca: 1, cert: 1, key: 1 });
   if (options.timeout !== undefined) intervalMs(options.timeout, 'timeout');
   const isNamed = options.endpoints !== undefined;
@@ -126,6 +131,7 @@ function buildClient(
   const close = async () => {
     offEnd();
     await manager.close();
+    calls.report();
     await common.close();
     // Calls by name end last, because a draining server may still need them.
     await calls.close();

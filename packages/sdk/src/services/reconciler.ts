@@ -41,6 +41,9 @@ export type RegistrationEvent = {
 };
 
 export type Health = 'passing' | 'warning' | 'critical' | 'unknown';
+/** Finds an instance's health. Everybody who may read the service sees the `reason`, or the message of what it throws. */
+export type HealthFunction = () => HealthResult | Promise<HealthResult>;
+type HealthResult = Health | { readonly health: Health; readonly reason?: string | undefined };
 
 export type RegistrarOptions = {
   readonly restClient: RestClient;
@@ -61,7 +64,7 @@ export type Desired = {
   readonly id: string;
   readonly ttlSeconds: number;
   readonly document: InstanceDocument;
-  readonly health?: () => Health | Promise<Health>;
+  readonly health?: HealthFunction;
   /** Default: a third of the ttl, and a second until the first pass. */
   readonly healthIntervalMs?: number;
 };
@@ -319,22 +322,34 @@ export class Reconciler {
    * A check counts as `critical` if it throws, returns something other than a health, or hangs for a whole ttl. The next
    * check starts only after it has returned.
    */
-  #checkHealth(check: () => Health | Promise<Health>, ttlMs: number, everyMs?: number): void {
+  #checkHealth(check: HealthFunction, ttlMs: number, everyMs?: number): void {
     const { clock } = this.#options;
-    const report = (health: Health) => {
+    const report = (health: Health, reason?: unknown) => {
       this.#isStarting &&= health === 'critical';
-      if (health !== this.#session.desired.health) this.#handle({ type: 'change', part: { health } });
+      // A reason may differ at every check, and every write wakes all callers.
+      if (health === this.#session.desired.health) return;
+      const healthReason =
+        reason &&
+        [...`${reason}`]
+          .slice(0, 500)
+          .join('')
+          .replace(/\p{Cs}/gu, '?');
+      this.#handle({ type: 'change', part: { health, healthReason } as Partial<InstanceDocument> });
     };
-    const late = clock.schedule(ttlMs, () => report('critical'));
+    const late = clock.schedule(ttlMs, () => report('critical', 'the health check hangs'));
     this.#healthTimer = late;
     Promise.resolve()
       .then(check)
-      .then((health) => (INSTANCE_HEALTHS.includes(health) ? health : 'critical'))
-      .catch((): Health => 'critical')
-      .then((health) => {
+      .then((result): [Health, unknown] => {
+        const { health = result, reason } = Object(result);
+        if (INSTANCE_HEALTHS.includes(health)) return [health, reason || undefined];
+        return ['critical', `the health check returned ${health}`];
+      })
+      .catch((error): [Health, unknown] => ['critical', `the health check threw ${error?.message ?? error}`])
+      .then((found) => {
         clock.cancel(late);
         if (this.#left) return;
-        report(health);
+        report(...found);
         const pauseMs = everyMs ?? (this.#isStarting ? FIRST_HEALTH_MS : ttlMs / 3);
         this.#healthTimer = clock.schedule(pauseMs, () => this.#checkHealth(check, ttlMs, everyMs));
       });

@@ -13,6 +13,7 @@ import { CONSOLE, type SlowCallWarnings } from '../transport/slow-call-warnings.
 import {
   type Desired,
   type Health,
+  type HealthFunction,
   Reconciler,
   type RegistrarOptions,
   type RegistrationEvent,
@@ -56,7 +57,7 @@ export type RegisterOptions = InstanceDescription & {
    * A function is called periodically; the result is published when it changes. If it throws or takes longer than the ttl, the health
    * is `critical`. The instance is `starting` until the first result that is not `critical`.
    */
-  readonly health?: Health | (() => Health | Promise<Health>);
+  readonly health?: Health | HealthFunction;
   /** The time between health checks. Default: a third of the ttl, and a second while the instance is `starting`. */
   readonly healthInterval?: Duration;
   /** Cancels the registration if it is not confirmed yet. Without a signal, `register` waits indefinitely. */
@@ -126,6 +127,7 @@ const DESCRIPTION = {
   tags: 1,
   metadata: 1,
   status: 1,
+  healthReason: 1,
   load: 1,
 } as const;
 

@@ -18,7 +18,7 @@ type Renewed = Extract<ServerFrame, { readonly t: 'renewed' }>;
 
 export type SessionHandlers = {
   onWelcome(): void;
-  /** Receives every frame except `welcome`, `renewed` and `pong`. */
+  /** Receives every frame except `welcome`, `limits`, `renewed` and `pong`. */
   onFrame(frame: ServerFrame): void;
   /** The socket has failed. This is the last call, and it does not happen after `close`. */
   onGone(cause: string): void;
@@ -194,6 +194,7 @@ export class SocketSession {
       this.#startWatchdog(this.#quietMs());
       this.#handlers.onWelcome();
     } else if (frame.t === 'renewed') this.onRenewed?.(frame);
+    else if (frame.t === 'limits') Object.assign((this.welcome as Welcome).limits, frame);
     else this.#handlers.onFrame(frame);
     // Bookmarks trigger the pings, because browsers throttle the timers of a hidden tab.
     if (frame.t === 'bm' && this.#clock.nowMs() - this.#lastSentMs >= (this.welcome?.heartbeatMs ?? 0) / 2)

@@ -36,6 +36,7 @@ import {
 import { MemberCheck } from './member-check.ts';
 import { SharedView } from './shared-view.ts';
 import { createTcpProbe } from './tcp-probe.ts';
+import { TrafficReporter } from './traffic-reporter.ts';
 
 export type ViewManagerOptions = Pick<ServicePoolOptions, 'zone' | 'namespace' | 'getTls'> & {
   readonly restClient: RestClient;
@@ -44,10 +45,12 @@ export type ViewManagerOptions = Pick<ServicePoolOptions, 'zone' | 'namespace' |
   readonly prng: Chance;
   readonly cache: CacheFile | undefined;
   readonly logger: Logger;
+  readonly reportTraffic: boolean;
 };
 
 /** Opens the views of a client together with their calls, and keeps the `cacheFile` up to date. */
 export class ViewManager {
+  readonly reporter: TrafficReporter | undefined;
   readonly #options: ViewManagerOptions & ServicePoolOptions;
   readonly #discoverLive: Discover;
   readonly #discover: Discover;
@@ -65,6 +68,7 @@ export class ViewManager {
       openProbeConnection: openUntraced,
     };
     this.#memberCheck = new MemberCheck(options.connection, nodeClock);
+    if (options.reportTraffic) this.reporter = new TrafficReporter(options.connection, options.namespace);
     this.#discoverLive = discover;
     this.#discover = cache ? withCache(discover, cache, restClient.endpoints, logger) : discover;
   }
@@ -111,6 +115,7 @@ export class ViewManager {
   async close(): Promise<void> {
     await this.#options.cache?.close();
     for (const pool of this.#pools) void pool.close();
+    this.reporter?.close();
   }
 
   #createPool(
@@ -126,7 +131,9 @@ export class ViewManager {
     // The permission for the service covers this key. A stale view is being brought up to date already.
     const key = servicesPrefix(namespace, name);
     const refresh = (done: () => void) => !view.stale && this.#memberCheck.run(key, done);
-    const pool = new ServicePool(name, retaining, { ...this.#options, refresh });
+    const meter = retains ? this.reporter?.createMeter(name, view) : undefined;
+    const pool = new ServicePool(name, retaining, { ...this.#options, refresh, meter });
+    if (meter) pool.closed.add(() => this.reporter?.flush([meter]));
     this.#pools.add(pool);
     pool.closed.add(() => this.#pools.delete(pool));
     let wasTrusting = false;

@@ -14,6 +14,6 @@ test('a check probes its own port, and changes the health only after its failure
   const check = { http: '/', port, tls: false, timeout: '1m', failures: 3, passes: 2 } as const;
   const probe = createHealthCheck(check, async () => 'https://127.0.0.1:1');
   let healths = '';
-  while (statuses.length > 0) healths += (await probe())[0];
+  while (statuses.length > 0) healths += (await probe()).health[0];
   assert.equal(healths, 'ppppppccccp');
 });

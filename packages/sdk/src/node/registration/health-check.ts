@@ -48,16 +48,16 @@ export type Check = (
 const TLS_SCHEMES = /^(https|grpcs|wss):$/;
 
 /**
- * Returns a function that probes the instance at `getUrl()` and resolves with its health. The check must be valid. `warn` is
+ * Returns a function that probes the instance at `getUrl()` and resolves with its health and, unless that is passing, the reason. The check must be valid. `warn` is
  * called when it fails in another way than before.
  */
 export function createHealthCheck(
   check: Check,
   getUrl: () => Promise<string>,
   { warn, isHttp2 }: { readonly warn?: (text: string) => void; readonly isHttp2?: boolean | undefined } = {},
-): () => Promise<Verdict['health']> {
+): () => Promise<{ readonly health: Verdict['health']; readonly reason?: string }> {
   let last: Verdict | undefined;
-  let health: Verdict['health'] | undefined;
+  let shown: Verdict | undefined;
   let differing = 0;
   return async () => {
     const url = new URL(await getUrl());
@@ -65,11 +65,12 @@ export function createHealthCheck(
     if (verdict.health !== 'passing' && verdict.reason !== last?.reason)
       warn?.(`fails its health check and is ${verdict.health}: ${verdict.reason}`);
     last = verdict;
-    differing = verdict.health === health ? 0 : differing + 1;
-    const isBetter = verdict.health === 'passing' || health === 'critical';
-    if (health === undefined || differing >= ((isBetter ? check.passes : check.failures) ?? 1))
-      [health, differing] = [verdict.health, 0];
-    return health;
+    differing = verdict.health === shown?.health ? 0 : differing + 1;
+    const isBetter = verdict.health === 'passing' || shown?.health === 'critical';
+    if (shown === undefined || differing >= ((isBetter ? check.passes : check.failures) ?? 1))
+      [shown, differing] = [verdict, 0];
+    const { health, reason } = shown;
+    return health === 'passing' ? { health } : { health, reason };
   };
 }
 

@@ -22,7 +22,11 @@ const { namespace, ...FIELDS } = REGISTRATION_FIELDS;
 
 /** Adds the `namespace` and the `zone` of a client from their variables. Throws `BAD_REQUEST` for a bad value. */
 export function withLocation<T extends Record<string, unknown>>(options: T): T {
-  const fields = { namespace, zone: FIELDS.zone };
+  const fields = {
+    namespace,
+    zone: FIELDS.zone,
+    reportTraffic: { ...FIELDS.permanent, flag: 'report-traffic' },
+  };
   validate(() => checkValues(fields, options));
   return { ...options, ...validate(() => readVariables(fields, process.env, options)) };
 }

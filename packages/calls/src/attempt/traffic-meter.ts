@@ -1,0 +1,78 @@
+import { LATENCY_SKETCH, type ReportRow } from '@muster/contract';
+import type { Outcome } from '../pick/outlier-detection.ts';
+import type { Instance } from '../source/source.ts';
+
+const { relativeAccuracy, lastBin } = LATENCY_SKETCH;
+const BINS_PER_LOG = 1 / Math.log((1 + relativeAccuracy) / (1 - relativeAccuracy));
+/** Further instances share a row with those of their version and zone. Twice as many rows are allowed for errors. */
+const ROWS_MAX = 250;
+
+/** A response counts when its headers arrive, so that a stream need not end first. It may become an error later. */
+const COUNTS: Partial<Record<Outcome, { calls: number; errors: number; hasLatency: boolean }>> = {
+  began: { calls: 1, errors: 0, hasLatency: true },
+  aborted: { calls: 1, errors: 0, hasLatency: true },
+  failed: { calls: 1, errors: 1, hasLatency: true },
+  unreachable: { calls: 1, errors: 1, hasLatency: false },
+  absent: { calls: 1, errors: 1, hasLatency: false },
+  broken: { calls: 0, errors: 1, hasLatency: false },
+};
+
+type Tally = {
+  readonly labels: Pick<ReportRow, 'instance' | 'version' | 'zone'>;
+  calls: number;
+  errors: number;
+  readonly bins: Map<number, number>;
+};
+
+/** Counts the attempts, errors and latencies of one service for each instance, until they are reported. */
+export class TrafficMeter {
+  readonly #service: string;
+  readonly #onFirst: () => void;
+  readonly #tallies = new Map<Instance | string | undefined, Tally>();
+
+  /** `onFirst` is called whenever the meter ceases to be empty. */
+  constructor(service: string, onFirst: () => void) {
+    this.#service = service;
+    this.#onFirst = onFirst;
+  }
+
+  /** Without `instance`, the call has found none. */
+  record(instance: Instance | undefined, outcome: Outcome, latencyMs: number): void {
+    const counts = COUNTS[outcome];
+    if (!counts) return;
+    const tally = this.#tallies.get(instance) ?? this.#add(instance, counts.errors);
+    tally.calls += counts.calls;
+    tally.errors += counts.errors;
+    if (!counts.hasLatency) return;
+    const bin = Math.min(Math.ceil(Math.log(Math.max(1, latencyMs * 1000)) * BINS_PER_LOG), lastBin);
+    tally.bins.set(bin, (tally.bins.get(bin) ?? 0) + 1);
+  }
+
+  /** Returns what was recorded, and forgets it. */
+  take(): ReportRow[] {
+    const rows = [...this.#tallies.values()].map(({ labels, calls, errors, bins }) => {
+      const latency: number[] = [];
+      for (const [bin, count] of bins) latency.push(bin, count);
+      return { service: this.#service, ...labels, calls, errors, latency };
+    });
+    this.#tallies.clear();
+    return rows;
+  }
+
+  #add(instance: Instance | undefined, errors: number): Tally {
+    const { size } = this.#tallies;
+    if (size === 0) this.#onFirst();
+    const hasRoom = size < ROWS_MAX * (1 + errors);
+    const { id = '', version, zone } = (size < 3 * ROWS_MAX && instance) || {};
+    // A direct write to the store may have given the instance longer labels than a report takes.
+    const labels = instance && {
+      instance: hasRoom ? id : '',
+      ...(version && { version: [...version].slice(0, 64).join('') }),
+      ...(zone && { zone: [...zone].slice(0, 128).join('') }),
+    };
+    const key = instance && (hasRoom ? instance : JSON.stringify(labels));
+    const tally = this.#tallies.get(key) ?? { labels: labels ?? {}, calls: 0, errors: 0, bins: new Map() };
+    this.#tallies.set(key, tally);
+    return tally;
+  }
+}

@@ -1,0 +1,87 @@
+import { TrafficMeter } from '@muster/calls';
+import { REPORT_BYTES_MAX, type ReportRow } from '@muster/contract';
+import type { Connection } from '../../transport/connection.ts';
+import { detached } from '../process/trace-context.ts';
+import type { View } from './cached-view.ts';
+
+/** The pause between attempts while no server has said how often it wants reports. */
+const RETRY_MS = 1000;
+/** A server counts calls when it hears of them, so older ones would show as a burst that never was. */
+const KEPT_MS = 60_000;
+/** This leaves room for the rest of the frame. */
+const ROWS_BYTES_MAX = REPORT_BYTES_MAX - 128;
+
+type Pending = { readonly view: Pick<View, 'stale'>; readonly sinceMs: number };
+
+/** Sends what a client's calls have met to the server of its socket, as often as that asks for. An idle client sends nothing. */
+export class TrafficReporter {
+  readonly #connection: Connection;
+  readonly #namespace: string | undefined;
+  readonly #pending = new Map<TrafficMeter, Pending>();
+  #timer: NodeJS.Timeout | undefined;
+  #link: ReturnType<Connection['link']>;
+
+  constructor(connection: Connection, namespace: string | undefined) {
+    this.#connection = connection;
+    this.#namespace = namespace;
+  }
+
+  /** The server accepts the meter's rows only while `view` is subscribed. */
+  createMeter(service: string, view: Pending['view']): TrafficMeter {
+    const meter = new TrafficMeter(service, () => {
+      this.#pending.set(meter, { view, sinceMs: performance.now() });
+      this.#schedule();
+    });
+    return meter;
+  }
+
+  /** Reports now what can be reported, of all meters or of one. */
+  flush(meters: Iterable<TrafficMeter> = this.#pending.keys()): void {
+    const link = this.#connection.link();
+    const rows: ReportRow[] = [];
+    for (const meter of meters) {
+      const pending = this.#pending.get(meter);
+      if (!pending) continue;
+      const isTooOld = performance.now() - pending.sinceMs > KEPT_MS;
+      if ((!link || pending.view.stale) && !isTooOld) continue;
+      this.#pending.delete(meter);
+      const taken = meter.take();
+      if (!isTooOld && link?.welcome?.limits.reportMs) rows.push(...taken);
+    }
+    const ns = this.#namespace === undefined ? {} : { ns: this.#namespace };
+    for (const some of splitRows(rows)) link?.send({ t: 'report', ...ns, rows: some });
+  }
+
+  #schedule(): void {
+    if (this.#timer || this.#pending.size === 0) return;
+    const link = this.#connection.link();
+    const isNew = link !== (this.#link ?? link);
+    this.#link = link;
+    const tick = () => {
+      this.#timer = undefined;
+      // After a planned move, the subscriptions may not have begun on the new socket.
+      if (this.#connection.link() === link) this.flush();
+      this.#schedule();
+    };
+    const delayMs = Math.max(RETRY_MS, (!isNew && link?.welcome?.limits.reportMs) || 0);
+    this.#timer = detached(() => setTimeout(tick, delayMs).unref());
+  }
+
+  close(): void {
+    this.#pending.clear();
+    clearTimeout(this.#timer);
+  }
+}
+
+function* splitRows(rows: readonly ReportRow[]): Generator<ReportRow[]> {
+  let [some, bytes]: [ReportRow[], number] = [[], 0];
+  for (const row of rows) {
+    const size = Buffer.byteLength(JSON.stringify(row)) + 1;
+    if ((bytes += size) > ROWS_BYTES_MAX) {
+      yield some;
+      [some, bytes] = [[], size];
+    }
+    some.push(row);
+  }
+  if (some.length > 0) yield some;
+}
