@@ -65,13 +65,11 @@ export async function run({
     );
     const format = checkedFormat(globals, listFormats(verb));
     const dial = async (spec: ConnectSpec) => (connect ?? (await connector()).connectTo)(spec, globals, io);
-    const open = async (endpoints: readonly string[] | undefined) =>
-      dial({
-        ...(await (await connector()).readConnectSpec(globals, io)),
-        ...(endpoints && { endpoints }),
-        ...(guard && { refusal: guard.refusal }),
-        ...(credentials && { credentials }),
-      });
+    const readSpec = async () => ({
+      ...(await (await connector()).readConnectSpec(globals, io)),
+      ...(guard && { refusal: guard.refusal }),
+      ...(credentials && { credentials }),
+    });
     const call: Call = {
       flags: parsed.values,
       args: parsed.args,
@@ -82,7 +80,11 @@ export async function run({
       printer: printerFor(format, globals.hex, io),
       connect: (endpoints) => {
         guard?.onOpen();
-        return kept(open(endpoints));
+        return kept(readSpec().then((spec) => dial({ ...spec, ...(endpoints && { endpoints }) })));
+      },
+      async connectRest() {
+        guard?.onOpen();
+        return (await connector()).connectRest(await readSpec(), globals);
       },
       async send(one) {
         const { api, options } = await call.connect();

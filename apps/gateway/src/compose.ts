@@ -1,9 +1,11 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { Clock } from '@muster/base';
+import { isLoopback } from '@muster/contract';
 import { misused } from '@muster/daemon/command-line';
 import { readClientLimits, readClientPolicy } from '@muster/daemon/flags';
 import { createRuntime, openFrontend } from '@muster/daemon/frontend';
+import { openGatewayPort } from '@muster/daemon/gateway-port';
 import type { Logger } from '@muster/daemon/logger';
 import { logLoweredLimits } from '@muster/daemon/lowered-limits';
 import { Metrics, withScopedRecipes, withScopedTokens } from '@muster/gateway';
@@ -27,10 +29,18 @@ export async function startGateway(values: FlagValues, log: Logger) {
   const upstream = new Upstream(values, clock, log);
   await upstream.poll();
   const { remote } = upstream;
-  const { api, concurrency, issuers } = createApis(upstream, clock);
+  const { api, ownApi, concurrency, issuers } = createApis(upstream, clock);
+  const peerPort = await openGatewayPort(
+    findPeerAddress(values),
+    values['advertise-peer-address'],
+    (question) => registry.answerMember(question),
+  );
   const frontend = await openFrontend(runtime, {
     role: 'gateway',
     api,
+    ownApi,
+    entry: peerPort.entry,
+    identify: (call) => issuers.findName(call),
     concurrency,
     limits,
     dashboardDir: fileURLToPath(new URL('../../dashboard/dist/', import.meta.url)),
@@ -60,15 +70,25 @@ export async function startGateway(values: FlagValues, log: Logger) {
       failReadiness();
       await delay(values['shutdown-delay']);
       await port.acceptBacklog();
-      // A gateway cannot know whether there are others. If not, its clients have no service until it has restarted.
+      // A gateway cannot know whether its clients know others. If not, its clients have no service until it has restarted.
       const { sockets, streams } = v1.stats();
       const drained = gateway.drain(Math.min(limits.goawayJitterMs, DRAIN_MIN_MS + sockets + streams));
       const graceMs = values['shutdown-timeout'];
       await Promise.all([port.close(graceMs, values['shutdown-delay']), adapters.close(graceMs), drained]);
+      await frontend.leave();
+      peerPort.close();
       gateway.close();
       upstream.close();
     },
   };
+}
+
+/** Others reach a gateway where its clients do. One that serves a Unix socket has only neighbours on its host. */
+function findPeerAddress(values: FlagValues): string {
+  const hosts = values['listen-urls'].filter((url) => /^http/.test(url)).map((url) => new URL(url).hostname);
+  return (
+    values['listen-peer-address'] ?? `${hosts.find((host) => !isLoopback(host)) ?? hosts[0] ?? '127.0.0.1'}:0`
+  );
 }
 
 function createApis({ remote, tokenRemote, user }: Upstream, clock: Clock) {
@@ -79,7 +99,12 @@ function createApis({ remote, tokenRemote, user }: Upstream, clock: Clock) {
   const recipes = createConcurrency(api, clock);
   // Observing through ranges and watches lets the gateway charge and pace it like those.
   const observe: typeof recipes.observe = (request, options) => recipes.observe(request, options);
-  return { api, issuers, concurrency: withScopedRecipes({ ...remote.concurrency, observe }, recipes) };
+  return {
+    api,
+    ownApi: own,
+    issuers,
+    concurrency: withScopedRecipes({ ...remote.concurrency, observe }, recipes),
+  };
 }
 
 function loadIdentity(values: FlagValues, log: Logger): TlsIdentity | undefined {

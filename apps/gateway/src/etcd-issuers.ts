@@ -114,13 +114,23 @@ export class EtcdIssuers implements Issuers {
     const users = this.#users;
     if (typeof users !== 'object') return undefined;
     if (name === undefined) {
-      name = await this.#whose(users, options);
+      name = await this.#whose(users.names, options);
       if (token) setRecent(this.#logins, token, name, LOGINS_MAX);
     }
     if (typeof this.find(name) !== 'object') await this.#enrol(name);
     const issuer = this.find(name);
     if (typeof issuer === 'object') return { name, secret: issuer.secret };
     throw new KvError('AUTH_OLD_REVISION');
+  }
+
+  /** Names the user of a call for the log and the events. Rejects if etcd does not tell. */
+  async findName(options: CallOptions): Promise<string | undefined> {
+    const { token } = options;
+    if (!token) return this.#defaultUser;
+    let name = this.#logins.get(token);
+    name ??= await this.#whose((await this.reader.userList(OWN)).users, options);
+    setRecent(this.#logins, token, name, LOGINS_MAX);
+    return name;
   }
 
   async #look(wanted: ReadonlySet<string>): Promise<void> {
@@ -202,7 +212,7 @@ export class EtcdIssuers implements Issuers {
   }
 
   /** etcd has no call that names a token's user. But it shows a user's roles to that user and to root alone. */
-  async #whose({ names }: Users, options: CallOptions): Promise<string> {
+  async #whose(names: Iterable<string>, options: CallOptions): Promise<string> {
     const isRoot = (await permitted(this.#clients.userList(options))) !== undefined;
     const roots: string[] = [];
     for (const name of names) {

@@ -1,5 +1,5 @@
 /** One table of flags drives parsing, environment variables and `--help`. */
-import { ADAPTER_FLAGS, ADAPTER_URL_FLAGS } from '@muster/daemon/adapters';
+import { ADAPTER_FLAGS, ADAPTER_URL_FLAGS, parseAddresses } from '@muster/daemon/adapters';
 import {
   type Flag,
   flag,
@@ -30,18 +30,39 @@ function listenUrls(value: string): readonly string[] {
   return urls;
 }
 
+function parseListenAddress(text: string): string | undefined {
+  const [address, more] = parseAddresses(text);
+  if (more !== undefined) throw new BadValue('expected one address');
+  return address;
+}
+
+function parseHostAndPort(text: string): string | undefined {
+  if (text === '' || /^(\[[\da-f:.]+\]|[\w.-]+):[1-9]\d{0,4}$/i.test(text)) return text || undefined;
+  throw new BadValue('expected a host and a port, such as 10.0.0.21:2391');
+}
+
 const balance = parseEnum(['sticky', 'round-robin']);
 const level = parseEnum(['debug', 'info', 'warn', 'error']);
 
 const FLAGS = {
   endpoints: flag(parseNames, '127.0.0.1:2379', 'Members of the cluster, comma-separated.'),
   'listen-urls': flag(listenUrls, 'http://127.0.0.1:2390', 'Where to serve, comma-separated.'),
+  'listen-peer-address': flag(
+    parseListenAddress,
+    '',
+    'Where other gateways and the members ask this one about its callers, such as 0.0.0.0:2391. Default: any free port at the host of --listen-urls.',
+  ),
+  'advertise-peer-address': flag(
+    parseHostAndPort,
+    '',
+    'The host and port by which they reach it, if that differs.',
+  ),
   user: flag(parseText, '', 'User name, or name:password, for requests without a token.'),
   password: flag(parseText, '', "The user's password."),
   'token-user': flag(
     parseText,
     '',
-    'name:password of a user with the role root, to check scoped tokens in front of etcd. Default: --user.',
+    "name:password of a user with the role root, for the gateway's own work: events, finding other gateways, and scoped tokens in front of etcd. Default: --user.",
   ),
   cacert: flag(parseText, '', 'PEM file of the authorities that sign the members.'),
   cert: flag(parseText, '', 'PEM file of the certificate shown to the members.'),

@@ -22,6 +22,7 @@ export const LIMITS = /* @__PURE__ */ named({
     counts: "unfinished handshakes from peers' addresses, and as many from others",
     capacity: 64,
   },
+  gatewayPeers: { counts: "connections to a stand-alone gateway's peer port", capacity: 1024 },
   webSockets: { counts: 'WebSockets (`--max-sockets`)', capacity: 10_000 },
   streams: {
     counts:

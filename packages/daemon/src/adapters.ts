@@ -22,7 +22,7 @@ function isSocketAddress(text: string): boolean {
   return Number(port) <= 65_535 && (v6 === undefined ? host === 'localhost' || isIPv4(host) : isIPv6(v6));
 }
 
-function parseAddresses(text: string): readonly string[] {
+export function parseAddresses(text: string): readonly string[] {
   const addresses = parseNames(text);
   const wrong = addresses.find((one) => !isSocketAddress(one));
   if (wrong !== undefined) throw new BadValue(`${wrong}: expected an address such as 127.0.0.1:8600`);

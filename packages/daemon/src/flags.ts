@@ -10,8 +10,9 @@ import {
   normalOrigin,
 } from '@muster/gateway';
 import { fitHeap, fitHeapEvenly, fitHeapSteeply } from '@muster/http-server/heap';
+import { HISTORY_LIMITS } from '@muster/registry';
 import { type Flag, flag, type ParsedFlags } from './command-line.ts';
-import { BadValue, parseNames, parsePositive, parseUnsigned } from './flag-values.ts';
+import { BadValue, parseNames, parsePositive, parsePositiveDuration, parseUnsigned } from './flag-values.ts';
 
 /** Parses comma-separated origins, or `*`, and normalises them as browsers do. */
 function parseOrigins(text: string): string[] {
@@ -74,9 +75,24 @@ export const CLIENT_FLAGS = {
     '0',
     'Bytes buffered for all clients: partial requests and unread responses. 0 is an eighth of the memory, 512 MiB at most.',
   ),
+  'event-limit': flag(
+    parseUnsigned,
+    String(HISTORY_LIMITS.eventLimit),
+    'Events that are kept. With 0 this server records none. Give all servers the same value.',
+  ),
+  'event-retention': flag(
+    parsePositiveDuration,
+    `${HISTORY_LIMITS.eventRetentionMs / 3_600_000}h`,
+    'How long events are kept. Give all servers the same value.',
+  ),
+  'traffic-rows': flag(
+    parseUnsigned,
+    String(fitHeap(HISTORY_LIMITS.trafficRows)),
+    "Rows of traffic that are kept for each ten seconds. With 0 this server's callers send no reports. The default is lower with a heap under 2 GiB.",
+  ),
 };
 
-/** Which web pages may call, how often a client may call, and how many bytes all clients may have buffered. */
+/** Which web pages may call, how often a client may call, how many bytes all clients may have buffered, and what is kept of their doings. */
 export type ClientPolicy = Readonly<ReturnType<typeof readClientPolicy>>;
 
 export function readClientPolicy(values: ParsedFlags<typeof CLIENT_FLAGS>, listenUrls: readonly string[]) {
@@ -88,6 +104,11 @@ export function readClientPolicy(values: ParsedFlags<typeof CLIENT_FLAGS>, liste
     },
     rate: { perSecond: values['rate-limit'], redisUrl: values['redis-url'] },
     clientBytes: values['max-client-bytes'] || defaultClientBytes(),
+    history: {
+      eventLimit: values['event-limit'],
+      eventRetentionMs: values['event-retention'],
+      trafficRows: values['traffic-rows'],
+    },
   };
 }
 

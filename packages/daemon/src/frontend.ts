@@ -17,13 +17,23 @@ import {
   type TlsIdentity,
 } from '@muster/http-server';
 import { nodeClock } from '@muster/http-server/clock';
-import { Registry, type RegistryOptions } from '@muster/registry';
+import {
+  type AuditOptions,
+  type GatewayEntry,
+  Gateways,
+  Registry,
+  type RegistryOptions,
+  withAudit,
+} from '@muster/registry';
 import { type AdapterValues, type GrpcSettings, openAdapters } from './adapters.ts';
 import type { ClientPolicy } from './flags.ts';
+import { createGatewayClient } from './gateway-port.ts';
 import type { Logger } from './logger.ts';
 import { failingReadiness } from './readiness-gate.ts';
 import { SecurePrng } from './secure-prng.ts';
 import { openStaticFiles } from './static-files.ts';
+
+export { type AskOthers, GATEWAYS_SPAN } from '@muster/registry';
 
 /** What all parts of one server share. */
 export type Runtime = Readonly<ReturnType<typeof createRuntime>>;
@@ -54,17 +64,54 @@ type FrontendOptions = Omit<
   readonly dashboardDir: string;
   /** The port of a proxy on this machine, for the console's links. */
   readonly proxyPort?: number;
+  readonly identify: AuditOptions['identify'];
+  /** A member has `isLeader` and `askOthers`, and a stand-alone gateway has `entry` and `ownApi`. */
+  readonly isLeader?: () => boolean;
+  readonly entry?: GatewayEntry;
 };
 
-/** In the result, `http` and `connectionLimiter` are options for `ClientPort`. Closing `gateway` also closes its rate limiter. */
+/** Builds the registry, with the layers that it puts around the store. `api` is what all other protocols are to use. */
+function openRegistry(runtime: Runtime, options: FrontendOptions) {
+  const { askOthers: askMembers, entry, isLeader } = options;
+  const compact: typeof options.api.compact = (...args) =>
+    registry.events.guardCompaction(() => audited.compact(...args));
+  const audited = withAudit(options.api, { ...runtime, ...options });
+  const api: typeof audited = Object.create(audited, { compact: { value: compact } });
+  const gateways = new Gateways(
+    { ...runtime, api: options.ownApi ?? api },
+    { send: createGatewayClient(), expectCallers: () => registry.observers.expectCallers() },
+  );
+  const registry: Registry = new Registry({
+    ...runtime,
+    ...runtime.policy.history,
+    ...options,
+    api: entry ? gateways.serve(entry, api) : api,
+    catchUp: gateways.catchUp,
+    async askOthers(question) {
+      const [members, others] = await Promise.all([askMembers?.(question), gateways.ask(question)]);
+      return members ? [...members, ...(others ?? [])] : others;
+    },
+  });
+  registry.events.record(isLeader ?? (() => gateways.isElected));
+  const help = "Callers' reports on their traffic, by what became of them.";
+  runtime.metrics.addCounter('muster_traffic_reports_total', help, ['result'], () =>
+    Object.entries(registry.traffic.reports).map(([result, total]) => [{ result }, total]),
+  );
+  return { api, registry, leave: () => Promise.all([registry.events.close(), gateways.close()]) };
+}
+
+/**
+ * In the result, `http` and `connectionLimiter` are options for `ClientPort`. Closing `gateway` also closes its rate limiter.
+ * `leave` ends the server's own work in the store.
+ */
 export async function openFrontend(runtime: Runtime, options: FrontendOptions) {
   const { policy, log, refusals } = runtime;
   const { role, memberUrls, limits } = options;
   const staticFiles = await openStaticFiles(options.dashboardDir, options.proxyPort);
   const originPolicy = new OriginPolicy({ ...policy.pages, memberUrls }, refusals);
   const rate = await openRatePolicy({ ...runtime, ...options, ...policy.rate });
-  const registry = new Registry({ ...runtime, ...options });
-  const shared = { ...runtime, ...options, registry, rate };
+  const { api, registry, leave } = openRegistry(runtime, options);
+  const shared = { ...runtime, ...options, api, registry, rate };
   const v1 = createV1(shared);
   const gateway = createGateway({ ...shared, originPolicy, v1, staticFiles });
   const connections = connectionsThatFit(limits.connections, descriptorLimit(), log.warn.bind(log));
@@ -76,5 +123,5 @@ export async function openFrontend(runtime: Runtime, options: FrontendOptions) {
   const connectionLimiter = new ConnectionLimiter(connections, refusals);
   const serveAdapters = (values: AdapterValues, tls: TlsIdentity | undefined, grpc?: GrpcSettings) =>
     openAdapters(values, { ...shared, connectionLimiter, gateway, v1, tls, grpc });
-  return { registry, gateway, v1, http, connectionLimiter, failReadiness, serveAdapters };
+  return { registry, gateway, v1, http, connectionLimiter, failReadiness, serveAdapters, leave };
 }

@@ -4,6 +4,7 @@ import { connect } from 'node:http2';
 import { it } from 'node:test';
 import { gatewayLimits, Metrics } from '@muster/gateway';
 import { ClientPort } from '@muster/http-server';
+import { HISTORY_LIMITS } from '@muster/registry';
 import { createConcurrency } from '../../kv/src/index.ts';
 import { StoreApi } from '../../kv/test/store-api.ts';
 import { createRuntime, openFrontend } from './frontend.ts';
@@ -13,6 +14,7 @@ const POLICY = {
   pages: { origins: [], hosts: [], loopbackOnly: true },
   rate: { perSecond: 0, redisUrl: '' },
   clientBytes: 2 ** 20,
+  history: { ...HISTORY_LIMITS, eventLimit: 0 },
 };
 
 it('a stopping server fails readiness over both HTTP versions, and serves everything else', async () => {
@@ -22,6 +24,7 @@ it('a stopping server fails readiness over both HTTP versions, and serves everyt
   const limits = gatewayLimits();
   const { gateway, http, connectionLimiter, failReadiness } = await openFrontend(runtime, {
     role: 'member',
+    identify: async () => undefined,
     api,
     limits,
     concurrency: createConcurrency(api),

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Metrics } from '@muster/gateway';
+import { HISTORY_LIMITS } from '@muster/registry';
 import { createRuntime } from './frontend.ts';
 import { createLogger } from './logger.ts';
 import { SecurePrng } from './secure-prng.ts';
@@ -21,6 +22,7 @@ test("a server's ids of leases do not come from a generator that its ids of requ
     pages: { origins: [], hosts: [], loopbackOnly: true },
     rate: { perSecond: 0, redisUrl: '' },
     clientBytes: 2 ** 20,
+    history: { ...HISTORY_LIMITS, eventLimit: 0 },
   };
   const log = createLogger({ level: 'error', format: 'json', outputs: ['stderr'] });
   assert.ok(createRuntime(policy, log, new Metrics()).prng instanceof SecurePrng);

@@ -10,6 +10,7 @@ export class RefusingAdmin implements AuthApi, AdminApi {
   authStatus = refused;
   authenticate = refused;
   createToken = refused;
+  askMembers = refused;
   userAdd = refused;
   userGet = refused;
   userList = refused;

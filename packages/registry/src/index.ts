@@ -1,11 +1,14 @@
 export type { KnownService } from './cache/cached-service.ts';
 export type { Credentials } from './cache/login.ts';
 export type { ServiceCache, ServiceQuery, Subscription } from './cache/service-cache.ts';
+export { GATEWAYS_SPAN, type GatewayEntry, Gateways } from './callers/gateways.ts';
 export type { AskOthers } from './callers/other-members.ts';
 export type { SocketClient } from './callers/socket-client.ts';
 export type { Listing } from './catalog/listing.ts';
 export type { ServiceState, Snapshot } from './catalog/snapshot.ts';
+export { type AuditOptions, withAudit } from './events/audit.ts';
 export {
+  HISTORY_LIMITS,
   type InstanceQuery,
   REGISTRY_LIMITS,
   Registry,
@@ -21,6 +24,7 @@ export {
   overrideKey,
   serviceSpan,
 } from './store/instances.ts';
+export type { VersionTotal } from './traffic/traffic-table.ts';
 export { noProberWarning } from './writer/checks.ts';
 export type { Precondition } from './writer/compare-and-set.ts';
 export { loopbackWarning } from './writer/loopback-warning.ts';

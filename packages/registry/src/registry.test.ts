@@ -24,7 +24,7 @@ function setup(t: TestContext) {
     async askOthers(question) {
       const answer = await other.answerMember(question);
       onAsked();
-      return [{ member: 'other', answer }];
+      return [{ server: 'member other', answer }];
     },
   });
   t.after(() => [registry, other].map((one) => one.close()));

@@ -12,17 +12,22 @@ import {
 import { StoreContext, type StoreOptions } from '@muster/etcd';
 import type { CallOptions, EtcdApi, WatchHandle, WatchSink } from '@muster/kv';
 import { ServiceCache } from './cache/service-cache.ts';
-import { Callers, type MemberOptions, type ObserversQuery } from './callers/callers.ts';
+import { Callers, type ObserversQuery, type ServerOptions } from './callers/callers.ts';
 import type { CallsQuestion } from './callers/calls.ts';
 import { withObservedWatches } from './callers/grpc-observers.ts';
 import { Observers } from './callers/observers.ts';
+import { Surveys } from './callers/other-members.ts';
 import { SocketClient } from './callers/socket-client.ts';
 import { CATALOG_LIMITS, Catalog, type CatalogLimits } from './catalog/catalog.ts';
 import { findNamespaces } from './catalog/namespaces.ts';
 import { selectInstances } from './catalog/selection.ts';
+import { EVENT_LIMITS, type EventQuery, Events } from './events/events.ts';
+import type { EventLimits } from './events/recorder.ts';
 import { FEED_LIMITS, type FeedLimits, ServiceFeeds } from './feeds/service-feeds.ts';
 import { type HistoryQuery, HistoryReader } from './history/history.ts';
 import { type CatalogQuery, decodeInstance, type InstanceId, instanceKey } from './store/instances.ts';
+import { type TrafficQuery, TrafficReader } from './traffic/traffic.ts';
+import { TrafficTable } from './traffic/traffic-table.ts';
 import { noProberWarning } from './writer/checks.ts';
 import type { Change, Precondition } from './writer/compare-and-set.ts';
 import { deregister } from './writer/deregister.ts';
@@ -43,7 +48,19 @@ export const REGISTRY_LIMITS: RegistryLimits = {
   observers: LIMITS.lostObservers.capacity,
 };
 
-export type RegistryOptions = StoreOptions & MemberOptions & { readonly limits?: RegistryLimits };
+export type RegistryOptions = StoreOptions &
+  ServerOptions &
+  Partial<EventLimits> & {
+    readonly limits?: RegistryLimits;
+    /** Calls with the server's own permissions, if `api` cannot do that with `internal`. */
+    readonly ownApi?: EtcdApi;
+    /** The most rows of traffic for each ten seconds. With 0, callers send no reports. */
+    readonly trafficRows?: number;
+    /** The name that `musterctl` gives for the author of its changes. A server that knows the user replaces it. */
+    readonly user?: string;
+  };
+
+export const HISTORY_LIMITS = { ...EVENT_LIMITS, trafficRows: 10_000 };
 
 /** Asks for the instances that pass a filter, or for the first `limit` of them. */
 export type InstanceQuery = CatalogQuery & {
@@ -67,6 +84,14 @@ export class Registry {
   readonly cache: ServiceCache;
   /** The callers that this server serves. A protocol adds its own, so that drains wait for them. */
   readonly observers: Observers;
+  /** What those callers have reported. */
+  readonly traffic: TrafficTable;
+  /** A server has these recorded, and tells them of compactions. */
+  readonly events: Omit<Events, 'list'>;
+  readonly #events: Events;
+  readonly #user: string | undefined;
+  readonly #surveys: Surveys;
+  readonly #trafficReader: TrafficReader;
   readonly #callers: Callers;
   readonly #feeds: ServiceFeeds;
   readonly #history: HistoryReader;
@@ -77,7 +102,13 @@ export class Registry {
     this.catalog = new Catalog(context, limits);
     this.cache = new ServiceCache(context, this.catalog, options);
     this.observers = new Observers(context.clock, limits.observers);
-    this.#callers = new Callers(context, this.catalog, this.observers, options);
+    const { trafficRows, ...eventLimits } = { ...HISTORY_LIMITS, ...options };
+    this.traffic = new TrafficTable(context.clock, trafficRows);
+    this.events = this.#events = new Events(context, options.ownApi ?? options.api, eventLimits);
+    this.#user = options.user;
+    this.#surveys = new Surveys(context.scheduler, options.askOthers);
+    this.#trafficReader = new TrafficReader(context, this.traffic, this.#surveys);
+    this.#callers = new Callers(context, this.observers, this.#surveys, options);
     this.#feeds = new ServiceFeeds(context, limits);
     this.#history = new HistoryReader(context, this.catalog, limits);
   }
@@ -136,8 +167,8 @@ export class Registry {
   }
 
   /** Clears the status of the override, whether or not the instance is registered. */
-  undrain(name: InstanceId, call: CallOptions) {
-    return undrain(this.#begin(name, call));
+  undrain(name: InstanceId, call: CallOptions, reason?: string) {
+    return undrain(this.#begin(name, call), reason);
   }
 
   /** Clears the whole override, whether or not the instance is registered. Rejects with NOT_FOUND if there is none. */
@@ -234,7 +265,7 @@ export class Registry {
 
   /** Returns what enters the subscriptions of one socket among the `observers`. `address` is its client's. */
   trackSocket(address: string): SocketClient {
-    return new SocketClient(this.observers, address);
+    return new SocketClient(this.observers, this.traffic, address);
   }
 
   /** Returns the API for a gRPC server. Drains report its watches of services as callers that they cannot know. */
@@ -243,7 +274,7 @@ export class Registry {
   }
 
   /**
-   * Tells whether the callers of a service, on all members, have seen a revision. `result` is an `ObserverList`. Rejects
+   * Tells whether the callers of a service, on all servers, have seen a revision. `result` is an `ObserverList`. Rejects
    * with FUTURE_REVISION, or with RATE_LIMITED if too many wait.
    *
    * @example
@@ -254,14 +285,33 @@ export class Registry {
     return this.#callers.listObservers(query, call);
   }
 
-  /** Tells who calls whom, on all members. `result` is a `CallList`, which names only what the client may read. */
+  /** Tells who calls whom, on all servers. `result` is a `CallList`, which names only what the client may read. */
   listCalls(query: CallsQuestion, call: CallOptions) {
     return this.#callers.listCalls(query, call);
   }
 
-  /** Answers what another member has sent with `askOthers`, or resolves with `undefined` if it cannot. */
+  /**
+   * Adds up what the callers of a service have reported to all servers. `result` is a `Traffic`.
+   *
+   * @example
+   * const { result } = await registry.readTraffic({ ns, service: 'orders', by: 'version' }, call);
+   * const failing = result.rows.filter(({ errors, calls }) => errors > 0.05 * calls);
+   */
+  readTraffic(query: TrafficQuery, call: CallOptions) {
+    return this.#trafficReader.read(query, call);
+  }
+
+  /**
+   * Lists the events that the client may read, newest first. `result` is an `EventList`. Rejects with FOREIGN_EPOCH for a
+   * cursor of another store, and with NOT_CAPABLE if the server itself may not read them.
+   */
+  listEvents(query: EventQuery, call: CallOptions) {
+    return this.#events.list(query, call);
+  }
+
+  /** Answers what another server has sent with `askOthers`, or resolves with `undefined` if it cannot. */
   answerMember(question: Uint8Array): Promise<Uint8Array | undefined> {
-    return this.#callers.answer(question);
+    return this.#surveys.answer(question);
   }
 
   /** Lists the changes of instances around a revision. `result` is a `History`. Rejects with COMPACTED or FUTURE_REVISION. */
@@ -279,15 +329,25 @@ export class Registry {
     this.catalog.reconnected();
     this.cache.reconnected();
     this.#feeds.reconnected();
+    this.events.reconnected();
   }
 
   /** Forgets what is in memory, and ends its watches and timers. A later read loads it again. */
   close(): void {
     this.cache.close();
     this.catalog.clear();
+    void this.events.close();
   }
 
   #begin(name: InstanceId, call: CallOptions, precondition?: Precondition): Change {
-    return { context: this.context, catalog: this.catalog, name, key: instanceKey(name), call, precondition };
+    return {
+      context: this.context,
+      catalog: this.catalog,
+      name,
+      key: instanceKey(name),
+      call,
+      precondition,
+      user: this.#user,
+    };
   }
 }

@@ -36,6 +36,7 @@ const FIELDS: Record<keyof typeof REGISTRATION_FIELDS, [good: unknown, bad: unkn
   metadata: [{ team: 'blue', note: 'a,b', shard: '7' }, { team: true }],
   status: ['maintenance', 'UP'],
   health: ['warning', 'fine'],
+  healthReason: ['its disk is full', 'r'.repeat(501)],
   load: [12, 'high'],
   loadProbes: [true, 'yes'],
   warmup: ['2m', '25h'],

@@ -235,7 +235,7 @@ test('a failed deregistration is reported without a logger too', async (t) => {
 
 test('a drain does not give up on the callers of a member that is silent for a while', async (t) => {
   let asked = 0;
-  const askOthers = async () => (++asked < 5 ? [{ member: 'cut off', answer: undefined }] : []);
+  const askOthers = async () => (++asked < 5 ? [{ server: 'member cut off', answer: undefined }] : []);
   const own = await serveV1({ deps: { askOthers } });
   t.after(() => own.stop());
   await using client = connect({ endpoints: `127.0.0.1:${own.port}` });

@@ -1,3 +1,4 @@
+import { hostname, userInfo } from 'node:os';
 import { BadValue } from '@muster/daemon/flag-values';
 import { Failure } from '../process/failure.ts';
 import type { Duration } from './duration.ts';
@@ -96,4 +97,16 @@ export function withEnvironment(
 /** How long one short call may take, in milliseconds; at least 1. */
 export function callTimeoutMs(timeout: Duration): number {
   return Math.max(1, Math.round(timeout.ms));
+}
+
+/** Names the author of a change: the user of the flags, or else the local one. */
+export function nameUser(globals: Globals): string {
+  const [user] = globals.user.split(':');
+  if (user) return user;
+  try {
+    return `${userInfo().username}@${hostname()}`;
+  } catch {
+    // In a container the uid may have no user name.
+    return `user ${process.getuid?.()}@${hostname()}`;
+  }
 }

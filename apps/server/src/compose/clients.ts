@@ -5,7 +5,7 @@ import { ENVELOPE_BYTES, GrpcServer } from '@muster/etcd/grpc-server';
 import { withScopedTokens } from '@muster/gateway';
 import type { TlsIdentity } from '@muster/http-server';
 import { createConcurrency, txnItemsMax } from '@muster/kv';
-import type { Member } from '@muster/member';
+import type { LocalApi, Member } from '@muster/member';
 import { memberIssuers } from '../auth/member-issuers.ts';
 import { type Config, findDashboardDir } from '../config/config.ts';
 import { ETCD_CLUSTER_VERSION, ETCD_STORAGE_VERSION, ETCD_VERSION } from '../config/version.ts';
@@ -13,7 +13,7 @@ import { openClientPorts } from './client-ports.ts';
 import { COUNTS } from './count-limits.ts';
 import type { OpenMember } from './member.ts';
 import { ownMetrics } from './member-metrics.ts';
-import { askOthers } from './other-gateways.ts';
+import { askOthers, withAskMembers } from './other-gateways.ts';
 import type { Startup } from './startup.ts';
 
 export type Clients = Readonly<Awaited<ReturnType<typeof serveClients>>>;
@@ -25,7 +25,8 @@ export async function serveClients(
   tls: TlsIdentity | undefined,
 ) {
   const { clock, budget, metrics, log } = runtime;
-  const api = withScopedTokens(local, memberIssuers(member, local), clock);
+  const store = withAskMembers(local, member, (question) => frontend.registry.answerMember(question));
+  const api: LocalApi = withScopedTokens(store, memberIssuers(member, local), clock);
   // HTTP and gRPC share this, because a client may retry a lock over the other protocol.
   const concurrency = createConcurrency(api, clock);
   const epoch = () => member.machine.epoch;
@@ -42,6 +43,8 @@ export async function serveClients(
     memberUrls: () => member.machine.members().flatMap(({ clientUrls }) => clientUrls),
     memberHealth: (id) => id === member.id || member.isConnected(id),
     askOthers: askOthers(member),
+    isLeader: () => member.isLeader,
+    identify: async (call) => (local.authEnabled ? local.asUser(call, (name) => name) : undefined),
     ownMetrics: () => ownMetrics(metrics, member),
     version: () => ({ server: ETCD_VERSION, cluster: ETCD_CLUSTER_VERSION, storage: ETCD_STORAGE_VERSION }),
     proxyPort: config.proxyPort,
@@ -49,6 +52,7 @@ export async function serveClients(
   });
   const { registry, gateway, v1, http, connectionLimiter } = frontend;
   undo.push(async () => gateway.close());
+  undo.push(async () => void (await frontend.leave()));
   let isReady = true;
   const settings: GrpcSettings = {
     observer: metrics,
@@ -76,7 +80,7 @@ export async function serveClients(
     isReady = false;
     frontend.failReadiness();
   };
-  return { registry, gateway, v1, port, adapters, failReadiness };
+  return { registry, gateway, v1, port, adapters, failReadiness, leave: frontend.leave };
 }
 
 /** Sends clients elsewhere, transfers leadership, and finishes running requests. */
@@ -89,5 +93,6 @@ export async function closeClients(config: Config, member: Member, clients: Clie
   await new Promise<void>((resolve) => member.transferLeadership(resolve));
   await port.acceptBacklog();
   await Promise.all([drained, port.close(shutdownMs, shutdownDelayMs), adapters.close(shutdownMs)]);
+  await clients.leave();
   gateway.close();
 }

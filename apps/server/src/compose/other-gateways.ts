@@ -1,21 +1,44 @@
-import type { V1Deps } from '@muster/gateway';
+import { KvError } from '@muster/contract';
+import { type AskOthers, GATEWAYS_SPAN } from '@muster/daemon/frontend';
+import type { EtcdApi } from '@muster/kv';
 import type { Member } from '@muster/member';
 
 /** The timeout is short: members answer from memory, and the client waits about a second. */
 const ANSWER_MS = 500;
+const QUESTION_BYTES_MAX = 64 * 1024;
 
 /** Lets this member's gateway query the other members' gateways over the peer connections. */
-export function askOthers(member: Member): NonNullable<V1Deps['askOthers']> {
+export function askOthers(member: Member): AskOthers {
   return (question) => {
     const others = member.machine.members().filter(({ id }) => id !== member.id);
     return Promise.all(
       others.map(async ({ id, name }) => {
         // A disconnected member is skipped, since its clients move to other members.
         const answer = member.isConnected(id) ? await ask(member, id, question) : undefined;
-        return { member: name || id.toString(16), answer };
+        return { server: `member ${name || id.toString(16)}`, answer };
       }),
     );
   };
+}
+
+/** Adds `askMembers` for stand-alone gateways. `answer` gives this member's own part. */
+export function withAskMembers<Api extends EtcdApi>(
+  api: Api,
+  member: Member,
+  answer: (question: Uint8Array) => Promise<Uint8Array | undefined>,
+): Api {
+  const askMembers: EtcdApi['askMembers'] = async ({ question }, call) => {
+    const { header } = await api.range({ ...GATEWAYS_SPAN, countOnly: true, serializable: true }, call);
+    if (question.length > QUESTION_BYTES_MAX) throw new KvError('REQUEST_TOO_LARGE');
+    const own = await answer(question).catch(() => Promise.reject(new KvError('BAD_REQUEST')));
+    const name = member.machine.members().find(({ id }) => id === member.id)?.name;
+    const answers = [
+      { server: `member ${name}`, answer: own },
+      ...((await askOthers(member)(question)) ?? []),
+    ];
+    return { header, answers: answers.map(({ server, answer = new Uint8Array() }) => ({ server, answer })) };
+  };
+  return Object.create(api, { askMembers: { value: askMembers } });
 }
 
 function ask(member: Member, id: bigint, question: Uint8Array): Promise<Uint8Array | undefined> {

@@ -50,7 +50,7 @@ async function open(options: ServerOptions, undo: Startup['undo']) {
   addMemberMetrics(startup, data, opened);
   const clients = await serveClients(startup, opened, data.tls.client);
   served = clients;
-  const stopCompaction = startCompaction(startup, opened);
+  const stopCompaction = startCompaction(startup, opened, clients);
   const stopQuotaWarning = warnBeforeQuota(config, clock, logger, () => member.machine);
   undo.push(async () => stopQuotaWarning());
   if (!config.initialCorruptCheck) member.start();
@@ -98,7 +98,12 @@ function createMetrics({ config, logger }: ServerOptions): Metrics {
   return new Metrics({ extensive: config.metrics === 'extensive', slowCall });
 }
 
-function startCompaction({ config, logger, runtime }: Startup, { member, api }: OpenMember): () => void {
+function startCompaction(
+  { config, logger, runtime }: Startup,
+  { member }: OpenMember,
+  { registry }: Clients,
+): () => void {
+  const { api } = registry.context;
   const target = {
     isLeader: () => member.isLeader,
     revision: () => member.machine.currentRevision,

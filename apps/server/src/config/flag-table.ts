@@ -294,6 +294,9 @@ const GATEWAY = {
   'max-body-bytes': own(parsePositive, '3145728', 'One request body, in bytes.'),
   'max-header-bytes': own(parsePositive, '16384', 'Request line and headers together, in bytes.'),
   'max-client-bytes': asOwn(CLIENT_FLAGS['max-client-bytes']),
+  'event-limit': asOwn(CLIENT_FLAGS['event-limit']),
+  'event-retention': asOwn(CLIENT_FLAGS['event-retention']),
+  'traffic-rows': asOwn(CLIENT_FLAGS['traffic-rows']),
   'max-buffered-bytes': own(
     parsePositive,
     '1048576',

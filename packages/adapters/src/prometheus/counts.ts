@@ -1,6 +1,6 @@
 /** The numbers of instances by service, in Prometheus' text format. */
 import { utf8 } from '@muster/base';
-import { INSTANCE_HEALTHS } from '@muster/contract';
+import { INSTANCE_HEALTHS, isServiceName, type ServiceSummary } from '@muster/contract';
 import type { KnownService, ServiceState, Snapshot } from '@muster/registry';
 
 /** All services of one namespace. The name must need no escaping in a label. */
@@ -51,7 +51,11 @@ export function formatCounts(
     .map((one, i, { length }) => {
       const room = Math.min(countServices(one), Math.floor(left / (length - i)));
       left -= room;
-      return { ...one, ...formatLines(one, room), omitted: countServices(one) - room };
+      return {
+        ...one,
+        ...formatLines(one, room, Math.ceil(servicesMax / length)),
+        omitted: countServices(one) - room,
+      };
     });
   const each = (name: keyof typeof HELP, value: (one: (typeof shown)[number]) => number) =>
     head(name) + shown.map((one) => `${name}{ns="${one.ns}"} ${value(one)}\n`).join('');
@@ -66,7 +70,11 @@ export function formatCounts(
 
 const head = (name: keyof typeof HELP): string => `# HELP ${name} ${HELP[name]}\n# TYPE ${name} gauge\n`;
 
-function formatLines({ ns, known: { registered: snapshot } }: NamespaceState, room: number): Lines {
+function formatLines(
+  { ns, known: { registered: snapshot } }: NamespaceState,
+  room: number,
+  goneRoom: number,
+): Lines {
   let lines = ofNamespace.get(snapshot);
   if (lines?.room === room) return lines;
   const texts = snapshot.states
@@ -74,29 +82,36 @@ function formatLines({ ns, known: { registered: snapshot } }: NamespaceState, ro
     .slice(0, room)
     .map((state) => formatTexts(ns, state));
   // An override outlives its instance, and keeps the service among the states.
-  const emptied = snapshot.states.filter(({ instances, isDrained }) => isDrained && instances.length === 0);
-  const gone = [...snapshot.retired, ...emptied.map(({ summary }) => summary.value.name)];
-  for (const name of gone.slice(0, SERVICES_MAX))
-    texts.push(['', '', '', `muster_service_drained{ns="${ns}",service="${name}"} 1\n`]);
+  const emptied = snapshot.states
+    .filter(({ instances, summary }) => instances.length === 0 && isServiceName(summary.value.name))
+    .map(({ summary, isDrained }) => [summary.value.name, isDrained] as const);
+  // Those that went last come first, since there may be no room for all.
+  for (const [name, isDrained] of [...emptied, ...snapshot.gone.toReversed()].slice(0, goneRoom))
+    texts.push(formatService(ns, { name, health: {} }, { healthy: 0, checked: 0, isDrained }));
   const gauges = GAUGES.map((_, i) => utf8(texts.map((own) => own[i]).join('')));
   ofNamespace.set(snapshot, (lines = { room, gauges }));
   return lines;
 }
 
-function formatTexts(ns: string, state: ServiceState) {
-  let texts = ofService.get(state);
-  if (texts) return texts;
-  const { name, health } = state.summary.value;
+function formatTexts(ns: string, state: ServiceState): readonly string[] {
+  const texts = ofService.get(state) ?? formatService(ns, state.summary.value, state);
+  ofService.set(state, texts);
+  return texts;
+}
+
+function formatService(
+  ns: string,
+  { name, health }: Pick<ServiceSummary, 'name' | 'health'>,
+  { healthy, checked, isDrained }: Pick<ServiceState, 'healthy' | 'checked' | 'isDrained'>,
+): readonly string[] {
   const labels = `ns="${ns}",service="${name}"`;
   const byHealth = INSTANCE_HEALTHS.map(
     (word) => `muster_service_instances{${labels},health="${word}"} ${health[word] ?? 0}\n`,
   );
-  texts = [
+  return [
     byHealth.join(''),
-    `muster_service_healthy_instances{${labels}} ${state.healthy}\n`,
-    state.checked > 0 ? `muster_service_checked_instances{${labels}} ${state.checked}\n` : '',
-    `muster_service_drained{${labels}} ${Number(state.isDrained)}\n`,
+    `muster_service_healthy_instances{${labels}} ${healthy}\n`,
+    checked > 0 ? `muster_service_checked_instances{${labels}} ${checked}\n` : '',
+    `muster_service_drained{${labels}} ${Number(isDrained)}\n`,
   ];
-  ofService.set(state, texts);
-  return texts;
 }

@@ -3,6 +3,7 @@ import { waitAtMost } from '@muster/base';
 import { DEFAULT_NAMESPACE, isRefusal } from '@muster/contract';
 import type { Registry, ServiceQuery } from '@muster/registry';
 import { formatCounts, type NamespaceState } from './counts.ts';
+import { formatTraffic } from './traffic.ts';
 
 const NAMESPACES_MAX = 64;
 /** The longest time that a scrape waits for the store. It does not wait at all while the store is known to be away. */
@@ -61,7 +62,9 @@ export class ServiceCounts {
     }
     // For named namespaces, this would tell any client whether they exist.
     const isAll = isConfirmed && this.#isAll && !namespaces && shown.length === this.#names.length;
-    return formatCounts(shown, isAll);
+    const readable = new Set(shown.map(({ ns }) => ns));
+    const totals = [...this.#registry.traffic.totals.values()].filter(({ ns }) => readable.has(ns));
+    return [...formatCounts(shown, isAll), ...(totals.length > 0 ? [formatTraffic(totals)] : [])];
   }
 
   #list(): Promise<void> | undefined {

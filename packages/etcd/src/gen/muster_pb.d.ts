@@ -14,6 +14,64 @@ import type { ResponseHeader } from "./rpc_pb.js";
 export declare const file_muster: GenFile;
 
 /**
+ * @generated from message muster.AskMembersRequest
+ */
+export declare type AskMembersRequest = Message<"muster.AskMembersRequest"> & {
+  /**
+   * @generated from field: bytes question = 1;
+   */
+  question: Uint8Array;
+};
+
+/**
+ * Describes the message muster.AskMembersRequest.
+ * Use `create(AskMembersRequestSchema)` to create a new message.
+ */
+export declare const AskMembersRequestSchema: GenMessage<AskMembersRequest>;
+
+/**
+ * @generated from message muster.AskMembersResponse
+ */
+export declare type AskMembersResponse = Message<"muster.AskMembersResponse"> & {
+  /**
+   * @generated from field: etcdserverpb.ResponseHeader header = 1;
+   */
+  header?: ResponseHeader | undefined;
+
+  /**
+   * @generated from field: repeated muster.AskMembersResponse.Answer answers = 2;
+   */
+  answers: AskMembersResponse_Answer[];
+};
+
+/**
+ * Describes the message muster.AskMembersResponse.
+ * Use `create(AskMembersResponseSchema)` to create a new message.
+ */
+export declare const AskMembersResponseSchema: GenMessage<AskMembersResponse>;
+
+/**
+ * @generated from message muster.AskMembersResponse.Answer
+ */
+export declare type AskMembersResponse_Answer = Message<"muster.AskMembersResponse.Answer"> & {
+  /**
+   * @generated from field: string server = 1;
+   */
+  server: string;
+
+  /**
+   * @generated from field: bytes answer = 2;
+   */
+  answer: Uint8Array;
+};
+
+/**
+ * Describes the message muster.AskMembersResponse.Answer.
+ * Use `create(AskMembersResponse_AnswerSchema)` to create a new message.
+ */
+export declare const AskMembersResponse_AnswerSchema: GenMessage<AskMembersResponse_Answer>;
+
+/**
  * @generated from message muster.CreateTokenRequest
  */
 export declare type CreateTokenRequest = Message<"muster.CreateTokenRequest"> & {
@@ -71,6 +129,20 @@ export declare const Auth: GenService<{
     methodKind: "unary";
     input: typeof CreateTokenRequestSchema;
     output: typeof CreateTokenResponseSchema;
+  },
+}>;
+
+/**
+ * @generated from service muster.Registry
+ */
+export declare const Registry: GenService<{
+  /**
+   * @generated from rpc muster.Registry.AskMembers
+   */
+  askMembers: {
+    methodKind: "unary";
+    input: typeof AskMembersRequestSchema;
+    output: typeof AskMembersResponseSchema;
   },
 }>;
 

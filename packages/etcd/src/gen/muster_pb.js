@@ -11,25 +11,52 @@ import { file_rpc } from "./rpc_pb.js";
  * Describes the file muster.proto.
  */
 export const file_muster = /*@__PURE__*/
-  fileDesc("CgxtdXN0ZXIucHJvdG8SBm11c3RlciIzChJDcmVhdGVUb2tlblJlcXVlc3QSEAoIcHJlZml4ZXMYASADKAkSCwoDVFRMGAIgASgDIm4KE0NyZWF0ZVRva2VuUmVzcG9uc2USLAoGaGVhZGVyGAEgASgLMhwuZXRjZHNlcnZlcnBiLlJlc3BvbnNlSGVhZGVyEg0KBXRva2VuGAIgASgJEhoKEmV4cGlyZXNfYXRfc2Vjb25kcxgDIAEoAzJOCgRBdXRoEkYKC0NyZWF0ZVRva2VuEhoubXVzdGVyLkNyZWF0ZVRva2VuUmVxdWVzdBobLm11c3Rlci5DcmVhdGVUb2tlblJlc3BvbnNlYgZwcm90bzM", [file_rpc]);
+  fileDesc("CgxtdXN0ZXIucHJvdG8SBm11c3RlciIlChFBc2tNZW1iZXJzUmVxdWVzdBIQCghxdWVzdGlvbhgBIAEoDCKgAQoSQXNrTWVtYmVyc1Jlc3BvbnNlEiwKBmhlYWRlchgBIAEoCzIcLmV0Y2RzZXJ2ZXJwYi5SZXNwb25zZUhlYWRlchIyCgdhbnN3ZXJzGAIgAygLMiEubXVzdGVyLkFza01lbWJlcnNSZXNwb25zZS5BbnN3ZXIaKAoGQW5zd2VyEg4KBnNlcnZlchgBIAEoCRIOCgZhbnN3ZXIYAiABKAwiMwoSQ3JlYXRlVG9rZW5SZXF1ZXN0EhAKCHByZWZpeGVzGAEgAygJEgsKA1RUTBgCIAEoAyJuChNDcmVhdGVUb2tlblJlc3BvbnNlEiwKBmhlYWRlchgBIAEoCzIcLmV0Y2RzZXJ2ZXJwYi5SZXNwb25zZUhlYWRlchINCgV0b2tlbhgCIAEoCRIaChJleHBpcmVzX2F0X3NlY29uZHMYAyABKAMyTgoEQXV0aBJGCgtDcmVhdGVUb2tlbhIaLm11c3Rlci5DcmVhdGVUb2tlblJlcXVlc3QaGy5tdXN0ZXIuQ3JlYXRlVG9rZW5SZXNwb25zZTJPCghSZWdpc3RyeRJDCgpBc2tNZW1iZXJzEhkubXVzdGVyLkFza01lbWJlcnNSZXF1ZXN0GhoubXVzdGVyLkFza01lbWJlcnNSZXNwb25zZWIGcHJvdG8z", [file_rpc]);
+
+/**
+ * Describes the message muster.AskMembersRequest.
+ * Use `create(AskMembersRequestSchema)` to create a new message.
+ */
+export const AskMembersRequestSchema = /*@__PURE__*/
+  messageDesc(file_muster, 0);
+
+/**
+ * Describes the message muster.AskMembersResponse.
+ * Use `create(AskMembersResponseSchema)` to create a new message.
+ */
+export const AskMembersResponseSchema = /*@__PURE__*/
+  messageDesc(file_muster, 1);
+
+/**
+ * Describes the message muster.AskMembersResponse.Answer.
+ * Use `create(AskMembersResponse_AnswerSchema)` to create a new message.
+ */
+export const AskMembersResponse_AnswerSchema = /*@__PURE__*/
+  messageDesc(file_muster, 1, 0);
 
 /**
  * Describes the message muster.CreateTokenRequest.
  * Use `create(CreateTokenRequestSchema)` to create a new message.
  */
 export const CreateTokenRequestSchema = /*@__PURE__*/
-  messageDesc(file_muster, 0);
+  messageDesc(file_muster, 2);
 
 /**
  * Describes the message muster.CreateTokenResponse.
  * Use `create(CreateTokenResponseSchema)` to create a new message.
  */
 export const CreateTokenResponseSchema = /*@__PURE__*/
-  messageDesc(file_muster, 1);
+  messageDesc(file_muster, 3);
 
 /**
  * @generated from service muster.Auth
  */
 export const Auth = /*@__PURE__*/
   serviceDesc(file_muster, 0);
+
+/**
+ * @generated from service muster.Registry
+ */
+export const Registry = /*@__PURE__*/
+  serviceDesc(file_muster, 1);
 

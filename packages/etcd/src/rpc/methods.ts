@@ -8,7 +8,7 @@ import type { CallOptions, ConcurrencyApi, EtcdApi, RangeRequest, RequestOp, Txn
 import { Election } from '../gen/election_pb.js';
 import { Health } from '../gen/health_pb.js';
 import { Lock } from '../gen/lock_pb.js';
-import { Auth as MusterAuth } from '../gen/muster_pb.js';
+import { Auth as MusterAuth, Registry } from '../gen/muster_pb.js';
 import { Auth, Cluster, KV, Lease, Maintenance, Watch } from '../gen/rpc_pb.js';
 import { txnRequestBytes } from '../messages/sizes.ts';
 import type { RangePart } from '../protobuf/kv-responses.ts';
@@ -169,6 +169,7 @@ export const METHODS = {
   memberUpdate: method(Cluster.method.memberUpdate, ['cluster/member/update']),
   memberList: method(Cluster.method.memberList, ['cluster/member/list'], { onlyReads }),
   memberPromote: method(Cluster.method.memberPromote, ['cluster/member/promote']),
+  askMembers: method(Registry.method.askMembers, [], { onlyReads }),
 
   alarm: method(Maintenance.method.alarm, ['maintenance/alarm'], {
     onlyReads: ({ action }) => action === 'get',

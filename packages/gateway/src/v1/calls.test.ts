@@ -72,8 +72,8 @@ test('the reports of members are added up, and what is not known is said', async
   const server = await serve({
     deps: {
       askOthers: async (question) => [
-        { member: 'm2', answer: await other.v1.answerMember(question) },
-        { member: 'm3', answer: undefined },
+        { server: 'member m2', answer: await other.v1.answerMember(question) },
+        { server: 'member m3', answer: undefined },
       ],
     },
   });

@@ -173,8 +173,8 @@ test('what is not known is said, and then nobody claims that all have seen it', 
   const two = await serve({
     deps: {
       askOthers: async (question) => [
-        { member: 'one', answer: await one.server.v1.answerMember(question) },
-        { member: 'old', answer: undefined },
+        { server: 'member one', answer: await one.server.v1.answerMember(question) },
+        { server: 'member old', answer: undefined },
       ],
     },
   });
@@ -209,7 +209,7 @@ test('many questions go to the other members in few messages, one at a time', as
         assert.equal(++underWay, 1);
         await nextTurn();
         underWay--;
-        return [{ member: 'other', answer: await other.server.v1.answerMember(question) }];
+        return [{ server: 'member other', answer: await other.server.v1.answerMember(question) }];
       },
     },
   });
@@ -246,7 +246,7 @@ test('a caller that moves, gives up on the member or is closed by it still count
 test('what several members do not know is said once, with the sum of their counts', async () => {
   const one = await serve();
   const askOthers: V1Deps['askOthers'] = async (question) => [
-    { member: 'one', answer: await one.server.v1.answerMember(question) },
+    { server: 'member one', answer: await one.server.v1.answerMember(question) },
   ];
   const two = await serve({ deps: { askOthers } });
   const streams = [];

@@ -77,6 +77,14 @@ export interface AdminApi {
   memberUpdate: UnaryCall<{ readonly id: bigint; readonly peerUrls: readonly string[] }, MembersResult>;
   /** A learner that has caught up becomes a voter. */
   memberPromote: UnaryCall<{ readonly id: bigint }, MembersResult>;
+  /**
+   * Passes a stand-alone gateway's question about callers to all members. An answer is empty if its member gave none. This is
+   * Muster's extension, which the server adds. It needs the permission to read the gateways' keys, and not the root role.
+   */
+  askMembers: UnaryCall<
+    { readonly question: Uint8Array },
+    { readonly answers: readonly { readonly server: string; readonly answer: Uint8Array }[] }
+  >;
   /** Returns the responding member's unused storage to the file system. */
   defragment: ParameterlessCall;
   /**

@@ -66,6 +66,11 @@ export function authService(calls: Calls) {
     async createToken() {
       throw new KvError('UNIMPLEMENTED');
     },
+
+    /** A member knows no callers either. */
+    async askMembers() {
+      throw new KvError('UNIMPLEMENTED');
+    },
   } satisfies Partial<EtcdApi>;
 }
 

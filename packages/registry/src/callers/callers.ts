@@ -1,19 +1,21 @@
-/** Tells who calls a service and what they have seen, from the observers of all members. */
+/** Tells who calls a service and what they have seen, from the observers of all servers. */
 import { type ClientId, LIMITS, Limiter } from '@muster/admission';
-import { deferred, onAbort, utf8Text, waitAtMost } from '@muster/base';
-import { type CallList, KvError, permitted } from '@muster/contract';
+import { deferred, onAbort, type Steps, waitAtMost } from '@muster/base';
+import { KvError } from '@muster/contract';
 import type { StoreContext } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
-import type { Catalog } from '../catalog/catalog.ts';
 import { checkAccess } from '../store/instances.ts';
+import { ReadAccess } from '../store/read-access.ts';
 import { type CallsQuestion, mergeCalls, reportCalls } from './calls.ts';
 import type { ObserverQuestion, ObserverReport, Observers } from './observers.ts';
-import { type AskOthers, describeUnknown, Survey } from './other-members.ts';
+import { type AskOthers, describeUnknown, identify, type Surveys } from './other-members.ts';
 
-/** What only a member of a cluster can offer. A stand-alone gateway and `musterctl` have neither. */
-export type MemberOptions = {
+/** What only a server can offer, and `musterctl` lacks. */
+export type ServerOptions = {
   readonly askOthers?: AskOthers;
-  /** Lets limits count all tokens of a user together, and lists find a token's roles. */
+  /** The watches of a stand-alone gateway hear of a revision that changes nothing for them only if they ask. It never rejects. */
+  readonly catchUp?: (question: ObserverQuestion) => Promise<void> | undefined;
+  /** A member has this. It lets limits count all tokens of a user together, and lists find a token's roles. */
   readonly findUser?: (token: string) => string | undefined;
 };
 
@@ -30,47 +32,37 @@ export type ObserversQuery = {
 const POLL_BACKOFF_MS = { first: 5, most: 1_000 };
 /** Once all known clients have seen the change, a silent member is asked this many times: it may be busy. */
 const SILENT_CHANCES = 2;
-/** With more names than this, it is cheaper to ask about the whole namespace first. */
-const FEW_NAMES = 8;
-/** Each name costs a read. Further ones count as not readable. */
-const NAMES_MAX = 256;
 
 export class Callers {
   readonly #context: StoreContext;
-  readonly #catalog: Catalog;
   readonly #table: Observers;
-  readonly #observerSurvey: Survey<ObserverQuestion, ObserverReport>;
-  readonly #callSurvey: Survey<CallsQuestion, CallList>;
-  readonly #options: MemberOptions;
+  readonly #observerSurvey;
+  readonly #callSurvey;
+  readonly #options: ServerOptions;
   /** Waiting requests count against both, so that neither one service nor one user can take all slots. */
   readonly #heldByService: Limiter;
   readonly #heldByAsker = new Limiter({ capacity: LIMITS.observerWaits.capacity });
 
-  constructor(context: StoreContext, catalog: Catalog, table: Observers, options: MemberOptions) {
+  constructor(context: StoreContext, table: Observers, surveys: Surveys, options: ServerOptions) {
     this.#context = context;
-    this.#catalog = catalog;
     this.#table = table;
     this.#options = options;
-    const observers = { name: 'observers', questionsMax: 32, report: table.reports.bind(table) };
-    this.#observerSurvey = new Survey(observers, context.scheduler, options.askOthers);
-    function* report([question]: readonly CallsQuestion[]) {
-      return question ? [yield* reportCalls(table, question)] : [];
-    }
-    this.#callSurvey = new Survey(
-      { name: 'calls', questionsMax: 1, report },
-      context.scheduler,
-      options.askOthers,
-    );
+    this.#observerSurvey = surveys.add({
+      name: 'observers',
+      questionsMax: 32,
+      report: this.#report.bind(this),
+    });
+    this.#callSurvey = surveys.addSingle('calls', (question: CallsQuestion) => reportCalls(table, question));
     this.#heldByService = new Limiter(LIMITS.observerWaits, context.clock);
   }
 
   /** See `Registry.listObservers`. */
   async listObservers(query: ObserversQuery, call: CallOptions) {
     const { ns, service, wait } = query;
-    await this.#context.refuseScopedToken(call);
-    const first = await this.#readNewestChange(ns, service, call);
-    const revision = query.revision ?? first.revision;
-    let { header } = first;
+    let access = await ReadAccess.check(this.#context, { ns, service }, call);
+    const { header } = access;
+    // A deletion leaves no revision in the keys, so only the store's own covers it.
+    const revision = query.revision ?? header.revision ?? 0;
     if (revision > (header.revision ?? 0)) {
       const detail = `query /revision: ${revision} given, but the store is at ${header.revision}: omit it to ask about all changes so far`;
       throw new KvError('FUTURE_REVISION', { detail });
@@ -78,16 +70,16 @@ export class Callers {
     if (wait?.ms) {
       await this.#hold({ ns, service, revision, named: false }, wait, call);
       // The caller may have lost the permission while waiting.
-      ({ header } = await this.#readNewestChange(ns, service, call));
+      access = await ReadAccess.check(this.#context, { ns, service }, call);
     }
     const list = await this.#collect({ ns, service, revision, named: true }, identify(call));
     const named = list.observers.flatMap(({ services = [] }) => services);
-    const readable = await this.#filterReadable(ns, named, call);
+    const readable = await access.filter(named);
     const observers = list.observers.map(({ services: all, ...observer }) => {
       const services = all?.filter((name) => readable.has(name));
       return services?.length ? { ...observer, services } : observer;
     });
-    return { header, result: { service, revision, ...list, observers } };
+    return { header: access.header, result: { service, revision, ...list, observers } };
   }
 
   /** See `Registry.listCalls`. */
@@ -106,7 +98,8 @@ export class Callers {
       reports
         .flatMap(({ calls }) => calls.flatMap(({ from, to }) => [from ?? to, to]))
         .filter((name) => name !== '*');
-    const readable = services && (await this.#filterReadable(ns, [...services, ...named()], call));
+    const readable =
+      services && (await new ReadAccess(context, ns, call, header).filter([...services, ...named()]));
     const mayRead = (name: string) => name === '*' || readable?.has(name) !== false;
     const result = await context.inSlices(
       call,
@@ -115,39 +108,11 @@ export class Callers {
     return { header, result };
   }
 
-  /** See `Registry.answerMember`. */
-  async answer(question: Uint8Array): Promise<Uint8Array | undefined> {
-    const message = JSON.parse(utf8Text(question));
-    return (await this.#observerSurvey.answer(message)) ?? this.#callSurvey.answer(message);
-  }
-
-  /** Returns those of `names` that the client may read. Call it only after the store has accepted another read with `call`. */
-  async #filterReadable(
-    ns: string,
-    names: readonly string[],
-    call: CallOptions,
-  ): Promise<ReadonlySet<string>> {
-    const all = new Set(names);
-    // A store that has served a client without a token has no users.
-    if (call.token === undefined) return all;
-    const mayRead = (service: string) =>
-      permitted(checkAccess(this.#context.api, { ns, service, serializable: true }, call));
-    if (all.size > FEW_NAMES && (await mayRead('*'))) return all;
-    const readable = new Set<string>();
-    for (const name of [...all].slice(0, NAMES_MAX)) if (await mayRead(name)) readable.add(name);
-    return readable;
-  }
-
-  /** This read is also the permission check: listing a service's callers requires read access to the service. */
-  async #readNewestChange(ns: string, service: string, call: CallOptions) {
-    // A deletion leaves no revision in the keys, so only the store's own covers it. But the watches of a stand-alone
-    // gateway reach that one late, and its reports never claim `allSeen` anyway.
-    if (this.#options.askOthers === undefined) {
-      const { header, snapshot } = await this.#catalog.read({ ns, service }, call);
-      return { header, revision: snapshot.services.modRevision };
-    }
-    const { header } = await checkAccess(this.#context.api, { ns, service }, call);
-    return { header, revision: header.revision ?? 0 };
+  *#report(questions: readonly ObserverQuestion[]): Steps<ObserverReport[] | Promise<ObserverReport[]>> {
+    const waits = questions.flatMap((question) => this.#options.catchUp?.(question) ?? []);
+    const reports = this.#table.reports(questions);
+    if (waits.length === 0) return yield* reports;
+    return Promise.all(waits).then(async () => this.#context.scheduler.run(reports, { connection: this }));
   }
 
   /** Polls until all known clients have seen the change, the time is up or the signal fires. */
@@ -202,7 +167,7 @@ export class Callers {
     const others = await this.#observerSurvey.ask(question, clientId);
     const { scheduler } = this.#context;
     await scheduler.yield(clientId);
-    const reports = await scheduler.run(this.#table.reports([question]), clientId);
+    const reports = await scheduler.run(this.#report([question]), clientId);
     for (const { report } of others ?? []) if (report) reports.push(report);
     const unknown = describeUnknown(reports, others);
     const waiting = reports.reduce((sum, report) => sum + report.waiting, 0);
@@ -222,6 +187,3 @@ export class Callers {
     };
   }
 }
-
-/** A call that names no client counts as one of its own. */
-const identify = (call: CallOptions): ClientId => call.caller ?? { address: '', connection: call };

@@ -60,11 +60,12 @@ export function* reportCalls(table: Observers, { ns, services }: CallsQuestion):
     for (const caller of known.callers)
       if (isCalled || wanted.has(caller.from ?? '')) counter.add(caller, service, 1);
   }
-  const overGrpc = `${undeclared} over gRPC or stand-alone gateways, which do not say who calls`;
+  const overGrpc = `${undeclared} over gRPC, which do not say who calls`;
   return counter.list(undeclared > 0 ? [overGrpc] : []);
 }
 
-function listCallers({ client, registers }: ObserverClient, ns: string): Caller[] {
+/** Names a client by the services that it registers, or else by its program. */
+export function listCallers({ client, registers }: ObserverClient, ns: string): Caller[] {
   const services = registers?.(ns) ?? [];
   return services.length > 0
     ? services.map((from) => ({ from }))

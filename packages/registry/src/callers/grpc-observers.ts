@@ -1,4 +1,4 @@
-/** Tells drains about those who watch a service over gRPC, as a stand-alone gateway does for its clients. */
+/** Tells drains about those who watch a service over gRPC. A stand-alone gateway reports its own clients. */
 import { binaryString } from '@muster/base';
 import { serviceOfPrefix } from '@muster/contract';
 import type { EtcdApi, WatchSink } from '@muster/kv';

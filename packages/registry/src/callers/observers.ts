@@ -281,8 +281,7 @@ export class Observers {
     const waiting = countBehind(clients, revision);
     const goneBehind = countBehind(gone, revision);
     const unknown = [];
-    if (silent > 0)
-      unknown.push(`${silent} over event streams, gRPC or stand-alone gateways, which acknowledge nothing`);
+    if (silent > 0) unknown.push(`${silent} over event streams or gRPC, which acknowledge nothing`);
     if (isPolled) unknown.push("callers that use DNS, Consul's API or long polls, which acknowledge nothing");
     if (skipped > 0) unknown.push(`${skipped} beyond the ${this.#countMax} subscriptions that are checked`);
     if (goneBehind > 0) unknown.push(`${goneBehind} that lost the connection before seeing the change`);

@@ -1,12 +1,14 @@
-/** Collects reports on callers from the other members, and answers their questions. */
+/** Collects reports from the other members and gateways, and answers their questions. */
 import { type ClientId, FairQueue, type Scheduler } from '@muster/admission';
 import { type Steps, utf8, utf8Text } from '@muster/base';
 import { KvError } from '@muster/contract';
+import type { CallOptions } from '@muster/kv';
 
-/** Asks all other members. `answer` is `undefined` if a member times out or does not understand the question. */
-export type AskOthers = (
-  question: Uint8Array,
-) => Promise<readonly { readonly member: string; readonly answer: Uint8Array | undefined }[]>;
+/** `answer` is `undefined` if the server times out or does not understand the question. */
+export type ServerAnswer = { readonly server: string; readonly answer: Uint8Array | undefined };
+
+/** Asks all other servers, which it names like `member m1`. It resolves with `undefined` if it cannot know them. */
+export type AskOthers = (question: Uint8Array) => Promise<readonly ServerAnswer[] | undefined>;
 
 type SurveyKind<Question, Report> = {
   /** A message has its questions under this name, so that later versions can add other kinds. */
@@ -17,7 +19,9 @@ type SurveyKind<Question, Report> = {
   report(questions: readonly Question[]): Steps<Report[] | Promise<Report[]>>;
 };
 
-type MemberReports<Report> = readonly { readonly member: string; readonly report: Report | undefined }[];
+type MemberReports<Report> =
+  | readonly { readonly server: string; readonly report: Report | undefined }[]
+  | undefined;
 
 type PendingQuestion<Question, Report> = {
   readonly question: Question;
@@ -85,9 +89,9 @@ export class Survey<Question, Report> {
       try {
         const message = { [this.#kind.name]: batch.map(({ question }) => question) };
         const answers = await askOthers(utf8(JSON.stringify(message)));
-        const reports = answers.map(({ answer }) => answer && (JSON.parse(utf8Text(answer)) as Report[]));
+        const reports = answers?.map(({ answer }) => answer && (JSON.parse(utf8Text(answer)) as Report[]));
         for (const [at, { resolve }] of batch.entries())
-          resolve(answers.map(({ member }, i) => ({ member, report: reports[i]?.[at] })));
+          resolve(answers?.map(({ server }, i) => ({ server, report: reports?.[i]?.[at] })));
       } catch (error) {
         for (const { reject } of batch) reject(error);
       }
@@ -96,16 +100,52 @@ export class Survey<Question, Report> {
   }
 }
 
+/** The kinds of questions that a server asks and answers. */
+export class Surveys {
+  readonly #scheduler: Scheduler;
+  readonly #askOthers: AskOthers | undefined;
+  readonly #all: Pick<Survey<never, unknown>, 'answer'>[] = [];
+
+  constructor(scheduler: Scheduler, askOthers: AskOthers | undefined) {
+    this.#scheduler = scheduler;
+    this.#askOthers = askOthers;
+  }
+
+  add<Question, Report>(kind: SurveyKind<Question, Report>): Pick<Survey<Question, Report>, 'ask'> {
+    const survey = new Survey(kind, this.#scheduler, this.#askOthers);
+    this.#all.push(survey);
+    return survey;
+  }
+
+  /** Adds a kind whose reports are long, so that each message has one question. */
+  addSingle<Question, Report>(name: string, answer: (question: Question) => Steps<Report>) {
+    function* report([question]: readonly Question[]) {
+      return question ? [yield* answer(question)] : [];
+    }
+    return this.add({ name, questionsMax: 1, report });
+  }
+
+  /** See `Registry.answerMember`. */
+  async answer(question: Uint8Array): Promise<Uint8Array | undefined> {
+    const message = JSON.parse(utf8Text(question));
+    const answers = await Promise.all(this.#all.map((survey) => survey.answer(message)));
+    return answers.find((answer) => answer !== undefined);
+  }
+}
+
+/** A call that names no client counts as one of its own. */
+export const identify = (call: CallOptions): ClientId => call.caller ?? { address: '', connection: call };
+
 const NOBODY_TO_ASK = 'the clients of other gateways, and of the cluster itself';
 
-/** Describes the callers that the reports do not cover. A stand-alone gateway has no `others`. */
+/** Describes the callers that the reports do not cover. */
 export function describeUnknown(
   reports: readonly { readonly unknown: readonly string[] }[],
-  others: MemberReports<unknown> | undefined,
+  others: MemberReports<unknown>,
 ): string[] {
   const silent = others
     ?.filter(({ report }) => report === undefined)
-    .map(({ member }) => `the clients of member ${member}, which did not report`);
+    .map(({ server }) => `the clients of ${server}, which did not report`);
   return [...(silent ?? [NOBODY_TO_ASK]), ...mergeSentences(reports.flatMap((report) => report.unknown))];
 }
 

@@ -1,8 +1,28 @@
-import { DEFAULT_NAMESPACE, instanceOfKey, type WatchSelection } from '@muster/contract';
+import {
+  DEFAULT_NAMESPACE,
+  instanceOfKey,
+  isScopedToken,
+  type ReportRow,
+  type WatchSelection,
+} from '@muster/contract';
+import { PROGRAM, type TrafficTable } from '../traffic/traffic-table.ts';
+import { listCallers } from './calls.ts';
 import type { ObserverClient, Observers, Permission } from './observers.ts';
 
 /** Each of a client's services counts as a caller of all that it calls, so their number is bounded. */
 const SERVICES_MAX = 16;
+
+/** A subscription has `delivered` something once the store has let its client read. */
+type Feed = Permission & { readonly delivered?: number | undefined };
+
+type Calling = {
+  readonly ns: string;
+  readonly name: string;
+  /** It is absent for a scoped token: any web page may have one, and must not make a service look broken. */
+  readonly feed: Feed | undefined;
+  /** Removes the subscription from the observers. */
+  readonly leave: (isLost: boolean) => void;
+};
 
 /**
  * Learns from the subscriptions on one socket which services its client calls, and which it registers. An owner watches the
@@ -13,12 +33,15 @@ export class SocketClient implements ObserverClient {
   client = '';
   readonly address: string;
   readonly #observers: Observers;
-  /** Maps the ids of subscriptions to the functions that remove them from the observers. */
-  readonly #calling = new Map<string, (isLost: boolean) => void>();
+  readonly #traffic: TrafficTable;
+  /** By the id of the subscription. */
+  readonly #calling = new Map<string, Calling>();
+  #hasReported = false;
   /** By the id of the subscription. Most sockets have none. */
   #instances: Map<string, { readonly namespace: string; readonly service: string }> | undefined;
 
-  constructor(observers: Observers, address: string) {
+  constructor(observers: Observers, traffic: TrafficTable, address: string) {
+    this.#traffic = traffic;
     this.#observers = observers;
     this.address = address;
   }
@@ -29,11 +52,12 @@ export class SocketClient implements ObserverClient {
     selection: WatchSelection,
     token: string | undefined,
     seen: () => number,
-    permission: Permission,
+    feed: Feed,
   ): void {
     if ('service' in selection && selection.service.calls) {
       const { name, ns = DEFAULT_NAMESPACE } = selection.service;
-      this.#calling.set(id, this.#observers.add({ ns, name, token }, this, seen, permission));
+      const leave = this.#observers.add({ ns, name, token }, this, seen, feed);
+      this.#calling.set(id, { ns, name, feed: isScopedToken(token) ? undefined : feed, leave });
     }
     const instance = 'kv' in selection && instanceOfKey(selection.kv.key ?? '');
     if (instance) (this.#instances ??= new Map()).set(id, instance);
@@ -42,14 +66,29 @@ export class SocketClient implements ObserverClient {
   /** `isLost` says that the client may go on calling. */
   delete(id: string, isLost: boolean): void {
     this.#instances?.delete(id);
-    this.#calling.get(id)?.(isLost);
+    this.#calling.get(id)?.leave(isLost);
     this.#calling.delete(id);
   }
 
   /** Ends all subscriptions. Reports on a lost client still name its services. */
   close(isLost: boolean): void {
-    for (const leave of this.#calling.values()) leave(isLost);
+    for (const { leave } of this.#calling.values()) leave(isLost);
     this.#calling.clear();
+    if (this.#hasReported) this.#traffic.reporters--;
+    this.#hasReported = false;
+  }
+
+  /** Counts the rows of those services that the client follows as a caller. */
+  report(rows: readonly ReportRow[], ns = DEFAULT_NAMESPACE): void {
+    const called = new Set<string>();
+    for (const one of this.#calling.values())
+      if (one.ns === ns && one.feed?.delivered !== undefined) called.add(one.name);
+    if (called.size > 0 && !this.#hasReported) {
+      this.#hasReported = true;
+      this.#traffic.reporters++;
+    }
+    const [{ from, program } = {}] = listCallers(this, ns);
+    this.#traffic.add(ns, from ?? PROGRAM + program, rows, (name) => called.has(name) || called.has('*'));
   }
 
   /** Returns the sorted names of the client's services in a namespace. */

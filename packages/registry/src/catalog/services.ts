@@ -1,10 +1,11 @@
 /** The parsed content of a namespace's keys. */
-import { addRecent, assert, binaryString, crc32c, utf8 } from '@muster/base';
+import { assert, binaryString, crc32c, setRecent, utf8 } from '@muster/base';
 import {
   decodeOverride,
   INSTANCE_HEALTHS,
   INSTANCE_STATUSES,
   type Instance,
+  isServiceName,
   isServing,
   servicesPrefix,
 } from '@muster/contract';
@@ -22,7 +23,7 @@ const PART_BYTES = 64;
 /** The memory of a service and its snapshot, without any entries. */
 const SERVICE_BYTES = 2048;
 const NAME_BYTES_MAX = 128;
-const RETIRED_MAX = 1000;
+const GONE_MAX = 1000;
 const SLASH = 0x2f;
 
 const NOTHING = new Snapshot([]);
@@ -35,7 +36,7 @@ export class Services {
   readonly #prefixBytes: number;
   readonly #services = new SortedList<Service>(({ name }) => name);
   readonly #addresses = new AddressIndex();
-  readonly #retired = new Set<string>();
+  readonly #gone = new Map<string, boolean>();
   #keys = 0;
   #changedAt = 0;
   #snapshot: Snapshot | undefined;
@@ -50,7 +51,7 @@ export class Services {
     return (this.#snapshot ??= new Snapshot(
       this.#services.items.map(({ state }) => state),
       this.#addresses,
-      [...this.#retired],
+      [...this.#gone],
     ));
   }
 
@@ -108,7 +109,7 @@ export class Services {
 
   #remove({ name, state }: Service): void {
     this.#services.set(name, undefined);
-    if (state.isDrained) addRecent(this.#retired, name, RETIRED_MAX);
+    if (isServiceName(name)) setRecent(this.#gone, name, state.isDrained, GONE_MAX);
   }
 
   #findService(key: Uint8Array): Service | undefined {
@@ -118,7 +119,7 @@ export class Services {
     let service = this.#services.get(name);
     if (service === undefined) {
       this.#services.set(name, (service = new Service(name)));
-      this.#retired.delete(name);
+      this.#gone.delete(name);
       this.bytes += service.bytes;
     }
     return service;

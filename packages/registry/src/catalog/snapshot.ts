@@ -49,8 +49,8 @@ const REFERENCE_BYTES = 16;
 export class Snapshot {
   /** In the order of the names. A service's state stays the same object while it is unchanged. It may have no instances. */
   readonly states: readonly ServiceState[];
-  /** The latest services that were drained and have no state any more. Only the snapshot of a namespace has any. */
-  readonly retired: readonly string[];
+  /** The latest services that have no state any more, each with whether it was drained. Only the snapshot of a namespace has any. */
+  readonly gone: readonly (readonly [string, boolean])[];
   /** The addresses of the instances' host names. Only the cache's snapshot of one service has any. */
   readonly hosts?: ReadonlyMap<string, readonly string[]>;
   readonly #addresses: AddressIndex | undefined;
@@ -58,8 +58,8 @@ export class Snapshot {
   readonly #answers = new Map<string, Listing<Instance> | Choices>();
   #answerBytes = 0;
 
-  constructor(services: readonly ServiceState[], addresses?: AddressIndex, retired: readonly string[] = []) {
-    this.retired = retired;
+  constructor(services: readonly ServiceState[], addresses?: AddressIndex, gone: Snapshot['gone'] = []) {
+    this.gone = gone;
     this.#addresses = addresses;
     this.states = services;
   }

@@ -4,7 +4,7 @@
  */
 import { onAbort, prefixEnd, sleep, utf8 } from '@muster/base';
 import { formatEpoch, ifLease } from '@muster/contract';
-import type { Compare } from '@muster/kv';
+import type { Compare, KeyValue } from '@muster/kv';
 import { type QueueEntry, type QueueStore, WaitQueue } from '@muster/kv/wait-queue';
 import type { Session } from './session.ts';
 
@@ -20,6 +20,8 @@ export type Candidate = {
   readonly name: string;
   /** Called once the server stands for election. `signal` fires before `lease` is revoked. */
   enter(lease: bigint, signal: AbortSignal): void;
+  /** Called every second with the keys of all candidates. */
+  onRenewed?(candidates: readonly KeyValue[]): void;
   /**
    * Starts the work, which must stop when `signal` fires. The compares of `fence` hold until the term ends, so a write that
    * includes them fails for a deposed server. Returns a function that gives the latest revision that the work has seen.
@@ -47,7 +49,7 @@ export async function campaign(session: Session, candidate: Candidate, signal: A
     );
     candidate.enter(lease, ended.signal);
     let getRevision = () => 0;
-    void renew(session, entry, () => getRevision(), ended.signal).then(() => ended.abort());
+    void renew(session, entry, candidate, () => getRevision(), ended.signal).then(() => ended.abort());
     while (!ended.signal.aborted) {
       try {
         await queue.waitUntilFirst(entry, { ...(await session.watchOptions()), signal: ended.signal });
@@ -75,6 +77,7 @@ export async function campaign(session: Session, candidate: Candidate, signal: A
 async function renew(
   session: Session,
   { prefix, lease, header: entered }: QueueEntry,
+  candidate: Candidate,
   getRevision: () => number,
   signal: AbortSignal,
 ): Promise<void> {
@@ -89,6 +92,7 @@ async function renew(
       // A restored store may have the key, but not what this server has seen since.
       const isRestored = formatEpoch(header) !== formatEpoch(entered) || (header.revision ?? 0) < least;
       if (isRestored || !kvs.some((kv) => kv.lease === lease)) return;
+      candidate.onRenewed?.(kvs);
       // A key without a lease, such as `make-mirror` copies, is no server's and would block the election for ever.
       for (const { key } of kvs.filter((kv) => kv.lease === 0n))
         await session.call((call) => api.deleteRange({ key }, call));

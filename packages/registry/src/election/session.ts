@@ -1,4 +1,4 @@
-import { type Log, throttleWarnings } from '@muster/base';
+import { type Log, sleep, throttleWarnings } from '@muster/base';
 import { isRefusal, KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { type Credentials, Login } from '../cache/login.ts';
@@ -7,6 +7,11 @@ import type { RegistryContext } from '../store/context.ts';
 
 const TIMEOUT_MS = 3000;
 const WARN_EVERY_MS = 60_000;
+/** The pause after a failure, and after a refusal that has been repeated, which only an operator can mend. */
+const RETRY_MS = { failed: 1000, refused: 5000 };
+/** A server that is starting has no leader for a while, which is not worth a warning. */
+const QUIET_FAILURES = 2;
+const CHECKS_REMEDY = `set --health-check-user to a user with readwrite on the prefix ${REGISTRY_PREFIX}`;
 
 /** How a server's own work, such as its health checks, reaches the store and the log. */
 export class Session {
@@ -15,9 +20,11 @@ export class Session {
   readonly warn: Log['warn'];
   readonly #login: Login;
   readonly #internal: boolean;
+  readonly #remedy: string;
 
-  /** Without credentials, calls have the server's own permissions. */
-  constructor(context: RegistryContext, credentials: Credentials | undefined) {
+  /** Without credentials, calls have the server's own permissions. `remedy` says what to do if the store refuses them. */
+  constructor(context: RegistryContext, credentials: Credentials | undefined, remedy = CHECKS_REMEDY) {
+    this.#remedy = remedy;
     this.context = context;
     this.warn = throttleWarnings(context.log, context.clock, 1, WARN_EVERY_MS);
     this.#login = new Login(context, credentials);
@@ -36,7 +43,27 @@ export class Session {
   /** Logs that a call has failed, with the remedy if the store refused it. */
   failed(message: string, thrown: unknown): void {
     const error = KvError.from(thrown);
-    const remedy = `: set --health-check-user to a user with readwrite on the prefix ${REGISTRY_PREFIX}`;
-    this.warn({ error: error.detail ?? error.message }, isRefusal(error) ? message + remedy : message);
+    this.warn(
+      { error: error.detail ?? error.message },
+      isRefusal(error) ? `${message}: ${this.#remedy}` : message,
+    );
+  }
+
+  /** Runs `attempt` again and again until the signal fires. Failures that go on are logged with `message`. */
+  async repeat(message: string, signal: AbortSignal, attempt: () => Promise<void>): Promise<void> {
+    for (let failures = 0; !signal.aborted; ) {
+      try {
+        await attempt();
+        failures = 0;
+      } catch (error) {
+        const isLasting = ++failures > QUIET_FAILURES;
+        if (isLasting && !signal.aborted) this.failed(message, error);
+        await sleep(
+          this.context.clock,
+          RETRY_MS[isLasting && isRefusal(error) ? 'refused' : 'failed'],
+          signal,
+        );
+      }
+    }
   }
 }

@@ -1,5 +1,5 @@
 /** The health checks that the registry runs. docs/internals/decisions/0041-one-elected-prober.md explains the design. */
-import { type Log, onAbort, sleep, waitAtMost } from '@muster/base';
+import { type Log, onAbort, waitAtMost } from '@muster/base';
 import type { Compare } from '@muster/kv';
 import type { Credentials } from '../cache/login.ts';
 import { campaign } from '../election/election.ts';
@@ -22,9 +22,6 @@ type Options = {
   readonly credentials?: Credentials | undefined;
 };
 
-const RETRY_MS = 1000;
-/** A server that is starting has no leader for a while, which is not worth a warning. */
-const QUIET_FAILURES = 2;
 const CLOSE_MS = 1500;
 
 /** Stands for election from its construction until `close`, and runs all checks while it is elected. */
@@ -47,8 +44,10 @@ export class HealthChecks {
       enter: this.#enter.bind(this),
       start: this.#start.bind(this),
     };
-    this.#ended = this.#repeat('cannot stand for election as the prober of health checks', signal, () =>
-      campaign(this.#session, candidate, signal),
+    this.#ended = this.#session.repeat(
+      'cannot stand for election as the prober of health checks',
+      signal,
+      () => campaign(this.#session, candidate, signal),
     );
   }
 
@@ -69,7 +68,7 @@ export class HealthChecks {
 
   #enter(lease: bigint, signal: AbortSignal): void {
     const examine = createExaminer(this.#session, this.#options.probe);
-    void this.#repeat("cannot read the prober's questions", signal, () =>
+    void this.#session.repeat("cannot read the prober's questions", signal, () =>
       answerQuestions(this.#session, lease, examine, signal),
     );
   }
@@ -78,24 +77,12 @@ export class HealthChecks {
     const prober = (this.#prober = new Prober(this.#session, this.#options.probe, fence, lease));
     const follower = new Follower(this.#session, (name, kv) => prober.set(name, kv));
     this.#log.info({}, 'this server now runs the health checks');
-    void this.#repeat('cannot read the health checks', signal, () => follower.run(signal));
+    void this.#session.repeat('cannot read the health checks', signal, () => follower.run(signal));
     onAbort(signal, () => {
       prober.close();
       this.#prober = undefined;
       this.#log.info({}, 'this server no longer runs the health checks');
     });
     return () => follower.revision;
-  }
-
-  async #repeat(failure: string, signal: AbortSignal, attempt: () => Promise<void>): Promise<void> {
-    for (let failures = 0; !signal.aborted; ) {
-      try {
-        await attempt();
-        failures = 0;
-      } catch (error) {
-        if (++failures > QUIET_FAILURES && !signal.aborted) this.#session.failed(failure, error);
-        await sleep(this.#session.context.clock, RETRY_MS, signal);
-      }
-    }
   }
 }

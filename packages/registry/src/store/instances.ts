@@ -3,7 +3,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type Clock, equalBytes, prefixEnd, utf8, utf8TextOrUndefined } from '@muster/base';
 import {
+  type Author,
   computeEffectiveFields,
+  decodeAuthor,
   decodeStored,
   type Heartbeat,
   hideHeaders,
@@ -110,9 +112,18 @@ export function updateDocument(
   before: StoredInstance,
   members: Parameters<typeof withMembers>[1],
   clock: Clock,
+  author?: Author,
 ): Uint8Array {
   const after = { ...before, ...members } as StoredInstance;
-  return withMembers(value, { ...members, ...trackServing(before, after, clock) });
+  return withMembers(value, { ...members, ...trackServing(before, after, clock) }, author);
+}
+
+const AUTHOR_MEMBER = Buffer.from('"changedBy":');
+
+/** Works like `decodeAuthor`, but spares most documents the parsing. */
+export function findAuthor(value: Uint8Array): Author | undefined {
+  const bytes = Buffer.from(value.buffer, value.byteOffset, value.length);
+  return bytes.includes(AUTHOR_MEMBER) ? decodeAuthor(value) : undefined;
 }
 
 /** Whether a registration names the address that is stored. */
@@ -127,7 +138,10 @@ export function isSameDocument(
   { check, permanent }: StoredInstance,
 ): boolean {
   if (equalBytes(kv.value, value)) return true;
-  return Boolean(check ?? permanent) && isDeepStrictEqual(decodeStored(kv.value), decodeStored(value));
+  return (
+    Boolean(check ?? permanent ?? findAuthor(kv.value)) &&
+    isDeepStrictEqual(decodeStored(kv.value), decodeStored(value))
+  );
 }
 
 /** Every write stays in the history and wakes every subscriber, whereas a load differs at every heartbeat. */
@@ -136,11 +150,11 @@ const LOAD_TOLERANCE = 0.1;
 
 /** Returns the fields that a heartbeat changes, or `undefined` if it is not worth a write. */
 export function diffHeartbeat(
-  { health, load }: Heartbeat,
+  { health, healthReason, load }: Heartbeat,
   before: StoredInstance,
   clock: Clock,
-): Partial<StoredInstance> | undefined {
-  const news = health === undefined || health === before.health ? undefined : { health };
+): Parameters<typeof withMembers>[1] | undefined {
+  const news = health === undefined || health === before.health ? undefined : { health, healthReason };
   if (load === undefined) return news;
   const nowMs = clock.wallMs();
   // The time may come from a server whose clock is ahead.
@@ -152,10 +166,14 @@ export function diffHeartbeat(
 
 /** An absent override equals an empty one. */
 export function isSameOverride(a: InstanceOverride = {}, b: InstanceOverride = {}): boolean {
-  return a.status === b.status && a.weight === b.weight && JSON.stringify(a.tags) === JSON.stringify(b.tags);
+  const encode = ({ status, weight, tags, reason }: InstanceOverride) =>
+    JSON.stringify([status, weight, tags, reason]);
+  return encode(a) === encode(b);
 }
 
-export function encodeStored(stored: StoredInstance | InstanceOverride): Uint8Array {
+export function encodeStored(
+  stored: (StoredInstance & { changedBy?: Author }) | InstanceOverride,
+): Uint8Array {
   return utf8(JSON.stringify(stored));
 }
 

@@ -1,5 +1,5 @@
 /** Every change reads an instance's key, and writes it only if it is still the same. */
-import { ifModRevision, KvError } from '@muster/contract';
+import { type Author, ifModRevision, KvError } from '@muster/contract';
 import type { StoreContext } from '@muster/etcd';
 import type { CallOptions, Compare, KeyValue, PutRequest, RequestOp, ResponseHeader } from '@muster/kv';
 import type { Catalog } from '../catalog/catalog.ts';
@@ -19,7 +19,14 @@ export type Change = {
   readonly key: Uint8Array;
   readonly call: CallOptions;
   readonly precondition: Precondition | undefined;
+  /** Who makes the change, by their own word. A server that knows the user puts that name in its place. */
+  readonly user: string | undefined;
 };
+
+/** Returns the `changedBy` for a document that replaces `kv`. */
+export function buildAuthor({ user }: Change, action: Author['action'], kv: KeyValue | undefined): Author {
+  return { action, replaces: kv?.modRevision ?? 0, user };
+}
 
 /** What a write of an instance's key adds to its transaction. */
 export type Transaction = {

@@ -13,7 +13,7 @@ import {
 import { revokeUnused } from '@muster/etcd';
 import type { Compare, KeyValue, RequestOp, ResponseHeader } from '@muster/kv';
 import { decodeCheck, deleteCheckKeys } from './checks.ts';
-import { CAS_ATTEMPTS, type Change, putIf, readInstance } from './compare-and-set.ts';
+import { buildAuthor, CAS_ATTEMPTS, type Change, putIf, readInstance } from './compare-and-set.ts';
 import { conflict, noSuchInstance, takenOver } from './errors.ts';
 
 export async function deregister(change: Change, lease: bigint | undefined): Promise<ResponseHeader> {
@@ -23,7 +23,8 @@ export async function deregister(change: Change, lease: bigint | undefined): Pro
     const { kv } = current;
     if (!kv) throw noSuchInstance(name);
     precondition?.(current);
-    const marked = (lease ?? kv.lease) === kv.lease ? await markLeaving(change, kv) : undefined;
+    const marked =
+      (lease ?? kv.lease) === kv.lease ? await markLeaving(change, kv, lease !== undefined) : undefined;
     // A newer document may be `up` again. But one that changes all the time must not prevent its deletion.
     const modRevision = precondition || left > 1 ? (marked ?? kv.modRevision) : undefined;
     const header = await deleteIf(change, lease, modRevision);
@@ -34,16 +35,23 @@ export async function deregister(change: Change, lease: bigint | undefined): Pro
 
 /**
  * Callers cannot tell a deletion from an expiry, and may go on calling an instance that expires while it is `up`. Such
- * an instance is therefore set to `draining` first. Returns its new revision, if it was.
+ * an instance is therefore set to `draining` first. The same write names the author for the event, unless that is an owner
+ * who has drained already. Returns the new revision, if there was a write.
  */
-async function markLeaving(change: Change, kv: KeyValue): Promise<number | undefined> {
+async function markLeaving(change: Change, kv: KeyValue, isOwner: boolean): Promise<number | undefined> {
   const { context, name, call } = change;
   await context.yieldToParse(kv, call);
   const stored = decodeStored(kv.value);
-  if (!stored || { ...stored, ...computeEffectiveFields(stored) }.status !== 'up') return undefined;
+  if (!stored) return undefined;
+  const isUp = { ...stored, ...computeEffectiveFields(stored) }.status === 'up';
+  if (isOwner && stored.status === 'draining') return undefined;
   try {
     await context.yieldToParse(kv, call);
-    const value = withMembers(kv.value, { status: 'draining' });
+    const value = withMembers(
+      kv.value,
+      isUp ? { status: 'draining' } : {},
+      buildAuthor(change, 'deregister', kv),
+    );
     const header = await putIf(change, kv, { value, ignoreLease: true });
     return typeof header === 'string' ? undefined : (header.revision ?? 0);
   } catch (error) {

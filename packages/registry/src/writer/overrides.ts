@@ -2,14 +2,17 @@
 
 import { sortInSteps, utf8Text } from '@muster/base';
 import {
+  checkValues,
   checkWellFormed,
   decodeOverride,
   decodeStored,
+  FieldError,
   type InstanceOverride,
   type InstancePatch,
   ifAbsent,
   ifModRevision,
   KvError,
+  REASON,
   type StoredInstance,
   unless,
 } from '@muster/contract';
@@ -23,7 +26,7 @@ import {
   overrideKey,
   updateDocument,
 } from '../store/instances.ts';
-import { CAS_ATTEMPTS, type Change, putIf, readInstance } from './compare-and-set.ts';
+import { buildAuthor, CAS_ATTEMPTS, type Change, putIf, readInstance } from './compare-and-set.ts';
 import { conflict, malformed, noSuchInstance } from './errors.ts';
 
 /**
@@ -70,6 +73,7 @@ export async function patchOverride(
 ): Promise<{ readonly header: ResponseHeader; readonly kv: KeyValue }> {
   const { context, name, call, precondition } = change;
   checkWellFormed(patch);
+  checkValues({ reason: REASON }, { reason: patch.reason ?? undefined });
   for (let attempt = 0; attempt < CAS_ATTEMPTS; attempt++) {
     const current = await readInstance(change);
     const { kv } = current;
@@ -79,9 +83,7 @@ export async function patchOverride(
     const before = decodeStored(kv.value);
     if (!before) throw malformed(name);
     const lasting = await readOverride(change);
-    const override: InstanceOverride = Object.fromEntries(
-      Object.entries({ ...lasting.override, ...patch }).filter(([, value]) => value !== null),
-    );
+    const override = mergePatch(lasting.override, patch);
     if (isSameOverride(override, before.override) && isSameOverride(override, lasting.override))
       return { ...current, kv };
     const isEmpty = Object.keys(override).length === 0;
@@ -91,6 +93,7 @@ export async function patchOverride(
       before,
       { override: isEmpty ? undefined : override },
       context.clock,
+      { ...buildAuthor(change, 'override', kv), reason: patch.reason || undefined },
     );
     const header = await putIf(
       change,
@@ -108,15 +111,28 @@ export async function patchOverride(
   throw conflict();
 }
 
-export async function undrain(change: Change): Promise<void> {
+/** A reason explains the status that it came with, and means nothing by itself. */
+function mergePatch(before: InstanceOverride | undefined, patch: InstancePatch): InstanceOverride {
+  const isNewStatus = patch.status !== undefined && patch.status !== before?.status;
+  const { reason, ...merged } = { ...before, ...(isNewStatus && { reason: null }), ...patch };
+  const fields = Object.entries(merged).filter(([, value]) => value !== null);
+  if (reason && Object.keys(merged).length === 0)
+    throw new FieldError(
+      'reason',
+      'status, weight or tags with it, because the instance has no override yet',
+    );
+  return Object.fromEntries(reason && fields.length > 0 ? [...fields, ['reason', reason]] : fields);
+}
+
+export async function undrain(change: Change, reason?: string): Promise<void> {
   const { context, name, key, call } = change;
-  const { override: { status, ...others } = {}, unchanged } = await readOverride(change);
+  const { override: { status, reason: _, ...others } = {}, unchanged } = await readOverride(change);
   if (status !== undefined) {
     const compare = [ifAbsent(key), ...unchanged];
     const success = [buildOverrideOp(name, others)];
     if ((await context.api.txn({ compare, success, failure: [] }, call)).succeeded) return;
   }
-  await patchOverride(change, { status: null });
+  await patchOverride(change, { status: null, ...(reason && { reason }) });
 }
 
 export async function clearOverride(change: Change): Promise<ResponseHeader> {

@@ -2,6 +2,7 @@
 
 import { assert } from '@muster/base';
 import {
+  checkWellFormed,
   decodeStored,
   type Heartbeat,
   type InstancePut,
@@ -21,7 +22,7 @@ import {
   updateDocument,
 } from '../store/instances.ts';
 import { deleteCheckKeys, planCheckKeys } from './checks.ts';
-import { CAS_ATTEMPTS, type Change, putIf, readInstance } from './compare-and-set.ts';
+import { buildAuthor, CAS_ATTEMPTS, type Change, putIf, readInstance } from './compare-and-set.ts';
 import { removeIfMisleading } from './deregister.ts';
 import { conflict, expired, takenOver, takesNoLease } from './errors.ts';
 import { grantLease, type Lease, renewIfLate, renewOwnLease } from './leases.ts';
@@ -57,7 +58,7 @@ export async function register(
       if (listed?.permanent && kv?.lease === 0n && !put.permanent) throw takesNoLease(name);
       const own = !put.permanent && isOwner(put, wanted, kv, before) ? kv : undefined;
       const stored = buildDocument(put, ttlSeconds, before, context.clock.wallMs());
-      if (own && before) stored.health = put.health ?? before.health;
+      if (own && before && put.health === undefined) keepHealth(stored, before);
       // Another owner is another process, which has not passed the check yet.
       if (!own && !put.permanent) delete stored.verdict;
       Object.assign(stored, trackServing(own || put.permanent ? listed : undefined, stored, context.clock));
@@ -70,7 +71,9 @@ export async function register(
       assert((held.lease === 0n) === Boolean(put.permanent), 'exactly the permanent instances have no lease');
       // A lease that the caller named may exist already with a shorter TTL.
       if (!put.permanent) stored.ttl = Math.min(ttlSeconds, held.ttlSeconds);
-      const value = encodeStored(stored);
+      const value = encodeStored(
+        put.permanent ? { ...stored, changedBy: buildAuthor(change, 'register', kv) } : stored,
+      );
       const index = await planCheckKeys(change, held.lease, stored, put.check?.headers);
       const isIndexed = index.operations.length === 0;
       if (kept && kv?.lease === kept.lease && isIndexed && isSameDocument(kv, value, stored)) {
@@ -97,9 +100,15 @@ export async function register(
   }
 }
 
+function keepHealth(stored: StoredInstance, { health, healthReason }: StoredInstance): void {
+  stored.health = health;
+  if (healthReason !== undefined) stored.healthReason = healthReason;
+}
+
 /** See `Registry.heartbeat`. */
 export async function heartbeat(change: Change, beat: Heartbeat): Promise<Registered> {
   const { context, name, call } = change;
+  checkWellFormed(beat);
   const own = beat.leaseId === undefined ? undefined : leaseIdFromHex(beat.leaseId);
   for (let attempt = 0; attempt < CAS_ATTEMPTS; attempt++) {
     // Only the current document shows whether the heartbeat changes anything.
@@ -118,7 +127,7 @@ export async function heartbeat(change: Change, beat: Heartbeat): Promise<Regist
     if (before === undefined || news === undefined) return registered;
     const value = updateDocument(kv.value, before, news, context.clock);
     const outcome = await putIf(change, kv, { value, ignoreLease: true }).catch((error) =>
-      removeIfMisleading(change, error, kv, { ...before, ...news }),
+      removeIfMisleading(change, error, kv, { ...before, ...news } as StoredInstance),
     );
     if (typeof outcome === 'string') continue;
     return { ...registered, header: outcome, modRevision: outcome.revision ?? 0 };

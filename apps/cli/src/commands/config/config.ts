@@ -1,4 +1,3 @@
-import { hostname, userInfo } from 'node:os';
 import { buffer } from 'node:stream/consumers';
 import { prefixEnd, printable, rawBytes, rawText } from '@muster/base';
 import {
@@ -12,6 +11,7 @@ import {
   whyNotJson,
 } from '@muster/contract';
 import { string } from '../../flags/flag.ts';
+import { nameUser } from '../../flags/globals.ts';
 import { type Call, verb } from '../../parser/command.ts';
 import { listView } from '../../print/printer.ts';
 import { badArgs, Exit, Failure } from '../../process/failure.ts';
@@ -131,7 +131,7 @@ export const CONFIG_VERBS = [
         const wrong = whyNotJson(to.text);
         if (wrong)
           throw new Failure(`version ${to.number} of ${name} is not JSON: ${wrong}`, Exit.INVALID_INPUT);
-        return planRestore(to, author(call), call.flags.note);
+        return planRestore(to, call.flags.by || nameUser(call.globals), call.flags.note);
       });
       await say(call, name, written, passedOver);
     },
@@ -155,7 +155,7 @@ export const CONFIG_VERBS = [
       if (wrong) throw new Failure(`the value for ${checked} is not JSON: ${wrong}`, Exit.INVALID_INPUT);
       const written = await writeConfig(call, checked, () => ({
         text,
-        by: author(call),
+        by: call.flags.by || nameUser(call.globals),
         note: call.flags.note,
       }));
       await say(call, checked, written);
@@ -224,16 +224,4 @@ function nameIn(name: string | undefined, action: string): string {
   throw badArgs(
     `config ${action} needs a name such as orders, without @ or spaces${name ? `, got ${name}` : ''}`,
   );
-}
-
-function author({ flags, globals }: WriteCall): string {
-  if (flags.by !== '') return flags.by;
-  const [user] = globals.user.split(':');
-  if (user) return user;
-  try {
-    return `${userInfo().username}@${hostname()}`;
-  } catch {
-    // In a container the uid may have no user name.
-    return `user ${process.getuid?.()}@${hostname()}`;
-  }
 }

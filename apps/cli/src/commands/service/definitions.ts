@@ -1,6 +1,6 @@
 import { INSTANCE_FILTERS, NAME_FIELDS, REGISTRATION_FIELDS } from '@muster/contract';
 import { createFieldFlags } from '../../flags/field-flags.ts';
-import { bool, string } from '../../flags/flag.ts';
+import { bool, int, string, strings } from '../../flags/flag.ts';
 import { type Group, verb } from '../../parser/command.ts';
 
 const SERVICE_FLAGS = createFieldFlags({ namespace: NAME_FIELDS.namespace });
@@ -8,7 +8,27 @@ export const LOOKUP_FLAGS = {
   ...SERVICE_FLAGS,
   ...createFieldFlags(INSTANCE_FILTERS, { hasVariables: false }),
 };
-export const DRAIN_FLAGS = { ...SERVICE_FLAGS, undo: bool('stop draining the instance') };
+export const DRAIN_FLAGS = {
+  ...SERVICE_FLAGS,
+  reason: string('Why, for the event'),
+  undo: bool('stop draining the instance'),
+};
+
+export const EVENTS_FLAGS = {
+  ...SERVICE_FLAGS,
+  service: string('Only this service'),
+  instance: string('Only the instances with this id'),
+  type: strings('Only these types, such as override,expired'),
+  since: string('Only this last period, such as 1h, or from this time on, such as 2026-12-31T20:00:00Z'),
+  limit: int('The most past events to print', 100),
+  follow: bool('go on printing events as they happen'),
+};
+
+export const TRAFFIC_FLAGS = {
+  ...SERVICE_FLAGS,
+  by: string('What a row stands for: service, version, instance, zone or caller', 'version'),
+  window: string('How far to look back', '5m'),
+};
 
 export const APPLY_FLAGS = {
   ...SERVICE_FLAGS,
@@ -22,6 +42,15 @@ export const EXPLAIN_FLAGS = {
 };
 
 const FORMATS = ['simple', 'json', 'table'] as const;
+
+export const EVENTS = verb({
+  name: 'events',
+  summary: 'Prints what has happened to services and configurations, when, and who did it',
+  usage: '[service] [options]',
+  flags: EVENTS_FLAGS,
+  formats: FORMATS,
+  run: async (call) => (await import('./reports.ts')).printEvents(call),
+});
 
 export const SERVICE: Group = {
   name: 'service',
@@ -98,6 +127,14 @@ export const SERVICE: Group = {
       flags: LOOKUP_FLAGS,
       formats: FORMATS,
       run: async (call) => (await import('./service.ts')).serviceShow(call),
+    }),
+    verb({
+      name: 'traffic',
+      summary: 'Counts the recent calls to a service or to all, with their errors and latency',
+      usage: '[service] [options]',
+      flags: TRAFFIC_FLAGS,
+      formats: FORMATS,
+      run: async (call) => (await import('./reports.ts')).serviceTraffic(call),
     }),
     verb({
       name: 'watch',

@@ -7,6 +7,7 @@ import {
   KvError,
   NAME_FIELDS,
   parseRegistration,
+  REASON,
   REGISTRATION_FIELDS,
   type Registration,
   readVariables,
@@ -19,6 +20,7 @@ import { guard } from '../../client/mutex.ts';
 import { openSession } from '../../client/session.ts';
 import { readFieldFlags } from '../../flags/field-flags.ts';
 import type { Flags } from '../../flags/flag.ts';
+import { nameUser } from '../../flags/globals.ts';
 import type { Call, Run } from '../../parser/command.ts';
 import { badArgs, errorText, Failure } from '../../process/failure.ts';
 import { aborted, pause } from '../../process/pause.ts';
@@ -27,6 +29,8 @@ import { readNamespace, readServiceName } from './service.ts';
 
 /** The pause between attempts to restore a lost registration. */
 const RETRY_MS = 1000;
+/** How long a stopped command tries to announce its end. */
+const LEAVE_MS = 1000;
 
 /** Keeps an instance registered under its own lease until stopped, and registers again if the lease or the key is lost. */
 export const serviceRegister: Run<Flags> = async (call) => {
@@ -52,6 +56,14 @@ export const serviceRegister: Run<Flags> = async (call) => {
         const { header, createRevision } = await register({ leaseId: idToHex(session.lease) });
         void guard(client, session, { kv: { key: instanceKey(name), createRevision }, header });
         await aborted(session.ended);
+        // Callers and events would take the end of the lease for a crash, unless the instance is draining.
+        const leaving = { ...put, status: 'draining', leaseId: idToHex(session.lease) } as const;
+        if (!session.lost)
+          await write({ ...call, signal: AbortSignal.timeout(LEAVE_MS) }, client, name, (registry, options) =>
+            registry.register(name, leaving, options, ({ kv }) => {
+              if (kv?.lease !== session.lease) throw new KvError('CONFLICT');
+            }),
+          ).catch(() => {});
       } finally {
         isGone = await session.close();
       }
@@ -87,9 +99,12 @@ export const serviceDeregister: Run<Flags> = async (call) => {
 /** Sets an override that survives the instance's own writes. Clients then stop calling the instance. */
 export const serviceDrain: Run<typeof DRAIN_FLAGS> = async (call) => {
   const name = readInstanceId(call, 'drain');
-  const { undo } = call.flags;
+  const { undo, reason } = call.flags;
+  checkValues({ reason: REASON }, { reason });
   await write<unknown>(call, await call.connect(), name, (registry, options) =>
-    undo ? registry.undrain(name, options) : registry.patchOverride(name, { status: 'draining' }, options),
+    undo
+      ? registry.undrain(name, options, reason)
+      : registry.patchOverride(name, { status: 'draining', ...(reason && { reason }) }, options),
   );
   call.io.out(`Instance ${name.id} of ${name.service} is ${undo ? 'no longer drained' : 'draining'}\n`);
   if (undo) return;
@@ -112,13 +127,19 @@ const unknownInstance = ({ ns, service, id }: InstanceId) =>
 
 /** Runs `change` with a registry on the remote cluster, and puts its own refusals into words. */
 export async function write<T>(
-  { signal }: Call,
+  { signal, globals }: Call,
   { api, options }: EtcdClient,
   name: InstanceId,
   change: (registry: Registry, options: CallOptions) => Promise<T>,
 ): Promise<T> {
   const log = { debug() {}, info() {}, warn() {} };
-  const registry = new Registry({ api, clock: new NodeClock(), prng: new Prng(randomUUID()), log });
+  const registry = new Registry({
+    api,
+    clock: new NodeClock(),
+    prng: new Prng(randomUUID()),
+    log,
+    user: nameUser(globals),
+  });
   try {
     return await change(registry, options(signal));
   } catch (error) {

@@ -35,7 +35,9 @@ function serverOf(
 
 const asking = (...others: ReturnType<typeof serverOf>[]): Partial<V1Deps> => ({
   askOthers: (question) =>
-    Promise.all(others.map(async ({ v1 }) => ({ member: '', answer: await v1.answerMember(question) }))),
+    Promise.all(
+      others.map(async ({ v1 }) => ({ server: 'member ', answer: await v1.answerMember(question) })),
+    ),
 });
 const lagsOf = ({ members }: ClusterStatus) => members.map(({ lag }) => lag);
 

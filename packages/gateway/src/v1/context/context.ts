@@ -10,7 +10,7 @@ export type V1Deps = StoreOptions & {
   /** It must be built on the same `api`. */
   readonly registry: Registry;
   readonly limits: GatewayLimits;
-  /** Absent in a standalone gateway, which does not know the cluster's other gateways. */
+  /** Asks the other members. A standalone gateway has `inspect` instead. */
   readonly askOthers?: AskOthers;
   /** Counts the renewals on sockets, which pass no middleware. */
   readonly rate?: Pick<RatePolicy, 'take'> | undefined;

@@ -12,6 +12,7 @@ import {
   KvError,
   passedBound,
   RENEW_IDS_MAX,
+  REPORT_BYTES_MAX,
   type ServerFrame,
   WATCH_VERSION,
 } from '@muster/contract';
@@ -46,6 +47,9 @@ const CLIENT_CHARS_MAX = 200;
 
 /** No valid frame comes near these bounds, and parsing 64 KiB of brackets takes several milliseconds. */
 const FRAME_BOUNDS = { depth: 64, parts: 1000 };
+
+/** A report has many numbers, so its length bounds it instead. */
+const REPORT = /^\s*\{\s*"t"\s*:\s*"report"/;
 
 /** The close codes of a client that has finished: normal closure, a page that was left, and no code at all. */
 const FINISHED: ReadonlySet<number> = new Set([1000, 1001, 1005]);
@@ -92,6 +96,8 @@ export class WsSession {
   #roundRobin = 0;
   #closeTimer: Timer | undefined;
   #token: string | undefined;
+  /** The time between reports that the client was told last. */
+  #reportMs: number | undefined;
 
   constructor(deps: SessionDeps, ws: WebSocket, request: IncomingMessage) {
     this.#deps = deps;
@@ -148,6 +154,7 @@ export class WsSession {
       this.#refuse('', 'a text frame');
       return;
     }
+    if (REPORT.test((data as Buffer).toString('latin1', 0, 32))) return this.#report(data as Buffer);
     const passed = passedBound(data as Buffer, FRAME_BOUNDS);
     if (passed) {
       const { parts, depth } = FRAME_BOUNDS;
@@ -169,6 +176,20 @@ export class WsSession {
     // Backpressure: stop reading from a client that does not read its responses.
     if (!this.#outbox.hasRoom) this.#ws.pause();
     this.#handle(parsed.frame);
+  }
+
+  /** A bad report must not cost the client its views, so it is only counted. */
+  #report(data: Buffer): void {
+    const { traffic } = this.#context.registry;
+    if (this.#reportMs === undefined) return void traffic.reports.forbidden++;
+    if (data.length > REPORT_BYTES_MAX) return void traffic.reports.oversized++;
+    const parsed = parseClientFrame(data.toString());
+    if (!parsed.ok || parsed.frame.t !== 'report') return void traffic.reports.malformed++;
+    this.#self.report(parsed.frame.rows, parsed.frame.ns);
+    const reportMs = traffic.intervalMs as number;
+    if (reportMs === this.#reportMs || !this.#outbox.hasRoom) return;
+    this.#reportMs = reportMs;
+    this.#control({ t: 'limits', reportMs });
   }
 
   #handle(frame: ClientFrame): void {
@@ -223,6 +244,7 @@ export class WsSession {
       return;
     }
     const { subscriptionsPerSocket: subs, frameBytes, credit, heartbeatMs } = context.limits;
+    const reportMs = (this.#reportMs = context.registry.traffic.intervalMs);
     this.#control({
       t: 'welcome',
       v: WATCH_VERSION,
@@ -230,7 +252,7 @@ export class WsSession {
       epoch: this.#epoch,
       rev: this.#newest,
       heartbeatMs,
-      limits: { subs, frameBytes, credit, leases: RENEW_IDS_MAX },
+      limits: { subs, frameBytes, credit, leases: RENEW_IDS_MAX, ...(reportMs && { reportMs }) },
     });
     this.#state = 'open';
     const early = this.#early;
@@ -264,6 +286,9 @@ export class WsSession {
       case 'renew':
         if (this.#isRenewing) this.#refuse('/t', 'one renew at a time');
         else void this.#renew(frame);
+        return;
+      case 'report':
+        this.#context.registry.traffic.reports.malformed++;
         return;
       case 'ping':
         this.#control({ t: 'pong', n: frame.n });

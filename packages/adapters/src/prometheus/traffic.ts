@@ -1,0 +1,44 @@
+/** What this server's callers have reported since it started, in Prometheus' text format. */
+import { utf8 } from '@muster/base';
+import type { VersionTotal } from '@muster/registry';
+
+const BUCKETS_SECONDS = [0.001, 0.005, 0.025, 0.1, 0.25, 1, 2.5, 10];
+const LATENCY = 'muster_traffic_latency_seconds';
+const COUNTERS = {
+  calls: ['muster_traffic_calls_total', 'Calls that callers have reported to this server.'],
+  errors: ['muster_traffic_errors_total', 'Those of the calls that failed.'],
+  noInstance: ['muster_traffic_no_instance_total', 'Those of the errors that found no instance.'],
+} as const;
+
+/** The names of namespaces and services need no escaping. */
+function formatLabels({ ns, service, version }: VersionTotal): string {
+  return `ns="${ns}",service="${service}",version="${version.replace(/[\\"]/g, '\\$&').replaceAll('\n', '\\n')}"`;
+}
+
+export function formatTraffic(totals: readonly VersionTotal[]): Uint8Array {
+  const lines: string[] = [];
+  for (const [field, [name, help]] of Object.entries(COUNTERS)) {
+    lines.push(`# HELP ${name} ${help}`, `# TYPE ${name} counter`);
+    for (const total of totals) {
+      const value = total.tally[field as keyof typeof COUNTERS];
+      if (field !== 'noInstance' || total.version === '')
+        lines.push(`${name}{${formatLabels(total)}} ${value}`);
+    }
+  }
+  lines.push(`# HELP ${LATENCY} The time until the headers of a response.`, `# TYPE ${LATENCY} histogram`);
+  for (const total of totals) {
+    const [labels, latencies] = [formatLabels(total), [...total.tally.listLatencies()]];
+    const countUpTo = (most: number) =>
+      latencies.reduce((sum, [seconds, count]) => sum + (seconds <= most ? count : 0), 0);
+    for (const most of BUCKETS_SECONDS)
+      lines.push(`${LATENCY}_bucket{${labels},le="${most}"} ${countUpTo(most)}`);
+    const all = countUpTo(Number.POSITIVE_INFINITY);
+    const sum = latencies.reduce((sum, [seconds, count]) => sum + seconds * count, 0);
+    lines.push(
+      `${LATENCY}_bucket{${labels},le="+Inf"} ${all}`,
+      `${LATENCY}_sum{${labels}} ${sum}`,
+      `${LATENCY}_count{${labels}} ${all}`,
+    );
+  }
+  return utf8(`${lines.join('\n')}\n`);
+}

@@ -1,0 +1,95 @@
+/**
+ * The port at which other servers ask a stand-alone gateway about its callers. It speaks HTTP over TLS with a pre-shared key
+ * (RFC 7905), which the gateway publishes in the store. So both sides are authenticated without any certificate.
+ */
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import type { IncomingMessage } from 'node:http';
+import { Agent, createServer, request } from 'node:https';
+import { type AddressInfo, isIPv6 } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import { LIMITS } from '@muster/admission';
+import { setRecent } from '@muster/base';
+import { isWildcard } from '@muster/contract';
+import { StartRefused } from '@muster/http-server/start-refused';
+import type { GatewayEntry } from '@muster/registry';
+
+/** With any cipher that allows certificates, a server without the key could offer one. */
+const TLS = { ciphers: 'ECDHE-PSK-CHACHA20-POLY1305', minVersion: 'TLSv1.2', maxVersion: 'TLSv1.2' } as const;
+/** Gateways answer from memory, and the client waits about a second. */
+const ANSWER_MS = 800;
+const BYTES_MAX = { question: 64 * 1024, answer: 32 * 1024 * 1024 };
+/** A server closes idle connections later than its clients do, so that no question meets a closing one. */
+const IDLE_MS = { client: 30_000, server: 60_000 };
+const GATEWAYS_MAX = 1000;
+
+type Answer = (question: Uint8Array) => Promise<Uint8Array | undefined>;
+
+/** Listens at `host:port`. `advertised` replaces the address that is published. Throws `StartRefused`. */
+export async function openGatewayPort(address: string, advertised: string | undefined, answer: Answer) {
+  const secret = randomBytes(32);
+  const options = { ...TLS, pskCallback: () => secret, handshakeTimeout: 2 * ANSWER_MS };
+  const server = createServer({ ...options, keepAliveTimeout: IDLE_MS.server }, (req, res) => {
+    readBody(req, BYTES_MAX.question)
+      .then(answer)
+      .then(
+        (body) => res.end(body),
+        () => res.destroy(),
+      );
+  });
+  server.maxConnections = LIMITS.gatewayPeers.capacity;
+  const { host, port } = splitAddress(address);
+  await once(server.listen(port, host), 'listening').catch(({ code }) => {
+    throw new StartRefused(`cannot listen at ${address} (${code}): choose another --listen-peer-address`);
+  });
+  const published = isWildcard(host) ? findOwnAddress() : host;
+  const own = `${isIPv6(published) ? `[${published}]` : published}:${(server.address() as AddressInfo).port}`;
+  const close = () => {
+    server.close();
+    server.closeAllConnections();
+  };
+  return { entry: { address: advertised ?? own, secret: secret.toString('hex') }, close };
+}
+
+/** Returns what asks gateways. It keeps its connections without keeping the process alive. */
+export function createGatewayClient() {
+  const agents = new Map<string, Agent>();
+  return async ({ address, secret }: GatewayEntry, question: Uint8Array): Promise<Uint8Array | undefined> => {
+    const pskCallback = () => ({ psk: Buffer.from(secret, 'hex'), identity: 'muster' });
+    const options = { ...TLS, pskCallback, checkServerIdentity: () => undefined, maxCachedSessions: 0 };
+    const agent = agents.get(secret) ?? new Agent({ ...options, keepAlive: true, timeout: IDLE_MS.client });
+    setRecent(agents, secret, agent, GATEWAYS_MAX);
+    const sent = request({
+      ...splitAddress(address),
+      method: 'POST',
+      agent,
+      signal: AbortSignal.timeout(ANSWER_MS),
+    });
+    // A later error also ends the response.
+    const [response] = await once(sent.on('error', () => {}).end(question), 'response');
+    const body = await readBody(response, BYTES_MAX.answer);
+    return body.length > 0 ? body : undefined;
+  };
+}
+
+async function readBody(message: IncomingMessage, bytesMax: number): Promise<Buffer> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of message) {
+    if ((bytes += chunk.length) > bytesMax) throw new Error(`the message has more than ${bytesMax} bytes`);
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks);
+}
+
+function splitAddress(address: string): { readonly host: string; readonly port: number } {
+  const colon = address.lastIndexOf(':');
+  return { host: address.slice(0, colon).replace(/^\[|\]$/g, ''), port: Number(address.slice(colon + 1)) };
+}
+
+/** A host with several networks may need `--advertise-peer-address`. */
+function findOwnAddress(): string {
+  const all = Object.values(networkInterfaces()).flatMap((addresses = []) => addresses);
+  const usable = all.filter(({ internal, scopeid }) => !internal && !scopeid);
+  return (usable.find(({ family }) => family === 'IPv4') ?? usable[0])?.address ?? '127.0.0.1';
+}

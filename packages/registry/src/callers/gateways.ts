@@ -1,0 +1,202 @@
+/** Stand-alone gateways find each other, and are found by the members, through keys in the store. */
+import { deferred, onAbort, orElse, sleep, utf8Text, waitAtMost } from '@muster/base';
+import { isRefusal, serviceOfPrefix } from '@muster/contract';
+import type { CallOptions, EtcdApi, KeyValue, WatchHandle } from '@muster/kv';
+import { campaign } from '../election/election.ts';
+import { Session } from '../election/session.ts';
+import { REGISTRY_PREFIX, toSpan } from '../store/check-keys.ts';
+import type { RegistryContext } from '../store/context.ts';
+import type { ObserverQuestion } from './observers.ts';
+import type { AskOthers, ServerAnswer } from './other-members.ts';
+
+/** The gateways stand in this election. Whoever may read their keys may ask them, so the prefix is that of secrets. */
+const ELECTION = '/muster-secrets/gateways';
+export const GATEWAYS_SPAN = toSpan(`${ELECTION}/`);
+
+const REMEDY = `start this gateway with --token-user NAME:PASSWORD, for a user who may write ${ELECTION}/`;
+const LIST_MS = 1000;
+/** A gateway that was listed this recently, and is gone, may have callers that are still looking for another. */
+const RECENT_MS = 10_000;
+/** The longest time for which a gateway holds up its first subscription, or its end, to change its key. */
+const PATIENCE_MS = 1000;
+const PROGRESS_PAUSES_MS = [1, 2, 4, 8, 16, 32, 64];
+
+/** How a gateway is reached: at `host:port`, with a pre-shared key in hexadecimal. */
+export type GatewayEntry = { readonly address: string; readonly secret: string };
+
+type GatewayOptions = {
+  /** Sends a question to a gateway, and rejects if no answer comes soon. */
+  readonly send: (to: GatewayEntry, question: Uint8Array) => Promise<Uint8Array | undefined>;
+  /** Called when callers may be on their way to another server. */
+  readonly expectCallers: () => void;
+};
+
+/** The gateways of a cluster, as one of them or a member sees them. The context's API has the server's own permissions. */
+export class Gateways {
+  readonly #session: Session;
+  readonly #options: GatewayOptions;
+  readonly #closed = new AbortController();
+  /** The watches of services, by `<ns>/<service>`. */
+  readonly #watches = new Map<string, Set<WatchHandle>>();
+  #listed: { readonly secrets: readonly string[]; readonly atMs: number } | undefined;
+  #own: GatewayEntry | undefined;
+  #entered: Promise<unknown> | undefined;
+  #left: Promise<void> | undefined;
+  #state: 'outside' | 'refused' | 'entered' | 'elected' = 'outside';
+  #isEtcd = false;
+
+  constructor(context: RegistryContext, options: GatewayOptions) {
+    this.#session = new Session(context, undefined, REMEDY);
+    this.#options = options;
+  }
+
+  /** Whether this gateway does the work of one server. In front of Muster, the members' leader does. */
+  get isElected(): boolean {
+    return this.#state === 'elected' && this.#isEtcd;
+  }
+
+  /** Asks the other gateways. A gateway asks Muster's members too. */
+  readonly ask: AskOthers = async (question) => {
+    const { api } = this.#session.context;
+    await this.#enter();
+    // A member that is cut off still knows the gateways, and must not hold up a drain.
+    const request = { ...GATEWAYS_SPAN, serializable: !this.#own };
+    const listed = await this.#session
+      .call((call) => api.range(request, call), LIST_MS)
+      .catch(() => undefined);
+    if (!listed) return undefined;
+    const others = this.#note(listed.kvs).filter(({ secret }) => secret !== this.#own?.secret);
+    const asked = others.map(async (to): Promise<ServerAnswer[]> => {
+      const answer = await this.#options.send(to, question).catch((error) => {
+        const remedy = 'if it runs, open its peer port to all servers, or set its --advertise-peer-address';
+        this.#session.warn(
+          { address: to.address, error: error.message },
+          `a gateway does not answer: ${remedy}`,
+        );
+        return undefined;
+      });
+      return [{ server: `the gateway at ${to.address}`, answer }];
+    });
+    if (this.#own && listed.header.epoch !== undefined) asked.push(this.#askMembers(question));
+    return (await Promise.all(asked)).flat();
+  };
+
+  /**
+   * Makes this server a gateway, and returns the API for its `Registry`. It enters the store at the first read of a service, so
+   * that it leaves no trace in a cluster that is not used as a registry.
+   */
+  serve(own: GatewayEntry, api: EtcdApi): EtcdApi {
+    this.#own = own;
+    void this.#expectFormerCallers();
+    const findService = ({ key }: { key: Uint8Array }) => serviceOfPrefix(utf8Text(key.subarray(0, 512)));
+    const range: EtcdApi['range'] = (request, call) => {
+      const entering = this.#state === 'outside' && findService(request) && this.#enter();
+      return entering ? entering.then(() => api.range(request, call)) : api.range(request, call);
+    };
+    const watch: EtcdApi['watch'] = (request, sink, call) => {
+      const service = findService(request);
+      if (!service) return api.watch(request, sink, call);
+      void this.#enter();
+      // Members must count the watches of a gateway that they cannot ask.
+      const options: CallOptions = { ...call, ...(this.#state !== 'refused' && { calls: false }) };
+      return this.#track(`${service.ns}/${service.name}`, api.watch(request, sink, options));
+    };
+    return Object.create(api, { range: { value: range }, watch: { value: watch } });
+  }
+
+  /** See `ServerOptions.catchUp`. */
+  readonly catchUp = ({ ns, service, revision }: ObserverQuestion): Promise<void> | undefined => {
+    const watches = [service, '*'].flatMap((name) => [...(this.#watches.get(`${ns}/${name}`) ?? [])]);
+    const behind = watches.filter((watch) => watch.nextRevision <= revision);
+    for (const watch of behind) watch.requestProgress();
+    const wait = async () => {
+      for (const pauseMs of PROGRESS_PAUSES_MS)
+        if (behind.some((watch) => watch.nextRevision <= revision))
+          await sleep(this.#session.context.clock, pauseMs);
+    };
+    return behind.length > 0 ? wait() : undefined;
+  };
+
+  /** Removes this gateway's key. It does not wait long for a store that is away. */
+  async close(): Promise<void> {
+    this.#closed.abort();
+    if (this.#left) await waitAtMost(this.#session.context.clock, PATIENCE_MS, this.#left);
+  }
+
+  #track(name: string, watch: WatchHandle): WatchHandle {
+    const watches = this.#watches.get(name) ?? new Set();
+    this.#watches.set(name, watches.add(watch));
+    const cancel = watch.cancel.bind(watch);
+    watch.cancel = () => {
+      if (watches.delete(watch) && watches.size === 0) this.#watches.delete(name);
+      cancel();
+    };
+    return watch;
+  }
+
+  async #askMembers(question: Uint8Array): Promise<ServerAnswer[]> {
+    const { api } = this.#session.context;
+    return this.#session
+      .call((call) => api.askMembers({ question }, call), LIST_MS)
+      .then(({ answers }) =>
+        answers.map(({ server, answer }) => ({ server, answer: answer.length > 0 ? answer : undefined })),
+      )
+      .catch(() => [{ server: 'the cluster itself', answer: undefined }]);
+  }
+
+  /** Resolves after the first attempt. A member has nothing to do. */
+  #enter(): Promise<unknown> | undefined {
+    if (!this.#own || this.#entered) return this.#entered;
+    const [session, { signal }] = [this.#session, this.#closed];
+    const tried = deferred<void>();
+    const candidate = {
+      election: ELECTION,
+      name: JSON.stringify(this.#own),
+      enter: (_: bigint, ended: AbortSignal) => {
+        this.#state = 'entered';
+        onAbort(ended, () => (this.#state = 'outside'));
+        tried.resolve();
+      },
+      onRenewed: (kvs: readonly KeyValue[]) => void this.#note(kvs),
+      start: () => {
+        this.#state = 'elected';
+        return () => 0;
+      },
+    };
+    this.#left = session.repeat('other servers cannot find this gateway', signal, async () => {
+      try {
+        // A refusal comes before a lease is granted in vain.
+        const { header } = await session.call((call) => session.context.api.range(GATEWAYS_SPAN, call));
+        this.#isEtcd = header.epoch === undefined;
+        await campaign(session, candidate, signal);
+      } catch (error) {
+        if (isRefusal(error)) this.#state = 'refused';
+        tried.resolve();
+        throw error;
+      }
+    });
+    return (this.#entered = waitAtMost(session.context.clock, PATIENCE_MS, tried.promise));
+  }
+
+  /** This gateway may have had callers before it restarted, unless the store has never had a service. */
+  async #expectFormerCallers(): Promise<void> {
+    const request = { ...toSpan(REGISTRY_PREFIX), limit: 1, keysOnly: true, uncounted: true };
+    const found = await this.#session
+      .call((call) => this.#session.context.api.range(request, call))
+      .catch(() => {});
+    if (found?.kvs.length !== 0) this.#options.expectCallers();
+  }
+
+  /** Parses the keys of the gateways, and notes whether one has gone. */
+  #note(kvs: readonly KeyValue[]): GatewayEntry[] {
+    const entries = kvs
+      .filter(({ lease }) => lease !== 0n)
+      .map(({ value }): GatewayEntry => Object(orElse(() => JSON.parse(utf8Text(value)), {})))
+      .filter(({ address, secret }) => typeof address === 'string' && typeof secret === 'string');
+    const [secrets, atMs] = [entries.map(({ secret }) => secret), this.#session.context.clock.nowMs()];
+    const before = this.#listed && atMs - this.#listed.atMs < RECENT_MS ? this.#listed.secrets : [];
+    if (before.some((secret) => !secrets.includes(secret))) this.#options.expectCallers();
+    this.#listed = { secrets, atMs };
+    return entries;
+  }
+}

@@ -1,0 +1,104 @@
+/** Names and logs the authors of changes. It is a layer around `EtcdApi`, because `musterctl` and the console write keys. */
+import { type Clock, equalBytes, type Log, LogThrottle, utf8, utf8Text } from '@muster/base';
+import { type Author, CONFIG_PREFIX, instanceOfKey, OVERRIDE_SUFFIX, withMembers } from '@muster/contract';
+import type { CallOptions, Compare, EtcdApi, RequestOp, TxnRequest, WithHeader } from '@muster/kv';
+import { REGISTRY_PREFIX } from '../store/check-keys.ts';
+import { findAuthor } from '../store/instances.ts';
+
+export type AuditOptions = {
+  readonly clock: Clock;
+  readonly log: Log<'info'>;
+  /** Resolves with the user who makes a call, or with `undefined` if there are no users or it cannot tell. */
+  readonly identify: (call: CallOptions) => Promise<string | undefined>;
+};
+
+/** `action` completes the log's message. */
+type Audited = { readonly action: string; readonly key: string; readonly author?: Author };
+
+/** A program that uses the store as it would etcd may write under `config/` at any rate. */
+const CONFIG_LINES = { lines: 100, periodMs: 10_000 };
+const KEY_BYTES_MAX = 512;
+const [REGISTRY, CONFIG] = [utf8(REGISTRY_PREFIX), utf8(CONFIG_PREFIX)];
+const ACTIONS = {
+  register: 'declared an instance',
+  override: 'changed an override',
+  deregister: 'deregistered an instance',
+};
+
+/** Returns `api` with writes that fill in the `changedBy` of a document, and log a line for each change by an operator. */
+export function withAudit(api: EtcdApi, { clock, log, identify }: AuditOptions): EtcdApi {
+  const throttle = new LogThrottle(CONFIG_LINES.lines, CONFIG_LINES.periodMs);
+  const describe = async ({ author }: Audited, call: CallOptions) => ({
+    user: (await identify(call).catch(() => undefined)) ?? author?.user,
+    // A gateway in front of this member has seen the client's own address.
+    address: author?.address ?? call.source?.replace(/^::ffff:(?=.*\.)/, ''),
+  });
+  const write = async (audited: Audited, call: CallOptions, revision?: number, known?: Author) => {
+    const { action, key, author } = audited;
+    const skipped = key.startsWith(CONFIG_PREFIX) ? throttle.admit(clock.nowMs()) : {};
+    if (!skipped) return;
+    const { user, address } = known ?? (await describe(audited, call));
+    log.info({ user, address, key, reason: author?.reason, revision, ...skipped }, `an operator ${action}`);
+  };
+  const logWhenDone = async <Result extends WithHeader<{ readonly deleted?: number }>>(
+    audited: Audited,
+    call: CallOptions,
+    done: Promise<Result>,
+  ) => {
+    const result = await done;
+    if (result.deleted !== 0) await write(audited, call, result.header.revision);
+    return result;
+  };
+  const auditTxn = async (audited: Audited, request: TxnRequest, call: CallOptions) => {
+    const [first, ...rest] = request.success as [RequestOp, ...RequestOp[]];
+    const author = audited.author && { ...audited.author, ...(await describe(audited, call)) };
+    const signed =
+      author && first.type === 'put'
+        ? { ...first, put: { ...first.put, value: withMembers(first.put.value as Uint8Array, {}, author) } }
+        : first;
+    const result = await api.txn({ ...request, success: [signed, ...rest] }, call);
+    const [response] = result.responses;
+    const isIdle = response?.type === 'deleteRange' && response.deleteRange.deleted === 0;
+    if (result.succeeded && !isIdle) await write(audited, call, result.header.revision, author);
+    return result;
+  };
+  const calls: Partial<EtcdApi> = {
+    put(request, call = {}) {
+      const audited = findAudited(request, call);
+      return audited ? logWhenDone(audited, call, api.put(request, call)) : api.put(request, call);
+    },
+    deleteRange(request, call = {}) {
+      const [audited, done] = [findAudited(request, call), api.deleteRange(request, call)];
+      return audited ? logWhenDone(audited, call, done) : done;
+    },
+    txn(request, call = {}) {
+      // Muster's own transactions begin with the operation that matters.
+      const [op] = request.success;
+      const target = op?.type === 'put' ? op.put : op?.type === 'deleteRange' ? op.deleteRange : undefined;
+      const audited = target && findAudited(target, call, request.compare);
+      return audited ? auditTxn(audited, request, call) : api.txn(request, call);
+    },
+  };
+  return Object.create(api, Object.getOwnPropertyDescriptors(calls));
+}
+
+function startsWith(key: Uint8Array, prefix: Uint8Array): boolean {
+  for (let at = 0; at < prefix.length; at++) if (key[at] !== prefix[at]) return false;
+  return true;
+}
+
+function findAudited(
+  target: { readonly key: Uint8Array; readonly value?: Uint8Array | undefined },
+  call: CallOptions,
+  compares: readonly Compare[] = [],
+): Audited | undefined {
+  if (call.internal || !(startsWith(target.key, REGISTRY) || startsWith(target.key, CONFIG)))
+    return undefined;
+  const key = utf8Text(target.key.subarray(0, KEY_BYTES_MAX));
+  if (key.startsWith(CONFIG_PREFIX)) return { action: 'changed a configuration', key };
+  if (key.endsWith(OVERRIDE_SUFFIX) && !instanceOfKey(key)) return { action: ACTIONS.override, key };
+  const author = target.value && findAuthor(target.value);
+  // A copy of another store's document keeps the author that it has.
+  const isNew = author && compares.some((one) => one.target === 'mod' && equalBytes(one.key, target.key));
+  return isNew ? { action: ACTIONS[author.action], key, author } : undefined;
+}

@@ -1,0 +1,155 @@
+/** Says what changes of keys mean for services and configurations. */
+import { abridged, type Steps, utf8Text, utf8TextOrUndefined } from '@muster/base';
+import {
+  CONFIG_PREFIX,
+  computeEffectiveFields,
+  decodeConfigVersion,
+  decodeOverride,
+  decodeStored,
+  type InstanceOverride,
+  instanceOfKey,
+  isConfigName,
+  isNamespace,
+  isServiceName,
+  OVERRIDE_SUFFIX,
+  type RegistryEvent,
+  type StoredInstance,
+} from '@muster/contract';
+import type { Event } from '@muster/kv';
+import { findAuthor, isSameOverride } from '../store/instances.ts';
+
+/** Stands for the namespace of events that belong to all of them. No real one has this name. */
+export const EVERYWHERE = '_';
+/** Anybody who may write a key chooses these texts, and the size of an event is bounded. */
+const TEXT_MAX = 500;
+
+type Fields = { readonly [Name in keyof RegistryEvent]?: RegistryEvent[Name] | undefined };
+
+/** An event without its time. `writtenAt` is the time that the change itself names, if any. */
+export type Finding = {
+  readonly ns: string;
+  readonly event: Fields & Pick<RegistryEvent, 'type' | 'revision'>;
+  readonly writtenAt?: string | undefined;
+};
+
+export const buildGap = (revision: number): Finding => ({
+  ns: EVERYWHERE,
+  event: { type: 'gap', reason: 'the store was compacted before these changes could be recorded', revision },
+});
+
+/** Lists the events for whole revisions of one watch. The same changes give the same events on every server. */
+export function* deriveEvents(changes: readonly Event[]): Steps<Finding[]> {
+  const found: Finding[] = [];
+  let previous = '';
+  for (const change of changes) {
+    yield;
+    const key = utf8TextOrUndefined(change.kv.key) ?? '';
+    const isOverride = key.endsWith(OVERRIDE_SUFFIX) && !instanceOfKey(key);
+    const name = instanceOfKey(isOverride ? key.slice(0, -OVERRIDE_SUFFIX.length) : key);
+    const { modRevision: revision } = change.kv;
+    if (key.startsWith(CONFIG_PREFIX)) addConfigEvent(found, key, change);
+    else if (name && isNamespace(name.namespace)) {
+      const { namespace: ns, service, id: instance } = name;
+      // The writer changes a registered instance right before its override, and that change says more.
+      const isKnown = isOverride && previous === `${revision} ${key}`;
+      const events = isOverride ? describeOverrideKey(change) : describeInstanceKey(change);
+      if (!events) found.push(buildGap(revision));
+      for (const { writtenAt, type, ...rest } of (!isKnown && events) || [])
+        found.push({ ns, writtenAt, event: { type, service, instance, ...rest, revision } });
+    }
+    previous = `${revision} ${key}${OVERRIDE_SUFFIX}`;
+  }
+  return found;
+}
+
+type Description = Fields & Pick<RegistryEvent, 'type'> & Pick<Finding, 'writtenAt'>;
+
+const MALFORMED: StoredInstance = { status: 'down', health: 'unknown' };
+const abridge = (text: string | undefined) => text && abridged(text, TEXT_MAX).toWellFormed();
+
+/** Returns `undefined` if a compaction has removed the previous value. */
+function describeInstanceKey({ type, kv, prevKv }: Event): Description[] | undefined {
+  if (!prevKv && (type === 'delete' || kv.version > 1)) return undefined;
+  const { value, lease } = type === 'delete' && prevKv ? prevKv : kv;
+  const after = decodeStored(value) ?? MALFORMED;
+  const named = findAuthor(value);
+  const version = abridge(after.version);
+  if (type === 'delete') {
+    // The store does not say why a key has gone, but whoever deregisters an instance marks it first.
+    const { user, address } = (named?.action === 'deregister' && named) || {};
+    const isWanted = named?.action === 'deregister' || lease === 0n || after.status === 'draining';
+    return [{ type: isWanted ? 'deregistered' : 'expired', version, user, address }];
+  }
+  const { action, user, address, reason } = (named?.replaces === (prevKv?.modRevision ?? 0) && named) || {};
+  const common = { version, user, address };
+  if (action === 'deregister') return [];
+  if (!prevKv || prevKv.lease !== lease) {
+    const why = after.health === 'passing' ? undefined : after.healthReason;
+    return [{ type: 'registered', ...common, reason: why, writtenAt: after.registeredAt }];
+  }
+  const before = decodeStored(prevKv.value) ?? MALFORMED;
+  const events: Description[] = [];
+  if (!isSameOverride(before.override, after.override)) {
+    const [from, to] = [formatOverride(before.override), formatOverride(after.override)];
+    events.push({ type: 'override', ...common, from, to, reason });
+  }
+  const changed = (['url', 'address', 'port', 'version', 'zone', 'weight'] as const).filter(
+    (name) => before[name] !== after[name],
+  );
+  const format = (stored: StoredInstance) => formatFields(changed.map((name) => [name, stored[name] ?? '']));
+  if (changed.length > 0)
+    events.push({ type: 'updated', ...common, from: format(before), to: format(after) });
+  if (before.status !== after.status)
+    events.push({ type: 'status', ...common, from: before.status, to: after.status });
+  const [was, is] = [findHealth(before), findHealth(after)];
+  if (was.health !== is.health)
+    events.push({ type: 'health', ...common, from: was.health, to: is.health, reason: abridge(is.reason) });
+  return events;
+}
+
+/** Returns the health that callers see, with the reason of whoever has found it. */
+function findHealth(stored: StoredInstance) {
+  const { health } = computeEffectiveFields(stored);
+  return health
+    ? { health, reason: stored.verdict?.reason }
+    : { health: stored.health, reason: stored.healthReason };
+}
+
+function describeOverrideKey({ type, kv, prevKv }: Event): Description[] {
+  const [before, after] = [prevKv, type === 'put' ? kv : undefined].map(
+    (one) => one && decodeOverride(one.value),
+  );
+  return [
+    { type: 'override', from: formatOverride(before), to: formatOverride(after), reason: after?.reason },
+  ];
+}
+
+function formatOverride({ reason: _, ...fields }: InstanceOverride = {}): string | undefined {
+  return formatFields(Object.entries(fields));
+}
+
+const formatFields = (fields: readonly (readonly [string, unknown])[]): string | undefined =>
+  abridge(fields.map(([name, value]) => `${name}=${value}`).join(', ')) || undefined;
+
+/** The value comes first in its revision. The last of the versions that follow it names the author. */
+function addConfigEvent(found: Finding[], key: string, { type, kv }: Event): void {
+  const [config = '', number] = key.slice(CONFIG_PREFIX.length).split('@');
+  if (!isConfigName(config) || config.length > TEXT_MAX) return;
+  const [service = ''] = config.split('/');
+  const event = { type: 'config', ...(isServiceName(service) && { service }), config } as const;
+  const revision = kv.modRevision;
+  if (number === undefined)
+    return void found.push({
+      ns: EVERYWHERE,
+      event: { ...event, ...(type === 'put' && { to: 'a new value' }), revision },
+    });
+  const last = found.at(-1)?.event;
+  const version = type === 'put' && decodeConfigVersion(key, utf8Text(kv.value));
+  if (!version || last?.revision !== revision || last.config !== config) return;
+  const said = { to: `version ${version.number}`, user: abridge(version.by), reason: abridge(version.note) };
+  found[found.length - 1] = {
+    ns: EVERYWHERE,
+    event: { ...event, ...said, revision },
+    writtenAt: version.at ?? '',
+  };
+}

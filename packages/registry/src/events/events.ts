@@ -1,0 +1,201 @@
+/** Answers queries for events, and has them recorded. */
+import { deferred, onAbort, type Steps, sortInSteps, waitAtMost } from '@muster/base';
+import { type EventList, type EventType, formatEpoch, isRefusal, KvError } from '@muster/contract';
+import type { StoreContext } from '@muster/etcd';
+import type { CallOptions, EtcdApi, ResponseHeader } from '@muster/kv';
+import { Session } from '../election/session.ts';
+import { ReadAccess } from '../store/read-access.ts';
+import { EVERYWHERE } from './derive.ts';
+import {
+  type Chunk,
+  decodeChunk,
+  EVENTS_PREFIX,
+  EventLog,
+  formatPosition,
+  getRevision,
+  type StoredEvent,
+} from './event-log.ts';
+import { type EventLimits, Recorder } from './recorder.ts';
+
+export const EVENT_LIMITS: EventLimits = { eventLimit: 20_000, eventRetentionMs: 7 * 86_400_000 };
+
+/** The fields are those of `GET /v1/events`. */
+export type EventQuery = {
+  readonly ns: string;
+  readonly service?: string | undefined;
+  readonly instance?: string | undefined;
+  readonly type?: readonly EventType[] | undefined;
+  /** Milliseconds since 1970. */
+  readonly sinceMs?: number | undefined;
+  readonly limit?: number | undefined;
+  readonly before?: string | undefined;
+  readonly after?: string | undefined;
+  /** With `after`, the answer waits for up to `ms` until there is an event, but not after `signal` has fired. */
+  readonly wait?: { readonly ms: number; readonly signal?: AbortSignal } | undefined;
+};
+
+const PAGE_EVENTS = 100;
+/** Neither a reader nor a compaction waits longer for pending events to be written. */
+const FLUSH_MS = 3000;
+const REMEDY = `start this gateway with --token-user NAME:PASSWORD, for a user who may read /muster/ and config/, and write ${EVENTS_PREFIX}`;
+
+const getPosition = ({ revision, index }: StoredEvent): string => formatPosition(revision, index);
+
+export class Events {
+  readonly #context: StoreContext;
+  readonly #session: Session;
+  readonly #log: EventLog;
+  readonly #limits: EventLimits;
+  #recorder: Recorder | undefined;
+
+  /** `own` calls with the server's permissions. */
+  constructor(context: StoreContext, own: EtcdApi, limits: EventLimits) {
+    this.#context = context;
+    this.#session = new Session({ ...context, api: own }, undefined, REMEDY);
+    this.#log = new EventLog(this.#session);
+    this.#limits = limits;
+  }
+
+  /** Begins to record. A server that `isElected` writes sooner than the others. */
+  record(isElected: () => boolean): void {
+    if (this.#limits.eventLimit > 0)
+      this.#recorder ??= new Recorder(this.#session, this.#log, this.#limits, isElected);
+  }
+
+  /** Runs a compaction after the changes that it removes have been recorded. If they cannot be, it runs all the same. */
+  async guardCompaction<T>(compact: () => Promise<T>): Promise<T> {
+    await this.#await(this.#recorder?.flush());
+    const result = await compact();
+    await this.#await(this.#recorder?.review());
+    return result;
+  }
+
+  /** See `Registry.listEvents`. */
+  async list(query: EventQuery, call: CallOptions) {
+    const { clock } = this.#context;
+    const endMs = clock.nowMs() + (query.wait?.ms ?? 0);
+    const woken = { now: deferred<undefined>() };
+    const forget = onAbort(query.wait?.signal, () => woken.now.resolve(undefined));
+    try {
+      for (let isFirst = true; ; isFirst = false) {
+        // The permission may be lost during a wait.
+        const access = await ReadAccess.check(
+          this.#context,
+          { ns: query.ns, service: query.service ?? '*' },
+          call,
+        );
+        if (isFirst) await this.#await(this.#recorder?.flush());
+        const header = await this.#log.sync().catch(explainRefusal);
+        const { changed } = this.#log;
+        const result = await this.#readPage(query, header, access, call);
+        if (result.events.length > 0 || clock.nowMs() >= endMs || query.wait?.signal?.aborted)
+          return { header, result };
+        woken.now = deferred();
+        await waitAtMost(clock, endMs - clock.nowMs(), Promise.race([changed, woken.now.promise]));
+      }
+    } finally {
+      forget();
+    }
+  }
+
+  reconnected(): void {
+    this.#log.close();
+    void this.#recorder?.review();
+  }
+
+  async close(): Promise<void> {
+    await this.#recorder?.close();
+    this.#log.close();
+  }
+
+  #await(work: Promise<void> | undefined): Promise<unknown> | undefined {
+    return work && waitAtMost(this.#context.clock, FLUSH_MS, work);
+  }
+
+  async #readPage(
+    query: EventQuery,
+    header: ResponseHeader,
+    access: ReadAccess,
+    call: CallOptions,
+  ): Promise<EventList> {
+    const { ns, service, instance, type, limit = PAGE_EVENTS } = query;
+    const sinceMs = Math.max(
+      query.sinceMs ?? 0,
+      this.#context.clock.wallMs() - this.#limits.eventRetentionMs,
+    );
+    const [before, after] = [parseCursor(query.before, header), parseCursor(query.after, header)];
+    const { position: end, chunks: all } = this.#log;
+    const chunks = [...all.values()].filter(
+      (chunk) =>
+        (chunk.ns === ns || chunk.ns === EVERYWHERE) &&
+        (service === undefined || chunk.service === service || chunk.service === '') &&
+        chunk.timeMs >= sinceMs &&
+        chunk.position > (after ?? ''),
+    );
+    const readable = await access.filter(chunks.flatMap((chunk) => (chunk.ns === ns ? chunk.service : [])));
+    const hidden = new Set<string>();
+    for (const chunk of chunks.filter((one) => one.ns === EVERYWHERE))
+      for (const { config } of decodeChunk(chunk))
+        if (config && !(await access.mayReadConfig(config))) hidden.add(config);
+    const accepts = (event: StoredEvent) =>
+      (event.type === 'gap' ||
+        ((service ?? event.service) === event.service && (instance ?? event.instance) === event.instance)) &&
+      (type?.includes(event.type) ?? true) &&
+      !hidden.has(event.config ?? '') &&
+      Date.parse(event.time) >= sinceMs &&
+      getPosition(event) > (after ?? '') &&
+      (before === undefined || getPosition(event) < before);
+    const shown = chunks.filter((chunk) => chunk.ns !== ns || readable.has(chunk.service));
+    const enough = after === undefined ? limit + 1 : Number.POSITIVE_INFINITY;
+    const found = await this.#context.inSlices(call, findNewest(shown, accepts, enough));
+    const page = after === undefined ? found.slice(0, limit) : found.slice(-limit);
+    const formatCursor = (position: string) => `${formatEpoch(header)}.${position}`;
+    const isCut = found.length > limit;
+    return {
+      events: page.map(({ index: _, ...event }) => event),
+      cursor: formatCursor(isCut && after !== undefined ? getPosition(page[0] as StoredEvent) : end),
+      ...(isCut && after === undefined && { next: formatCursor(getPosition(page.at(-1) as StoredEvent)) }),
+    };
+  }
+}
+
+/** Lists the accepted events, newest first. Only the first `enough` are sure to be complete. */
+function* findNewest(
+  chunks: Chunk[],
+  accepts: (event: StoredEvent) => boolean,
+  enough: number,
+): Steps<StoredEvent[]> {
+  const newestFirst = (a: StoredEvent, b: StoredEvent) => b.revision - a.revision || b.index - a.index;
+  let found: StoredEvent[] = [];
+  let oldestNeeded = '';
+  for (const chunk of yield* sortInSteps(chunks, (a, b) => (a.position < b.position ? 1 : -1))) {
+    if (chunk.position < oldestNeeded) break;
+    found.push(...decodeChunk(chunk).filter(accepts));
+    if (found.length >= 2 * enough) {
+      found = found.sort(newestFirst).slice(0, enough);
+      oldestNeeded = getPosition(found.at(-1) as StoredEvent);
+    }
+    yield;
+  }
+  return yield* sortInSteps(found, newestFirst);
+}
+
+function parseCursor(cursor: string | undefined, header: ResponseHeader): string | undefined {
+  if (cursor === undefined) return undefined;
+  const [, epoch, position] = /^([\w-]+)\.(\d{16}\.\d{7})$/.exec(cursor) ?? [];
+  if (position === undefined)
+    throw new KvError('BAD_REQUEST', {
+      detail: 'query: before and after take the next or the cursor of a list of events',
+    });
+  if (epoch === formatEpoch(header) && getRevision(position) <= (header.revision ?? 0)) return position;
+  throw new KvError('FOREIGN_EPOCH', {
+    detail: 'the cursor is from a store that has been replaced since: omit it',
+  });
+}
+
+/** A refusal of the server's own login must not look like one of the client's. */
+function explainRefusal(error: unknown): never {
+  throw isRefusal(error)
+    ? new KvError('NOT_CAPABLE', { detail: `the events cannot be read: ${REMEDY}` })
+    : error;
+}

@@ -1,0 +1,342 @@
+/**
+ * Turns the changes of services and configurations into events. Every server follows them, and any may write: a compare of the
+ * cursor lets each event be written once. The elected server is only the first to try.
+ */
+import { getScheduler } from '@muster/admission';
+import {
+  deferred,
+  onAbort,
+  type Steps,
+  setRecent,
+  sleep,
+  sortInSteps,
+  type Timer,
+  utf8,
+  waitAtMost,
+} from '@muster/base';
+import { CONFIG_PREFIX, formatEpoch, ifModRevision, KvError, unless } from '@muster/contract';
+import type { Compare, KeyValue, RequestOp } from '@muster/kv';
+import type { Session } from '../election/session.ts';
+import { REGISTRY_PREFIX, toSpan } from '../store/check-keys.ts';
+import { type Batch, ChangeQueue } from './change-queue.ts';
+import { buildGap, deriveEvents, type Finding } from './derive.ts';
+import {
+  CURSOR_KEY,
+  decodeCursor,
+  type EventLog,
+  encodeChunk,
+  formatPosition,
+  getCompleteRevision,
+  type StoredEvent,
+} from './event-log.ts';
+
+export type EventLimits = {
+  /** The most events that are kept. With 0 this server records none. */
+  readonly eventLimit: number;
+  readonly eventRetentionMs: number;
+};
+
+/**
+ * How long a change waits to be written together with others, at the elected server and at the rest. A server that has missed
+ * changes waits until every other one has had the chance to record them.
+ */
+const DELAY_MS = { elected: 500, standby: 3000, gap: 12_000 };
+/** This often, a server checks that the store is still the same, and that no compaction has passed the cursor. */
+const REVIEW_MS = 10_000;
+/** The time that the watches get to reach a revision. */
+const CATCH_UP_MS = 2000;
+/** Before the first event, a server looks this far back for changes that a crash has kept from being recorded. */
+const BACKLOG = { revisions: 1000, ms: 300_000 };
+/** The bounds of one transaction. Stores allow 128 operations and 1.5 MiB unless they are told otherwise. */
+const TXN = { operations: 64, events: 1000 };
+const CHUNK_EVENTS_MAX = 100;
+/** An instance is flapping from this many events on. So many instances are counted. */
+const FLAPPING = { events: 10, instances: 10_000 };
+/** The times of servers whose clocks differ by less than this are put in order. */
+const SKEW_MS = 5000;
+
+type Timed = Finding & { readonly timeMs: number };
+type Entry = { readonly stream: string; readonly event: StoredEvent };
+/** What a server follows in one store. `startRevision` was the store's when it began. */
+type Following = {
+  readonly queues: readonly ChangeQueue[];
+  readonly epoch: string;
+  readonly startRevision: number;
+  readonly ended: AbortController;
+};
+
+export class Recorder {
+  readonly #session: Session;
+  readonly #log: EventLog;
+  readonly #limits: EventLimits;
+  readonly #isElected: () => boolean;
+  readonly #closed = new AbortController();
+  readonly #eventCounts = new Map<string, number>();
+  #following: Following | undefined;
+  #news = deferred<true>();
+  #timer: Timer | undefined;
+  #hasCursor = false;
+  /** It is halved while the store refuses transactions as too large. */
+  #txnShare = 1;
+  #idle: Promise<unknown> = Promise.resolve();
+  /** The flush that has not begun yet. */
+  #next: Promise<void> | undefined;
+
+  /** Records from now until `close`. It writes nothing to a store that has no services or versions of configurations. */
+  constructor(session: Session, log: EventLog, limits: EventLimits, isElected: () => boolean) {
+    this.#session = session;
+    this.#log = log;
+    this.#limits = limits;
+    this.#isElected = isElected;
+    void session.repeat('cannot record events', this.#closed.signal, () => this.#follow());
+  }
+
+  /** Records all changes that were acknowledged before the call, if that is possible soon. It never rejects. */
+  flush(): Promise<void> {
+    return (this.#next ??= this.#enqueue(async () => {
+      this.#next = undefined;
+      await this.#record(0, (await this.#readCursor()).revision);
+    }));
+  }
+
+  /** Moves a cursor that a compaction has passed, since a server that started from it would report a gap. It never rejects. */
+  review(): Promise<void> {
+    return this.#enqueue(async () => {
+      const { cursor, revision } = await this.#readCursor();
+      if (!cursor) return;
+      const { api } = this.#session.context;
+      const next = Math.min(revision, getCompleteRevision(decodeCursor(cursor).position) + 1);
+      const request = { key: CURSOR_KEY, revision: next, countOnly: true };
+      if (
+        await unless(
+          'COMPACTED',
+          this.#session.call((call) => api.range(request, call)),
+        )
+      )
+        return;
+      await this.#record(0, revision, true);
+    });
+  }
+
+  /** Records what is pending, but does not wait long for a store that is away. */
+  async close(): Promise<void> {
+    const { clock } = this.#session.context;
+    const isPending = this.#following?.queues.some(({ batches }) => batches.length > 0);
+    if (isPending || this.#hasCursor)
+      await waitAtMost(clock, 500, Promise.all([this.flush(), this.review()]));
+    this.#closed.abort();
+    if (this.#timer) clock.cancel(this.#timer);
+  }
+
+  /** Resolves when the store has been replaced, or the recorder is closed. */
+  async #follow(): Promise<void> {
+    const session = this.#session;
+    const { cursor, revision: startRevision, epoch } = await this.#readCursor();
+    const from = cursor
+      ? getCompleteRevision(decodeCursor(cursor).position)
+      : Math.max(0, startRevision - BACKLOG.revisions);
+    const ended = new AbortController();
+    const off = onAbort(this.#closed.signal, () => ended.abort());
+    const requests = [{ ...toSpan(REGISTRY_PREFIX), prevKv: true }, toSpan(CONFIG_PREFIX)];
+    const queues = requests.map((request) => new ChangeQueue(session, request, from, this.#onNews));
+    this.#following = { queues, epoch, startRevision, ended };
+    for (const queue of queues)
+      void session.repeat('cannot record events', ended.signal, () => queue.run(epoch, ended.signal));
+    while (!ended.signal.aborted) {
+      await sleep(session.context.clock, REVIEW_MS, ended.signal);
+      if (!ended.signal.aborted) await this.review();
+    }
+    off();
+  }
+
+  readonly #onNews = (): void => {
+    this.#news.resolve(true);
+    this.#news = deferred();
+    this.#schedule();
+  };
+
+  #schedule(): void {
+    const isPending = this.#following?.queues.some(({ batches }) => batches.length > 0);
+    if (this.#timer || !isPending || this.#closed.signal.aborted) return;
+    const delayMs = this.#isElected() ? DELAY_MS.elected : DELAY_MS.standby;
+    this.#timer = this.#session.context.clock.schedule(delayMs, async () => {
+      await this.#enqueue(() => this.#record(this.#isElected() ? 0 : delayMs / 2));
+      this.#timer = undefined;
+      this.#schedule();
+    });
+  }
+
+  #enqueue(work: () => Promise<void>): Promise<void> {
+    const done = this.#idle.then(work).catch((error) => {
+      if (!this.#closed.signal.aborted) this.#session.failed('cannot record events', error);
+    });
+    this.#idle = done;
+    return done;
+  }
+
+  async #readCursor() {
+    const { api } = this.#session.context;
+    const following = this.#following;
+    const known = Math.max(0, ...(following?.queues ?? []).map((queue) => queue.revision));
+    const { header, kvs } = await this.#session.call((call) => api.range({ key: CURSOR_KEY }, call));
+    const [epoch, revision] = [formatEpoch(header), header.revision ?? 0];
+    // etcd has no epoch. A revision that has gone back shows that it was wiped or restored.
+    if (following && (epoch !== following.epoch || revision < known)) {
+      following.ended.abort();
+      if (this.#following === following) this.#following = undefined;
+    }
+    this.#hasCursor = kvs.length > 0;
+    return { cursor: kvs[0], revision, epoch };
+  }
+
+  /**
+   * Writes the events of the changes so far, unless the oldest has waited less than `ageMs`. With `movesCursor` it writes the
+   * cursor even if there are none.
+   */
+  async #record(ageMs: number, least = 0, movesCursor = false): Promise<void> {
+    const { clock } = this.#session.context;
+    const reached = await this.#reach(least);
+    for (;;) {
+      const { cursor } = await this.#readCursor();
+      const following = this.#following;
+      if (!following || following !== reached?.following) return;
+      const { position, timeMs } = cursor ? decodeCursor(cursor) : { position: formatPosition(0), timeMs: 0 };
+      for (const queue of following.queues) queue.drop(getCompleteRevision(position));
+      const batches = following.queues.flatMap((queue) => queue.batches);
+      const hasWaited = ({ atMs }: Batch, ms: number) => clock.nowMs() - atMs >= ms;
+      if (!movesCursor && !batches.some((batch) => hasWaited(batch, ageMs))) return;
+      if (cursor && batches.some((batch) => !batch.changes && !hasWaited(batch, DELAY_MS.gap))) return;
+      const derived = await getScheduler(clock).run(deriveAll(batches, reached.revision), {
+        connection: this,
+      });
+      const findings = cursor ? derived : skipBacklog(derived, following.startRevision, clock.wallMs());
+      const entries = this.#number(findings, timeMs).filter(
+        ({ event }) => formatPosition(event.revision, event.index) > position,
+      );
+      const end = formatPosition(reached.revision);
+      const mustWrite = entries.length > 0 || (movesCursor && end > position);
+      if (mustWrite && !(await this.#write(cursor, entries, end, timeMs))) continue;
+      for (const queue of following.queues) queue.drop(reached.revision);
+      return mustWrite ? this.#prune() : undefined;
+    }
+  }
+
+  /** Waits until both watches have reached `least` and each other's changes, and returns how far they have come. */
+  async #reach(least: number) {
+    const { clock } = this.#session.context;
+    const following = this.#following;
+    if (!following) return undefined;
+    const { queues } = following;
+    const wanted = Math.max(least, ...queues.map(({ batches }) => batches.at(-1)?.revision ?? 0));
+    for (const endMs = clock.nowMs() + CATCH_UP_MS; clock.nowMs() < endMs; ) {
+      const behind = queues.filter(({ revision }) => revision < wanted);
+      if (behind.length === 0) break;
+      for (const queue of behind) queue.requestProgress();
+      await waitAtMost(clock, CATCH_UP_MS / 10, this.#news.promise);
+    }
+    return { following, revision: Math.min(...queues.map(({ revision }) => revision)) };
+  }
+
+  /** Gives each event its index, its time and its stream. */
+  #number(findings: readonly Timed[], lastMs: number): Entry[] {
+    let [index, revision, previousMs] = [0, 0, lastMs];
+    return findings.map(({ ns, event, timeMs }) => {
+      index = event.revision === revision ? index + 1 : 0;
+      revision = event.revision;
+      previousMs = previousMs - timeMs < SKEW_MS ? Math.max(previousMs, timeMs) : timeMs;
+      const stream = `${ns}/${event.service ?? ''}/${this.#classify(ns, event)}`;
+      return { stream, event: { time: new Date(previousMs).toISOString(), ...event, index } as StoredEvent };
+    });
+  }
+
+  /** What operators do is kept apart from what instances do, and so is what those do that change all the time. */
+  #classify(ns: string, { type, service, instance, user, address }: Finding['event']): string {
+    if (instance === undefined || type === 'override' || (user ?? address) !== undefined) return 'operators';
+    const name = `${ns}/${service}/${instance}`;
+    const count = (this.#eventCounts.get(name) ?? 0) + 1;
+    setRecent(this.#eventCounts, name, count, FLAPPING.instances);
+    return count > FLAPPING.events ? 'flapping' : 'instances';
+  }
+
+  /** Returns false if another server has written meanwhile, or the transactions have to be smaller. */
+  async #write(cursor: KeyValue | undefined, entries: readonly Entry[], end: string, lastMs: number) {
+    const chunkMax = Math.min(CHUNK_EVENTS_MAX, Math.ceil(this.#limits.eventLimit / 20));
+    let modRevision = cursor?.modRevision;
+    let at = 0;
+    do {
+      const chunks: [string, StoredEvent[]][] = [];
+      const open = new Map<string, StoredEvent[]>();
+      for (const { stream, event } of entries.slice(at, at + Math.ceil(TXN.events * this.#txnShare))) {
+        if ((open.get(stream)?.length ?? chunkMax) === chunkMax) {
+          if (chunks.length >= TXN.operations * this.#txnShare) break;
+          chunks.push([stream, open.set(stream, []).get(stream) as StoredEvent[]]);
+        }
+        open.get(stream)?.push(event);
+        at++;
+      }
+      const last = entries[at - 1]?.event;
+      const position = last && at < entries.length ? formatPosition(last.revision, last.index) : end;
+      const value = utf8(`${position} ${last ? Date.parse(last.time) : lastMs}`);
+      const puts = chunks.map(([stream, events]) => encodeChunk(stream, events));
+      const moved: RequestOp = { type: 'put', put: { key: CURSOR_KEY, value } };
+      modRevision = await this.#commit([ifModRevision(CURSOR_KEY, modRevision)], [...puts, moved]);
+      if (modRevision === undefined) return false;
+      this.#hasCursor = true;
+    } while (at < entries.length);
+    return true;
+  }
+
+  async #prune(): Promise<void> {
+    const { clock } = this.#session.context;
+    const { eventLimit, eventRetentionMs } = this.#limits;
+    await this.#log.sync();
+    const steps = this.#log.findSurplus(eventLimit, clock.wallMs() - eventRetentionMs);
+    const keys = await getScheduler(clock).run(steps, { connection: this });
+    while (keys.length > 0) {
+      const some = keys.splice(0, Math.ceil(TXN.operations * this.#txnShare));
+      const deletes = some.map(
+        (key): RequestOp => ({ type: 'deleteRange', deleteRange: { key: utf8(key) } }),
+      );
+      if (await this.#commit([], deletes)) for (const key of some) this.#log.chunks.delete(key);
+    }
+  }
+
+  /** Returns the new revision, or `undefined` if nothing was written. */
+  async #commit(compare: Compare[], success: RequestOp[]): Promise<number | undefined> {
+    const { api } = this.#session.context;
+    try {
+      const { succeeded, header } = await this.#session.call((call) =>
+        api.txn({ compare, success, failure: [] }, call),
+      );
+      return succeeded ? header.revision : undefined;
+    } catch (error) {
+      const isTooLarge = /TOO_MANY_OPS|TOO_LARGE/.test(KvError.from(error).code);
+      if (!isTooLarge || this.#txnShare * TXN.events < 1) throw error;
+      this.#txnShare /= 2;
+      return undefined;
+    }
+  }
+}
+
+/** Lists the events up to `revision`, in the order of their revisions. Gaps that follow each other count as one. */
+function* deriveAll(batches: readonly Batch[], revision: number): Steps<Timed[]> {
+  const found: Timed[] = [];
+  for (const { changes, revision: last, wallMs: timeMs } of batches)
+    for (const finding of changes ? yield* deriveEvents(changes) : [buildGap(last)])
+      if (finding.event.revision <= revision) found.push({ ...finding, timeMs });
+  const sorted = yield* sortInSteps(found, (a, b) => a.event.revision - b.event.revision);
+  return sorted.filter(({ event }, at) => event.type !== 'gap' || sorted[at - 1]?.event.type !== 'gap');
+}
+
+/**
+ * Finds where the first events begin. The times of older changes are unknown, and keys under `config/` alone do not show that
+ * anybody uses the store as a registry.
+ */
+function skipBacklog(findings: readonly Timed[], startRevision: number, nowMs: number): readonly Timed[] {
+  const first = findings.findIndex(({ event: { type, revision }, writtenAt }) =>
+    revision > startRevision
+      ? type !== 'gap' && (type !== 'config' || writtenAt !== undefined)
+      : nowMs - Date.parse(writtenAt ?? '') < BACKLOG.ms,
+  );
+  return first < 0 ? [] : findings.slice(first);
+}

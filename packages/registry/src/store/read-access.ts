@@ -1,0 +1,62 @@
+import { utf8 } from '@muster/base';
+import { configKey, permitted } from '@muster/contract';
+import type { StoreContext } from '@muster/etcd';
+import type { CallOptions, ResponseHeader } from '@muster/kv';
+import { type CatalogQuery, checkAccess } from './instances.ts';
+
+/** Each name costs a read. Further ones count as not readable. */
+const NAMES_MAX = 1000;
+
+/** Finds out what one client may read, for an answer that comes from a server's memory. The store remains the authority. */
+export class ReadAccess {
+  readonly header: ResponseHeader;
+  readonly #context: StoreContext;
+  readonly #ns: string;
+  readonly #call: CallOptions;
+  readonly #known = new Map<string, boolean>();
+
+  /** Use this only after the store has accepted a read with `call`. */
+  constructor(context: StoreContext, ns: string, call: CallOptions, header: ResponseHeader) {
+    this.#context = context;
+    this.#ns = ns;
+    this.#call = call;
+    this.header = header;
+  }
+
+  /** Rejects for a scoped token, and unless the client may read the service. For `*` a valid login suffices. */
+  static async check(context: StoreContext, { ns, service }: CatalogQuery, call: CallOptions) {
+    await context.refuseScopedToken(call);
+    const read = checkAccess(context.api, { ns, service }, call);
+    // The store refuses a missing or bad login in other words than a missing permission.
+    const { header } =
+      (await (service === '*' ? permitted(read) : read)) ??
+      (await context.api.memberList({ linearizable: true }, call));
+    return new ReadAccess(context, ns, call, header);
+  }
+
+  /** Returns those of the services that the client may read. */
+  async filter(services: Iterable<string>): Promise<ReadonlySet<string>> {
+    const names = new Set(services);
+    for (const name of names) if (!(await this.mayRead(name))) names.delete(name);
+    return names;
+  }
+
+  async mayRead(service: string): Promise<boolean> {
+    const ask = (name: string) =>
+      this.#ask(name, () =>
+        checkAccess(this.#context.api, { ns: this.#ns, service: name, serializable: true }, this.#call),
+      );
+    return this.#known.get('*') || (await ask('*')) || ask(service);
+  }
+
+  mayReadConfig(name: string): Promise<boolean> {
+    const request = { key: utf8(configKey(name)), countOnly: true, serializable: true };
+    return this.#ask(configKey(name), () => this.#context.api.range(request, this.#call));
+  }
+
+  async #ask(name: string, read: () => Promise<unknown>): Promise<boolean> {
+    if (!this.#known.has(name) && this.#known.size < NAMES_MAX)
+      this.#known.set(name, (await permitted(read())) !== undefined);
+    return this.#known.get(name) === true;
+  }
+}

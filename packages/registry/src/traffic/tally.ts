@@ -1,0 +1,71 @@
+import { DDSketch } from '@datadog/sketches-js';
+import { LATENCY_SKETCH, type TrafficCounts } from '@muster/contract';
+
+/** Counts as they are kept and sent between servers. `latency` has the form that it has in a report. */
+export type Counts = {
+  readonly calls: number;
+  readonly errors: number;
+  readonly noInstance: number;
+  readonly latency: readonly number[];
+};
+
+/** Adds up counts, and merges their latencies in a DDSketch. */
+export class Tally implements Counts {
+  calls = 0;
+  errors = 0;
+  noInstance = 0;
+  /** A sketch takes more than a kilobyte, and most have few bins, so a tally at rest keeps only those. */
+  #latency: DDSketch | readonly number[] = [];
+
+  add({ calls, errors, noInstance, latency }: Counts): this {
+    this.calls += calls;
+    this.errors += errors;
+    this.noInstance += noInstance;
+    if (latency.length > 0) addBins(this.#open(), latency);
+    return this;
+  }
+
+  get latency(): readonly number[] {
+    if (!(this.#latency instanceof DDSketch)) return this.#latency;
+    const { bins, offset } = this.#latency.store;
+    const pairs: number[] = [];
+    for (const [at, count] of bins.entries()) if (count > 0) pairs.push(at + offset, count);
+    return pairs;
+  }
+
+  /** Frees the sketch until more is added. */
+  compress(): void {
+    this.#latency = this.latency;
+  }
+
+  toCounts(): Counts {
+    return { calls: this.calls, errors: this.errors, noInstance: this.noInstance, latency: this.latency };
+  }
+
+  summarize(): TrafficCounts {
+    const sketch = this.#open();
+    const readMs = (quantile: number) =>
+      sketch.count === 0 ? null : Number((sketch.getValueAtQuantile(quantile) / 1000).toPrecision(4));
+    // A response that breaks off may have been counted before the window began.
+    const errors = Math.min(this.errors, this.calls);
+    return { calls: this.calls, errors, p50Ms: readMs(0.5), p99Ms: readMs(0.99) };
+  }
+
+  /** Lists the latencies in seconds, in ascending order, each with its count. */
+  *listLatencies(): Generator<readonly [number, number]> {
+    const { mapping, store } = this.#open();
+    for (const [at, count] of store.bins.entries())
+      if (count > 0) yield [mapping.value(at + store.offset) / 1e6, count];
+  }
+
+  #open(): DDSketch {
+    if (this.#latency instanceof DDSketch) return this.#latency;
+    return (this.#latency = addBins(new DDSketch(LATENCY_SKETCH), this.#latency));
+  }
+}
+
+function addBins(sketch: DDSketch, pairs: readonly number[]): DDSketch {
+  for (let at = 0; at < pairs.length; at += 2) sketch.store.add(pairs[at] as number, pairs[at + 1]);
+  sketch.count = sketch.store.count;
+  return sketch;
+}

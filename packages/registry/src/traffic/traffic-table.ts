@@ -1,0 +1,210 @@
+/** Keeps what this server's clients have reported on their calls in the last five minutes. */
+import { type Clock, type Steps, sortInSteps } from '@muster/base';
+import { LATENCY_SKETCH, type ReportRow, type TrafficBy } from '@muster/contract';
+import { type Counts, Tally } from './tally.ts';
+
+export const SLOT_MS = 10_000;
+export const WINDOW_MS = 300_000;
+/** An answer has at most this many rows, and points for this many. */
+export const ROWS_MAX = { counts: 5000, points: 20 };
+/** The label of a caller that registers nothing. The name of a service has no space. */
+export const PROGRAM = 'program ';
+
+/** A slot is failing from this share of errors on. An incident ends when no slot has failed for `pauseMs`. */
+const FAILING = { share: 0.05, pauseMs: 60_000 };
+/** No service may take more rows of one kind in a slot. */
+const LABELS_MAX = 2000;
+/** The versions that have totals, and how long one keeps its place without calls if others need it. */
+const TOTALS = { max: 500, idleMs: 600_000 };
+/** Clients report at the shortest of these intervals at which the server gets no more than `perSecond` reports. */
+const PACE = { intervalsMs: [1000, 2000, 5000, 10_000], perSecond: 50 };
+
+/** `null` collects the calls that found no instance, and those for whose label there is no room. */
+type Label = string | null;
+/** `failingSinceMs` is set by the first error. */
+type Cell = Tally & { failingSinceMs?: number };
+type ServiceCells = Readonly<Record<TrafficBy, Map<Label, Cell>>>;
+type Slot = { readonly timeMs: number; readonly services: Map<string, ServiceCells>; cells: number };
+
+/** `service` may be `*`. `fromMs` is the start of a slot. */
+export type TrafficQuestion = {
+  readonly ns: string;
+  readonly service: string;
+  readonly by: TrafficBy;
+  readonly fromMs: number;
+  readonly points: boolean;
+};
+
+/** One server's part of a row. */
+export type PartialRow = Counts & {
+  readonly service: string;
+  readonly label: Label;
+  readonly failingSinceMs?: number | undefined;
+  readonly points?: readonly (Counts & { readonly timeMs: number })[];
+};
+
+/** The calls to one version since the server started. */
+export type VersionTotal = {
+  readonly ns: string;
+  readonly service: string;
+  readonly version: string;
+  readonly tally: Tally;
+  usedAtMs: number;
+};
+
+const isFailing = (cell: Cell | undefined): cell is Cell =>
+  cell !== undefined && cell.errors > 0 && cell.errors >= FAILING.share * cell.calls;
+
+export const compareRows = (a: Pick<Counts, 'calls' | 'errors'>, b: typeof a): number =>
+  b.errors - a.errors || b.calls - a.calls;
+
+export class TrafficTable {
+  /** The numbers of reports, by what became of them. One that is `forbidden` or meets a `full` table may count in part. */
+  readonly reports = { accepted: 0, malformed: 0, oversized: 0, forbidden: 0, full: 0 };
+  readonly totals = new Map<string, VersionTotal>();
+  /** The open sockets that have sent a report. */
+  reporters = 0;
+  readonly #clock: Clock;
+  readonly #cellsMax: number;
+  /** Oldest first. Slots without calls are left out. */
+  readonly #slots: Slot[] = [];
+
+  /** `cellsMax` bounds the rows of all kinds in one slot. With 0 the server takes no reports. */
+  constructor(clock: Clock, cellsMax: number) {
+    this.#clock = clock;
+    this.#cellsMax = cellsMax;
+  }
+
+  /** How often clients should report now, or `undefined` if they should not. */
+  get intervalMs(): number | undefined {
+    if (this.#cellsMax === 0) return undefined;
+    const neededMs = (1000 * this.reporters) / PACE.perSecond;
+    return PACE.intervalsMs.find((ms) => ms >= neededMs) ?? PACE.intervalsMs.at(-1);
+  }
+
+  /** Adds a report that has passed its schema. `mayReport` says whether its client calls a service. */
+  add(ns: string, caller: string, rows: readonly ReportRow[], mayReport: (service: string) => boolean): void {
+    if (!rows.every(hasValidBins)) return void this.reports.malformed++;
+    const nowMs = this.#clock.wallMs();
+    const slot = this.#openSlot(nowMs);
+    let result: keyof typeof this.reports = 'accepted';
+    for (const row of rows) {
+      if (!mayReport(row.service)) result = 'forbidden';
+      else if (!this.#addRow(slot, ns, caller, row, nowMs)) result = 'full';
+    }
+    this.reports[result]++;
+  }
+
+  /** Adds up the slots from `fromMs` on. */
+  *read({ ns, service, by, fromMs, points }: TrafficQuestion): Steps<PartialRow[]> {
+    const rows = new Map<string, { service: string; label: Label; cells: [number, Cell][] }>();
+    for (const { timeMs, services } of this.#slots.filter((slot) => slot.timeMs >= fromMs)) {
+      for (const name of service === '*' ? services.keys() : [`${ns}/${service}`]) {
+        if (!name.startsWith(`${ns}/`)) continue;
+        for (const [label, cell] of services.get(name)?.[by] ?? []) {
+          const key = label === null ? name : `${name} ${label}`;
+          if (!rows.has(key)) rows.set(key, { service: name.slice(ns.length + 1), label, cells: [] });
+          rows.get(key)?.cells.push([timeMs, cell]);
+        }
+        yield;
+      }
+    }
+    const sums = [];
+    for (const { cells, ...name } of rows.values()) {
+      const { failingSinceMs } = cells.findLast(([, cell]) => isFailing(cell))?.[1] ?? {};
+      const sum = cells.reduce((tally, [, cell]) => tally.add(cell), new Tally());
+      sums.push({ ...name, ...sum.toCounts(), failingSinceMs, cells });
+      yield;
+    }
+    const sorted = yield* sortInSteps(sums, compareRows);
+    // One row more shows that some were left out.
+    return sorted.slice(0, ROWS_MAX.counts + 1).map(({ cells, ...row }, at) => {
+      if (!points || at >= 2 * ROWS_MAX.points) return row;
+      return { ...row, points: cells.map(([timeMs, cell]) => ({ timeMs, ...cell.toCounts() })) };
+    });
+  }
+
+  #addRow(slot: Slot, ns: string, caller: string, row: ReportRow, nowMs: number): boolean {
+    const { service, instance, version = '', zone = '', calls, errors, latency = [] } = row;
+    const name = `${ns}/${service}`;
+    let cells = slot.services.get(name);
+    if (!cells && slot.cells >= this.#cellsMax) return false;
+    if (!cells) {
+      cells = {
+        service: new Map(),
+        version: new Map(),
+        instance: new Map(),
+        zone: new Map(),
+        caller: new Map(),
+      };
+      slot.services.set(name, cells);
+    }
+    const isFound = instance !== undefined;
+    const counts = { calls, errors, noInstance: isFound ? 0 : calls, latency };
+    const count = (by: TrafficBy, wanted: Label): void => {
+      const table = cells[by];
+      // A quarter of the room is left to versions and errors, which matter most, and another to further services.
+      const room = this.#cellsMax * (errors > 0 || by === 'version' ? 0.75 : 0.5);
+      const label = table.has(wanted) || (slot.cells < room && table.size < LABELS_MAX) ? wanted : null;
+      let cell = table.get(label);
+      if (!cell) {
+        table.set(label, (cell = new Tally()));
+        slot.cells++;
+      }
+      cell.add(counts);
+      if (errors > 0) cell.failingSinceMs ??= this.#findIncident(slot, name, by, label) ?? nowMs;
+    };
+    count('service', null);
+    count('version', isFound ? version : null);
+    count('zone', isFound ? zone : null);
+    count('instance', instance || null);
+    count('caller', caller);
+    this.#findTotal(ns, service, version, nowMs)?.add(counts);
+    return true;
+  }
+
+  /** Returns since when the slots before `current` have been failing, if they still were a moment ago. */
+  #findIncident(current: Slot, name: string, by: TrafficBy, label: Label): number | undefined {
+    return this.#slots
+      .filter(({ timeMs }) => timeMs < current.timeMs && timeMs >= current.timeMs - FAILING.pauseMs)
+      .map(({ services }) => services.get(name)?.[by].get(label))
+      .findLast(isFailing)?.failingSinceMs;
+  }
+
+  #findTotal(ns: string, service: string, version: string, nowMs: number): Tally | undefined {
+    const key = `${ns}/${service} ${version}`;
+    if (!this.totals.has(key) && this.totals.size < TOTALS.max)
+      this.totals.set(key, { ns, service, version: version.toWellFormed(), tally: new Tally(), usedAtMs: 0 });
+    const total = this.totals.get(key);
+    if (total) total.usedAtMs = nowMs;
+    return total?.tally;
+  }
+
+  #openSlot(nowMs: number): Slot {
+    const slots = this.#slots;
+    const timeMs = nowMs - (nowMs % SLOT_MS);
+    // The clock may have been set back.
+    while ((slots.at(-1)?.timeMs ?? 0) > timeMs + SLOT_MS) slots.pop();
+    const last = slots.at(-1);
+    if (last && last.timeMs >= timeMs) return last;
+    for (const cells of last?.services.values() ?? [])
+      for (const table of Object.values(cells)) for (const cell of table.values()) cell.compress();
+    while ((slots[0]?.timeMs ?? timeMs) < timeMs - WINDOW_MS) slots.shift();
+    if (this.totals.size > 0.8 * TOTALS.max)
+      for (const [key, { usedAtMs }] of this.totals)
+        if (nowMs - usedAtMs > TOTALS.idleMs) this.totals.delete(key);
+    const slot = { timeMs, services: new Map(), cells: 0 };
+    slots.push(slot);
+    return slot;
+  }
+}
+
+/** Checks what the schema cannot say. */
+function hasValidBins({ calls, latency = [] }: ReportRow): boolean {
+  let sum = 0;
+  for (let at = 0; at < latency.length; at += 2) {
+    if ((latency[at] as number) > LATENCY_SKETCH.lastBin) return false;
+    sum += latency[at + 1] ?? Number.NaN;
+  }
+  return sum <= calls;
+}

@@ -1,0 +1,116 @@
+/** Adds up the traffic that all servers have been told of. */
+import { type Steps, sortInSteps } from '@muster/base';
+import type { Traffic, TrafficBy, TrafficRow } from '@muster/contract';
+import type { StoreContext } from '@muster/etcd';
+import type { CallOptions } from '@muster/kv';
+import { describeUnknown, identify, type Surveys } from '../callers/other-members.ts';
+import { ReadAccess } from '../store/read-access.ts';
+import { Tally } from './tally.ts';
+import {
+  compareRows,
+  type PartialRow,
+  PROGRAM,
+  ROWS_MAX,
+  SLOT_MS,
+  type TrafficQuestion,
+  type TrafficTable,
+  WINDOW_MS,
+} from './traffic-table.ts';
+
+export type TrafficQuery = {
+  readonly ns: string;
+  /** `*` stands for all services that the client may read. */
+  readonly service: string;
+  readonly by: TrafficBy;
+  /** The default and the maximum are five minutes. */
+  readonly windowMs?: number | undefined;
+  readonly points?: boolean | undefined;
+};
+
+export class TrafficReader {
+  readonly #context: StoreContext;
+  readonly #table: TrafficTable;
+  readonly #survey;
+
+  constructor(context: StoreContext, table: TrafficTable, surveys: Surveys) {
+    this.#context = context;
+    this.#table = table;
+    this.#survey = surveys.addSingle('traffic', (question: TrafficQuestion) => table.read(question));
+  }
+
+  /** See `Registry.readTraffic`. */
+  async read({ windowMs = WINDOW_MS, points = false, ...query }: TrafficQuery, call: CallOptions) {
+    const context = this.#context;
+    const access = await ReadAccess.check(context, query, call);
+    const toMs = context.clock.wallMs();
+    const fromMs = Math.floor((toMs - Math.min(windowMs, WINDOW_MS)) / SLOT_MS) * SLOT_MS;
+    const question = { ...query, fromMs, points };
+    const answers = await this.#survey.ask(question, identify(call));
+    const own = await context.inSlices(call, this.#table.read(question));
+    const parts = [own, ...(answers ?? []).map(({ report = [] }) => report)].flat();
+    const findCaller = ({ label }: PartialRow) =>
+      query.by === 'caller' && label !== null && !label.startsWith(PROGRAM) ? label : undefined;
+    const readable = await access.filter(
+      parts.flatMap((part) => [part.service, findCaller(part) ?? part.service]),
+    );
+    const shown = parts
+      .filter(({ service }) => readable.has(service))
+      .map((part) => (readable.has(findCaller(part) ?? part.service) ? part : { ...part, label: null }));
+    const result: Traffic = {
+      from: formatTime(fromMs),
+      to: formatTime(toMs),
+      ...(await context.inSlices(call, mergeRows(shown, question))),
+      unknown: describeUnknown([], answers),
+    };
+    return { header: access.header, result };
+  }
+}
+
+const formatTime = (timeMs: number): string => new Date(timeMs).toISOString();
+
+function* mergeRows(
+  parts: readonly PartialRow[],
+  question: TrafficQuestion,
+): Steps<Pick<Traffic, 'rows' | 'more'>> {
+  const groups = new Map<string, { calls: number; errors: number; parts: PartialRow[] }>();
+  for (const part of parts) {
+    const key = part.label === null ? part.service : `${part.service} ${part.label}`;
+    const group = groups.get(key) ?? { calls: 0, errors: 0, parts: [] };
+    groups.set(key, group);
+    group.calls += part.calls;
+    group.errors += part.errors;
+    group.parts.push(part);
+  }
+  const sorted = yield* sortInSteps([...groups.values()], compareRows);
+  const rows: TrafficRow[] = [];
+  for (const { parts } of sorted.slice(0, ROWS_MAX.counts)) {
+    const hasPoints = question.points && rows.length < ROWS_MAX.points;
+    rows.push({ ...mergeRow(parts, question.by), ...(hasPoints && { points: mergePoints(parts) }) });
+    yield;
+  }
+  return { rows, ...(sorted.length > rows.length && { more: true }) };
+}
+
+function mergeRow(parts: readonly PartialRow[], by: TrafficBy): TrafficRow {
+  const { service, label } = parts[0] as PartialRow;
+  const isProgram = by === 'caller' && label?.startsWith(PROGRAM);
+  const sum = parts.reduce((tally, part) => tally.add(part), new Tally());
+  const sinceMs = Math.min(...parts.flatMap(({ failingSinceMs }) => failingSinceMs ?? []));
+  return {
+    service,
+    ...(by !== 'service' && { [by]: label?.slice(isProgram ? PROGRAM.length : 0).toWellFormed() ?? null }),
+    ...(isProgram && { isProgram }),
+    ...sum.summarize(),
+    ...(sum.noInstance > 0 && { noInstance: sum.noInstance }),
+    ...(Number.isFinite(sinceMs) && { failingSince: formatTime(sinceMs) }),
+  };
+}
+
+function mergePoints(parts: readonly PartialRow[]): NonNullable<TrafficRow['points']> {
+  const sums = new Map<number, Tally>();
+  for (const point of parts.flatMap(({ points = [] }) => points))
+    sums.set(point.timeMs, (sums.get(point.timeMs) ?? new Tally()).add(point));
+  return [...sums]
+    .sort(([a], [b]) => a - b)
+    .map(([timeMs, sum]) => ({ time: formatTime(timeMs), ...sum.summarize() }));
+}
