@@ -1,6 +1,7 @@
 /** `npm start` as a stranger meets it: a watch, deaths and departures. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import type { Traffic } from '@muster/contract';
 import type { Child } from '../support/child.ts';
 import { planStart, spawnStart, waitUntilUp } from '../support/npm-start.ts';
 import { stressTimeLimit } from '../support/stress.ts';
@@ -41,6 +42,17 @@ describe('the main job', () => {
     stop.abort();
     assert.match(text, /"one"/);
   });
+
+  test('the samples call each other, and only one version fails', () =>
+    until(async () => {
+      const response = await fetch(`${endpoints[0]}/v1/traffic?by=version`);
+      const { rows } = (await response.json()) as Traffic;
+      assert.deepEqual(rows.map(({ service, version, errors }) => [service, version, errors > 0]).sort(), [
+        ['orders', '1.0.0', false],
+        ['orders', '1.1.0', true],
+        ['payments', '1.0.0', false],
+      ]);
+    }));
 
   test('a service that is told to stop is gone at once', async () => {
     const { instances } = await list('orders');

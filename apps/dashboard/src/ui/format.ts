@@ -12,3 +12,16 @@ export function duration(ms: number): string {
   if (seconds < 2 * 3600) return `${Math.floor(seconds / 60)} min`;
   return seconds < 2 * 86_400 ? `${Math.floor(seconds / 3600)} h` : `${Math.floor(seconds / 86_400)} days`;
 }
+
+/** Returns `1,234`, `12.3` or `0.12`. */
+export const rounded = (value: number): string =>
+  value.toLocaleString('en-US', { maximumFractionDigits: value < 10 ? 2 : value < 100 ? 1 : 0 });
+
+export const milliseconds = (ms: number): string => `${rounded(ms)} ms`;
+
+/** Returns `31 %` or `0.04 %` for a share between 0 and 1. */
+export const percent = (share: number): string =>
+  `${(100 * share).toLocaleString('en-US', { maximumSignificantDigits: 2 })}\u00a0%`;
+
+/** Returns `20:41:03` in the reader's time zone, for seconds since 1970. */
+export const clockTime = (seconds: number): string => new Date(seconds * 1000).toLocaleTimeString('en-GB');

@@ -3,6 +3,8 @@ import { route, setQuery } from './location.ts';
 /** A longer list would be slow to draw. The page of each service links to its views anyway. */
 const OPTIONS_MAX = 2000;
 
+const FIRST_PAGE = { before: undefined, from: undefined };
+
 /** Narrows a view to one service, which is the parameter `service` of the URL. */
 export function ServiceChoice({ names }: { readonly names: readonly string[] }) {
   const chosen = route.value.query.get('service') ?? '';
@@ -11,7 +13,7 @@ export function ServiceChoice({ names }: { readonly names: readonly string[] }) 
     <select
       aria-label="Service"
       value={chosen}
-      onChange={(event) => setQuery({ service: event.currentTarget.value || undefined })}
+      onChange={(event) => setQuery({ service: event.currentTarget.value || undefined, ...FIRST_PAGE })}
     >
       <option value="">All services</option>
       {options.map((name) => (

@@ -26,11 +26,11 @@ const ADAPTERS = [
   { name: 'xDS', flag: 'listen-xds-urls', scheme: 'http://', port: 8502 },
 ];
 
-/** `peer` is the service that an instance discovers. */
+/** `peer` is the service that an instance calls. One version fails on purpose, so that the console has something to show. */
 const SAMPLES = [
-  { name: 'orders', id: 'orders-1', peer: 'payments', zone: 'a' },
-  { name: 'orders', id: 'orders-2', peer: 'payments', zone: 'b' },
-  { name: 'payments', id: 'payments-1', peer: 'orders', zone: 'a' },
+  { name: 'orders', id: 'orders-1', peer: 'payments', zone: 'a', version: '1.0.0' },
+  { name: 'orders', id: 'orders-2', peer: 'payments', zone: 'b', version: '1.1.0', 'fail-every': '4' },
+  { name: 'payments', id: 'payments-1', peer: 'orders', zone: 'a', version: '1.0.0' },
 ];
 
 const args = process.argv.slice(2);
@@ -102,7 +102,7 @@ Things to try in another terminal:
   curl ${urls[0]}/v1/services/orders/instances
   curl -N '${urls[1]}/v1/watch?prefix=hello'
 ${proxyPort ? `  curl http://orders.localhost:${proxyPort}/\n` : ''}${dnsPort ? `  dig @${dnsHost} -p ${dnsPort} +short orders.muster SRV\n` : ''}
-Muster is up${flags.bare ? '' : ', with the sample services orders and payments'}. Ctrl-C stops everything in order.`);
+${flags.bare ? '' : 'The samples call each other. Version 1.1.0 of orders fails now and then on purpose: find it in the console.\n'}Muster is up${flags.bare ? '' : ', with the sample services orders and payments'}. Ctrl-C stops everything in order.`);
 }
 
 /** Resolves when the instance serves, or has ended. Its log is not shown, but a crash is. */

@@ -1,21 +1,27 @@
 /**
- * A small example service. It serves HTTP, registers itself, discovers a peer service and shuts down gracefully. It
+ * A small example service. It serves HTTP, registers itself, calls a peer service by name and shuts down gracefully. It
  * logs JSON lines to standard output.
  */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { connect, type Duration } from '@muster/sdk';
+
+const CALL_EVERY_MS = 250;
 
 const { values: flags } = parseArgs({
   options: {
     name: { type: 'string', default: 'orders' },
     id: { type: 'string', default: `sample-${process.pid}` },
     muster: { type: 'string', default: 'http://127.0.0.1:2379' },
-    /** Another service whose instances it keeps in view. */
+    /** Another service whose instances it keeps in view and calls. */
     peer: { type: 'string' },
     zone: { type: 'string', default: 'a' },
+    version: { type: 'string', default: '1.0.0' },
+    /** It answers one in so many calls of its peers with 500. */
+    'fail-every': { type: 'string' },
     ttl: { type: 'string', default: '5s' },
     /** How long it stays, marked draining, when it is told to stop. */
     linger: { type: 'string', default: '0s' },
@@ -38,7 +44,12 @@ const muster = connect({
 });
 const peers = flags.peer === undefined ? undefined : await muster.services.discover(flags.peer);
 
-const server = createServer((_request, response) => {
+let served = 0;
+const server = createServer((request, response) => {
+  if (request.url === '/work') {
+    response.statusCode = ++served % Number(flags['fail-every']) === 0 ? 500 : 200;
+    return void setTimeout(() => response.end(), 5 + 20 * Math.random());
+  }
   const body = {
     service: flags.name,
     instance: flags.id,
@@ -58,7 +69,7 @@ await muster.services.register({
   url: `http://127.0.0.1:${port}/`,
   address: '127.0.0.1',
   port,
-  version: '1.0.0',
+  version: flags.version,
   metadata: { pid: String(process.pid), startedAt: new Date().toISOString() },
   ttl: flags.ttl as Duration,
   health: () => (server.listening ? 'passing' : 'critical'),
@@ -68,3 +79,13 @@ await muster.services.register({
   },
 });
 say('serving', { instance: flags.id, port });
+
+// The samples start together, and a call before the peer's start would count as an error.
+while (peers?.instances.length === 0) await sleep(CALL_EVERY_MS);
+while (peers && server.listening) {
+  await muster
+    .fetch(`http://${flags.peer}.muster/work`, { method: 'POST' })
+    .then((response) => response.arrayBuffer())
+    .catch((error) => say('a call failed', { level: 'warn', error: String(error) }));
+  await sleep(CALL_EVERY_MS);
+}

@@ -8,8 +8,8 @@ import { debianProgram } from '../../../support/debian.ts';
 import { startMuster } from '../../../support/muster.ts';
 
 const CHROMIUM = debianProgram('chromium');
-const DESKTOP = { width: 1280, height: 800 };
-const PHONE = { width: 390, height: 844 };
+export const DESKTOP = { width: 1280, height: 800 };
+export const PHONE = { width: 390, height: 844 };
 const PASSWORD = 'secret';
 
 /** A name for 127.0.0.1 that no member advertises. */

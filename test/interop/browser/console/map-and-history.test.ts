@@ -1,11 +1,14 @@
 /** The map of calls and the history. The cases build on each other, and the last one enables authentication. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { type History, servicesPrefix } from '@muster/contract';
 import { type Client, type ConnectOptions, connect } from '@muster/sdk';
 import type { Page } from 'playwright-core';
 import { until } from '../../../support/until.ts';
-import { type Console, checkView, NEEDS_CHROMIUM, startConsole } from './harness.ts';
+import { type Console, checkView, DESKTOP, NEEDS_CHROMIUM, PHONE, startConsole } from './harness.ts';
 
 const MARKUP = '<img src=x onerror=alert(1)>';
 const SILENT = { info() {}, warn() {} };
@@ -46,9 +49,39 @@ const hasRows = (page: Page, label: string, rows: readonly string[]) =>
 const instance = (method: string, name: string, body?: object) =>
   world.admin.call(method, `/v1/services/${name.replace('/', '/instances/')}?ns=past`, body);
 
-async function lastStep(): Promise<number> {
-  return (await world.admin.call<History>('GET', '/v1/history?ns=past')).steps.at(-1)?.revision as number;
-}
+/** Waits for the rows of the timeline, without their times. */
+const hasEvents = (page: Page, events: readonly string[]) =>
+  until(async () => {
+    const rows = await page.locator('.events li p').allInnerTexts();
+    assert.deepEqual(
+      rows.map((row) => row.replace(/\s+/g, ' ').trim()),
+      events,
+    );
+  });
+
+/** Measures the map: the names of the nodes that lie wholly within its frame and the window, and the scale. */
+const measureMap = (page: Page) =>
+  page.locator('.diagram svg').evaluate((svg) => {
+    const frame = svg.getBoundingClientRect();
+    const tiles = [...svg.querySelectorAll<SVGGElement>('.tile')];
+    const seen = tiles.filter((tile) => {
+      const { left, right, top, bottom } = tile.getBoundingClientRect();
+      return (
+        left >= frame.left &&
+        right <= frame.right &&
+        top >= frame.top &&
+        bottom <= Math.min(frame.bottom, innerHeight)
+      );
+    });
+    const { a: scale = 0, e: x = 0 } = tiles[0]?.getCTM() ?? {};
+    return { seen: seen.map((tile) => tile.querySelector('title')?.textContent), scale, x };
+  });
+
+const showsLegibly = (page: Page, name: string) =>
+  until(async () => {
+    const { seen, scale } = await measureMap(page);
+    assert.ok(seen.includes(name) && 14 * scale >= 11, `${seen} at the scale ${scale}`);
+  });
 
 describe('the map and the history', NEEDS_CHROMIUM, () => {
   before(async () => {
@@ -96,6 +129,61 @@ describe('the map and the history', NEEDS_CHROMIUM, () => {
     await page.close();
   });
 
+  test('among 40 services the map opens at the trouble, zooms, and fits all at one click', async () => {
+    await using server = createServer((_, response) => response.writeHead(500).end()).listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    // They form a tree with 13 callers. Of its leaves, `service-39` has no instance, and `service-30` fails.
+    const names = Array.from({ length: 40 }, (_, i) => `service-${i}`);
+    await world.admin.putAll(
+      names.slice(13, 39).map((name) => [`${servicesPrefix('fleet', name)}a`, JSON.stringify({ url })]),
+    );
+    const fleet = await Promise.all(
+      names
+        .slice(0, 13)
+        .map((name, i) => run({ namespace: 'fleet', name, calls: names.slice(3 * i + 1, 3 * i + 4) })),
+    );
+    // The calls go on, because the map forgets them after half a minute.
+    using _calls = setInterval(() => {
+      fleet[9]?.fetch('http://service-30.muster/', { method: 'POST' }).then(
+        (response) => response.text(),
+        () => {},
+      );
+    }, 100);
+
+    const page = await world.open('#/map?ns=fleet', { viewport: PHONE });
+    for (const viewport of [PHONE, DESKTOP]) {
+      await page
+        .locator('.edge[data-tone=bad]')
+        .getByText(/^[\d.]+\/s · 100\s%$/)
+        .waitFor();
+      await showsLegibly(page, 'service-39');
+      await page.getByRole('button', { name: 'Fit all' }).click();
+      assert.equal((await measureMap(page)).seen.length, 40);
+      await page.getByRole('button', { name: 'service-30 100 % of calls fail' }).click();
+      await showsLegibly(page, 'service-30');
+      if (viewport === DESKTOP) break;
+      await page.setViewportSize(DESKTOP);
+      await page.reload();
+    }
+    const before = await measureMap(page);
+    await page.keyboard.press('+');
+    const zoomed = await measureMap(page);
+    assert.ok(zoomed.scale > before.scale);
+    await page.keyboard.press('ArrowLeft');
+    assert.ok((await measureMap(page)).x > zoomed.x);
+    await page.locator('.diagram svg').hover();
+    await page.mouse.wheel(0, 200);
+    await until(async () => (await measureMap(page)).scale < zoomed.scale);
+
+    await page.route('**/v1/traffic?*', (route) => route.fulfill({ status: 429, json: {} }));
+    await page.reload();
+    await page.getByText('Rates and errors are missing.').waitFor();
+    await showsLegibly(page, 'service-39');
+    await checkView(page, 'map-of-40');
+    await Promise.all([page, ...fleet].map((one) => one.close()));
+  });
+
   test('a map of 1,000 services draws a part, and says so', async () => {
     const names = Array.from({ length: 1000 }, (_, i) => `service-${i}`);
     await world.admin.putAll(
@@ -107,78 +195,96 @@ describe('the map and the history', NEEDS_CHROMIUM, () => {
       ),
     );
     const page = await world.open('#/map?ns=large');
-    await page.getByText('35 of 200 arrows are drawn').waitFor();
+    await page.getByText('59 of 200 arrows are drawn').waitFor();
     await page.getByLabel('Service', { exact: true }).selectOption('service-199');
     await hasRows(page, 'Calls', ['service-3 service-199 1 of 1 serving 1']);
     await Promise.all([page, ...callers].map((one) => one.close()));
   });
 
-  test('the history steps from change to change, and compares with now', async () => {
+  test('the timeline follows and filters events, and leads to the services as they were', async () => {
     const page = await world.open('#/history?ns=past');
-    await page.getByText('No change is retained').waitFor();
-    const fields = { url: 'http://10.0.0.7:8080', ttl: '5m', version: '1.4.0', zone: 'a' };
+    await page.getByText('Nothing has happened yet').waitFor();
+    const fields = { url: 'http://10.0.0.7:8080', ttl: '5m', version: '1.4.0', zone: 'a', health: 'passing' };
     await instance('PUT', 'orders/o1', fields);
     await instance('PUT', 'orders/o2', { ...fields, url: 'http://10.0.0.8:8080' });
-    await instance('PUT', 'mail/m1', { ...fields, url: 'http://10.0.0.9:25' });
-    const full = await lastStep();
-    await world.admin.call('PUT', '/v1/kv/unrelated', '1');
-    await instance('PATCH', 'orders/o1', { status: 'draining' });
-    await instance('DELETE', 'orders/o1');
-    await instance('PUT', 'mail/m1', {
+    await instance('PUT', 'mail/m1', fields);
+    await instance('PUT', 'orders/o1', {
       ...fields,
-      url: 'http://10.0.0.9:25',
-      version: '1.5.0',
-      metadata: { note: MARKUP },
+      health: 'critical',
+      healthReason: 'The database is away',
     });
-    await page.getByRole('table', { name: 'What changed' }).getByText(MARKUP).waitFor();
-
-    await page.getByRole('button', { name: 'Earlier' }).click();
-    await hasRows(page, 'What changed', ['orders / o1 removed was draining · 10.0.0.7:8080 · 1.4.0 · a']);
-    await page.keyboard.press('ArrowLeft');
-    await hasRows(page, 'What changed', [
-      'orders / o1 changed status up → draining override.status none → draining',
+    await instance('PATCH', 'orders/o1', { status: 'draining', reason: MARKUP });
+    await instance('DELETE', 'orders/o1');
+    const drained = `orders/o1 was set to draining by somebody at 127.0.0.1 ${MARKUP}`;
+    await hasEvents(page, [
+      'orders/o1 deregistered by somebody at 127.0.0.1',
+      drained,
+      'orders/o1 went from passing to critical The database is away',
+      'mail/m1 registered with version 1.4.0',
+      'orders/o2 registered with version 1.4.0',
+      'orders/o1 registered with version 1.4.0',
     ]);
     await checkView(page, 'history');
-    await page.getByRole('slider').press('ArrowLeft');
-    await page.reload();
-    await page.getByText(`What changed at revision ${full}`).waitFor();
-    await hasRows(page, 'Services as they were', [
-      'mail 1 of 1 1 of 1 1 changed',
-      'orders 2 of 2 1 of 1 1 removed',
-    ]);
+    await page.getByLabel('Service', { exact: true }).selectOption('mail');
+    await hasEvents(page, ['mail/m1 registered with version 1.4.0']);
+    await page.getByLabel('Type').selectOption('Changes by operators');
+    await page.getByText('No event matches').waitFor();
+    await page.getByLabel('Service', { exact: true }).selectOption('');
+    await page.getByLabel('Period').selectOption('Last hour');
+    await hasEvents(page, [drained]);
+    const visit = (query: string) =>
+      page.evaluate((hash) => location.assign(location.pathname + hash), `#/history?ns=past&${query}`);
+    await visit('since=2999-01-01T00:00:00Z');
+    await page.getByText('No event matches').waitFor();
 
-    await page
-      .getByRole('table', { name: 'Services as they were' })
-      .getByRole('link', { name: 'orders' })
-      .click();
-    await hasRows(page, 'Compared with now', ['orders / o1 removed was serving · 10.0.0.7:8080 · 1.4.0 · a']);
-    await page.getByRole('slider').fill(String(full + 2));
+    await visit('type=health');
+    await page.locator('.events time').click();
     await hasRows(page, 'Instances as they were', [
-      'o1 draining 10.0.0.7:8080 1.4.0 a 1',
+      'o1 critical 10.0.0.7:8080 1.4.0 a 1',
       'o2 serving 10.0.0.8:8080 1.4.0 a 1',
     ]);
+    await hasRows(page, 'Compared with now', [
+      'orders / o1 removed was critical · 10.0.0.7:8080 · 1.4.0 · a',
+    ]);
+    assert.equal(await page.locator('del[data-tone=good]').textContent(), 'passing');
+    assert.equal(await page.locator('ins[data-tone=bad]').textContent(), 'critical');
     await checkView(page, 'history-of-service');
+    await page.getByLabel('Service', { exact: true }).selectOption('');
+    await hasRows(page, 'Services as they were', [
+      'orders 1 of 2 1 of 1 1 removed',
+      'mail 1 of 1 1 of 1 unchanged',
+    ]);
 
-    await world.admin.call('POST', '/v3/kv/compaction', { revision: full + 3 });
-    await page.getByRole('link', { name: `Go to the oldest revision, ${full + 3}.` }).click();
-    await hasRows(page, 'Instances as they were', ['o2 serving 10.0.0.8:8080 1.4.0 a 1']);
+    const { revision } = await world.admin.call<History>('GET', '/v1/history?ns=past');
+    await world.admin.call('POST', '/v3/kv/compaction', { revision });
+    await page.getByText('This state is no longer retained').waitFor();
+    await page.getByRole('link', { name: 'Go to the oldest revision' }).click();
+    await page.getByText('Nothing differs').waitFor();
     for (const [query, title] of [
-      [`revision=${full + 3}&epoch=wiped`, 'belongs to another store'],
+      [`revision=${revision}&epoch=wiped`, 'belongs to another store'],
       ['revision=999999', 'The store has no revision 999,999'],
       ['revision=-1', 'This is not a revision'],
     ] as const) {
-      await page.evaluate((hash) => location.assign(location.pathname + hash), `#/history?ns=past&${query}`);
+      await visit(query);
       await page.getByText(title).waitFor();
     }
     await page.close();
   });
 
-  test('the instances of a large service come in pages', async () => {
+  test('the events and the instances of a large service come in pages', async () => {
     const ids = Array.from({ length: 120 }, (_, i) => `i${100 + i}`);
     await world.admin.putAll(
       ids.map((id) => [servicesPrefix('past', 'wide') + id, '{"url":"http://10.0.0.1"}']),
     );
     const page = await world.open('#/history?ns=past&service=wide');
+    for (const _ of [1, 2]) {
+      const older = page.getByRole('link', { name: 'Older' });
+      const first = await page.locator('.events li').first().textContent();
+      await older.click();
+      await until(async () => (await page.locator('.events li').first().textContent()) !== first);
+    }
+    await until(async () => (await page.locator('.events li').count()) === 20);
+    await page.locator('.events time').first().click();
     await page.getByText('20 more are counted').waitFor();
     await page.getByRole('link', { name: 'Next' }).click();
     await hasRows(
@@ -197,15 +303,16 @@ describe('the map and the history', NEEDS_CHROMIUM, () => {
     await run({ name: 'search', calls: ['search', 'orders'], auth });
     const page = await world.open('#/map', { user: 'ann' });
     await hasRows(page, 'Calls', [
-      'Unknown clients search 1 of 1 serving 1',
       'search search 1 of 1 serving 1',
+      'Unknown clients search 1 of 1 serving 1',
     ]);
     const [, second] = world.cluster.members;
     await second?.stop();
     await page.getByText(`the clients of member ${second?.name}, which did not report`).waitFor();
     await page.getByRole('link', { name: 'History' }).click();
-    await page.getByText('Choose a service').waitFor();
-    await page.getByLabel('Service', { exact: true }).selectOption('search');
+    await page.getByText('registered').first().waitFor();
+    assert.equal(await page.locator('.events').getByText('storefront').count(), 0);
+    await page.locator('.events time').first().click();
     await until(async () => (await rowsOf(page, 'Instances as they were')).length === 1);
     await page.close();
   });

@@ -6,12 +6,13 @@ import { count, number } from '../../ui/format.ts';
 import { href } from '../../ui/location.ts';
 import { Table } from '../../ui/table.tsx';
 import { formatAddress, getCondition } from '../services/condition.ts';
+import { getStateTone } from './describe-event.ts';
 import { fieldChanges } from './fields.ts';
 
 type Counts = Pick<HistoryStep, 'added' | 'removed' | 'changed'>;
 
 const FIELDS_MAX = 8;
-const TONES = { added: 'good', removed: 'bad', changed: 'warn' } as const;
+const TONES = { added: 'good', removed: 'warn', changed: 'neutral' } as const;
 const KINDS = ['added', 'removed', 'changed'] as const;
 
 export const sumCounts = ({ added, removed, changed }: Counts): number => added + removed + changed;
@@ -29,26 +30,6 @@ export function CountBadges({ counts }: { readonly counts: Counts }) {
       ))}
     </span>
   );
-}
-
-/** Says in a few words what a step did. */
-export function describeStep(step: HistoryStep): {
-  readonly tone: string;
-  readonly subject: string;
-  readonly text: string;
-} {
-  const kinds = KINDS.filter((kind) => step[kind] > 0);
-  const tone = TONES[kinds.length === 1 ? (kinds[0] ?? 'changed') : 'changed'];
-  const [change] = step.changes;
-  if (change === undefined || sumCounts(step) > 1)
-    return { tone, subject: count(sumCounts(step), 'instance'), text: kinds.join(', ') };
-  const { service, id, before, after } = change;
-  const [field] = before && after ? fieldChanges(before, after) : [];
-  const isPlain = field && ['status', 'health', 'weight'].includes(field.name);
-  const text = isPlain
-    ? `${field.name} ${field.after}`
-    : `${field?.name.slice(0, 40) ?? ''} ${classifyChange(change)}`;
-  return { tone, subject: `${service}/${id}`, text };
 }
 
 type TableProps = {
@@ -106,8 +87,9 @@ function Details({ change: { before, after } }: { readonly change: InstanceChang
     <ul class="field-changes">
       {fields.slice(0, FIELDS_MAX).map(({ name, before: from, after: to }) => (
         <li key={name}>
-          <span class="muted">{shown(name)}</span> {from === undefined ? 'none' : <del>{shown(from)}</del>} →{' '}
-          {to === undefined ? 'none' : <ins>{shown(to)}</ins>}
+          <span class="muted">{shown(name)}</span>{' '}
+          {from === undefined ? 'none' : <del data-tone={getTone(name, from)}>{shown(from)}</del>} →{' '}
+          {to === undefined ? 'none' : <ins data-tone={getTone(name, to)}>{shown(to)}</ins>}
         </li>
       ))}
       {fields.length > FIELDS_MAX && (
@@ -116,5 +98,9 @@ function Details({ change: { before, after } }: { readonly change: InstanceChang
     </ul>
   );
 }
+
+/** A value's colour says what it means, and not whether it is the old or the new one. */
+const getTone = (field: string, value: string) =>
+  /^(override\.|verdict\.)?(status|health)$/.test(field) ? getStateTone(value) : 'neutral';
 
 const shown = (text: string): string => label(text) || '""';

@@ -1,4 +1,4 @@
-/** Reads the past. The server searches and compares, so a step costs the page the same with any number of instances. */
+/** Reads the past. The server searches and compares, so a revision costs the page the same with any number of instances. */
 
 import {
   type History,
@@ -14,31 +14,26 @@ import { permissions } from '../../api/permissions.ts';
 import { pause, type Resource, useLive } from '../../api/resource.ts';
 import { call, json } from '../../api/session.ts';
 
-/** Without `at`, it is the newest revision. */
 export type Selection = {
   readonly ns: string;
   readonly service: string | undefined;
-  readonly at: number | undefined;
+  readonly at: number;
 };
 export type Past = { readonly history: History; readonly diff: HistoryDiff };
 
 /** A search through a million revisions takes seconds. */
 const SEARCH_SECONDS = 30;
-/** A key that is held down asks only about the revision at which it stops. */
-const SETTLE_MS = 60;
 const RELOAD_MS_MIN = 1_000;
 /** The pause after a load is this many times as long as the load, so that an open page leaves a busy server alone. */
 const PAUSE_FACTOR = 10;
 const PAGE_KEYS = 25;
 
-/** Keeps the last revision's data until that of the next has arrived. */
 export function usePast({ ns, service, at }: Selection): Resource<Past> {
   return useLive<Past>(
     async (report, signal) => {
       const headers = { 'x-timeout': `${SEARCH_SECONDS}s` };
       const read = <T>(request: ApiRequest<T>) =>
         json({ ...request, headers }, signal, (SEARCH_SECONDS + 5) * 1000);
-      await pause(SETTLE_MS, signal);
       while (!signal.aborted) {
         const began = performance.now();
         const [history, diff] = await Promise.all([
@@ -50,8 +45,8 @@ export function usePast({ ns, service, at }: Selection): Resource<Past> {
         await waitUntilOutdated(servicesPrefix(ns, service), { history, diff }, signal);
       }
     },
-    [ns, service],
-    [at, permissions.value],
+    [ns, service, at],
+    [permissions.value],
   );
 }
 

@@ -50,12 +50,7 @@ function EventRow({ event }: { readonly event: RegistryEvent }) {
         {path ? <a href={href(path)}>{subject}</a> : subject} {predicate}{' '}
         {(user ?? address) && (
           <span class="muted">
-            {user && (
-              <>
-                by <strong>{user}</strong>{' '}
-              </>
-            )}
-            {address && `from ${address}`}
+            by {user ? <strong>{user}</strong> : 'somebody'} {address && `at ${address}`}
           </span>
         )}{' '}
         {reason && <q>{reason}</q>}

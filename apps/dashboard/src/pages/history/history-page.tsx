@@ -3,28 +3,32 @@ import type { ComponentChildren } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { number } from '../../ui/format.ts';
 import { Card, PageTitle } from '../../ui/layout.tsx';
-import { hrefWith, namespace, route, setQuery } from '../../ui/location.ts';
+import { href, hrefWith, namespace, route, setQuery } from '../../ui/location.ts';
 import { ServiceChoice } from '../../ui/service-choice.tsx';
 import { Empty, EmptyCard, Loaded } from '../../ui/states.tsx';
+import { When } from '../config/when.tsx';
 import { useServices } from '../services/data.ts';
 import { InstancesAsTheyWere, ServicesAsTheyWere } from './as-it-was.tsx';
 import { ChangeTable, CountBadges, sumCounts } from './changes.tsx';
 import { type Past, type Selection, usePast } from './data.ts';
-import { queryFor, Stepper, Timeline } from './stepper.tsx';
+import { Timeline } from './timeline.tsx';
 import './history.css';
 
-/** `#/history?revision=N&service=NAME`. Without a revision it follows the newest. */
+/** `#/history?service=NAME` is the timeline. With `revision`, and the `time` of its event, it shows the services as they were. */
 export function HistoryPage() {
   const { query } = route.value;
   const ns = namespace.value;
   const service = query.get('service') || undefined;
   const revision = query.get('revision');
+  const time = query.get('time');
   const { data } = useServices(ns);
-  const names = data?.services.map(({ name }) => name) ?? [];
-  const trail =
-    service === undefined ? [] : [['History', hrefWith({ service: undefined, from: undefined })] as const];
-  let view = <Revision selection={{ ns, service, at: revision === null ? undefined : Number(revision) }} />;
-  if (revision !== null && !/^[1-9]\d{0,14}$/.test(revision))
+  const titles = [['History', href(['history'])] as readonly [string, string]];
+  if (service !== undefined) titles.push([`History of ${service}`, href(['history'], { service })]);
+  if (revision !== null)
+    titles.push([service === undefined ? 'The services as they were' : `${service} as it was`, '']);
+  let view = <Revision selection={{ ns, service, at: Number(revision) }} />;
+  if (revision === null) view = <Timeline ns={ns} service={service} />;
+  else if (!/^[1-9]\d{0,14}$/.test(revision))
     view = <Elsewhere title="This is not a revision">A revision is a whole number from 1.</Elsewhere>;
   else if (service === undefined && data && !data.etag)
     view = (
@@ -32,14 +36,21 @@ export function HistoryPage() {
         You may read the history of some services, but not of the whole namespace.
       </EmptyCard>
     );
+  const moment = time ? (
+    <span>
+      on <When at={time} />
+    </span>
+  ) : (
+    revision && `at revision ${revision}`
+  );
   return (
     <>
       <PageTitle
-        title={service === undefined ? 'History' : `History of ${service}`}
-        trail={trail}
-        note={`in the namespace ${ns}`}
+        title={titles.at(-1)?.[0] as string}
+        trail={titles.slice(0, -1)}
+        note={moment || `in the namespace ${ns}`}
       >
-        <ServiceChoice names={names} />
+        <ServiceChoice names={data?.services.map(({ name }) => name) ?? []} />
       </PageTitle>
       {view}
     </>
@@ -50,31 +61,31 @@ function Revision({ selection }: { readonly selection: Selection }) {
   const { at } = selection;
   const resource = usePast(selection);
   const { data, error } = resource;
-  // Until the answer arrives, the data and the error are those of the last revision.
-  const epoch = error === undefined && data?.history.revision === at ? data?.history.epoch : undefined;
+  const epoch = data?.history.epoch;
+  // The URL names the store, because the same revision of another store is unrelated.
   const pinned = route.value.query.get('epoch');
   useEffect(() => {
-    if (at !== undefined && pinned === null && epoch !== undefined) setQuery({ epoch });
+    if (pinned === null && epoch !== undefined) setQuery({ epoch });
   }, [at, pinned, epoch]);
   const refusal = error instanceof MusterError ? error : undefined;
   const oldest = Number(refusal?.problem?.compactRevision);
-  if (at !== undefined && at < oldest) {
+  if (at < oldest) {
     return (
-      <Elsewhere title={`Revision ${number(at)} is no longer retained`}>
-        The store was compacted.{' '}
-        <a href={hrefWith({ revision: oldest, epoch: undefined })}>
+      <Elsewhere title="This state is no longer retained">
+        The store was compacted, which events outlast.{' '}
+        <a href={hrefWith({ revision: oldest, epoch: undefined, time: undefined })}>
           Go to the oldest revision, {number(oldest)}.
         </a>
       </Elsewhere>
     );
   }
-  if (at !== undefined && refusal?.code === 'FUTURE_REVISION' && at > Number(refusal.problem?.revision))
+  if (refusal?.code === 'FUTURE_REVISION' && at > Number(refusal.problem?.revision))
     return (
       <Elsewhere title={`The store has no revision ${number(at)}`}>
         It has not come that far. It may have been wiped or restored.
       </Elsewhere>
     );
-  if (at !== undefined && pinned !== null && epoch !== undefined && pinned !== epoch)
+  if (pinned !== null && epoch !== undefined && pinned !== epoch)
     return (
       <Elsewhere title={`Revision ${number(at)} belongs to another store`}>
         This one has been wiped or restored since, and has its own history.
@@ -83,7 +94,7 @@ function Revision({ selection }: { readonly selection: Selection }) {
   const isOver = refusal?.code === 'COMPACTED' || refusal?.code === 'FUTURE_REVISION';
   return (
     <Loaded resource={isOver ? {} : resource} what="the history">
-      {(past) => <Shown past={past} selection={selection} />}
+      {(past) => <Shown past={past} service={selection.service} />}
     </Loaded>
   );
 }
@@ -93,61 +104,36 @@ function Elsewhere({ title, children }: { readonly title: string; readonly child
   return (
     <EmptyCard title={title}>
       <p>{children}</p>
-      <a class="button" href={hrefWith(queryFor(undefined, ''))}>
-        Go to now
+      <a class="button" href={href(['history'], { service: route.value.query.get('service') ?? undefined })}>
+        Go to the timeline
       </a>
     </EmptyCard>
   );
 }
 
-type ShownProps = { readonly past: Past; readonly selection: Selection };
+type ShownProps = { readonly past: Past; readonly service: string | undefined };
 
-function Shown({ past: { history, diff }, selection: { service, at } }: ShownProps) {
-  const step = history.steps.findLast(({ revision }) => revision <= history.revision);
-  const then =
-    service === undefined ? (
-      <ServicesAsTheyWere diff={diff} />
-    ) : (
-      <InstancesAsTheyWere service={service} history={history} diff={diff} />
-    );
-  if (history.steps.length === 0)
-    return (
-      <>
-        <EmptyCard title="No change is retained">
-          Each instance that registers, changes or leaves adds a step here.
-          {history.oldest > 1 && ` Changes up to revision ${number(history.oldest)} were compacted.`}
-        </EmptyCard>
-        {diff.services.length > 0 && then}
-      </>
-    );
+function Shown({ past: { history, diff }, service }: ShownProps) {
+  const step = history.steps.find(({ revision }) => revision === history.revision);
   return (
     <>
-      <Stepper history={history} at={at} />
-      <div class="columns past" aria-busy={history.revision !== (at ?? history.revision)}>
-        <div class="stack">
-          {step ? (
-            <Card
-              title={`What changed at revision ${number(step.revision)}`}
-              aside={sumCounts(step) > 1 && <CountBadges counts={step} />}
-            >
-              <ChangeTable key={step.revision} label="What changed" of={step} />
-            </Card>
-          ) : (
-            <EmptyCard title="This is the oldest retained state" />
-          )}
-          {then}
-          {at !== undefined && (
-            <Card title="Compared with now" aside={<CountBadges counts={diff} />}>
-              {sumCounts(diff) === 0 ? (
-                <Empty title="Nothing differs" />
-              ) : (
-                <ChangeTable key={diff.revision} label="Compared with now" of={diff} />
-              )}
-            </Card>
-          )}
-        </div>
-        <Timeline history={history} current={step?.revision} />
-      </div>
+      {step && (
+        <Card title="What changed" aside={<span class="muted">revision {number(step.revision)}</span>}>
+          <ChangeTable label="What changed" of={step} />
+        </Card>
+      )}
+      {service === undefined ? (
+        <ServicesAsTheyWere diff={diff} />
+      ) : (
+        <InstancesAsTheyWere service={service} history={history} diff={diff} />
+      )}
+      <Card title="Compared with now" aside={<CountBadges counts={diff} />}>
+        {sumCounts(diff) === 0 ? (
+          <Empty title="Nothing differs" />
+        ) : (
+          <ChangeTable label="Compared with now" of={diff} />
+        )}
+      </Card>
     </>
   );
 }

@@ -1,28 +1,33 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { shownInstance } from '@muster/contract';
+import { type RegistryEvent, shownInstance } from '@muster/contract';
+import { wordEvent } from './describe-event.ts';
 import { fieldChanges } from './fields.ts';
-import { earlier, later } from './position.ts';
 
-const known = (revision: number, ...steps: number[]) => ({
-  revision,
-  oldest: 5,
-  steps: steps.map((one) => ({ revision: one })),
-});
-
-test('steps lead from change to change, and end at the oldest state and at the last change', () => {
-  assert.deepEqual([earlier(known(35, 20, 30, 40), 35), later(known(35, 20, 30, 40), 35)], [20, 40]);
-  assert.deepEqual([earlier(known(20, 20), 20), later(known(20, 20), 20)], [5, undefined]);
-  assert.deepEqual([earlier(known(5, 20), 5), later(known(5, 20), 5)], [undefined, 20]);
-});
-
-test('a step that overtakes the answers skips no change', () => {
-  const history = known(40, 20, 30, 40);
-  assert.deepEqual(
-    [30, 20, 19, 5].map((at) => earlier(history, at)),
-    [20, 19, 18, undefined],
+test('an event is a sentence, whose colour is that of the state to which it has led', () => {
+  const word = (event: Pick<RegistryEvent, 'type' | 'from' | 'to'>) => {
+    const { subject, predicate, tone } = wordEvent({
+      time: '',
+      revision: 2,
+      service: 's',
+      instance: 'i',
+      ...event,
+    });
+    return `${tone}: ${subject} ${predicate}`;
+  };
+  assert.equal(
+    word({ type: 'health', from: 'passing', to: 'critical' }),
+    'bad: s/i went from passing to critical',
   );
-  assert.deepEqual([earlier(history, 90), later(history, 10)], [89, undefined]);
+  assert.equal(
+    word({ type: 'health', from: 'critical', to: 'passing' }),
+    'good: s/i went from critical to passing',
+  );
+  assert.equal(
+    word({ type: 'override', to: 'status=draining, weight=5' }),
+    'warn: s/i was set to draining, weight 5',
+  );
+  assert.equal(word({ type: 'override', from: 'weight=5' }), 'good: s/i had its override weight=5 cleared');
 });
 
 test('fields are compared as callers see them, member by member', () => {

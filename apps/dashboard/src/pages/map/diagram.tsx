@@ -1,14 +1,10 @@
-import type { ServiceSummary } from '@muster/contract';
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
-import type { Tone } from '../../ui/badge.tsx';
-import { count, number } from '../../ui/format.ts';
+import { count, percent, rounded } from '../../ui/format.ts';
 import { href } from '../../ui/location.ts';
-import { toneOfService } from '../services/condition.ts';
 import type { Edge, Graph, Node } from './graph.ts';
-import { type Box, type Line, layOut, NODE_HEIGHT } from './layout.ts';
-
-/** Returns a service's summary, or `undefined` if it has no instance. */
-export type FindSummary = (name: string) => ServiceSummary | undefined;
+import { type Box, type Layout, type Line, layOut, NODE_HEIGHT } from './layout.ts';
+import { type GetState, isFailing } from './state.ts';
+import { Viewport } from './viewport.ts';
 
 const NAME_CHARS_MAX = 26;
 const WIDTH_MIN = 164;
@@ -16,10 +12,8 @@ const WIDTH_MIN = 164;
 const PADDING = 64;
 /** In a narrower frame, calls go from top to bottom. */
 const NARROW = 640;
-/** A larger picture shrinks to this scale, and then scrolls. */
-const SCALE_MIN = 0.72;
-const SCALE_MAX = 1.15;
-const SCROLL_BAR = 16;
+/** The frame of a low picture shrinks to this, so that the table comes into sight. */
+const HEIGHT_MIN = 320;
 
 const shortened = (name: string): string =>
   name.length > NAME_CHARS_MAX ? `${name.slice(0, 15)}…${name.slice(-10)}` : name;
@@ -30,101 +24,132 @@ function measureNode({ name }: Node): number {
   return Math.max(WIDTH_MIN, Math.ceil(context.measureText(shortened(name)).width) + PADDING);
 }
 
-export function describeState(
-  { kind, name }: Node,
-  findSummary: FindSummary,
-): { readonly tone: Tone; readonly text: string } {
-  if (kind === 'program') return { tone: 'neutral', text: 'program' };
-  if (kind === 'unnamed') return { tone: 'neutral', text: 'no name is known' };
-  if (kind === 'any') return { tone: 'neutral', text: 'all are followed' };
-  const summary = findSummary(name);
-  if (summary === undefined) return { tone: 'bad', text: 'no instance' };
-  const warnings = summary.serving === summary.instances && summary.health.warning;
-  if (warnings) return { tone: 'warn', text: `${number(warnings)} of ${number(summary.instances)} warning` };
-  return {
-    tone: toneOfService(summary),
-    text: `${number(summary.serving)} of ${number(summary.instances)} serving`,
-  };
-}
-
-/** Measures the width of an element. It does not depend on a scroll bar, which the picture's size could switch on and off. */
-function useRoom() {
-  const frame = useRef<HTMLDivElement>(null);
-  const [room, setRoom] = useState(0);
+/** `frame` is for the `<svg>`, whose first group is the picture that moves. */
+function useViewport() {
+  const frame = useRef<SVGSVGElement>(null);
+  const [state, setState] = useState<{ viewport: Viewport; width: number; height: number }>();
   useLayoutEffect(() => {
-    const element = frame.current as HTMLDivElement;
-    const measure = () => setRoom(element.offsetWidth - SCROLL_BAR);
-    const observer = new ResizeObserver(() => requestAnimationFrame(measure));
+    const element = frame.current as SVGSVGElement;
+    const viewport = new Viewport(element, element.querySelector('g') as SVGGElement);
+    const observer = new ResizeObserver(() =>
+      setState({ viewport, width: element.clientWidth, height: element.clientHeight }),
+    );
     observer.observe(element);
-    measure();
     return () => observer.disconnect();
   }, []);
-  return [frame, room] as const;
+  return { frame, ...state };
 }
 
-type Props = { readonly graph: Graph; readonly findSummary: FindSummary; readonly focus: string | undefined };
+type Props = {
+  readonly graph: Graph;
+  readonly getState: GetState;
+  readonly focus: string | undefined;
+  /** The worst comes first. */
+  readonly troubled: readonly Node[];
+};
 
-export function Diagram({ graph, findSummary, focus }: Props) {
-  const [frame, room] = useRoom();
-  const [active, setActive] = useState<string>();
+export function Diagram({ graph, getState, focus, troubled }: Props) {
+  const { frame, viewport, width = 0, height } = useViewport();
   const shape = JSON.stringify([graph.nodes, graph.edges.map(({ id }) => id)]);
-  const layout = useMemo(
-    () => (room > 0 ? fitting(graph, room) : undefined),
-    [shape, room > 0, room < NARROW],
+  const layout = useMemo(() => viewport && fitting(graph, width), [shape, viewport, width < NARROW]);
+  // Two services that fail alike would otherwise make the picture jump to and fro.
+  const watched = useRef<string>(undefined);
+  if (!troubled.some(({ name }) => name === watched.current)) watched.current = troubled[0]?.name;
+  const target = layout?.boxes.get(`service ${focus ?? watched.current ?? ''}`);
+  useLayoutEffect(() => layout && viewport?.frame(layout, target), [layout, target, width, height]);
+  const show = ({ id }: Node) => viewport?.show(layout?.boxes.get(id) as Box);
+  const onKeyDown = (event: KeyboardEvent) => {
+    if (!event.ctrlKey && !event.metaKey && !event.altKey && viewport?.press(event.key))
+      event.preventDefault();
+  };
+  const button = (key: string, text: string, label?: string) => (
+    <button type="button" aria-label={label} aria-keyshortcuts={key} onClick={() => viewport?.press(key)}>
+      {text}
+    </button>
   );
-  const scale = layout ? Math.max(SCALE_MIN, Math.min(SCALE_MAX, room / layout.width)) : 1;
-  useLayoutEffect(() => {
-    const [element, box] = [frame.current, layout?.boxes.get(`service ${focus}`)];
-    if (element && box)
-      element.scrollTo(scale * (box.x + box.width / 2) - room / 2, scale * box.y - element.clientHeight / 2);
-  }, [focus, layout === undefined, room < NARROW]);
-  const near = graph.edges.filter(({ from, to }) => from.id === active || to.id === active);
+  return (
+    // biome-ignore lint/a11y/noStaticElementInteractions: the keys come from the buttons and links within
+    <div class="diagram" onKeyDown={onKeyDown}>
+      <div class="troubles">
+        {troubled.map((node) => (
+          <button key={node.id} type="button" onClick={() => show(node)}>
+            <strong>{shortened(node.name)}</strong> {getState(node).text}
+          </button>
+        ))}
+      </div>
+      <div class="controls">
+        {button('-', '−', 'Zoom out')}
+        {button('+', '+', 'Zoom in')}
+        {button('0', 'Fit all')}
+      </div>
+      <svg
+        ref={frame}
+        style={{ maxHeight: layout && `${Math.max(HEIGHT_MIN, 1.2 * layout.height)}px` }}
+        tabindex={-1}
+        aria-label="Map of the calls. The table below lists them too."
+      >
+        <marker
+          id="arrow"
+          viewBox="0 0 10 10"
+          refX="8"
+          refY="5"
+          markerWidth="9"
+          markerHeight="9"
+          markerUnits="userSpaceOnUse"
+          orient="auto"
+        >
+          <path d="M0 0.5L10 5L0 9.5z" />
+        </marker>
+        <g>
+          {layout && <Picture graph={graph} layout={layout} getState={getState} focus={focus} onTab={show} />}
+        </g>
+      </svg>
+    </div>
+  );
+}
+
+type PictureProps = Omit<Props, 'troubled'> & { readonly layout: Layout; onTab(node: Node): void };
+
+function Picture({ graph: { nodes, edges }, layout, getState, focus, onTab }: PictureProps) {
+  const [active, setActive] = useState<string>();
+  const near = edges.filter(({ from, to }) => from.id === active || to.id === active);
   const isFaint = (id: string) =>
     near.length > 0 && !near.some((edge) => [edge.id, edge.from.id, edge.to.id].includes(id));
+  // What comes later is drawn on top: failures over other arrows, and labels over all.
+  const arrows = edges
+    .map((edge) => {
+      const isBroken = getState(edge.to).trouble > 1;
+      return {
+        edge,
+        'data-tone': isBroken || isFailing(edge) ? 'bad' : undefined,
+        'data-broken': isBroken || undefined,
+        'data-faint': isFaint(edge.id) || undefined,
+      };
+    })
+    .sort((a, b) => Number(!b['data-tone']) - Number(!a['data-tone']));
   return (
-    <div class="diagram" ref={frame}>
-      {layout && (
-        <svg
-          width={scale * layout.width}
-          height={scale * layout.height}
-          viewBox={`0 0 ${layout.width} ${layout.height}`}
-          aria-label="Map of the calls. The table below lists them too."
-        >
-          <marker
-            id="arrow"
-            viewBox="0 0 10 10"
-            refX="8"
-            refY="5"
-            markerWidth="9"
-            markerHeight="9"
-            markerUnits="userSpaceOnUse"
-            orient="auto"
-          >
-            <path d="M0 0.5L10 5L0 9.5z" />
-          </marker>
-          {graph.edges.map((edge) => (
-            <Arrow
-              key={edge.id}
-              edge={edge}
-              line={layout.lines.get(edge.id) as Line}
-              findSummary={findSummary}
-              isFaint={isFaint(edge.id)}
-            />
-          ))}
-          {graph.nodes.map((node) => (
-            <Tile
-              key={node.id}
-              node={node}
-              box={layout.boxes.get(node.id) as Box}
-              findSummary={findSummary}
-              isFocus={node.kind === 'service' && node.name === focus}
-              isFaint={isFaint(node.id)}
-              onActive={setActive}
-            />
-          ))}
-        </svg>
+    <>
+      {[Curve, Label].map((Part) =>
+        arrows.map(({ edge, ...data }) => (
+          <g key={edge.id} class="edge" {...data}>
+            <title>{`${edge.from.name} calls ${edge.to.name} from ${count(edge.clients, 'client')}`}</title>
+            <Part edge={edge} line={layout.lines.get(edge.id) as Line} />
+          </g>
+        )),
       )}
-    </div>
+      {nodes.map((node) => (
+        <Tile
+          key={node.id}
+          node={node}
+          box={layout.boxes.get(node.id) as Box}
+          getState={getState}
+          isFocus={node.kind === 'service' && node.name === focus}
+          isFaint={isFaint(node.id)}
+          onActive={setActive}
+          onTab={onTab}
+        />
+      ))}
+    </>
   );
 }
 
@@ -136,24 +161,20 @@ function fitting(graph: Graph, room: number) {
   return vertical.width < horizontal.width ? vertical : horizontal;
 }
 
-type ArrowProps = {
-  readonly edge: Edge;
-  readonly line: Line;
-  readonly findSummary: FindSummary;
-  readonly isFaint: boolean;
-};
+type PartProps = { readonly edge: Edge; readonly line: Line };
 
-function Arrow({ edge: { from, to, clients }, line, findSummary, isFaint }: ArrowProps) {
-  const isBroken = to.kind === 'service' && !findSummary(to.name)?.serving;
-  const width = 12 + 7 * number(clients).length;
+const Curve = ({ edge: { rate }, line }: PartProps) => (
+  <path d={line.path} stroke-width={1.25 + Math.min(2, Math.log10(1 + rate) / 2)} marker-end="url(#arrow)" />
+);
+
+function Label({ edge: { calls, errors, rate }, line: { label } }: PartProps) {
+  if (calls === 0) return null;
+  const text = `${rounded(rate)}/s${errors > 0 ? ` · ${percent(errors / calls)}` : ''}`;
+  const width = 16 + 6.2 * text.length;
   return (
-    <g class="edge" data-broken={isBroken || undefined} data-faint={isFaint || undefined}>
-      <title>{`${from.name} calls ${to.name} from ${count(clients, 'client')}`}</title>
-      <path d={line.path} marker-end="url(#arrow)" />
-      <g transform={`translate(${line.label.x} ${line.label.y})`}>
-        <rect x={-width / 2} y="-9" width={width} height="18" rx="9" />
-        <text y="4">{number(clients)}</text>
-      </g>
+    <g transform={`translate(${label.x} ${label.y})`}>
+      <rect x={-width / 2} y="-10" width={width} height="20" rx="10" />
+      <text y="4">{text}</text>
     </g>
   );
 }
@@ -161,14 +182,16 @@ function Arrow({ edge: { from, to, clients }, line, findSummary, isFaint }: Arro
 type TileProps = {
   readonly node: Node;
   readonly box: Box;
-  readonly findSummary: FindSummary;
+  readonly getState: GetState;
   readonly isFocus: boolean;
   readonly isFaint: boolean;
   onActive(id: string | undefined): void;
+  /** The keyboard has reached the node, which may be out of sight. */
+  onTab(node: Node): void;
 };
 
-function Tile({ node, box: { x, y, width }, findSummary, isFocus, isFaint, onActive }: TileProps) {
-  const { tone, text } = describeState(node, findSummary);
+function Tile({ node, box: { x, y, width }, getState, isFocus, isFaint, onActive, onTab }: TileProps) {
+  const { tone, text } = getState(node);
   const [enter, leave] = [() => onActive(node.id), () => onActive(undefined)];
   const isService = node.kind === 'service';
   const left = isService ? 28 : 14;
@@ -176,7 +199,12 @@ function Tile({ node, box: { x, y, width }, findSummary, isFocus, isFaint, onAct
     <>
       <rect width={width} height={NODE_HEIGHT} rx="9" />
       {isService && <circle class="dot" cx="16" cy="18" r="4" />}
-      <text class="name" x={left} y="23">
+      <text
+        class="name"
+        x={left}
+        y="23"
+        style={{ '--largest': `${(1.4 * (width - 20)) / shortened(node.name).length}px` }}
+      >
         {shortened(node.name)}
       </text>{' '}
       <text class="state" x={left} y="40">
@@ -194,7 +222,10 @@ function Tile({ node, box: { x, y, width }, findSummary, isFocus, isFaint, onAct
       data-faint={isFaint || undefined}
       onPointerEnter={enter}
       onPointerLeave={leave}
-      onFocusIn={enter}
+      onFocusIn={({ target }) => {
+        enter();
+        if ((target as Element).matches(':focus-visible')) onTab(node);
+      }}
       onFocusOut={leave}
     >
       <title>{node.name}</title>

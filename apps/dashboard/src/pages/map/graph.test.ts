@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Call } from '@muster/contract';
-import { DRAWN_MAX, drawnGraph, toEdge } from './graph.ts';
+import { DRAWN_MAX, drawnGraph, listEdges } from './graph.ts';
 import { layOut, NODE_HEIGHT } from './layout.ts';
 
 const call = (from: string, to: string, clients = 1): Call => ({ from, to, clients });
-const graphOf = (calls: readonly Call[], focus?: string) => drawnGraph(calls.map(toEdge), focus);
+const graphOf = (calls: readonly Call[], ...first: string[]) => drawnGraph(listEdges(calls), first);
 const many = (length: number, make: (i: number) => Call) => Array.from({ length }, (_, i) => make(i));
 
 test('a program is not mistaken for the service of the same name', () => {
@@ -26,7 +26,7 @@ test('a large graph is cut to the same part, whatever the order and the counts',
   assert.ok(nodes.length === DRAWN_MAX.nodes && edges.length <= DRAWN_MAX.edges);
   assert.deepEqual(ids(calls.toReversed().map((one, clients) => ({ ...one, clients }))), ids(calls));
   assert.equal(
-    graphOf(many(100, (i) => call(`s${i % 10}`, `s${Math.floor(i / 10)}`))).edges.length,
+    graphOf(many(144, (i) => call(`s${i % 12}`, `s${Math.floor(i / 12)}`))).edges.length,
     DRAWN_MAX.edges,
   );
 });
@@ -34,6 +34,33 @@ test('a large graph is cut to the same part, whatever the order and the counts',
 test('a crowd of callers does not hide what the chosen service calls', () => {
   const { nodes } = graphOf([...many(200, (i) => call(`s${i}`, 'hub')), call('hub', 'zebra')], 'hub');
   assert.ok(nodes.some(({ name }) => name === 'zebra'));
+});
+
+test('a service in trouble is drawn, however far from the crowd it is', () => {
+  const { edges } = graphOf([...many(200, (i) => call(`s${i}`, 'hub')), call('x', 'sick')], 'sick');
+  assert.ok(edges.some(({ to }) => to.name === 'sick'));
+});
+
+test('traffic joins the arrow of its caller, or gets its own', () => {
+  const row = { service: 'b', calls: 60, errors: 6, p50Ms: 1, p99Ms: 1 };
+  const rows = [
+    { ...row, caller: 'a' },
+    { ...row, caller: 'a', isProgram: true },
+    { ...row, caller: null },
+    { ...row, service: 'elsewhere', caller: 'a' },
+  ];
+  const traffic = { from: '2026-01-01T00:00:00Z', to: '2026-01-01T00:00:30Z', rows, unknown: [] };
+  assert.deepEqual(
+    listEdges([call('a', 'b', 3), call('b', 'c')], traffic, 'b').map(
+      ({ from, to, clients, rate, errors }) => [from.id, to.name, clients, rate, errors],
+    ),
+    [
+      ['program a', 'b', 0, 2, 6],
+      ['service a', 'b', 3, 2, 6],
+      ['unnamed Unknown clients', 'b', 0, 2, 6],
+      ['service b', 'c', 1, 0, 0],
+    ],
+  );
 });
 
 test('cycles, calls to itself and odd names are laid out, and no nodes overlap', () => {

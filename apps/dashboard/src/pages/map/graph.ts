@@ -1,5 +1,5 @@
-/** Turns a list of calls into a graph that is small enough to draw. */
-import type { Call } from '@muster/contract';
+/** Turns the callers and their traffic into a graph that is small enough to draw. */
+import type { Call, Traffic } from '@muster/contract';
 
 /** `program` is a caller that registers nothing, `unnamed` stands for all callers without a name, and `any` for `*`. */
 export type Node = {
@@ -7,26 +7,47 @@ export type Node = {
   readonly kind: 'service' | 'program' | 'unnamed' | 'any';
   readonly name: string;
 };
-export type Edge = { readonly id: string; readonly from: Node; readonly to: Node; readonly clients: number };
+/** `clients` counts the callers, `calls` and `errors` their recent requests, and `rate` the requests in a second. */
+export type Edge = { readonly id: string; readonly from: Node; readonly to: Node } & Readonly<
+  Record<'clients' | 'calls' | 'errors' | 'rate', number>
+>;
 export type Graph = { readonly nodes: readonly Node[]; readonly edges: readonly Edge[] };
 
-/** More would be unreadable, and their layout would block the page for more than about 0.1 s. */
-export const DRAWN_MAX = { nodes: 36, edges: 64 };
+/** More would be unreadable, and their layout would block the page for more than about 0.3 s. */
+export const DRAWN_MAX = { nodes: 60, edges: 100 };
 
 const node = (kind: Node['kind'], name: string): Node => ({ id: `${kind} ${name}`, kind, name });
 
-export function toEdge({ from: service, program, to: called, clients }: Call): Edge {
+function toEdge({ from: service, program, to: called, clients }: Call): Edge {
   const caller = program === undefined ? node('unnamed', 'Unknown clients') : node('program', program);
   const from = service === undefined ? caller : node('service', service);
   const to = called === '*' ? node('any', 'Any service') : node('service', called);
-  return { id: `${to.id} ${from.id}`, from, to, clients };
+  return { id: `${to.id} ${from.id}`, from, to, clients, calls: 0, errors: 0, rate: 0 };
+}
+
+/** Joins the two reports. Traffic also has the callers that have left since, and it is limited here to those of `focus`. */
+export function listEdges(calls: readonly Call[], traffic?: Traffic, focus?: string): Edge[] {
+  const edges = new Map(calls.map(toEdge).map((edge) => [edge.id, edge]));
+  const seconds = traffic ? Math.max(1, (Date.parse(traffic.to) - Date.parse(traffic.from)) / 1000) : 1;
+  for (const { service, caller, isProgram, calls, errors } of traffic?.rows ?? []) {
+    const fresh = toEdge({
+      ...(caller && { [isProgram ? 'program' : 'from']: caller }),
+      to: service,
+      clients: 0,
+    });
+    if (focus !== undefined && service !== focus && fresh.from.id !== `service ${focus}`) continue;
+    const edge = edges.get(fresh.id) ?? fresh;
+    const total = edge.calls + calls;
+    edges.set(edge.id, { ...edge, calls: total, errors: edge.errors + errors, rate: total / seconds });
+  }
+  return [...edges.values()].sort(byId);
 }
 
 /**
- * Chooses what to draw. It starts at `focus`, or else at the node with most edges, and adds the nearest nodes first.
- * The result depends only on which edges exist, so that the picture stays still while their counts change.
+ * Chooses what to draw. It starts at the services named in `first`, or else at the node with most edges, and adds the
+ * nearest nodes first. The counts play no part, so that the picture stays still while they change.
  */
-export function drawnGraph(edges: readonly Edge[], focus?: string): Graph {
+export function drawnGraph(edges: readonly Edge[], first: readonly string[] = []): Graph {
   const edgesAt = new Map<string, Edge[]>();
   const nodes = new Map<string, Node>();
   for (const edge of edges.toSorted(byId))
@@ -36,12 +57,11 @@ export function drawnGraph(edges: readonly Edge[], focus?: string): Graph {
     }
   const degree = ({ id }: Node) => edgesAt.get(id)?.length ?? 0;
   const starts = [...nodes.values()].sort((a, b) => degree(b) - degree(a) || byId(a, b));
-  const center = focus === undefined ? [] : [node('service', focus)];
+  const center = first.map((name) => node('service', name));
   const chosen = new Map(center.map((one) => [one.id, one]));
   const drawn = new Set<Edge>();
-  for (const start of [...center, ...starts]) {
-    // The loop also visits the nodes that it appends.
-    const queue = [start];
+  // The inner loop also visits the nodes that it appends.
+  for (const queue of [center, ...starts.map((start) => [start])]) {
     for (const { id } of queue)
       for (const edge of alternating(edgesAt.get(id) ?? [], id)) {
         const added = [...new Set([edge.from.id, edge.to.id])].filter((end) => !chosen.has(end));

@@ -4,7 +4,7 @@ import type { Graph, Node } from './graph.ts';
 
 /** `x` and `y` are the top left corner. */
 export type Box = Point & { readonly width: number };
-/** `path` is the `d` of an SVG path, and `label` is the place for the edge's count. */
+/** `path` is the `d` of an SVG path, and `label` is the place for the edge's rate. */
 export type Line = { readonly path: string; readonly label: Point };
 
 export type Layout = {
@@ -17,6 +17,8 @@ export type Layout = {
 export const NODE_HEIGHT = 52;
 /** The room above a node for its call to itself. */
 const LOOP_HEIGHT = 30;
+/** The room for a rate with a share of errors. It is always kept, so that the picture stays still. */
+const LABEL = { width: 84, height: 14 };
 /** An arrow ends this far from its node. */
 const GAP = 3;
 
@@ -30,11 +32,11 @@ export function layOut(
   const graph = new Dagre();
   graph.setGraph({
     rankdir: isVertical ? 'TB' : 'LR',
-    nodesep: 18,
-    edgesep: isSmall ? 28 : 14,
-    ranksep: isVertical ? 48 : isSmall ? 128 : 72,
-    marginx: 12,
-    marginy: 12,
+    nodesep: 14,
+    edgesep: isSmall ? 28 : 10,
+    ranksep: isVertical ? 56 : nodes.length > 20 ? 128 : 64,
+    marginx: 20,
+    marginy: 20,
   });
   const loops = new Set(edges.filter(({ from, to }) => from.id === to.id).map(({ to }) => to.id));
   // Dagre keeps nodes in plain objects, and callers choose their names.
@@ -46,7 +48,7 @@ export function layOut(
       height: NODE_HEIGHT + (loops.has(node.id) ? 2 * LOOP_HEIGHT : 0),
     });
   for (const { from, to } of edges)
-    if (from.id !== to.id) graph.setEdge(getKey(from), getKey(to), { width: 18, height: 12, labelpos: 'c' });
+    if (from.id !== to.id) graph.setEdge(getKey(from), getKey(to), { ...LABEL, labelpos: 'c' });
   layout(graph);
 
   const boxes = new Map<string, Box>();

@@ -1,23 +1,27 @@
-import type { CallList, ServiceSummary } from '@muster/contract';
-import { encodeQuery } from '@muster/sdk/admin';
+import type { CallList, ServiceSummary, Traffic } from '@muster/contract';
+import { encodeQuery, getTraffic } from '@muster/sdk/admin';
 import { useMemo } from 'preact/hooks';
+import { getErrorMessage } from '../../api/errors.ts';
 import { usePolled } from '../../api/resource.ts';
 import { json } from '../../api/session.ts';
 import { Badge } from '../../ui/badge.tsx';
-import { number } from '../../ui/format.ts';
+import { number, percent, rounded } from '../../ui/format.ts';
 import { Card, PageTitle } from '../../ui/layout.tsx';
 import { href, namespace, route } from '../../ui/location.ts';
 import { ServiceChoice } from '../../ui/service-choice.tsx';
 import { EmptyCard, Loaded, Notice } from '../../ui/states.tsx';
 import { type Column, Filter, Table } from '../../ui/table.tsx';
 import { useServices } from '../services/data.ts';
-import { Diagram, describeState, type FindSummary } from './diagram.tsx';
-import { drawnGraph, type Edge, type Node, toEdge } from './graph.ts';
+import { Diagram } from './diagram.tsx';
+import { drawnGraph, type Edge, listEdges, type Node } from './graph.ts';
+import { describeNodes, type GetState, isFailing, listTroubled } from './state.ts';
 import './map.css';
 
 const CALLS_EVERY_MS = 3_000;
 /** `GET /v1/calls` takes at most this many services. */
 const ASKED_MAX = 64;
+/** This many services in trouble get a button, and a sure place in the picture. */
+const TROUBLED_MAX = 8;
 
 /** `#/map`, and `#/map?service=NAME` for one service and its neighbours. */
 export function MapPage() {
@@ -55,8 +59,11 @@ function Calls({ services, isPart, focus }: CallsProps) {
   const load = async (signal: AbortSignal): Promise<CallList> =>
     names?.length === 0 ? { calls: [], unknown: [] } : json({ path }, signal);
   const resource = usePolled(load, [path], CALLS_EVERY_MS);
-  const summaries = useMemo(() => new Map(services.map((one) => [one.name, one])), [services]);
-  const findSummary: FindSummary = (name) => summaries.get(name);
+  const traffic = usePolled(
+    (signal) => json(getTraffic({ ns, by: 'caller', window: '30s' }), signal),
+    [ns],
+    CALLS_EVERY_MS,
+  );
   return (
     <Loaded resource={resource} what="the calls">
       {(list) => (
@@ -72,31 +79,44 @@ function Calls({ services, isPart, focus }: CallsProps) {
             </Notice>
           )}
           {isPart && <Notice tone="neutral">Only the services that you may read are named.</Notice>}
-          <MapAndTable list={list} findSummary={findSummary} focus={focus} />
+          {traffic.error !== undefined && (
+            <Notice tone="warn">
+              <strong>Rates and errors are missing.</strong> {getErrorMessage(traffic.error)}
+            </Notice>
+          )}
+          <MapAndTable
+            list={list}
+            traffic={traffic.error ? undefined : traffic.data}
+            services={services}
+            focus={focus}
+          />
         </>
       )}
     </Loaded>
   );
 }
 
-function MapAndTable({
-  list,
-  findSummary,
-  focus,
-}: {
+type MapProps = Omit<CallsProps, 'isPart'> & {
   readonly list: CallList;
-  readonly findSummary: FindSummary;
-  readonly focus: string | undefined;
-}) {
-  const edges = useMemo(() => list.calls.map(toEdge), [list]);
-  const graph = useMemo(() => drawnGraph(edges, focus), [edges, focus]);
+  readonly traffic: Traffic | undefined;
+};
+
+function MapAndTable({ list, traffic, services, focus }: MapProps) {
+  const edges = useMemo(() => listEdges(list.calls, traffic, focus), [list, traffic, focus]);
+  const getState = useMemo(() => describeNodes(services, edges), [services, edges]);
+  const troubled = listTroubled(edges, getState).slice(0, TROUBLED_MAX);
+  const first = [...(focus ? [focus] : []), ...troubled.map(({ name }) => name).sort()];
+  const graph = useMemo(() => drawnGraph(edges, first), [edges, first.join()]);
   if (edges.length === 0) return <NoCalls focus={focus} />;
   const search = route.value.query.get('q')?.trim().toLowerCase() ?? '';
-  const rows = edges.filter(({ from, to }) => `${from.name} ${to.name}`.toLowerCase().includes(search));
+  const rank = (edge: Edge) => Number(getState(edge.to).trouble === 0 && !isFailing(edge));
+  const rows = edges
+    .filter(({ from, to }) => `${from.name} ${to.name}`.toLowerCase().includes(search))
+    .sort((a, b) => rank(a) - rank(b));
   return (
     <>
       <figure class="card map">
-        <Diagram graph={graph} findSummary={findSummary} focus={focus} />
+        <Diagram key={focus} graph={graph} getState={getState} focus={focus} troubled={troubled} />
         <figcaption class="muted">
           {graph.edges.length < edges.length && (
             <strong>
@@ -104,15 +124,15 @@ function MapAndTable({
               others.{' '}
             </strong>
           )}
-          An arrow counts callers, and not their requests. Callers that use DNS or poll are not known, and a
-          service without known calls is not drawn.
+          An arrow shows the calls per second of the last half minute, and the share that failed. Callers that
+          use DNS or poll are not known, and a service without known calls is not drawn.
         </figcaption>
       </figure>
       <Card title="Calls" aside={<Filter label="Caller or service" />}>
         <Table
           key={search}
           label="Calls"
-          columns={buildColumns(findSummary)}
+          columns={buildColumns(getState)}
           rows={rows}
           getKey={({ id }) => id}
           empty="No caller or service has such a name"
@@ -122,16 +142,22 @@ function MapAndTable({
   );
 }
 
-function buildColumns(findSummary: FindSummary): Column<Edge>[] {
+function buildColumns(getState: GetState): Column<Edge>[] {
   const state = ({ to }: Edge) => {
-    const { tone, text } = describeState(to, findSummary);
+    const { tone, text } = getState(to);
     return <Badge tone={tone}>{text}</Badge>;
+  };
+  const errors = (edge: Edge) => {
+    const share = edge.calls > 0 && percent(edge.errors / edge.calls);
+    return isFailing(edge) ? <Badge tone="bad">{share}</Badge> : share;
   };
   return [
     { title: 'Caller', cell: ({ from }) => <Name node={from} /> },
     { title: 'Called service', cell: ({ to }) => <Name node={to} /> },
     { title: 'Its state', class: 'wide-only', cell: state },
-    { title: 'Clients', class: 'number', cell: ({ clients }) => number(clients) },
+    { title: 'Clients', class: 'number wide-only', cell: ({ clients }) => number(clients) },
+    { title: 'Rate', class: 'number', cell: ({ calls, rate }) => calls > 0 && `${rounded(rate)}/s` },
+    { title: 'Errors', class: 'number', cell: errors },
   ];
 }
 

@@ -1,0 +1,107 @@
+/** The events of a namespace or a service. The URL holds the filters and the page. */
+import type { EventList as EventPage, EventType } from '@muster/contract';
+import { listEvents } from '@muster/sdk/admin';
+import { usePolled } from '../../api/resource.ts';
+import { json } from '../../api/session.ts';
+import { Card } from '../../ui/layout.tsx';
+import { hrefWith, route, setQuery } from '../../ui/location.ts';
+import { Empty, Loaded } from '../../ui/states.tsx';
+import { EventList } from './event-list.tsx';
+
+const PAGE_EVENTS = 50;
+const WAIT_SECONDS = 20;
+/** A busy registry is asked at most this often. */
+const RELOAD_MS = 500;
+
+const TYPES = {
+  '': 'All events',
+  'override,config': 'Changes by operators',
+  'health,status': 'Health and status',
+  'registered,updated': 'Arrivals and updates',
+  'deregistered,expired': 'Departures',
+  expired: 'Expired leases',
+};
+const PERIODS = {
+  '': 'Any time',
+  '15m': 'Last 15 minutes',
+  '1h': 'Last hour',
+  '24h': 'Last day',
+  '7d': 'Last week',
+};
+
+export function Timeline({ ns, service }: { readonly ns: string; readonly service: string | undefined }) {
+  const [type, since, before] = ['type', 'since', 'before'].map(
+    (name) => route.value.query.get(name) || undefined,
+  );
+  const query = { ns, service, type: type?.split(',') as EventType[] | undefined, since };
+  const load = async (signal: AbortSignal, previous: EventPage | undefined) => {
+    // Reading the page again, rather than adding to it, keeps it bounded and drops what has left the period.
+    if (previous) {
+      const next = listEvents({ ...query, after: previous.cursor, wait: `${WAIT_SECONDS}s`, limit: 1 });
+      await json(next, signal, (WAIT_SECONDS + 10) * 1000);
+    }
+    return json(listEvents({ ...query, before, limit: PAGE_EVENTS }), signal);
+  };
+  const resource = usePolled(load, [ns, service, type, since, before], RELOAD_MS);
+  const filters = (
+    <div class="filters">
+      <Choice label="Type" name="type" options={TYPES} />
+      <Choice label="Period" name="since" options={PERIODS} />
+    </div>
+  );
+  const next = resource.data?.next;
+  return (
+    <Card title="Timeline" aside={filters}>
+      <Loaded resource={resource} what="the events">
+        {({ events }) =>
+          events.length > 0 ? (
+            <EventList events={events} />
+          ) : (
+            <Empty title={type || since || before ? 'No event matches' : 'Nothing has happened yet'}>
+              An event appears here when an instance comes, changes or leaves, or a configuration is written.
+            </Empty>
+          )
+        }
+      </Loaded>
+      {(before || next) && (
+        <div class="pager">
+          <span class="muted">Newest first</span>
+          {before && (
+            <a class="button" href={hrefWith({ before: undefined })}>
+              Newest
+            </a>
+          )}
+          {next && (
+            <a class="button" href={hrefWith({ before: next })}>
+              Older
+            </a>
+          )}
+        </div>
+      )}
+    </Card>
+  );
+}
+
+type ChoiceProps = {
+  readonly label: string;
+  readonly name: string;
+  readonly options: Record<string, string>;
+};
+
+/** Sets a parameter of the URL. A value that a link has brought along becomes a further option. */
+function Choice({ label, name, options }: ChoiceProps) {
+  const chosen = route.value.query.get(name) ?? '';
+  return (
+    <select
+      aria-label={label}
+      value={chosen}
+      onChange={(event) => setQuery({ [name]: event.currentTarget.value || undefined, before: undefined })}
+    >
+      {[...new Set([...Object.keys(options), chosen])].map((value) => (
+        <option key={value} value={value}>
+          {Object.hasOwn(options, value) ? options[value] : value}
+        </option>
+      ))}
+    </select>
+  );
+}
