@@ -1,10 +1,12 @@
 /** `musterctl import` beside clients that switch, leases that end, and interruptions. Each test has its own prefix. */
 import assert from 'node:assert/strict';
 import { after, before, describe, type TestContext, test } from 'node:test';
+import type { EventList } from '@muster/contract';
 import { connectEtcd, type RemoteEtcd } from '@muster/etcd-client';
 import type { EtcdApi, RequestOp } from '@muster/kv';
 import { Child } from '../support/child.ts';
 import { MUSTERCTL } from '../support/programs.ts';
+import { until } from '../support/until.ts';
 import { canRun, type Servers, startServers } from './servers.ts';
 
 const SHORT_TTL = 3;
@@ -263,3 +265,56 @@ describe('revisions that change a key twice', { timeout: 60_000 }, () => {
     await arrives(child, 'z/', 'x=new a=old y=new end=');
   });
 });
+
+for (const command of ['import', 'make-mirror']) {
+  test(`${command} leaves the events and the gateways of each cluster to its own servers`, async (t) => {
+    const clusters = await Promise.all([startServers('muster'), startServers('muster')]);
+    t.after(() => Promise.all(clusters.map((one) => one.stop())));
+    const [from, to] = clusters.map(({ endpoints }) => endpoints[0]) as [string, string];
+    const send = async (url: string, method: string, body: object = {}) => {
+      const init = { method, body: JSON.stringify(body), headers: { 'content-type': 'application/json' } };
+      assert.ok((await fetch(url, init)).ok, url);
+    };
+    const register = (url: string, id: string) =>
+      send(`${url}/v1/services/orders/instances/${id}`, 'PUT', { url: 'http://a/', permanent: true });
+    /** Reading the events has them recorded. */
+    const listEvents = async (url: string) => {
+      const { events } = (await (await fetch(`${url}/v1/events`)).json()) as EventList;
+      return events.map(({ type, instance }) => `${type} ${instance}`).reverse();
+    };
+    const gatewayKey = '/v1/kv//muster-secrets/gateways/';
+    await register(to, 'former');
+    await send(`${to}/v1/services/orders/instances/former`, 'DELETE');
+    await send(`${from}${gatewayKey}1`, 'PUT');
+    await register(from, 'a');
+    for (const url of [to, from]) await until(async () => (await listEvents(url)).length > 0);
+    const child = new Child(MUSTERCTL, [`--endpoints=${from}`, command, to]);
+    t.after(() => child.stop('SIGKILL'));
+    await until(async () => (await listEvents(to)).includes('registered a'));
+    if (command === 'import') await said(child, /, verified/);
+    await send(`${from}${gatewayKey}2`, 'PUT');
+    await register(from, 'b');
+    await listEvents(from);
+    await register(from, 'c');
+    await until(async () => (await listEvents(to)).includes('registered c'));
+    assert.deepEqual(await listEvents(to), [
+      'registered former',
+      'deregistered former',
+      'registered a',
+      'registered b',
+      'registered c',
+    ]);
+    for (const id of [1, 2]) assert.equal((await fetch(to + gatewayKey + id)).status, 404);
+    assert.doesNotMatch(child.output, /warning/);
+    if (command !== 'import') return;
+
+    // This writes with compares of revisions, as an operator does, and must not make the importer the author.
+    await child.stop('SIGINT');
+    const changedBy = { action: 'register', replaces: 0 };
+    await send(`${from}/v1/kv//muster/default/services/orders/a`, 'PUT', { url: 'http://b/', changedBy });
+    const { revision } = await (await fetch(`${from}/v1/status`)).json();
+    await send(`${from}/v3/kv/compaction`, 'POST', { revision });
+    const again = new Child(MUSTERCTL, [`--endpoints=${from}`, command, '--overwrite', '--follow=false', to]);
+    assert.equal(await again.exited, 'exit code 0', again.output);
+  });
+}

@@ -7,6 +7,7 @@ export type { SocketClient } from './callers/socket-client.ts';
 export type { Listing } from './catalog/listing.ts';
 export type { ServiceState, Snapshot } from './catalog/snapshot.ts';
 export { type AuditOptions, withAudit } from './events/audit.ts';
+export { EVENTS_SPAN } from './events/event-log.ts';
 export {
   HISTORY_LIMITS,
   type InstanceQuery,

@@ -90,7 +90,7 @@ function startsWith(key: Uint8Array, prefix: Uint8Array): boolean {
 function findAudited(
   target: { readonly key: Uint8Array; readonly value?: Uint8Array | undefined },
   call: CallOptions,
-  compares: readonly Compare[] = [],
+  [first]: readonly Compare[] = [],
 ): Audited | undefined {
   if (call.internal || !(startsWith(target.key, REGISTRY) || startsWith(target.key, CONFIG)))
     return undefined;
@@ -98,7 +98,7 @@ function findAudited(
   if (key.startsWith(CONFIG_PREFIX)) return { action: 'changed a configuration', key };
   if (key.endsWith(OVERRIDE_SUFFIX) && !instanceOfKey(key)) return { action: ACTIONS.override, key };
   const author = target.value && findAuthor(target.value);
-  // A copy of another store's document keeps the author that it has.
-  const isNew = author && compares.some((one) => one.target === 'mod' && equalBytes(one.key, target.key));
+  // A copy of another store's document keeps the author that it has. An import compares its marker first.
+  const isNew = author && first?.target === 'mod' && equalBytes(first.key, target.key);
   return isNew ? { action: ACTIONS[author.action], key, author } : undefined;
 }

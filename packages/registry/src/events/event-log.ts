@@ -9,6 +9,7 @@ import { toSpan } from '../store/check-keys.ts';
 
 /** It is outside the registry's prefix, so that those who may change services cannot change their history. */
 export const EVENTS_PREFIX = '/muster-events/';
+export const EVENTS_SPAN = toSpan(EVENTS_PREFIX);
 /** Says up to which position events have been recorded. Every write of events compares and moves it. */
 export const CURSOR_KEY = utf8(`${EVENTS_PREFIX}cursor`);
 
@@ -150,11 +151,10 @@ export class EventLog {
 
   async #load(): Promise<void> {
     const { api, clock } = this.#session.context;
-    const span = toSpan(EVENTS_PREFIX);
     const loaded = await startingOver(SCAN_LIMITS, (sample) =>
       this.#session.call(async (call) => {
         const slices = [];
-        for await (const slice of scan(api, { span, sample }, SCAN_LIMITS, call)) {
+        for await (const slice of scan(api, { span: EVENTS_SPAN, sample }, SCAN_LIMITS, call)) {
           slices.push(slice);
           await getScheduler(clock).yield({ connection: this });
         }
@@ -170,7 +170,7 @@ export class EventLog {
       for (const kv of kvs) this.#put(kv);
     }
     this.#watch = api.watch(
-      { ...span, startRevision: this.#revision + 1 },
+      { ...EVENTS_SPAN, startRevision: this.#revision + 1 },
       (one) => this.#take(one),
       options,
     );

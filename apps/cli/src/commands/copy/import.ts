@@ -15,6 +15,7 @@ import { ImportedLeases } from './leases.ts';
 import { MarkerKey } from './marker.ts';
 import { byKey, byRevision } from './replay.ts';
 import { withRetries } from './retries.ts';
+import { countCopied, isCopied } from './server-keys.ts';
 import { type KeyRange, pagesByCreation, pagesByKey, type SourceState, sourceState } from './source.ts';
 import { ImportTarget } from './target.ts';
 import { compareClusters, type Pair, pairKeys } from './verify.ts';
@@ -138,10 +139,7 @@ class Importer {
       io.err(`resuming from revision ${found.revision}\n`);
       return true;
     }
-    const { count } = await this.#target.api.range(
-      { ...this.#range, countOnly: true },
-      this.#target.options(signal),
-    );
+    const count = await countCopied(this.#target, this.#call.flags.prefix, signal);
     if (count > 0) {
       throw new Failure(
         `the destination has ${count} keys with prefix ${JSON.stringify(this.#call.flags.prefix)}: expected none`,
@@ -175,7 +173,7 @@ class Importer {
   async #copyState(at: number, after: number): Promise<void> {
     const writer = this.#writer;
     for await (const kvs of pagesByCreation(this.#source, this.#range, at, after, this.#call.signal)) {
-      for (const [revision, changes] of creations(kvs)) {
+      for (const [revision, changes] of creations(kvs.filter(({ key }) => isCopied(key)))) {
         await writer.add(changes, revision, at);
         this.#progress.update(`${bar(revision, at)} of the state at revision ${at}`);
       }
@@ -247,6 +245,7 @@ class Importer {
     const removals: Change[] = [];
     for (const { first, last } of byKey(events)) {
       const { key } = first.kv;
+      if (!isCopied(key)) continue;
       const before = stateBefore(first);
       const after = last.type === 'put' ? last.kv : undefined;
       // A leased key that is created anew goes to the end of its queue. A put alone would leave it where it is.
@@ -272,7 +271,7 @@ class Importer {
       async () => Math.max(revision, (await sourceState(this.#source, signal)).compacted),
     );
     for await (const { kvs } of pagesByKey(this.#source, this.#range, at, signal))
-      yield* kvs.filter((kv) => kv.modRevision <= revision);
+      yield* kvs.filter((kv) => kv.modRevision <= revision && isCopied(kv.key));
   }
 
   async *#pairs(revision: number): AsyncGenerator<Pair> {

@@ -9,6 +9,7 @@ import type { MIRROR_FLAGS } from './definitions.ts';
 import { connectDestination } from './destination.ts';
 import { byKey, byRevision, toOperation } from './replay.ts';
 import { withRetries } from './retries.ts';
+import { isCopied } from './server-keys.ts';
 import { pagesByKey } from './source.ts';
 
 const REPORT_MS = 30_000;
@@ -65,7 +66,9 @@ async function copyAll(mirror: Mirror, { flags }: MirrorCall): Promise<number> {
   for await (const page of pagesByKey(source, prefixRange(flags.prefix), 0, signal)) {
     revision = page.revision;
     for (const kv of page.kvs) {
-      await target.api.put({ key: mirror.rename(kv.key), value: kv.value }, target.options(signal));
+      const key = mirror.rename(kv.key);
+      if (!isCopied(key)) continue;
+      await target.api.put({ key, value: kv.value }, target.options(signal));
       mirror.count++;
     }
   }
@@ -78,7 +81,9 @@ async function follow(mirror: Mirror, prefix: string, startRevision: number): Pr
     if (message.type === 'canceled') throw new Failure(`watch was canceled (${canceledWatchText(message)})`);
     if (message.type !== 'events') continue;
     for (const revision of byRevision(message.batch.events)) {
-      const events = byKey(revision.events).map(({ last }) => last);
+      const events = byKey(revision.events)
+        .map(({ last }) => last)
+        .filter(({ kv }) => isCopied(mirror.rename(kv.key)));
       for (let i = 0; i < events.length; i += mirror.opsMax) {
         const part = events.slice(i, i + mirror.opsMax);
         const success = part.map((event) => toOperation(event, mirror.rename(event.kv.key)));

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { binaryString, equalBytes, fromBinaryString, TextMap } from '@muster/base';
 import type { KeyValue } from '@muster/kv';
 import { isSame, keyText } from './change.ts';
+import { isCopied } from './server-keys.ts';
 
 const EXAMPLES_MAX = 20;
 const SLASH = 0x2f;
@@ -28,7 +29,7 @@ type Comparison = {
   readonly firstMisplaced: number;
 };
 
-/** Merges two lists that are sorted by key, and leaves out the key `without`. */
+/** Merges two lists that are sorted by key, and leaves out the key `without` and those that are not copied. */
 export async function* pairKeys(source: Pages, target: Pages, without: Uint8Array): AsyncGenerator<Pair> {
   const [left, right] = [iterateKeys(source, without), iterateKeys(target, without)];
   let [theirs, ours] = [(await left.next()).value, (await right.next()).value];
@@ -42,7 +43,8 @@ export async function* pairKeys(source: Pages, target: Pages, without: Uint8Arra
 }
 
 async function* iterateKeys(pages: Pages, without: Uint8Array): AsyncGenerator<KeyValue, undefined> {
-  for await (const { kvs } of pages) for (const kv of kvs) if (!equalBytes(kv.key, without)) yield kv;
+  for await (const { kvs } of pages)
+    for (const kv of kvs) if (isCopied(kv.key) && !equalBytes(kv.key, without)) yield kv;
 }
 
 /**
