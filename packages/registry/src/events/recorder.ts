@@ -95,7 +95,10 @@ export class Recorder {
   flush(): Promise<void> {
     return (this.#next ??= this.#enqueue(async () => {
       this.#next = undefined;
-      await this.#record(0, (await this.#readCursor()).revision);
+      const { revision } = await this.#readCursor();
+      // A server that has just got a leader, or another store, is about to begin its watches.
+      if (!this.#following) await waitAtMost(this.#session.context.clock, CATCH_UP_MS, this.#news.promise);
+      await this.#record(0, revision);
     }));
   }
 
