@@ -14,6 +14,15 @@ type Bundle = {
   readonly dependencies: readonly string[];
 };
 
+/** sketches-js loads this module only to encode a sketch, which Muster never does. It needs protobufjs without declaring that. */
+const omitSketchEncoding = {
+  name: 'omit-sketch-encoding',
+  load: {
+    filter: { id: /sketches-js[\\/].*proto[\\/]compiled\.js$/ },
+    handler: () => 'module.exports = {};',
+  },
+};
+
 /** Resolves with the paths of the bundler's inputs. */
 export async function bundle({ entries, outDir, platform, format, dependencies }: Bundle): Promise<string[]> {
   const isCommonJs = format === 'cjs';
@@ -30,7 +39,7 @@ export async function bundle({ entries, outDir, platform, format, dependencies }
     target: 'es2022',
     outExtensions: () => (isCommonJs ? { js: '.cjs', dts: '.d.cts' } : { js: '.js' }),
     dts: isCommonJs,
-    plugins: [bundleAssets({ emit: !isCommonJs })],
+    plugins: [bundleAssets({ emit: !isCommonJs }), omitSketchEncoding],
     // Keep names readable and stable, since they appear in stack traces and editors.
     hash: false,
     outputOptions: (options, _, { cjsDts }) => ({

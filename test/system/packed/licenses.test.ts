@@ -29,6 +29,7 @@ const EXPECTED: Readonly<Record<string, readonly string[]>> = {
     'ajv',
     'sorted-btree',
     'msgpackr',
+    '@datadog/sketches-js',
     ...CONSOLE,
   ],
   [NAMES.test]: ['hono', 'ws', ...CONSOLE],
@@ -48,6 +49,7 @@ for (const { name } of PUBLISHED) {
       [...read(file).matchAll(MODULE)].map(([, found = '']) => found),
     );
     if (name === NAMES.musterd) assert.ok(named.includes('hono'), 'the comments name the modules');
+    assert.ok(!named.includes('protobufjs'), 'what sketches-js loads on demand is left out');
     const sections = read('THIRD-PARTY-NOTICES.txt').split(/^## (?=\S+ \d+\.\d+)/m);
     for (const bundled of new Set([...named, ...(EXPECTED[name] ?? [])])) {
       const section =
