@@ -86,6 +86,7 @@ async function startPod(t: TestContext, { spec }: ReturnType<typeof render>['pod
     env[name] = (valueFrom?.secretKeyRef ? password : value)
       .replace(/^\/etc\//, `${root}/etc/`)
       .replace(`0.0.0.0:${container.ports[0].containerPort}`, address)
+      .replace(`0.0.0.0:${container.ports[1].containerPort}`, '127.0.0.1:0')
       .replace('https://my-muster-0.my-muster-headless.default.svc.cluster.local:2379', store);
   }
   const child = new Child(process.execPath, [MUSTERD, 'container', ...container.args], { env });

@@ -190,7 +190,8 @@ gateway:
     type: ClusterIP
     port: 2390
     annotations: {}
-  # More variables of a gateway, such as MUSTER_GATEWAY_CORS.
+  # More variables of a gateway, such as MUSTER_GATEWAY_CORS. In front of a cluster with users, events and drains need
+  # MUSTER_GATEWAY_TOKEN_USER.
   extraEnvVars: []
   resources:
     requests:

@@ -73,6 +73,9 @@ spec:
               value: {{ include "muster.gateway.endpoints" . | quote }}
             - name: MUSTER_GATEWAY_LISTEN_URLS
               value: {{ $scheme }}://0.0.0.0:2390
+            # Other gateways and the members ask here about this one's callers. A fixed port can be named in a network policy.
+            - name: MUSTER_GATEWAY_LISTEN_PEER_ADDRESS
+              value: 0.0.0.0:2391
             # The service still sends new connections for a moment after the pod has been told to stop.
             - name: MUSTER_GATEWAY_SHUTDOWN_DELAY
               value: 5s
@@ -119,6 +122,8 @@ spec:
           ports:
             - name: client
               containerPort: 2390
+            - name: peer
+              containerPort: 2391
           # Liveness does not depend on the cluster, whose outage no restart of a gateway would mend.
           livenessProbe:
             {{- if $tls.enableAuthentication }}
