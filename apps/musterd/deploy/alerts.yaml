@@ -9,11 +9,16 @@ groups:
             muster_service_healthy_instances and on (job, instance, ns) muster_catalog_current == 1
           )
 
-      # A service without instances has no series, so this remembers the services of the last day.
+      # A server reports 0 for a service that has lost its last instance, but forgets it at a restart. So this remembers the
+      # services of the last day.
       - record: job_ns_service:muster_service_vanished:zero
         expr: |
           0 * max_over_time(job_ns_service:muster_service_healthy_instances:max[1d])
           unless job_ns_service:muster_service_healthy_instances:max
+
+      # It ends the alert for a service that has had no instance for a day, since its 0 stays.
+      - record: job_ns_service:muster_service_instances:max
+        expr: max by (job, ns, service) (sum without (health) (muster_service_instances))
 
       # A server that has restarted does not know how the instances left, so the last value counts.
       - record: job_ns_service:muster_service_drained:min
@@ -34,6 +39,7 @@ groups:
               and on (job, ns) (muster_catalog_current == 1 and muster_catalog_omitted_services == 0)
           )
           unless last_over_time(job_ns_service:muster_service_drained:min[1d]) == 1
+          unless max_over_time(job_ns_service:muster_service_instances:max[1d]) == 0
         for: 2m
         labels: { severity: critical }
         annotations:
@@ -57,6 +63,16 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Half or more of the instances of {{ $labels.service }} in the namespace {{ $labels.ns }} are critical."
+
+      # Each caller reports to one server. A burst of errors stays in the window for five minutes, which is too short to fire.
+      - alert: MusterServiceCallsAreFailing
+        expr: |
+          sum by (job, ns, service) (rate(muster_traffic_errors_total[5m]))
+          / sum by (job, ns, service) (rate(muster_traffic_calls_total[5m])) >= 0.05
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the calls to {{ $labels.service }} in the namespace {{ $labels.ns }} fail."
 
       - alert: MusterServicesAreNotCounted
         expr: |

@@ -5,6 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { connect } from '@muster/sdk';
 import { parse } from 'yaml';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { debianProgram, skipWithout } from '../../support/debian.ts';
@@ -28,6 +29,8 @@ const USUAL = {
   critical: ['muster_service_instances', 'ns="default",service="orders",health="critical"', 0],
   checked: ['muster_service_checked_instances', 'ns="default",service="orders"', 0],
   drained: ['muster_service_drained', 'ns="default",service="orders"', 0],
+  calls: ['muster_traffic_calls_total', 'ns="default",service="payments",version=""', 0],
+  errors: ['muster_traffic_errors_total', 'ns="default",service="payments",version=""', 0],
 } as const;
 
 /** A list has the whole series, in promtool's notation. */
@@ -55,11 +58,14 @@ const CRITICAL: Changes = { healthy: 0, passing: 0, critical: 1 };
 
 const DATABASE: Changes = { checked: ['3x35'], critical: ['2x35'] };
 const TWO_THEN_ONE = ['2x8', '1x30'];
+/** A hundred calls a minute, of which so many fail. */
+const failing = (errors: number): Changes => ({ calls: ['0+100x35'], errors: [`0+${errors}x35`] });
 
 const all = (changes: Changes) => [changes, changes, changes];
 const ORDERS = 'ns="default",service="orders"';
 const NO_INSTANCE = `alertname="MusterServiceHasNoHealthyInstance",${ORDERS}`;
 const HALF_CRITICAL = `alertname="MusterServiceIsHalfCritical",${ORDERS}`;
+const CALLS_FAIL = 'alertname="MusterServiceCallsAreFailing",ns="default",service="payments"';
 const NOT_COUNTED = 'alertname="MusterServicesAreNotCounted"';
 const NO_LEADER = 'alertname="MusterHasNoLeader"';
 const down = (i: number) => `alertname="MusterServerIsDown",instance="m${i}"`;
@@ -68,7 +74,11 @@ const down = (i: number) => `alertname="MusterServerIsDown",instance="m${i}"`;
 const CASES: Record<string, readonly [members: readonly Changes[], ...alerts: string[]]> = {
   'all is well': [all({})],
   'the last instance is critical': [all(CRITICAL), NO_INSTANCE],
-  'the last instance has expired': [all(NO_SERVICE), NO_INSTANCE],
+  'the last instance has expired': [all({ healthy: 0, passing: 0, checked: 'gone' }), NO_INSTANCE],
+  'it has expired, and the members have restarted': [all(NO_SERVICE), NO_INSTANCE],
+  'it has had no instance for as long as the rules look back': [
+    all({ healthy: ['0x35'], passing: ['0x35'] }),
+  ],
   'the whole namespace is gone': [all(NO_NAMESPACE), NO_INSTANCE],
   'it has expired, and another namespace cannot be read': [all({ ...NO_SERVICE, complete: 0 }), NO_INSTANCE],
   'it has expired, but a member that is cut off still counts it': [
@@ -104,6 +114,9 @@ const CASES: Record<string, readonly [members: readonly Changes[], ...alerts: st
     [{ healthy: 0, drained: 1 }, { healthy: 0 }, { healthy: 0 }],
     NO_INSTANCE,
   ],
+  'a tenth of the calls fail': [all(failing(10)), CALLS_FAIL],
+  "a tenth of one member's calls fail, which are few of all": [[failing(10), failing(0), failing(0)]],
+  'all calls fail for two minutes': [all({ ...failing(0), errors: ['0x8', '100', '200x30'] })],
   'the store is nearly full': [all({ used: 90 }), 'alertname="MusterStoreIsNearlyFull"'],
   'the store has no quota': [all({ quota: 0 })],
 };
@@ -158,9 +171,13 @@ test('a member exports every metric that the rules name, with the labels of the 
   const body = JSON.stringify({ url: 'http://10.0.0.1', ttl: 600, check: { tcp: true } });
   const headers = { 'content-type': 'application/json' };
   await fetch(`${url}/v1/services/orders/instances/a`, { method: 'PUT', headers, body });
+  await using caller = connect({ endpoints: muster.endpoints });
+  await assert.rejects(caller.fetch('http://payments.muster/'));
   const text = await until(async () => {
     const text = await (await fetch(`${url}/metrics`)).text();
-    return text.includes('\nmuster_catalog_complete 1') && text;
+    return (
+      text.includes('\nmuster_catalog_complete 1') && text.includes('\nmuster_traffic_calls_total') && text
+    );
   });
   const { groups } = parse(readFileSync(RULES, 'utf8')) as { groups: { rules: { expr: string }[] }[] };
   const expressions = groups.flatMap(({ rules }) => rules.map(({ expr }) => expr)).join('\n');

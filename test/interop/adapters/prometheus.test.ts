@@ -104,7 +104,7 @@ describe('Prometheus', { concurrency: true, skip: skipWithout('prometheus') }, (
     const prometheus = await startPrometheus(t, world.cluster.endpoints);
     await world.follow([{ name: 'Prometheus', sees: prometheus.sees, keepsDraining: true }]);
     await prometheus.until('muster_catalog_complete', 1, 1, 1);
-    await prometheus.until('job_ns_service:muster_service_vanished:zero', 0);
+    await prometheus.until('job_ns_service:muster_service_healthy_instances:max', 0);
     await prometheus.until('job_ns_service:muster_service_drained:min', 1);
     await prometheus.until('ALERTS');
     const doomed = await world.add('doomed', { ttl: '2s' });
