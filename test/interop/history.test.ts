@@ -13,7 +13,8 @@ test('steps, differences and compaction in front of etcd 3.7.5', {
   skip: program === undefined,
 }, async (t) => {
   const etcd = await startEtcd(program as string);
-  const gateway = makeGateway((await freePorts(1))[0] as number, [etcd.url]);
+  // Events would take revisions.
+  const gateway = makeGateway((await freePorts(1))[0] as number, [etcd.url], ['--event-limit=0']);
   t.after(() => gateway.stop().then(etcd.stop));
   await gateway.start();
   const ask = async <T>(path: string, method = 'GET', body?: object): Promise<T> => {

@@ -111,11 +111,13 @@ describe('checks that the registry runs', { concurrency: true }, () => {
       /starting, critical.*10.0.0.6 is in no allowed.*--health-check-networks/.test(await show('search')),
     );
 
-    const revision = async () => (await (await fetch(`${endpoints[0]}/v1/services`)).json()).revision;
-    const before = await revision();
+    // The store's own revision also moves when events are recorded.
+    const readKeys = async () =>
+      JSON.parse((await ctl(endpoints, ['get', '--prefix', '/muster/default/', '-w', 'json'])).stdout).kvs;
+    const before = await readKeys();
     assert.match((await apply(server.file)).stdout, /^redis, main, unchanged, passing: TCP/m);
     await assert.rejects(apply(`${server.file.replace('1s', '2s')}  bad: []`), { code: 3 });
-    assert.equal(await revision(), before);
+    assert.deepEqual(await readKeys(), before);
 
     const leader = await cluster.leader();
     await Promise.all([members[leader]?.stop('SIGKILL'), server.stop()]);

@@ -13,11 +13,13 @@ import { until } from '../../support/until.ts';
 
 const etcd = goProgram('etcd-3.7.5');
 const FLAGS = ['--bcrypt-cost=4'];
+/** A server that records events has watchers of its own. */
+const NO_EVENTS = '--event-limit=0';
 const password = 'long enough';
 
 /** Starts a gateway in front of the server at `url`, where ann and bob may read `k/`, and eve may not. */
 async function start(t: TestContext, url: string) {
-  const gateway = makeGateway((await freePorts(1))[0] as number, [url]);
+  const gateway = makeGateway((await freePorts(1))[0] as number, [url], [NO_EVENTS]);
   const remote = connectEtcd({ endpoints: [url], credentials: { name: 'root', password } });
   const over = new AbortController();
   t.after(() => {
@@ -112,7 +114,7 @@ test('in front of etcd, users share one watcher, but etcd checks each of them', 
 });
 
 test('in front of Muster, each token has its watcher, which ends with its permission', async (t) => {
-  const cluster = await startMuster(1, { flags: FLAGS });
+  const cluster = await startMuster(1, { flags: [...FLAGS, NO_EVENTS] });
   t.after(() => cluster.close());
   const { api, enableUsers, login, put, subscribe, settlesAt } = await start(t, cluster.endpoints.join());
   await enableUsers();

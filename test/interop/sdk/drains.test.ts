@@ -7,15 +7,15 @@ import { skip, startGateways } from './gateways.ts';
 
 after(stopCallers);
 
-test('a gateway before an etcd waits for its own clients, and says that it knows no others', {
+test('a gateway before an etcd waits for the clients of another gateway', {
   skip,
 }, async () => {
-  const running = await startGateways(1);
-  const [url] = running.endpoints as [string];
+  const running = await startGateways(2);
+  const [url, other] = running.endpoints as [string, string];
   const client = connect({ endpoints: url });
   try {
     const registration = await client.services.register({ name: 'orders', url: 'http://a/' });
-    const slow = await startCaller('orders', 'slow', url);
+    const slow = await startCaller('orders', 'slow', other);
     slow.process.kill('SIGSTOP');
     const drained = registration.drain({ waitForObservers: true, timeout: '20s' });
     await delay(1_500);
@@ -23,10 +23,7 @@ test('a gateway before an etcd waits for its own clients, and says that it knows
     slow.process.kill('SIGCONT');
     const report = await drained;
     assert.deepEqual(names(report), ['slow has seen it']);
-    assert.deepEqual(
-      [report.allSeen, report.unknown],
-      [false, ['the clients of other gateways, and of the cluster itself']],
-    );
+    assert.deepEqual([report.allSeen, report.unknown], [true, []]);
   } finally {
     await client.close();
     await running.close();

@@ -30,5 +30,5 @@ export async function startGateways(size: number): Promise<TestCluster> {
       stop: (signal?: NodeJS.Signals) => Promise.all([member?.stop(signal), gateway.stop(signal)]),
     };
   });
-  return { members, endpoints: members.map((member) => member.clientUrl), isGateways: true, close };
+  return { members, endpoints: members.map((member) => member.clientUrl), close };
 }

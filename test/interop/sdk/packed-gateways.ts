@@ -78,7 +78,7 @@ export async function startPackedGateways(): Promise<PackedGateways> {
         (await fetch(`${endpoints[0]}/v1/kv/alive`, { ...put, signal: AbortSignal.timeout(1000) })).ok,
     );
   };
-  return { members, endpoints, isGateways: true, close, killOneOfEach };
+  return { members, endpoints, losesServer: true, close, killOneOfEach };
 }
 
 /** Runs a suite on its own gateways. After its first test, its client loses its gateway, and etcd its leader. */

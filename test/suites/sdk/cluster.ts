@@ -12,16 +12,19 @@ export type TestCluster = {
   readonly members: readonly TestMember[];
   /** The first one runs, unless the test itself has stopped it. */
   readonly endpoints: readonly string[];
-  /** The endpoints are stand-alone gateways, each of which knows only its own clients. */
-  readonly isGateways?: true;
+  /** The server at the last endpoint may have been killed since the suite began. */
+  readonly losesServer?: true;
   close(): Promise<void>;
 };
 
 /** Starts a cluster with `size` endpoints, unless its layout is fixed, and waits until all serve. */
 export type StartCluster = (size: number) => Promise<TestCluster>;
 
-/** Asserts that all known callers have seen a drain. A gateway must say that it cannot know all. */
-export function assertAllSeen({ isGateways }: TestCluster, { allSeen, waiting, unknown }: DrainReport): void {
-  const others = isGateways ? ['the clients of other gateways, and of the cluster itself'] : [];
-  assert.deepEqual({ allSeen, waiting, unknown }, { allSeen: !isGateways, waiting: 0, unknown: others });
+/** Asserts that all known callers have seen a drain. For some seconds, nobody knows about those of a killed server. */
+export function assertAllSeen(
+  { losesServer }: TestCluster,
+  { allSeen, waiting, unknown }: DrainReport,
+): void {
+  const lost = unknown.filter((text) => losesServer && /did not report|may still be reconnecting/.test(text));
+  assert.deepEqual({ allSeen, waiting, unknown }, { allSeen: lost.length === 0, waiting: 0, unknown: lost });
 }

@@ -13,7 +13,7 @@ export function drainsSuite(startCluster: StartCluster): void {
 
   before(async () => {
     cluster = await startCluster(3);
-    muster = connect({ endpoints: cluster.isGateways ? cluster.endpoints : cluster.endpoints.slice(0, 1) });
+    muster = connect({ endpoints: cluster.losesServer ? cluster.endpoints : cluster.endpoints.slice(0, 1) });
   });
   after(async () => {
     await stopCallers();
@@ -21,18 +21,14 @@ export function drainsSuite(startCluster: StartCluster): void {
     await cluster?.close();
   });
 
-  const register = (name: string, { services } = muster) =>
-    services.register({ name, url: 'http://a/', shutdown: false });
+  const register = (name: string) => muster.services.register({ name, url: 'http://a/', shutdown: false });
 
-  /** Connected to another member than the instance that it calls, but to the same gateway. */
+  /** Connected to another server than the instance that it calls, unless that server may be dead. */
   const caller = (service: string, name: string, member = 1) =>
-    startCaller(service, name, cluster.endpoints[cluster.isGateways ? 0 : member] as string);
+    startCaller(service, name, cluster.endpoints[cluster.losesServer ? 0 : member] as string);
 
-  test('a drain returns when a caller that stood still for three seconds has seen it', async (t) => {
-    // One retry could move a client with two gateways to the one that does not know the callers.
-    const client = connect({ endpoints: cluster.endpoints.slice(0, 1) });
-    t.after(() => client.close());
-    const registration = await register('orders', client);
+  test('a drain returns when a caller that stood still for three seconds has seen it', async () => {
+    const registration = await register('orders');
     const [slow] = await Promise.all([caller('orders', 'slow'), caller('orders', 'fast', 2)]);
     slow.process.kill('SIGSTOP');
     const startedAt = performance.now();

@@ -33,7 +33,7 @@ const caller = (service: string, name: string, member = 1) =>
 describe('drains on members of Muster', () =>
   drainsSuite(async () => ({ ...cluster, close: async () => {} })));
 
-test('a drain at a member says that it cannot know the callers behind a gateway, and ignores its scrapes', async (t) => {
+test('a drain at a member knows the callers behind a gateway, and ignores its scrapes', async (t) => {
   const gateway = makeGateway((await freePorts(1))[0] as number, cluster.endpoints.slice(1));
   t.after(() => gateway.stop('SIGKILL'));
   await gateway.start();
@@ -46,14 +46,11 @@ test('a drain at a member says that it cannot know the callers behind a gateway,
   await until(async () =>
     (await (await fetch(`${gateway.url}/v1/services/tickets/instances`)).text()).includes('"weight":3'),
   );
-  assert.partialDeepStrictEqual(await report(), { allSeen: true });
-  const behind = await startCaller('tickets', 'behind', gateway.url);
-  await registration.update({ weight: 2 });
-  await until(() => /^up$/m.test(behind.output));
-  const { allSeen, unknown, linger } = await registration.drain({ waitForObservers: true, linger: 0 });
-  assert.deepEqual([allSeen, linger], [false, 3]);
-  assert.match(unknown.join(), /stand-alone gateways/);
-  await gateway.stop('SIGKILL');
+  await startCaller('tickets', 'behind', gateway.url);
+  const drained = await registration.drain({ waitForObservers: true, timeout: '30s' });
+  assert.deepEqual([drained.allSeen, drained.unknown, names(drained)], [true, [], ['behind has seen it']]);
+  // The next tests share the cluster, which expects the callers of a gateway for a while after it has left.
+  await gateway.stop();
   await until(async () => assert.partialDeepStrictEqual(await report(), { allSeen: true }));
 });
 

@@ -94,7 +94,8 @@ const NAMES: Readonly<Record<string, string>> = {
 let cluster: MusterCluster;
 let remote: RemoteEtcd;
 before(async () => {
-  cluster = await startMuster(1, { flags: ['--metrics=extensive'] });
+  // The recorder of events has watchers and reads of its own, which would be counted.
+  cluster = await startMuster(1, { flags: ['--metrics=extensive', '--event-limit=0'] });
   remote = connectEtcd({ endpoints: cluster.endpoints });
 });
 after(async () => {

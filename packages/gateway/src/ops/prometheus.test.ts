@@ -245,7 +245,7 @@ describe('targets', () => {
 describe('instance counts', () => {
   const ORDERS = ['instances{default,orders,unknown} 1', 'healthy_instances{default,orders} 1'];
 
-  test('cover all namespaces, and a namespace stays when its last instance has gone', async () => {
+  test('cover all namespaces, and a service stays when its last instance has gone', async () => {
     const { cluster, member, put, remove, ask, counts } = await setup();
     for (const key of [
       '/muster/',
@@ -265,16 +265,17 @@ describe('instance counts', () => {
       'healthy_instances{staging,orders} 0',
       'current{staging} 1',
     ];
-    assert.deepEqual(
-      (await counts()).sort(),
-      [...ORDERS, ...staging, 'current{default} 1', 'complete 1'].sort(),
-    );
+    const usual = [...ORDERS, 'healthy_instances{default,gone} 0', 'current{default} 1'];
+    assert.deepEqual((await counts()).sort(), [...usual, ...staging, 'complete 1'].sort());
     assert.deepEqual(await counts('?ns=staging,unknown'), [...staging, 'complete 0']);
     assert.deepEqual(await counts('?ns='), ['complete 0']);
     assert.equal((await ask('/metrics?ns=a"b')).status, 400);
     for (const id of 'ab') await remove(`staging/orders/${id}`);
     await cluster.run(2000);
-    assert.deepEqual(await counts(), [...ORDERS, 'current{staging} 1', 'current{default} 1', 'complete 1']);
+    assert.deepEqual(
+      (await counts()).sort(),
+      [...usual, 'healthy_instances{staging,orders} 0', 'current{staging} 1', 'complete 1'].sort(),
+    );
   });
 
   test('say that a service is drained only if its last instance went on purpose', async () => {

@@ -90,7 +90,7 @@ test('the reports of members are added up, and what is not known is said', async
   assert.deepEqual(lines(list), ['orders > payments: 2']);
   assert.deepEqual(list.unknown, [
     'the clients of member m3, which did not report',
-    '2 over gRPC or stand-alone gateways, which do not say who calls',
+    '2 over gRPC, which do not say who calls',
   ]);
   const alone = await json<CallList>((await serve({})).ask('/v1/calls'));
   assert.deepEqual(alone.unknown, ['the clients of other gateways, and of the cluster itself']);

@@ -192,7 +192,7 @@ test('what is not known is said, and then nobody claims that all have seen it', 
   const stream = await fetch(path, { signal: stop.signal });
   assert.match(
     (await one.observers()).unknown.join(),
-    /^1 over event streams, gRPC or stand-alone gateways, which acknowledge nothing$/,
+    /^1 over event streams or gRPC, which acknowledge nothing$/,
   );
   stop.abort();
   await stream.text().catch(() => {});
@@ -256,7 +256,7 @@ test('what several members do not know is said once, with the sum of their count
     await streams.at(-1)?.read();
   }
   assert.deepEqual((await two.observers()).unknown, [
-    '2 over event streams, gRPC or stand-alone gateways, which acknowledge nothing',
+    '2 over event streams or gRPC, which acknowledge nothing',
     'callers that may still be reconnecting',
   ]);
   await Promise.all(streams.map((stream) => stream?.cancel()));
@@ -273,10 +273,7 @@ test('a caller that was sent away, or whose stream has ended, still counts', asy
   watcher.ws.close(1000);
   await drained;
   const { waiting, unknown } = await observers();
-  assert.deepEqual(
-    [waiting, unknown],
-    [1, ['1 over event streams, gRPC or stand-alone gateways, which acknowledge nothing']],
-  );
+  assert.deepEqual([waiting, unknown], [1, ['1 over event streams or gRPC, which acknowledge nothing']]);
 });
 
 test('a subscription that ends for lack of a leader still counts, and one without permission does not', async () => {

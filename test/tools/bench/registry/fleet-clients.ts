@@ -54,7 +54,10 @@ export async function forkFleet(settings: FleetSettings) {
     /** Returns how many revisions the store has, apart from those that this method writes to find that out. */
     async countRevisions(): Promise<number> {
       await using client = connect({ ...settings.connection, logger: QUIET, timeout: '60s' });
-      return (await client.kv.put('probe', '')).revision - ++probes;
+      const { revision } = await client.kv.put('probe', '');
+      // The servers record events at their own pace, and move this key each time.
+      const cursor = await client.kv.get('/muster-events/cursor', { at: revision });
+      return revision - ++probes - (cursor?.version ?? 0);
     },
     async [Symbol.asyncDispose](): Promise<void> {
       await Promise.all([live[Symbol.asyncDispose](), killDoomed()]);
