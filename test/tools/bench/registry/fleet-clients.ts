@@ -19,6 +19,8 @@ export type FleetSettings = {
   readonly doomedPerService?: number;
   /** Without Muster's API, the clients are those of the npm package `etcd3`. */
   readonly hasV1?: boolean;
+  /** The entry of another checkout's SDK. */
+  readonly sdk?: string;
 };
 
 /** How many removals of live instances, and how many frames of snapshots, the clients have received so far. */

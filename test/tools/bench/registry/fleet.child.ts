@@ -1,6 +1,5 @@
 /** The clients of `fleet-clients.ts`. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect } from '@muster/sdk';
 import { Etcd3 } from 'etcd3';
 import { WebSocket } from '../../../../packages/sdk/src/node/transport/undici.ts';
 import { answerParent } from './clients.ts';
@@ -15,6 +14,7 @@ type View = { readonly instances: readonly object[]; readonly stale?: unknown };
 
 const settings: FleetSettings & { readonly isDoomed?: boolean } = JSON.parse(process.argv[2] as string);
 const { connection, clients, ttlSeconds, doomedPerService = 0, hasV1 = true } = settings;
+const { connect }: typeof import('@muster/sdk') = await import(settings.sdk ?? '@muster/sdk');
 const services = clients / INSTANCES_OF_SERVICE;
 const nameService = (i: number) => `s${i % services}`;
 const listFollowed = (i: number) => [1, 2, 3, 4, 5].map((k) => nameService(i + k));
