@@ -1,4 +1,4 @@
-/** Every command in the `console` blocks of docs/guide runs against a member and prints what is shown. */
+/** Every command in the `console` blocks of docs/guide runs against a member and prints what is shown. `…` stands for any part of a line. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -9,6 +9,7 @@ import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { skipWithout } from '../../support/debian.ts';
 import { dnsPortIn } from '../../support/dns.ts';
+import { examplesOf } from '../../support/examples.ts';
 import { startMuster } from '../../support/muster.ts';
 import { portsInARow } from '../../support/ports.ts';
 import { MUSTERD } from '../../support/programs.ts';
@@ -17,20 +18,32 @@ const GUIDES = new URL('../../../docs/guide/', import.meta.url);
 
 /** This guide needs a project, and commands that keep running. */
 const WITH_MUSTERD = 'other-languages.md';
+/** The commands of this guide look at what its example has done. */
+const AFTER_EXAMPLE = 'incidents.md';
 
 for (const page of readdirSync(GUIDES)) {
-  const blocks = readFileSync(new URL(page, GUIDES), 'utf8').match(/(?<=^```console\n)[\s\S]*?(?=^```)/gm);
+  const guide = readFileSync(new URL(page, GUIDES), 'utf8');
+  const blocks = guide.match(/(?<=^```console\n)[\s\S]*?(?=^```)/gm);
   if (blocks === null || page === WITH_MUSTERD) continue;
   test(`the commands of ${page} run`, { skip: skipWithout('curl', 'dig', 'jq') }, async (t) => {
     const cluster = await startMuster(1, { flags: ['--listen-dns=127.0.0.1:0'] });
     t.after(() => cluster.close());
+    const env = { ...process.env, MUSTER_ENDPOINTS: String(cluster.endpoints) };
+    const options = { cwd: import.meta.dirname, env, timeout: 60_000 };
+    for (const code of page === AFTER_EXAMPLE ? examplesOf(guide) : [])
+      await promisify(execFile)(process.execPath, ['--input-type=module-typescript', '-e', code], options);
     for (const step of blocks.join('').split(/^\$ /m).slice(1)) {
       const [command = '', ...expected] = step.trimEnd().split('\n');
       const here = command
         .replaceAll('127.0.0.1:2379', String(cluster.endpoints))
+        .replaceAll('npx musterd', `'${process.execPath}' '${MUSTERD}'`)
         .replaceAll('-p 8600', `-p ${dnsPortIn(cluster.members[0]?.log())}`);
-      const { stdout } = await promisify(execFile)('sh', ['-c', here], { timeout: 20_000 });
-      assert.equal(stdout.trimEnd(), expected.join('\n'), command);
+      const { stdout } = await promisify(execFile)('sh', ['-c', here], options);
+      const pattern = expected
+        .join('\n')
+        .replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')
+        .replaceAll('…', '.+');
+      assert.match(stdout.trimEnd(), new RegExp(`^${pattern}$`), `${command} printed:\n${stdout}`);
     }
   });
 }
