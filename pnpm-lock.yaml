@@ -338,9 +338,16 @@ importers:
       '@muster/contract':
         specifier: workspace:*
         version: link:../contract
+      semver:
+        specifier: ^7.8.6
+        version: 7.8.6
       undici:
         specifier: ^7.30.5
         version: 7.30.5
+    devDependencies:
+      '@types/semver':
+        specifier: ^7.7.0
+        version: 7.8.0
 
   packages/contract:
     dependencies:
@@ -621,13 +628,6 @@ importers:
       '@muster/kv':
         specifier: workspace:*
         version: link:../kv
-      semver:
-        specifier: ^7.8.6
-        version: 7.8.6
-    devDependencies:
-      '@types/semver':
-        specifier: ^7.7.0
-        version: 7.8.0
 
   packages/sdk:
     dependencies:

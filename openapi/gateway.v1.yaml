@@ -811,6 +811,7 @@ paths:
         - $ref: "#/components/parameters/filterMetaByName"
       parameters:
         - $ref: "#/components/parameters/ns"
+        - $ref: "#/components/parameters/lane"
         - $ref: "#/components/parameters/filterStatus"
         - $ref: "#/components/parameters/filterHealth"
         - $ref: "#/components/parameters/filterZone"
@@ -856,6 +857,7 @@ paths:
       summary: Read one instance
       parameters:
         - $ref: "#/components/parameters/ns"
+        - $ref: "#/components/parameters/lane"
         - $ref: "#/components/parameters/consistency"
         - $ref: "#/components/parameters/ifNoneMatch"
         - $ref: "#/components/parameters/namespace"
@@ -901,6 +903,7 @@ paths:
         A request whose precondition fails does not renew the lease.
       parameters:
         - $ref: "#/components/parameters/ns"
+        - $ref: "#/components/parameters/lane"
         - $ref: "#/components/parameters/ifMatch"
         - $ref: "#/components/parameters/ifNoneMatch"
         - $ref: "#/components/parameters/namespace"
@@ -946,6 +949,7 @@ paths:
       description: The same as PUT. See `POST /v1/put`.
       parameters:
         - $ref: "#/components/parameters/ns"
+        - $ref: "#/components/parameters/lane"
         - $ref: "#/components/parameters/ifMatch"
         - $ref: "#/components/parameters/ifNoneMatch"
         - $ref: "#/components/parameters/namespace"
@@ -998,6 +1002,7 @@ paths:
         `If-Match` and `If-None-Match` make the change conditional.
       parameters:
         - $ref: "#/components/parameters/ns"
+        - $ref: "#/components/parameters/lane"
         - $ref: "#/components/parameters/ifMatch"
         - $ref: "#/components/parameters/ifNoneMatch"
         - $ref: "#/components/parameters/namespace"
@@ -1041,6 +1046,7 @@ paths:
         an instance that is `up` is set to `draining` first, so that callers do not take its removal for an expiry.
       parameters:
         - $ref: "#/components/parameters/ns"
+        - $ref: "#/components/parameters/lane"
         - name: leaseId
           in: query
           description: Deregister only if the instance still has this lease. Otherwise the response is 409.
@@ -1074,6 +1080,7 @@ paths:
       summary: Clear an instance's override, whether or not it is registered
       parameters:
         - $ref: "#/components/parameters/ns"
+        - $ref: "#/components/parameters/lane"
         - $ref: "#/components/parameters/namespace"
         - $ref: "#/components/parameters/timeout"
       responses:
@@ -1179,6 +1186,7 @@ paths:
         after that one has died. If the instance cannot be read in time, the lease that you name is renewed unchecked.
       parameters:
         - $ref: "#/components/parameters/ns"
+        - $ref: "#/components/parameters/lane"
         - $ref: "#/components/parameters/namespace"
         - $ref: "#/components/parameters/timeout"
         - $ref: "#/components/parameters/attemptId"
@@ -1330,6 +1338,246 @@ paths:
         "500": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
+  /v1/services/{name}/rules:
+    parameters:
+      - $ref: "#/components/parameters/serviceName"
+    get:
+      operationId: getRules
+      tags: [services]
+      summary: Read a service's traffic rules
+      description: |
+        A service without rules has no routes. Whoever may read the service may read its rules.
+      parameters:
+        - $ref: "#/components/parameters/ns"
+        - $ref: "#/components/parameters/namespace"
+        - $ref: "#/components/parameters/timeout"
+      responses:
+        "200":
+          description: The rules
+          headers:
+            X-Store-Revision: { $ref: "#/components/headers/X-Store-Revision" }
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Rules" } }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
+    put:
+      operationId: putRules
+      tags: [services]
+      summary: Replace a service's traffic rules
+      description: |
+        An empty list of routes removes the rules. The request needs the permission to read and write the key
+        `/muster/~rules/<namespace>/<service>`. While a rollout is running, the response is 409.
+        `GET /v1/services/{name}/observers` tells when all callers have the rules.
+      parameters:
+        - $ref: "#/components/parameters/ns"
+        - $ref: "#/components/parameters/namespace"
+        - $ref: "#/components/parameters/timeout"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/Rules" }
+            example: { routes: [{ to: [{ weight: 95 }, { version: 2.4.0, weight: 5 }] }] }
+      responses:
+        "200":
+          description: The rules
+          headers:
+            X-Store-Revision: { $ref: "#/components/headers/X-Store-Revision" }
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Rules" } }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "413": { $ref: "#/components/responses/Problem" }
+        "415": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
+        "507": { $ref: "#/components/responses/Problem" }
+  /v1/services/{name}/rollout:
+    parameters:
+      - $ref: "#/components/parameters/serviceName"
+    get:
+      operationId: getRollout
+      tags: [services]
+      summary: Read the state of a service's latest rollout
+      description: |
+        The response is 404 if the service has had none.
+      parameters:
+        - $ref: "#/components/parameters/ns"
+        - $ref: "#/components/parameters/namespace"
+        - $ref: "#/components/parameters/timeout"
+      responses:
+        "200":
+          description: The rollout
+          headers:
+            X-Store-Revision: { $ref: "#/components/headers/X-Store-Revision" }
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Rollout" } }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
+    post:
+      operationId: startRollout
+      tags: [services]
+      summary: Move a service's calls to a version in steps, and back if that does worse
+      description: |
+        The rollout replaces the route without conditions, and needs the same permission as a change of the rules. It may
+        begin before the version has instances. While another one is running, the response is 409.
+      parameters:
+        - $ref: "#/components/parameters/ns"
+        - $ref: "#/components/parameters/namespace"
+        - $ref: "#/components/parameters/timeout"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/RolloutStart" }
+            example: { version: 2.4.0, steps: [5, 25, 50], every: 1m }
+      responses:
+        "201":
+          description: The rollout is running
+          headers:
+            X-Store-Revision: { $ref: "#/components/headers/X-Store-Revision" }
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Rollout" } }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "413": { $ref: "#/components/responses/Problem" }
+        "415": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
+        "507": { $ref: "#/components/responses/Problem" }
+    patch:
+      operationId: patchRollout
+      tags: [services]
+      summary: Promote a version, roll it back, or set its share by hand
+      description: |
+        Give either `state` or `share`. A rollout that has ended can still be given the other `state`.
+      parameters:
+        - $ref: "#/components/parameters/ns"
+        - $ref: "#/components/parameters/namespace"
+        - $ref: "#/components/parameters/timeout"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/RolloutPatch" }
+            example: { state: rolled-back, reason: its responses are wrong }
+      responses:
+        "200":
+          description: The rollout
+          headers:
+            X-Store-Revision: { $ref: "#/components/headers/X-Store-Revision" }
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Rollout" } }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "413": { $ref: "#/components/responses/Problem" }
+        "415": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
+        "507": { $ref: "#/components/responses/Problem" }
+  /v1/lanes:
+    get:
+      operationId: listLanes
+      tags: [services]
+      summary: List the instances in lanes, and whether the namespace allows lanes
+      description: |
+        It lists those of the services that the user may read.
+      parameters:
+        - $ref: "#/components/parameters/ns"
+        - $ref: "#/components/parameters/namespace"
+        - $ref: "#/components/parameters/timeout"
+      responses:
+        "200":
+          description: The lanes
+          headers:
+            X-Store-Revision: { $ref: "#/components/headers/X-Store-Revision" }
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Lanes" } }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
+    put:
+      operationId: putLanes
+      tags: [services]
+      summary: Allow or forbid lanes in a namespace
+      description: |
+        The request needs the permission to write the key `/muster/~lanes/<namespace>`.
+      parameters:
+        - $ref: "#/components/parameters/ns"
+        - $ref: "#/components/parameters/namespace"
+        - $ref: "#/components/parameters/timeout"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/LanesPut" }
+            example: { allowed: true }
+      responses:
+        "200":
+          description: The new setting
+          headers:
+            X-Store-Revision: { $ref: "#/components/headers/X-Store-Revision" }
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/LanesPut" } }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "413": { $ref: "#/components/responses/Problem" }
+        "415": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
+        "507": { $ref: "#/components/responses/Problem" }
   /v1/traffic:
     get:
       operationId: listTraffic
@@ -1381,7 +1629,8 @@ paths:
         - name: type
           in: query
           description: Only these types.
-          schema: { type: array, items: { $ref: "#/components/schemas/EventType" }, minItems: 1, maxItems: 16 }
+          schema:
+            { type: array, items: { $ref: "#/components/schemas/EventType" }, minItems: 1, maxItems: 16 }
         - name: since
           in: query
           description: Only events of this last period, such as `1h` or `7d`, or from this time on, such as `2026-12-31T20:00:00Z`.
@@ -1932,6 +2181,11 @@ components:
         description: Namespace of services.,
         schema: { $ref: "#/components/schemas/Namespace" },
       }
+    lane:
+      name: lane
+      in: query
+      description: The instances in this lane, instead of the ordinary ones.
+      schema: { $ref: "#/components/schemas/LaneName" }
     trafficBy:
       name: by
       in: query
@@ -2084,6 +2338,7 @@ components:
       { type: string, pattern: "^[0-9a-f]{1,16}$", description: Hexadecimal. Responses have all 16 digits. }
     MemberId: { type: string, pattern: "^[0-9a-f]{16}$" }
     Namespace: { type: string, pattern: "^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$" }
+    LaneName: { type: string, pattern: "^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$" }
     ServiceName: { type: string, pattern: "^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$" }
     InstanceId: { type: string, pattern: "^[A-Za-z0-9][A-Za-z0-9._:@-]{0,127}$" }
     Duration:
@@ -2490,6 +2745,7 @@ components:
         port: { type: integer, minimum: 1, maximum: 65535 }
         version: { type: string, maxLength: 64 }
         zone: { type: string, maxLength: 128 }
+        lane: { $ref: "#/components/schemas/LaneName" }
         weight: { $ref: "#/components/schemas/Weight" }
         tags: { $ref: "#/components/schemas/Tags" }
         metadata: { $ref: "#/components/schemas/Metadata" }
@@ -2540,6 +2796,7 @@ components:
         port: { type: integer }
         version: { type: string }
         zone: { type: string }
+        lane: { type: string, description: Only the requests in this lane reach it. }
         weight: { type: number }
         tags: { type: array, items: { type: string } }
         metadata: { type: object, additionalProperties: { type: string } }
@@ -2712,7 +2969,8 @@ components:
             caller:
               type: [string, "null"]
               description: The first service that the caller registers, or else the name of its program
-            isProgram: { type: boolean, description: "True if `caller` names a program. Otherwise it is absent." }
+            isProgram:
+              { type: boolean, description: "True if `caller` names a program. Otherwise it is absent." }
             noInstance: { type: integer, description: "How many of the calls found no instance, if any" }
             failingSince:
               type: string
@@ -2726,7 +2984,11 @@ components:
               items:
                 allOf:
                   - $ref: "#/components/schemas/TrafficCounts"
-                  - { type: object, required: [time], properties: { time: { type: string, format: date-time } } }
+                  - {
+                      type: object,
+                      required: [time],
+                      properties: { time: { type: string, format: date-time } },
+                    }
     Traffic:
       type: object
       required: [from, to, rows, unknown]
@@ -2742,9 +3004,112 @@ components:
           type: array
           items: { type: string }
           description: Describes callers whose reports are missing, such as those of a member that did not respond.
+    RouteTarget:
+      type: object
+      description: |
+        The instances that pass all filters, which are those of a lookup. A target without filters has the instances that no
+        other target of its route selects.
+      additionalProperties: false
+      properties:
+        weight:
+          type: number
+          minimum: 0
+          maximum: 1000000
+          description: Its share of the route's calls, whatever its number of instances. The default is 1.
+        version: { type: string, minLength: 1, maxLength: 64 }
+        zone: { type: string, minLength: 1, maxLength: 128 }
+        tag:
+          { type: array, minItems: 1, maxItems: 16, items: { type: string, minLength: 1, maxLength: 2048 } }
+        metadata: { $ref: "#/components/schemas/Metadata" }
+        status:
+          { type: array, minItems: 1, maxItems: 8, items: { $ref: "#/components/schemas/InstanceStatus" } }
+        health:
+          { type: array, minItems: 1, maxItems: 8, items: { $ref: "#/components/schemas/InstanceHealth" } }
+    RouteRule:
+      type: object
+      description: |
+        A route takes the requests that meet all its conditions. A target without a serving instance gives its share to the
+        others, and a route without any to all instances.
+      additionalProperties: false
+      required: [to]
+      properties:
+        name: { type: string, minLength: 1, maxLength: 64, description: Names the route in explanations. }
+        headers:
+          type: object
+          maxProperties: 8
+          additionalProperties: { type: string, maxLength: 1024 }
+          description: Each of these headers must have exactly this value.
+        pathPrefix:
+          { type: string, minLength: 1, maxLength: 1024, description: The path must begin with this. }
+        to: { type: array, minItems: 1, maxItems: 8, items: { $ref: "#/components/schemas/RouteTarget" } }
+    Rules:
+      type: object
+      additionalProperties: false
+      required: [routes]
+      properties:
+        routes:
+          type: array
+          maxItems: 32
+          items: { $ref: "#/components/schemas/RouteRule" }
+          description: The first route that matches wins. A request that matches none may reach all instances.
+    RolloutStart:
+      type: object
+      additionalProperties: false
+      required: [version]
+      properties:
+        version: { type: string, minLength: 1, maxLength: 64, description: The new version }
+        steps:
+          type: array
+          minItems: 1
+          maxItems: 20
+          items: { type: number, exclusiveMinimum: 0, maximum: 100 }
+          description: Its rising shares in per cent, after which it gets all calls. The default is 5, 25 and 50.
+        every:
+          $ref: "#/components/schemas/Seconds"
+    RolloutPatch:
+      type: object
+      additionalProperties: false
+      minProperties: 1
+      properties:
+        state: { type: string, enum: [promoted, rolled-back] }
+        share:
+          type: number
+          exclusiveMinimum: 0
+          exclusiveMaximum: 100
+          description: Begins a step with this share. The larger ones of `steps` follow it.
+        reason: { $ref: "#/components/schemas/Reason" }
+    Rollout:
+      type: object
+      required: [version, steps, every, state, share, reason, startedAt, changedAt]
+      properties:
+        version: { type: string }
+        steps: { type: array, items: { type: number } }
+        every: { type: integer, description: The least seconds that a step lasts }
+        state: { type: string, enum: [running, promoted, rolled-back] }
+        share: { type: number, description: The version's share of the calls in per cent }
+        reason:
+          { type: string, description: "What the rollout waits for, or why it has ended, with the figures" }
+        startedAt: { type: string, format: date-time }
+        changedAt:
+          { type: string, format: date-time, description: "When this step began, or the rollout ended" }
+        canary: { $ref: "#/components/schemas/TrafficCounts" }
+        baseline: { $ref: "#/components/schemas/TrafficCounts" }
+    LanesPut:
+      type: object
+      additionalProperties: false
+      required: [allowed]
+      properties:
+        allowed: { type: boolean }
+    Lanes:
+      type: object
+      required: [allowed, instances]
+      properties:
+        allowed: { type: boolean }
+        instances: { type: array, items: { $ref: "#/components/schemas/Instance" } }
     EventType:
       type: string
-      enum: [registered, deregistered, expired, health, status, updated, override, config, gap]
+      enum:
+        [registered, deregistered, expired, health, status, updated, override, config, rules, rollout, gap]
       description: |
         `status` is a change of the status that the owner declares, and `updated` one of its url, version, zone or weight.
         `gap` says that events are missing, because the store was compacted while no server was recording.
@@ -2754,15 +3119,22 @@ components:
       properties:
         time: { type: string, format: date-time, description: When the recording server saw the change }
         type: { $ref: "#/components/schemas/EventType" }
-        service: { type: string, description: For `config` this is the first segment of its name. A `gap` has none. }
+        service:
+          { type: string, description: For `config` this is the first segment of its name. A `gap` has none. }
         instance: { type: string }
         version: { type: string, description: The instance's version }
         config: { type: string, description: The name of the configuration }
         from: { type: string, description: "What has changed, as it was, such as `passing` or `weight=5`" }
-        to: { type: string, description: "The same afterwards. It is absent if an override or a configuration is gone." }
-        user: { type: string, description: "Who made the change, if that was an operator whose name is known" }
+        to:
+          {
+            type: string,
+            description: "The same afterwards. It is absent if an override or a configuration is gone.",
+          }
+        user:
+          { type: string, description: "Who made the change, if that was an operator whose name is known" }
         address: { type: string, description: The operator's IP address }
-        reason: { type: string, description: "What the operator gave as a reason, or what a health check found" }
+        reason:
+          { type: string, description: "What the operator gave as a reason, or what a health check found" }
         revision: { type: integer, description: The store's revision of the change }
     EventList:
       type: object

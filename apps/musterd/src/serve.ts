@@ -112,7 +112,8 @@ function start(plans: readonly MemberPlan[], passing: string | undefined, proxyP
   const removed = passing === undefined ? {} : { MUSTERD_REMOVE: passing };
   const env = { ...process.env, NODE_COMPILE_CACHE: codeCache(), ...removed };
   return plans.map(
-    (plan) => new Member({ ...plan, flags: [...plan.flags, `--local-proxy=${proxyPort}`] }, env),
+    (plan) =>
+      new Member({ ...plan, flags: ['--allow-lanes', ...plan.flags, `--local-proxy=${proxyPort}`] }, env),
   );
 }
 

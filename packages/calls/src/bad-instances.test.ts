@@ -29,7 +29,7 @@ async function startHung(t: TestContext, headers: Record<string, string>) {
   /** Makes 100 calls, each of which a timer aborts after a second, and counts those that reach the instance that hangs. */
   return async (everyMs: number, hasAffinity = false) => {
     const keys = Array.from({ length: 100 }, (_, i) => `${i}`);
-    const affinity = hasAffinity ? keys.find((key) => pool.pick(key).id === 'hung') : undefined;
+    const affinity = hasAffinity ? keys.find((key) => pool.pick({ affinity: key }).id === 'hung') : undefined;
     let count = 0;
     for (let i = 0; i < 100; i++) {
       const controller = new AbortController();

@@ -21,6 +21,8 @@ export { formatAnswer, LOAD_PROBE, type LoadReport } from './load/exchange.ts';
 export { LoadMeter, LoopMeter } from './load/load-meter.ts';
 export { type OpenProbeConnection, openProbeConnection } from './load/probe-connection.ts';
 export type { Explanation, Scheme } from './pick/balancer.ts';
+export { readLane, replaceLane } from './route/baggage.ts';
+export { instanceMatcher } from './route/instance-filter.ts';
 export type { Route, RoutedRequest, Subset } from './route/route.ts';
 export { formatList, ServicePool, type ServicePoolOptions } from './service-pool.ts';
 export { createFixedSource, ListSource } from './source/list-source.ts';

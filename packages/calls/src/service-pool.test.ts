@@ -120,7 +120,7 @@ test('fetch and pick() go through the route too', async (t) => {
   for (let i = 0; i < 20; i++) {
     const response = await fetch('http://orders/', { ...BETA, dispatcher: pool } as RequestInit);
     assert.match(await response.text(), /2$/);
-    assert.equal(pool.pick(`key ${i}`).version, '1');
+    assert.equal(pool.pick({ affinity: `key ${i}` }).version, '1');
   }
 });
 

@@ -1,6 +1,6 @@
 import { AsyncResource } from 'node:async_hooks';
 import { type Chance, longTimers } from '@muster/base';
-import { instanceIdentity, isServing } from '@muster/contract';
+import { instanceIdentity, isServing, type Routing } from '@muster/contract';
 import { closedError, Listeners, MusterError, type Off } from '@muster/contract/client';
 // Bun replaces the bare name `undici` with a module of its own, whose dispatchers lack their methods.
 import { Dispatcher } from 'undici/index.js';
@@ -15,7 +15,8 @@ import { LoadProbes } from './load/load-probes.ts';
 import { type OpenProbeConnection, openProbeConnection } from './load/probe-connection.ts';
 import { Balancer, type Choice, type ChoiceOptions, type Explanation } from './pick/balancer.ts';
 import type { Outcome, Target } from './pick/outlier-detection.ts';
-import type { Route, Subset } from './route/route.ts';
+import type { Route, RoutedRequest, Subset } from './route/route.ts';
+import { Router } from './route/router.ts';
 import type { Change, Instance, Source } from './source/source.ts';
 
 /** An error message lists at most this many instances or names. */
@@ -24,7 +25,7 @@ const LISTED_MAX = 20;
 const FRESH_MS = 1_000;
 
 export type ServicePoolOptions = ConnectionOptions & {
-  /** Without a route, every request may reach every instance. */
+  /** Replaces the lanes and rules of `setRouting`. */
   readonly route?: Route;
   /** The caller's zone, whose instances it prefers while they have capacity. */
   readonly zone?: string | undefined;
@@ -70,6 +71,9 @@ export class ServicePool extends Dispatcher implements Upstream {
   /** The calls that wait for a refresh. This is absent while none is running. */
   #waiting: (() => void)[] | undefined;
   #freshUntilMs = 0;
+  readonly #prng: Chance;
+  #routing: Omit<Routing, 'service'> | undefined;
+  #router: Router | undefined;
   #isClosed = false;
 
   constructor(name: string, source: Source, options: ServicePoolOptions = {}) {
@@ -79,6 +83,7 @@ export class ServicePool extends Dispatcher implements Upstream {
     this.budget = new RetryBudget(clock);
     this.connectTimer = new ConnectTimer(clock);
     this.#name = name;
+    this.#prng = prng;
     this.#source = source;
     this.#options = options;
     this.#balancer = new Balancer({ clock, prng, zone });
@@ -111,7 +116,7 @@ export class ServicePool extends Dispatcher implements Upstream {
     let target: Target | undefined;
     try {
       if (this.#isClosed) throw closedError('the view');
-      subset = this.#options.route?.(call, this.#source);
+      subset = this.#route(call);
       target = this.#balancer.choose({ scheme: call.scheme, affinity: call.affinity, subset }, nowMs);
       if (target) this.budget.earn();
     } catch (error) {
@@ -130,6 +135,26 @@ export class ServicePool extends Dispatcher implements Upstream {
       void Promise.resolve(described).then((end = '') => call.fail(createNoInstanceError(problem + end)));
     }
   }
+
+  /** Replaces the service's rules and the instances in its lanes. Calls that have begun keep their route. */
+  setRouting(routing: Omit<Routing, 'service'> | undefined): void {
+    const [before, lanes] = [this.#routing, routing?.lanes ?? []];
+    if (routing === before) return;
+    this.#routing = routing;
+    this.#router = routing && new Router(routing, this.#prng);
+    const kept = new Set(lanes.map(instanceIdentity));
+    const gone = before?.lanes.filter((instance) => !kept.has(instanceIdentity(instance))) ?? [];
+    // An ordinary instance that has expired must not pass for alive because a lane's server has its port.
+    for (const instance of lanes) this.#source.reportAbsent?.(instance);
+    const removed = gone.map((instance) => ({ instance, reason: 'deregistered' as const }));
+    this.#onChange({ added: [], changed: lanes.map((after) => ({ after })), removed });
+  }
+
+  #route(request: RoutedRequest): Subset | undefined {
+    return (this.#options.route ?? this.#router?.route)?.(request, this.#isServing);
+  }
+
+  readonly #isServing = (subset: Subset): boolean => this.#balancer.isServing(subset);
 
   /** Returns whether the call starts later, when instances have reported their load. */
   #probe(call: Call, target: Target, subset: Subset | undefined, nowMs: number): boolean {
@@ -151,10 +176,14 @@ export class ServicePool extends Dispatcher implements Upstream {
     return true;
   }
 
-  /** Picks an instance for a client that connects by itself. The route sees an empty method and path, and no headers. */
-  pick(affinity?: string): Instance {
-    const request = { method: '', path: '', affinity, getHeader: () => undefined };
-    const target = this.choose({ affinity, subset: this.#options.route?.(request, this.#source) });
+  /** Picks an instance for a client that connects by itself. The route sees of the request only what is given. */
+  pick({
+    method = '',
+    path = '',
+    affinity,
+    getHeader = () => undefined,
+  }: Partial<RoutedRequest> = {}): Instance {
+    const target = this.choose({ affinity, subset: this.#route({ method, path, affinity, getHeader }) });
     if (!target || !isServing(target.instance)) this.refresh();
     if (!target) throw createNoInstanceError(this.#describeNoInstance());
     return target.instance;
@@ -183,7 +212,14 @@ export class ServicePool extends Dispatcher implements Upstream {
   };
 
   explain(): Explanation {
-    return this.#balancer.explain();
+    const { instances, last } = this.#balancer.explain();
+    const addWays = (one: Explanation['instances'][number]) => {
+      const ways = isServing(one.instance) && this.#router?.listWays(one.instance, this.#isServing);
+      if (!ways) return one;
+      if (ways.length === 0) return { ...one, called: false, why: 'no route leads to it while others serve' };
+      return { ...one, why: `${one.why}; in ${ways.join('; in ')}` };
+    };
+    return { instances: this.#router ? instances.map(addWays) : instances, last };
   }
 
   choose(options: ChoiceOptions): Target | undefined {
@@ -194,11 +230,13 @@ export class ServicePool extends Dispatcher implements Upstream {
   record(target: Target, outcome: Outcome, sinceMs: number, latencyMs?: number, nowMs?: number): void {
     const { ejectedUntilMs } = target;
     this.#balancer.record(target, outcome, sinceMs, latencyMs, nowMs);
-    this.#options.meter?.record(
-      target.instance,
-      outcome,
-      latencyMs ?? (nowMs ?? this.clock.nowMs()) - sinceMs,
-    );
+    // A developer's broken copy is no incident.
+    if (target.instance.lane === undefined)
+      this.#options.meter?.record(
+        target.instance,
+        outcome,
+        latencyMs ?? (nowMs ?? this.clock.nowMs()) - sinceMs,
+      );
     if (target.ejectedUntilMs > ejectedUntilMs) this.#freshUntilMs = 0;
     if (outcome === 'absent') this.#source.reportAbsent?.(target.instance);
   }

@@ -77,15 +77,18 @@ export { parseServerFrame } from './parse-server-frame.ts';
 export { parseUrl } from './parse-url.ts';
 export type * from './resources.ts';
 export { INSTANCE_HEALTHS, INSTANCE_STATUSES } from './resources.ts';
+export { describeRoutes, describeTarget, isCatchAll, parseRules } from './rules.ts';
 export { isScopedToken, SCOPED_TOKEN_HEADER } from './scoped-tokens.ts';
 export {
   DEFAULT_NAMESPACE,
   instanceOfKey,
+  isLaneName,
   isNamespace,
   isServiceName,
   OVERRIDE_SUFFIX,
   serviceOfPrefix,
   servicesPrefix,
+  toLaneNamespace,
 } from './service-keys.ts';
 export {
   computeSlowStart,
@@ -112,6 +115,7 @@ export {
   RENEW_IDS_MAX,
   REPORT_BYTES_MAX,
   type ReportRow,
+  type Routing,
   type ServerFrame,
   type ServiceEvent,
   type ServiceItem,

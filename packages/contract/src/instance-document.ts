@@ -59,7 +59,7 @@ export type StoredInstance = {
 
 /** The member `changedBy` of a document says who has made its latest change. Only events show it. */
 export type Author = {
-  readonly action: 'register' | 'override' | 'deregister';
+  readonly action: 'register' | 'override' | 'deregister' | 'rules';
   /** The revision of the document that was replaced, or 0. With any other, a direct write has only copied this member. */
   readonly replaces: number;
   readonly user?: string | undefined;
@@ -145,7 +145,9 @@ export function decodeOverride(value: Uint8Array): InstanceOverride {
 export function decodeAuthor(value: Uint8Array): Author | undefined {
   const { changedBy } = parsedObject(value) ?? {};
   if (!isObject(changedBy) || typeof changedBy.replaces !== 'number') return undefined;
-  const action = (['register', 'override', 'deregister'] as const).find((one) => one === changedBy.action);
+  const action = (['register', 'override', 'deregister', 'rules'] as const).find(
+    (one) => one === changedBy.action,
+  );
   const [user, address, reason] = [changedBy.user, changedBy.address, changedBy.reason].map((text) =>
     isReason(text) ? text : undefined,
   );

@@ -11,7 +11,7 @@ import { DAY_SECONDS, isWithin, WEIGHT_MAX } from './instance-document.ts';
 import { leaseIdFromHex } from './json-codec.ts';
 import { parseUrl } from './parse-url.ts';
 import { INSTANCE_HEALTHS, INSTANCE_STATUSES, type InstanceFilter, type InstancePut } from './resources.ts';
-import { isInstanceId, isNamespace, isServiceName } from './service-keys.ts';
+import { isInstanceId, isLaneName, isNamespace, isServiceName } from './service-keys.ts';
 import { REGISTRATION_TTL_MS } from './serving.ts';
 
 /** A field or a filter. */
@@ -90,6 +90,10 @@ export const INSTANCE_FIELDS = {
   zone: {
     ...text('text of up to 128 characters', (zone) => isText(zone, 0, 128)),
     help: 'Where the instance runs. Callers prefer their own zone.',
+  },
+  lane: {
+    ...text('up to 63 lowercase letters, digits and inner hyphens, such as alice', isLaneName),
+    help: 'Only the requests in this lane reach the instance.',
   },
   weight: {
     type: 'number',
@@ -316,6 +320,6 @@ function isList(value: unknown, least: number, most: number): value is unknown[]
 }
 
 /** A `Map` or a `Date` is an object too, but JSON would lose its contents. */
-function isMap(value: unknown): value is Record<string, unknown> {
+export function isMap(value: unknown): value is Record<string, unknown> {
   return Object.prototype.toString.call(value) === '[object Object]';
 }

@@ -10,6 +10,7 @@ const EXAMPLES: Readonly<Record<ServerFrame['t'], Readonly<Record<string, unknow
   ev: { rev: 1, events: [] },
   bm: { rev: 1 },
   gap: { reason: '' },
+  routing: { services: [] },
   lag: { behind: 1 },
   cluster: { members: [], term: 1, revision: 1 },
   end: {},

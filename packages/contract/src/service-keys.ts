@@ -37,3 +37,13 @@ export function serviceOfPrefix(key: string): { readonly ns: string; readonly na
   const [, ns, name = '*'] = /^\/muster\/([^/]+)\/services\/(?:([A-Za-z0-9][\w.-]*)\/)?$/.exec(key) ?? [];
   return ns === undefined ? undefined : { ns, name };
 }
+
+/** A lane's name is a label of DNS, because `shop.alice.localhost` enters it. */
+export const isLaneName = (name: string): boolean => /^[a-z\d]([a-z\d-]{0,61}[a-z\d])?$/.test(name);
+
+/**
+ * Returns the namespace in whose keys the instances of a lane are kept. No request can name it, so no reader that is unaware of
+ * lanes ever finds them, and one prefix is the permission for one lane.
+ */
+export const toLaneNamespace = (namespace: string, lane: string | undefined): string =>
+  lane === undefined ? namespace : `~${lane}.${namespace}`;

@@ -47,9 +47,9 @@ export function pickServing<T extends Instance>(
   return pickByWeight(weighted, draw)?.one;
 }
 
-/** The result is unique because neither part can contain a slash. */
-export const instanceIdentity = ({ service, id }: { readonly service: string; readonly id: string }) =>
-  `${service}/${id}`;
+/** The result is unique because no part can contain a slash. */
+export const instanceIdentity = ({ service, id, lane }: Pick<Instance, 'service' | 'id' | 'lane'>) =>
+  lane ? `${service}/${id}/${lane}` : `${service}/${id}`;
 
 /** The ttl of a registration that gives none. */
 export const REGISTRATION_TTL_MS = 15_000;

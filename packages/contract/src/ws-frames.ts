@@ -9,6 +9,7 @@ import type {
   InstanceFilter,
   KeptAlive,
   Problem,
+  RouteRule,
 } from './resources.ts';
 
 export const WATCH_PROTOCOL = 'watch.v1+json';
@@ -139,6 +140,14 @@ export type ServiceEvent =
 type WatchItem = KvItem | ServiceItem;
 type WatchEvent = KvEvent | ServiceEvent;
 
+/** What decides, besides its instances, where the calls to a service go. */
+export type Routing = {
+  readonly service: string;
+  readonly routes: readonly RouteRule[];
+  /** The instances that are in a lane. No other frame and no list has them. */
+  readonly lanes: readonly Instance[];
+};
+
 export type GapReason = 'compacted' | 'overflow' | 'epoch';
 export type GoawayReason = 'shutdown' | 'rebalance';
 
@@ -170,6 +179,8 @@ export type StreamFrame =
   | { readonly t: 'bm'; readonly rev: number }
   /** A replacing snapshot follows. */
   | { readonly t: 'gap'; readonly reason: GapReason; readonly from: string; readonly to: number }
+  /** Only for subscriptions with `calls`. With `replace`, the services that are not listed have no routing. */
+  | { readonly t: 'routing'; readonly services: readonly Routing[]; readonly replace?: boolean }
   | { readonly t: 'lag'; readonly behind: number }
   | ({ readonly t: 'cluster' } & ClusterState)
   | { readonly t: 'end'; readonly problem?: Problem };

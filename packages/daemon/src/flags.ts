@@ -12,7 +12,14 @@ import {
 import { fitHeap, fitHeapEvenly, fitHeapSteeply } from '@muster/http-server/heap';
 import { HISTORY_LIMITS } from '@muster/registry';
 import { type Flag, flag, type ParsedFlags } from './command-line.ts';
-import { BadValue, parseNames, parsePositive, parsePositiveDuration, parseUnsigned } from './flag-values.ts';
+import {
+  BadValue,
+  parseBoolean,
+  parseNames,
+  parsePositive,
+  parsePositiveDuration,
+  parseUnsigned,
+} from './flag-values.ts';
 
 /** Parses comma-separated origins, or `*`, and normalises them as browsers do. */
 function parseOrigins(text: string): string[] {
@@ -75,6 +82,11 @@ export const CLIENT_FLAGS = {
     '0',
     'Bytes buffered for all clients: partial requests and unread responses. 0 is an eighth of the memory, 512 MiB at most.',
   ),
+  'allow-lanes': flag(
+    parseBoolean,
+    'false',
+    'Allows lanes in the namespaces that have no setting of their own. Give all servers the same value.',
+  ),
   'event-limit': flag(
     parseUnsigned,
     String(HISTORY_LIMITS.eventLimit),
@@ -104,6 +116,7 @@ export function readClientPolicy(values: ParsedFlags<typeof CLIENT_FLAGS>, liste
     },
     rate: { perSecond: values['rate-limit'], redisUrl: values['redis-url'] },
     clientBytes: values['max-client-bytes'] || defaultClientBytes(),
+    allowsLanes: values['allow-lanes'],
     history: {
       eventLimit: values['event-limit'],
       eventRetentionMs: values['event-retention'],

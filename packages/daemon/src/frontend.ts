@@ -86,18 +86,26 @@ function openRegistry(runtime: Runtime, options: FrontendOptions) {
     ...runtime.policy.history,
     ...options,
     api: entry ? gateways.serve(entry, api) : api,
-    catchUp: gateways.catchUp,
+    allowsLanes: runtime.policy.allowsLanes,
+    catchUp: (question) => gateways.catchUp(question, registry.routing.watch),
     async askOthers(question) {
       const [members, others] = await Promise.all([askMembers?.(question), gateways.ask(question)]);
       return members ? [...members, ...(others ?? [])] : others;
     },
   });
   registry.events.record(isLeader ?? (() => gateways.isElected));
+  const left = new AbortController();
+  registry.rollouts.drive(isLeader ?? gateways.claim, left.signal);
+  registry.routing.follow(left.signal);
   const help = "Callers' reports on their traffic, by what became of them.";
   runtime.metrics.addCounter('muster_traffic_reports_total', help, ['result'], () =>
     Object.entries(registry.traffic.reports).map(([result, total]) => [{ result }, total]),
   );
-  return { api, registry, leave: () => Promise.all([registry.events.close(), gateways.close()]) };
+  const leave = () => {
+    left.abort();
+    return Promise.all([registry.events.close(), gateways.close()]);
+  };
+  return { api, registry, leave };
 }
 
 /**

@@ -14,6 +14,7 @@ const POLICY = {
   pages: { origins: [], hosts: [], loopbackOnly: true },
   rate: { perSecond: 0, redisUrl: '' },
   clientBytes: 2 ** 20,
+  allowsLanes: false,
   history: { ...HISTORY_LIMITS, eventLimit: 0 },
 };
 

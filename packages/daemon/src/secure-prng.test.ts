@@ -22,6 +22,7 @@ test("a server's ids of leases do not come from a generator that its ids of requ
     pages: { origins: [], hosts: [], loopbackOnly: true },
     rate: { perSecond: 0, redisUrl: '' },
     clientBytes: 2 ** 20,
+    allowsLanes: false,
     history: { ...HISTORY_LIMITS, eventLimit: 0 },
   };
   const log = createLogger({ level: 'error', format: 'json', outputs: ['stderr'] });

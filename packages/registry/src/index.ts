@@ -1,3 +1,4 @@
+export { instanceMatcher } from '@muster/calls/instance-filter';
 export type { KnownService } from './cache/cached-service.ts';
 export type { Credentials } from './cache/login.ts';
 export type { ServiceCache, ServiceQuery, Subscription } from './cache/service-cache.ts';
@@ -16,12 +17,12 @@ export {
   type RegistryLimits,
   type RegistryOptions,
 } from './registry.ts';
+export type { RoutingTable } from './routing/routing-table.ts';
 export {
   type CatalogQuery,
   decodeInstance,
   type InstanceId,
   instanceKey,
-  instanceMatcher,
   overrideKey,
   serviceSpan,
 } from './store/instances.ts';

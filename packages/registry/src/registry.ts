@@ -21,10 +21,14 @@ import { SocketClient } from './callers/socket-client.ts';
 import { CATALOG_LIMITS, Catalog, type CatalogLimits } from './catalog/catalog.ts';
 import { findNamespaces } from './catalog/namespaces.ts';
 import { selectInstances } from './catalog/selection.ts';
+import { Session } from './election/session.ts';
 import { EVENT_LIMITS, type EventQuery, Events } from './events/events.ts';
 import type { EventLimits } from './events/recorder.ts';
 import { FEED_LIMITS, type FeedLimits, ServiceFeeds } from './feeds/service-feeds.ts';
 import { type HistoryQuery, HistoryReader } from './history/history.ts';
+import { Rollouts } from './rollouts/rollouts.ts';
+import { RoutingTable } from './routing/routing-table.ts';
+import { RulesStore } from './routing/rules.ts';
 import { type CatalogQuery, decodeInstance, type InstanceId, instanceKey } from './store/instances.ts';
 import { type TrafficQuery, TrafficReader } from './traffic/traffic.ts';
 import { TrafficTable } from './traffic/traffic-table.ts';
@@ -56,9 +60,14 @@ export type RegistryOptions = StoreOptions &
     readonly ownApi?: EtcdApi;
     /** The most rows of traffic for each ten seconds. With 0, callers send no reports. */
     readonly trafficRows?: number;
+    /** Whether lanes are allowed in the namespaces that have no setting of their own. */
+    readonly allowsLanes?: boolean;
     /** The name that `musterctl` gives for the author of its changes. A server that knows the user replaces it. */
     readonly user?: string;
   };
+
+const ROUTING_REMEDY =
+  'start this gateway with --token-user NAME:PASSWORD, for a user who may read and write /muster/~';
 
 export const HISTORY_LIMITS = { ...EVENT_LIMITS, trafficRows: 10_000 };
 
@@ -88,6 +97,11 @@ export class Registry {
   readonly traffic: TrafficTable;
   /** A server has these recorded, and tells them of compactions. */
   readonly events: Omit<Events, 'list'>;
+  /** The rules and lanes of all services, as callers get them. It is empty until a server has it `follow` the store. */
+  readonly routing: RoutingTable;
+  /** Reads and changes rules, and which namespaces allow lanes. */
+  readonly rules: RulesStore;
+  readonly rollouts: Rollouts;
   readonly #events: Events;
   readonly #user: string | undefined;
   readonly #surveys: Surveys;
@@ -100,6 +114,13 @@ export class Registry {
     const { limits = REGISTRY_LIMITS } = options;
     const context = (this.context = new StoreContext(options));
     this.catalog = new Catalog(context, limits);
+    const session = new Session(
+      { ...context, api: options.ownApi ?? options.api },
+      undefined,
+      ROUTING_REMEDY,
+    );
+    const table = (this.routing = new RoutingTable(session, options.allowsLanes ?? false));
+    this.rules = new RulesStore(context, session, table, options.user);
     this.cache = new ServiceCache(context, this.catalog, options);
     this.observers = new Observers(context.clock, limits.observers);
     const { trafficRows, ...eventLimits } = { ...HISTORY_LIMITS, ...options };
@@ -107,6 +128,16 @@ export class Registry {
     this.events = this.#events = new Events(context, options.ownApi ?? options.api, eventLimits);
     this.#user = options.user;
     this.#surveys = new Surveys(context.scheduler, options.askOthers);
+    const { catalog, rules, traffic } = this;
+    this.rollouts = new Rollouts({
+      context,
+      session,
+      catalog,
+      table,
+      rules,
+      traffic,
+      surveys: this.#surveys,
+    });
     this.#trafficReader = new TrafficReader(context, this.traffic, this.#surveys);
     this.#callers = new Callers(context, this.observers, this.#surveys, options);
     this.#feeds = new ServiceFeeds(context, limits);
@@ -115,7 +146,8 @@ export class Registry {
 
   /**
    * Creates, renews or takes over a registration. It is idempotent. Rejects with a `FieldError` if `parseRegistration` refuses
-   * the fields, and with CONFLICT if a leased instance would replace a permanent one.
+   * the fields, and with CONFLICT if a leased instance would replace a permanent one. For an instance in a lane, `name` has
+   * the namespace of `toLaneNamespace`, here and in the other methods.
    *
    * @example
    * const name = { ns: 'default', service: 'orders', id: 'a' };
@@ -330,6 +362,7 @@ export class Registry {
     this.cache.reconnected();
     this.#feeds.reconnected();
     this.events.reconnected();
+    this.routing.reload();
   }
 
   /** Forgets what is in memory, and ends its watches and timers. A later read loads it again. */

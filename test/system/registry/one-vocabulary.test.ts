@@ -31,6 +31,7 @@ const FIELDS: Record<keyof typeof REGISTRATION_FIELDS, [good: unknown, bad: unkn
   port: [8443, 70_000],
   version: ['2.10', 'v'.repeat(65)],
   zone: ['eu-1', 'z'.repeat(129)],
+  lane: ['alice', 'Alice'],
   weight: [0.5, -1],
   tags: [['canary', 'rule=Host(`a`,`b`)'], ['t'.repeat(2049)]],
   metadata: [{ team: 'blue', note: 'a,b', shard: '7' }, { team: true }],

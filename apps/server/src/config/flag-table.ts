@@ -294,6 +294,7 @@ const GATEWAY = {
   'max-body-bytes': own(parsePositive, '3145728', 'One request body, in bytes.'),
   'max-header-bytes': own(parsePositive, '16384', 'Request line and headers together, in bytes.'),
   'max-client-bytes': asOwn(CLIENT_FLAGS['max-client-bytes']),
+  'allow-lanes': asOwn(CLIENT_FLAGS['allow-lanes']),
   'event-limit': asOwn(CLIENT_FLAGS['event-limit']),
   'event-retention': asOwn(CLIENT_FLAGS['event-retention']),
   'traffic-rows': asOwn(CLIENT_FLAGS['traffic-rows']),

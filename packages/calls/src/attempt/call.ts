@@ -3,6 +3,7 @@ import { type Instance, isServing } from '@muster/contract';
 import { MusterError, toMusterError } from '@muster/contract/client';
 import type { Balancer, ChoiceOptions, Scheme } from '../pick/balancer.ts';
 import type { Target } from '../pick/outlier-detection.ts';
+import { readLane, replaceLane } from '../route/baggage.ts';
 import type { RoutedRequest, Subset } from '../route/route.ts';
 import { Attempt, mayBeIdleClose } from './attempt.ts';
 import { joinBasePath } from './base-path.ts';
@@ -66,6 +67,8 @@ export abstract class Call implements RoutedRequest {
   readonly affinity: string | undefined;
   /** A tracer sets this before the call starts. A subclass sends its headers, and ends it in `fail`. */
   span: CallSpan | undefined;
+  /** The lane of the caller, which the request is in unless it names one itself. Set it before the call starts. */
+  lane: string | undefined;
   /** Tells whether the caller could decompress the response, if the client can find that out. */
   decoding: Decoding | undefined;
   #subset: Subset | undefined;
@@ -99,11 +102,26 @@ export abstract class Call implements RoutedRequest {
     return false;
   }
   protected abstract get isIdempotent(): boolean;
-  abstract getHeader(name: string): string | undefined;
+  /** Returns a header as the caller gave it. */
+  protected abstract readHeader(name: string): string | undefined;
   /** Sends the request to `path` of one instance, and reports what happens to `attempt`. */
   protected abstract transmit(attempt: Attempt, path: string): void;
   /** Reports an error to a caller that has received nothing else yet. */
   abstract fail(error: Error): void;
+
+  getHeader(name: string): string | undefined {
+    return (name === 'baggage' && this.addedHeaders?.baggage) || this.readHeader(name);
+  }
+
+  /** The headers that a subclass sends in place of the caller's own. Their names are in lowercase. */
+  protected get addedHeaders(): Readonly<Record<string, string>> | undefined {
+    const added = this.span?.headers;
+    if (this.lane === undefined && added?.baggage === undefined) return added;
+    const own = this.readHeader('baggage');
+    const baggage = added?.baggage ?? own;
+    const lane = readLane(own) ?? readLane(baggage) ?? this.lane;
+    return lane === readLane(baggage) ? added : { ...added, baggage: replaceLane(baggage, lane) };
+  }
 
   /** Called before a wait for `start`, during which the caller goes on with what it has passed. */
   prepareToWait(): void {}

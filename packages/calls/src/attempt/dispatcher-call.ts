@@ -53,10 +53,14 @@ export class DispatcherCall extends Call {
 
   /** The last value names the service and the instance's host. undici copies the list, so attempts can share it. */
   get #headers(): string[] {
-    return (this.#copied ??= copyHeaders(this.#options.headers, this.span?.headers));
+    if (this.#copied) return this.#copied;
+    // The caller's headers may be an iterator, which can be read only once.
+    this.#copied = copyHeaders(this.#options.headers);
+    const added = this.addedHeaders;
+    return added ? (this.#copied = copyHeaders(this.#copied, added)) : this.#copied;
   }
 
-  getHeader(name: string): string | undefined {
+  protected readHeader(name: string): string | undefined {
     return readHeader(this.#headers, name);
   }
 

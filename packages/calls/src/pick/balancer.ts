@@ -1,6 +1,6 @@
 import type { Chance, Clock } from '@muster/base';
 import { computeSlowStart, instanceIdentity } from '@muster/contract';
-import type { Subset } from '../route/route.ts';
+import { ORDINARY, type Subset } from '../route/route.ts';
 import type { Instance } from '../source/source.ts';
 import { pickLeastLoaded } from './least-loaded.ts';
 import { ERROR_RATE, type Outcome, Target } from './outlier-detection.ts';
@@ -23,7 +23,7 @@ export type ChoiceOptions = {
   readonly scheme?: Scheme | undefined;
   /** Requests with the same key go to the same instance while it is serving. */
   readonly affinity?: string | undefined;
-  /** The instances that the request's route allows. Default: all. */
+  /** The instances that the request's route allows. Default: all that are in no lane. */
   readonly subset?: Subset | undefined;
   /** The instances that this request has already tried. */
   readonly not?: readonly Target[] | undefined;
@@ -44,13 +44,13 @@ const LATENCY_WEIGHT = 0.1;
 /** The priority levels for each scheme, with the number of changes that they have seen. */
 type Levels = Map<Scheme | undefined, { readonly priorities: PrioritySet; seen: number }>;
 
-const ALL: Subset = { name: 'all', includes: () => true };
+const IN_LANES: Subset = { name: 'lanes', includes: ({ lane }) => lane !== undefined };
 
 /** Explains why each instance does or does not get requests. */
 export type Explanation = {
   readonly instances: readonly {
     readonly instance: Instance;
-    /** Whether the next request may go to this instance. */
+    /** Whether the next request outside the lanes may go to this instance. */
     readonly called: boolean;
     readonly why: string;
     /** The number of unfinished requests from this client to the instance. */
@@ -58,8 +58,8 @@ export type Explanation = {
     /** The moving average of the time until the headers of successful responses, as measured by this client. */
     readonly latencyMs: number | undefined;
   }[];
-  /** The instance that was chosen last, and why. */
-  readonly last: { readonly instance: Instance; readonly why: string } | undefined;
+  /** The instance that was chosen last, and why. `route` names the lane or the route that the request took, if any. */
+  readonly last: { readonly instance: Instance; readonly why: string; readonly route?: string } | undefined;
 };
 
 /**
@@ -74,9 +74,9 @@ export class Balancer {
   /** The targets of the latest changes. Levels catch up on them when a request needs them, so unused ones cost nothing. */
   readonly #log: Target[] = [];
   #changes = 0;
-  /** `explain` describes the choices for the scheme and the subset of the last request. */
+  /** `explain` describes the choices for the scheme of the last request, and names its subset. */
   #scheme: Scheme | undefined;
-  #subset = ALL;
+  #subset = ORDINARY;
   /** The instances in slow start. */
   readonly #warming = new Set<Target>();
   #reweighAtMs = Number.POSITIVE_INFINITY;
@@ -122,13 +122,30 @@ export class Balancer {
 
   /** Returns `undefined` if no instance can be called, even as a last resort. */
   choose(
-    { scheme, affinity, subset = ALL, not }: ChoiceOptions = {},
+    { scheme, affinity, subset = ORDINARY, not }: ChoiceOptions = {},
     nowMs = this.#options.clock.nowMs(),
   ): Target | undefined {
     this.#scheme = scheme;
     this.#subset = subset;
-    const priorities = this.#getPriorities(scheme, nowMs);
-    if (not) return this.#chooseForRetry(priorities, not, affinity, nowMs);
+    if (not) return this.#chooseForRetry(subset, not, affinity, nowMs);
+    const target = this.#chooseFirst(this.#getPriorities(subset, scheme, nowMs), affinity, nowMs);
+    if (!subset.fallback || !target?.isDown(nowMs)) return target;
+    // If the others are down as well, each subset keeps its share, so that none looks worse than it is.
+    for (let wider: Subset | undefined = subset.fallback; wider; wider = wider.fallback) {
+      const { serving } = this.#getPriorities(wider, scheme, nowMs).groups;
+      const remark = ` in place of ${target.instance.id}, which is down`;
+      const other = this.#pick(serving, (one) => !one.isDown(nowMs), affinity, remark, nowMs);
+      if (other) return other;
+    }
+    return target;
+  }
+
+  /** Whether a subset has an instance that is more than a last resort. */
+  isServing(subset: Subset, nowMs = this.#options.clock.nowMs()): boolean {
+    return this.#getPriorities(subset, undefined, nowMs).groups.serving.size > 0;
+  }
+
+  #chooseFirst(priorities: PrioritySet, affinity: string | undefined, nowMs: number): Target | undefined {
     const { first, groups, locality } = priorities;
     if (!first) return undefined;
     const usual = locality && affinity === undefined ? locality.pick(this.#options.prng) : groups[first];
@@ -164,8 +181,9 @@ export class Balancer {
   /** Explains up to `limit` instances, sorted by service and id, with the suspects last. */
   explain(limit = Number.POSITIVE_INFINITY): Explanation {
     const nowMs = this.#options.clock.nowMs();
-    const priorities = this.#getPriorities(this.#scheme, nowMs);
-    const { first } = priorities;
+    const ordinary = this.#getPriorities(ORDINARY, this.#scheme, nowMs);
+    const inLanes = this.#getPriorities(IN_LANES, this.#scheme, nowMs);
+    const findPriorities = ({ instance }: Target) => (instance.lane === undefined ? ordinary : inLanes);
     const targets: Target[] = [];
     for (const target of this.#targets.values()) if (targets.push(target) >= limit) break;
     const rank = ({ instance }: Target) => (instance.suspect ? 1 : 0);
@@ -173,14 +191,18 @@ export class Balancer {
     return {
       instances: targets.map((target) => ({
         instance: target.instance,
-        called: first !== undefined && priorities.getPriority(target) === first,
+        called: ordinary.first !== undefined && ordinary.getPriority(target) === ordinary.first,
         why:
           explainExclusion(target.instance) ??
-          this.#describe(target, priorities, nowMs) + describeExpiry(target.instance),
+          this.#describe(target, findPriorities(target), nowMs) + describeExpiry(target.instance),
         inFlight: target.inFlight,
         latencyMs: target.latencyMs,
       })),
-      last: this.last && { instance: this.last.target.instance, why: this.last.why() },
+      last: this.last && {
+        instance: this.last.target.instance,
+        why: this.last.why(),
+        ...(this.#subset !== ORDINARY && { route: this.#subset.name }),
+      },
     };
   }
 
@@ -208,9 +230,8 @@ export class Balancer {
     if (this.#log.push(target) > 2 * this.size) this.#log.splice(0, this.#log.length - this.size);
   }
 
-  #getPriorities(scheme: Scheme | undefined, nowMs: number): PrioritySet {
+  #getPriorities(subset: Subset, scheme: Scheme | undefined, nowMs: number): PrioritySet {
     if (nowMs >= this.#reweighAtMs) this.#reweigh();
-    const subset = this.#subset;
     let levels = this.#levels.get(subset);
     if (!levels) this.#levels.set(subset, (levels = new Map()));
     let known = levels.get(scheme);
@@ -228,23 +249,27 @@ export class Balancer {
     }
     const { priorities } = known;
     priorities.settle(nowMs);
-    return scheme && !priorities.first ? this.#getPriorities(undefined, nowMs) : priorities;
+    return scheme && !priorities.first ? this.#getPriorities(subset, undefined, nowMs) : priorities;
   }
 
-  /** A retry prefers any instance that neither fails nor is stalled. */
+  /** A retry prefers any instance that neither fails nor is stalled, and among equals one in its own subset. */
   #chooseForRetry(
-    { groups }: PrioritySet,
+    subset: Subset,
     tried: readonly Target[],
     affinity: string | undefined,
     nowMs: number,
   ): Target | undefined {
     const failed = new Set(tried);
+    const levels: PrioritySet[] = [];
+    for (let one: Subset | undefined = subset; one; one = one.fallback)
+      levels.push(this.#getPriorities(one, this.#scheme, nowMs));
     for (const mayFail of [false, true]) {
       const accepts = (one: Target) => !failed.has(one) && (mayFail || one.errorRate(nowMs) < 1);
-      for (const priority of PRIORITIES) {
-        const target = this.#pick(groups[priority], accepts, affinity, describePriority(priority), nowMs);
-        if (target) return target;
-      }
+      for (const priority of PRIORITIES)
+        for (const { groups } of levels) {
+          const target = this.#pick(groups[priority], accepts, affinity, describePriority(priority), nowMs);
+          if (target) return target;
+        }
     }
     return undefined;
   }
@@ -268,7 +293,6 @@ export class Balancer {
 
   #describe(target: Target, priorities: PrioritySet, nowMs: number): string {
     const priority = priorities.getPriority(target);
-    if (!this.#subset.includes(target.instance)) return `outside the route to ${this.#subset.name}`;
     if (!priority) return `its url does not fit a request over ${this.#scheme}`;
     const ejectionReason = `${target.ejectionReason}, for ${Math.ceil((target.ejectedUntilMs - nowMs) / 1000)} s more`;
     if (priority === 'failing') return `left out after ${ejectionReason}`;

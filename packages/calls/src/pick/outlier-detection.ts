@@ -102,6 +102,7 @@ export class Target {
   readonly #lastError = { rate: 0, atMs: 0 };
   #ejectedAtMs = 0;
   #ejections = 0;
+  #isEjectedByRate = false;
   #failures = 0;
   /** Broken responses are counted apart, because the good headers of the next one must not excuse them. */
   #broken = 0;
@@ -189,6 +190,11 @@ export class Target {
     return rate && rate * Math.exp((atMs - nowMs) / LATENCY_DECAY_MS);
   }
 
+  /** Whether it answers nothing or nothing well. One that is ejected for its rate of errors is not down. */
+  isDown(nowMs: number): boolean {
+    return (this.isEjected(nowMs) && !this.#isEjectedByRate) || this.isStalled(nowMs);
+  }
+
   isEjected(nowMs: number): boolean {
     return nowMs < this.ejectedUntilMs;
   }
@@ -265,7 +271,7 @@ export class Target {
   #ejectIfFailing(inRow: number, what: string, nowMs: number): boolean {
     if (inRow >= CONSECUTIVE_FAILURES) return this.#eject(`${inRow} ${what} in a row`, nowMs);
     if (this.#errorRate < ERROR_RATE.ejected) return false;
-    return this.#eject(`errors in ${Math.round(this.#errorRate * 100)} % of its recent calls`, nowMs);
+    return this.#eject(`errors in ${Math.round(this.#errorRate * 100)} % of its recent calls`, nowMs, true);
   }
 
   #recover(sinceMs: number, nowMs: number): boolean {
@@ -276,7 +282,8 @@ export class Target {
     return wasFailing;
   }
 
-  #eject(ejectionReason: string, nowMs: number): boolean {
+  #eject(ejectionReason: string, nowMs: number, isByRate = false): boolean {
+    this.#isEjectedByRate = isByRate && (this.#isEjectedByRate || !this.isEjected(nowMs));
     if (this.isEjected(nowMs)) return false;
     this.ejectionReason = ejectionReason;
     this.#lastError.rate = Math.max(this.#lastError.rate, ERROR_RATE.ejected);

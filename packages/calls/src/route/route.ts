@@ -1,4 +1,4 @@
-import type { Instance, Source } from '../source/source.ts';
+import type { Instance } from '../source/source.ts';
 
 /** What a route sees of a request. */
 export type RoutedRequest = {
@@ -19,11 +19,15 @@ export type Subset = {
   /** Names the subset in explanations and errors. */
   readonly name: string;
   includes(instance: Instance): boolean;
+  /** Where a request goes if the instances of this subset turn out to be down. Without it, the request fails. */
+  readonly fallback?: Subset | undefined;
 };
 
+/** An instance in a lane is never in this subset, so no other request can reach it. */
+export const ORDINARY: Subset = { name: 'all', includes: ({ lane }) => lane === undefined };
+
 /**
- * The second stage of a call says which instances a request may reach, or returns `undefined` for all. It runs once for
- * each call. No retry or last resort leaves the subset, so a route that wants a fallback reads `source.all`, which takes
- * time in proportion to the service after each change. If a route throws, the call fails with that error.
+ * The second stage of a call says which instances a request may reach, or returns `undefined` for all ordinary ones. It runs once
+ * for each call. `isServing` takes constant time. If a route throws, the call fails with that error.
  */
-export type Route = (request: RoutedRequest, source: Pick<Source, 'all'>) => Subset | undefined;
+export type Route = (request: RoutedRequest, isServing: (subset: Subset) => boolean) => Subset | undefined;

@@ -545,6 +545,89 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/services/{name}/rules": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                name: components["parameters"]["serviceName"];
+            };
+            cookie?: never;
+        };
+        /**
+         * Read a service's traffic rules
+         * @description A service without rules has no routes. Whoever may read the service may read its rules.
+         */
+        get: operations["getRules"];
+        /**
+         * Replace a service's traffic rules
+         * @description An empty list of routes removes the rules. The request needs the permission to read and write the key
+         *     `/muster/~rules/<namespace>/<service>`. While a rollout is running, the response is 409.
+         *     `GET /v1/services/{name}/observers` tells when all callers have the rules.
+         */
+        put: operations["putRules"];
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/services/{name}/rollout": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                name: components["parameters"]["serviceName"];
+            };
+            cookie?: never;
+        };
+        /**
+         * Read the state of a service's latest rollout
+         * @description The response is 404 if the service has had none.
+         */
+        get: operations["getRollout"];
+        put?: never;
+        /**
+         * Move a service's calls to a version in steps, and back if that does worse
+         * @description The rollout replaces the route without conditions, and needs the same permission as a change of the rules. It may
+         *     begin before the version has instances. While another one is running, the response is 409.
+         */
+        post: operations["startRollout"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        /**
+         * Promote a version, roll it back, or set its share by hand
+         * @description Give either `state` or `share`. A rollout that has ended can still be given the other `state`.
+         */
+        patch: operations["patchRollout"];
+        trace?: never;
+    };
+    "/v1/lanes": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List the instances in lanes, and whether the namespace allows lanes
+         * @description It lists those of the services that the user may read.
+         */
+        get: operations["listLanes"];
+        /**
+         * Allow or forbid lanes in a namespace
+         * @description The request needs the permission to write the key `/muster/~lanes/<namespace>`.
+         */
+        put: operations["putLanes"];
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/traffic": {
         parameters: {
             query?: never;
@@ -834,6 +917,7 @@ export interface components {
         LeaseId: string;
         MemberId: string;
         Namespace: string;
+        LaneName: string;
         ServiceName: string;
         InstanceId: string;
         /** @description `500ms`, `30s`, `10m`, `1h`. */
@@ -1117,6 +1201,7 @@ export interface components {
             port?: number;
             version?: string;
             zone?: string;
+            lane?: components["schemas"]["LaneName"];
             weight?: components["schemas"]["Weight"];
             tags?: components["schemas"]["Tags"];
             metadata?: components["schemas"]["Metadata"];
@@ -1161,6 +1246,8 @@ export interface components {
             port?: number;
             version?: string;
             zone?: string;
+            /** @description Only the requests in this lane reach it. */
+            lane?: string;
             weight: number;
             tags: string[];
             metadata: {
@@ -1351,11 +1438,86 @@ export interface components {
             unknown: string[];
         };
         /**
+         * @description The instances that pass all filters, which are those of a lookup. A target without filters has the instances that no
+         *     other target of its route selects.
+         */
+        RouteTarget: {
+            /** @description Its share of the route's calls, whatever its number of instances. The default is 1. */
+            weight?: number;
+            version?: string;
+            zone?: string;
+            tag?: string[];
+            metadata?: components["schemas"]["Metadata"];
+            status?: components["schemas"]["InstanceStatus"][];
+            health?: components["schemas"]["InstanceHealth"][];
+        };
+        /**
+         * @description A route takes the requests that meet all its conditions. A target without a serving instance gives its share to the
+         *     others, and a route without any to all instances.
+         */
+        RouteRule: {
+            /** @description Names the route in explanations. */
+            name?: string;
+            /** @description Each of these headers must have exactly this value. */
+            headers?: {
+                [key: string]: string;
+            };
+            /** @description The path must begin with this. */
+            pathPrefix?: string;
+            to: components["schemas"]["RouteTarget"][];
+        };
+        Rules: {
+            /** @description The first route that matches wins. A request that matches none may reach all instances. */
+            routes: components["schemas"]["RouteRule"][];
+        };
+        RolloutStart: {
+            /** @description The new version */
+            version: string;
+            /** @description Its rising shares in per cent, after which it gets all calls. The default is 5, 25 and 50. */
+            steps?: number[];
+            every?: components["schemas"]["Seconds"];
+        };
+        RolloutPatch: {
+            /** @enum {string} */
+            state?: "promoted" | "rolled-back";
+            /** @description Begins a step with this share. The larger ones of `steps` follow it. */
+            share?: number;
+            reason?: components["schemas"]["Reason"];
+        };
+        Rollout: {
+            version: string;
+            steps: number[];
+            /** @description The least seconds that a step lasts */
+            every: number;
+            /** @enum {string} */
+            state: "running" | "promoted" | "rolled-back";
+            /** @description The version's share of the calls in per cent */
+            share: number;
+            /** @description What the rollout waits for, or why it has ended, with the figures */
+            reason: string;
+            /** Format: date-time */
+            startedAt: string;
+            /**
+             * Format: date-time
+             * @description When this step began, or the rollout ended
+             */
+            changedAt: string;
+            canary?: components["schemas"]["TrafficCounts"];
+            baseline?: components["schemas"]["TrafficCounts"];
+        };
+        LanesPut: {
+            allowed: boolean;
+        };
+        Lanes: {
+            allowed: boolean;
+            instances: components["schemas"]["Instance"][];
+        };
+        /**
          * @description `status` is a change of the status that the owner declares, and `updated` one of its url, version, zone or weight.
          *     `gap` says that events are missing, because the store was compacted while no server was recording.
          * @enum {string}
          */
-        EventType: "registered" | "deregistered" | "expired" | "health" | "status" | "updated" | "override" | "config" | "gap";
+        EventType: "registered" | "deregistered" | "expired" | "health" | "status" | "updated" | "override" | "config" | "rules" | "rollout" | "gap";
         Event: {
             /**
              * Format: date-time
@@ -1710,6 +1872,8 @@ export interface components {
         prev: boolean;
         /** @description Namespace of services. */
         ns: components["schemas"]["Namespace"];
+        /** @description The instances in this lane, instead of the ordinary ones. */
+        lane: components["schemas"]["LaneName"];
         /** @description What a row stands for. `service` gives one row for each service. */
         trafficBy: "service" | "version" | "instance" | "zone" | "caller";
         /** @description How far to look back, up to the default of `5m`. It is rounded up to the start of ten seconds. */
@@ -2947,6 +3111,8 @@ export interface operations {
             query?: {
                 /** @description Namespace of services. */
                 ns?: components["parameters"]["ns"];
+                /** @description The instances in this lane, instead of the ordinary ones. */
+                lane?: components["parameters"]["lane"];
                 status?: components["parameters"]["filterStatus"];
                 health?: components["parameters"]["filterHealth"];
                 zone?: components["parameters"]["filterZone"];
@@ -3017,6 +3183,8 @@ export interface operations {
             query?: {
                 /** @description Namespace of services. */
                 ns?: components["parameters"]["ns"];
+                /** @description The instances in this lane, instead of the ordinary ones. */
+                lane?: components["parameters"]["lane"];
                 /** @description `serializable` reads the member's local state, which may be stale. */
                 consistency?: components["parameters"]["consistency"];
             };
@@ -3066,6 +3234,8 @@ export interface operations {
             query?: {
                 /** @description Namespace of services. */
                 ns?: components["parameters"]["ns"];
+                /** @description The instances in this lane, instead of the ordinary ones. */
+                lane?: components["parameters"]["lane"];
             };
             header?: {
                 /** @description ETags, or `*`. */
@@ -3138,6 +3308,8 @@ export interface operations {
             query?: {
                 /** @description Namespace of services. */
                 ns?: components["parameters"]["ns"];
+                /** @description The instances in this lane, instead of the ordinary ones. */
+                lane?: components["parameters"]["lane"];
             };
             header?: {
                 /** @description ETags, or `*`. */
@@ -3216,6 +3388,8 @@ export interface operations {
             query?: {
                 /** @description Namespace of services. */
                 ns?: components["parameters"]["ns"];
+                /** @description The instances in this lane, instead of the ordinary ones. */
+                lane?: components["parameters"]["lane"];
                 /** @description Deregister only if the instance still has this lease. Otherwise the response is 409. */
                 leaseId?: components["schemas"]["LeaseId"];
             };
@@ -3264,6 +3438,8 @@ export interface operations {
             query?: {
                 /** @description Namespace of services. */
                 ns?: components["parameters"]["ns"];
+                /** @description The instances in this lane, instead of the ordinary ones. */
+                lane?: components["parameters"]["lane"];
             };
             header?: {
                 /** @description ETags, or `*`. */
@@ -3327,6 +3503,8 @@ export interface operations {
             query?: {
                 /** @description Namespace of services. */
                 ns?: components["parameters"]["ns"];
+                /** @description The instances in this lane, instead of the ordinary ones. */
+                lane?: components["parameters"]["lane"];
             };
             header?: {
                 /** @description The same as `ns`, which takes precedence. */
@@ -3456,6 +3634,8 @@ export interface operations {
             query?: {
                 /** @description Namespace of services. */
                 ns?: components["parameters"]["ns"];
+                /** @description The instances in this lane, instead of the ordinary ones. */
+                lane?: components["parameters"]["lane"];
             };
             header?: {
                 /** @description The same as `ns`, which takes precedence. */
@@ -3650,6 +3830,361 @@ export interface operations {
             500: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
+        };
+    };
+    getRules: {
+        parameters: {
+            query?: {
+                /** @description Namespace of services. */
+                ns?: components["parameters"]["ns"];
+            };
+            header?: {
+                /** @description The same as `ns`, which takes precedence. */
+                "X-Namespace"?: components["parameters"]["namespace"];
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+            };
+            path: {
+                name: components["parameters"]["serviceName"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The rules */
+            200: {
+                headers: {
+                    "X-Store-Revision": components["headers"]["X-Store-Revision"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Rules"];
+                };
+            };
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+        };
+    };
+    putRules: {
+        parameters: {
+            query?: {
+                /** @description Namespace of services. */
+                ns?: components["parameters"]["ns"];
+            };
+            header?: {
+                /** @description The same as `ns`, which takes precedence. */
+                "X-Namespace"?: components["parameters"]["namespace"];
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+            };
+            path: {
+                name: components["parameters"]["serviceName"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "routes": [
+                 *         {
+                 *           "to": [
+                 *             {
+                 *               "weight": 95
+                 *             },
+                 *             {
+                 *               "version": "2.4.0",
+                 *               "weight": 5
+                 *             }
+                 *           ]
+                 *         }
+                 *       ]
+                 *     }
+                 */
+                "application/json": components["schemas"]["Rules"];
+            };
+        };
+        responses: {
+            /** @description The rules */
+            200: {
+                headers: {
+                    "X-Store-Revision": components["headers"]["X-Store-Revision"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Rules"];
+                };
+            };
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            409: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            413: components["responses"]["Problem"];
+            415: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+            507: components["responses"]["Problem"];
+        };
+    };
+    getRollout: {
+        parameters: {
+            query?: {
+                /** @description Namespace of services. */
+                ns?: components["parameters"]["ns"];
+            };
+            header?: {
+                /** @description The same as `ns`, which takes precedence. */
+                "X-Namespace"?: components["parameters"]["namespace"];
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+            };
+            path: {
+                name: components["parameters"]["serviceName"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The rollout */
+            200: {
+                headers: {
+                    "X-Store-Revision": components["headers"]["X-Store-Revision"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Rollout"];
+                };
+            };
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            404: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+        };
+    };
+    startRollout: {
+        parameters: {
+            query?: {
+                /** @description Namespace of services. */
+                ns?: components["parameters"]["ns"];
+            };
+            header?: {
+                /** @description The same as `ns`, which takes precedence. */
+                "X-Namespace"?: components["parameters"]["namespace"];
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+            };
+            path: {
+                name: components["parameters"]["serviceName"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "version": "2.4.0",
+                 *       "steps": [
+                 *         5,
+                 *         25,
+                 *         50
+                 *       ],
+                 *       "every": "1m"
+                 *     }
+                 */
+                "application/json": components["schemas"]["RolloutStart"];
+            };
+        };
+        responses: {
+            /** @description The rollout is running */
+            201: {
+                headers: {
+                    "X-Store-Revision": components["headers"]["X-Store-Revision"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Rollout"];
+                };
+            };
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            409: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            413: components["responses"]["Problem"];
+            415: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+            507: components["responses"]["Problem"];
+        };
+    };
+    patchRollout: {
+        parameters: {
+            query?: {
+                /** @description Namespace of services. */
+                ns?: components["parameters"]["ns"];
+            };
+            header?: {
+                /** @description The same as `ns`, which takes precedence. */
+                "X-Namespace"?: components["parameters"]["namespace"];
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+            };
+            path: {
+                name: components["parameters"]["serviceName"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "state": "rolled-back",
+                 *       "reason": "its responses are wrong"
+                 *     }
+                 */
+                "application/json": components["schemas"]["RolloutPatch"];
+            };
+        };
+        responses: {
+            /** @description The rollout */
+            200: {
+                headers: {
+                    "X-Store-Revision": components["headers"]["X-Store-Revision"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Rollout"];
+                };
+            };
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            404: components["responses"]["Problem"];
+            409: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            413: components["responses"]["Problem"];
+            415: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+            507: components["responses"]["Problem"];
+        };
+    };
+    listLanes: {
+        parameters: {
+            query?: {
+                /** @description Namespace of services. */
+                ns?: components["parameters"]["ns"];
+            };
+            header?: {
+                /** @description The same as `ns`, which takes precedence. */
+                "X-Namespace"?: components["parameters"]["namespace"];
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The lanes */
+            200: {
+                headers: {
+                    "X-Store-Revision": components["headers"]["X-Store-Revision"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Lanes"];
+                };
+            };
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+        };
+    };
+    putLanes: {
+        parameters: {
+            query?: {
+                /** @description Namespace of services. */
+                ns?: components["parameters"]["ns"];
+            };
+            header?: {
+                /** @description The same as `ns`, which takes precedence. */
+                "X-Namespace"?: components["parameters"]["namespace"];
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "allowed": true
+                 *     }
+                 */
+                "application/json": components["schemas"]["LanesPut"];
+            };
+        };
+        responses: {
+            /** @description The new setting */
+            200: {
+                headers: {
+                    "X-Store-Revision": components["headers"]["X-Store-Revision"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["LanesPut"];
+                };
+            };
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            413: components["responses"]["Problem"];
+            415: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+            507: components["responses"]["Problem"];
         };
     };
     listTraffic: {

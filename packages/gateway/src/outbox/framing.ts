@@ -113,6 +113,10 @@ export function textFrame(text: string): Buffer {
   return frame;
 }
 
+/** `text` has at most 125 bytes. */
+export const pingFrame = (text: string): Buffer => textFrame(text).fill(PING_FRAME, 0, 1);
+
+const PING_FRAME = 0x89;
 const TEXT_FRAME = 0x81;
 const HEAD_BYTES_MAX = 10;
 

@@ -16,6 +16,7 @@ import { deleteKeys, listKeys } from './routes/kv-prefix.ts';
 import { LEASE_HANDLERS } from './routes/leases.ts';
 import { listPrometheusTargets } from './routes/prometheus.ts';
 import { REPORT_HANDLERS } from './routes/reports.ts';
+import { ROUTING_HANDLERS } from './routes/routing.ts';
 import { SERVICE_HANDLERS } from './routes/services.ts';
 import { batch, txn } from './routes/txn.ts';
 import { createRouter, type Handlers } from './routing/router.ts';
@@ -90,6 +91,7 @@ const STATELESS_HANDLERS = {
   getStatus,
   listPrometheusTargets,
   ...REPORT_HANDLERS,
+  ...ROUTING_HANDLERS,
   ...LEASE_HANDLERS,
   ...SERVICE_HANDLERS,
 } satisfies Partial<Handlers>;

@@ -55,6 +55,12 @@ export class Gateways {
     return this.#state === 'elected' && this.#isEtcd;
   }
 
+  /** Works like `isElected`, but first enters the election. */
+  readonly claim = (): boolean => {
+    void this.#enter();
+    return this.isElected;
+  };
+
   /** Asks the other gateways. A gateway asks Muster's members too. */
   readonly ask: AskOthers = async (question) => {
     const { api } = this.#session.context;
@@ -104,9 +110,13 @@ export class Gateways {
     return Object.create(api, { range: { value: range }, watch: { value: watch } });
   }
 
-  /** See `ServerOptions.catchUp`. */
-  readonly catchUp = ({ ns, service, revision }: ObserverQuestion): Promise<void> | undefined => {
+  /** See `ServerOptions.catchUp`. `also` is a further watch that the callers depend on. */
+  readonly catchUp = (
+    { ns, service, revision }: ObserverQuestion,
+    also?: WatchHandle,
+  ): Promise<void> | undefined => {
     const watches = [service, '*'].flatMap((name) => [...(this.#watches.get(`${ns}/${name}`) ?? [])]);
+    if (also && watches.length > 0) watches.push(also);
     const behind = watches.filter((watch) => watch.nextRevision <= revision);
     for (const watch of behind) watch.requestProgress();
     const wait = async () => {

@@ -88,7 +88,13 @@ export class SocketClient implements ObserverClient {
       this.#traffic.reporters++;
     }
     const [{ from, program } = {}] = listCallers(this, ns);
-    this.#traffic.add(ns, from ?? PROGRAM + program, rows, (name) => called.has(name) || called.has('*'));
+    this.#traffic.add(
+      ns,
+      from ?? PROGRAM + program,
+      rows,
+      (name) => called.has(name) || called.has('*'),
+      this,
+    );
   }
 
   /** Returns the sorted names of the client's services in a namespace. */

@@ -1,7 +1,8 @@
 /** What a subscription to a service means: which keys it covers, and what their changes say about its instances. */
+import { instanceMatcher } from '@muster/calls/instance-filter';
 import { DEFAULT_NAMESPACE, type ServiceEvent, type ServiceSelection } from '@muster/contract';
 import type { Event, KeyValue } from '@muster/kv';
-import { decodeChange, instanceMatcher, parseInstanceKey, serviceSpan } from '../store/instances.ts';
+import { decodeChange, parseInstanceKey, serviceSpan } from '../store/instances.ts';
 
 /** See `Registry.select`. */
 export function selectInstances({

@@ -1,5 +1,6 @@
 /** What readers get from the catalog. A snapshot never changes, so it keeps the answers that were computed from it. */
 import type { Steps } from '@muster/base';
+import { instanceMatcher } from '@muster/calls/instance-filter';
 import {
   computeSlowStart,
   type Instance,
@@ -9,7 +10,7 @@ import {
   type OverrideList,
   type ServiceSummary,
 } from '@muster/contract';
-import { instanceMatcher, isSameOverride } from '../store/instances.ts';
+import { isSameOverride } from '../store/instances.ts';
 import type { AddressIndex } from './address-index.ts';
 import { type Entry, Listing } from './listing.ts';
 import { lowerBound } from './sorted-list.ts';

@@ -2,6 +2,7 @@
 import { type Clock, equalBytes, type Log, LogThrottle, utf8, utf8Text } from '@muster/base';
 import { type Author, CONFIG_PREFIX, instanceOfKey, OVERRIDE_SUFFIX, withMembers } from '@muster/contract';
 import type { CallOptions, Compare, EtcdApi, RequestOp, TxnRequest, WithHeader } from '@muster/kv';
+import { parseRoutingKey } from '../routing/keys.ts';
 import { REGISTRY_PREFIX } from '../store/check-keys.ts';
 import { findAuthor } from '../store/instances.ts';
 
@@ -23,6 +24,7 @@ const ACTIONS = {
   register: 'declared an instance',
   override: 'changed an override',
   deregister: 'deregistered an instance',
+  rules: 'changed traffic rules',
 };
 
 /** Returns `api` with writes that fill in the `changedBy` of a document, and log a line for each change by an operator. */
@@ -97,6 +99,7 @@ function findAudited(
   const key = utf8Text(target.key.subarray(0, KEY_BYTES_MAX));
   if (key.startsWith(CONFIG_PREFIX)) return { action: 'changed a configuration', key };
   if (key.endsWith(OVERRIDE_SUFFIX) && !instanceOfKey(key)) return { action: ACTIONS.override, key };
+  if (parseRoutingKey(key)?.kind === 'lanes') return { action: 'changed whether lanes are allowed', key };
   const author = target.value && findAuthor(target.value);
   // A copy of another store's document keeps the author that it has. An import compares its marker first.
   const isNew = author && first?.target === 'mod' && equalBytes(first.key, target.key);

@@ -6,6 +6,7 @@ import {
   decodeConfigVersion,
   decodeOverride,
   decodeStored,
+  describeRoutes,
   type InstanceOverride,
   instanceOfKey,
   isConfigName,
@@ -13,9 +14,11 @@ import {
   isServiceName,
   OVERRIDE_SUFFIX,
   type RegistryEvent,
+  type Rollout,
   type StoredInstance,
 } from '@muster/contract';
 import type { Event } from '@muster/kv';
+import { decodeRules, parseRoutingKey, ROUTING_PREFIX } from '../routing/keys.ts';
 import { findAuthor, isSameOverride } from '../store/instances.ts';
 
 /** Stands for the namespace of events that belong to all of them. No real one has this name. */
@@ -48,6 +51,7 @@ export function* deriveEvents(changes: readonly Event[]): Steps<Finding[]> {
     const name = instanceOfKey(isOverride ? key.slice(0, -OVERRIDE_SUFFIX.length) : key);
     const { modRevision: revision } = change.kv;
     if (key.startsWith(CONFIG_PREFIX)) addConfigEvent(found, key, change);
+    else if (key.startsWith(ROUTING_PREFIX)) found.push(...describeRoutingKey(key, change));
     else if (name && isNamespace(name.namespace)) {
       const { namespace: ns, service, id: instance } = name;
       // The writer changes a registered instance right before its override, and that change says more.
@@ -113,6 +117,36 @@ function findHealth(stored: StoredInstance) {
   return health
     ? { health, reason: stored.verdict?.reason }
     : { health: stored.health, reason: stored.healthReason };
+}
+
+/** What happens in a lane is no event. */
+function describeRoutingKey(key: string, { type, kv, prevKv }: Event): Finding[] {
+  const name = parseRoutingKey(key);
+  if (name?.kind !== 'rules') return [];
+  const [before, after] = [prevKv, type === 'put' ? kv : undefined].map(
+    (one) => one && decodeRules(one.value),
+  );
+  const named = findAuthor(kv.value);
+  const { user, address } = (named?.replaces === (prevKv?.modRevision ?? 0) && named) || {};
+  const common = { service: name.service, user, address, revision: kv.modRevision };
+  const { rollout } = after ?? {};
+  if (
+    rollout &&
+    (rollout.changedAt !== before?.rollout?.changedAt || rollout.state !== before.rollout.state)
+  ) {
+    const format = ({ state, share }: Rollout) => (state === 'running' ? `${share} %` : abridge(state));
+    const from = before?.rollout?.startedAt === rollout.startedAt ? format(before.rollout) : undefined;
+    const said = {
+      version: abridge(rollout.version),
+      from,
+      to: format(rollout),
+      reason: abridge(rollout.reason),
+    };
+    return [{ ns: name.ns, event: { type: 'rollout', ...common, ...said } }];
+  }
+  const [from, to] = [before, after].map((one) => abridge(describeRoutes(one?.routes ?? [])) || undefined);
+  const isIgnored = type === 'put' && !after;
+  return isIgnored ? [] : [{ ns: name.ns, event: { type: 'rules', ...common, from, to } }];
 }
 
 function describeOverrideKey({ type, kv, prevKv }: Event): Description[] {

@@ -10,7 +10,6 @@ import {
   type Heartbeat,
   hideHeaders,
   type Instance,
-  type InstanceFilter,
   type InstanceOverride,
   type InstancePut,
   instanceOfKey,
@@ -23,7 +22,6 @@ import {
   withMembers,
 } from '@muster/contract';
 import type { CallOptions, EtcdApi, KeyValue } from '@muster/kv';
-import { compileVersionFilter } from './version-filter.ts';
 
 /** Names an instance by its namespace, service and id. */
 export type InstanceId = { readonly ns: string; readonly service: string; readonly id: string };
@@ -63,7 +61,16 @@ export function checkAccess(
   return api.range({ key, rangeEnd, serializable, countOnly: true, uncounted: true }, call);
 }
 
-const NOT_COPIED = new Set(['leaseId', 'ttl', 'status', 'health', 'permanent', 'warmup', 'loadProbes']);
+const NOT_COPIED = new Set([
+  'leaseId',
+  'ttl',
+  'status',
+  'health',
+  'permanent',
+  'warmup',
+  'loadProbes',
+  'lane',
+]);
 
 /**
  * Builds the document to store. It keeps the override and the registration time of `before`, and its verdict if that is
@@ -194,7 +201,8 @@ export function parseOverrideKey(key: Uint8Array, ns: string): Omit<InstanceId, 
 /** Parses an instance as clients see it. Returns `undefined` unless the key is that of an instance in `ns`. */
 export function decodeInstance(kv: KeyValue, ns: string): Instance | undefined {
   const name = parseInstanceKey(kv.key, ns);
-  return name && shownInstance(name, kv);
+  const lane = name && /^~([^.]+)/.exec(ns)?.[1];
+  return name && (lane ? { ...shownInstance(name, kv), lane } : shownInstance(name, kv));
 }
 
 /** The store hands the same objects to all watches. */
@@ -204,19 +212,4 @@ const changes = new WeakMap<KeyValue, Instance | undefined>();
 export function decodeChange(kv: KeyValue, ns: string): Instance | undefined {
   if (!changes.has(kv)) changes.set(kv, decodeInstance(kv, ns));
   return changes.get(kv);
-}
-
-/** Compiles a filter into a test of whether an instance meets all of its conditions. */
-export function instanceMatcher(filter: InstanceFilter): (instance: Instance) => boolean {
-  const { status, health, zone, tag } = filter;
-  const matchesVersion = filter.version === undefined ? undefined : compileVersionFilter(filter.version);
-  const metadata = Object.entries(filter.metadata ?? {});
-  return (instance) => {
-    if (status && !status.includes(instance.status)) return false;
-    if (health && !health.includes(instance.health)) return false;
-    if (zone !== undefined && instance.zone !== zone) return false;
-    if (matchesVersion && !matchesVersion(instance.version)) return false;
-    if (tag && !tag.every((one) => instance.tags.includes(one))) return false;
-    return metadata.every(([name, value]) => instance.metadata[name] === value);
-  };
 }

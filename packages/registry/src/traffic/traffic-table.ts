@@ -64,6 +64,8 @@ export class TrafficTable {
   readonly totals = new Map<string, VersionTotal>();
   /** The open sockets that have sent a report. */
   reporters = 0;
+  /** Gets the rows of each report that its client may send. `client` is the same object for one socket. */
+  onReport = (_ns: string, _client: object, _rows: readonly ReportRow[]): void => {};
   readonly #clock: Clock;
   readonly #cellsMax: number;
   /** Oldest first. Slots without calls are left out. */
@@ -83,7 +85,13 @@ export class TrafficTable {
   }
 
   /** Adds a report that has passed its schema. `mayReport` says whether its client calls a service. */
-  add(ns: string, caller: string, rows: readonly ReportRow[], mayReport: (service: string) => boolean): void {
+  add(
+    ns: string,
+    caller: string,
+    rows: readonly ReportRow[],
+    mayReport: (service: string) => boolean,
+    client: object = {},
+  ): void {
     if (!rows.every(hasValidBins)) return void this.reports.malformed++;
     const nowMs = this.#clock.wallMs();
     const slot = this.#openSlot(nowMs);
@@ -93,6 +101,11 @@ export class TrafficTable {
       else if (!this.#addRow(slot, ns, caller, row, nowMs)) result = 'full';
     }
     this.reports[result]++;
+    this.onReport(
+      ns,
+      client,
+      result === 'accepted' ? rows : rows.filter(({ service }) => mayReport(service)),
+    );
   }
 
   /** Adds up the slots from `fromMs` on. */

@@ -48,6 +48,10 @@ export async function register(
 ): Promise<Registered & Pick<KeyValue, 'createRevision'> & { readonly written: boolean }> {
   const { context, name, key, call } = change;
   const { put, ttlSeconds, lease: wanted } = parseRegistration(fields);
+  assert(
+    put.lane === undefined || name.ns.startsWith(`~${put.lane}.`),
+    'an instance in a lane has its namespace',
+  );
   let granted: Lease | undefined;
   let used: Lease | undefined;
   try {

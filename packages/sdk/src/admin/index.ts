@@ -9,6 +9,12 @@ import type {
   HistoryDiff,
   Instance,
   InstancePatch,
+  Lanes,
+  LanesPut,
+  Rollout,
+  RolloutPatch,
+  RolloutStart,
+  Rules,
   Traffic,
   TrafficBy,
 } from '@muster/contract';
@@ -87,14 +93,19 @@ export async function send<T>(
 }
 
 /** `ns` defaults to the client's namespace. */
-type InstanceName = { readonly service: string; readonly id: string; readonly ns?: string };
+type InstanceName = {
+  readonly service: string;
+  readonly id: string;
+  readonly ns?: string;
+  readonly lane?: string | undefined;
+};
 
 /** By default it selects all services of the client's namespace, at the newest revision. */
 type HistoryQuery = { ns?: string; service?: string | undefined; at?: number | undefined };
 
-function locateInstance({ service, id, ns }: InstanceName) {
+function locateInstance({ service, id, ns, lane }: InstanceName) {
   const path = `/v1/services/${encodeURIComponent(service)}/instances/${encodeURIComponent(id)}`;
-  return { path, query: { ns } };
+  return { path, query: { ns, lane } };
 }
 
 /** Overrides an instance's status or weight, even if it registers again. `null` clears a field, and a `reason` goes into the event. */
@@ -153,5 +164,48 @@ type TrafficQuery = { ns?: string; service?: string; by?: TrafficBy; window?: st
  * const { body } = await send(muster, getTraffic({ service: 'orders', by: 'version' }));
  */
 export function getTraffic({ service, ...query }: TrafficQuery = {}): ApiRequest<Traffic> {
-  return { path: `/v1${service === undefined ? '' : `/services/${encodeURIComponent(service)}`}/traffic`, query };
+  return {
+    path: `/v1${service === undefined ? '' : `/services/${encodeURIComponent(service)}`}/traffic`,
+    query,
+  };
+}
+
+type ServiceName = { readonly service: string; readonly ns?: string };
+
+const locate = ({ service, ns }: ServiceName, what: string) => ({
+  path: `/v1/services/${encodeURIComponent(service)}/${what}`,
+  query: { ns },
+});
+
+export const getRules = (service: ServiceName): ApiRequest<Rules> => locate(service, 'rules');
+
+/** Replaces a service's traffic rules. An empty list of routes removes them. */
+export function putRules(service: ServiceName, body: Rules): ApiRequest<Rules> {
+  return { method: 'PUT', ...locate(service, 'rules'), body };
+}
+
+/** Reads a service's latest rollout. It is refused with `NOT_FOUND` if there was none. */
+export const getRollout = (service: ServiceName): ApiRequest<Rollout> => locate(service, 'rollout');
+
+/**
+ * Moves a service's calls to a version in steps, and back if that does worse.
+ *
+ * @example
+ * await send(muster, startRollout({ service: 'orders' }, { version: '2.4.0', steps: [5, 25, 50], every: '1m' }));
+ */
+export function startRollout(service: ServiceName, body: RolloutStart): ApiRequest<Rollout> {
+  return { method: 'POST', ...locate(service, 'rollout'), body };
+}
+
+/** Promotes a rollout's version, rolls it back, or sets its share. */
+export function patchRollout(service: ServiceName, body: RolloutPatch): ApiRequest<Rollout> {
+  return { method: 'PATCH', ...locate(service, 'rollout'), body };
+}
+
+/** Lists the instances in lanes, and whether the namespace allows lanes. */
+export const listLanes = (query: { ns?: string } = {}): ApiRequest<Lanes> => ({ path: '/v1/lanes', query });
+
+/** Allows or forbids lanes in a namespace. */
+export function putLanes(body: LanesPut, query: { ns?: string } = {}): ApiRequest<LanesPut> {
+  return { method: 'PUT', path: '/v1/lanes', query, body };
 }

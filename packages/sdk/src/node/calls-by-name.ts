@@ -5,6 +5,9 @@ import {
   type Decoded,
   DispatcherCall,
   isCorrupt,
+  readHeader,
+  readLane,
+  replaceLane,
   type ServicePool,
 } from '@muster/calls';
 import type { Dispatcher } from 'undici';
@@ -21,6 +24,7 @@ import { CalledServices } from './discovery/called-services.ts';
 import { ViewManager, type ViewManagerOptions } from './discovery/view-manager.ts';
 import type { Dispatch, Integration, SendFetch } from './integrations/integration.ts';
 import { releaseOlderClients } from './process/hot-reload.ts';
+import { getCurrentLane } from './process/lane-context.ts';
 import { detached } from './process/trace-context.ts';
 
 /** For `musterd proxy`, which starts calls without the detour of a dispatcher. */
@@ -29,6 +33,8 @@ export const CALLS_OF_CLIENTS = new WeakMap<object, CallsByName>();
 /** Calls by name for one client: `fetch`, the dispatcher, and load balancing on views. */
 export class CallsByName {
   readonly fetch: Fetch;
+  /** The lane of the calls that belong to no request in another one. */
+  lane: string | undefined;
   readonly #integrations: readonly Integration[];
   readonly #namespace: string | undefined;
   readonly #views: ViewManager;
@@ -68,6 +74,7 @@ export class CallsByName {
 
   /** Starts a call in `pool`, or else as soon as the instances of the service are known. */
   readonly start = (service: string, call: Call, pool?: ServicePool): void => {
+    call.lane ??= getCurrentLane() ?? this.lane;
     for (const { onCall } of this.#integrations) onCall?.(service, call);
     if (pool) pool.start(call);
     else this.#called.start(service, call);
@@ -110,7 +117,15 @@ export class CallsByName {
         return retaining.suspectsChanged.add(() => own(retaining.suspects));
       },
       fetch: this.#createViewFetch(name, pool, { namespace: this.#namespace, name, ...how }),
-      pick: ({ affinity } = {}) => pool.pick(affinity),
+      pick: ({ headers = {}, ...request } = {}) => {
+        const lane = getCurrentLane() ?? this.lane;
+        const given = Object.entries(headers).flat();
+        const all =
+          lane && readLane(readHeader(given, 'baggage')) === undefined
+            ? [...given, 'baggage', replaceLane('', lane)]
+            : given;
+        return pool.pick({ ...request, getHeader: (name) => readHeader(all, name) });
+      },
       refresh: () => void pool.refresh(),
       explain: () => pool.explain(),
       close: () => pool.close(),

@@ -26,8 +26,13 @@ export interface ServiceView extends CommonView {
    * `BAD_REQUEST`, because paths often come from untrusted input.
    */
   readonly fetch: Fetch;
-  /** Chooses an instance for a client that does not use `fetch`. Throws `NO_INSTANCE` if none can be called. */
-  pick(options?: Affinity): Instance;
+  /**
+   * Chooses an instance for a client that does not use `fetch`. Rules and lanes see the `path` and the `headers`, if given. Throws
+   * `NO_INSTANCE` if none can be called.
+   */
+  pick(
+    options?: Affinity & { readonly path?: string; readonly headers?: Readonly<Record<string, string>> },
+  ): Instance;
   /**
    * Has the client check in the background that its member is up to date, and move to another if not. Call it when you cannot
    * reach the instances that `pick` gave you. `fetch` does so by itself.

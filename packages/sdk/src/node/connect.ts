@@ -54,6 +54,11 @@ export type ConnectOptions = CommonOptions & {
   /** The zone that this program runs in. Calls by name prefer instances in this zone while those have capacity. */
   readonly zone?: string;
   /**
+   * The lane that this program is in. Its instances register there, and its calls go to that lane's instances where there are any.
+   * Default: MUSTER_LANE, or else that of its first registration in a lane.
+   */
+  readonly lane?: string;
+  /**
    * A file in which the client keeps the last known instances of the services that it follows, and its configurations. If the
    * registry does not respond when the program starts, views, calls by name and `config` use them. A damaged file is ignored with a warning.
    */
@@ -68,7 +73,7 @@ export type ConnectOptions = CommonOptions & {
 /**
  * Creates a client for Node. It returns at once and connects on first use. Without `endpoints`, it finds the registry
  * through the environment or the project's `musterd`, and takes credentials from the environment. With `endpoints` it
- * reads only MUSTER_NAMESPACE, MUSTER_ZONE and MUSTER_REPORT_TRAFFIC, so that a password never goes to an unintended server.
+ * reads only MUSTER_NAMESPACE, MUSTER_ZONE, MUSTER_LANE and MUSTER_REPORT_TRAFFIC, so that a password never goes to an unintended server.
  *
  * @example
  * await using muster = connect({ endpoints: 'http://127.0.0.1:2379', zone: 'eu-1' });
@@ -78,8 +83,8 @@ export function connect(given: ConnectOptions = {}): Client {
     throw new MusterError('BAD_REQUEST', `expected connect({ endpoints: '${given}' }), got a string`);
   }
   const options = withLocation(given);
-  const { zone, instanceTls, cacheFile, reportTraffic = true, ...common } = options;
-  checkConnectOptions(options, { zone: 1, instanceTls: 1, cacheFile: 1, reportTraffic: 1 });
+  const { zone, lane, instanceTls, cacheFile, reportTraffic = true, ...common } = options;
+  checkConnectOptions(options, { zone: 1, lane: 1, instanceTls: 1, cacheFile: 1, reportTraffic: 1 });
   const { logger = CONSOLE, clientName: self = programName(), namespace } = options;
   const cache = cacheFile === undefined ? undefined : new CacheFile(cacheFile, namespace, logger);
   const calls = { zone, namespace, cache, reportTraffic, getTls: parseInstanceTls(instanceTls) };
@@ -107,24 +112,30 @@ export function connect(given: ConnectOptions = {}): Client {
     },
   );
   const { connection } = SOCKET_CONTEXTS.get(core.client) as SocketContext;
-  return buildClient(core, self, { ...calls, restClient: core.restClient, connection, prng, logger });
+  return buildClient(core, self, lane, { ...calls, restClient: core.restClient, connection, prng, logger });
 }
 
 /** Builds the client for Node on the one that all platforms share. */
 function buildClient(
   core: ReturnType<typeof createClient>,
   self: string,
+  lane: string | undefined,
   options: ViewManagerOptions,
 ): Client {
   const { client: common, watchOnAnySocket: watch } = core;
   const { restClient, namespace, prng, logger, cache } = options;
   const kv = withListRetry(common.kv);
   const calls = new CallsByName(common, INTEGRATIONS, options);
+  calls.lane = lane;
   const { locks, manager } = createProcessLocks({ kv, restClient, prng, logger, randomId, self, watch });
   const prepare = (given: RegisterOptions) =>
     INTEGRATIONS.reduce((what, one) => one.prepareRegistration?.(what, logger) ?? what, given);
-  const register = async (given: RegisterOptions) =>
-    registerInstance(prepare(given), { client: common, restClient, namespace, logger });
+  const register = async (given: RegisterOptions) => {
+    const what = prepare(lane === undefined || given?.lane !== undefined ? given : { ...given, lane });
+    const registration = await registerInstance(what, { client: common, restClient, namespace, logger });
+    calls.lane ??= what.lane;
+    return registration;
+  };
   // Whatever a client keeps running refers to its `restClient`.
   const offEnd = closeAtEnd(restClient, () => client.close());
   let closing: Promise<void> | undefined;

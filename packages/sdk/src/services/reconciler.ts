@@ -8,6 +8,7 @@ import {
   type KvItem,
   type RegistrationResult,
   servicesPrefix,
+  toLaneNamespace,
 } from '@muster/contract';
 import { closedError, type MusterError, toMusterError } from '../core/errors.ts';
 import { Listeners, type Logger, type Off } from '../core/events.ts';
@@ -239,7 +240,7 @@ export class Reconciler {
       await this.#options.restClient.call(
         {
           method: 'DELETE',
-          path: `${this.#path()}?leaseId=${this.leaseId}`,
+          path: `${this.#path()}?leaseId=${this.leaseId}${this.#session.desired.lane?.replace(/^/, '&lane=') ?? ''}`,
           repeat: 'safe',
           accept: ['NOT_FOUND', 'INSTANCE_EXPIRED', 'CONFLICT', 'LEASE_NOT_FOUND'],
           // This leaves time to try other members if the first one hangs.
@@ -284,7 +285,7 @@ export class Reconciler {
 
   #watchOwnKey(): Subscription<KvItem, KvEvent> {
     const { pickConnection, clock, prng, warnings = CONSOLE, namespace = DEFAULT_NAMESPACE } = this.#options;
-    const key = servicesPrefix(namespace, this.name) + this.id;
+    const key = servicesPrefix(toLaneNamespace(namespace, this.#session.desired.lane), this.name) + this.id;
     const selection = { kv: { key, keysOnly: true } };
     return new Subscription(
       { connection: pickConnection(), clock, selection, shape: KV_SHAPE, snapshot: true, keepItems: false },

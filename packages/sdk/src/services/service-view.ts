@@ -2,6 +2,7 @@ import { type Clock, type Deferred, deferred } from '@muster/base';
 import {
   type InstanceFilter,
   instanceIdentity,
+  type Routing,
   type ServiceEvent,
   type Instance as WireInstance,
 } from '@muster/contract';
@@ -67,8 +68,13 @@ export interface ServiceView extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-/** A view that also tells the platform which store its `revision` belongs to. */
-export type InternalView = ServiceView & { readonly epoch: string };
+/** A view that also tells the platform which store its `revision` belongs to, and how calls are routed. */
+export type InternalView = ServiceView & {
+  readonly epoch: string;
+  /** By service. Only a view with `calls` has any. */
+  readonly routing: ReadonlyMap<string, Routing>;
+  readonly routingChanged: Listeners<void>;
+};
 
 type ServiceViewOptions = {
   readonly connection: Connection;
@@ -105,6 +111,8 @@ export class LiveServiceView implements InternalView {
   stale: Stale;
   revision = 0;
   epoch = '';
+  readonly routing = new Map<string, Routing>();
+  readonly routingChanged = new Listeners<void>();
   /** The refusal that has made the view stale, if any. */
   declare error: MusterError | undefined;
   /** The store of the last complete state. */
@@ -139,6 +147,14 @@ export class LiveServiceView implements InternalView {
         onBatch: (batch) => this.#onBatch(batch),
         onBookmark: (at) => {
           this.revision = at.rev;
+        },
+        onRouting: ({ services, replace }) => {
+          if (replace) this.routing.clear();
+          for (const one of services) {
+            if (one.routes.length + one.lanes.length > 0) this.routing.set(one.service, one);
+            else this.routing.delete(one.service);
+          }
+          this.routingChanged.emit();
         },
         onStatus: (status, cause) => this.#onStatus(status, cause),
         onFailed: (error) => this.#onFailed(error),

@@ -29,7 +29,7 @@ import {
 
 /** The fields of an instance that `update` can change. The default `status` is `up`, and the default `weight` is 1. */
 export type InstanceDescription = Readonly<
-  Omit<InstanceDocument, 'tags' | 'health' | 'permanent' | 'check' | 'warmup' | 'loadProbes'>
+  Omit<InstanceDocument, 'tags' | 'health' | 'lane' | 'permanent' | 'check' | 'warmup' | 'loadProbes'>
 > & {
   readonly tags?: readonly string[];
 };
@@ -40,6 +40,8 @@ export type RegisterOptions = InstanceDescription & {
   readonly name: string;
   /** Names this instance within its service. Default: chosen at random. */
   readonly id?: string;
+  /** Only the requests in this lane reach the instance. The namespace must allow lanes. */
+  readonly lane?: string;
   /** How long the registry keeps the instance without a renewal, from 2 s to 24 h. Default: 15 s. */
   readonly ttl?: Duration;
   /** Slow start: the time in which the instance's share of the calls rises from a tenth to its weight, from 1 s to 24 h. */
@@ -143,6 +145,7 @@ export const REGISTER_OPTIONS = {
   check: 1,
   health: 1,
   healthInterval: 1,
+  lane: 1,
   signal: 1,
 } as const;
 

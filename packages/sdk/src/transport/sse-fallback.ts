@@ -173,6 +173,7 @@ const FRAMES: Readonly<Record<string, ServerFrame['t']>> = {
   change: 'ev',
   bookmark: 'bm',
   gap: 'gap',
+  routing: 'routing',
   cluster: 'cluster',
   end: 'end',
 };

@@ -16,6 +16,7 @@ type SubscriptionHandlers<I> = {
   /** Receives a complete batch. The handler must pass it to `consumed` when it is done. */
   onBatch(batch: SessionBatch<I>): void;
   onBookmark?(at: Position): void;
+  onRouting?(frame: Extract<NamedFrame, { t: 'routing' }>): void;
   onStatus?(status: SessionStatus, cause: string | undefined): void;
   /** The server refused the subscription. It is retried unless the handler closes it. */
   onFailed(error: MusterError): void;
@@ -123,6 +124,7 @@ export class Subscription<I extends Item, E> implements Subscriber {
   }
 
   receive(frame: NamedFrame): Verdict {
+    if (frame.t === 'routing') this.#handlers.onRouting?.(frame);
     return this.#handle(this.#session.receive(frame as Parameters<WatchSession<I, E>['receive']>[0]));
   }
 

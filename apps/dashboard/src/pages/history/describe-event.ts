@@ -40,6 +40,13 @@ export function wordEvent({ type, service, instance, version, config, from, to }
     }
     case 'config':
       return say(to === undefined ? 'was deleted as a configuration' : `was configured: ${to}`);
+    case 'rules':
+      return say(to === undefined ? 'had its traffic rules removed' : `got the traffic rules ${to}`);
+    case 'rollout':
+      if (to === 'rolled-back') return say(`had version ${version} rolled back`, 'bad');
+      return to === 'promoted'
+        ? say(`had version ${version} promoted`, 'good')
+        : say(`sends ${to} of its calls to version ${version}`);
     case 'gap':
       return say('are missing: the store was compacted while no server was recording', 'warn');
   }

@@ -16,7 +16,11 @@ export const REPORT_HANDLERS = {
     return encode(context, await context.registry.listCalls(query, request.call));
   },
   getTraffic: async (context, request) => {
-    const query = { ...parseTrafficQuery(request), service: request.path('name'), points: request.query.points };
+    const query = {
+      ...parseTrafficQuery(request),
+      service: request.path('name'),
+      points: request.query.points,
+    };
     return encode(context, await context.registry.readTraffic(query, request.call));
   },
   listTraffic: async (context, request) =>
@@ -54,7 +58,9 @@ function parseSince(text: string, nowMs: number): number {
   const isTime = /^\d{4}-\d\d-\d\d(T[\d:.]+(Z|[+-]\d\d:\d\d))?$/.test(text);
   const sinceMs = agoMs === undefined ? (isTime ? Date.parse(text) : Number.NaN) : nowMs - agoMs;
   if (!Number.isNaN(sinceMs)) return sinceMs;
-  throw badRequest('query /since: a period such as 1h or 7d, or a time such as 2026-12-31T20:00:00Z, expected');
+  throw badRequest(
+    'query /since: a period such as 1h or 7d, or a time such as 2026-12-31T20:00:00Z, expected',
+  );
 }
 
 /** A wait ends early when its client leaves or the server stops. */
@@ -83,6 +89,10 @@ function parseHistoryQuery(request: V1Request<'listHistory'> | V1Request<'diffHi
   return { ns: request.ns, service, at, signal: request.signal() };
 }
 
-function encode(context: V1Context, { header, result }: { header: ResponseHeader; result: unknown }): Reply {
-  return json(result, 200, storeHeaders(context, header));
+export function encode(
+  context: V1Context,
+  { header, result }: { header: ResponseHeader; result: unknown },
+  status = 200,
+): Reply {
+  return json(result, status, storeHeaders(context, header));
 }

@@ -14,6 +14,7 @@ import {
   type RegistrationResult,
   type ServiceList,
   socketAddress,
+  toLaneNamespace,
 } from '@muster/contract';
 import type { ResponseHeader } from '@muster/kv';
 import type { InstanceId, InstanceQuery, Precondition, Registered } from '@muster/registry';
@@ -49,8 +50,10 @@ const NAMESPACES_MAX = 256;
 
 type AnyRequest = Omit<V1Request<OperationId>, 'query' | 'json' | 'convertedJson'>;
 
-function parseInstanceId(request: AnyRequest): InstanceId {
-  return { ns: request.ns, service: request.path('name'), id: request.path('id') };
+const readLane = (request: AnyRequest) => (request as V1Request<'getInstance'>).query.lane;
+
+function parseInstanceId(request: AnyRequest, lane = readLane(request)): InstanceId {
+  return { ns: toLaneNamespace(request.ns, lane), service: request.path('name'), id: request.path('id') };
 }
 
 /** The items of `meta` and the parameters `meta.<name>` become `metadata`. */
@@ -77,7 +80,7 @@ export function parseFilter(query: Readonly<Record<string, unknown>>): InstanceF
 }
 
 function parseInstanceQuery(request: V1Request<'listInstances'> | V1Request<'pickInstance'>, limit?: number) {
-  const { ns, serializable } = request;
+  const [ns, { serializable }] = [toLaneNamespace(request.ns, readLane(request)), request];
   return { ns, service: request.path('name'), serializable, filter: parseFilter(request.query), limit };
 }
 
@@ -155,8 +158,12 @@ async function putInstance(
   request: V1Request<'putInstance'> | V1Request<'putInstanceByPost'>,
 ): Promise<Reply> {
   const { registry } = context;
-  const name = parseInstanceId(request);
   const put = await request.json();
+  const lane = put.lane ?? readLane(request);
+  if (lane !== (readLane(request) ?? lane))
+    throw badRequest('query /lane: the same lane as in the body expected');
+  if (lane !== undefined) await registry.rules.requireLanes(request.ns, request.call);
+  const name = parseInstanceId(request, lane);
   const registered = await registry.register(name, put, request.call, readPrecondition(context, request));
   return encodeRegistration(context, name, registered, await registry.findWarning(put, request.call));
 }

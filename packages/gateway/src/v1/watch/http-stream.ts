@@ -11,6 +11,7 @@ import { formatCursor } from '../params/cursors.ts';
 import { ClusterFeed } from './cluster-feed.ts';
 import type { EncodedRevision } from './event-encoding.ts';
 import { Feed, type FeedOptions, type FeedSink } from './feed.ts';
+import { RoutingFeed } from './routing-feed.ts';
 import type { Selection } from './selection.ts';
 
 export type StreamFormat = 'sse' | 'ndjson';
@@ -19,6 +20,8 @@ type StreamRequest = FeedOptions & {
   readonly format: StreamFormat;
   readonly selection: Selection | 'cluster';
   readonly epoch: string;
+  /** The services that the client calls, whose rules and lanes it gets too. */
+  readonly called?: { readonly ns: string; readonly name: string } | undefined;
   /** Aborts the response and drops its buffered data. */
   readonly cut: () => void;
   readonly onClosed: () => void;
@@ -37,6 +40,7 @@ const EVENT_NAMES: Readonly<Record<StreamFrame['t'], string>> = {
   bm: 'bookmark',
   gap: 'gap',
   lag: 'lag',
+  routing: 'routing',
   cluster: 'cluster',
   end: 'end',
 };
@@ -56,6 +60,7 @@ export class HttpWatch implements FeedSink {
   readonly #context: V1Context;
   readonly #request: StreamRequest;
   readonly #release: () => void;
+  readonly #routing: RoutingFeed | undefined;
   readonly feed: Feed | ClusterFeed;
   #sink: ReadableStreamDefaultController<Uint8Array> | undefined;
   /** Accounts for bytes that are queued but not yet handed to Node. */
@@ -70,7 +75,8 @@ export class HttpWatch implements FeedSink {
       request.cut();
     });
     this.#release = context.takeStream(request.call);
-    const { selection } = request;
+    const { selection, called } = request;
+    this.#routing = called && new RoutingFeed(context.registry.routing, called, this);
     this.feed =
       selection !== 'cluster'
         ? new Feed(context, selection, this, request)
@@ -87,6 +93,7 @@ export class HttpWatch implements FeedSink {
         start: (controller) => this.#start(controller),
         pull: () => {
           this.#count();
+          this.#routing?.pump();
           this.feed.pump();
         },
         cancel: () => this.#stop(),
@@ -120,6 +127,11 @@ export class HttpWatch implements FeedSink {
       { t: 'subd', mode, rev, ...(newest && { newest }), epoch: this.#request.epoch },
       mode === 'resume' ? rev : undefined,
     );
+    this.#routing?.start(this.#request.from !== undefined);
+  }
+
+  sendRouting(frame: StreamFrame): void {
+    this.#frame(frame);
   }
 
   snapshot(rev: number, items: string, more: boolean, replace: boolean): void {
@@ -200,6 +212,7 @@ export class HttpWatch implements FeedSink {
     this.#sink = undefined;
     this.#unsent.hold(0);
     this.feed.close();
+    this.#routing?.close();
     if (this.#heartbeat) this.#context.clock.cancel(this.#heartbeat);
     this.#release();
     this.#request.onClosed();

@@ -92,6 +92,8 @@ export class WatchGateway {
       call,
       clientId: clientIdIn(request.hono),
       snapshotPages: new Limiter(LIMITS.snapshotPages),
+      called:
+        query.calls && query.service !== undefined ? { ns: request.ns, name: query.service } : undefined,
       cut: () => abortResponseIn(request.hono),
       onClosed: () => this.#remove(stream),
     });

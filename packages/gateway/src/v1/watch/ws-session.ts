@@ -22,7 +22,7 @@ import type { RawData, WebSocket } from 'ws';
 import { socketToken } from '../../http/credentials.ts';
 import { badRequest, toProblem } from '../../http/problem-details.ts';
 import { getClientId } from '../../http/request-body.ts';
-import { textFrame } from '../../outbox/framing.ts';
+import { pingFrame, textFrame } from '../../outbox/framing.ts';
 import { Outbox, type Outboxes } from '../../outbox/outbox.ts';
 import type { ClusterWatch } from '../context/cluster-state.ts';
 import { getRevision, type V1Context } from '../context/context.ts';
@@ -93,6 +93,9 @@ export class WsSession {
   #bookmarkTimer: Timer | undefined;
   /** Subscriptions for which the client has requested an individual bookmark. */
   readonly #progressAsked = new Set<string>();
+  /** The numbers of the last ping that asks for a confirmation, and of the last that was answered. */
+  #pings = 0;
+  #pongs = 0;
   #roundRobin = 0;
   #closeTimer: Timer | undefined;
   #token: string | undefined;
@@ -124,6 +127,7 @@ export class WsSession {
       clientId,
       call: () => this.#call(),
       send: (frame) => this.#data(frame),
+      confirm: () => this.#confirm(),
       askProgress: (id) => this.#askProgress(id),
       onProgress: (id, rev) => this.#progressed(id, rev),
       onEnded: (id) => this.#forget(id, true),
@@ -131,7 +135,10 @@ export class WsSession {
       onReplaced: () => this.#close(CloseCode.LATER, 'the store was replaced'),
     };
     ws.on('message', (data, isBinary) => this.#onMessage(data, isBinary));
-    ws.on('pong', () => this.#heard());
+    ws.on('pong', (data) => {
+      this.#heard();
+      this.#pongs = Math.max(this.#pongs, Math.min(this.#pings, Number(data.toString()) || 0));
+    });
     ws.on('close', (code, reason) => this.#onClosed(code, reason.toString()));
     ws.on('error', (error) => this.#context.log.debug({ err: error }, 'watch socket failed'));
     this.#scheduleHeartbeat();
@@ -380,7 +387,7 @@ export class WsSession {
     const subscriptions = [...this.#subscriptions.values()];
     const first = subscriptions.length === 0 ? 0 : this.#roundRobin++ % subscriptions.length;
     for (let i = 0; i < subscriptions.length; i++) {
-      subscriptions[(first + i) % subscriptions.length]?.feed.pump();
+      subscriptions[(first + i) % subscriptions.length]?.pump();
     }
   }
 
@@ -454,6 +461,13 @@ export class WsSession {
     }
     this.#data({ t: 'bm', rev: positions.length === 0 ? Math.min(slowest, this.#newest) : slowest });
     for (const { id, rev } of positions) if (rev > slowest) this.#data({ t: 'bm', id, rev });
+  }
+
+  /** Every WebSocket answers a ping once it has passed on the frames before it, also that of a client which ignores those. */
+  #confirm(): () => boolean {
+    const ping = ++this.#pings;
+    this.#outbox.push(pingFrame(String(ping)));
+    return () => this.#pongs >= ping;
   }
 
   #heard(): void {

@@ -1,7 +1,7 @@
 /** The subscriptions of a WebSocket, with their credit-based flow control. */
 
 import type { ClientId, Limiter } from '@muster/admission';
-import type { GapReason, KvError, ServerFrame, SubFrame } from '@muster/contract';
+import type { GapReason, KvError, ServerFrame, StreamFrame, SubFrame } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { toProblem } from '../../http/problem-details.ts';
 import { textFrame } from '../../outbox/framing.ts';
@@ -12,6 +12,7 @@ import { parseCursor } from '../params/cursors.ts';
 import { ClusterFeed } from './cluster-feed.ts';
 import type { EncodedRevision } from './event-encoding.ts';
 import { Feed, type FeedSink } from './feed.ts';
+import { RoutingFeed } from './routing-feed.ts';
 import { kvSelection, serviceSelection } from './selection.ts';
 
 export type SessionHooks = {
@@ -23,6 +24,8 @@ export type SessionHooks = {
   /** Returns call options with the client's latest token. */
   call(): CallOptions;
   send(frame: ServerFrame): void;
+  /** Sends a ping behind all frames so far. The result says whether the client has answered it. */
+  confirm(): () => boolean;
   /** Sends the subscription a bookmark of its own, once it has caught up. */
   askProgress(id: string): void;
   onProgress(id: string, rev: number): void;
@@ -39,6 +42,9 @@ export class SocketSubscription implements FeedSink {
   /** The revision of the client's cursor, until `subd` is sent. */
   resumesFrom: number | undefined;
   readonly #hooks: SessionHooks;
+  readonly #routing: RoutingFeed | undefined;
+  /** The routing that was sent last, and the first revision whose routing the client may lack until it confirms that. */
+  #unconfirmed: { readonly from: number; readonly isConfirmed: () => boolean } | undefined;
   /** Ends the wait of `start`. */
   #onBegun: (() => void) | undefined;
   #window: number;
@@ -64,6 +70,8 @@ export class SocketSubscription implements FeedSink {
     }
     const selection =
       'kv' in sel ? kvSelection(sel.kv) : serviceSelection(hooks.context.registry, sel.service);
+    if ('service' in sel && sel.service.calls)
+      this.#routing = new RoutingFeed(hooks.context.registry.routing, sel.service, this);
     const from = frame.from === undefined ? undefined : parseCursor(frame.from);
     this.resumesFrom = from?.revision;
     this.feed = new Feed(hooks.context, selection, this, {
@@ -80,12 +88,16 @@ export class SocketSubscription implements FeedSink {
   start(epoch: string): Promise<void> {
     return new Promise((resolve) => {
       this.#onBegun = resolve;
-      this.feed.start(epoch);
+      // A caller's first call must follow the rules already.
+      const loading = this.#routing && this.#hooks.context.registry.routing.loading;
+      if (loading) void loading.then(() => this.#onBegun && this.feed.start(epoch));
+      else this.feed.start(epoch);
     });
   }
 
   close(): void {
     this.feed.close();
+    this.#routing?.close();
     this.#settleStart();
   }
 
@@ -94,8 +106,37 @@ export class SocketSubscription implements FeedSink {
     this.#onBegun = undefined;
   }
 
-  /** The client has processed all events up to this revision. */
+  pump(): void {
+    this.#routing?.pump();
+    this.feed.pump();
+  }
+
+  sendRouting(frame: Extract<StreamFrame, { t: 'routing' }>, isChange: boolean): void {
+    this.#hooks.send({ ...frame, id: this.id });
+    // The acknowledgement of the first snapshot covers what came before it.
+    if (!isChange) return;
+    const owedFrom = frame.replace ? 0 : (this.#routing as RoutingFeed).owedFrom;
+    this.#unconfirmed = {
+      from: Math.min(owedFrom, this.#unconfirmedFrom),
+      isConfirmed: this.#hooks.confirm(),
+    };
+  }
+
+  get #unconfirmedFrom(): number {
+    return this.#unconfirmed?.isConfirmed() === false ? this.#unconfirmed.from : Number.POSITIVE_INFINITY;
+  }
+
+  /** The client has processed all events, and all changes of rules and lanes, up to this revision. */
   get seen(): number {
+    if (!this.#routing) return this.#seenEvents;
+    const lacksFrom = Math.min(this.#routing.owedFrom, this.#unconfirmedFrom);
+    return Math.max(
+      0,
+      Math.min(this.#seenEvents, this.#hooks.context.registry.routing.revision, lacksFrom - 1),
+    );
+  }
+
+  get #seenEvents(): number {
     const { delivered } = this.feed;
     if (delivered === undefined || this.#snapshotAt > this.#acked) return this.#acked;
     const [first] = this.#outstanding;
@@ -134,8 +175,9 @@ export class SocketSubscription implements FeedSink {
   }
 
   subscribed(mode: 'resume' | 'snapshot', rev: number, newest?: number): void {
-    this.resumesFrom = undefined;
     this.#hooks.send({ t: 'subd', id: this.id, mode, rev, ...(newest && { newest }) });
+    this.#routing?.start(this.resumesFrom !== undefined);
+    this.resumesFrom = undefined;
     this.#settleStart();
     // The missed revisions may not concern the selection, and then nothing else would say that it is current.
     if (newest) this.#hooks.askProgress(this.id);

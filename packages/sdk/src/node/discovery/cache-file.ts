@@ -4,7 +4,7 @@ import { dirname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { sleep } from '@muster/base';
 import type { Instance } from '@muster/calls';
-import { DEFAULT_NAMESPACE, INSTANCE_FILTERS } from '@muster/contract';
+import { DEFAULT_NAMESPACE, INSTANCE_FILTERS, parseRules, type Routing } from '@muster/contract';
 import { MusterError } from '../../core/errors.ts';
 import type { Logger } from '../../core/events.ts';
 import { CACHE_WRITE_MS, TRACKED_SERVICES_MAX } from '../../core/limits.ts';
@@ -21,7 +21,10 @@ export type Origin = {
 };
 
 /** What a view held. */
-export type Saved = Origin & { readonly instances: readonly Instance[] };
+export type Saved = Origin & {
+  readonly instances: readonly Instance[];
+  readonly routing?: readonly Routing[];
+};
 /** The last valid text of a configuration, or `null` if its key did not exist. */
 type SavedConfig = Origin & { readonly text: string | null };
 type Entry = Saved | SavedConfig;
@@ -168,9 +171,14 @@ function isEntry([key, entry]: [string, Entry]): boolean {
   return (
     areAll('string', key, epoch, ...endpoints) &&
     areAll('number', savedAt, revision) &&
-    ('text' in entry ? areAll('string', entry.text ?? '') : entry.instances.every(isInstance))
+    ('text' in entry
+      ? areAll('string', entry.text ?? '')
+      : entry.instances.every(isInstance) && (entry.routing ?? []).every(isRouting))
   );
 }
+
+/** It throws for routes that are not valid. */
+const isRouting = ({ routes, lanes }: Routing): boolean => parseRules({ routes }) && lanes.every(isInstance);
 
 function isInstance({ service, id, status, health, url = '', weight, tags, metadata }: Instance): boolean {
   const hasLists = Array.isArray(tags) && metadata instanceof Object;

@@ -63,17 +63,19 @@ export function findMissing(view: View, saved: Saved): readonly Instance[] {
   return saved.instances.filter((instance) => !shown.has(instanceIdentity(instance)));
 }
 
-type ViewState = Omit<View, 'on' | 'close'>;
+type ViewState = Omit<View, 'on' | 'close' | 'routingChanged'>;
 
 function toViewState(saved: Saved, filter: DiscoverOptions, path: string): ViewState {
   const all = saved.instances.map(({ suspect: _, trusted: __, ...instance }) => instance);
   const instances = all.filter(({ status }) => filter.status !== undefined || status === 'up');
   const stale = { since: new Date(saved.savedAt), cause: `the instances are those saved in ${path}` };
-  return { all, instances, stale, revision: saved.revision, epoch: saved.epoch };
+  const routing = new Map(saved.routing?.map((one) => [one.service, one]));
+  return { all, instances, routing, stale, revision: saved.revision, epoch: saved.epoch };
 }
 
 /** Shows saved instances as a stale view until the live view has loaded, and is that view from then on. */
 class CachedView implements View {
+  readonly routingChanged = new Listeners<void>();
   readonly #closed: AbortController;
   readonly #changes = new Listeners<Diff>();
   readonly #staleness = new Listeners<Stale>();
@@ -103,6 +105,10 @@ class CachedView implements View {
 
   get revision(): number {
     return this.#shown.revision;
+  }
+
+  get routing(): View['routing'] {
+    return this.#shown.routing;
   }
 
   get epoch(): string {
@@ -157,6 +163,8 @@ class CachedView implements View {
     this.#shown = this.#live = live;
     live.on('change', (diff) => this.#changes.emit(diff));
     live.on('stale', (stale) => this.#staleness.emit(stale));
+    live.routingChanged.add(() => this.routingChanged.emit());
+    this.routingChanged.emit();
     if (added.length + changed.length + removed.length > 0)
       this.#changes.emit({ added, changed, removed, revision: live.revision });
     this.#staleness.emit(live.stale);

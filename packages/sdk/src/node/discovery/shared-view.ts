@@ -2,7 +2,7 @@ import { sleep } from '@muster/base';
 import { ListSource } from '@muster/calls';
 import type { InstanceList } from '@muster/contract';
 import { NAME_CHECK_MS } from '../../core/limits.ts';
-import type { ServiceView } from '../../services/service-view.ts';
+import type { InternalView } from '../../services/service-view.ts';
 import { getJson, type RestClient } from '../../transport/rest-client.ts';
 import { nodeClock } from '../process/node-clock.ts';
 
@@ -12,9 +12,9 @@ import { nodeClock } from '../process/node-clock.ts';
  */
 export class SharedView {
   readonly #services = new Map<string, ListSource>();
-  readonly view: Pick<ServiceView, 'on' | 'stale'>;
+  readonly view: Pick<InternalView, 'all' | 'on' | 'stale' | 'routing' | 'routingChanged'>;
 
-  constructor(view: Pick<ServiceView, 'all' | 'on' | 'stale'>) {
+  constructor(view: SharedView['view']) {
     this.view = view;
     for (const instance of view.all) this.getSource(instance.service).apply({ added: [instance] });
     view.on('change', ({ added, changed, removed }) => {

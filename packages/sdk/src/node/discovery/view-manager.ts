@@ -1,5 +1,6 @@
 import type { Chance } from '@muster/base';
 import {
+  instanceMatcher,
   type OpenProbeConnection,
   openProbeConnection,
   RetainingSource,
@@ -12,6 +13,7 @@ import {
   DEFAULT_NAMESPACE,
   INSTANCE_FILTERS,
   NAME_FIELDS,
+  type Routing,
   servicesPrefix,
 } from '@muster/contract';
 import type { Logger } from '../../core/events.ts';
@@ -88,6 +90,7 @@ export class ViewManager {
       isCalled === true && name !== '*',
       unfiltered,
     );
+    followRouting(pool, name, view, filter);
     // The registry has not removed instances that it does not know, or that had expired before.
     if (saved && isSameCluster(this.#options.restClient.endpoints, saved))
       for (const one of findMissing(view, saved))
@@ -108,7 +111,9 @@ export class ViewManager {
       throw error;
     });
     await shared.catchUp(name, this.#options.restClient);
-    return this.#createPool(name, shared.getSource(name), shared.view, true).pool;
+    const { pool } = this.#createPool(name, shared.getSource(name), shared.view, true);
+    followRouting(pool, name, shared.view, {});
+    return pool;
   }
 
   /** Saves what is pending, and then ends all calls and probes. */
@@ -157,12 +162,32 @@ export class ViewManager {
       epoch: view.epoch,
       revision: view.revision,
       instances: (retaining ?? view).all,
+      ...(view.routing.size > 0 && { routing: [...view.routing.values()] }),
     });
     const save = () => cache.save(name, filter, current);
     view.on('change', save);
+    view.routingChanged.add(save);
     retaining?.suspectsChanged.add(save);
     if (!view.stale) save();
   }
+}
+
+/** The registry does not apply a view's filter to the instances in lanes. */
+function followRouting(
+  pool: ServicePool,
+  name: string,
+  view: SharedView['view'],
+  filter: InstanceFilter,
+): void {
+  let last: Routing | undefined;
+  const apply = () => {
+    const routing = view.routing.get(name);
+    if (routing !== last)
+      pool.setRouting(routing && { ...routing, lanes: routing.lanes.filter(instanceMatcher(filter)) });
+    last = routing;
+  };
+  apply();
+  pool.closed.add(view.routingChanged.add(apply));
 }
 
 /** Neither an instrumentation of `node:net` nor a mock of sockets is to see a load probe. */

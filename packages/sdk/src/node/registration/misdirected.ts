@@ -5,6 +5,7 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { MISDIRECTED, SERVICE_HEADER } from '@muster/calls';
+import { runInLane } from '../process/lane-context.ts';
 
 /** What a server is registered as. */
 export type Served = {
@@ -78,8 +79,9 @@ function refuseOthers(server: Emitter, own: Served): void {
   const { emit } = server;
   server.emit = (event, ...values) => {
     const request = values[0] as IncomingMessage;
-    if (!REQUEST_EVENTS.has(event) || !isMisdirected(request.headers, request.socket.localPort, own))
-      return emit.call(server, event, ...values);
+    const pass = () => emit.call(server, event, ...values);
+    if (!REQUEST_EVENTS.has(event)) return pass();
+    if (!isMisdirected(request.headers, request.socket.localPort, own)) return runInLane(request, pass);
     if (event === 'upgrade') {
       const head = `HTTP/1.1 ${MISDIRECTED} Misdirected Request\r\n${SERVICE_HEADER}: unknown\r\nconnection: close`;
       const socket = (values[1] as Socket).on('error', () => {});

@@ -25,6 +25,7 @@ export function withLocation<T extends Record<string, unknown>>(options: T): T {
   const fields = {
     namespace,
     zone: FIELDS.zone,
+    lane: FIELDS.lane,
     reportTraffic: { ...FIELDS.permanent, flag: 'report-traffic' },
   };
   validate(() => checkValues(fields, options));

@@ -73,7 +73,7 @@ export class AgentCall extends Call {
     const connected = () => {
       try {
         attempt.connected();
-        addressTo(this.#request, path, connections.serviceHeader, this.span?.headers);
+        addressTo(this.#request, path, connections.serviceHeader, this.addedHeaders);
       } catch (error) {
         failed(error as Error);
         return false;
@@ -128,7 +128,7 @@ export class AgentCall extends Call {
   }
 
   /** Node keeps no table of headers that were given as a list. */
-  getHeader(name: string): string | undefined {
+  protected readHeader(name: string): string | undefined {
     const { headers } = this.#options;
     return Array.isArray(headers)
       ? readHeader(headers.flat(), name)

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { INSTANCE_FILTERS } from '@muster/contract';
 import { fc } from '../../../../test/support/fast-check.ts';
-import { compileVersionFilter } from './version-filter.ts';
+import { compileVersionFilter } from './instance-filter.ts';
 
 test('versions', () => {
   for (const [version, wanted, expected] of [

@@ -1,0 +1,14 @@
+/** A request names its lane in the header `baggage` (https://www.w3.org/TR/baggage/), which OpenTelemetry passes on. */
+
+const LANE = /(?:^|,)[ \t]*muster-lane[ \t]*=[ \t]*([^,; \t]*)/;
+const isLaneMember = (member: string) => LANE.test(member);
+
+/** Returns the lane, which is empty for a request that asks for the ordinary instances, or `undefined` if it names none. */
+export const readLane = (baggage: string | undefined): string | undefined =>
+  baggage === undefined ? undefined : LANE.exec(baggage)?.[1];
+
+/** Returns the header with another lane, or without any. The other members stay. */
+export function replaceLane(baggage: string | undefined, lane: string | undefined): string {
+  const others = (baggage ?? '').split(',').filter((member) => member.trim() !== '' && !isLaneMember(member));
+  return (lane === undefined ? others : [...others, `muster-lane=${lane}`]).join();
+}

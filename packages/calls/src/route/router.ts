@@ -1,0 +1,68 @@
+import type { Chance } from '@muster/base';
+import type { Routing } from '@muster/contract';
+import { hashText } from '../pick/rendezvous-hash.ts';
+import type { Instance } from '../source/source.ts';
+import { readLane } from './baggage.ts';
+import { ORDINARY, type Route, type Subset } from './route.ts';
+import { type CompiledRoute, type CompiledTarget, compileRoutes, findCatchAll } from './rules.ts';
+
+/** Routes the requests of one service by their lane, and then by the service's rules. */
+export class Router {
+  readonly #prng: Chance;
+  readonly #routes: readonly CompiledRoute[];
+  readonly #lanes = new Map<string, Subset>();
+
+  constructor({ routes, lanes }: Omit<Routing, 'service'>, prng: Chance) {
+    this.#prng = prng;
+    this.#routes = compileRoutes(routes);
+    const fallback = findCatchAll(this.#routes)?.all ?? ORDINARY;
+    for (const { lane = '' } of lanes)
+      this.#lanes.set(lane, {
+        name: `lane ${lane}`,
+        includes: (instance) => instance.lane === lane,
+        fallback,
+      });
+  }
+
+  readonly route: Route = (request, isServing) => {
+    const lane = this.#lanes.size > 0 && this.#lanes.get(readLane(request.getHeader('baggage')) ?? '');
+    if (lane && isServing(lane)) return lane;
+    const route = this.#routes.find(({ matches }) => matches(request));
+    if (!route) return undefined;
+    const target = this.#draw(route.targets, request.affinity);
+    return target && isServing(target)
+      ? target
+      : this.#draw(route.targets.filter(isServing), request.affinity);
+  };
+
+  /** Names the lane and the routes that lead to an instance. It returns `undefined` if requests that match no route may reach it. */
+  listWays(instance: Instance, isServing: (subset: Subset) => boolean): string[] | undefined {
+    if (instance.lane !== undefined) return [`lane ${instance.lane}`];
+    const last = findCatchAll(this.#routes);
+    const ways = this.#routes.slice(0, last && this.#routes.indexOf(last) + 1).flatMap(({ targets, all }) => {
+      const serving = targets.filter(isServing);
+      if (serving.length === 0) return `${all.name}, whose targets have no serving instance`;
+      const total = serving.reduce((sum, { weight }) => sum + weight, 0);
+      return serving
+        .filter(({ includes }) => includes(instance))
+        .map(({ name, weight }) => `${name}, with ${Number(((100 * weight) / total).toFixed(2))} %`);
+    });
+    return last || ways.length > 0 ? ways : undefined;
+  }
+
+  /**
+   * Draws a target by weight, as the first of exponential clocks. A key sets each clock by a hash (weighted rendezvous hashing),
+   * so it moves only to a target whose share has grown, whatever their order.
+   */
+  #draw(targets: readonly CompiledTarget[], affinity: string | undefined): CompiledTarget | undefined {
+    if (targets.length < 2) return targets[0];
+    let [first, soonest] = [targets[0], Number.POSITIVE_INFINITY];
+    for (const target of targets) {
+      const draw =
+        affinity === undefined ? this.#prng.float() : (hashText(`${target.key} ${affinity}`) >>> 0) / 2 ** 32;
+      const time = -Math.log1p(-draw) / target.weight;
+      if (time < soonest) [first, soonest] = [target, time];
+    }
+    return first;
+  }
+}

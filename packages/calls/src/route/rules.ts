@@ -1,0 +1,74 @@
+/** What traffic rules mean. Callers and the servers' adapters both use this, so that they divide the calls alike. */
+import { describeTarget, isCatchAll, isServing, type RouteRule } from '@muster/contract';
+import type { Instance } from '../source/source.ts';
+import { instanceMatcher } from './instance-filter.ts';
+import { ORDINARY, type RoutedRequest, type Subset } from './route.ts';
+
+/** `key` says what it selects, and so stays the same while shares change. */
+export type CompiledTarget = Subset & { readonly key: string; readonly weight: number };
+
+export type CompiledRoute = {
+  readonly rule: RouteRule;
+  matches(request: Pick<RoutedRequest, 'path' | 'getHeader'>): boolean;
+  /** Those with a weight above 0. Each falls back to `all`. */
+  readonly targets: readonly CompiledTarget[];
+  /** The instances of all targets. It falls back to all ordinary instances. */
+  readonly all: Subset;
+};
+
+/** Compiles routes that `parseRules` has accepted. */
+export function compileRoutes(rules: readonly RouteRule[]): CompiledRoute[] {
+  return rules.map((rule, at) => {
+    const name = `route ${rule.name ?? at + 1}`;
+    const tests = rule.to.map(({ weight: _, ...filter }) =>
+      Object.values(filter).some((value) => Object.keys(value).length > 0)
+        ? instanceMatcher(filter)
+        : undefined,
+    );
+    const isLeftOver = (instance: Instance) => !tests.some((test) => test?.(instance));
+    const includes = (instance: Instance) => targets.some((target) => target.includes(instance));
+    const all = { name, includes, fallback: ORDINARY };
+    const targets: CompiledTarget[] = rule.to
+      .map((target, at) => ({
+        key: describeTarget(target),
+        name: `${name}, to ${describeTarget(target)}`,
+        weight: target.weight ?? 1,
+        includes: (instance: Instance) => ORDINARY.includes(instance) && (tests[at] ?? isLeftOver)(instance),
+        fallback: all,
+      }))
+      .filter(({ weight }) => weight > 0);
+    const [headers, { pathPrefix = '/' }] = [Object.entries(rule.headers ?? {}), rule];
+    const matches: CompiledRoute['matches'] = (request) =>
+      (pathPrefix === '/' || request.path.startsWith(pathPrefix)) &&
+      headers.every(([header, value]) => request.getHeader(header) === value);
+    return { rule, matches, targets, all };
+  });
+}
+
+/** Returns the route of a client that sees no requests, such as one that uses DNS. */
+export const findCatchAll = (routes: readonly CompiledRoute[]): CompiledRoute | undefined =>
+  routes.find(({ rule }) => isCatchAll(rule));
+
+/**
+ * Returns each serving instance's share of a route's calls, which add up to 1. Within a target, `weigh` divides them. It returns
+ * `undefined` if no target has such an instance, so that all instances get their usual share.
+ */
+export function computeShares<T extends Instance>(
+  route: CompiledRoute | undefined,
+  instances: readonly T[],
+  weigh = (instance: T) => instance.weight,
+): Map<T, number> | undefined {
+  const serving = instances.filter(isServing);
+  const sides = (route?.targets ?? [])
+    .map(({ weight, includes }) => ({ weight, members: serving.filter(includes) }))
+    .filter(({ members }) => members.length > 0);
+  if (sides.length === 0) return undefined;
+  const total = sides.reduce((sum, { weight }) => sum + weight, 0);
+  const shares = new Map<T, number>();
+  for (const { weight, members } of sides) {
+    const sum = members.reduce((sum, one) => sum + weigh(one), 0);
+    for (const one of members)
+      shares.set(one, (shares.get(one) ?? 0) + (weight / total) * (weigh(one) / sum));
+  }
+  return shares;
+}

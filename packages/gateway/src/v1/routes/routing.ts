@@ -1,0 +1,40 @@
+/** Traffic rules, rollouts and lanes. */
+import type { Handlers, OperationId, V1Request } from '../routing/router.ts';
+import { encode } from './reports.ts';
+
+const parseServiceId = (request: Pick<V1Request<OperationId>, 'ns' | 'path'>) => ({
+  ns: request.ns,
+  service: request.path('name'),
+});
+
+export const ROUTING_HANDLERS = {
+  async getRules(context, request) {
+    const { header, document } = await context.registry.rules.read(parseServiceId(request), request.call);
+    return encode(context, { header, result: { routes: document.routes } });
+  },
+  putRules: async (context, request) =>
+    encode(
+      context,
+      await context.registry.rules.put(parseServiceId(request), await request.json(), request.call),
+    ),
+  getRollout: async (context, request) =>
+    encode(context, await context.registry.rollouts.get(parseServiceId(request), request.call)),
+  startRollout: async (context, request) =>
+    encode(
+      context,
+      await context.registry.rollouts.start(parseServiceId(request), await request.json(), request.call),
+      201,
+    ),
+  patchRollout: async (context, request) =>
+    encode(
+      context,
+      await context.registry.rollouts.patch(parseServiceId(request), await request.json(), request.call),
+    ),
+  listLanes: async (context, { ns, call }) =>
+    encode(context, await context.registry.rules.listLanes(ns, call)),
+  putLanes: async (context, request) =>
+    encode(
+      context,
+      await context.registry.rules.putLanes(request.ns, (await request.json()).allowed, request.call),
+    ),
+} satisfies Partial<Handlers>;

@@ -1,0 +1,76 @@
+/** How the steps of a rollout change a service's rules. */
+import {
+  checkValue,
+  FieldError,
+  INSTANCE_FIELDS,
+  INSTANCE_FILTERS,
+  isCatchAll,
+  parseSeconds,
+  type Rollout,
+  type RolloutStart,
+  type RouteRule,
+  type RouteTarget,
+} from '@muster/contract';
+import type { RulesDocument } from '../routing/keys.ts';
+
+const DEFAULTS = { steps: [5, 25, 50], every: 60 };
+/** A route has eight targets at most, and the new version and the rest need one each. */
+const KEPT_TARGETS_MAX = 6;
+
+/**
+ * Begins a rollout. `versions` are those that have instances. What the rules said about them stays, so that one which was
+ * rolled back or replaced gets no calls by this. Throws a `FieldError`.
+ */
+export function planStart(
+  routes: readonly RouteRule[],
+  start: RolloutStart,
+  versions: ReadonlySet<string>,
+  time: string,
+) {
+  const { version, steps: given = DEFAULTS.steps, every = DEFAULTS.every } = start;
+  checkValue('version', INSTANCE_FILTERS.version, version);
+  if (version.startsWith('^')) throw new FieldError('version', `an exact version, got ${version}`);
+  checkValue('every', INSTANCE_FIELDS.warmup, every);
+  // With all calls on one side there is nothing to compare, so that step is the promotion.
+  const steps = given.at(-1) === 100 ? given.slice(0, -1) : given;
+  const [share] = steps;
+  if (share === undefined || !steps.every((step, at) => step > (steps[at - 1] ?? 0) && step < 100))
+    throw new FieldError('steps', `rising shares between 0 and 100, such as 5,25,50, got ${given}`);
+  const before = routes.find(isCatchAll)?.to ?? [{}];
+  const isRest = ({ weight: _, ...filter }: RouteTarget) => Object.keys(filter).length === 0;
+  const isPlain = ({ weight: _, version: own, ...filter }: RouteTarget) =>
+    own !== undefined && own !== version && versions.has(own) && isRest(filter);
+  const kept = [...before.filter(isPlain).slice(0, KEPT_TARGETS_MAX), ...before.filter(isRest)];
+  const old = kept.some(({ weight }) => weight !== 0) ? kept : [...kept.filter((one) => !isRest(one)), {}];
+  const rollout = { version, steps, every: parseSeconds(every) as number, startedAt: time };
+  const reason = `started at ${share} %`;
+  return planShare(replaceCatchAll(routes, old), {
+    ...rollout,
+    state: 'running',
+    share,
+    reason,
+    changedAt: time,
+  });
+}
+
+/** Gives the rollout's version its `share`, and the other targets the rest in their old proportions. */
+export function planShare(routes: readonly RouteRule[], rollout: Rollout): RulesDocument {
+  const { version, share } = rollout;
+  const others = routes.find(isCatchAll)?.to.filter((target) => target.version !== version) ?? [];
+  const old = others.some(({ weight }) => weight !== 0)
+    ? others
+    : [...others.filter((one) => one.version), {}];
+  const total = old.reduce((sum, { weight = 1 }) => sum + weight, 0);
+  const scale = ({ weight = 1, ...filter }: RouteTarget) => ({
+    ...filter,
+    weight: Number((((100 - share) * weight) / total).toPrecision(6)),
+  });
+  // Without other targets, the old instances get calls only while the new version has none.
+  const to = share === 100 ? [{ version }] : [...old.map(scale), { version, weight: share }];
+  return { routes: replaceCatchAll(routes, to), rollout };
+}
+
+function replaceCatchAll(routes: readonly RouteRule[], to: RouteTarget[]): RouteRule[] {
+  const at = routes.findIndex(isCatchAll);
+  return at < 0 ? [...routes, { to }] : routes.with(at, { ...routes[at], to });
+}

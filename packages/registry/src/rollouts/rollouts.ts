@@ -1,0 +1,198 @@
+/** Runs rollouts. Every server analyses the reports of its own callers, and the elected one asks all of them and decides. */
+import { groupBy, type Steps, sleep } from '@muster/base';
+import {
+  FieldError,
+  isServing,
+  KvError,
+  type ReportRow,
+  type Rollout,
+  type RolloutPatch,
+  type RolloutStart,
+} from '@muster/contract';
+import type { StoreContext } from '@muster/etcd';
+import type { CallOptions } from '@muster/kv';
+import { identify, type Surveys } from '../callers/other-members.ts';
+import type { Catalog } from '../catalog/catalog.ts';
+import type { Session } from '../election/session.ts';
+import type { RulesDocument, ServiceId } from '../routing/keys.ts';
+import type { RoutingTable } from '../routing/routing-table.ts';
+import { type RulesStore, refuseIfRunning, updateRules } from '../routing/rules.ts';
+import type { TrafficTable } from '../traffic/traffic-table.ts';
+import { Analysis, type Findings, judge } from './analysis.ts';
+import { planShare, planStart } from './plan.ts';
+
+const LOOK_EVERY_MS = 500;
+
+/** `changedAt` names the step. */
+type StepId = ServiceId & Pick<Rollout, 'changedAt'>;
+
+type RolloutHost = {
+  readonly context: StoreContext;
+  readonly session: Session;
+  readonly catalog: Catalog;
+  readonly table: RoutingTable;
+  readonly rules: RulesStore;
+  readonly traffic: TrafficTable;
+  readonly surveys: Surveys;
+};
+
+export class Rollouts {
+  readonly #host: RolloutHost;
+  readonly #survey;
+  /** By `<ns>/<service>`. */
+  #analyses = new Map<string, { readonly changedAt: string; readonly analysis: Analysis }>();
+  #isDriving = false;
+
+  constructor(host: RolloutHost) {
+    this.#host = host;
+    this.#survey = host.surveys.add({ name: 'rollouts', questionsMax: 8, report: this.#report.bind(this) });
+    host.traffic.onReport = (ns, caller, rows) => this.#take(ns, caller, rows);
+  }
+
+  /** Follows the rollouts until the signal fires, and advances them while this server `isElected`. */
+  drive(isElected: () => boolean, signal: AbortSignal): void {
+    const { table, session, context } = this.#host;
+    const run = async () => {
+      this.#isDriving = true;
+      for (; this.#analyses.size > 0 && !signal.aborted; await sleep(context.clock, LOOK_EVERY_MS, signal)) {
+        const looks = isElected()
+          ? table.listRunningRollouts().map((one) => this.#look(one, one.rollout))
+          : [];
+        await Promise.all(
+          looks.map((look) => look.catch((error) => session.failed('cannot advance a rollout', error))),
+        );
+      }
+      this.#isDriving = false;
+    };
+    table.onChange = () => {
+      const running = table.listRunningRollouts().map(({ ns, service, rollout: { changedAt, version } }) => {
+        const key = `${ns}/${service}`;
+        const known = this.#analyses.get(key);
+        return [
+          key,
+          known?.changedAt === changedAt ? known : { changedAt, analysis: new Analysis(version) },
+        ] as const;
+      });
+      this.#analyses = new Map(running);
+      if (!this.#isDriving) void run();
+    };
+  }
+
+  /** Reads the latest rollout of a service. One that runs has its present figures. Rejects with NOT_FOUND. */
+  async get(name: ServiceId, call: CallOptions) {
+    const { context, rules } = this.#host;
+    await context.refuseScopedToken(call);
+    const { header, document } = await rules.read(name, call);
+    const rollout = requireRollout(name, document);
+    if (rollout.state !== 'running') return { header, result: rollout };
+    const { action: _, ...found } = await this.#judge(name, rollout, call);
+    const lack = await this.#findLack(name, rollout, call);
+    return { header, result: { ...rollout, ...found, ...(lack && { reason: `${lack}; ${found.reason}` }) } };
+  }
+
+  /** Rejects with a `FieldError`, or with CONFLICT if another one is running. */
+  async start(name: ServiceId, start: RolloutStart, call: CallOptions) {
+    const versions = new Set((await this.#listInstances(name, call)).map(({ version = '' }) => version));
+    return this.#change(name, call, undefined, (before) => {
+      refuseIfRunning(before);
+      return planStart(before.routes, start, versions, this.#now());
+    });
+  }
+
+  /** Ends a rollout by hand, or begins a step with another share. Rejects with NOT_FOUND or CONFLICT. */
+  patch(name: ServiceId, { state, share, reason }: RolloutPatch, call: CallOptions) {
+    if ((state === undefined) === (share === undefined))
+      throw new FieldError('state', 'either state or share');
+    return this.#change(name, call, reason, (before) => {
+      const rollout = requireRollout(name, before);
+      if (rollout.state === state) return before;
+      if (rollout.state !== 'running' && state === undefined)
+        throw new KvError('CONFLICT', {
+          detail: `the rollout was ${rollout.state}: start another, or change the rules`,
+        });
+      return planShare(before.routes, {
+        ...rollout,
+        state: state ?? 'running',
+        share: share ?? (state === 'promoted' ? 100 : 0),
+        reason: `${state?.replace('-', ' ') ?? `set to ${share} %`} by hand${reason ? `: ${reason}` : ''}`,
+        changedAt: this.#now(),
+      });
+    });
+  }
+
+  async #change(
+    name: ServiceId,
+    call: CallOptions,
+    reason: string | undefined,
+    change: (before: RulesDocument) => RulesDocument,
+  ) {
+    const { header, document } = await updateRules(this.#host.context.api, name, call, change, { reason });
+    return { header, result: document.rollout as Rollout };
+  }
+
+  async #look(name: ServiceId, rollout: Rollout): Promise<void> {
+    const { session } = this.#host;
+    const { action, ...found } = await this.#judge(name, rollout, {});
+    if (action === 'wait') return;
+    const share = action === 'roll back' ? 0 : (rollout.steps.find((step) => step > rollout.share) ?? 100);
+    const state = share === 0 ? 'rolled-back' : share === 100 ? 'promoted' : 'running';
+    const next = { ...rollout, ...found, state, share, changedAt: this.#now() } as const;
+    // An operator, or a server that was elected before, may have been quicker.
+    const change = (before: RulesDocument) =>
+      before.rollout?.changedAt === rollout.changedAt && before.rollout.state === 'running'
+        ? planShare(before.routes, next)
+        : before;
+    const { isChanged } = await session.call((call) => updateRules(session.context.api, name, call, change));
+    const { version, reason } = next;
+    if (isChanged)
+      this.#host.context.log.info(
+        { ns: name.ns, service: name.service, version, state, share, reason },
+        'a rollout has changed',
+      );
+  }
+
+  async #judge({ ns, service }: ServiceId, rollout: Rollout, call: CallOptions) {
+    const step = { ns, service, changedAt: rollout.changedAt };
+    const answers = (await this.#survey.ask(step, identify(call))) ?? [];
+    const findings = [this.#find(step), ...answers.map(({ report }) => report)].filter((one) => one != null);
+    return judge(rollout, findings, this.#host.context.clock.wallMs() - Date.parse(rollout.changedAt));
+  }
+
+  async #findLack(name: ServiceId, { version }: Rollout, call: CallOptions): Promise<string | undefined> {
+    const serving = (await this.#listInstances(name, call)).filter(isServing);
+    if (!serving.some((one) => one.version === version)) return `no instance of ${version} is serving`;
+    return serving.every((one) => one.version === version)
+      ? 'no instance of another version is serving'
+      : undefined;
+  }
+
+  async #listInstances(name: ServiceId, call: CallOptions) {
+    const { snapshot } = await this.#host.catalog.read(name, call);
+    return snapshot.states.flatMap(({ instances }) => instances.map(({ value }) => value));
+  }
+
+  #take(ns: string, caller: object, rows: readonly ReportRow[]): void {
+    if (this.#analyses.size === 0) return;
+    for (const [service, own] of groupBy(rows, (row) => row.service))
+      this.#analyses.get(`${ns}/${service}`)?.analysis.add(caller, own);
+  }
+
+  #find({ ns, service, changedAt }: StepId): Findings | null {
+    const known = this.#analyses.get(`${ns}/${service}`);
+    return known?.changedAt === changedAt ? known.analysis.report(this.#host.traffic.intervalMs ?? 0) : null;
+  }
+
+  *#report(steps: readonly StepId[]): Steps<(Findings | null)[]> {
+    yield;
+    return steps.map((step) => this.#find(step));
+  }
+
+  #now(): string {
+    return new Date(this.#host.context.clock.wallMs()).toISOString();
+  }
+}
+
+function requireRollout({ service }: ServiceId, { rollout }: RulesDocument): Rollout {
+  if (rollout) return rollout;
+  throw new KvError('NOT_FOUND', { detail: `${service} has had no rollout` });
+}

@@ -1,0 +1,137 @@
+/** Reads and changes the rules of services and the lanes of namespaces, as a client may. */
+import { utf8 } from '@muster/base';
+import { ifModRevision, isRefusal, KvError, type Lanes, parseRules, type Rules } from '@muster/contract';
+import type { StoreContext } from '@muster/etcd';
+import type { CallOptions, EtcdApi, RequestOp } from '@muster/kv';
+import type { Session } from '../election/session.ts';
+import { checkAccess } from '../store/instances.ts';
+import { ReadAccess } from '../store/read-access.ts';
+import { CAS_ATTEMPTS } from '../writer/compare-and-set.ts';
+import { decodeRules, type RulesDocument, type ServiceId, toLanesKey, toRulesKey } from './keys.ts';
+import type { RoutingTable } from './routing-table.ts';
+
+const NO_RULES: RulesDocument = { routes: [] };
+
+/** Replaces a document by what `change` makes of it, unless that is the same. `author` is absent for the server's own writes. */
+export async function updateRules(
+  api: EtcdApi,
+  name: ServiceId,
+  call: CallOptions,
+  change: (before: RulesDocument) => RulesDocument,
+  author?: { readonly user?: string | undefined; readonly reason?: string | undefined },
+) {
+  const key = toRulesKey(name);
+  try {
+    for (let attempt = 0; attempt < CAS_ATTEMPTS; attempt++) {
+      const { header, kvs } = await api.range({ key }, call);
+      const before = kvs[0] ? decodeRules(kvs[0].value) : NO_RULES;
+      const document = change(before ?? NO_RULES);
+      // A rollout adds a route and targets, which may pass the limits.
+      parseRules({ routes: document.routes });
+      if (JSON.stringify(document) === JSON.stringify(before)) return { header, document, isChanged: false };
+      const changedBy = author && { action: 'rules', replaces: kvs[0]?.modRevision ?? 0, ...author };
+      const success: RequestOp[] = [
+        { type: 'put', put: { key, value: utf8(JSON.stringify({ ...document, changedBy })) } },
+      ];
+      const result = await api.txn(
+        { compare: [ifModRevision(key, kvs[0]?.modRevision)], success, failure: [] },
+        call,
+      );
+      if (result.succeeded) return { header: result.header, document, isChanged: true };
+    }
+  } catch (error) {
+    throw explainDenial(
+      error,
+      `changing rules needs the permission to read and write the key /muster/~rules/${name.ns}/${name.service}`,
+    );
+  }
+  throw new KvError('CONFLICT', { detail: 'the rules keep changing: try again' });
+}
+
+function explainDenial(error: unknown, detail: string): unknown {
+  return KvError.from(error).code === 'PERMISSION_DENIED'
+    ? new KvError('PERMISSION_DENIED', { detail })
+    : error;
+}
+
+/** Throws CONFLICT while a rollout owns the rules. */
+export function refuseIfRunning({ rollout }: RulesDocument): void {
+  if (rollout?.state !== 'running') return;
+  throw new KvError('CONFLICT', {
+    detail: `a rollout of ${rollout.version} is running: promote it or roll it back first`,
+  });
+}
+
+export class RulesStore {
+  readonly #context: StoreContext;
+  readonly #session: Session;
+  readonly #table: RoutingTable;
+  readonly #user: string | undefined;
+
+  constructor(context: StoreContext, session: Session, table: RoutingTable, user: string | undefined) {
+    this.#context = context;
+    this.#session = session;
+    this.#table = table;
+    this.#user = user;
+  }
+
+  /** Reads the rules and the rollout, for which the permission to read the service suffices. */
+  async read(name: ServiceId, call: CallOptions) {
+    await checkAccess(this.#context.api, { ...name, serializable: true }, call);
+    const { header, value } = await this.#readKey(toRulesKey(name), call);
+    return { header, document: (value && decodeRules(value)) ?? this.#keepValid(name, value) };
+  }
+
+  /** Replaces the routes. Rejects with a `FieldError` if `parseRules` does, and with CONFLICT while a rollout is running. */
+  async put(name: ServiceId, rules: Rules, call: CallOptions) {
+    const routes = parseRules(rules);
+    const change = (before: RulesDocument) => {
+      refuseIfRunning(before);
+      return { ...before, routes };
+    };
+    const { header, isChanged } = await updateRules(this.#context.api, name, call, change, {
+      user: this.#user,
+    });
+    return { header, result: { routes } satisfies Rules, isChanged };
+  }
+
+  /** `result` is a `Lanes`, with the services that the client may read. */
+  async listLanes(ns: string, call: CallOptions) {
+    const access = await ReadAccess.check(this.#context, { ns, service: '*' }, call);
+    const allowed = this.#table.allowsLanes((await this.#readKey(toLanesKey(ns), call)).value);
+    const all = this.#table.list({ ns, service: '*' }).flatMap(({ lanes }) => lanes);
+    const readable = await access.filter(all.map(({ service }) => service));
+    const result: Lanes = { allowed, instances: all.filter(({ service }) => readable.has(service)) };
+    return { header: access.header, result };
+  }
+
+  /** Forbidding lanes leaves their instances registered, but no call reaches them. */
+  async putLanes(ns: string, allowed: boolean, call: CallOptions) {
+    const { header } = await this.#context.api
+      .put({ key: toLanesKey(ns), value: utf8(String(allowed)) }, call)
+      .catch((error) => {
+        throw explainDenial(error, `this needs the permission to write the key /muster/~lanes/${ns}`);
+      });
+    return { header, result: { allowed } };
+  }
+
+  /** Rejects with PERMISSION_DENIED unless the namespace allows lanes. */
+  async requireLanes(ns: string, call: CallOptions): Promise<void> {
+    if (this.#table.allowsLanes((await this.#readKey(toLanesKey(ns), call)).value)) return;
+    const remedy = `an operator allows them with: musterd ctl lane allow --namespace ${ns}`;
+    throw new KvError('PERMISSION_DENIED', { detail: `lanes are off in the namespace ${ns}; ${remedy}` });
+  }
+
+  /** Callers keep the last valid rules if the key was overwritten with something else. */
+  #keepValid(name: ServiceId, value: Uint8Array | undefined): RulesDocument {
+    return (value && this.#table.getRules(name)) ?? NO_RULES;
+  }
+
+  /** A stand-alone gateway may have no user of its own. */
+  async #readKey(key: Uint8Array, call: CallOptions) {
+    const { header, kvs } = await this.#session
+      .call((own) => this.#session.context.api.range({ key }, own))
+      .catch((error) => (isRefusal(error) ? this.#context.api.range({ key }, call) : Promise.reject(error)));
+    return { header, value: kvs[0]?.value };
+  }
+}
