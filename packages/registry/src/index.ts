@@ -3,7 +3,6 @@ export type { KnownService } from './cache/cached-service.ts';
 export type { Credentials } from './cache/login.ts';
 export type { ServiceCache, ServiceQuery, Subscription } from './cache/service-cache.ts';
 export { GATEWAYS_SPAN, type GatewayEntry, Gateways } from './callers/gateways.ts';
-export type { AskOthers } from './callers/other-members.ts';
 export type { SocketClient } from './callers/socket-client.ts';
 export type { Listing } from './catalog/listing.ts';
 export type { ServiceState, Snapshot } from './catalog/snapshot.ts';
@@ -26,6 +25,7 @@ export {
   overrideKey,
   serviceSpan,
 } from './store/instances.ts';
+export type { AskOthers } from './store/surveys.ts';
 export type { VersionTotal } from './traffic/traffic-table.ts';
 export { noProberWarning } from './writer/checks.ts';
 export type { Precondition } from './writer/compare-and-set.ts';

@@ -16,7 +16,6 @@ import { Callers, type ObserversQuery, type ServerOptions } from './callers/call
 import type { CallsQuestion } from './callers/calls.ts';
 import { withObservedWatches } from './callers/grpc-observers.ts';
 import { Observers } from './callers/observers.ts';
-import { Surveys } from './callers/other-members.ts';
 import { SocketClient } from './callers/socket-client.ts';
 import { CATALOG_LIMITS, Catalog, type CatalogLimits } from './catalog/catalog.ts';
 import { findNamespaces } from './catalog/namespaces.ts';
@@ -30,6 +29,7 @@ import { Rollouts } from './rollouts/rollouts.ts';
 import { RoutingTable } from './routing/routing-table.ts';
 import { RulesStore } from './routing/rules.ts';
 import { type CatalogQuery, decodeInstance, type InstanceId, instanceKey } from './store/instances.ts';
+import { Surveys } from './store/surveys.ts';
 import { type TrafficQuery, TrafficReader } from './traffic/traffic.ts';
 import { TrafficTable } from './traffic/traffic-table.ts';
 import { noProberWarning } from './writer/checks.ts';

@@ -8,7 +8,7 @@ import type { LoginResult, Problem } from '@muster/contract';
 import { type ClientCredentials, type ClientTls, parseEndpoint } from '@muster/etcd-client';
 import { Exit, Failure } from '../process/failure.ts';
 
-export type RestRequest = {
+type RestRequest = {
   readonly method?: 'GET' | 'PUT' | 'POST' | 'DELETE';
   readonly path: string;
   /** Parameters that are `undefined` or empty are left out. */

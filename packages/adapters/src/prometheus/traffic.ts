@@ -20,14 +20,14 @@ export function formatTraffic(totals: readonly VersionTotal[]): Uint8Array {
   for (const [field, [name, help]] of Object.entries(COUNTERS)) {
     lines.push(`# HELP ${name} ${help}`, `# TYPE ${name} counter`);
     for (const total of totals) {
-      const value = total.tally[field as keyof typeof COUNTERS];
+      const value = total.counters[field as keyof typeof COUNTERS];
       if (field !== 'noInstance' || total.version === '')
         lines.push(`${name}{${formatLabels(total)}} ${value}`);
     }
   }
   lines.push(`# HELP ${LATENCY} The time until the headers of a response.`, `# TYPE ${LATENCY} histogram`);
   for (const total of totals) {
-    const [labels, latencies] = [formatLabels(total), [...total.tally.listLatencies()]];
+    const [labels, latencies] = [formatLabels(total), [...total.counters.listLatencies()]];
     const countUpTo = (most: number) =>
       latencies.reduce((sum, [seconds, count]) => sum + (seconds <= most ? count : 0), 0);
     for (const most of BUCKETS_SECONDS)

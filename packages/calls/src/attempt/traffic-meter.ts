@@ -17,7 +17,7 @@ const COUNTS: Partial<Record<Outcome, { calls: number; errors: number; hasLatenc
   broken: { calls: 0, errors: 1, hasLatency: false },
 };
 
-type Tally = {
+type Counters = {
   readonly labels: Pick<ReportRow, 'instance' | 'version' | 'zone'>;
   calls: number;
   errors: number;
@@ -28,7 +28,7 @@ type Tally = {
 export class TrafficMeter {
   readonly #service: string;
   readonly #onFirst: () => void;
-  readonly #tallies = new Map<Instance | string | undefined, Tally>();
+  readonly #rows = new Map<Instance | string | undefined, Counters>();
 
   /** `onFirst` is called whenever the meter ceases to be empty. */
   constructor(service: string, onFirst: () => void) {
@@ -40,27 +40,27 @@ export class TrafficMeter {
   record(instance: Instance | undefined, outcome: Outcome, latencyMs: number): void {
     const counts = COUNTS[outcome];
     if (!counts) return;
-    const tally = this.#tallies.get(instance) ?? this.#add(instance, counts.errors);
-    tally.calls += counts.calls;
-    tally.errors += counts.errors;
+    const counters = this.#rows.get(instance) ?? this.#add(instance, counts.errors);
+    counters.calls += counts.calls;
+    counters.errors += counts.errors;
     if (!counts.hasLatency) return;
     const bin = Math.min(Math.ceil(Math.log(Math.max(1, latencyMs * 1000)) * BINS_PER_LOG), lastBin);
-    tally.bins.set(bin, (tally.bins.get(bin) ?? 0) + 1);
+    counters.bins.set(bin, (counters.bins.get(bin) ?? 0) + 1);
   }
 
   /** Returns what was recorded, and forgets it. */
   take(): ReportRow[] {
-    const rows = [...this.#tallies.values()].map(({ labels, calls, errors, bins }) => {
+    const rows = [...this.#rows.values()].map(({ labels, calls, errors, bins }) => {
       const latency: number[] = [];
       for (const [bin, count] of bins) latency.push(bin, count);
       return { service: this.#service, ...labels, calls, errors, latency };
     });
-    this.#tallies.clear();
+    this.#rows.clear();
     return rows;
   }
 
-  #add(instance: Instance | undefined, errors: number): Tally {
-    const { size } = this.#tallies;
+  #add(instance: Instance | undefined, errors: number): Counters {
+    const { size } = this.#rows;
     if (size === 0) this.#onFirst();
     const hasRoom = size < ROWS_MAX * (1 + errors);
     const { id = '', version, zone } = (size < 3 * ROWS_MAX && instance) || {};
@@ -71,8 +71,8 @@ export class TrafficMeter {
       ...(zone && { zone: [...zone].slice(0, 128).join('') }),
     };
     const key = instance && (hasRoom ? instance : JSON.stringify(labels));
-    const tally = this.#tallies.get(key) ?? { labels: labels ?? {}, calls: 0, errors: 0, bins: new Map() };
-    this.#tallies.set(key, tally);
-    return tally;
+    const counters = this.#rows.get(key) ?? { labels: labels ?? {}, calls: 0, errors: 0, bins: new Map() };
+    this.#rows.set(key, counters);
+    return counters;
   }
 }

@@ -6,9 +6,9 @@ import type { StoreContext } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 import { checkAccess } from '../store/instances.ts';
 import { ReadAccess } from '../store/read-access.ts';
+import { type AskOthers, describeUnknown, identify, type Surveys } from '../store/surveys.ts';
 import { type CallsQuestion, mergeCalls, reportCalls } from './calls.ts';
 import type { ObserverQuestion, ObserverReport, Observers } from './observers.ts';
-import { type AskOthers, describeUnknown, identify, type Surveys } from './other-members.ts';
 
 /** What only a server can offer, and `musterctl` lacks. */
 export type ServerOptions = {

@@ -6,8 +6,8 @@ import { campaign } from '../election/election.ts';
 import { Session } from '../election/session.ts';
 import { REGISTRY_PREFIX, toSpan } from '../store/check-keys.ts';
 import type { RegistryContext } from '../store/context.ts';
+import type { AskOthers, ServerAnswer } from '../store/surveys.ts';
 import type { ObserverQuestion } from './observers.ts';
-import type { AskOthers, ServerAnswer } from './other-members.ts';
 
 /** The gateways stand in this election. Whoever may read their keys may ask them, so the prefix is that of secrets. */
 const ELECTION = '/muster-secrets/gateways';

@@ -1,6 +1,6 @@
 /** Collects the callers' reports during one step of a rollout, and decides what follows from those of all servers. */
 import type { ReportRow, Rollout, TrafficCounts } from '@muster/contract';
-import { type Counts, Tally } from '../traffic/tally.ts';
+import { Counters, type Counts } from '../traffic/counters.ts';
 import { addEvidence, type Evidence, NO_EVIDENCE, testStratum, weighEvidence } from './sequential-test.ts';
 
 /** A server tells this many callers apart. Further ones share their places. */
@@ -25,7 +25,7 @@ export type Findings = {
   readonly intervalMs: number;
 };
 
-const createSides = () => ({ canary: new Tally(), baseline: new Tally() });
+const createSides = () => ({ canary: new Counters(), baseline: new Counters() });
 
 export class Analysis {
   readonly #version: string;
@@ -68,10 +68,10 @@ export type Verdict = Required<Pick<Rollout, 'reason' | 'canary' | 'baseline'>> 
 };
 
 /** Decides on a running rollout whose step began `elapsedMs` ago. */
-export function judge(rollout: Rollout, findings: readonly Findings[], elapsedMs: number): Verdict {
+export function decide(rollout: Rollout, findings: readonly Findings[], elapsedMs: number): Verdict {
   const { version, share, every, steps } = rollout;
   const [canary, baseline] = (['canary', 'baseline'] as const).map((side) =>
-    findings.reduce((sum, one) => sum.add(one[side]), new Tally()).summarize(),
+    findings.reduce((sum, one) => sum.add(one[side]), new Counters()).summarize(),
   ) as [TrafficCounts, TrafficCounts];
   const conclude = (action: Verdict['action'], finding: string): Verdict => {
     const figures = `${version} had ${describeCounts(canary)}, and the others ${describeCounts(baseline)}`;

@@ -11,14 +11,14 @@ import {
 } from '@muster/contract';
 import type { StoreContext } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
-import { identify, type Surveys } from '../callers/other-members.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import type { Session } from '../election/session.ts';
 import type { RulesDocument, ServiceId } from '../routing/keys.ts';
 import type { RoutingTable } from '../routing/routing-table.ts';
 import { type RulesStore, refuseIfRunning, updateRules } from '../routing/rules.ts';
+import { identify, type Surveys } from '../store/surveys.ts';
 import type { TrafficTable } from '../traffic/traffic-table.ts';
-import { Analysis, type Findings, judge } from './analysis.ts';
+import { Analysis, decide, type Findings } from './analysis.ts';
 import { planShare, planStart } from './plan.ts';
 
 const LOOK_EVERY_MS = 500;
@@ -85,7 +85,7 @@ export class Rollouts {
     const { header, document } = await rules.read(name, call);
     const rollout = requireRollout(name, document);
     if (rollout.state !== 'running') return { header, result: rollout };
-    const { action: _, ...found } = await this.#judge(name, rollout, call);
+    const { action: _, ...found } = await this.#decide(name, rollout, call);
     const lack = await this.#findLack(name, rollout, call);
     return { header, result: { ...rollout, ...found, ...(lack && { reason: `${lack}; ${found.reason}` }) } };
   }
@@ -132,7 +132,7 @@ export class Rollouts {
 
   async #look(name: ServiceId, rollout: Rollout): Promise<void> {
     const { session } = this.#host;
-    const { action, ...found } = await this.#judge(name, rollout, {});
+    const { action, ...found } = await this.#decide(name, rollout, {});
     if (action === 'wait') return;
     const share = action === 'roll back' ? 0 : (rollout.steps.find((step) => step > rollout.share) ?? 100);
     const state = share === 0 ? 'rolled-back' : share === 100 ? 'promoted' : 'running';
@@ -151,11 +151,11 @@ export class Rollouts {
       );
   }
 
-  async #judge({ ns, service }: ServiceId, rollout: Rollout, call: CallOptions) {
+  async #decide({ ns, service }: ServiceId, rollout: Rollout, call: CallOptions) {
     const step = { ns, service, changedAt: rollout.changedAt };
     const answers = (await this.#survey.ask(step, identify(call))) ?? [];
     const findings = [this.#find(step), ...answers.map(({ report }) => report)].filter((one) => one != null);
-    return judge(rollout, findings, this.#host.context.clock.wallMs() - Date.parse(rollout.changedAt));
+    return decide(rollout, findings, this.#host.context.clock.wallMs() - Date.parse(rollout.changedAt));
   }
 
   async #findLack(name: ServiceId, { version }: Rollout, call: CallOptions): Promise<string | undefined> {

@@ -7,7 +7,7 @@
  * outage that hits both versions, a slow network at one caller and a changing share are no evidence.
  */
 import { LATENCY_SKETCH } from '@muster/contract';
-import type { Counts } from '../traffic/tally.ts';
+import type { Counts } from '../traffic/counters.ts';
 
 /** How many times the odds of a bad call may be those of the old version. */
 const ODDS_RATIOS = [3, 10, 100];

@@ -1,7 +1,7 @@
 /** Keeps what this server's clients have reported on their calls in the last five minutes. */
 import { type Clock, type Steps, sortInSteps } from '@muster/base';
 import { LATENCY_SKETCH, type ReportRow, type TrafficBy } from '@muster/contract';
-import { type Counts, Tally } from './tally.ts';
+import { Counters, type Counts } from './counters.ts';
 
 export const SLOT_MS = 10_000;
 export const WINDOW_MS = 300_000;
@@ -22,7 +22,7 @@ const PACE = { intervalsMs: [1000, 2000, 5000, 10_000], perSecond: 50 };
 /** `null` collects the calls that found no instance, and those for whose label there is no room. */
 type Label = string | null;
 /** `failingSinceMs` is set by the first error. */
-type Cell = Tally & { failingSinceMs?: number };
+type Cell = Counters & { failingSinceMs?: number };
 type ServiceCells = Readonly<Record<TrafficBy, Map<Label, Cell>>>;
 type Slot = { readonly timeMs: number; readonly services: Map<string, ServiceCells>; cells: number };
 
@@ -48,7 +48,7 @@ export type VersionTotal = {
   readonly ns: string;
   readonly service: string;
   readonly version: string;
-  readonly tally: Tally;
+  readonly counters: Counters;
   usedAtMs: number;
 };
 
@@ -125,7 +125,7 @@ export class TrafficTable {
     const sums = [];
     for (const { cells, ...name } of rows.values()) {
       const { failingSinceMs } = cells.findLast(([, cell]) => isFailing(cell))?.[1] ?? {};
-      const sum = cells.reduce((tally, [, cell]) => tally.add(cell), new Tally());
+      const sum = cells.reduce((counters, [, cell]) => counters.add(cell), new Counters());
       sums.push({ ...name, ...sum.toCounts(), failingSinceMs, cells });
       yield;
     }
@@ -161,7 +161,7 @@ export class TrafficTable {
       const label = table.has(wanted) || (slot.cells < room && table.size < LABELS_MAX) ? wanted : null;
       let cell = table.get(label);
       if (!cell) {
-        table.set(label, (cell = new Tally()));
+        table.set(label, (cell = new Counters()));
         slot.cells++;
       }
       cell.add(counts);
@@ -184,13 +184,19 @@ export class TrafficTable {
       .findLast(isFailing)?.failingSinceMs;
   }
 
-  #findTotal(ns: string, service: string, version: string, nowMs: number): Tally | undefined {
+  #findTotal(ns: string, service: string, version: string, nowMs: number): Counters | undefined {
     const key = `${ns}/${service} ${version}`;
     if (!this.totals.has(key) && this.totals.size < TOTALS.max)
-      this.totals.set(key, { ns, service, version: version.toWellFormed(), tally: new Tally(), usedAtMs: 0 });
+      this.totals.set(key, {
+        ns,
+        service,
+        version: version.toWellFormed(),
+        counters: new Counters(),
+        usedAtMs: 0,
+      });
     const total = this.totals.get(key);
     if (total) total.usedAtMs = nowMs;
-    return total?.tally;
+    return total?.counters;
   }
 
   #openSlot(nowMs: number): Slot {

@@ -3,9 +3,9 @@ import { type Steps, sortInSteps } from '@muster/base';
 import type { Traffic, TrafficBy, TrafficRow } from '@muster/contract';
 import type { StoreContext } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
-import { describeUnknown, identify, type Surveys } from '../callers/other-members.ts';
 import { ReadAccess } from '../store/read-access.ts';
-import { Tally } from './tally.ts';
+import { describeUnknown, identify, type Surveys } from '../store/surveys.ts';
+import { Counters } from './counters.ts';
 import {
   compareRows,
   type PartialRow,
@@ -94,7 +94,7 @@ function* mergeRows(
 function mergeRow(parts: readonly PartialRow[], by: TrafficBy): TrafficRow {
   const { service, label } = parts[0] as PartialRow;
   const isProgram = by === 'caller' && label?.startsWith(PROGRAM);
-  const sum = parts.reduce((tally, part) => tally.add(part), new Tally());
+  const sum = parts.reduce((counters, part) => counters.add(part), new Counters());
   const sinceMs = Math.min(...parts.flatMap(({ failingSinceMs }) => failingSinceMs ?? []));
   return {
     service,
@@ -107,9 +107,9 @@ function mergeRow(parts: readonly PartialRow[], by: TrafficBy): TrafficRow {
 }
 
 function mergePoints(parts: readonly PartialRow[]): NonNullable<TrafficRow['points']> {
-  const sums = new Map<number, Tally>();
+  const sums = new Map<number, Counters>();
   for (const point of parts.flatMap(({ points = [] }) => points))
-    sums.set(point.timeMs, (sums.get(point.timeMs) ?? new Tally()).add(point));
+    sums.set(point.timeMs, (sums.get(point.timeMs) ?? new Counters()).add(point));
   return [...sums]
     .sort(([a], [b]) => a - b)
     .map(([timeMs, sum]) => ({ time: formatTime(timeMs), ...sum.summarize() }));

@@ -10,11 +10,11 @@ export type Counts = {
 };
 
 /** Adds up counts, and merges their latencies in a DDSketch. */
-export class Tally implements Counts {
+export class Counters implements Counts {
   calls = 0;
   errors = 0;
   noInstance = 0;
-  /** A sketch takes more than a kilobyte, and most have few bins, so a tally at rest keeps only those. */
+  /** A sketch takes more than a kilobyte, and most have few bins, so counters at rest keep only those. */
   #latency: DDSketch | readonly number[] = [];
 
   add({ calls, errors, noInstance, latency }: Counts): this {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { getScheduler } from '@muster/admission';
 import { ManualClock, utf8Text } from '@muster/base';
-import { type AskOthers, Survey } from './other-members.ts';
+import { type AskOthers, Survey } from './surveys.ts';
 
 const about = (service: string) => ({ ns: 'default', service, revision: 1, named: false });
 
