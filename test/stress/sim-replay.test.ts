@@ -8,7 +8,7 @@ import { runSeeds, type SeedTally } from '../tools/sim/seeds.ts';
 test('several threads find what one finds', async () => {
   const all = async (jobs: number) => {
     const tallies: SeedTally[] = [];
-    for await (const counters of runSeeds(5, 4, jobs)) tallies.push(counters);
+    for await (const tally of runSeeds(5, 4, jobs)) tallies.push(tally);
     return tallies;
   };
   assert.deepEqual(await all(2), await all(1));

@@ -62,7 +62,7 @@ const FLAGS = {
   'token-user': flag(
     parseText,
     '',
-    "name:password of a user with the role root, for the gateway's own work: events, finding other gateways, and scoped tokens in front of etcd. Default: --user.",
+    "name:password for the gateway's own work: events, rules and finding other gateways. Scoped tokens in front of etcd need the role root. Default: --user.",
   ),
   cacert: flag(parseText, '', 'PEM file of the authorities that sign the members.'),
   cert: flag(parseText, '', 'PEM file of the certificate shown to the members.'),

@@ -129,6 +129,9 @@ test('progress: to who asked, not below a future start, and from old servers onl
   for (let i = 0; i < CLIENT_LIMITS.progressAnswers; i++) past.watch.progress(header(21 + i), true, false);
   assert.deepEqual(past.told, ['created 20', '7', 'progress 20']);
   assert.deepEqual([past.watch.synced, past.watch.nextRevision], [true, 21]);
+  past.watch.requestProgress();
+  for (let i = 0; i < CLIENT_LIMITS.progressAnswers; i++) past.watch.progress(header(50), true, false);
+  assert.deepEqual(past.told.slice(3), ['progress 50'], 'a later request is told a later revision');
 
   const future = rig({ startRevision: 30 });
   future.watch.created(header(20));

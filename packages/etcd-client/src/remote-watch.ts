@@ -221,11 +221,10 @@ export class RemoteWatch implements WatchHandle {
     if (!trusted && this.#calm.answers < CLIENT_LIMITS.progressAnswers) return false;
     const revision = trusted ? (said.revision ?? 0) : this.#calm.revision;
     const header = { ...said, revision };
+    // The next request needs a run of its own, or it would never be told a newer revision.
+    this.#calm.answers = 0;
     // Progress before the watch's position, or before a start in the future, is not reported.
-    if (revision < Math.max(this.#expected - 1, this.#futureStart)) {
-      this.#calm.answers = 0;
-      return false;
-    }
+    if (revision < Math.max(this.#expected - 1, this.#futureStart)) return false;
     this.#seen(header);
     this.#caughtUp = true;
     this.#expected = revision + 1;

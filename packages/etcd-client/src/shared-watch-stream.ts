@@ -126,7 +126,8 @@ export class SharedWatchStream {
 
   #progress(header: WatchMessage['header']): void {
     this.#unanswered = Math.max(0, this.#unanswered - 1);
-    let isUseful = false;
+    // Every response of an old server counts towards the run that a watch waits for.
+    let isUseful = !this.progressTrusted;
     for (const entry of this.#byId.values()) {
       if (this.#isOvertaken(entry, header) || entry.watch?.progress(header, true, this.progressTrusted)) {
         isUseful = true;

@@ -635,10 +635,10 @@ test('members stay equal while permissions change under writes, leaders move and
   for (const seed of [40, 41, 42, 43, 44, 45]) {
     const cluster = new SimCluster(3, seed);
     await withUsers(cluster);
-    const counters = new Map<string, number>();
+    const tally = new Map<string, number>();
     const count = async (call: Promise<unknown>): Promise<void> => {
       const code = await codeOf(call);
-      counters.set(code, (counters.get(code) ?? 0) + 1);
+      tally.set(code, (tally.get(code) ?? 0) + 1);
     };
     const { prng } = cluster;
     const anyone = (): SimMember => prng.pick(cluster.live());
@@ -684,7 +684,7 @@ test('members stay equal while permissions change under writes, leaders move and
     const hashes = cluster.members.map((m) => (m.member as Member).machine.storeHash());
     assert.equal(new Set(hashes).size, 1, `seed ${seed}: ${hashes}`);
     for (const code of ['ok', 'PERMISSION_DENIED', 'USER_EMPTY']) {
-      assert.ok((counters.get(code) ?? 0) > 5, `seed ${seed}: ${code} in ${JSON.stringify([...counters])}`);
+      assert.ok((tally.get(code) ?? 0) > 5, `seed ${seed}: ${code} in ${JSON.stringify([...tally])}`);
     }
   }
 });

@@ -11,7 +11,7 @@ export function decoded<T>(listing: Listing<T>): T[] {
   return JSON.parse(`[${utf8Text(concatBytes(...chunks))}]`);
 }
 
-const counters = (instances: Instance[], wordOf: (one: Instance) => string) =>
+const tally = (instances: Instance[], wordOf: (one: Instance) => string) =>
   Object.fromEntries([...Map.groupBy(instances, wordOf)].map(([word, { length }]) => [word, length]));
 
 /** `digests` remembers what each digest has stood for in this store. */
@@ -37,8 +37,8 @@ export function assertEqualsScan(
     name,
     instances: own.length,
     serving: own.filter(isServing).length,
-    status: counters(own, ({ status, malformed }) => (malformed ? 'malformed' : status)),
-    health: counters(own, ({ health }) => health),
+    status: tally(own, ({ status, malformed }) => (malformed ? 'malformed' : status)),
+    health: tally(own, ({ health }) => health),
   }));
   same('services', snapshot.services, services);
   const serving = instances.filter(isServing);

@@ -18,7 +18,7 @@ export type WorldOptions = {
   readonly countsFromAnswer?: boolean;
 };
 
-export type Counters = {
+export type Tally = {
   readonly wrong: string[];
   holds: number;
   /** Pauses after which a process found that it had lost the lock. */
@@ -174,7 +174,7 @@ class Process {
         this.#world.checkExclusion();
       }
       this.#world.checkExclusion();
-      if (had && !this.#held) this.#world.counters.lostInPauses++;
+      if (had && !this.#held) this.#world.tally.lostInPauses++;
     });
   }
 
@@ -295,7 +295,7 @@ class World {
   readonly clock = new ManualClock();
   readonly prng: Prng;
   readonly registry = new Registry(this.clock);
-  readonly counters: Counters = { wrong: [], holds: 0, lostInPauses: 0, writes: 0, refused: 0 };
+  readonly tally: Tally = { wrong: [], holds: 0, lostInPauses: 0, writes: 0, refused: 0 };
   readonly #processes: Process[];
   /** For each place, the largest fence that has written and the last fence that was issued. */
   readonly #written = new Map<number, number>();
@@ -308,15 +308,15 @@ class World {
     this.#processes = Array.from({ length: options.processes }, (_, i) => new Process(`p${i}`, this));
   }
 
-  run(): Counters {
+  run(): Tally {
     for (const process of this.#processes) process.begin();
-    const { counters, options } = this;
-    while (counters.holds < options.handOvers && counters.wrong.length === 0) {
-      const { holds } = counters;
+    const { tally, options } = this;
+    while (tally.holds < options.handOvers && tally.wrong.length === 0) {
+      const { holds } = tally;
       this.clock.advance(60_000);
-      if (counters.holds === holds) counters.wrong.push('nobody got the lock for a minute');
+      if (tally.holds === holds) tally.wrong.push('nobody got the lock for a minute');
     }
-    return counters;
+    return tally;
   }
 
   nextLease(): number {
@@ -332,9 +332,9 @@ class World {
   }
 
   onHold(process: Process, { fence, place }: { readonly fence: number; readonly place: number }): void {
-    this.counters.holds++;
+    this.tally.holds++;
     const last = this.#given.get(place) ?? 0;
-    if (fence <= last) this.counters.wrong.push(`${process.name} got fence ${fence} after ${last}`);
+    if (fence <= last) this.tally.wrong.push(`${process.name} got fence ${fence} after ${last}`);
     this.#given.set(place, fence);
     this.checkExclusion();
   }
@@ -344,7 +344,7 @@ class World {
     const holders = this.#processes.filter((process) => !process.isPaused && process.held);
     const places = new Set(holders.map(({ held }) => held?.place));
     if (places.size === holders.length) return;
-    this.counters.wrong.push(
+    this.tally.wrong.push(
       `at ${Math.round(this.clock.nowMs())} ms ${holders.map(({ name }) => name).join(' and ')} hold it`,
     );
   }
@@ -354,11 +354,11 @@ class World {
     const delayMs = this.prng.exponential(this.prng.chance(0.02) ? TTL_MS : 2);
     this.clock.schedule(delayMs, () => {
       const largest = this.#written.get(place) ?? 0;
-      if (fence < largest) this.counters.refused++;
-      else this.counters.writes++;
+      if (fence < largest) this.tally.refused++;
+      else this.tally.writes++;
       this.#written.set(place, Math.max(fence, largest));
     });
   }
 }
 
-export const runLockWorld = (options: WorldOptions): Counters => new World(options).run();
+export const runLockWorld = (options: WorldOptions): Tally => new World(options).run();

@@ -60,11 +60,11 @@ async function end(shop: Shop, signal: NodeJS.Signals): Promise<void> {
 }
 
 type Failure = { readonly text: string; readonly sentAtMs: number; readonly failedAtMs: number };
-type Counters = { calls: number; readonly failures: Failure[]; readonly byShop: Map<string, number> };
+type Tally = { calls: number; readonly failures: Failure[]; readonly byShop: Map<string, number> };
 
 /** Calls the shop at an even pace while `happens` runs, whether answers come or not. */
 async function callWhile(init: () => RequestInit, happens: () => Promise<void>) {
-  const counters: Counters = { calls: 0, failures: [], byShop: new Map() };
+  const tally: Tally = { calls: 0, failures: [], byShop: new Map() };
   const pending = new Set<Promise<void>>();
   const call = async () => {
     const one = init();
@@ -72,27 +72,27 @@ async function callWhile(init: () => RequestInit, happens: () => Promise<void>) 
     try {
       const answer = await muster.fetch('http://shop.muster/', one);
       const pid = await answer.text();
-      counters.byShop.set(pid, (counters.byShop.get(pid) ?? 0) + 1);
+      tally.byShop.set(pid, (tally.byShop.get(pid) ?? 0) + 1);
     } catch (error) {
       const { message, cause } = error as Error;
       const text = `${one.method ?? 'GET'}: ${message} (${cause})`;
-      counters.failures.push({ text, sentAtMs, failedAtMs: performance.now() });
+      tally.failures.push({ text, sentAtMs, failedAtMs: performance.now() });
     }
   };
   const startedAt = performance.now();
   const timer = setInterval(() => {
     // Requests that fell due while this process was stalled are sent now, as real clients would have sent them.
     const due = ((performance.now() - startedAt) * PER_SECOND) / 1000;
-    while (counters.calls < due && pending.size < IN_FLIGHT_MAX) {
-      counters.calls++;
+    while (tally.calls < due && pending.size < IN_FLIGHT_MAX) {
+      tally.calls++;
       const one = call().finally(() => pending.delete(one));
       pending.add(one);
     }
   }, 10);
   await happens().finally(() => clearInterval(timer));
-  const perSecond = Math.round((counters.calls / (performance.now() - startedAt)) * 1000);
+  const perSecond = Math.round((tally.calls / (performance.now() - startedAt)) * 1000);
   await Promise.all(pending);
-  return { ...counters, perSecond };
+  return { ...tally, perSecond };
 }
 
 const halfPosts = () => (Math.random() < 0.5 ? {} : { method: 'POST', body: 'x' });

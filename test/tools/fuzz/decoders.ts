@@ -21,7 +21,7 @@ import {
 import { configOutcome } from './config.ts';
 import { boltFile, command, leaderAnswer, leaderCall, snapshot } from './examples.ts';
 import { joined, mutateBytes, randomBytes } from './mutate.ts';
-import { Counters, type Open, Violation } from './target.ts';
+import { type Open, Tally, Violation } from './target.ts';
 
 /** How many inputs one seed gives to each. */
 const INPUTS = 5;
@@ -33,13 +33,13 @@ const ENTRIES = 150;
 type Decoder = (prng: Prng) => string;
 
 export const openDecoders: Open = () => {
-  const counters = new Counters();
+  const tally = new Tally();
   return {
     name: 'decoders',
-    counters,
+    tally,
     async run(prng) {
       for (const [name, decode] of Object.entries(DECODERS)) {
-        for (let n = 0; n < INPUTS; n++) counters.add(`${name} ${once(name, decode, prng)}`);
+        for (let n = 0; n < INPUTS; n++) tally.add(`${name} ${once(name, decode, prng)}`);
         // The look at the member is not to wait for all of them.
         await new Promise((resolve) => setImmediate(resolve));
       }

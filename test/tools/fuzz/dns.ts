@@ -8,7 +8,7 @@ import { type Answer, decode, encode } from 'dns-packet';
 import { dnsPortIn } from '../../support/dns.ts';
 import { putKey } from '../../support/etcd-json.ts';
 import { joined, mutateBytes, randomBytes } from './mutate.ts';
-import { answered, Counters, type Open, Violation } from './target.ts';
+import { answered, type Open, Tally, Violation } from './target.ts';
 
 const SERVICES = { orders: 200, 'Api.eu': 3, hosts: 2 };
 const NAMES = [
@@ -59,11 +59,11 @@ export const openDns: Open = async (member) => {
     });
     await Promise.all(puts);
   }
-  const counters = new Counters();
+  const tally = new Tally();
   return {
     name: 'dns',
-    counters,
-    run: (prng) => (prng.chance(0.7) ? overUdp : overTcp)(prng, port, counters),
+    tally,
+    run: (prng) => (prng.chance(0.7) ? overUdp : overTcp)(prng, port, tally),
     close() {},
   };
 };
@@ -113,7 +113,7 @@ function decoded(response: Buffer, what: string) {
 }
 
 /** Each input is followed by a plain query, whose answer shows that the input has been read. */
-async function overUdp(prng: Prng, port: number, counters: Counters): Promise<void> {
+async function overUdp(prng: Prng, port: number, tally: Tally): Promise<void> {
   const input = inputOf(prng);
   const what = `the datagram ${input.toString('hex')}`;
   const socket = createSocket('udp4');
@@ -125,8 +125,8 @@ async function overUdp(prng: Prng, port: number, counters: Counters): Promise<vo
       const { id, rcode, flag_tc } = decoded(response, what);
       if (id !== input.readUInt16BE()) throw new Violation(`the id ${id} for ${what}`);
       if (response.length > sizeAskedIn(input)) throw new Violation(`${response.length} bytes for ${what}`);
-      counters.add(`udp ${flag_tc ? 'truncated' : rcode}`);
-    } else counters.add('udp no query');
+      tally.add(`udp ${flag_tc ? 'truncated' : rcode}`);
+    } else tally.add('udp no query');
     socket.send(PROBE, port, '127.0.0.1');
     const { id, answers } = decoded(await next(), what);
     if (id !== PROBE.readUInt16BE() || answers?.length !== SERVICES['Api.eu'])
@@ -137,7 +137,7 @@ async function overUdp(prng: Prng, port: number, counters: Counters): Promise<vo
 }
 
 /** Sends pipelined inputs in two pieces. If their framing is intact, each query among them must get a response. */
-async function overTcp(prng: Prng, port: number, counters: Counters): Promise<void> {
+async function overTcp(prng: Prng, port: number, tally: Tally): Promise<void> {
   const inputs = Array.from({ length: prng.int(1, 20) }, () => inputOf(prng));
   const frames = joined(
     ...inputs.flatMap((input) => [Uint8Array.of(input.length >> 8, input.length & 255), input]),
@@ -150,7 +150,7 @@ async function overTcp(prng: Prng, port: number, counters: Counters): Promise<vo
   await answered(new Promise((sent) => socket.write(stream.subarray(0, cut), sent)), what);
   socket.end(stream.subarray(cut));
   if (!isIntact) {
-    counters.add('tcp broken framing');
+    tally.add('tcp broken framing');
     if (prng.chance(0.3)) return void socket.destroy();
     return void (await answered(
       buffer(socket).catch(() => {}),
@@ -165,7 +165,7 @@ async function overTcp(prng: Prng, port: number, counters: Counters): Promise<vo
   ) {
     const { id, rcode } = decoded(rest.subarray(2, 2 + rest.readUInt16BE()), what);
     ids.push(id);
-    counters.add(`tcp ${rcode}`);
+    tally.add(`tcp ${rcode}`);
   }
   const asked = inputs.filter(isQuery).map((input) => input.readUInt16BE());
   if (String(ids.sort()) !== String(asked.sort())) throw new Violation(`responses to ${ids} for ${what}`);

@@ -23,7 +23,7 @@ import { Health } from '../../../packages/etcd/src/gen/health_pb.js';
 import { Lock } from '../../../packages/etcd/src/gen/lock_pb.js';
 import { Auth, Cluster, KV, Lease, Maintenance, Watch } from '../../../packages/etcd/src/gen/rpc_pb.js';
 import { joined, mutateBytes, randomBytes } from './mutate.ts';
-import { answered, Counters, checkWords, type Open, Violation } from './target.ts';
+import { answered, checkWords, type Open, Tally, Violation } from './target.ts';
 
 /** Those would lock the fuzzer out, or leave a member behind that never comes. */
 const LEFT_OUT = new Set(['AuthEnable', 'MemberAdd']);
@@ -39,16 +39,16 @@ const INTERNAL = '13';
 const CALLS_EACH = 200;
 
 export const openGrpc: Open = ({ clientUrl }) => {
-  const counters = new Counters();
+  const tally = new Tally();
   const connections = new Connections(clientUrl);
   return {
     name: 'grpc',
-    counters,
+    tally,
     async run(prng) {
       if (prng.chance(0.05)) return rawConnection(prng, clientUrl);
       const connection = connections.take(prng.chance(1 / CALLS_EACH));
       try {
-        counters.add(await oneCall(prng, connection.session));
+        tally.add(await oneCall(prng, connection.session));
       } finally {
         connections.release(connection);
       }

@@ -5,7 +5,7 @@ import { Flag, FrameType, Http2Code, uint32s } from '../../../packages/http-serv
 import { reset } from '../../support/cut-proxy.ts';
 import { HTTP2_PREFACE, http2Fields, http2Frame } from '../../support/http2-frames.ts';
 import { mutateBytes, randomBytes } from './mutate.ts';
-import { answered, Counters, type Open, Violation } from './target.ts';
+import { answered, type Open, Tally, Violation } from './target.ts';
 
 type Draft = { type: number; flags: number; id: number; payload: Uint8Array };
 
@@ -32,17 +32,17 @@ const NUMBERS = [0, 1, 2, 100, 16_384, 65_535, 2 ** 24, 2 ** 31 - 1, 2 ** 31, 2 
 const LAST_PING = Buffer.from('finished');
 
 export const openHttp2: Open = ({ clientUrl }) => {
-  const counters = new Counters();
+  const tally = new Tally();
   const { hostname, port } = new URL(clientUrl);
   return {
     name: 'http2',
-    counters,
+    tally,
     async run(prng) {
       const socket = connect(Number(port), hostname).setNoDelay();
       try {
         const outcome = answered(outcomeOf(socket), 'a ping or a GOAWAY after frames of HTTP/2');
         const [word] = await Promise.all([outcome, sendInPieces(prng, socket, conversation(prng))]);
-        counters.add(word);
+        tally.add(word);
       } finally {
         if (prng.chance(0.5)) reset(socket);
         else socket.end();

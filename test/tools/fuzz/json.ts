@@ -2,7 +2,7 @@
 import type { Prng } from '@muster/base';
 import { Agent, request } from 'undici';
 import { type Json, jsonText, mutateBytes } from './mutate.ts';
-import { answered, Counters, checkWords, type Open, Violation } from './target.ts';
+import { answered, checkWords, type Open, Tally, Violation } from './target.ts';
 
 const K = 'ZnV6eg==';
 
@@ -113,16 +113,16 @@ const ODD_HEADERS: readonly (readonly [string, string])[] = [
 
 export const openJson: Open = ({ clientUrl }) => {
   const agent = new Agent({ connections: 16 });
-  const counters = new Counters();
+  const tally = new Tally();
   return {
     name: 'json',
-    counters,
-    run: (prng) => one(prng, clientUrl, agent, counters),
+    tally,
+    run: (prng) => one(prng, clientUrl, agent, tally),
     close: () => void agent.destroy(),
   };
 };
 
-async function one(prng: Prng, url: string, agent: Agent, counters: Counters): Promise<void> {
+async function one(prng: Prng, url: string, agent: Agent, tally: Tally): Promise<void> {
   const call = prng.chance(0.7) ? etcdCall(prng) : restCall(prng);
   const path = prng.chance(0.05) ? mutatedPath(prng, call.path) : call.path;
   const headers: Record<string, string> = {};
@@ -143,7 +143,7 @@ async function one(prng: Prng, url: string, agent: Agent, counters: Counters): P
     });
     const { statusCode, body, headers: got } = await answered(sent, what);
     const text = await answered(body.text(), what);
-    counters.add(`${call.path.slice(0, 3)} ${statusCode}${statusCode < 500 ? '' : ` ${text.slice(0, 36)}`}`);
+    tally.add(`${call.path.slice(0, 3)} ${statusCode}${statusCode < 500 ? '' : ` ${text.slice(0, 36)}`}`);
     check(call.method, statusCode, text, what);
     checkForm(call, statusCode, String(got['content-type']), text, what);
     if (statusCode >= 400) checkWords(text, path + call.body + JSON.stringify(headers), what);
@@ -151,7 +151,7 @@ async function one(prng: Prng, url: string, agent: Agent, counters: Counters): P
     if (error instanceof Violation) throw error;
     // Left by us, or a request that the HTTP client itself refuses to send.
     if (abort.signal.aborted || /^UND_ERR_INVALID_ARG$|^ERR_INVALID/.test(codeOf(error))) {
-      return counters.add(abort.signal.aborted ? 'left' : 'not sent');
+      return tally.add(abort.signal.aborted ? 'left' : 'not sent');
     }
     throw new Violation(`${String(error)} (${codeOf(error)}): ${what}`, { cause: error });
   } finally {

@@ -7,7 +7,7 @@ import { randomBytes } from 'node:crypto';
 import { parseArgs } from 'node:util';
 import { startMuster } from '../../support/muster.ts';
 import { fuzz, MEMBER_FLAGS, TARGETS } from './runner.ts';
-import { Counters } from './target.ts';
+import { Tally } from './target.ts';
 
 const { values } = parseArgs({
   options: {
@@ -28,7 +28,7 @@ for (const name of names) {
   const [member] = cluster.members;
   if (!member) throw new Error('no member');
   const started = performance.now();
-  const { cases, memory, curve, slowestMs, counters, finding } = await fuzz(
+  const { cases, memory, curve, slowestMs, tally, finding } = await fuzz(
     member,
     name,
     values.seed,
@@ -42,7 +42,7 @@ for (const name of names) {
   console.log(`  slowest write and read beside it: ${slowestMs} ms`);
   const samples = curve.map((at) => `${at.seconds} s ${at.mib} ${at.anonymousMib} ${at.files}`);
   console.log(`  MiB, MiB without the store's pages, files: ${samples.join('; ')}`);
-  console.log(`  ${counters}`);
+  console.log(`  ${tally}`);
   console.log(`  logged: ${warnings(member.log())}`);
   if (finding !== undefined) {
     console.log(`FOUND ${finding.target} ${finding.seed}: ${finding.error.message}`);
@@ -53,11 +53,11 @@ for (const name of names) {
 
 /** What the member logged above information, counted by its words. */
 function warnings(log: string): string {
-  const counters = new Counters();
+  const tally = new Tally();
   for (const line of log.split('\n')) {
     if (!line.startsWith('{')) continue;
     const { level, msg } = JSON.parse(line) as { level: string; msg: string };
-    if (level !== 'info' && level !== 'debug') counters.add(`${level} ${msg}`);
+    if (level !== 'info' && level !== 'debug') tally.add(`${level} ${msg}`);
   }
-  return String(counters);
+  return String(tally);
 }

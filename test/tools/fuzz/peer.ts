@@ -16,7 +16,7 @@ import { decodeHello, encodeHello, PROTOCOL_VERSION } from '../../../packages/pe
 import { KnownPeer } from './known-peer.ts';
 import { joined, mutateBytes, randomBytes } from './mutate.ts';
 import { peerMessage } from './peer-messages.ts';
-import { answered, Counters, type Open, Violation } from './target.ts';
+import { answered, type Open, Tally, Violation } from './target.ts';
 
 const LINGER_MS = 10;
 const DECODES = 200;
@@ -26,15 +26,15 @@ export const openPeer: Open = async (member) => {
   const { hostname, port } = new URL(member.peerUrl);
   const self = await identityOf(member.clientUrl);
   const known = await KnownPeer.open();
-  const counters = new Counters();
+  const tally = new Tally();
   return {
     name: 'peer',
-    counters,
+    tally,
     async run(prng) {
       for (let n = 0; n < DECODES; n++) decodeOne(prng);
       const kind = prng.float();
       if (kind < 0.2) await dial(prng, hostname, Number(port), self);
-      else if (kind < 0.5) counters.add(await known.run(prng));
+      else if (kind < 0.5) tally.add(await known.run(prng));
     },
     close: () => known.close(),
   };

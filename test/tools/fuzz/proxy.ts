@@ -18,7 +18,7 @@ import {
   SURPLUS_FAULTS,
   TOKEN,
 } from './proxy-instances.ts';
-import { answered, Counters, checkWords, type Open, Violation } from './target.ts';
+import { answered, checkWords, type Open, Tally, Violation } from './target.ts';
 
 /** A mutated request may be incomplete, so its connection is left after this much silence. */
 const SILENCE_MS = 150;
@@ -217,10 +217,10 @@ export const openProxy: Open = async ({ clientUrl }) => {
   const instances = await Promise.all(servers.map(([name, server]) => addInstance(muster, name, server)));
   // What a mutation has addressed to another host goes to a closed port.
   const proxy = await startProxy(clientUrl, [], { http_proxy: 'http://127.0.0.1:1' });
-  const counters = new Counters();
+  const tally = new Tally();
   let peaks = [0, 0];
-  const describe = counters.toString.bind(counters);
-  counters.toString = () => `${describe()}; the proxy held at most ${peaks[0]} MiB and ${peaks[1]} files`;
+  const describe = tally.toString.bind(tally);
+  tally.toString = () => `${describe()}; the proxy held at most ${peaks[0]} MiB and ${peaks[1]} files`;
   const run = async (prng: Prng) => {
     const id = (2 ** 32 + prng.int(0, 2 ** 32)).toString(16).slice(1);
     const services = prng.chance(0.2) ? (['sound'] as const) : (['sound', 'faulty', 'http2'] as const);
@@ -235,7 +235,7 @@ export const openProxy: Open = async ({ clientUrl }) => {
         ends,
         requests.map((one) => `${one.method} ${one.service}${one.path}`).join(),
       ))
-        counters.add(end);
+        tally.add(end);
       if (reports.length > 0) throw new Violation(reports.join());
     } catch (error) {
       // The end of a process is known later than that of its connections.
@@ -250,5 +250,5 @@ export const openProxy: Open = async ({ clientUrl }) => {
     await Promise.all([proxy.child.stop('SIGKILL'), muster.close()]);
     for (const { kill } of instances) kill();
   };
-  return { name: 'proxy', counters, run, close };
+  return { name: 'proxy', tally, run, close };
 };

@@ -40,7 +40,7 @@ export type Outcome = {
   /** The slowest of the writes and reads that went on meanwhile, in milliseconds. */
   readonly slowestMs: number;
   /** What the inputs came to. */
-  readonly counters: string;
+  readonly tally: string;
   readonly finding: Finding | undefined;
 };
 
@@ -110,7 +110,7 @@ export async function fuzz(
     }
   }
   const { memory, curve, slowestMs } = watch;
-  return { cases: next, memory, curve, slowestMs, counters: String(target.counters ?? ''), finding };
+  return { cases: next, memory, curve, slowestMs, tally: String(target.tally ?? ''), finding };
 }
 
 /** One seed, alone, as it was found. */

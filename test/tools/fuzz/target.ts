@@ -5,7 +5,7 @@ import type { MusterMember } from '../../support/muster.ts';
 export type Target = {
   readonly name: string;
   /** How often inputs came to what end, to see that they get further than the first check. */
-  readonly counters?: Counters;
+  readonly tally?: Tally;
   /** One input, derived from `prng` alone. Throws `Violation` when the answer is none that a client may get. */
   run(prng: Prng): Promise<void>;
   close(): unknown;
@@ -21,7 +21,7 @@ export class Violation extends Error {
 const SHOWN = 40;
 
 /** Counts by word. */
-export class Counters {
+export class Tally {
   readonly #counts = new Map<string, number>();
 
   add(word: string): void {

@@ -5,7 +5,7 @@ import type { Prng } from '@muster/base';
 import { CloseCode, parseServerFrame, type ServerFrame } from '@muster/contract';
 import { WebSocket } from 'ws';
 import { type Json, jsonText, randomBytes } from './mutate.ts';
-import { answered, Counters, checkWords, type Open, Violation } from './target.ts';
+import { answered, checkWords, type Open, Tally, Violation } from './target.ts';
 
 const FRAMES: readonly Json[] = [
   { t: 'hello', v: 1, client: 'fuzz' },
@@ -36,21 +36,21 @@ const CLOSE_CODES: ReadonlySet<number> = new Set([1000, 1002, 1005, 1006, 1007, 
 
 export const openWebSocket: Open = ({ clientUrl }) => {
   const url = clientUrl.replace('http', 'ws');
-  const counters = new Counters();
+  const tally = new Tally();
   return {
     name: 'websocket',
-    counters,
+    tally,
     async run(prng) {
       const kind = prng.float();
       if (kind < 0.2) await raw(prng, clientUrl);
-      else if (kind < 0.3) await session(prng, clientUrl, counters);
-      else await frames(prng, url, counters);
+      else if (kind < 0.3) await session(prng, clientUrl, tally);
+      else await frames(prng, url, tally);
     },
     close: () => {},
   };
 };
 
-async function frames(prng: Prng, url: string, counters: Counters): Promise<void> {
+async function frames(prng: Prng, url: string, tally: Tally): Promise<void> {
   const own = prng.chance(0.6);
   const etcdPath = prng.pick(['watch', 'lease/keepalive', 'kv/range', 'lock/lock', 'nothing']);
   const socket = own
@@ -79,8 +79,8 @@ async function frames(prng: Prng, url: string, counters: Counters): Promise<void
   clearTimeout(timer);
   const what = `${own ? '' : `${etcdPath}: `}${sent.join(' | ')}`;
   if (!CLOSE_CODES.has(code)) throw new Violation(`closed with ${code} ${reason}: ${what}`);
-  for (const text of received) counters.add(own ? checkOwn(text, what) : checkEtcd(text, what));
-  counters.add(`closed ${code}`);
+  for (const text of received) tally.add(own ? checkOwn(text, what) : checkEtcd(text, what));
+  tally.add(`closed ${code}`);
 }
 
 /** A frame of the watch protocol as the contract has it. */
@@ -121,7 +121,7 @@ function checkEtcd(text: string, what: string): string {
  * One that says nothing wrong: every ping is answered, and every write of the moment comes once, in order. Frames that
  * are unknown or odd, but allowed, come in between.
  */
-async function session(prng: Prng, url: string, counters: Counters): Promise<void> {
+async function session(prng: Prng, url: string, tally: Tally): Promise<void> {
   const prefix = `ws/${prng.uint64().toString(36)}/`;
   const socket = new WebSocket(`${url.replace('http', 'ws')}/v1/watch`, 'watch.v1+json');
   const told: ServerFrame[] = [];
@@ -164,7 +164,7 @@ async function session(prng: Prng, url: string, counters: Counters): Promise<voi
   const expected = Array.from({ length: writes }, (_, n) => `${prefix}${n}`);
   if (keys.join() !== expected.join()) throw new Violation(`${keys.join()} instead of ${expected.join()}`);
   await until(() => told.filter(({ t }) => t === 'pong').length === pings, `${pings} pongs`);
-  counters.add('right sessions');
+  tally.add('right sessions');
   socket.removeAllListeners('close');
   socket.terminate();
 }

@@ -58,11 +58,11 @@ async function hunt(): Promise<void> {
     number,
     number,
   ];
-  for await (const counters of runSeeds(from, count, jobs, given)) {
-    report.add(counters);
-    if (!counters.failed) continue;
-    failures.push(counters);
-    console.log(`seed ${counters.seed}: ${counters.failed.oracle}: ${counters.failed.text}`);
+  for await (const tally of runSeeds(from, count, jobs, given)) {
+    report.add(tally);
+    if (!tally.failed) continue;
+    failures.push(tally);
+    console.log(`seed ${tally.seed}: ${tally.failed.oracle}: ${tally.failed.text}`);
     if (values['stop-at-first']) break;
   }
   const cpuSeconds = process.cpuUsage(before).user / 1e6;

@@ -4,5 +4,5 @@ import type { Reduction } from './reduction.ts';
 import { tallyOf } from './seeds.ts';
 
 parentPort?.on('message', (seed: number) => {
-  tallyOf(seed, workerData as Reduction).then((counters) => parentPort?.postMessage(counters));
+  tallyOf(seed, workerData as Reduction).then((tally) => parentPort?.postMessage(tally));
 });

@@ -55,7 +55,7 @@ export async function* runSeeds(
 
 async function ask(worker: Worker, seed: number, idle: Worker[]): Promise<SeedTally> {
   worker.postMessage(seed);
-  const [counters] = (await once(worker, 'message')) as [SeedTally];
+  const [tally] = (await once(worker, 'message')) as [SeedTally];
   idle.push(worker);
-  return counters;
+  return tally;
 }

@@ -70,19 +70,19 @@ test('of a semaphore the first in the queue takes a place, or waits for one', ()
 });
 
 test('10,000 hand-overs between processes that stand still, with clocks that run apart: never two at once', (t) => {
-  const counters = runLockWorld({ seed: SEED, processes: 5, handOvers: 10_000 });
-  t.diagnostic(JSON.stringify(counters));
-  assert.deepEqual(counters.wrong, []);
-  assert.ok(counters.lostInPauses > 100 && counters.refused > 10, 'there was something to get wrong');
+  const tally = runLockWorld({ seed: SEED, processes: 5, handOvers: 10_000 });
+  t.diagnostic(JSON.stringify(tally));
+  assert.deepEqual(tally.wrong, []);
+  assert.ok(tally.lostInPauses > 100 && tally.refused > 10, 'there was something to get wrong');
 });
 
 test('a semaphore is never held by more than its places', (t) => {
-  const counters = runLockWorld({ seed: SEED, processes: 7, handOvers: 3_000, places: 3 });
-  t.diagnostic(JSON.stringify(counters));
-  assert.deepEqual(counters.wrong, []);
+  const tally = runLockWorld({ seed: SEED, processes: 7, handOvers: 3_000, places: 3 });
+  t.diagnostic(JSON.stringify(tally));
+  assert.deepEqual(tally.wrong, []);
 });
 
 test('the same world finds out who counts the lease from the answer', () => {
-  const counters = runLockWorld({ seed: SEED, processes: 5, handOvers: 10_000, countsFromAnswer: true });
-  assert.match(String(counters.wrong), /hold it/);
+  const tally = runLockWorld({ seed: SEED, processes: 5, handOvers: 10_000, countsFromAnswer: true });
+  assert.match(String(tally.wrong), /hold it/);
 });
