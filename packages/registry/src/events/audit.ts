@@ -99,9 +99,11 @@ function findAudited(
   const key = utf8Text(target.key.subarray(0, KEY_BYTES_MAX));
   if (key.startsWith(CONFIG_PREFIX)) return { action: 'changed a configuration', key };
   if (key.endsWith(OVERRIDE_SUFFIX) && !instanceOfKey(key)) return { action: ACTIONS.override, key };
-  if (parseRoutingKey(key)?.kind === 'lanes') return { action: 'changed whether lanes are allowed', key };
+  const { kind } = parseRoutingKey(key) ?? {};
+  if (kind === 'lanes') return { action: 'changed whether lanes are allowed', key };
   const author = target.value && findAuthor(target.value);
   // A copy of another store's document keeps the author that it has. An import compares its marker first.
   const isNew = author && first?.target === 'mod' && equalBytes(first.key, target.key);
-  return isNew ? { action: ACTIONS[author.action], key, author } : undefined;
+  if (isNew) return { action: ACTIONS[author.action], key, author };
+  return kind === 'rules' ? { action: ACTIONS.rules, key } : undefined;
 }

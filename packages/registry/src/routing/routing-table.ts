@@ -15,7 +15,7 @@ import { toSpan } from '../store/check-keys.ts';
 import { decodeRules, parseRoutingKey, ROUTING_PREFIX, type RulesDocument, type ServiceId } from './keys.ts';
 
 /** Every caller of a service gets all its instances in lanes at each change of one. The oldest count. */
-const LANE_INSTANCES_MAX = 200;
+const LANES_MAX = { instances: 200, chars: 256 * 1024 };
 /** A server that has just started waits this long for its rules, and then serves without them. */
 const LOAD_MS = 2000;
 
@@ -234,12 +234,19 @@ export class RoutingTable {
   #publish(entry: Entry): void {
     const { ns, service, rules } = entry;
     const all = (this.#allowed.get(ns) ?? this.#allowsLanes) ? [...entry.lanes.values()] : [];
-    if (all.length > LANE_INSTANCES_MAX)
+    let roomChars = LANES_MAX.chars;
+    const lanes = all
+      .sort((a, b) => a.createRevision - b.createRevision)
+      .slice(0, LANES_MAX.instances)
+      .filter((instance) => {
+        const { length } = JSON.stringify(instance);
+        return length <= roomChars && (roomChars -= length) >= 0;
+      });
+    if (lanes.length < all.length)
       this.#session.warn(
-        { ns, service },
-        `only ${LANE_INSTANCES_MAX} instances in the lanes of a service get calls`,
+        { ns, service, ...LANES_MAX },
+        'the lanes of a service exceed their limits, so some get no calls',
       );
-    const lanes = all.sort((a, b) => a.createRevision - b.createRevision).slice(0, LANE_INSTANCES_MAX);
     const routes = rules?.routes ?? [];
     const routing = routes.length + lanes.length > 0 ? { service, routes, lanes } : undefined;
     if (!rules && entry.lanes.size === 0) this.#entries.delete(`${ns}/${service}`);
