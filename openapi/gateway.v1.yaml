@@ -1102,23 +1102,29 @@ paths:
     get:
       operationId: findInstances
       tags: [services]
-      summary: Find the instances of any service at some addresses
-      description: |
-        Compares only the hosts and ports of URLs, and takes `localhost`, 127.0.0.1 and ::1 for one. It needs the permission to read all
-        services of the namespace.
+      summary: Find the instances of any service, by their addresses or by words
+      description: Takes either `url` or `q`. It needs the permission to read all services of the namespace.
       parameters:
         - $ref: "#/components/parameters/ns"
         - name: url
           in: query
-          required: true
-          description: A URL such as `http://10.0.0.7:8080`. The parameter may be repeated.
+          description: |
+            A URL such as `http://10.0.0.7:8080`. The parameter may be repeated. Only hosts and ports are compared, and
+            `localhost`, 127.0.0.1 and ::1 are taken for one.
           schema: { type: array, items: { type: string, minLength: 1, maxLength: 2048 }, maxItems: 64 }
+        - name: q
+          in: query
+          description: |
+            Words that must all occur, in any case, in an instance's service, id, address, version, zone, tags, metadata, status
+            or health. A word that begins with `service=`, `version=`, `zone=`, `host=` or `tag=` must match the whole value.
+          schema: { type: string, minLength: 1, maxLength: 256 }
+          example: zone=eu-a
         - $ref: "#/components/parameters/consistency"
         - $ref: "#/components/parameters/namespace"
         - $ref: "#/components/parameters/timeout"
       responses:
         "200":
-          description: At most 16 instances for each address
+          description: At most 16 instances for each address, or 1,000 for a search
           headers:
             X-Store-Revision: { $ref: "#/components/headers/X-Store-Revision" }
           content:
@@ -1314,10 +1320,7 @@ paths:
         - $ref: "#/components/parameters/ns"
         - $ref: "#/components/parameters/trafficBy"
         - $ref: "#/components/parameters/trafficWindow"
-        - name: points
-          in: query
-          description: Adds `points` to the first 20 rows, for charts.
-          schema: { type: boolean }
+        - $ref: "#/components/parameters/trafficPoints"
         - $ref: "#/components/parameters/namespace"
         - $ref: "#/components/parameters/timeout"
       responses:
@@ -1588,6 +1591,7 @@ paths:
         - $ref: "#/components/parameters/ns"
         - $ref: "#/components/parameters/trafficBy"
         - $ref: "#/components/parameters/trafficWindow"
+        - $ref: "#/components/parameters/trafficPoints"
         - $ref: "#/components/parameters/namespace"
         - $ref: "#/components/parameters/timeout"
       responses:
@@ -2191,6 +2195,11 @@ components:
       in: query
       description: What a row stands for. `service` gives one row for each service.
       schema: { type: string, enum: [service, version, instance, zone, caller], default: version }
+    trafficPoints:
+      name: points
+      in: query
+      description: Adds `points` to the first 20 rows.
+      schema: { type: boolean }
     trafficWindow:
       name: window
       in: query
@@ -2844,6 +2853,7 @@ components:
       properties:
         revision: { type: integer }
         instances: { type: array, items: { $ref: "#/components/schemas/Instance" } }
+        more: { type: boolean, description: True if a search has left out instances }
     OverrideList:
       type: object
       required: [revision, overrides]
@@ -3234,6 +3244,10 @@ components:
           additionalProperties: { type: integer }
         health:
           { type: object, description: Instance counts by health, additionalProperties: { type: integer } }
+        versions:
+          type: object
+          description: Instance counts for the eight most frequent versions. It is absent if no instance has a version.
+          additionalProperties: { type: integer }
     PrometheusTargetGroup:
       type: object
       required: [targets, labels]

@@ -91,6 +91,7 @@ export {
   toLaneNamespace,
 } from './service-keys.ts';
 export {
+  compileSearch,
   computeSlowStart,
   instanceIdentity,
   isServing,

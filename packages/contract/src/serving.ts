@@ -1,4 +1,5 @@
 import { pickByWeight } from '@muster/base';
+import { hostAndPort } from './instance-address.ts';
 import type { Instance, InstanceFilter } from './resources.ts';
 
 type Deciding = Partial<Pick<Instance, 'status' | 'health' | 'weight' | 'url' | 'address' | 'port'>>;
@@ -53,3 +54,31 @@ export const instanceIdentity = ({ service, id, lane }: Pick<Instance, 'service'
 
 /** The ttl of a registration that gives none. */
 export const REGISTRATION_TTL_MS = 15_000;
+
+const EXACT_WORD = /^(service|version|zone|host|tag)=./;
+
+/** Returns a test of whether all words occur in what is known of an instance, in any case. A word like `zone=a` is exact. */
+export function compileSearch(search: string): (instance: Instance) => boolean {
+  const words = (search.toLowerCase().match(/\S+/g) ?? []).map((word) =>
+    EXACT_WORD.test(word) ? ` ${word} ` : word,
+  );
+  if (words.length === 0) return () => true;
+  return (one) => {
+    const { service, id, url, address, port, version, zone, status, health, tags, metadata } = one;
+    const named = Object.entries({ service, version, zone, host: hostAndPort(one)?.host });
+    const parts = [
+      id,
+      url,
+      port && `${address}:${port}`,
+      one.malformed ? 'malformed' : status,
+      health,
+      isServing(one) ? 'serving' : '',
+      ...tags.map((tag) => `tag=${tag}`),
+      ...named.map(([name, value]) => value && `${name}=${value}`),
+      // The prefix keeps metadata named `zone` from passing for the instance's zone.
+      ...Object.entries(metadata).map(([name, value]) => `meta.${name}=${value}`),
+    ];
+    const text = ` ${parts.join(' ')} `.toLowerCase();
+    return words.every((word) => text.includes(word));
+  };
+}

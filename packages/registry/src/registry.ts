@@ -254,6 +254,12 @@ export class Registry {
     return { header, listing: snapshot.at(new Set(addresses)) };
   }
 
+  /** Lists the first of a namespace's instances that have all words of the search. */
+  async searchInstances(query: Omit<CatalogQuery, 'service'>, search: string, call: CallOptions) {
+    const { header, snapshot } = await this.catalog.read({ ...query, service: '*' }, call);
+    return { header, listing: await this.context.inSlices(call, snapshot.search(search)) };
+  }
+
   /**
    * Picks a serving instance at random by weight, for clients such as shell scripts that keep no state to balance with.
    * `picked.value` is the instance. Rejects with NO_INSTANCE.

@@ -33,12 +33,14 @@ export function assertEqualsScan(
   const first = runSteps(snapshot.instances({ zone: 'eu' }, 2));
   same('instances', first, inZone.slice(0, 2));
   assert.equal(first.more, inZone.length > 2);
+  const versioned = (own: typeof instances) => own.filter(({ version }) => version);
   const services = [...Map.groupBy(instances, ({ service }) => service)].map(([name, own]) => ({
     name,
     instances: own.length,
     serving: own.filter(isServing).length,
     status: tally(own, ({ status, malformed }) => (malformed ? 'malformed' : status)),
     health: tally(own, ({ health }) => health),
+    ...(versioned(own).length > 0 && { versions: tally(versioned(own), ({ version = '' }) => version) }),
   }));
   same('services', snapshot.services, services);
   const serving = instances.filter(isServing);

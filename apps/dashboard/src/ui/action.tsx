@@ -1,14 +1,21 @@
-/** Every change that the console makes is one HTTP request, which the person can also copy. */
+/** Every change that the console makes is an HTTP request, which the person can also copy. */
 
 import type { ApiRequest } from '@muster/sdk/admin';
 import type { ComponentChildren } from 'preact';
-import { useRef, useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import { toCurlCommand } from '../api/curl.ts';
 import { getErrorMessage } from '../api/errors.ts';
 import { refresh } from '../api/resource.ts';
 import { call, session } from '../api/session.ts';
 import { Dialog } from './dialog.tsx';
+import { number } from './format.ts';
 import { Notice } from './states.tsx';
+
+/** A browser has six connections to a host, and the views need some. */
+const PARALLEL_REQUESTS = 3;
+const FAILURES_SHOWN = 3;
+
+type Requests = ApiRequest | ApiRequest[];
 
 type ActionProps = {
   readonly title: string;
@@ -16,7 +23,7 @@ type ActionProps = {
   readonly verb: string;
   readonly isDangerous?: boolean;
   /** The request for what is typed at present. An error says why there is none. A function is asked again when it is sent. */
-  readonly request: ApiRequest | Error | (() => ApiRequest | Error);
+  readonly request: Requests | Error | (() => Requests | Error);
   /** It gets the response's body after a success, before the dialog closes. */
   readonly onDone?: (body: unknown) => void;
   /** It runs after a failure. The dialog stays open and shows the reason. */
@@ -31,14 +38,19 @@ export function ActionDialog(props: ActionProps) {
   const [{ isBusy, error }, setState] = useState<{ isBusy?: boolean; error?: unknown }>({});
   const requestNow = () => (typeof props.request === 'function' ? props.request() : props.request);
   const request = requestNow();
+  const [batch] = useState((): Batch => ({ done: new Set(), isClosed: false }));
+  useEffect(() => () => void (batch.isClosed = true), []);
   const submit = async () => {
     if (isBusy) return;
     const request = requestNow();
     if (request instanceof Error) return setState({ error: request });
     setState({ isBusy: true });
     try {
-      const { body } = await call(request);
-      onDone?.(body);
+      if (Array.isArray(request)) await sendAll(request, batch, () => setState({ isBusy: true }));
+      else {
+        const { body } = await call(request);
+        onDone?.(body);
+      }
       onClose();
     } catch (error) {
       setState({ error });
@@ -52,7 +64,7 @@ export function ActionDialog(props: ActionProps) {
       {error !== undefined && <Notice tone="bad">{getErrorMessage(error)}</Notice>}
       <footer>
         <button type="submit" class={isDangerous ? 'danger' : 'primary'} aria-disabled={isBusy}>
-          {isBusy ? 'Sending…' : verb}
+          {isBusy ? `Sending… ${batch.done.size || ''}` : verb}
         </button>
         <button type="button" onClick={onClose}>
           Cancel
@@ -63,11 +75,39 @@ export function ActionDialog(props: ActionProps) {
   );
 }
 
+/** `done` has the paths of the requests that have succeeded, so that a second try sends only the rest. */
+type Batch = { readonly done: Set<string>; isClosed: boolean };
+
+/** Goes on after a failure, and then rejects with a summary. It stops when the dialog is closed. */
+async function sendAll(requests: readonly ApiRequest[], batch: Batch, onProgress: () => void): Promise<void> {
+  const queue = requests.filter(({ path }) => !batch.done.has(path)).values();
+  const failures: string[] = [];
+  const work = async () => {
+    for (const request of queue) {
+      if (batch.isClosed) return;
+      await call(request).then(
+        () => batch.done.add(request.path),
+        (error) =>
+          failures.push(`${decodeURIComponent(request.path.replace(/.*\//, ''))}: ${getErrorMessage(error)}`),
+      );
+      if (batch.done.size % 10 === 0) onProgress();
+    }
+  };
+  await Promise.all(Array.from({ length: PARALLEL_REQUESTS }, work));
+  if (failures.length === 0) return;
+  const summary = `${number(failures.length)} of ${number(requests.length)} failed, and only those are sent if you try again.`;
+  throw new Error(`${summary} ${failures.slice(0, FAILURES_SHOWN).join('; ')}`);
+}
+
 /** Copies the command, and shows it, so that the person sees what was copied. */
-function CopyAsCurl({ request }: { readonly request: ApiRequest }) {
+function CopyAsCurl({ request }: { readonly request: Requests }) {
   const ref = useRef<HTMLPreElement>(null);
   const [copied, setCopied] = useState<string>();
-  const command = toCurlCommand(request, session.value !== undefined);
+  const needsToken = session.value !== undefined;
+  const command = [request]
+    .flat()
+    .map((one) => toCurlCommand(one, needsToken))
+    .join('\n');
   const copy = async () => {
     setCopied(command);
     try {

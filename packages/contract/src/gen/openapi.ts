@@ -404,9 +404,8 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Find the instances of any service at some addresses
-         * @description Compares only the hosts and ports of URLs, and takes `localhost`, 127.0.0.1 and ::1 for one. It needs the permission to read all
-         *     services of the namespace.
+         * Find the instances of any service, by their addresses or by words
+         * @description Takes either `url` or `q`. It needs the permission to read all services of the namespace.
          */
         get: operations["findInstances"];
         put?: never;
@@ -1303,6 +1302,8 @@ export interface components {
         InstancesAtUrls: {
             revision: number;
             instances: components["schemas"]["Instance"][];
+            /** @description True if a search has left out instances */
+            more?: boolean;
         };
         OverrideList: {
             revision: number;
@@ -1631,6 +1632,10 @@ export interface components {
             health: {
                 [key: string]: number;
             };
+            /** @description Instance counts for the eight most frequent versions. It is absent if no instance has a version. */
+            versions?: {
+                [key: string]: number;
+            };
         };
         PrometheusTargetGroup: {
             /** @description The instance's `host:port` */
@@ -1876,6 +1881,8 @@ export interface components {
         lane: components["schemas"]["LaneName"];
         /** @description What a row stands for. `service` gives one row for each service. */
         trafficBy: "service" | "version" | "instance" | "zone" | "caller";
+        /** @description Adds `points` to the first 20 rows. */
+        trafficPoints: boolean;
         /** @description How far to look back, up to the default of `5m`. It is rounded up to the start of ten seconds. */
         trafficWindow: components["schemas"]["Duration"];
         filterStatus: components["schemas"]["InstanceStatus"][];
@@ -3544,11 +3551,20 @@ export interface operations {
     };
     findInstances: {
         parameters: {
-            query: {
+            query?: {
                 /** @description Namespace of services. */
                 ns?: components["parameters"]["ns"];
-                /** @description A URL such as `http://10.0.0.7:8080`. The parameter may be repeated. */
-                url: string[];
+                /**
+                 * @description A URL such as `http://10.0.0.7:8080`. The parameter may be repeated. Only hosts and ports are compared, and
+                 *     `localhost`, 127.0.0.1 and ::1 are taken for one.
+                 */
+                url?: string[];
+                /**
+                 * @description Words that must all occur, in any case, in an instance's service, id, address, version, zone, tags, metadata, status
+                 *     or health. A word that begins with `service=`, `version=`, `zone=`, `host=` or `tag=` must match the whole value.
+                 * @example zone=eu-a
+                 */
+                q?: string;
                 /** @description `serializable` reads the member's local state, which may be stale. */
                 consistency?: components["parameters"]["consistency"];
             };
@@ -3563,7 +3579,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description At most 16 instances for each address */
+            /** @description At most 16 instances for each address, or 1,000 for a search */
             200: {
                 headers: {
                     "X-Store-Revision": components["headers"]["X-Store-Revision"];
@@ -3793,8 +3809,8 @@ export interface operations {
                 by?: components["parameters"]["trafficBy"];
                 /** @description How far to look back, up to the default of `5m`. It is rounded up to the start of ten seconds. */
                 window?: components["parameters"]["trafficWindow"];
-                /** @description Adds `points` to the first 20 rows, for charts. */
-                points?: boolean;
+                /** @description Adds `points` to the first 20 rows. */
+                points?: components["parameters"]["trafficPoints"];
             };
             header?: {
                 /** @description The same as `ns`, which takes precedence. */
@@ -4196,6 +4212,8 @@ export interface operations {
                 by?: components["parameters"]["trafficBy"];
                 /** @description How far to look back, up to the default of `5m`. It is rounded up to the start of ten seconds. */
                 window?: components["parameters"]["trafficWindow"];
+                /** @description Adds `points` to the first 20 rows. */
+                points?: components["parameters"]["trafficPoints"];
             };
             header?: {
                 /** @description The same as `ns`, which takes precedence. */

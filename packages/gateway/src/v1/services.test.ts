@@ -735,5 +735,20 @@ test('instances of all services are found by host and port', async () => {
   assert.deepEqual(await at('url=http://localhost:8080&url=tcp://10.0.0.7:443'), ['2']);
   assert.deepEqual(await at('url=http://10.0.0.7:80'), ['1']);
   assert.deepEqual(await at('url=http://10.0.0.7:80&ns=staging'), []);
-  for (const query of ['', 'url=10.0.0.7']) assert.equal((await ask(`/v1/instances?${query}`)).status, 400);
+  const third = { address: '10.0.0.70', port: 81, version: '2.1.0', zone: 'EU', tags: ['canary'] };
+  await ask('/v1/services/c/instances/4', putJson({ ...third, metadata: { zone: 'us' } }));
+  for (const words of [
+    '2.1',
+    'version=2.1.0 zone=eu',
+    'tag=canary',
+    '10.0.0.70:81',
+    'service=c',
+    'meta.zone=us',
+  ])
+    assert.deepEqual(await at(`q=${encodeURIComponent(words)}`), ['4'], words);
+  for (const words of ['version=2.1', 'zone=us', 'canary critical', 'undefined'])
+    assert.deepEqual(await at(`q=${encodeURIComponent(words)}`), [], words);
+  assert.deepEqual(await at('q=host%3D10.0.0.7'), ['1']);
+  for (const query of ['', 'url=10.0.0.7', 'q=a&url=http://a'])
+    assert.equal((await ask(`/v1/instances?${query}`)).status, 400);
 });

@@ -22,6 +22,8 @@ const ADDED_BYTES = 192;
 const PART_BYTES = 64;
 /** The memory of a service and its snapshot, without any entries. */
 const SERVICE_BYTES = 2048;
+/** A service's summary names this many versions. */
+const VERSIONS_MAX = 8;
 const NAME_BYTES_MAX = 128;
 const GONE_MAX = 1000;
 const SLASH = 0x2f;
@@ -162,6 +164,7 @@ class Service {
   readonly #overrides = new SortedList<Entry<KeptOverride>>(({ value }) => value.id);
   /** Counts the instances by status and by health, whose words all differ. */
   readonly #counts: Record<string, number> = {};
+  readonly #versions = new Map<string, number>();
   #healthy = 0;
   #serving = 0;
   #checked = 0;
@@ -187,15 +190,20 @@ class Service {
       Math.max(this.#serving, this.#healthy) <= instances.length,
       'more instances are counted than kept',
     );
+    const versions = [...this.#versions]
+      .sort(([a, ofA], [b, ofB]) => ofB - ofA || (a < b ? -1 : 1))
+      .slice(0, VERSIONS_MAX);
     const value = {
       name: this.name,
       instances: instances.length,
       serving: this.#serving,
       status: this.#pickCounts([...INSTANCE_STATUSES, 'malformed']),
       health: this.#pickCounts(INSTANCE_HEALTHS),
+      ...(versions.length > 0 && { versions: Object.fromEntries(versions) }),
     };
     const modRevision = instances.reduce((newest, entry) => Math.max(newest, entry.modRevision), 0);
-    const summary = { value, bytes: ADDED_BYTES, checksum: this.#checksum, modRevision };
+    const bytes = ADDED_BYTES + versions.join().length;
+    const summary = { value, bytes, checksum: this.#checksum, modRevision };
     const overrides = this.#overrides.items.slice();
     const { draining = 0, maintenance = 0 } = this.#counts;
     return (this.#state = {
@@ -229,7 +237,12 @@ class Service {
   }
 
   #count(entry: Entry<Instance>, sign: 1 | -1): void {
-    const { status, health, malformed } = entry.value;
+    const { status, health, malformed, version } = entry.value;
+    if (version) {
+      const count = (this.#versions.get(version) ?? 0) + sign;
+      if (count > 0) this.#versions.set(version, count);
+      else this.#versions.delete(version);
+    }
     for (const word of [malformed ? 'malformed' : status, health])
       this.#counts[word] = (this.#counts[word] ?? 0) + sign;
     if (status === 'up' && health !== 'critical') this.#healthy += sign;

@@ -2,6 +2,7 @@
 import type { Steps } from '@muster/base';
 import { instanceMatcher } from '@muster/calls/instance-filter';
 import {
+  compileSearch,
   computeSlowStart,
   type Instance,
   type InstanceFilter,
@@ -38,6 +39,7 @@ type Choices = { readonly entries: readonly Entry<Instance>[]; upTo: readonly nu
 /** A pick follows slow start with at most this delay. */
 const REWEIGH_MS = 100;
 const AT_ADDRESS_MAX = 16;
+const SEARCH_RESULTS_MAX = 1000;
 /** One step of a query looks at this much. */
 const STEP_BYTES = 128 * 1024;
 /** The kept answers may take this many times the size of the instances, which the catalog's limit allows for. */
@@ -73,10 +75,18 @@ export class Snapshot {
   }
 
   /** Lists the first `limit` instances that pass the filter, ordered by service and id. */
-  *instances(filter: InstanceFilter, limit = Number.POSITIVE_INFINITY): Steps<Listing<Instance>> {
-    const query = `${limit} ${JSON.stringify(filter)}`;
+  instances(filter: InstanceFilter, limit = Number.POSITIVE_INFINITY): Steps<Listing<Instance>> {
+    return this.#list(`${limit} ${JSON.stringify(filter)}`, () => instanceMatcher(filter), limit);
+  }
+
+  /** Lists the first instances that have all words of the search. */
+  search(search: string): Steps<Listing<Instance>> {
+    return this.#list(`search ${search}`, () => compileSearch(search), SEARCH_RESULTS_MAX);
+  }
+
+  *#list(query: string, compile: () => (one: Instance) => boolean, limit: number): Steps<Listing<Instance>> {
     if (this.#answers.has(query)) return this.#answers.get(query) as Listing<Instance>;
-    const found = yield* this.#select(instanceMatcher(filter), limit + 1);
+    const found = yield* this.#select(compile(), limit + 1);
     const listing = new Listing(found.slice(0, limit), found.length > limit);
     return this.#keep(query, listing, listing.bytes);
   }

@@ -154,7 +154,7 @@ type EventQuery = {
  */
 export const listEvents = (query: EventQuery = {}): ApiRequest<EventList> => ({ path: '/v1/events', query });
 
-/** Without `service` it selects all services that the user may read, and takes no `points`. */
+/** Without `service` it selects all services that the user may read. */
 type TrafficQuery = { ns?: string; service?: string; by?: TrafficBy; window?: string; points?: boolean };
 
 /**

@@ -42,13 +42,18 @@ describe('the registry in the console', NEEDS_CHROMIUM, () => {
     await row('orders').getByText('1 of 1').waitFor();
     await world.admin.call('DELETE', at('orders/a'));
     await page.getByText('No service is registered').waitFor();
-    await card('Recent departures').getByText('deregistered').waitFor();
+    await card('Recent events').getByText('deregistered').waitFor();
   });
 
   test('the overview counts what can be called, and puts trouble first', async () => {
     await register('billing/b1');
     await register('orders/o1', { version: '2.1.0', zone: 'a' });
-    await register('orders/o2', { version: '2.1.0', zone: 'b', health: 'critical' });
+    await register('orders/o2', {
+      version: '2.1.0',
+      zone: 'b',
+      health: 'critical',
+      healthReason: 'its disk is full',
+    });
     await row('orders').getByText('1 of 2').waitFor();
     assert.deepEqual(await page.getByRole('rowheader').allInnerTexts(), ['orders', 'billing']);
     await checkView(page, 'overview-3');
@@ -80,6 +85,7 @@ describe('the registry in the console', NEEDS_CHROMIUM, () => {
     await row('o3')
       .getByText(/check: .*refused/i)
       .waitFor();
+    await row('o2').getByText('The instance reports: its disk is full').waitFor();
     await card('Deployment').getByRole('link', { name: '2.1.0 × 2' }).click();
     await row('o3').waitFor({ state: 'detached' });
     await page.goBack();
@@ -100,7 +106,9 @@ describe('the registry in the console', NEEDS_CHROMIUM, () => {
     t.after(() => muster.close());
     await muster.services.discover('orders');
     await goTo('#/services/orders');
-    await card('Callers').getByText(MARKUP).waitFor();
+    await card('Callers').getByRole('row', { name: MARKUP }).getByText('1 client').waitFor();
+    await page.getByText('Each client').click();
+    await card('Callers').getByRole('row', { name: 'checkout 127.0.0.1' }).waitFor();
     await button('Drain o2').click();
     await checkView(page, 'drain-dialog');
     await confirm('Drain');
@@ -131,27 +139,17 @@ describe('the registry in the console', NEEDS_CHROMIUM, () => {
     await card('Registration').getByText('7 (set by an operator)').waitFor();
   });
 
-  test('maintenance and removal work, and departures have their cause, also after a reload', async () => {
+  test('maintenance and removal work, and the events outlast the instance', async () => {
     await button('Maintenance').click();
+    await page.getByLabel('Reason').fill('a new kernel');
     await confirm('Begin maintenance');
+    await card('Health').getByText('a new kernel').waitFor();
     await card('Health').getByText('maintenance (set by an operator)').waitFor();
     await button('Remove').click();
     await confirm('Remove');
     await page.getByText('This instance is not registered').waitFor();
-    await world.admin.call('DELETE', `/v1/leases/${(await stored('orders/o2')).leaseId}`);
-    await goTo('#/services/orders');
     await page.reload();
-    const causes = card('Recent departures').locator('.detail');
-    await causes.nth(2).waitFor();
-    assert.deepEqual(await causes.allInnerTexts(), [
-      'lease ended while it was critical',
-      'left while an operator had set it to maintenance',
-      'deregistered',
-    ]);
-    const { revision } = await world.admin.call<{ revision: number }>('GET', '/v1/status');
-    await world.admin.call('POST', '/v3/kv/compaction', { revision });
-    await page.reload();
-    await card('Recent departures').getByText('Nothing has left').waitFor();
+    await card('Recent events').getByText('a new kernel').waitFor();
   });
 
   test('the keyboard alone finds an instance by its address and drains it', async () => {
@@ -161,13 +159,55 @@ describe('the registry in the console', NEEDS_CHROMIUM, () => {
     await page.keyboard.press('/');
     await page.keyboard.type('10.0.0.9:8080');
     await row('b2').waitFor();
-    for (const key of ['Tab', 'Enter']) await page.keyboard.press(key);
+    for (const key of ['Tab', 'Tab', 'Enter']) await page.keyboard.press(key);
     await button('Drain').waitFor();
     for (const key of ['Tab', 'Tab', 'Tab', 'Enter']) await page.keyboard.press(key);
     await page.getByRole('dialog', { name: 'Drain b2' }).waitFor();
     await page.keyboard.press('Enter');
     await page.getByText('No known caller calls b2').waitFor();
     assert.equal(await page.evaluate(() => document.activeElement?.textContent), 'Resume');
+  });
+
+  test('a zone is drained across services after a preview, and a failure of a part is reported', async () => {
+    for (const name of ['cart/c1', 'cart/c2', 'mail/m1', 'mail/m2']) await register(name, { zone: 'west' });
+    await register('cart/c3', { zone: 'west-2' });
+    await world.admin.call('PATCH', at('mail/m2'), { status: 'maintenance' });
+    await goTo('#/services?q=zone=west');
+    await button('Drain 3 instances').waitFor();
+    await checkView(page, 'search');
+    await button('Drain 3 instances').click();
+    const dialog = page.getByRole('dialog');
+    await dialog.getByRole('row', { name: 'cart 2 1 of 3' }).waitFor();
+    await dialog.getByText('No instance of mail would be left').waitFor();
+    await page.getByLabel('Reason').fill('a power cut');
+    await checkView(page, 'drain-zone');
+    await world.admin.call('DELETE', at('cart/c1'));
+    await confirm('Drain');
+    await dialog.getByText(/1 of 3 failed.* c1: /).waitFor();
+    await register('cart/c1', { zone: 'west' });
+    await confirm('Drain');
+    await dialog.waitFor({ state: 'detached' });
+    const readOverrides = () =>
+      Promise.all(
+        ['cart/c1', 'mail/m1', 'mail/m2', 'cart/c3'].map(async (name) => (await stored(name)).override),
+      );
+    const drained = { status: 'draining', reason: 'a power cut' };
+    assert.deepEqual(await readOverrides(), [drained, drained, { status: 'maintenance' }, undefined]);
+    await button('Resume 3 instances').click();
+    await confirm('Resume');
+    await dialog.waitFor({ state: 'detached' });
+    assert.deepEqual(await readOverrides(), [undefined, undefined, { status: 'maintenance' }, undefined]);
+  });
+
+  test('the services are shown even if traffic and events cannot be read', async (t) => {
+    const blind = await world.open('#/');
+    t.after(() => blind.close());
+    await blind.route(/\/v1\/(.*traffic|events|calls)/, (route) => route.abort());
+    await blind.reload();
+    await blind.getByText('Could not read the events').waitFor();
+    await blind.getByText('Failing calls may be missing').waitFor();
+    await blind.getByRole('link', { name: 'cart', exact: true }).click();
+    await blind.getByRole('button', { name: 'Drain c3' }).waitFor();
   });
 
   test('four windows side by side leave one of the six connections to a host for an action', async (t) => {
@@ -178,7 +218,7 @@ describe('the registry in the console', NEEDS_CHROMIUM, () => {
     const open = async (hash: string) => {
       const window = await profile.newPage();
       await window.goto(`${world.cluster.endpoints[0]}/ui/${hash}`);
-      await window.getByRole('region', { name: 'Recent departures' }).locator('.empty, li').first().waitFor();
+      await window.getByRole('region', { name: 'Recent events' }).locator('.empty, li').first().waitFor();
       return window;
     };
     const [overview] = [await open('#/'), await open('#/'), await open('#/')];
@@ -198,6 +238,10 @@ describe('the registry in the console', NEEDS_CHROMIUM, () => {
     await page.getByText('19,999 of 20,000 instances').waitFor();
     await checkView(page, 'overview-20000');
     assert.ok((await page.locator('*').count()) < 1000);
+    await page.getByRole('searchbox').fill('zone=eu-a');
+    await page.getByText('These are the first 1,000').waitFor();
+    assert.equal(await page.getByRole('button', { name: 'Drain' }).count(), 0);
+    await page.getByRole('searchbox').fill('');
     await page.getByRole('rowheader').first().getByRole('link').click();
     await page.getByRole('button', { name: 'Drain' }).first().click();
     await confirm('Drain');

@@ -106,7 +106,7 @@ describe('the console', NEEDS_CHROMIUM, () => {
     // The login survives a reload.
     await page.reload();
     await page.getByRole('region', { name: 'Registration' }).waitFor();
-    await page.getByRole('region', { name: 'Recent departures' }).getByText('None').waitFor();
+    await page.getByRole('region', { name: 'Recent events' }).getByText('registered').waitFor();
     assert.equal(await page.locator('main button').count(), 0);
     await checkView(page, 'instance-read-only');
     await page.getByRole('button', { name: 'Log out reader' }).click();
@@ -122,6 +122,9 @@ describe('the console', NEEDS_CHROMIUM, () => {
     const page = await world.open('', { user: 'team' });
     await link(page, 'team-b').waitFor();
     assert.deepEqual(await page.getByRole('rowheader').allInnerTexts(), ['orders', 'team-a', 'team-b']);
+    await page.getByRole('searchbox').fill('host=10.0.0.1 i1');
+    await page.getByRole('table', { name: 'Instances' }).waitFor();
+    assert.deepEqual(await page.locator('td:nth-child(2)').allInnerTexts(), ['orders', 'team-a', 'team-b']);
     await link(page, 'orders').click();
     await link(page, 'i1').waitFor();
     assert.equal(await page.getByRole('button', { name: 'Drain' }).count(), 0);

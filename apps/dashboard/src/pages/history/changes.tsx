@@ -2,11 +2,11 @@
 import type { HistoryStep, Instance, InstanceChange } from '@muster/contract';
 import { label } from '../../api/raw-names.ts';
 import { Badge } from '../../ui/badge.tsx';
+import { getStateTone } from '../../ui/describe-event.ts';
 import { count, number } from '../../ui/format.ts';
 import { href } from '../../ui/location.ts';
 import { Table } from '../../ui/table.tsx';
 import { formatAddress, getCondition } from '../services/condition.ts';
-import { getStateTone } from './describe-event.ts';
 import { fieldChanges } from './fields.ts';
 
 type Counts = Pick<HistoryStep, 'added' | 'removed' | 'changed'>;

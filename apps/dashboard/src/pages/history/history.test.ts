@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type RegistryEvent, shownInstance } from '@muster/contract';
-import { wordEvent } from './describe-event.ts';
+import { wordEvent } from '../../ui/describe-event.ts';
 import { fieldChanges } from './fields.ts';
 
 test('an event is a sentence, whose colour is that of the state to which it has led', () => {

@@ -3,10 +3,10 @@ import type { EventList as EventPage, EventType } from '@muster/contract';
 import { listEvents } from '@muster/sdk/admin';
 import { usePolled } from '../../api/resource.ts';
 import { json } from '../../api/session.ts';
+import { EventList } from '../../ui/event-list.tsx';
 import { Card } from '../../ui/layout.tsx';
 import { hrefWith, route, setQuery } from '../../ui/location.ts';
 import { Empty, Loaded } from '../../ui/states.tsx';
-import { EventList } from './event-list.tsx';
 
 const PAGE_EVENTS = 50;
 const WAIT_SECONDS = 20;

@@ -11,7 +11,7 @@ import { href, namespace, route } from '../../ui/location.ts';
 import { ServiceChoice } from '../../ui/service-choice.tsx';
 import { EmptyCard, Loaded, Notice } from '../../ui/states.tsx';
 import { type Column, Filter, Table } from '../../ui/table.tsx';
-import { useServices } from '../services/data.ts';
+import { useServices, useTraffic } from '../services/data.ts';
 import { Diagram } from './diagram.tsx';
 import { drawnGraph, type Edge, listEdges, type Node } from './graph.ts';
 import { describeNodes, type GetState, isFailing, listTroubled } from './state.ts';
@@ -103,7 +103,11 @@ type MapProps = Omit<CallsProps, 'isPart'> & {
 
 function MapAndTable({ list, traffic, services, focus }: MapProps) {
   const edges = useMemo(() => listEdges(list.calls, traffic, focus), [list, traffic, focus]);
-  const getState = useMemo(() => describeNodes(services, edges), [services, edges]);
+  const byVersion = useTraffic(namespace.value, 'version').data?.rows;
+  const getState = useMemo(
+    () => describeNodes(services, edges, byVersion ?? []),
+    [services, edges, byVersion],
+  );
   const troubled = listTroubled(edges, getState).slice(0, TROUBLED_MAX);
   const first = [...(focus ? [focus] : []), ...troubled.map(({ name }) => name).sort()];
   const graph = useMemo(() => drawnGraph(edges, first), [edges, first.join()]);

@@ -1,13 +1,10 @@
 import { endpoint } from '../../api/endpoint.ts';
-import { Chart, type Line } from './chart.tsx';
+import { Chart, DECIMAL, FRACTIONS, type Line } from '../../ui/chart.tsx';
+import { milliseconds, rounded } from '../../ui/format.ts';
 import type { Row } from './rows.ts';
 import { countedBytes, gauge, type Sample, syncMs, type Values, writesPerSecond } from './samples.ts';
-import { bytes, milliseconds, rounded } from './units.ts';
+import { bytes } from './units.ts';
 
-const DECIMAL = Array.from({ length: 10 }, (_, power) =>
-  [1, 2, 3, 5].map((step) => step * 10 ** power),
-).flat();
-const FRACTIONS = [0.1, 0.2, 0.5, ...DECIMAL];
 const BINARY = Array.from({ length: 32 }, (_, power) => 2 ** (power + 10));
 
 type ChartsProps = { readonly samples: readonly Sample[]; readonly rows: readonly Row[] };

@@ -1,10 +1,6 @@
+import { rounded } from '../../ui/format.ts';
+
 const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
-
-/** Returns `1,234`, `12.3` or `0.12`. */
-export const rounded = (value: number): string =>
-  value.toLocaleString('en-US', { maximumFractionDigits: value < 10 ? 2 : value < 100 ? 1 : 0 });
-
-export const milliseconds = (ms: number): string => `${rounded(ms)} ms`;
 
 /** Returns `1.5 MiB`. */
 export function bytes(value: number): string {

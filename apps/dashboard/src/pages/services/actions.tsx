@@ -31,6 +31,13 @@ const close = () => {
 export const mayChange = (service: string): boolean =>
   may('write', { prefix: servicesPrefix(namespace.value, service) });
 
+export const mayChangeInstance = ({ service, id }: Instance): boolean =>
+  may('write', { prefix: servicesPrefix(namespace.value, service) + id });
+
+export const ReasonField = (props: { readonly value: string; readonly onText: (text: string) => void }) => (
+  <Field label="Reason, for your colleagues" placeholder="optional" maxLength={500} {...props} />
+);
+
 function listActions({ malformed, override }: Instance): readonly Action[] {
   if (malformed) return ['Remove'];
   const status = override?.status;
@@ -46,7 +53,7 @@ type ActionButtonsProps = { readonly instance: Instance; readonly inRow?: boolea
 
 /** In a row there is room only for the first. */
 export function ActionButtons({ instance, inRow }: ActionButtonsProps) {
-  if (!may('write', { prefix: servicesPrefix(namespace.value, instance.service) + instance.id })) return null;
+  if (!mayChangeInstance(instance)) return null;
   return (
     <>
       {listActions(instance)
@@ -76,6 +83,7 @@ type InstanceDialogProps = { readonly action: Action; readonly instance: Instanc
 
 function InstanceDialog({ action, instance, serving }: InstanceDialogProps) {
   const [weight, setWeight] = useState(String(instance.weight));
+  const [reason, setReason] = useState('');
   const isLast = serving === 1 && isServing(instance) && (action !== 'Weight' || weight === '0');
   const verb = { Weight: 'Set the weight', Maintenance: 'Begin maintenance' }[action as string] ?? action;
   return (
@@ -83,7 +91,7 @@ function InstanceDialog({ action, instance, serving }: InstanceDialogProps) {
       title={verb === action ? `${action} ${instance.id}` : `${verb} of ${instance.id}`}
       verb={verb}
       isDangerous={action === 'Remove'}
-      request={buildRequest(action, instance, weight.trim())}
+      request={buildRequest(action, instance, weight.trim(), reason)}
       onClose={close}
     >
       <p>{CONSEQUENCES[action]}</p>
@@ -95,6 +103,7 @@ function InstanceDialog({ action, instance, serving }: InstanceDialogProps) {
           onText={setWeight}
         />
       )}
+      {action !== 'Remove' && <ReasonField value={reason} onText={setReason} />}
       {isLast && action !== 'Resume' && (
         <Notice tone="warn">This is the last instance of {instance.service} that can be called.</Notice>
       )}
@@ -102,7 +111,12 @@ function InstanceDialog({ action, instance, serving }: InstanceDialogProps) {
   );
 }
 
-function buildRequest(action: Action, instance: Instance, weight: string): ApiRequest | Error {
+function buildRequest(
+  action: Action,
+  instance: Instance,
+  weight: string,
+  reason: string,
+): ApiRequest | Error {
   const target = { ...instance, ns: namespace.value };
   if (action === 'Remove') return deregisterInstance(target);
   if (action === 'Weight' && !Number.isFinite(Number(weight)))
@@ -113,5 +127,5 @@ function buildRequest(action: Action, instance: Instance, weight: string): ApiRe
     Resume: { status: null },
     Weight: { weight: weight === '' ? null : Number(weight) },
   } satisfies Record<string, InstancePatch>;
-  return overrideInstance(target, patches[action]);
+  return overrideInstance(target, { ...patches[action], ...(reason && { reason }) });
 }

@@ -1,35 +1,94 @@
 /** Shows who calls a service, and whether they have seen a drain. */
-import type { Instance, Observer, ObserverList } from '@muster/contract';
+import type { Call, Instance, Observer, ObserverList } from '@muster/contract';
+import { useState } from 'preact/hooks';
 import { Badge, type Tone } from '../../ui/badge.tsx';
 import { count, number } from '../../ui/format.ts';
 import { Card } from '../../ui/layout.tsx';
 import { href, namespace } from '../../ui/location.ts';
 import { Empty, Loaded, Notice } from '../../ui/states.tsx';
 import { type Column, Table } from '../../ui/table.tsx';
-import { useObservers } from './data.ts';
+import { useCalls, useObservers, useTraffic } from './data.ts';
+import { listTrafficColumns } from './traffic.tsx';
+import type { RatedRow } from './trouble.ts';
 
 const PAGE_SIZE = 8;
 
+/** A service, or a program that registers none. */
+type Caller = { name: string; isService: boolean; clients?: number; traffic?: RatedRow };
+
+const COLUMNS: readonly Column<Caller>[] = [
+  {
+    title: 'Caller',
+    cell: ({ name, isService, clients }) => (
+      <>
+        {isService ? <a href={href(['services', name])}>{name}</a> : name}
+        {clients && <span class="detail">{count(clients, 'client')}</span>}
+      </>
+    ),
+  },
+  ...listTrafficColumns<Caller>(({ traffic }) => traffic).slice(0, 2),
+];
+
+/** A caller that has just gone is only in the traffic, and one that reports nothing is only among the calls. */
+function groupCallers(calls: readonly Call[], traffic: readonly RatedRow[]): Caller[] {
+  const callers = new Map<string, Caller>();
+  const find = (given: string | null | undefined, isService: boolean) => {
+    const name = given || 'others';
+    const key = `${isService} ${name}`;
+    return callers.get(key) ?? (callers.set(key, { name, isService }).get(key) as Caller);
+  };
+  for (const row of traffic) find(row.caller, Boolean(row.caller) && !row.isProgram).traffic = row;
+  for (const { from, program, clients } of calls) {
+    const caller = find(from ?? program, from !== undefined);
+    caller.clients = (caller.clients ?? 0) + clients;
+  }
+  return [...callers.values()].sort((a, b) => a.name.localeCompare(b.name));
+}
+
 export function Callers({ service }: { readonly service: string }) {
-  const resource = useObservers(namespace.value, service);
+  const resource = useCalls(namespace.value, service);
+  const traffic = useTraffic(namespace.value, 'caller', service).data?.rows ?? [];
+  const [isListed, setListed] = useState(false);
   return (
     <Card title="Callers" aside={<a href={href(['map'], { service })}>Show on the map</a>}>
       <Loaded resource={resource} what="the callers">
-        {(report) => (
-          <>
-            {report.unknown.length > 0 && (
-              <Notice tone="neutral">Not listed: {report.unknown.join('; ')}.</Notice>
+        {({ calls }) => (
+          <Table
+            label="Callers by service"
+            columns={COLUMNS}
+            rows={groupCallers(
+              calls.filter(({ to }) => to === service || to === '*'),
+              traffic,
             )}
-            {report.observers.length === 0 && (
-              <Empty title="No known caller">
-                Programs that call it through the SDK or xDS are listed here.
-              </Empty>
-            )}
-            <ObserverTable report={report} />
-          </>
+            getKey={({ name, isService }) => `${isService} ${name}`}
+            pageSize={PAGE_SIZE}
+            empty="No known caller"
+          />
         )}
       </Loaded>
+      <details class="clients" onToggle={(event) => setListed(event.currentTarget.open)}>
+        <summary>Each client</summary>
+        {isListed && <Clients service={service} />}
+      </details>
     </Card>
+  );
+}
+
+function Clients({ service }: { readonly service: string }) {
+  return (
+    <Loaded resource={useObservers(namespace.value, service)} what="the clients">
+      {(report) => (
+        <>
+          {report.unknown.length > 0 && (
+            <Notice tone="neutral">Not listed: {report.unknown.join('; ')}.</Notice>
+          )}
+          {report.observers.length === 0 && (
+            <Empty title="None">Programs that call it through the SDK or xDS are listed here.</Empty>
+          )}
+          <ObserverTable report={report} />
+        </>
+      )}
+    </Loaded>
   );
 }
 
@@ -48,7 +107,7 @@ export function DrainProgress({ instance, serving }: DrainProgressProps) {
               <Notice tone={tone}>
                 <strong>{headline}</strong> {detail}
               </Notice>
-              <ObserverTable report={report} isDrain />
+              {report.waiting > 0 && <ObserverTable report={report} isDrain />}
             </>
           );
         }}

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Instance } from '@muster/contract';
-import { causeOfDeparture, matcher, sortedServices, summarizeService } from './condition.ts';
+import { sortedServices, summarizeService } from './condition.ts';
 
 const instance = (fields: Partial<Instance> = {}): Instance => ({
   service: 'orders',
@@ -34,19 +34,4 @@ test('services are ordered by their worst trouble, and then by the share that is
   ];
   assert.deepEqual(sortedServices(sorted.toReversed()), sorted);
   assert.equal(sorted[1]?.serving, 3);
-});
-
-test('a search needs all its words, and a version or zone matches exactly', () => {
-  const one = instance({ version: '2.1.0', zone: 'EU', metadata: { commit: 'abc123' } });
-  const finds = (search: string) => matcher(search)(one);
-  assert.ok(['', '10.0.0.1 serving', 'commit=abc', '2.1', 'version=2.1.0 zone=eu'].every(finds));
-  assert.ok(!['10.0.0.1 critical', 'version=2.1', 'undefined'].some(finds));
-});
-
-test('only an instance that left while it was up has lost its lease', () => {
-  const toneOf = (fields: Partial<Instance>) => causeOfDeparture(instance({ leaseId: '1', ...fields })).tone;
-  assert.deepEqual([{}, { health: 'critical' as const }].map(toneOf), ['bad', 'bad']);
-  assert.equal(toneOf({ override: { status: 'up' } }), 'bad');
-  assert.equal(toneOf({ status: 'draining' }), 'neutral');
-  assert.equal(causeOfDeparture(instance()).word, 'deregistered');
 });

@@ -18,15 +18,18 @@ export function getCondition(instance: Instance): Condition {
 }
 
 /** Says where the health comes from. */
-export function healthReason({ health, verdict, malformed }: Instance): string {
+export function explainHealth({ health, healthReason, verdict, malformed }: Instance): string {
   if (malformed) return 'Its key holds a value that is not an instance document.';
   if (verdict?.health === health) return `The registry's check: ${verdict.reason}`;
-  return health === 'unknown' ? 'The instance reports no health.' : 'The instance reports this itself.';
+  if (healthReason) return `The instance reports: ${healthReason}`;
+  return health === 'unknown' ? 'The instance reports no health.' : 'The instance gives no reason.';
 }
 
-export function sortedInstances(instances: readonly Instance[]): Instance[] {
+/** `failing` has the ids of those whose calls fail. */
+export function sortedInstances(instances: readonly Instance[], failing: ReadonlySet<unknown>): Instance[] {
   // An instance that is sick stays at the top while it is drained.
-  const rank = (one: Instance) => (one.health === 'critical' ? 0 : SEVERITY[getCondition(one).tone]);
+  const rank = (one: Instance) =>
+    one.health === 'critical' || failing.has(one.id) ? 0 : SEVERITY[getCondition(one).tone];
   return instances.toSorted((a, b) => rank(a) - rank(b));
 }
 
@@ -54,7 +57,7 @@ export function sortedServices(services: readonly ServiceSummary[]): ServiceSumm
   return services
     .map((service) => ({
       service,
-      rank: 2 * SEVERITY[toneOfService(service)] + service.serving / service.instances,
+      rank: 2 * SEVERITY[toneOfService(service)] + service.serving / (service.instances || 1),
     }))
     .sort((a, b) => a.rank - b.rank)
     .map(({ service }) => service);
@@ -68,6 +71,7 @@ export function summarizeService(name: string, instances: readonly Instance[]): 
     serving: instances.filter(isServing).length,
     status: Object.fromEntries(countBy(instances, (one) => (one.malformed ? 'malformed' : one.status))),
     health: Object.fromEntries(countBy(instances, (one) => one.health)),
+    versions: Object.fromEntries(countBy(instances, (one) => one.version)),
   };
 }
 
@@ -84,37 +88,3 @@ export function countBy(
 /** The instance's address in its shortest form. */
 export const formatAddress = ({ url, address }: Instance): string =>
   url?.replace(/^http:\/\/|\/$/g, '') ?? address ?? '';
-
-/** Returns a test for a search, whose words must all occur in what is known of the instance. `zone=a` is exact. */
-export function matcher(search: string): (instance: Instance) => boolean {
-  const words = search.toLowerCase().split(/\s+/).filter(Boolean);
-  return (one) => {
-    if (words.length === 0) return true;
-    const { id, url, version, zone, status, health, tags, metadata } = one;
-    const pairs = [...Object.entries(metadata), ['version', version], ['zone', zone]].filter(
-      ([, value]) => value,
-    );
-    const parts = [
-      id,
-      url,
-      status,
-      health,
-      getCondition(one).word,
-      ...tags,
-      ...pairs.map((pair) => pair.join('=')),
-    ];
-    const text = ` ${parts.join(' ')} `.toLowerCase();
-    return words.every((word) => text.includes(/^(version|zone)=./.test(word) ? ` ${word} ` : word));
-  };
-}
-
-/** The store records only a deletion, so its cause follows from the instance's last state. */
-export function causeOfDeparture({ status, override, leaseId, health, verdict }: Instance): Condition {
-  if (override?.status === status && status !== 'up')
-    return { tone: 'neutral', word: `left while an operator had set it to ${status}` };
-  if (leaseId === undefined || status === 'draining') return { tone: 'neutral', word: 'deregistered' };
-  if (status !== 'up') return { tone: 'neutral', word: `left with the status ${status}` };
-  if (health !== 'critical') return { tone: 'bad', word: 'lease ended without a drain' };
-  const reason = verdict?.health === health ? `: ${verdict.reason}` : '';
-  return { tone: 'bad', word: `lease ended while it was critical${reason}` };
-}

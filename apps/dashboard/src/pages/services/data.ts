@@ -1,34 +1,45 @@
 /** Reads the registry. Only the page of a service loads instances, so the overview does not grow with them. */
 import {
+  type CallList,
   type Instance,
   type InstanceList,
   isServiceName,
   type KeyPage,
   type ObserverList,
+  type RegistryEvent,
   type ServiceList,
   type ServiceSummary,
   servicesPrefix,
+  type Traffic,
+  type TrafficBy,
 } from '@muster/contract';
+import { getTraffic, listEvents } from '@muster/sdk/admin';
 import { clientFor } from '../../api/connection.ts';
 import { getErrorStatus } from '../../api/errors.ts';
 import { may, permissions, UNKNOWN } from '../../api/permissions.ts';
 import { pause, type Resource, useLive, usePolled } from '../../api/resource.ts';
 import { call, json } from '../../api/session.ts';
 import { summarizeService } from './condition.ts';
+import type { RatedRow, Reports } from './trouble.ts';
 
 /** A view that changes all the time is drawn at most this often. */
 const REDRAW_MS = 300;
-/** The overview makes no long poll, because its departures already hold one of a browser's six connections to a host. */
+/** The overview makes no long poll, which would hold one of a browser's six connections to a host. */
 const POLL_MS = 500;
 /** A user who may not read the whole namespace costs one request for each service. */
 const SINGLE_SERVICES_MAX = 100;
 
+/** It is short, so that an incident shows soon, and is gone soon after its end. */
+const RECENT = '30s';
+
 const toServicePath = (service: string): string => `/v1/services/${encodeURIComponent(service)}`;
 
-type Services = {
+export type Services = {
   readonly services: readonly ServiceSummary[];
   /** It is absent if the user may read only some services. */
   readonly etag?: string;
+  /** All instances that such a user may read. */
+  readonly instances?: readonly Instance[];
 };
 
 export function useServices(ns: string): Resource<Services> {
@@ -46,7 +57,8 @@ export function useServices(ns: string): Resource<Services> {
       const read = (name: string) =>
         json<InstanceList>({ path: `${toServicePath(name)}/instances`, query: { ns } }, signal);
       const lists = (await Promise.all(names.map(read))).filter(({ instances }) => instances.length > 0);
-      return { services: lists.map(({ service, instances }) => summarizeService(service, instances)) };
+      const services = lists.map(({ service, instances }) => summarizeService(service, instances));
+      return { services, instances: lists.flatMap(({ instances }) => instances) };
     }
   };
   const resource = usePolled(load, [ns], POLL_MS, [permissions.value]);
@@ -103,4 +115,44 @@ export function useObservers(ns: string, service: string, revision?: number): Re
     return json<ObserverList>(request, signal);
   };
   return usePolled(load, [ns, service, revision], 500);
+}
+
+export type RecentTraffic = { readonly rows: readonly RatedRow[]; readonly unknown: readonly string[] };
+
+/** Reads the recent calls to a service, or to all. After a failure it has no data, because old rates would mislead. */
+export function useTraffic(ns: string, by: TrafficBy, service?: string): Resource<RecentTraffic> {
+  const load = async (signal: AbortSignal) => {
+    const request = getTraffic({ ns, by, window: RECENT, points: true, ...(service && { service }) });
+    const { rows, unknown, from, to } = await json(request, signal);
+    const seconds = (Date.parse(to) - Date.parse(from)) / 1000;
+    return { rows: rows.map((row) => ({ ...row, perSecond: row.calls / seconds })), unknown };
+  };
+  const resource = usePolled(load, [ns, by, service]);
+  return resource.error ? { error: resource.error } : resource;
+}
+
+export const useTrafficPoints = (ns: string, service: string): Resource<Traffic> =>
+  usePolled((signal) => json(getTraffic({ ns, service, points: true }), signal), [ns, service]);
+
+/** Reads who calls a service, or any. That changes seldom, and the servers have to look at all their clients for it. */
+export function useCalls(ns: string, service?: string): Resource<CallList> {
+  const request = { path: '/v1/calls', query: { ns, service } };
+  return usePolled((signal) => json<CallList>(request, signal), [ns, service], service ? 2_000 : 5_000);
+}
+
+/** Reads what `assessServices` needs. `traffic` tells what is missing. */
+export function useReports(ns: string, service?: string): Reports & { traffic: Resource<RecentTraffic> } {
+  const traffic = useTraffic(ns, 'service', service);
+  const byVersion = useTraffic(ns, 'version', service).data?.rows ?? [];
+  const calls = useCalls(ns, service).data?.calls ?? [];
+  return { traffic, byService: traffic.data?.rows ?? [], byVersion, calls };
+}
+
+/** Reads the newest events. */
+export function useEvents(
+  query: { ns: string; service?: string; instance?: string; limit?: number },
+  everyMs?: number,
+): Resource<readonly RegistryEvent[]> {
+  const load = async (signal: AbortSignal) => (await json(listEvents(query), signal)).events;
+  return usePolled(load, Object.values(query), everyMs);
 }

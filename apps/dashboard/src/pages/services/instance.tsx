@@ -7,16 +7,16 @@ import { href, namespace } from '../../ui/location.ts';
 import { EmptyCard, Loaded } from '../../ui/states.tsx';
 import { ActionButtons, PendingAction } from './actions.tsx';
 import { Callers, DrainProgress } from './callers.tsx';
-import { healthReason } from './condition.ts';
-import { useInstances } from './data.ts';
-import { Departures } from './departures.tsx';
-import { InstanceBadges, trailTo } from './parts.tsx';
+import { explainHealth } from './condition.ts';
+import { useEvents, useInstances } from './data.ts';
+import { EVENTS_SHOWN, InstanceBadges, RecentEvents, trailTo } from './parts.tsx';
 
 const HEALTH_TONES = { passing: 'good', warning: 'warn', critical: 'bad', unknown: 'neutral' } as const;
 
 export function InstancePage({ service, id }: { readonly service: string; readonly id: string }) {
   const resource = useInstances(namespace.value, service);
   const instance = resource.data?.find((one) => one.id === id);
+  const events = useEvents({ ns: namespace.value, service, instance: id, limit: EVENTS_SHOWN });
   const serving = resource.data?.filter(isServing).length ?? 0;
   return (
     <>
@@ -41,8 +41,8 @@ export function InstancePage({ service, id }: { readonly service: string; readon
               )}
             </div>
             <div class="stack">
+              <RecentEvents resource={events} service={service} />
               <Callers service={service} />
-              <Departures service={service} id={id} />
             </div>
           </div>
         )}
@@ -68,13 +68,14 @@ function Details({ instance }: { readonly instance: Instance }) {
           facts={[
             ['Gets calls', isServing(instance) ? 'yes' : 'no'],
             ['Status', overridden('status', instance.status)],
+            ["Operator's reason", override.reason && <q key="reason">{override.reason}</q>],
             [
               'Health',
               <Badge key="health" tone={HEALTH_TONES[health]}>
                 {health}
               </Badge>,
             ],
-            ['Reason', healthReason(instance)],
+            ['Reason', explainHealth(instance)],
             ['Check', check && describe(check)],
             ['Load', instance.load],
           ]}

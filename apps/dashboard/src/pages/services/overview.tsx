@@ -1,6 +1,6 @@
-import { type InstancesAtUrls, isNamespace, type NamespaceList, type ServiceSummary } from '@muster/contract';
+import { isNamespace, type NamespaceList } from '@muster/contract';
 import { encodeQuery } from '@muster/sdk/admin';
-import { useEffect, useMemo } from 'preact/hooks';
+import { useEffect } from 'preact/hooks';
 import { endpoint } from '../../api/endpoint.ts';
 import { getErrorStatus } from '../../api/errors.ts';
 import { permissions } from '../../api/permissions.ts';
@@ -9,22 +9,35 @@ import { json } from '../../api/session.ts';
 import { number } from '../../ui/format.ts';
 import { PageTitle } from '../../ui/layout.tsx';
 import { href, namespace, route, setQuery } from '../../ui/location.ts';
-import { Empty, EmptyCard, Loaded } from '../../ui/states.tsx';
+import { EmptyCard, Loaded } from '../../ui/states.tsx';
 import { type Column, Filter, Table } from '../../ui/table.tsx';
-import { sortedServices, toneOfService } from './condition.ts';
-import { useServices } from './data.ts';
-import { Departures } from './departures.tsx';
-import { InstanceBadges, ServiceBadges, ServingBar } from './parts.tsx';
+import { type Services, useEvents, useReports, useServices } from './data.ts';
+import { EVENTS_SHOWN, RecentEvents, ServiceBadges, ServingBar } from './parts.tsx';
 import { hasProxy, ProxyLink } from './proxy-link.tsx';
+import { FoundInstances } from './search.tsx';
+import { Diagnosis, listTrafficColumns, TrafficGaps } from './traffic.tsx';
+import { type AssessedService, assessServices, needsAttention } from './trouble.ts';
 
 const NAMESPACES_EVERY_MS = 15_000;
-const ADDRESS = /^(\w+:\/\/)?([\w.-]+|\[[\da-f:.]+\]):\d{1,5}\/?$/i;
+const VERSIONS_SHOWN = 3;
 
-const COLUMNS: readonly Column<ServiceSummary>[] = [
-  { title: 'Service', cell: ({ name }) => <a href={href(['services', name])}>{name}</a> },
-  { title: 'State', cell: (service) => <ServiceBadges service={service} /> },
+const COLUMNS: readonly Column<AssessedService>[] = [
+  { title: 'Service', class: 'service', cell: ({ name }) => <a href={href(['services', name])}>{name}</a> },
   {
-    title: 'Can be called',
+    title: 'State',
+    cell: (service) => (
+      <>
+        <ServiceBadges service={service} />
+        <span class="detail diagnosis">
+          <Diagnosis service={service} />
+        </span>
+      </>
+    ),
+  },
+  { title: 'Versions', class: 'wide-only', cell: (service) => <Versions service={service} /> },
+  ...listTrafficColumns<AssessedService>(({ traffic }) => traffic),
+  {
+    title: 'Serving',
     class: 'number',
     cell: (service) => (
       <>
@@ -35,14 +48,30 @@ const COLUMNS: readonly Column<ServiceSummary>[] = [
   },
 ];
 
-const LINK: Column<ServiceSummary> = {
+const LINK: Column<AssessedService> = {
   title: 'Address',
   class: 'wide-only',
   cell: ({ name }) => <ProxyLink service={name} />,
 };
 
+function Versions({ service: { versions = {}, failing } }: { readonly service: AssessedService }) {
+  const bad = failing.flatMap(({ version }) => (version && Object.hasOwn(versions, version) ? version : []));
+  const names = [...new Set([...bad, ...Object.keys(versions)])];
+  return (
+    <span class="versions">
+      {names.slice(0, VERSIONS_SHOWN).map((name) => (
+        <span key={name} class={bad.includes(name) ? 'failing' : undefined}>
+          {name}
+        </span>
+      ))}
+      {names.length > VERSIONS_SHOWN && '…'}
+    </span>
+  );
+}
+
 export function Overview() {
   const resource = useServices(namespace.value);
+  const events = useEvents({ ns: namespace.value, limit: EVENTS_SHOWN });
   // A user who may read nothing of the default namespace starts in one that the permissions name.
   const start =
     getErrorStatus(resource.error) === 403 && !route.value.query.has('ns') && permittedNamespaces()[0];
@@ -51,13 +80,13 @@ export function Overview() {
     <>
       <PageTitle title="Services" note={resource.data && !resource.data.etag && 'that you may read'}>
         <NamespaceChoice />
-        <Filter label="Service or host:port" />
+        <Filter label="Name, version, zone, tag, address" />
       </PageTitle>
       <Loaded resource={resource} what="the services of this namespace">
-        {({ services, etag }) => (
-          <div class={etag ? 'columns' : 'stack'}>
-            <Services services={services} />
-            {etag && <Departures service="*" />}
+        {(data) => (
+          <div class="columns overview">
+            <ServiceTable {...data} />
+            <RecentEvents resource={events} />
           </div>
         )}
       </Loaded>
@@ -65,18 +94,20 @@ export function Overview() {
   );
 }
 
-function Services({ services }: { readonly services: readonly ServiceSummary[] }) {
+function ServiceTable(props: Services) {
   const search = route.value.query.get('q')?.trim().toLowerCase() ?? '';
-  const sorted = useMemo(() => sortedServices(services), [services]);
-  const rows = sorted.filter(({ name }) => name.toLowerCase().includes(search));
+  const reports = useReports(namespace.value);
+  const services = assessServices(props.services, reports);
+  const rows = services.filter(({ name }) => name.toLowerCase().includes(search));
   // The benchmark reads the time at which the rows were painted.
   useEffect(() => void performance.mark('services-shown'), []);
   if (services.length === 0) return <NoServices />;
   return (
     <div class="stack">
       <Totals services={services} />
-      <div class="card">
-        {rows.length > 0 && (
+      <TrafficGaps resource={reports.traffic} />
+      {rows.length > 0 && (
+        <div class="card">
           <Table
             key={search}
             label="Services"
@@ -84,21 +115,16 @@ function Services({ services }: { readonly services: readonly ServiceSummary[] }
             rows={rows}
             getKey={({ name }) => name}
           />
-        )}
-        {rows.length === 0 &&
-          (ADDRESS.test(search) ? (
-            <AtAddress address={search} />
-          ) : (
-            <Empty title="No service has such a name" />
-          ))}
-      </div>
+        </div>
+      )}
+      {search && <FoundInstances {...props} search={search} />}
     </div>
   );
 }
 
-function Totals({ services }: { readonly services: readonly ServiceSummary[] }) {
+function Totals({ services }: { readonly services: readonly AssessedService[] }) {
   const sum = (field: 'serving' | 'instances') => services.reduce((total, one) => total + one[field], 0);
-  const troubled = services.filter((one) => toneOfService(one) === 'bad').length;
+  const troubled = services.filter(needsAttention).length;
   return (
     <div class="totals">
       <p class="card">
@@ -125,41 +151,6 @@ function NoServices() {
       A service appears here with its first instance. This registers one for a minute:
       <pre>{`curl -X PUT '${url}' \\\n  -H 'content-type: application/json' \\\n  -d '{"url": "http://10.0.0.7:8080", "ttl": "1m"}'`}</pre>
     </EmptyCard>
-  );
-}
-
-/** Finds the instances behind an address, such as one from a caller's log. */
-function AtAddress({ address }: { readonly address: string }) {
-  const query = { ns: namespace.value, url: address.includes('://') ? address : `http://${address}` };
-  const found = usePolled(
-    (signal) => json<InstancesAtUrls>({ path: '/v1/instances', query }, signal),
-    [query.ns, address],
-  );
-  return (
-    <Loaded resource={found} what="the instances of all services">
-      {({ instances }) =>
-        instances.length === 0 ? (
-          <Empty title="No instance has this address" />
-        ) : (
-          <Table
-            label="Instances at this address"
-            rows={instances}
-            getKey={({ service, id }) => `${service}/${id}`}
-            columns={[
-              {
-                title: 'Instance',
-                cell: ({ service, id }) => <a href={href(['services', service, id])}>{id}</a>,
-              },
-              {
-                title: 'Service',
-                cell: ({ service }) => <a href={href(['services', service])}>{service}</a>,
-              },
-              { title: 'State', cell: (instance) => <InstanceBadges instance={instance} /> },
-            ]}
-          />
-        )
-      }
-    </Loaded>
   );
 }
 

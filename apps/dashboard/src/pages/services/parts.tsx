@@ -1,9 +1,25 @@
 /** Small things that the pages of the registry share. */
-import { DEFAULT_NAMESPACE, type Instance, type ServiceSummary } from '@muster/contract';
+import { DEFAULT_NAMESPACE, type Instance, type RegistryEvent, type ServiceSummary } from '@muster/contract';
+import type { Resource } from '../../api/resource.ts';
 import { Badge } from '../../ui/badge.tsx';
+import { EventList } from '../../ui/event-list.tsx';
 import { number } from '../../ui/format.ts';
+import { Card } from '../../ui/layout.tsx';
 import { href, namespace } from '../../ui/location.ts';
-import { getCondition, listFindings, toneOfService } from './condition.ts';
+import { Empty, Loaded } from '../../ui/states.tsx';
+import { formatAddress, getCondition, listFindings, toneOfService } from './condition.ts';
+import type { AssessedService } from './trouble.ts';
+
+export const EVENTS_SHOWN = 10;
+
+export function InstanceName({ instance }: { readonly instance: Instance }) {
+  return (
+    <>
+      <a href={href(['services', instance.service, instance.id])}>{instance.id}</a>
+      <span class="detail mono">{formatAddress(instance)}</span>
+    </>
+  );
+}
 
 /** An instance that is out of service and also sick gets both words. */
 export function InstanceBadges({ instance }: { readonly instance: Instance }) {
@@ -16,19 +32,21 @@ export function InstanceBadges({ instance }: { readonly instance: Instance }) {
   );
 }
 
-export function ServiceBadges({ service }: { readonly service: ServiceSummary }) {
+export function ServiceBadges({ service }: { readonly service: AssessedService }) {
+  const isFailing = service.serving > 0 && service.failing.length > 0;
   const findings = listFindings(service);
   const idle = service.instances - service.serving;
   return (
     <span class="badges">
       {service.serving === 0 && <Badge tone="bad">unavailable</Badge>}
+      {isFailing && <Badge tone="bad">failing</Badge>}
       {findings.map(({ tone, word, count }) => (
         <Badge key={word} tone={tone}>
           {number(count)} {word}
         </Badge>
       ))}
       {findings.length === 0 && idle > 0 && <Badge tone="neutral">{number(idle)} without calls</Badge>}
-      {toneOfService(service) === 'good' && <Badge tone="good">healthy</Badge>}
+      {toneOfService(service) === 'good' && !isFailing && <Badge tone="good">healthy</Badge>}
     </span>
   );
 }
@@ -37,11 +55,28 @@ export function ServiceBadges({ service }: { readonly service: ServiceSummary })
 export function ServingBar({ service }: { readonly service: ServiceSummary }) {
   const tone = toneOfService(service);
   // A single instance among thousands must still show.
-  const share = service.serving < service.instances ? Math.min(0.94, service.serving / service.instances) : 1;
+  const share = Math.min(
+    service.serving < service.instances ? 0.94 : 1,
+    service.serving / (service.instances || 1),
+  );
   return (
     <span class="meter" data-tone={tone} aria-hidden="true">
       <span style={{ width: `${100 * share}%` }} />
     </span>
+  );
+}
+
+type RecentEventsProps = { readonly resource: Resource<readonly RegistryEvent[]>; readonly service?: string };
+
+export function RecentEvents({ resource, service }: RecentEventsProps) {
+  return (
+    <Card title="Recent events" aside={<a href={href(['history'], { service })}>Show all</a>}>
+      <Loaded resource={resource} what="the events">
+        {(events) =>
+          events.length > 0 ? <EventList events={events.slice(0, EVENTS_SHOWN)} /> : <Empty title="None" />
+        }
+      </Loaded>
+    </Card>
   );
 }
 

@@ -1,52 +1,41 @@
-import type { Instance } from '@muster/contract';
+import { compileSearch, hostAndPort, type Instance, type ServiceSummary } from '@muster/contract';
 import { useMemo } from 'preact/hooks';
 import { number } from '../../ui/format.ts';
 import { Card, Facts, PageTitle } from '../../ui/layout.tsx';
 import { href, hrefWith, namespace, route } from '../../ui/location.ts';
-import { Empty, Loaded } from '../../ui/states.tsx';
+import { Empty, Loaded, Notice } from '../../ui/states.tsx';
 import { type Column, Filter, Table } from '../../ui/table.tsx';
 import { ActionButtons, mayChange, PendingAction } from './actions.tsx';
+import { BulkActions } from './bulk-actions.tsx';
 import { Callers, DrainProgress } from './callers.tsx';
-import {
-  countBy,
-  formatAddress,
-  healthReason,
-  matcher,
-  sortedInstances,
-  summarizeService,
-} from './condition.ts';
-import { useInstances } from './data.ts';
-import { Departures } from './departures.tsx';
-import { InstanceBadges, ServiceBadges, trailTo } from './parts.tsx';
+import { countBy, explainHealth, sortedInstances, summarizeService } from './condition.ts';
+import { useEvents, useInstances, useReports, useTraffic } from './data.ts';
+import { InstanceBadges, InstanceName, RecentEvents, ServiceBadges, trailTo } from './parts.tsx';
 import { ProxyLink } from './proxy-link.tsx';
+import { Diagnosis, listTrafficColumns, TrafficCharts, TrafficGaps } from './traffic.tsx';
+import { assessServices, isFailing } from './trouble.ts';
 
 /** Each of these asks all members for their callers. The page of an instance always shows its drain. */
 const DRAINS_SHOWN = 2;
 const VALUES_SHOWN = 8;
 
 const COLUMNS: readonly Column<Instance>[] = [
-  {
-    title: 'Instance',
-    class: 'name',
-    cell: (one) => (
-      <>
-        <a href={href(['services', one.service, one.id])}>{one.id}</a>
-        <span class="detail mono">{formatAddress(one)}</span>
-      </>
-    ),
-  },
+  { title: 'Instance', class: 'name', cell: (one) => <InstanceName instance={one} /> },
   {
     title: 'State',
     cell: (one) => (
       <>
         <InstanceBadges instance={one} />
-        {one.verdict && one.health !== 'passing' && <span class="detail">{healthReason(one)}</span>}
+        {(one.verdict ?? one.healthReason) && one.health !== 'passing' && (
+          <span class="detail">{explainHealth(one)}</span>
+        )}
+        {one.override?.reason && <q class="detail">{one.override.reason}</q>}
+        {one.weight !== 1 && one.weight !== 0 && <span class="detail">weight {number(one.weight)}</span>}
       </>
     ),
   },
   { title: 'Version', class: 'wide-only label', cell: ({ version }) => version },
   { title: 'Zone', class: 'wide-only label', cell: ({ zone }) => zone },
-  { title: 'Weight', class: 'wide-only number', cell: ({ weight }) => number(weight) },
 ];
 
 const ACTION: Column<Instance> = {
@@ -57,7 +46,10 @@ const ACTION: Column<Instance> = {
 
 export function ServicePage({ service }: { readonly service: string }) {
   const resource = useInstances(namespace.value, service);
-  const summary = useMemo(() => resource.data && summarizeService(service, resource.data), [resource.data]);
+  const counted = useMemo(() => resource.data && summarizeService(service, resource.data), [resource.data]);
+  const reports = useReports(namespace.value, service);
+  const events = useEvents({ ns: namespace.value, service });
+  const summary = counted && assessServices([counted], reports).find(({ name }) => name === service);
   const serving = summary?.serving ?? 0;
   const note = summary && (
     <>
@@ -74,19 +66,30 @@ export function ServicePage({ service }: { readonly service: string }) {
       </PageTitle>
       <Loaded resource={resource} what={`the service ${service}`}>
         {(instances) => (
-          <div class="columns">
-            <div class="stack">
-              {newestDrains(instances).map((one) => (
-                <DrainProgress key={one.id} instance={one} serving={serving} />
-              ))}
-              <Instances service={service} instances={instances} />
+          <>
+            {summary && (serving === 0 || summary.failing.length > 0) && (
+              <Notice tone="bad">
+                <strong>
+                  <Diagnosis service={summary} />
+                </strong>
+              </Notice>
+            )}
+            <TrafficGaps resource={reports.traffic} />
+            <TrafficCharts service={service} events={events.data ?? []} />
+            <div class="columns">
+              <div class="stack">
+                {newestDrains(instances).map((one) => (
+                  <DrainProgress key={one.id} instance={one} serving={serving} />
+                ))}
+                {instances.length > 0 && <Spread instances={instances} />}
+                {summary && <Instances summary={summary} instances={instances} />}
+              </div>
+              <div class="stack">
+                <RecentEvents resource={events} service={service} />
+                <Callers service={service} />
+              </div>
             </div>
-            <div class="stack">
-              {instances.length > 0 && <Spread instances={instances} />}
-              <Callers service={service} />
-              <Departures service={service} />
-            </div>
-          </div>
+          </>
         )}
       </Loaded>
       <PendingAction serving={serving} />
@@ -100,15 +103,30 @@ function newestDrains(instances: readonly Instance[]): Instance[] {
   return drained.sort((a, b) => b.modRevision - a.modRevision).slice(0, DRAINS_SHOWN);
 }
 
-type InstancesProps = { readonly service: string; readonly instances: readonly Instance[] };
+type InstancesProps = { readonly summary: ServiceSummary; readonly instances: readonly Instance[] };
 
-function Instances({ service, instances }: InstancesProps) {
-  const search = route.value.query.get('q') ?? '';
-  const sorted = useMemo(() => sortedInstances(instances), [instances]);
-  const rows = useMemo(() => sorted.filter(matcher(search)), [sorted, search]);
-  const columns = mayChange(service) ? [...COLUMNS, ACTION] : COLUMNS;
+function Instances({ summary, instances }: InstancesProps) {
+  const search = route.value.query.get('q')?.trim() ?? '';
+  const traffic = useTraffic(namespace.value, 'instance', summary.name).data?.rows;
+  const byId = useMemo(() => new Map(traffic?.map((row) => [row.instance, row])), [traffic]);
+  const matching = useMemo(() => instances.filter(compileSearch(search)), [instances, search]);
+  const rows = useMemo(
+    () => sortedInstances(matching, new Set(traffic?.filter(isFailing).map(({ instance }) => instance))),
+    [matching, traffic],
+  );
+  const columns = [
+    ...COLUMNS,
+    ...(byId.size > 0 ? listTrafficColumns<Instance>(({ id }) => byId.get(id)) : []),
+    ...(mayChange(summary.name) ? [ACTION] : []),
+  ];
+  const controls = (
+    <>
+      {search && <BulkActions instances={rows} services={[summary]} />}
+      <Filter label="Filter the instances" />
+    </>
+  );
   return (
-    <Card title="Instances" aside={<Filter label="Filter the instances" />}>
+    <Card title="Instances" aside={controls}>
       {rows.length > 0 ? (
         <Table
           key={search}
@@ -127,10 +145,10 @@ function Instances({ service, instances }: InstancesProps) {
   );
 }
 
-/** Counts the instances by version and by zone. Each value is a link that filters them. */
+/** Counts the instances by version, zone and host. Each value is a link that filters them, so that they can be drained at once. */
 function Spread({ instances }: { readonly instances: readonly Instance[] }) {
-  const listValues = (field: 'version' | 'zone') => {
-    const counts = countBy(instances, (one) => one[field]);
+  const listValues = (field: 'version' | 'zone' | 'host') => {
+    const counts = countBy(instances, (one) => (field === 'host' ? hostAndPort(one)?.host : one[field]));
     if (counts.length === 0) return <span class="muted">none given</span>;
     return (
       <span class="badges">
@@ -149,6 +167,7 @@ function Spread({ instances }: { readonly instances: readonly Instance[] }) {
         facts={[
           ['Versions', listValues('version')],
           ['Zones', listValues('zone')],
+          ['Hosts', listValues('host')],
         ]}
       />
     </Card>

@@ -16,11 +16,7 @@ export const REPORT_HANDLERS = {
     return encode(context, await context.registry.listCalls(query, request.call));
   },
   getTraffic: async (context, request) => {
-    const query = {
-      ...parseTrafficQuery(request),
-      service: request.path('name'),
-      points: request.query.points,
-    };
+    const query = { ...parseTrafficQuery(request), service: request.path('name') };
     return encode(context, await context.registry.readTraffic(query, request.call));
   },
   listTraffic: async (context, request) =>
@@ -81,7 +77,8 @@ async function respondAfterWait(
 }
 
 function parseTrafficQuery({ ns, query }: V1Request<'getTraffic'> | V1Request<'listTraffic'>) {
-  return { ns, service: '*', by: query.by ?? 'version', windowMs: parseDurationMs(query.window ?? '') };
+  const { by = 'version', window = '', points } = query;
+  return { ns, service: '*', by, windowMs: parseDurationMs(window), points };
 }
 
 function parseHistoryQuery(request: V1Request<'listHistory'> | V1Request<'diffHistory'>) {

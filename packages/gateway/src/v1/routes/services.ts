@@ -220,12 +220,16 @@ async function deleteInstance(context: V1Context, request: V1Request<'deleteInst
 
 async function findInstances(context: V1Context, request: V1Request<'findInstances'>): Promise<Reply> {
   const { ns, serializable, call } = request;
-  const addresses = (request.query.url ?? ['']).map((url) => {
+  const { url: urls, q } = request.query;
+  if ((urls === undefined) === (q === undefined)) throw badRequest('query: either url or q expected');
+  const addresses = (urls ?? []).map((url) => {
     const address = socketAddress(url);
     if (address === undefined) throw badRequest('query /url: a URL such as http://10.0.0.7:8080 expected');
     return address;
   });
-  const { header, listing } = await context.registry.findInstances({ ns, serializable }, addresses, call);
+  const { header, listing } = await (q === undefined
+    ? context.registry.findInstances({ ns, serializable }, addresses, call)
+    : context.registry.searchInstances({ ns, serializable }, q, call));
   const body: InstancesAtUrls = { revision: getRevision(header), instances: [] };
   return listingJson(context, request.hono, body, listing, storeHeaders(context, header));
 }

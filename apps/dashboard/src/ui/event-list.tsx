@@ -1,9 +1,7 @@
 import type { RegistryEvent } from '@muster/contract';
-import { href } from '../../ui/location.ts';
 import { wordEvent } from './describe-event.ts';
+import { href } from './location.ts';
 import './event-list.css';
-
-export { describeEvent } from './describe-event.ts';
 
 const DAY = new Intl.DateTimeFormat('en-US', { dateStyle: 'full' });
 const TIME = new Intl.DateTimeFormat('en-US', { timeStyle: 'medium', hourCycle: 'h23' });

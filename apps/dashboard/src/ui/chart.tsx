@@ -2,9 +2,21 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
 import 'uplot/dist/uPlot.min.css';
-import { Card } from '../../ui/layout.tsx';
-import { theme } from '../../ui/theme.ts';
-import type { Values } from './samples.ts';
+import type { Tone } from './badge.tsx';
+import { clockTime } from './format.ts';
+import { Card } from './layout.tsx';
+import { theme } from './theme.ts';
+import './chart.css';
+
+type Values = readonly (number | null)[];
+
+/** Something that happened at a time, which is drawn as a vertical line. */
+type Mark = { readonly time: number; readonly text: string; readonly tone: Tone };
+
+export const DECIMAL = Array.from({ length: 10 }, (_, power) =>
+  [1, 2, 3, 5].map((step) => step * 10 ** power),
+).flat();
+export const FRACTIONS = [0.1, 0.2, 0.5, ...DECIMAL];
 
 /** `colour` selects one of the style sheet's colours. `absent` says why the newest value is missing. */
 export type Line = {
@@ -21,6 +33,8 @@ type ChartProps = {
   /** In seconds since 1970. */
   readonly times: readonly number[];
   readonly lines: readonly Line[];
+  /** Newest first. */
+  readonly marks?: readonly Mark[];
   readonly format: (value: number) => string;
   /** The steps that the vertical axis may use, in rising order. */
   readonly steps: number[];
@@ -30,8 +44,6 @@ const HEIGHT = 130;
 const SPAN_MIN_SECONDS = 30;
 const FONT = '11px system-ui, sans-serif';
 const dark = matchMedia('(prefers-color-scheme: dark)');
-
-const clockTime = (seconds: number): string => new Date(seconds * 1000).toLocaleTimeString('en-GB');
 
 /** A label near the right edge would be cut off. */
 const timeLabels = (plot: uPlot, ticks: number[]) =>
@@ -53,7 +65,8 @@ function optionsFor({ lines, format, steps }: ChartProps, box: HTMLElement): uPl
   const axis = { font: FONT, stroke: () => getComputedStyle(box).color, ticks: { show: false } };
   const grid = { width: 1, stroke: () => getComputedStyle(box).borderTopColor };
   // Two steps reach above the highest value, so that the labels are round and few.
-  const top = (max: number | null) => 2 * (steps.find((step) => 2 * step >= (max ?? 0) * 1.05) ?? max ?? 1);
+  const top = (max: number | null) =>
+    2 * (steps.find((step) => 2 * step >= (max ?? 0) * 1.05) ?? (max ?? 2) / 2);
   return {
     width: box.clientWidth,
     height: HEIGHT,
@@ -116,9 +129,10 @@ function usePlot(props: ChartProps) {
 }
 
 export function Chart(props: ChartProps) {
-  const { title, about, times, lines, format } = props;
+  const { title, about, times, lines, marks = [], format } = props;
   const { box, pointed } = usePlot(props);
   const index = pointed ?? times.length - 1;
+  const [from, to] = computeSpan(times[0] ?? 0, times.at(-1) ?? 0);
   const known = lines.flatMap(({ values }) => values.filter((value) => value !== null));
   const summary =
     known.length === 0
@@ -133,6 +147,19 @@ export function Chart(props: ChartProps) {
     >
       <div class="body chart">
         <div ref={box} class="plot" role="img" aria-label={`${title}: ${summary}`} />
+        <div class="marks">
+          {marks
+            .filter(({ time }) => time >= from)
+            .toReversed()
+            .map(({ time, text, tone }) => (
+              <span
+                key={`${time} ${text}`}
+                data-tone={tone}
+                title={`${clockTime(time)} ${text}`}
+                style={{ left: `${100 * Math.min(1, (time - from) / (to - from))}%` }}
+              />
+            ))}
+        </div>
         <dl class="legend">
           {lines.map(({ name, colour, values, absent = '–' }) => {
             const value = values[index];
@@ -151,7 +178,7 @@ export function Chart(props: ChartProps) {
   );
 }
 
-/** The colours repeat after seven members. A negative one stands for the whole cluster. */
+/** The colours repeat after seven lines. A negative one stands for the whole cluster. */
 export function Swatch({ colour }: { readonly colour: number }) {
   return <span class="swatch" data-colour={colour < 0 ? undefined : colour % 7} />;
 }

@@ -1,6 +1,6 @@
 /** Says in words what an event means. */
 import type { RegistryEvent } from '@muster/contract';
-import type { Tone } from '../../ui/badge.tsx';
+import type { Tone } from './badge.tsx';
 
 /** The tones of the values of `health` and `status`. */
 const TONES = new Map<string | undefined, Tone>([
@@ -50,10 +50,4 @@ export function wordEvent({ type, service, instance, version, config, from, to }
     case 'gap':
       return say('are missing: the store was compacted while no server was recording', 'warn');
   }
-}
-
-/** Returns a sentence such as `orders/o1 went from passing to critical`. */
-export function describeEvent(event: RegistryEvent): string {
-  const { subject, predicate } = wordEvent(event);
-  return `${subject} ${predicate}`;
 }

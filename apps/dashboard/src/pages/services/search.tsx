@@ -1,0 +1,68 @@
+/** Finds instances of any service, such as the one behind an address in a caller's log. */
+import { compileSearch, hostAndPort, type Instance, type InstancesAtUrls } from '@muster/contract';
+import { pause, usePolled } from '../../api/resource.ts';
+import { json } from '../../api/session.ts';
+import { number } from '../../ui/format.ts';
+import { Card } from '../../ui/layout.tsx';
+import { href, hrefWith, namespace } from '../../ui/location.ts';
+import { Loaded, Notice } from '../../ui/states.tsx';
+import { type Column, Table } from '../../ui/table.tsx';
+import { BulkActions } from './bulk-actions.tsx';
+import type { Services } from './data.ts';
+import { InstanceBadges, InstanceName } from './parts.tsx';
+
+/** The server looks at every instance, so it is asked once the typing pauses, and seldom after that. */
+const TYPING_MS = 250;
+const SEARCH_EVERY_MS = 5_000;
+
+/** A value is a link to all instances that have it. */
+const linkColumn = (title: string, read: (instance: Instance) => string | undefined): Column<Instance> => ({
+  title,
+  class: 'wide-only label',
+  cell: (one) =>
+    read(one) && <a href={hrefWith({ q: `${title.toLowerCase()}=${read(one)}` })}>{read(one)}</a>,
+});
+
+const COLUMNS: readonly Column<Instance>[] = [
+  { title: 'Instance', cell: (one) => <InstanceName instance={one} /> },
+  { title: 'Service', cell: ({ service }) => <a href={href(['services', service])}>{service}</a> },
+  { title: 'State', cell: (one) => <InstanceBadges instance={one} /> },
+  linkColumn('Version', ({ version }) => version),
+  linkColumn('Zone', ({ zone }) => zone),
+  linkColumn('Host', (one) => hostAndPort(one)?.host),
+];
+
+export function FoundInstances({ search, services, instances: all }: Services & { readonly search: string }) {
+  const query = { ns: namespace.value, q: search };
+  const load = async (signal: AbortSignal): Promise<Omit<InstancesAtUrls, 'revision'>> => {
+    if (all) return { instances: all.filter(compileSearch(search)) };
+    await pause(TYPING_MS, signal);
+    return json<InstancesAtUrls>({ path: '/v1/instances', query }, signal);
+  };
+  const found = usePolled(load, [query.ns, search], SEARCH_EVERY_MS, [all]);
+  const { instances = [], more } = found.data ?? {};
+  return (
+    <Card title="Instances" aside={!more && <BulkActions instances={instances} services={services} />}>
+      <Loaded resource={found} what="the instances of all services">
+        {() => (
+          <>
+            {more && (
+              <Notice tone="neutral">
+                These are the first {number(instances.length)}. Add a word such as <code>service=orders</code>{' '}
+                to see or drain all that match.
+              </Notice>
+            )}
+            <Table
+              key={search}
+              label="Instances"
+              columns={COLUMNS}
+              rows={instances}
+              getKey={({ service, id }) => `${service}/${id}`}
+              empty="No instance matches the search"
+            />
+          </>
+        )}
+      </Loaded>
+    </Card>
+  );
+}

@@ -1,0 +1,183 @@
+/** Shows what callers report: as columns of a table, as a sentence, and as charts. */
+import type { RegistryEvent, Traffic, TrafficCounts, TrafficRow } from '@muster/contract';
+import { getErrorMessage } from '../../api/errors.ts';
+import type { Resource } from '../../api/resource.ts';
+import { Chart, FRACTIONS } from '../../ui/chart.tsx';
+import { wordEvent } from '../../ui/describe-event.ts';
+import { clockTime, duration, milliseconds, percent, rounded } from '../../ui/format.ts';
+import { namespace } from '../../ui/location.ts';
+import { Notice } from '../../ui/states.tsx';
+import type { Column } from '../../ui/table.tsx';
+import { type RecentTraffic, useEvents, useTrafficPoints } from './data.ts';
+import { type AssessedService, findOutageStart, getErrorShare, isFailing, type RatedRow } from './trouble.ts';
+
+const SLOT_SECONDS = 10;
+const LINES_MAX = 7;
+const NAMES_SHOWN = 3;
+const OUTAGE_EVERY_MS = 5_000;
+const LIST = new Intl.ListFormat('en-GB');
+
+/** Returns the columns for the rate, the errors and the latency. A phone has room only for the errors. */
+export function listTrafficColumns<T>(find: (row: T) => RatedRow | undefined): Column<T>[] {
+  const column = (
+    title: string,
+    show: (row: RatedRow) => ReturnType<Column<T>['cell']>,
+    only = 'wide-only',
+  ) => ({
+    title,
+    class: `number ${only}`,
+    cell: (row: T) => {
+      const found = find(row);
+      return (found?.calls && show(found)) || <span class="muted">–</span>;
+    },
+  });
+  const showErrors = (row: RatedRow) => (
+    <span class={isFailing(row) ? 'failing' : row.errors === 0 ? 'muted' : undefined}>
+      {percent(row.errors / row.calls)}
+    </span>
+  );
+  return [
+    column('Calls/s', ({ perSecond }) => rounded(perSecond)),
+    column('Errors', showErrors, ''),
+    column('p99', ({ p99Ms }) => p99Ms !== null && milliseconds(p99Ms)),
+  ];
+}
+
+/** A lack of reports must not pass for a lack of errors. */
+export function TrafficGaps({ resource: { data, error } }: { readonly resource: Resource<RecentTraffic> }) {
+  const gaps = error ? [getErrorMessage(error)] : (data?.unknown ?? []);
+  if (gaps.length === 0) return null;
+  return (
+    <Notice tone="warn">
+      <strong>Failing calls may be missing here.</strong>{' '}
+      {error ? 'Could not read the traffic' : 'No reports from'}: {gaps.join('; ')}
+    </Notice>
+  );
+}
+
+function Since({ time }: { readonly time: string | undefined }) {
+  if (time === undefined) return null;
+  const ms = Date.parse(time);
+  return (
+    <>
+      {' since '}
+      <time class="whole" dateTime={time} title={new Date(ms).toLocaleString()}>
+        {clockTime(ms / 1000)}
+        {/* A screen reader would repeat the alert each time that this changes. */}
+        <span aria-hidden="true"> ({duration(Date.now() - ms)})</span>
+      </time>
+    </>
+  );
+}
+
+/** Says in one sentence what is failing and since when, or nothing. */
+export function Diagnosis({ service }: { readonly service: AssessedService }) {
+  if (service.serving === 0) return <Outage service={service} />;
+  const [worst, ...others] = service.failing;
+  if (worst === undefined) return null;
+  const share = percent(getErrorShare(worst));
+  return (
+    <>
+      {worst.version
+        ? `Version ${worst.version} has failed ${share} of its calls`
+        : `${share} of the calls have failed`}
+      <Since time={worst.failingSince} />
+      {others.length > 0 && `; also failing: ${listSome(others.map(({ version }) => String(version)))}`}.
+    </>
+  );
+}
+
+function Outage({ service: { name, callers, isDead, traffic } }: { readonly service: AssessedService }) {
+  const events = useEvents({ ns: namespace.value, service: name }, OUTAGE_EVERY_MS).data ?? [];
+  return (
+    <>
+      {isDead ? `Called${callers.length > 0 ? ` by ${listSome(callers)}` : ''}, but no` : 'No'} instance has
+      served
+      <Since time={findOutageStart(events) ?? traffic?.failingSince} />.
+    </>
+  );
+}
+
+function listSome(names: readonly string[]): string {
+  const more = names.length - NAMES_SHOWN;
+  return LIST.format(more > 1 ? [...names.slice(0, NAMES_SHOWN), `${more} more`] : names);
+}
+
+const nameLine = ({ version, noInstance }: TrafficRow): string =>
+  version === null ? (noInstance ? 'no instance' : 'others') : version || 'no version';
+
+type Sample = Omit<TrafficCounts, 'p50Ms'> & { readonly seconds: number };
+
+/**
+ * Gives each row a sample at the end of each slot. The last slot is incomplete, so its sample includes the one before.
+ * `times` begins with the start of the first slot, so that the events in it are marked.
+ */
+function sampleTraffic({ rows, to }: Traffic) {
+  const toSeconds = (time: string) => Date.parse(time) / 1000;
+  const end = toSeconds(to);
+  const drawn = rows.filter(({ points }) => points?.length).slice(0, LINES_MAX);
+  const first = Math.min(end, ...drawn.map(({ points }) => toSeconds(points?.[0]?.time ?? to)));
+  const starts = Array.from(
+    { length: Math.ceil((end - first) / SLOT_SECONDS) },
+    (_, i) => first + i * SLOT_SECONDS,
+  );
+  const lines = drawn.map((row) => {
+    const samples = starts.map((start, index): Sample => {
+      const from = (index === starts.length - 1 && starts[index - 1]) || start;
+      const points = (row.points ?? []).filter(
+        ({ time }) => toSeconds(time) >= from && toSeconds(time) <= start,
+      );
+      const sum = (field: 'calls' | 'errors') => points.reduce((total, point) => total + point[field], 0);
+      const seconds = Math.max(1, Math.min(end, start + SLOT_SECONDS) - from);
+      return { calls: sum('calls'), errors: sum('errors'), p99Ms: points.at(-1)?.p99Ms ?? null, seconds };
+    });
+    return { name: nameLine(row), samples };
+  });
+  // The order of the names keeps a version's colour while the order of the rows changes.
+  lines.sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
+  return { times: [first, ...starts.map((start) => Math.min(end, start + SLOT_SECONDS))], lines };
+}
+
+type TrafficChartsProps = { readonly service: string; readonly events: readonly RegistryEvent[] };
+
+/** The last five minutes by version, with the events marked. A service without reports has no charts. */
+export function TrafficCharts({ service, events }: TrafficChartsProps) {
+  const { data, error } = useTrafficPoints(namespace.value, service);
+  const { times, lines } = data && !error ? sampleTraffic(data) : { times: [], lines: [] };
+  if (lines.length === 0) return null;
+  const marks = events.map((event) => {
+    const { subject, predicate, tone } = wordEvent(event);
+    const text = `${subject} ${predicate}${event.user ? ` by ${event.user}` : ''}`;
+    return { time: Date.parse(event.time) / 1000, text, tone };
+  });
+  const draw = (read: (sample: Sample) => number | null) => ({
+    times,
+    marks,
+    lines: lines.map(({ name, samples }, colour) => ({ name, colour, values: [null, ...samples.map(read)] })),
+  });
+  return (
+    <div class="charts">
+      <Chart
+        {...draw(({ calls, seconds }) => calls / seconds)}
+        title="Calls"
+        about="per second, by version"
+        format={rounded}
+        steps={FRACTIONS}
+      />
+      <Chart
+        {...draw(({ calls, errors }) => (calls > 0 ? errors / calls : null))}
+        title="Errors"
+        about="share of the calls"
+        format={percent}
+        steps={[0.01, 0.05, 0.1, 0.25, 0.5]}
+      />
+      <Chart
+        {...draw(({ p99Ms }) => p99Ms)}
+        title="Latency"
+        about="99th percentile"
+        format={milliseconds}
+        steps={FRACTIONS}
+      />
+    </div>
+  );
+}
