@@ -1,7 +1,7 @@
 /** The registry's history through a stand-alone gateway. etcd tells its compact revision and its progress only to a watch. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { History, HistoryDiff, Problem } from '@muster/contract';
+import type { History, HistoryDiff, Instance, Problem } from '@muster/contract';
 import { startEtcd } from '../support/etcd.ts';
 import { makeGateway } from '../support/gateway.ts';
 import { goProgram } from '../support/go.ts';
@@ -13,8 +13,7 @@ test('steps, differences and compaction in front of etcd 3.7.5', {
   skip: program === undefined,
 }, async (t) => {
   const etcd = await startEtcd(program as string);
-  // Events would take revisions.
-  const gateway = makeGateway((await freePorts(1))[0] as number, [etcd.url], ['--event-limit=0']);
+  const gateway = makeGateway((await freePorts(1))[0] as number, [etcd.url]);
   t.after(() => gateway.stop().then(etcd.stop));
   await gateway.start();
   const ask = async <T>(path: string, method = 'GET', body?: object): Promise<T> => {
@@ -31,17 +30,19 @@ test('steps, differences and compaction in front of etcd 3.7.5', {
       removed,
     ]);
   assert.deepEqual(await stepsAt(''), []);
-  for (const id of ['a', 'b'])
-    await ask(`/v1/services/s/instances/${id}`, 'PUT', { url: 'http://10.0.0.1', permanent: true });
-  await ask('/v1/delete?key=/muster/default/services/s/a', 'POST');
+  // The gateway's own key and its events take revisions in between.
+  const register = async (id: string) =>
+    (await ask<Instance>(`/v1/services/s/instances/${id}`, 'PUT', { url: 'http://10.0.0.1', permanent: true })).modRevision;
+  const [first, second] = [await register('a'), await register('b')];
+  const { revision: third } = await ask<{ revision: number }>('/v1/delete?key=/muster/default/services/s/a', 'POST');
   await Promise.all(Array.from({ length: 300 }, () => ask('/v1/kv/other', 'PUT', {})));
   assert.deepEqual(await stepsAt(''), [
-    [2, 1, 0],
-    [3, 1, 0],
-    [4, 0, 1],
+    [first, 1, 0],
+    [second, 1, 0],
+    [third, 0, 1],
   ]);
   assert.deepEqual(await stepsAt('?service=none'), []);
-  const { changes } = await ask<HistoryDiff>('/v1/history/diff?at=2');
+  const { changes } = await ask<HistoryDiff>(`/v1/history/diff?at=${first}`);
   assert.deepEqual(
     changes.map(({ before, after }) => [before?.id, after?.id]),
     [
@@ -50,10 +51,10 @@ test('steps, differences and compaction in front of etcd 3.7.5', {
     ],
   );
 
-  await ask('/v3/kv/compaction', 'POST', { revision: 3, physical: true });
-  assert.deepEqual(await stepsAt('?at=3'), [[4, 0, 1]]);
+  await ask('/v3/kv/compaction', 'POST', { revision: second, physical: true });
+  assert.deepEqual(await stepsAt(`?at=${second}`), [[third, 0, 1]]);
   for (const path of ['/v1/history', '/v1/history/diff']) {
-    const { code, compactRevision } = await ask<Problem>(`${path}?at=2`);
-    assert.deepEqual([code, compactRevision], ['COMPACTED', 3]);
+    const { code, compactRevision } = await ask<Problem>(`${path}?at=${first}`);
+    assert.deepEqual([code, compactRevision], ['COMPACTED', second]);
   }
 });

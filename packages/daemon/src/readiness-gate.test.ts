@@ -21,7 +21,8 @@ const POLICY = {
 it('a stopping server fails readiness over both HTTP versions, and serves everything else', async () => {
   const log = createLogger({ level: 'error', format: 'json', outputs: ['stderr'] });
   const runtime = createRuntime(POLICY, log, new Metrics());
-  const api = new StoreApi(runtime.clock);
+  // The frontend's layers inherit from the API, through which the private fields of a class cannot be reached.
+  const api = new Proxy(new StoreApi(runtime.clock), { get: (of, name) => Reflect.get(of, name)?.bind(of) });
   const limits = gatewayLimits();
   const { gateway, http, connectionLimiter, failReadiness } = await openFrontend(runtime, {
     role: 'member',

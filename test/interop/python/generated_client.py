@@ -78,7 +78,9 @@ call("delete_override", "orders", "a")
 assert [one.id for one in call("find_instances", url_query=["http://10.0.0.2"]).instances] == ["b"]
 assert call("list_observers", "orders").observers == []
 assert call("list_calls").calls == []
+assert call("list_traffic").rows == call("get_traffic", "orders").rows == []
 call("delete_instance", "orders", "d")
+assert {event.service for event in call("list_events", service="orders").events} == {"orders"}
 removal = call("list_history", service="orders").steps[-1]
 assert [change.id for change in removal.changes] == ["d"]
 assert call("diff_history", at=removal.revision - 1).removed == 1

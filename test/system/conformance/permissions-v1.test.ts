@@ -50,6 +50,11 @@ const ROWS: readonly Row[] = [
   ['GET /v1/overrides', 403, 200],
   ['GET /v1/calls', 403, 200],
   ['GET /v1/calls?service=s', 403, 200],
+  ['GET /v1/services/s/traffic', 403, 200],
+  ['GET /v1/events?service=s', 403, 200],
+  // These list only what the user may read.
+  ['GET /v1/traffic', 200, 200],
+  ['GET /v1/events', 200, 200],
   ['GET /v1/history', 403, 200],
   ['GET /v1/history/diff?at=1', 403, 200],
   ['GET /v1/sd/prometheus', 403, 200],
