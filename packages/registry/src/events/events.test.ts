@@ -1,0 +1,206 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { utf8 } from '@muster/base';
+import type { InstancePut, RegistryEvent } from '@muster/contract';
+import type { CallOptions } from '@muster/kv';
+import { login, withUsers } from '../../../member/test/auth-harness.ts';
+import { SimCluster } from '../../../member/test/sim-cluster.ts';
+import { startRecording } from '../../test/recording-server.ts';
+import type { RegistryOptions } from '../registry.ts';
+import type { EventQuery } from './events.ts';
+
+const ns = 'default';
+const OWN = { internal: true };
+
+const toName = (path: string) => {
+  const [id = '', service = '', other = ns] = path.split('/').reverse();
+  return { ns: other, service, id };
+};
+const format = ({ type, instance, config }: RegistryEvent) => `${type} ${instance ?? config}`;
+
+/** One member on simulated time. Instances are named `service/id`, or `ns/service/id`. */
+async function setup(options: Partial<RegistryOptions> = {}) {
+  const cluster = new SimCluster(1, 1);
+  const member = await cluster.elect();
+  const server = startRecording(member, cluster.prng, options);
+  const { api, registry } = server;
+  const wait = <T>(work: Promise<T>) => cluster.wait(work);
+  const read = async (query: Partial<EventQuery> = {}, call: CallOptions = OWN) =>
+    (await wait(registry.listEvents({ ns, ...query }, call))).result;
+  await cluster.run(100);
+  return {
+    ...{ ...server, cluster, member, wait, read },
+    list: async (...args: Parameters<typeof read>) => (await read(...args)).events.map(format),
+    put: (key: string) => wait(api.put({ key: utf8(key), value: utf8('{}') }, OWN)),
+    register: (path: string, fields: InstancePut = {}) =>
+      wait(registry.register(toName(path), { url: 'http://10.0.0.1', ttl: 3600, ...fields }, OWN)),
+  };
+}
+
+test('pages go back without repeats while new events come, and a follower gets the rest in order', async () => {
+  const { register, read } = await setup();
+  for (const id of 'abcde') await register(`orders/${id}`);
+  const first = await read({ limit: 2 });
+  for (const id of 'fgh') await register(`orders/${id}`);
+  const second = await read({ limit: 2, before: first.next });
+  const third = await read({ limit: 2, before: second.next });
+  const newer = await read({ limit: 2, after: first.cursor });
+  const newest = await read({ limit: 2, after: newer.cursor });
+  const pages = [first, second, third, newer, newest, await read({ after: newest.cursor })];
+  assert.deepEqual(
+    pages.map(({ events }) => events.map(({ instance }) => instance).join('')),
+    ['ed', 'cb', 'a', 'gf', 'h', ''],
+  );
+  assert.equal(third.next, undefined);
+  await assert.rejects(read({ after: 'junk' }), { code: 'BAD_REQUEST' });
+  await assert.rejects(read({ after: `other${first.cursor}` }), { code: 'FOREIGN_EPOCH' });
+});
+
+test('a waiting reader is woken only by an event that passes its filter, or by its signal', async () => {
+  const { cluster, registry, register, read, wait } = await setup();
+  const { cursor } = await read();
+  const follow = (service: string, signal: AbortSignal) =>
+    registry.listEvents({ ns, service, after: cursor, wait: { ms: 600_000, signal } }, OWN);
+  const left = new AbortController();
+  const [orders, idle] = [follow('orders', left.signal), follow('idle', left.signal)];
+  await register('stock/s');
+  await cluster.run(1000);
+  await register('orders/a');
+  assert.deepEqual((await wait(orders)).result.events.map(format), ['registered a']);
+  left.abort();
+  assert.deepEqual((await wait(idle)).result.events, []);
+});
+
+test('events are filtered by namespace, service, instance, type and time', async () => {
+  const { cluster, registry, register, put, list, wait } = await setup();
+  for (const path of ['orders/a', 'orders/b', 'stock/s', 'staging/orders/x']) await register(path);
+  await cluster.run(1000);
+  const sinceMs = cluster.clock.wallMs();
+  await wait(registry.deregister(toName('orders/a'), undefined, OWN));
+  await put('config/orders');
+  assert.deepEqual(await list({ sinceMs }), ['config orders', 'deregistered a']);
+  assert.deepEqual(await list({ service: 'stock' }), ['registered s']);
+  assert.deepEqual(await list({ service: 'orders', instance: 'a' }), ['deregistered a', 'registered a']);
+  assert.deepEqual(await list({ service: 'orders', type: ['registered'] }), ['registered b', 'registered a']);
+  assert.deepEqual(await list({ ns: 'staging' }), ['config orders', 'registered x']);
+});
+
+test('old events are hidden, and deleted with the next write', async () => {
+  const { cluster, api, register, list, wait } = await setup({ eventRetentionMs: 2000 });
+  await register('orders/a');
+  assert.deepEqual(await list(), ['registered a']);
+  await cluster.run(2100);
+  assert.deepEqual(await list(), []);
+  await register('orders/b');
+  assert.deepEqual(await list(), ['registered b']);
+  const chunks = { key: utf8('/muster-events/log/'), rangeEnd: utf8('/muster-events/log0') };
+  assert.equal((await wait(api.range(chunks))).count, 1);
+});
+
+test('neither a flapping instance nor a crash loop pushes out the other events', async () => {
+  const { registry, register, list, read, wait } = await setup({ eventLimit: 60 });
+  for (const path of ['orders/a', 'orders/flapping', 'stock/s', 'jobs/j']) await register(path);
+  await wait(registry.patchOverride(toName('jobs/j'), { weight: 2 }, OWN));
+  for (let at = 0; at < 80; at++) {
+    await wait(
+      registry.heartbeat(toName('orders/flapping'), { health: at % 2 ? 'passing' : 'critical' }, OWN),
+    );
+    const { lease } = await register(`jobs/loop-${at}`);
+    await wait(registry.context.api.leaseRevoke({ id: lease }, OWN));
+    if (at % 10 === 0) assert.ok((await read({ limit: 1000 })).events.length <= 60);
+  }
+  const events = await list({ limit: 1000 });
+  for (const kept of ['registered a', 'registered s', 'override j', 'expired loop-79', 'health flapping'])
+    assert.ok(events.includes(kept), `${kept} is not among ${events}`);
+});
+
+test('an override and a heartbeat give their reasons, and a reason ends with its status', async () => {
+  const { registry, register, read, wait } = await setup();
+  const name = toName('orders/a');
+  const patch = async (fields: object) => (await wait(registry.patchOverride(name, fields, OWN))).instance;
+  await register('orders/a', { health: 'passing' });
+  await assert.rejects(patch({ reason: 'for nothing' }), /status, weight or tags/);
+  assert.equal(
+    (await patch({ status: 'draining', weight: 2, reason: 'bad disk' })).override?.reason,
+    'bad disk',
+  );
+  await wait(registry.undrain(name, OWN));
+  assert.deepEqual((await wait(registry.getInstance(name, OWN))).instance.override, { weight: 2 });
+  await wait(registry.heartbeat(name, { health: 'critical', healthReason: 'no database' }, OWN));
+  await wait(registry.heartbeat(name, { health: 'passing' }, OWN));
+  assert.equal((await wait(registry.getInstance(name, OWN))).instance.healthReason, undefined);
+  assert.deepEqual(
+    (await read({ type: ['override', 'health'] })).events.map(({ to, reason }) => [to, reason]).reverse(),
+    [
+      ['status=draining, weight=2', 'bad disk'],
+      ['weight=2', undefined],
+      ['critical', 'no database'],
+      ['passing', undefined],
+    ],
+  );
+});
+
+test('a reader sees only the services and configurations that it may read', async () => {
+  const { cluster, member, register, put, list } = await setup();
+  const orders = '/muster/default/services/orders';
+  await withUsers(cluster, [
+    ['read', `${orders}/`, `${orders}0`],
+    ['read', 'config/orders'],
+  ]);
+  const ann = await login(cluster, member, 'ann');
+  for (const path of ['orders/a', 'vault/v', 'staging/orders/x']) await register(path);
+  for (const name of ['orders', 'orders/keys', 'vault']) await put(`config/${name}`);
+  assert.equal((await list()).length, 5);
+  for (const query of [{}, { service: 'orders' }, { limit: 2 }])
+    assert.deepEqual(await list(query, ann), ['config orders', 'registered a']);
+  assert.deepEqual(await list({ ns: 'staging' }, ann), ['config orders']);
+  await assert.rejects(list({ service: 'vault' }, ann), { code: 'PERMISSION_DENIED' });
+  for (const call of [{}, { token: 'forged' }]) await assert.rejects(list({}, call), { code: /USER|TOKEN/ });
+});
+
+test("the log names the user of an operator's change, whatever the change claims, and omits an owner's", async () => {
+  const { cluster, member, registry, register, read, lines, wait } = await setup({ user: 'somebody else' });
+  await withUsers(cluster, [['readwrite', '/', '0']]);
+  const call = { ...(await login(cluster, member, 'ann')), source: '10.0.0.9' };
+  const name = toName('orders/a');
+  const { lease } = await register('orders/a');
+  await wait(registry.patchOverride(name, { weight: 2, reason: 'canary' }, call));
+  await wait(registry.heartbeat(name, { health: 'critical' }, call));
+  await wait(registry.register(name, { url: 'http://10.0.0.1', ttl: 3600, status: 'draining' }, call));
+  await wait(registry.deregister(name, lease, call));
+  const author = { user: 'ann', address: '10.0.0.9', reason: 'canary' };
+  assert.equal(lines.length, 1);
+  assert.partialDeepStrictEqual(lines, [{ ...author, message: 'an operator changed an override' }]);
+  const named = (await read()).events.filter(({ user }) => user !== undefined);
+  assert.equal(named.length, 1);
+  assert.partialDeepStrictEqual(named, [{ ...author, type: 'override' }]);
+});
+
+test('changes that were compacted while no server recorded are shown as a gap', async () => {
+  const { cluster, member, api, registry, register, put, list, wait } = await setup();
+  await register('orders/a');
+  await list();
+  await wait(registry.events.close());
+  await register('orders/missed');
+  await wait(api.compact({ revision: (await put('other')).header.revision ?? 0 }));
+  const next = startRecording(member, cluster.prng).registry;
+  await register('orders/b');
+  await cluster.run(15_000);
+  const { events } = (await wait(next.listEvents({ ns }, OWN))).result;
+  assert.deepEqual(events.map(format), ['registered b', 'gap undefined', 'registered a']);
+});
+
+for (const [title, options, keys] of [
+  ['a store that is not used as a registry', {}, ['config/app', '/muster/other', '/registry/pods/a']],
+  ['a store whose events are turned off', { eventLimit: 0 }, ['/muster/default/services/orders/a']],
+] as const)
+  test(`${title} gets no write`, async () => {
+    const { cluster, api, registry, put, list, wait } = await setup(options);
+    let revision = 0;
+    for (const key of keys) revision = (await put(key)).header.revision ?? 0;
+    assert.deepEqual(await list(), []);
+    await wait(registry.events.guardCompaction(() => api.compact({ revision })));
+    await cluster.run(15_000);
+    await wait(registry.events.close());
+    assert.equal((await wait(api.range({ key: utf8('any') }))).header.revision, revision);
+  });

@@ -1,0 +1,100 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { DDSketch } from '@datadog/sketches-js';
+import { ManualClock, Prng } from '@muster/base';
+import { TrafficMeter } from '@muster/calls';
+import { LATENCY_SKETCH, type ReportRow, type TrafficBy } from '@muster/contract';
+import { Tally } from './tally.ts';
+import { SLOT_MS, TrafficTable, WINDOW_MS } from './traffic-table.ts';
+
+type Instance = Parameters<TrafficMeter['record']>[0];
+
+function setup(cellsMax = 10_000) {
+  const clock = new ManualClock();
+  const table = new TrafficTable(clock, cellsMax);
+  const add = (row: Partial<ReportRow>, caller = 'shop') =>
+    table.add(
+      'default',
+      caller,
+      [{ service: 'orders', instance: 'a', calls: 100, errors: 0, ...row }],
+      () => true,
+    );
+  const read = (by: TrafficBy, service = 'orders') => {
+    const steps = table.read({ ns: 'default', service, by, fromMs: 0, points: false });
+    for (let step = steps.next(); ; step = steps.next()) if (step.done) return step.value;
+  };
+  return { clock, table, add, read };
+}
+
+const sumCalls = (rows: readonly { calls: number }[]) => rows.reduce((sum, { calls }) => sum + calls, 0);
+
+test("a meter's bins are those of the library, so merged percentiles are within 1 %", () => {
+  const [prng, { mapping }, sum] = [new Prng(1), new DDSketch(LATENCY_SKETCH), new Tally()];
+  const meter = new TrafficMeter('orders', () => {});
+  const latencies = Array.from({ length: 1001 }, () => 10 ** (prng.float() * 8 - 3)).sort((a, b) => a - b);
+  for (const ms of latencies) {
+    meter.record({ id: 'a' } as Instance, 'began', ms);
+    const { latency = [] } = meter.take()[0] ?? {};
+    assert.deepEqual(latency, [mapping.key(ms * 1000), 1]);
+    sum.add({ calls: 1, errors: 0, noInstance: 0, latency }).compress();
+  }
+  const { p50Ms, p99Ms } = sum.summarize();
+  for (const ratio of [Number(p50Ms) / Number(latencies[500]), Number(p99Ms) / Number(latencies[990])])
+    assert.ok(Math.abs(ratio - 1) < 0.0105, String(ratio));
+  for (const ms of [0, 1e9]) meter.record({ id: 'a' } as Instance, 'began', ms);
+  assert.deepEqual(
+    meter.take().flatMap(({ latency }) => latency),
+    [0, 1, LATENCY_SKETCH.lastBin, 1],
+  );
+});
+
+test("a meter's rows are bounded, and still count every call", () => {
+  const meter = new TrafficMeter('orders', () => {});
+  for (let at = 0; at < 5000; at++) meter.record({ id: `i${at}`, version: `${at}` } as Instance, 'began', 1);
+  const rows = meter.take();
+  assert.ok(rows.length < 1000, String(rows.length));
+  assert.equal(sumCalls(rows), 5000);
+});
+
+test('a full table sums up further labels, keeps room for errors, and counts what it refuses', () => {
+  const { table, add, read } = setup(100);
+  for (let at = 0; at < 1000; at++) add({ instance: `i${at}`, calls: 1 }, `caller-${at}`);
+  add({ instance: 'sick', calls: 1, errors: 1 });
+  for (const by of ['instance', 'caller'] as const) {
+    assert.ok(read(by).length < 50);
+    assert.equal(sumCalls(read(by)), 1001);
+  }
+  assert.equal(read('instance')[0]?.label, 'sick');
+  for (let at = 0; at < 1000; at++) add({ service: `s${at}` });
+  assert.equal(table.reports.full, 1001 - read('service', '*').length);
+  assert.ok(table.reports.full > 980);
+});
+
+test('the series of /metrics are bounded, and idle ones make room', () => {
+  const { clock, table, add } = setup();
+  for (let at = 0; at < 1000; at++) add({ version: `${at}` });
+  assert.equal(table.totals.size, 500);
+  clock.advance(3 * WINDOW_MS);
+  add({ version: 'new' });
+  assert.deepEqual(
+    [...table.totals.values()].map(({ version }) => version),
+    ['new'],
+  );
+});
+
+test('failingSince outlasts the window and short pauses, ignores rare errors, and begins anew after a minute', () => {
+  const { clock, add, read } = setup();
+  const pass = (slots: number, errors: number) => {
+    for (let left = slots; left > 0; left--) {
+      add({ errors });
+      clock.advance(SLOT_MS);
+    }
+    return read('instance')[0]?.failingSinceMs;
+  };
+  assert.equal(pass(3, 4), undefined);
+  const firstMs = clock.wallMs();
+  assert.deepEqual([pass(40, 30), pass(5, 0), pass(1, 30), pass(7, 0)], [firstMs, firstMs, firstMs, firstMs]);
+  const secondMs = clock.wallMs();
+  assert.deepEqual([pass(1, 5), pass(32, 0)], [secondMs, undefined]);
+  assert.equal(read('instance')[0]?.calls, 100 * (WINDOW_MS / SLOT_MS + 1));
+});
