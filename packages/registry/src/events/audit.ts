@@ -33,14 +33,19 @@ export function withAudit(api: EtcdApi, { clock, log, identify }: AuditOptions):
   const describe = async ({ author }: Audited, call: CallOptions) => ({
     user: (await identify(call).catch(() => undefined)) ?? author?.user,
     // A gateway in front of this member has seen the client's own address.
-    address: author?.address ?? call.source?.replace(/^::ffff:(?=.*\.)/, ''),
+    address: author?.address ?? findSource(call),
   });
   const write = async (audited: Audited, call: CallOptions, revision?: number, known?: Author) => {
     const { action, key, author } = audited;
     const skipped = key.startsWith(CONFIG_PREFIX) ? throttle.admit(clock.nowMs()) : {};
     if (!skipped) return;
     const { user, address } = known ?? (await describe(audited, call));
-    log.info({ user, address, key, reason: author?.reason, revision, ...skipped }, `an operator ${action}`);
+    // Any client can claim an address as a gateway does, so the line also says where the write came from.
+    const via = address === findSource(call) ? undefined : findSource(call);
+    log.info(
+      { user, address, via, key, reason: author?.reason, revision, ...skipped },
+      `an operator ${action}`,
+    );
   };
   const logWhenDone = async <Result extends WithHeader<{ readonly deleted?: number }>>(
     audited: Audited,
@@ -83,6 +88,8 @@ export function withAudit(api: EtcdApi, { clock, log, identify }: AuditOptions):
   };
   return Object.create(api, Object.getOwnPropertyDescriptors(calls));
 }
+
+const findSource = ({ source }: CallOptions) => source?.replace(/^::ffff:(?=.*\.)/, '');
 
 function startsWith(key: Uint8Array, prefix: Uint8Array): boolean {
   for (let at = 0; at < prefix.length; at++) if (key[at] !== prefix[at]) return false;
