@@ -5,6 +5,7 @@ import { createServer, get } from 'node:http';
 import { after, before, type TestContext, test } from 'node:test';
 import type { Traffic } from '@muster/contract';
 import { type Client, type ConnectOptions, connect } from '@muster/sdk';
+import { request } from 'undici';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { addInstance, listen, startProxy } from '../../support/musterd-proxy.ts';
 import { callRest, countTraffic } from '../../support/reports.ts';
@@ -45,8 +46,8 @@ async function serveOrders() {
     ['d', '2.0.0', 'us'],
   ] as const) {
     let count = 0;
-    const server = createServer({ keepAliveTimeout: 0 }, (request, response) => {
-      const [, caller, delayMs] = /^\/work\/(.+)\/(\d+)$/.exec(request.url ?? '') ?? [];
+    const server = createServer({ keepAliveTimeout: 0 }, ({ url = '' }, response) => {
+      const [, caller, delayMs] = /^\/work\/(.+)\/(\d+)$/.exec(url) ?? [];
       if (caller === undefined) return void response.end();
       const isError = version === '2.0.0' && [0, 3, 6].includes(count++ % 10);
       for (const [by, label] of Object.entries({ instance, version, zone, caller })) {
@@ -80,9 +81,12 @@ test(`${CALLS} calls from ${CALLERS} callers are counted exactly, and p99 is wit
     const client = openClient(t, at, { clientName: name });
     const call = async (delayMs: number) => {
       const startedAt = performance.now();
-      const response = await client.fetch(`http://orders.muster/work/${name}/${delayMs}`, { method: 'POST' });
+      const { body } = await request(`http://orders.muster/work/${name}/${delayMs}`, {
+        method: 'POST',
+        dispatcher: client.dispatcher,
+      });
       const tookMs = performance.now() - startedAt;
-      await response.arrayBuffer();
+      await body.dump();
       return tookMs;
     };
     // The first call also waits for the list of instances, which is no part of an instance's latency.

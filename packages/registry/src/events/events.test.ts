@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '@muster/base';
-import type { InstancePut, RegistryEvent } from '@muster/contract';
+import { type InstancePut, ifModRevision, type RegistryEvent } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { login, withUsers } from '../../../member/test/auth-harness.ts';
 import { SimCluster } from '../../../member/test/sim-cluster.ts';
@@ -174,6 +174,17 @@ test("the log names the user of an operator's change, whatever the change claims
   const named = (await read()).events.filter(({ user }) => user !== undefined);
   assert.equal(named.length, 1);
   assert.partialDeepStrictEqual(named, [{ ...author, type: 'override' }]);
+});
+
+test('a write that claims an address is logged with the one that it came from', async () => {
+  const { api, lines, wait } = await setup();
+  const key = utf8('/muster/default/services/orders/a');
+  const value = utf8(JSON.stringify({ changedBy: { action: 'register', replaces: 0, address: '10.0.0.1' } }));
+  const request = { compare: [ifModRevision(key, 0)], failure: [] };
+  await wait(
+    api.txn({ ...request, success: [{ type: 'put', put: { key, value } }] }, { source: '10.6.6.6' }),
+  );
+  assert.partialDeepStrictEqual(lines, [{ address: '10.0.0.1', via: '10.6.6.6' }]);
 });
 
 test('changes that were compacted while no server recorded are shown as a gap', async () => {

@@ -4,7 +4,7 @@ import { DDSketch } from '@datadog/sketches-js';
 import { ManualClock, Prng } from '@muster/base';
 import { TrafficMeter } from '@muster/calls';
 import { LATENCY_SKETCH, type ReportRow, type TrafficBy } from '@muster/contract';
-import { Tally } from './tally.ts';
+import { Counters } from './counters.ts';
 import { SLOT_MS, TrafficTable, WINDOW_MS } from './traffic-table.ts';
 
 type Instance = Parameters<TrafficMeter['record']>[0];
@@ -29,7 +29,7 @@ function setup(cellsMax = 10_000) {
 const sumCalls = (rows: readonly { calls: number }[]) => rows.reduce((sum, { calls }) => sum + calls, 0);
 
 test("a meter's bins are those of the library, so merged percentiles are within 1 %", () => {
-  const [prng, { mapping }, sum] = [new Prng(1), new DDSketch(LATENCY_SKETCH), new Tally()];
+  const [prng, { mapping }, sum] = [new Prng(1), new DDSketch(LATENCY_SKETCH), new Counters()];
   const meter = new TrafficMeter('orders', () => {});
   const latencies = Array.from({ length: 1001 }, () => 10 ** (prng.float() * 8 - 3)).sort((a, b) => a - b);
   for (const ms of latencies) {

@@ -22,7 +22,10 @@ test("an owner's check says why it fails, until it passes again", async (t) => {
         health: () => (isSick ? ({ health: 'critical', reason: 'no database' } as const) : 'passing'),
       },
     ],
-    [/threw no disk$/, { healthInterval, health: () => (isSick ? assert.fail('no disk') : ('passing' as const)) }],
+    [
+      /threw no disk$/,
+      { healthInterval, health: () => (isSick ? assert.fail('no disk') : ('passing' as const)) },
+    ],
   ] as const;
   for (const [reason, options] of cases) {
     isSick = true;
