@@ -29,8 +29,8 @@ const ADAPTERS = [
 /** `peer` is the service that an instance calls. One version fails on purpose, so that the console has something to show. */
 const SAMPLES = [
   { name: 'orders', id: 'orders-1', peer: 'payments', zone: 'a', version: '1.0.0' },
-  { name: 'orders', id: 'orders-2', peer: 'payments', zone: 'b', version: '1.1.0', 'fail-every': '4' },
-  { name: 'payments', id: 'payments-1', peer: 'orders', zone: 'a', version: '1.0.0' },
+  { name: 'orders', id: 'orders-2', peer: 'payments', zone: 'b', version: '1.1.0', 'fail-every': '3' },
+  { name: 'payments', id: 'payments-1', peer: 'orders', zone: 'a', version: '1.0.0', pause: '200' },
 ];
 
 const args = process.argv.slice(2);

@@ -9,8 +9,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { connect, type Duration } from '@muster/sdk';
 
-const CALL_EVERY_MS = 250;
-
 const { values: flags } = parseArgs({
   options: {
     name: { type: 'string', default: 'orders' },
@@ -22,6 +20,8 @@ const { values: flags } = parseArgs({
     version: { type: 'string', default: '1.0.0' },
     /** It answers one in so many calls of its peers with 500. */
     'fail-every': { type: 'string' },
+    /** Milliseconds between its calls. */
+    pause: { type: 'string', default: '1000' },
     ttl: { type: 'string', default: '5s' },
     /** How long it stays, marked draining, when it is told to stop. */
     linger: { type: 'string', default: '0s' },
@@ -81,11 +81,11 @@ await muster.services.register({
 say('serving', { instance: flags.id, port });
 
 // The samples start together, and a call before the peer's start would count as an error.
-while (peers?.instances.length === 0) await sleep(CALL_EVERY_MS);
+while (peers?.instances.length === 0) await sleep(100);
 while (peers && server.listening) {
   await muster
     .fetch(`http://${flags.peer}.muster/work`, { method: 'POST' })
     .then((response) => response.arrayBuffer())
     .catch((error) => say('a call failed', { level: 'warn', error: String(error) }));
-  await sleep(CALL_EVERY_MS);
+  await sleep(Number(flags.pause));
 }

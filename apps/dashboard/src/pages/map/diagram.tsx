@@ -1,12 +1,14 @@
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { count, percent, rounded } from '../../ui/format.ts';
 import { href } from '../../ui/location.ts';
+import { isFailing } from '../services/trouble.ts';
 import type { Edge, Graph, Node } from './graph.ts';
 import { type Box, type Layout, type Line, layOut, NODE_HEIGHT } from './layout.ts';
-import { type GetState, isFailing } from './state.ts';
+import type { GetState } from './state.ts';
 import { Viewport } from './viewport.ts';
 
 const NAME_CHARS_MAX = 26;
+const STATE_CHARS_MAX = 22;
 const WIDTH_MIN = 164;
 /** The room in a node besides its name. */
 const PADDING = 64;
@@ -121,7 +123,7 @@ function Picture({ graph: { nodes, edges }, layout, getState, focus, onTab }: Pi
       const isBroken = getState(edge.to).trouble > 1;
       return {
         edge,
-        'data-tone': isBroken || isFailing(edge) ? 'bad' : undefined,
+        'data-tone': isBroken || (edge.traffic && isFailing(edge.traffic)) ? 'bad' : undefined,
         'data-broken': isBroken || undefined,
         'data-faint': isFaint(edge.id) || undefined,
       };
@@ -163,13 +165,18 @@ function fitting(graph: Graph, room: number) {
 
 type PartProps = { readonly edge: Edge; readonly line: Line };
 
-const Curve = ({ edge: { rate }, line }: PartProps) => (
-  <path d={line.path} stroke-width={1.25 + Math.min(2, Math.log10(1 + rate) / 2)} marker-end="url(#arrow)" />
+const Curve = ({ edge: { traffic }, line }: PartProps) => (
+  <path
+    d={line.path}
+    stroke-width={1.25 + Math.min(2, Math.log10(1 + (traffic?.perSecond ?? 0)) / 2)}
+    marker-end="url(#arrow)"
+  />
 );
 
-function Label({ edge: { calls, errors, rate }, line: { label } }: PartProps) {
-  if (calls === 0) return null;
-  const text = `${rounded(rate)}/s${errors > 0 ? ` · ${percent(errors / calls)}` : ''}`;
+function Label({ edge: { traffic }, line: { label } }: PartProps) {
+  if (!traffic) return null;
+  const { calls, errors, perSecond } = traffic;
+  const text = `${rounded(perSecond)}/s${errors > 0 ? ` · ${percent(errors / calls)}` : ''}`;
   const width = 16 + 6.2 * text.length;
   return (
     <g transform={`translate(${label.x} ${label.y})`}>
@@ -208,7 +215,7 @@ function Tile({ node, box: { x, y, width }, getState, isFocus, isFaint, onActive
         {shortened(node.name)}
       </text>{' '}
       <text class="state" x={left} y="40">
-        {text}
+        {text.length > STATE_CHARS_MAX ? `${text.slice(0, STATE_CHARS_MAX - 1)}…` : text}
       </text>
     </>
   );

@@ -3,8 +3,10 @@ import { test } from 'node:test';
 import type { Call } from '@muster/contract';
 import { DRAWN_MAX, drawnGraph, listEdges } from './graph.ts';
 import { layOut, NODE_HEIGHT } from './layout.ts';
+import { describeNodes, listTroubled } from './state.ts';
 
 const call = (from: string, to: string, clients = 1): Call => ({ from, to, clients });
+const row = { service: 'b', calls: 60, errors: 6, p50Ms: 1, p99Ms: 1, perSecond: 2 };
 const graphOf = (calls: readonly Call[], ...first: string[]) => drawnGraph(listEdges(calls), first);
 const many = (length: number, make: (i: number) => Call) => Array.from({ length }, (_, i) => make(i));
 
@@ -42,24 +44,31 @@ test('a service in trouble is drawn, however far from the crowd it is', () => {
 });
 
 test('traffic joins the arrow of its caller, or gets its own', () => {
-  const row = { service: 'b', calls: 60, errors: 6, p50Ms: 1, p99Ms: 1 };
   const rows = [
     { ...row, caller: 'a' },
     { ...row, caller: 'a', isProgram: true },
     { ...row, caller: null },
     { ...row, service: 'elsewhere', caller: 'a' },
   ];
-  const traffic = { from: '2026-01-01T00:00:00Z', to: '2026-01-01T00:00:30Z', rows, unknown: [] };
+  const edges = listEdges([call('a', 'b', 3), call('b', 'c')], rows, 'b');
   assert.deepEqual(
-    listEdges([call('a', 'b', 3), call('b', 'c')], traffic, 'b').map(
-      ({ from, to, clients, rate, errors }) => [from.id, to.name, clients, rate, errors],
-    ),
+    edges.map(({ from, to, clients, traffic }) => [from.id, to.name, clients, traffic]),
     [
-      ['program a', 'b', 0, 2, 6],
-      ['service a', 'b', 3, 2, 6],
-      ['unnamed Unknown clients', 'b', 0, 2, 6],
-      ['service b', 'c', 1, 0, 0],
+      ['program a', 'b', 0, rows[1]],
+      ['service a', 'b', 3, rows[0]],
+      ['unnamed Unknown clients', 'b', 0, rows[2]],
+      ['service b', 'c', 1, undefined],
     ],
+  );
+});
+
+test('a service without instances is the worst trouble, and a failing version counts although callers avoid it', () => {
+  const services = ['b', 'fine'].map((name) => ({ name, instances: 2, serving: 2, status: {}, health: {} }));
+  const edges = listEdges([call('a', 'fine'), call('a', 'gone')], [{ ...row, caller: 'a', calls: 6000 }]);
+  const getState = describeNodes(services, edges, [{ ...row, version: '2.0', calls: 20 }]);
+  assert.deepEqual(
+    listTroubled(edges, getState).map((node) => `${node.name}: ${getState(node).text}`),
+    ['gone: no instance', 'b: 2.0 fails'],
   );
 });
 

@@ -1,5 +1,6 @@
 /** Turns the callers and their traffic into a graph that is small enough to draw. */
-import type { Call, Traffic } from '@muster/contract';
+import type { Call } from '@muster/contract';
+import type { RatedRow } from '../services/trouble.ts';
 
 /** `program` is a caller that registers nothing, `unnamed` stands for all callers without a name, and `any` for `*`. */
 export type Node = {
@@ -7,10 +8,14 @@ export type Node = {
   readonly kind: 'service' | 'program' | 'unnamed' | 'any';
   readonly name: string;
 };
-/** `clients` counts the callers, `calls` and `errors` their recent requests, and `rate` the requests in a second. */
-export type Edge = { readonly id: string; readonly from: Node; readonly to: Node } & Readonly<
-  Record<'clients' | 'calls' | 'errors' | 'rate', number>
->;
+/** `traffic` is absent if no recent call is known. */
+export type Edge = {
+  readonly id: string;
+  readonly from: Node;
+  readonly to: Node;
+  readonly clients: number;
+  readonly traffic?: RatedRow;
+};
 export type Graph = { readonly nodes: readonly Node[]; readonly edges: readonly Edge[] };
 
 /** More would be unreadable, and their layout would block the page for more than about 0.3 s. */
@@ -22,23 +27,21 @@ function toEdge({ from: service, program, to: called, clients }: Call): Edge {
   const caller = program === undefined ? node('unnamed', 'Unknown clients') : node('program', program);
   const from = service === undefined ? caller : node('service', service);
   const to = called === '*' ? node('any', 'Any service') : node('service', called);
-  return { id: `${to.id} ${from.id}`, from, to, clients, calls: 0, errors: 0, rate: 0 };
+  return { id: `${to.id} ${from.id}`, from, to, clients };
 }
 
 /** Joins the two reports. Traffic also has the callers that have left since, and it is limited here to those of `focus`. */
-export function listEdges(calls: readonly Call[], traffic?: Traffic, focus?: string): Edge[] {
+export function listEdges(calls: readonly Call[], rows: readonly RatedRow[] = [], focus?: string): Edge[] {
   const edges = new Map(calls.map(toEdge).map((edge) => [edge.id, edge]));
-  const seconds = traffic ? Math.max(1, (Date.parse(traffic.to) - Date.parse(traffic.from)) / 1000) : 1;
-  for (const { service, caller, isProgram, calls, errors } of traffic?.rows ?? []) {
+  for (const traffic of rows) {
+    const { service, caller, isProgram } = traffic;
     const fresh = toEdge({
       ...(caller && { [isProgram ? 'program' : 'from']: caller }),
       to: service,
       clients: 0,
     });
     if (focus !== undefined && service !== focus && fresh.from.id !== `service ${focus}`) continue;
-    const edge = edges.get(fresh.id) ?? fresh;
-    const total = edge.calls + calls;
-    edges.set(edge.id, { ...edge, calls: total, errors: edge.errors + errors, rate: total / seconds });
+    edges.set(fresh.id, { ...(edges.get(fresh.id) ?? fresh), traffic });
   }
   return [...edges.values()].sort(byId);
 }

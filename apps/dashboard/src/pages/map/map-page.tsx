@@ -1,5 +1,5 @@
-import type { CallList, ServiceSummary, Traffic } from '@muster/contract';
-import { encodeQuery, getTraffic } from '@muster/sdk/admin';
+import type { CallList, ServiceSummary } from '@muster/contract';
+import { encodeQuery } from '@muster/sdk/admin';
 import { useMemo } from 'preact/hooks';
 import { getErrorMessage } from '../../api/errors.ts';
 import { usePolled } from '../../api/resource.ts';
@@ -12,9 +12,10 @@ import { ServiceChoice } from '../../ui/service-choice.tsx';
 import { EmptyCard, Loaded, Notice } from '../../ui/states.tsx';
 import { type Column, Filter, Table } from '../../ui/table.tsx';
 import { useServices, useTraffic } from '../services/data.ts';
+import { isFailing, type RatedRow } from '../services/trouble.ts';
 import { Diagram } from './diagram.tsx';
 import { drawnGraph, type Edge, listEdges, type Node } from './graph.ts';
-import { describeNodes, type GetState, isFailing, listTroubled } from './state.ts';
+import { describeNodes, type GetState, listTroubled } from './state.ts';
 import './map.css';
 
 const CALLS_EVERY_MS = 3_000;
@@ -59,11 +60,7 @@ function Calls({ services, isPart, focus }: CallsProps) {
   const load = async (signal: AbortSignal): Promise<CallList> =>
     names?.length === 0 ? { calls: [], unknown: [] } : json({ path }, signal);
   const resource = usePolled(load, [path], CALLS_EVERY_MS);
-  const traffic = usePolled(
-    (signal) => json(getTraffic({ ns, by: 'caller', window: '30s' }), signal),
-    [ns],
-    CALLS_EVERY_MS,
-  );
+  const traffic = useTraffic(ns, 'caller');
   return (
     <Loaded resource={resource} what="the calls">
       {(list) => (
@@ -84,12 +81,7 @@ function Calls({ services, isPart, focus }: CallsProps) {
               <strong>Rates and errors are missing.</strong> {getErrorMessage(traffic.error)}
             </Notice>
           )}
-          <MapAndTable
-            list={list}
-            traffic={traffic.error ? undefined : traffic.data}
-            services={services}
-            focus={focus}
-          />
+          <MapAndTable list={list} byCaller={traffic.data?.rows} services={services} focus={focus} />
         </>
       )}
     </Loaded>
@@ -98,12 +90,12 @@ function Calls({ services, isPart, focus }: CallsProps) {
 
 type MapProps = Omit<CallsProps, 'isPart'> & {
   readonly list: CallList;
-  readonly traffic: Traffic | undefined;
+  readonly byCaller: readonly RatedRow[] | undefined;
 };
 
-function MapAndTable({ list, traffic, services, focus }: MapProps) {
-  const edges = useMemo(() => listEdges(list.calls, traffic, focus), [list, traffic, focus]);
+function MapAndTable({ list, byCaller, services, focus }: MapProps) {
   const byVersion = useTraffic(namespace.value, 'version').data?.rows;
+  const edges = useMemo(() => listEdges(list.calls, byCaller, focus), [list, byCaller, focus]);
   const getState = useMemo(
     () => describeNodes(services, edges, byVersion ?? []),
     [services, edges, byVersion],
@@ -113,7 +105,7 @@ function MapAndTable({ list, traffic, services, focus }: MapProps) {
   const graph = useMemo(() => drawnGraph(edges, first), [edges, first.join()]);
   if (edges.length === 0) return <NoCalls focus={focus} />;
   const search = route.value.query.get('q')?.trim().toLowerCase() ?? '';
-  const rank = (edge: Edge) => Number(getState(edge.to).trouble === 0 && !isFailing(edge));
+  const rank = (edge: Edge) => Number(getState(edge.to).trouble === 0);
   const rows = edges
     .filter(({ from, to }) => `${from.name} ${to.name}`.toLowerCase().includes(search))
     .sort((a, b) => rank(a) - rank(b));
@@ -151,16 +143,16 @@ function buildColumns(getState: GetState): Column<Edge>[] {
     const { tone, text } = getState(to);
     return <Badge tone={tone}>{text}</Badge>;
   };
-  const errors = (edge: Edge) => {
-    const share = edge.calls > 0 && percent(edge.errors / edge.calls);
-    return isFailing(edge) ? <Badge tone="bad">{share}</Badge> : share;
+  const errors = ({ traffic }: Edge) => {
+    const share = traffic && percent(traffic.errors / traffic.calls);
+    return traffic && isFailing(traffic) ? <Badge tone="bad">{share}</Badge> : share;
   };
   return [
     { title: 'Caller', cell: ({ from }) => <Name node={from} /> },
     { title: 'Called service', cell: ({ to }) => <Name node={to} /> },
     { title: 'Its state', class: 'wide-only', cell: state },
     { title: 'Clients', class: 'number wide-only', cell: ({ clients }) => number(clients) },
-    { title: 'Rate', class: 'number', cell: ({ calls, rate }) => calls > 0 && `${rounded(rate)}/s` },
+    { title: 'Rate', class: 'number', cell: ({ traffic }) => traffic && `${rounded(traffic.perSecond)}/s` },
     { title: 'Errors', class: 'number', cell: errors },
   ];
 }
