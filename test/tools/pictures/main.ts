@@ -6,11 +6,11 @@ import { openShop, SHOP } from '../../interop/browser/console/busy-shop.ts';
 import { startConsole } from '../../interop/browser/console/harness.ts';
 import { slowCaller } from '../../support/slow-caller.ts';
 
-const world = await startConsole(3);
+const world = await startConsole(1);
 const { admin } = world;
 const shop = await openShop(world, SHOP, (callee) => 4 * callee.length);
 // The charts need a past.
-await setTimeout(50_000);
+await setTimeout(40_000);
 await admin.call('PATCH', '/v1/services/mail/instances/mail-2', {
   status: 'maintenance',
   reason: 'a new kernel',
@@ -18,7 +18,7 @@ await admin.call('PATCH', '/v1/services/mail/instances/mail-2', {
 shop.breakVersion('orders', '2.2.0');
 await setTimeout(30_000);
 await shop.kill('payments');
-await setTimeout(30_000);
+await setTimeout(15_000);
 const slow = await slowCaller(admin.endpoint, 'orders', 'nightly-report');
 
 async function take(name: string, hash: string, height: number, prepare: (page: Page) => Promise<unknown>) {
@@ -33,7 +33,7 @@ async function take(name: string, hash: string, height: number, prepare: (page: 
 }
 
 await take('overview', '', 640, (page) => page.getByText(/no instance has served since/).waitFor());
-await take('map', '#/map', 612, (page) =>
+await take('map', '#/map', 800, (page) =>
   page.locator('svg').getByText('inventory', { exact: true }).last().waitFor(),
 );
 await admin.call('PATCH', '/v1/services/orders/instances/orders-3', {

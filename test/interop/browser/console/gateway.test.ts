@@ -4,7 +4,7 @@ import { startEtcd } from '../../../support/etcd.ts';
 import { makeGateway } from '../../../support/gateway.ts';
 import { goProgram } from '../../../support/go.ts';
 import { freePorts } from '../../../support/ports.ts';
-import { Admin, NEEDS_CHROMIUM, startConsole } from './harness.ts';
+import { Admin, logIn, NEEDS_CHROMIUM, startConsole } from './harness.ts';
 
 const ETCD = goProgram('etcd-3.7.5');
 
@@ -22,15 +22,15 @@ test('the console drains an instance in etcd, and waits for its gateway', {
   const admin = new Admin(gateway.url);
   for (const id of ['a', 'b', 'c'])
     await admin.call('PUT', `/v1/services/orders/instances/${id}`, { url: 'http://10.0.0.1', ttl: '5m' });
-  await admin.call('POST', '/v3/kv/compaction', { revision: 3 });
   await admin.call('DELETE', '/v1/services/orders/instances/c');
-  await admin.addUser('ann', { '/muster/': 'READWRITE' });
-  const page = await world.open('', { server: gateway.url, user: 'ann' });
+  const page = await world.open('', { server: gateway.url });
   await page.getByText('deregistered').waitFor();
+  await admin.addUser('ann', { '/muster/': 'READWRITE' });
+  await logIn(page, 'ann');
   await page.getByRole('link', { name: 'orders', exact: true }).click();
   await page.getByRole('button', { name: 'Drain a' }).click();
   await page.keyboard.press('Enter');
-  // A gateway does not know the clients of other gateways.
+  // Without a user of its own, a gateway cannot find the others.
   await page.getByText('a may still get calls').waitFor();
 
   await gateway.stop('SIGKILL');
