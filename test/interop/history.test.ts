@@ -32,9 +32,17 @@ test('steps, differences and compaction in front of etcd 3.7.5', {
   assert.deepEqual(await stepsAt(''), []);
   // The gateway's own key and its events take revisions in between.
   const register = async (id: string) =>
-    (await ask<Instance>(`/v1/services/s/instances/${id}`, 'PUT', { url: 'http://10.0.0.1', permanent: true })).modRevision;
+    (
+      await ask<Instance>(`/v1/services/s/instances/${id}`, 'PUT', {
+        url: 'http://10.0.0.1',
+        permanent: true,
+      })
+    ).modRevision;
   const [first, second] = [await register('a'), await register('b')];
-  const { revision: third } = await ask<{ revision: number }>('/v1/delete?key=/muster/default/services/s/a', 'POST');
+  const { revision: third } = await ask<{ revision: number }>(
+    '/v1/delete?key=/muster/default/services/s/a',
+    'POST',
+  );
   await Promise.all(Array.from({ length: 300 }, () => ask('/v1/kv/other', 'PUT', {})));
   assert.deepEqual(await stepsAt(''), [
     [first, 1, 0],

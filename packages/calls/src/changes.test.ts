@@ -16,8 +16,9 @@ import {
 } from './index.ts';
 import { Target } from './pick/outlier-detection.ts';
 import { PRIORITIES, PrioritySet } from './pick/priority-set.ts';
-import { computeScore, hashText } from './pick/rendezvous-hash.ts';
+import { computeScore } from './pick/rendezvous-hash.ts';
 import { WeightedSet } from './pick/weighted-set.ts';
+import { hashText } from './route/hash.ts';
 
 const createInstance = (id: number, more: Partial<Instance> = {}): Instance => ({
   ...{ service: 'orders', id: `${id}`, url: `http://host-${id}/`, zone: `z${id % 3}`, weight: 1 + (id % 3) },

@@ -1,4 +1,12 @@
-export { isAuthError, isRefusal, NO_SPACE_REMEDY, permitted, unless } from './auth-errors.ts';
+export {
+  isAuthError,
+  isRefusal,
+  isScopedToken,
+  NO_SPACE_REMEDY,
+  permitted,
+  SCOPED_TOKEN_HEADER,
+  unless,
+} from './auth.ts';
 export { ifAbsent, ifLease, ifModRevision } from './compares.ts';
 export {
   CONFIG_PREFIX,
@@ -78,7 +86,6 @@ export { parseUrl } from './parse-url.ts';
 export type * from './resources.ts';
 export { INSTANCE_HEALTHS, INSTANCE_STATUSES } from './resources.ts';
 export { describeRoutes, describeTarget, isCatchAll, parseRules } from './rules.ts';
-export { isScopedToken, SCOPED_TOKEN_HEADER } from './scoped-tokens.ts';
 export {
   DEFAULT_NAMESPACE,
   instanceOfKey,

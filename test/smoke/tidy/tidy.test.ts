@@ -135,6 +135,7 @@ const EXCEPTIONS = new Set([
   'packages/daemon contract:isWildcard',
   // The adapters fall back by the rules of the SDK's callers.
   'packages/adapters @muster/calls/priorities',
+  'packages/registry @muster/calls/instance-filter',
   'packages/registry @muster/calls/retaining',
   'packages/daemon @muster/sdk/tcp-probe',
   'packages/daemon contract:hostAndPort',

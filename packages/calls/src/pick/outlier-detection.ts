@@ -1,7 +1,7 @@
 import { assert } from '@muster/base';
 import { instanceIdentity, REGISTRATION_TTL_MS } from '@muster/contract';
+import { hashText } from '../route/hash.ts';
 import type { Instance } from '../source/source.ts';
-import { hashText } from './rendezvous-hash.ts';
 
 /** The time constant with which a measured latency or error rate decays. */
 const LATENCY_DECAY_MS = 10_000;

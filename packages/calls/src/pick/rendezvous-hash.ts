@@ -1,4 +1,5 @@
 /** With rendezvous hashing, all clients that see the same instances map a key to the same one, without coordination. */
+import { hashText, mix } from '../route/hash.ts';
 import type { Target } from './outlier-detection.ts';
 import type { Accepts } from './weighted-set.ts';
 
@@ -87,19 +88,4 @@ function permute(keyHash: number, number: number, isInverse: boolean): number {
     right = mixed;
   }
   return (right << HALF_BITS) | left;
-}
-
-/** Returns a 32-bit hash. FNV-1a alone spreads similar strings poorly, so its result is mixed. */
-export function hashText(text: string): number {
-  let hash = 0x811c9dc5;
-  for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);
-  return mix(hash);
-}
-
-/** Each bit of the result depends on each bit of the number (the finalizer of MurmurHash3). */
-function mix(number: number): number {
-  let hash = number;
-  hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
-  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
-  return hash ^ (hash >>> 16);
 }

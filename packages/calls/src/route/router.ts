@@ -1,8 +1,8 @@
 import type { Chance } from '@muster/base';
 import type { Routing } from '@muster/contract';
-import { hashText } from '../pick/rendezvous-hash.ts';
 import type { Instance } from '../source/source.ts';
 import { readLane } from './baggage.ts';
+import { hashText } from './hash.ts';
 import { ORDINARY, type Route, type Subset } from './route.ts';
 import { type CompiledRoute, type CompiledTarget, compileRoutes, findCatchAll } from './rules.ts';
 

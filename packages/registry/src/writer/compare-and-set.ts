@@ -19,7 +19,7 @@ export type Change = {
   readonly key: Uint8Array;
   readonly call: CallOptions;
   readonly precondition: Precondition | undefined;
-  /** Who makes the change, by their own word. A server that knows the user puts that name in its place. */
+  /** The name that the author gives. A server that knows the user puts that name in its place. */
   readonly user: string | undefined;
 };
 
