@@ -49,7 +49,8 @@ for (const { name } of PUBLISHED) {
       [...read(file).matchAll(MODULE)].map(([, found = '']) => found),
     );
     if (name === NAMES.musterd) assert.ok(named.includes('hono'), 'the comments name the modules');
-    assert.ok(!named.includes('protobufjs'), 'what sketches-js loads on demand is left out');
+    for (const file of globSync('dist/*.js', { cwd }))
+      assert.ok(!read(file).includes('$root.DDSketch'), `${file} has the protobuf code of sketches-js`);
     const sections = read('THIRD-PARTY-NOTICES.txt').split(/^## (?=\S+ \d+\.\d+)/m);
     for (const bundled of new Set([...named, ...(EXPECTED[name] ?? [])])) {
       const section =
