@@ -187,3 +187,6 @@ export async function statusOf(
     return undefined;
   }
 }
+
+/** A member or a gateway has these watches of its own: two for events, and one for traffic rules. */
+export const OWN_WATCHES = 3;

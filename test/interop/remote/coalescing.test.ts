@@ -7,19 +7,17 @@ import { connect } from '@muster/sdk';
 import { startEtcd } from '../../support/etcd.ts';
 import { makeGateway } from '../../support/gateway.ts';
 import { goProgram } from '../../support/go.ts';
-import { startMuster } from '../../support/muster.ts';
+import { OWN_WATCHES, startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { until } from '../../support/until.ts';
 
 const etcd = goProgram('etcd-3.7.5');
 const FLAGS = ['--bcrypt-cost=4'];
-/** A server that records events has watchers of its own. */
-const NO_EVENTS = '--event-limit=0';
 const password = 'long enough';
 
-/** Starts a gateway in front of the server at `url`, where ann and bob may read `k/`, and eve may not. */
+/** Prepares a gateway in front of the server at `url`, where ann and bob may read `k/`, and eve may not. */
 async function start(t: TestContext, url: string) {
-  const gateway = makeGateway((await freePorts(1))[0] as number, [url], [NO_EVENTS]);
+  const gateway = makeGateway((await freePorts(1))[0] as number, [url]);
   const remote = connectEtcd({ endpoints: [url], credentials: { name: 'root', password } });
   const over = new AbortController();
   t.after(() => {
@@ -27,9 +25,9 @@ async function start(t: TestContext, url: string) {
     remote.close();
     return gateway.stop('SIGKILL');
   });
-  await gateway.start();
   const { api } = remote;
-  const enableUsers = async () => {
+  /** The gateway has no user, so it then has no watches of its own. */
+  const startWithUsers = async () => {
     for (const name of ['root', 'ann', 'bob', 'eve']) {
       const key = utf8(name === 'eve' ? 'k/eve' : 'k/');
       await api.userAdd({ name, password });
@@ -38,6 +36,7 @@ async function start(t: TestContext, url: string) {
       await api.userGrantRole({ user: name, role: name });
     }
     await api.authEnable();
+    await gateway.start();
   };
   const login = async (name: string) => (await api.authenticate({ name, password })).token;
   const put = (key: string) => api.put({ key: utf8(key) });
@@ -55,7 +54,7 @@ async function start(t: TestContext, url: string) {
       /^etcd_debugging_mvcc_watcher_total (\d+)/m.exec(await (await fetch(`${url}/metrics`)).text())?.[1],
     );
   const settlesAt = (count: number) => until(async () => assert.equal(await watchers(), count));
-  return { gateway, api, enableUsers, login, put, subscribe, watchers, settlesAt };
+  return { gateway, api, startWithUsers, login, put, subscribe, watchers, settlesAt };
 }
 
 async function startBeforeEtcd(t: TestContext) {
@@ -68,6 +67,7 @@ test('fifty clients that discover a service cost etcd as many watchers as one', 
   skip: !etcd,
 }, async (t) => {
   const { gateway, put, watchers } = await startBeforeEtcd(t);
+  await gateway.start();
   await using clients = new AsyncDisposableStack();
   const register = (id: number) =>
     fetch(`${gateway.url}/v1/services/orders/instances/${id}`, {
@@ -82,7 +82,7 @@ test('fifty clients that discover a service cost etcd as many watchers as one', 
   }
   for (const view of views) await until(() => view.instances.length === 25);
   // One is the subscribers', and one may be the catalog's.
-  await until(async () => (await watchers()) <= 2);
+  await until(async () => (await watchers()) <= 2 + OWN_WATCHES);
   await register(50);
   for (const view of views) await until(() => view.instances.length === 26);
 });
@@ -90,8 +90,8 @@ test('fifty clients that discover a service cost etcd as many watchers as one', 
 test('in front of etcd, users share one watcher, but etcd checks each of them', {
   skip: !etcd,
 }, async (t) => {
-  const { api, enableUsers, login, put, subscribe, settlesAt } = await startBeforeEtcd(t);
-  await enableUsers();
+  const { api, startWithUsers, login, put, subscribe, settlesAt } = await startBeforeEtcd(t);
+  await startWithUsers();
   const streams = [];
   const bob = await login('bob');
   for (let i = 0; i < 20; i++) {
@@ -114,16 +114,16 @@ test('in front of etcd, users share one watcher, but etcd checks each of them', 
 });
 
 test('in front of Muster, each token has its watcher, which ends with its permission', async (t) => {
-  const cluster = await startMuster(1, { flags: [...FLAGS, NO_EVENTS] });
+  const cluster = await startMuster(1, { flags: FLAGS });
   t.after(() => cluster.close());
-  const { api, enableUsers, login, put, subscribe, settlesAt } = await start(t, cluster.endpoints.join());
-  await enableUsers();
+  const { api, startWithUsers, login, put, subscribe, settlesAt } = await start(t, cluster.endpoints.join());
+  await startWithUsers();
   const five = (token: string) => Promise.all(Array.from({ length: 5 }, () => subscribe(token)));
   const [anns, bobs] = [await five(await login('ann')), await five(await login('bob'))];
   await until(
     async () => (await put('k/first')) && [...anns, ...bobs].every(({ text }) => text.includes('k/first')),
   );
-  await settlesAt(2);
+  await settlesAt(2 + OWN_WATCHES);
   await api.userRevokeRole({ name: 'bob', role: 'bob' });
   await put('k/secret');
   for (const stream of anns) await until(() => stream.text.includes('k/secret'));
@@ -132,5 +132,5 @@ test('in front of Muster, each token has its watcher, which ends with its permis
     assert.match(stream.text, /PERMISSION_DENIED/);
     assert.doesNotMatch(stream.text, /k\/secret/);
   }
-  await settlesAt(1);
+  await settlesAt(1 + OWN_WATCHES);
 });

@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { Child } from '../../support/child.ts';
-import { makeMember } from '../../support/muster.ts';
+import { makeMember, OWN_WATCHES } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { GATEWAY } from '../../support/programs.ts';
 import { until } from '../../support/until.ts';
@@ -25,8 +25,6 @@ const LIMITS = [`--max-connections=${CONNECTIONS}`, `--max-sockets=${PLACES}`, `
 const PATIENCE_MS = 30_000;
 /** A lock or a long poll sends nothing, so its client leaves after this time. Leaving too early only tests less. */
 const QUIET_MS = 100;
-/** Each server has these watches at rest, to record events. */
-const EVENT_WATCHES = 2;
 const GAUGES =
   /^(muster_client_bytes|muster_gateway_(connections|sockets|streams)|\w+_(watcher_total|watch_stream_total|proposals_pending|open_read_transactions))$/;
 
@@ -64,7 +62,7 @@ async function startMember(t: TestContext, isGuarded: boolean) {
   t.after(() => member.stop('SIGKILL'));
   await member.start();
   // The baseline must include these.
-  await until(async () => (await ask(url, 'GET /metrics')).includes(`_watcher_total ${EVENT_WATCHES}\n`));
+  await until(async () => (await ask(url, 'GET /metrics')).includes(`_watcher_total ${OWN_WATCHES}\n`));
   const post = async (path: string, body: object) =>
     JSON.parse(await ask(url, `POST /v3/${path}`, JSON.stringify(body)));
   await post('kv/put', { key: btoa('key'), value: btoa('x') });
@@ -242,7 +240,7 @@ test('a server gets back all that it held for a client', { skip, concurrency: tr
         { url, pid: gateway.process.pid as number },
         behind.filter((text) => text.length < 1000),
       );
-      assert.equal((await holdings(member)).etcd_debugging_mvcc_watcher_total, 1 + 2 * EVENT_WATCHES);
+      assert.equal((await holdings(member)).etcd_debugging_mvcc_watcher_total, 1 + 2 * OWN_WATCHES);
     }),
   ]);
 });

@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { utf8 } from '@muster/base';
 import { connectEtcd, type RemoteEtcd } from '@muster/etcd-client';
-import { type MusterCluster, startMuster } from '../../support/muster.ts';
+import { type MusterCluster, OWN_WATCHES, startMuster } from '../../support/muster.ts';
+import { until } from '../../support/until.ts';
 
 /** By name, with the type that it has in etcd. */
 const NAMES: Readonly<Record<string, string>> = {
@@ -94,8 +95,7 @@ const NAMES: Readonly<Record<string, string>> = {
 let cluster: MusterCluster;
 let remote: RemoteEtcd;
 before(async () => {
-  // The recorder of events has watchers and reads of its own, which would be counted.
-  cluster = await startMuster(1, { flags: ['--metrics=extensive', '--event-limit=0'] });
+  cluster = await startMuster(1, { flags: ['--metrics=extensive'] });
   remote = connectEtcd({ endpoints: cluster.endpoints });
 });
 after(async () => {
@@ -156,6 +156,7 @@ test('every name is there with its type, and every method with every code', asyn
 test('what happens shows', async () => {
   const { api } = remote;
   const key = utf8('metrics/a');
+  await until(async () => (await Scrape.take()).value('etcd_debugging_mvcc_watcher_total') === OWN_WATCHES);
   const before = await Scrape.take();
   const { id } = await api.leaseGrant({ id: 0n, ttlSeconds: 60 });
   const seen = new Promise<void>((resolve) => {
@@ -168,7 +169,7 @@ test('what happens shows', async () => {
   await seen;
   const during = await Scrape.take();
   assert.equal(during.value('etcd_debugging_mvcc_watch_stream_total'), 1);
-  assert.equal(during.value('etcd_debugging_mvcc_watcher_total'), 1);
+  assert.equal(during.value('etcd_debugging_mvcc_watcher_total'), 1 + OWN_WATCHES);
   await api.leaseKeepAlive({ id });
   await api.txn({ compare: [], success: [{ type: 'put', put: { key: utf8('metrics/b') } }], failure: [] });
   const { header } = await api.range({ key });
