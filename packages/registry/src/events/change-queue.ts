@@ -11,6 +11,8 @@ const BYTES_MAX = 16 * 1024 * 1024;
 /** Whole revisions up to `revision`. Without `changes`, a compaction has removed them. */
 export type Batch = {
   readonly changes: readonly Event[] | undefined;
+  /** A compaction has removed the changes or a previous value, which another server may still have. */
+  readonly isIncomplete: boolean;
   readonly revision: number;
   readonly bytes: number;
   /** When they were seen, as a time of day and on the monotonic clock. */
@@ -86,7 +88,16 @@ export class ChangeQueue {
   #add(changes: Batch['changes'], revision: number): void {
     const { clock } = this.#session.context;
     const bytes = countEventBytes(changes ?? []);
-    this.batches.push({ changes, revision, bytes, wallMs: clock.wallMs(), atMs: clock.nowMs() });
+    const lacksPrevious = ({ type, kv, prevKv }: Event) => !prevKv && (type === 'delete' || kv.version > 1);
+    const isIncomplete = !changes || (this.#request.prevKv === true && changes.some(lacksPrevious));
+    this.batches.push({
+      changes,
+      isIncomplete,
+      revision,
+      bytes,
+      wallMs: clock.wallMs(),
+      atMs: clock.nowMs(),
+    });
     this.#bytes += bytes;
     this.#revision = revision;
   }

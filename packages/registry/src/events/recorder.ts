@@ -208,7 +208,7 @@ export class Recorder {
       const batches = following.queues.flatMap((queue) => queue.batches);
       const hasWaited = ({ atMs }: Batch, ms: number) => clock.nowMs() - atMs >= ms;
       if (!movesCursor && !batches.some((batch) => hasWaited(batch, ageMs))) return;
-      if (cursor && batches.some((batch) => !batch.changes && !hasWaited(batch, DELAY_MS.gap))) return;
+      if (cursor && batches.some((batch) => batch.isIncomplete && !hasWaited(batch, DELAY_MS.gap))) return;
       const derived = await getScheduler(clock).run(deriveAll(batches, reached.revision), {
         connection: this,
       });
