@@ -81,8 +81,8 @@ test('fifty clients that discover a service cost etcd as many watchers as one', 
     await (i % 2 ? register(i) : put('elsewhere'));
   }
   for (const view of views) await until(() => view.instances.length === 25);
-  // One is the subscribers', and one may be the catalog's.
-  await until(async () => (await watchers()) <= 2 + OWN_WATCHES);
+  // One is the subscribers', one may be the catalog's, and one follows the recorded events.
+  await until(async () => (await watchers()) <= 3 + OWN_WATCHES);
   await register(50);
   for (const view of views) await until(() => view.instances.length === 26);
 });
