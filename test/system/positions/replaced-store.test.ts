@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { appendFileSync, cpSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import type { EventList } from '@muster/contract';
 import { parseInitialCluster, restoreBackup } from '@muster/disk';
 import { connectEtcd } from '@muster/etcd-client';
 import { connect } from '@muster/sdk';
@@ -11,6 +12,7 @@ import { makeGateway } from '../../support/gateway.ts';
 import { type MusterMember, startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { assertForeignCursors, keepPositions, type Positions, put } from '../../support/positions.ts';
+import { until } from '../../support/until.ts';
 
 async function assertForeignTags(url: string, { keyTag, pageTag, epoch }: Positions): Promise<void> {
   const ifNone = (path: string, tag: string) => fetch(`${url}${path}`, { headers: { 'if-none-match': tag } });
@@ -71,13 +73,24 @@ test('a restored store is another one, however far it has come since', { timeout
   const cluster = await startMuster(1);
   const [member] = cluster.members as [MusterMember];
   const remote = connectEtcd({ endpoints: cluster.endpoints });
+  const init = { method: 'PUT', body: '{"ttl":600}', headers: { 'content-type': 'application/json' } };
+  /** Registers an instance, and lists the instances of all events as soon as it is among them. */
+  const record = async (id: string) => {
+    await fetch(`${member.clientUrl}/v1/services/orders/instances/${id}`, init);
+    return until(async () => {
+      const { events } = (await (await fetch(`${member.clientUrl}/v1/events`)).json()) as EventList;
+      return events[0]?.instance === id && events.map(({ instance }) => instance);
+    });
+  };
   try {
+    await record('saved');
     const { epoch } = await keepPositions(member.clientUrl);
     const snapshot = join(temporaryDirectory('positions'), 's.db');
     writeFileSync(snapshot, '');
     for await (const { blob } of remote.api.snapshot()) appendFileSync(snapshot, blob);
     const kept = await keepPositions(member.clientUrl);
     assert.equal(kept.epoch, epoch);
+    await record('lost');
     await member.stop('SIGKILL');
     rmSync(member.dataDir, { recursive: true });
     await restoreBackup({
@@ -94,6 +107,7 @@ test('a restored store is another one, however far it has come since', { timeout
     await keepPositions(member.clientUrl);
     await assertForeignCursors(member.clientUrl, kept);
     await assertForeignTags(member.clientUrl, kept);
+    assert.deepEqual(await record('later'), ['later', 'saved'], 'the events go on from those of the backup');
   } finally {
     remote.close();
     await cluster.close();
