@@ -2,5 +2,6 @@
 export { LOOKUP_FLAGS } from './commands/service/definitions.ts';
 export { createFieldFlags, readFieldFlags } from './flags/field-flags.ts';
 export { type Flags, string } from './flags/flag.ts';
+export { LANE_FIELD, resolveLane } from './flags/lane.ts';
 export { formatFlags } from './parser/help.ts';
 export { parseLine } from './parser/parse.ts';

@@ -1,6 +1,6 @@
 /** `musterd proxy`: runs the proxy alone, as a sidecar or for a whole host. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { createFieldFlags, readFieldFlags } from '@muster/cli/service-flags';
+import { createFieldFlags, LANE_FIELD, readFieldFlags, resolveLane } from '@muster/cli/service-flags';
 import { type Fields, NAME_FIELDS, REGISTRATION_FIELDS } from '@muster/contract';
 import { Failure } from './failure.ts';
 import { splitAuthority } from './proxy/access.ts';
@@ -27,6 +27,15 @@ const FIELDS = {
   },
   namespace: NAME_FIELDS.namespace,
   zone: { ...REGISTRATION_FIELDS.zone, help: 'Prefers instances in this zone.' },
+  lane: {
+    ...LANE_FIELD,
+    help: 'The lane of the requests that name none. auto takes the name of the Git branch.',
+  },
+  allowLanes: {
+    ...REGISTRATION_FIELDS.permanent,
+    flag: 'allow-lanes',
+    help: 'Lets requests choose their lane although the proxy listens beyond loopback.',
+  },
 } satisfies Fields;
 
 const COMMAND = {
@@ -37,7 +46,8 @@ open http://NAME.localhost:${PROXY_PORT}/, or give a service a port of its own w
   flags: createFieldFlags(FIELDS, { hasVariables: false }),
 };
 
-type Values = Partial<Record<'listen' | 'cacheFile' | 'name' | 'namespace' | 'zone', string>> & {
+type Values = Partial<Record<'listen' | 'cacheFile' | 'name' | 'namespace' | 'zone' | 'lane', string>> & {
+  allowLanes?: boolean;
   upstream?: string[];
 };
 
@@ -52,18 +62,21 @@ export async function runProxy(args: readonly string[]): Promise<void> {
   const [flags, values] = parseFlags(COMMAND, args, (words, flags) => {
     if (words.length > 0)
       throw new Error(`expected only flags, got ${words[0]}: did you mean --upstream ${words[0]}=PORT?`);
-    return [flags, readFieldFlags(FIELDS, flags) as Values] as const;
+    const values = readFieldFlags(FIELDS, flags) as Values;
+    const lane = resolveLane(values.lane ?? process.env.MUSTER_LANE);
+    return [flags, { ...values, ...(lane && { lane }) }] as const;
   });
-  const { listen = String(PROXY_PORT), upstream, name = 'proxy', ...options } = values;
+  const { listen = String(PROXY_PORT), upstream, name = 'proxy', allowLanes, ...options } = values;
   const { host, port } = parseAddress(listen) as { host: string; port: number };
   const { muster } = openRegistry(flags, { ...options, clientName: formatClientName(name) });
-  const proxy = new ServiceProxy(muster, say);
+  const proxy = new ServiceProxy(muster, say, allowLanes);
   const stopped = new Promise<string>((resolve) => onStop(resolve, () => process.exit(0)));
   const shown = host.includes(':') ? `[${host}]` : host;
   try {
     const bound = await proxy.listen(host, port);
     for (const { service, port } of parseUpstreams(upstream))
       say(`${service} is at ${shown}:${await proxy.listen(host, port, service)}`);
+    if (options.lane) say(`requests that name no lane are in the lane ${options.lane}`);
     say(`the proxy serves all services at http://${shown}:${bound}`);
     if ((await stopped) === 'SIGTERM') await outlive(proxy);
   } catch (error) {

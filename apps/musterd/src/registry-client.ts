@@ -2,7 +2,13 @@
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { type Flags, formatFlags, parseLine, string } from '@muster/cli/service-flags';
-import { checkValues, DEFAULT_NAMESPACE, NAME_FIELDS, servicesPrefix } from '@muster/contract';
+import {
+  checkValues,
+  DEFAULT_NAMESPACE,
+  NAME_FIELDS,
+  servicesPrefix,
+  toLaneNamespace,
+} from '@muster/contract';
 import { type Client, type ConnectOptions, connect, MusterError } from '@muster/sdk';
 import { findRegistry, type Registry } from '@muster/sdk/project';
 import { Failure } from './failure.ts';
@@ -109,7 +115,7 @@ export async function checkPermission(
   permission: Permission,
   timeout: number,
 ): Promise<void> {
-  const key = formatServiceKeys(service);
+  const key = formatServiceKeys(service, permission);
   if (permission === 'read') {
     await muster.kv.list({ prefix: key }, { keysOnly: true, pageSize: 1, timeout });
     return;
@@ -143,9 +149,10 @@ export async function describeRefusal(
     case 'INVALID_AUTH_TOKEN':
       return `the registry refuses this token, which may have expired: set MUSTER_TOKEN to a new one, or ${LOGIN}`;
     case 'PERMISSION_DENIED':
+      if (/lanes are off/.test((error as Error).message)) return (error as Error).message;
       return (
-        `${who} has no role with the permission ${permission} on ${formatServiceKeys(service)}, which root can grant: ` +
-        `musterd ctl role grant-permission ROLE ${permission} ${formatServiceKeys(service)} --prefix`
+        `${who} has no role with the permission ${permission} on ${formatServiceKeys(service, permission)}, which root can grant: ` +
+        `musterd ctl role grant-permission ROLE ${permission} ${formatServiceKeys(service, permission)} --prefix`
       );
     case 'DEADLINE':
     case 'CONNECTION_LOST':
@@ -179,9 +186,11 @@ async function describeTlsFailure(): Promise<string | undefined> {
   }
 }
 
-/** `openRegistry` has put the namespace into the environment. */
-function formatServiceKeys(service: string): string {
-  return servicesPrefix(process.env.MUSTER_NAMESPACE || DEFAULT_NAMESPACE, service);
+/** `openRegistry` has put the namespace into the environment. A program in a lane writes there, and reads the ordinary keys. */
+function formatServiceKeys(service: string, permission: Permission = 'read'): string {
+  const { MUSTER_NAMESPACE: namespace, MUSTER_LANE: lane } = process.env;
+  const written = (permission === 'readwrite' && lane) || undefined;
+  return servicesPrefix(toLaneNamespace(namespace || DEFAULT_NAMESPACE, written), service);
 }
 
 /** Lists the services among the first 1000 keys. Returns none if that fails, such as for lack of permission. */

@@ -1,5 +1,5 @@
 /** Reads the flags and variables of `musterd run`. */
-import { createFieldFlags, readFieldFlags } from '@muster/cli/service-flags';
+import { createFieldFlags, LANE_FIELD, readFieldFlags, resolveLane } from '@muster/cli/service-flags';
 import {
   type Fields,
   formatVariable,
@@ -22,6 +22,7 @@ const SECONDS = {
 
 const FIELDS = {
   ...REGISTRATION_FIELDS,
+  lane: LANE_FIELD,
   listenPort: {
     ...INSTANCE_FIELDS.port,
     flag: 'listen-port',
@@ -53,7 +54,7 @@ const FIELDS = {
   cacheFile: PROXY_FIELDS.cacheFile,
 } satisfies Fields;
 /** These hold for whatever else the program registers or calls. The others describe only the instance of `run`. */
-const INHERITED = ['namespace', 'address', 'zone', 'version'];
+const INHERITED = ['namespace', 'address', 'zone', 'version', 'lane'];
 /** A parsed URL no longer shows a port that is the default of its scheme. */
 const HAS_PORT = /^[^/]+\/\/[^/?#]*:\d+(?:[/?#]|$)/;
 
@@ -94,6 +95,7 @@ export function parseRunOptions(args: readonly string[]) {
     const given = readFieldFlags(FIELDS, path ? { ...flags, health: undefined } : flags);
     if (path) given.check = { ...(given.check as object), http: path };
     const values = { ...readVariables(FIELDS, process.env, given, endpoints()), ...given };
+    if (values.lane) values.lane = resolveLane(values.lane as string);
     for (const [name, field] of Object.entries(FIELDS)) {
       if (INHERITED.includes(name) && name in values)
         process.env[formatVariable(name, field)] = String(values[name]);

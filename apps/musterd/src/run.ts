@@ -3,8 +3,9 @@ import { constants, networkInterfaces } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isatty } from 'node:tty';
 import { deferred } from '@muster/base';
-import { isLoopback, parseSeconds } from '@muster/contract';
-import type { Check, Client, Registration } from '@muster/sdk';
+import { DEFAULT_NAMESPACE, describeLanesOff, isLoopback, parseSeconds } from '@muster/contract';
+import { type Check, type Client, MusterError, type Registration } from '@muster/sdk';
+import { listLanes, send } from '@muster/sdk/admin';
 import { createHealthCheck } from '@muster/sdk/health-check';
 import { Failure } from './failure.ts';
 import { addressTowards, answers, freePort, isFinishing, waitForConnections } from './ports.ts';
@@ -49,7 +50,7 @@ export async function run(args: readonly string[]): Promise<void> {
     ...(options.cacheFile && { cacheFile: options.cacheFile }),
   });
   const { muster } = registry;
-  await checkAccess(registry, options.name);
+  await checkAccess(registry, options);
   if (options.port !== undefined && (await answers(`http://localhost:${options.port}`))) {
     const mend = 'end that one, or choose another port';
     throw new Failure(`port ${options.port} is in use by another program: ${mend}`);
@@ -133,12 +134,17 @@ function substitutePort(command: readonly string[], port: number): string[] {
   return command.map((one) => (/\s/.test(one) ? one : one.replace(/\$(PORT\b|\{PORT\})/g, String(port))));
 }
 
-/** Fails before the program starts if the registry refuses the login, the permission or the certificate. */
-async function checkAccess(registry: OpenRegistry, name: string): Promise<void> {
+/** Fails before the program starts if the registry refuses the login, the permission, the certificate or the lane. */
+async function checkAccess(registry: OpenRegistry, { name, fields }: RunOptions): Promise<void> {
   if ((await resolveAddresses(registry)).length === 0) return;
   const { muster } = registry;
   try {
     await checkPermission(muster, name, 'readwrite', LOGIN_TIMEOUT_MS);
+    if (fields.lane && !(await send(muster, listLanes(), { timeout: LOGIN_TIMEOUT_MS })).body.allowed)
+      throw new MusterError(
+        'PERMISSION_DENIED',
+        describeLanesOff(process.env.MUSTER_NAMESPACE || DEFAULT_NAMESPACE),
+      );
   } catch (error) {
     const refusal = await describeRefusal(error, name, 'readwrite');
     if (refusal === undefined) return;
@@ -257,7 +263,9 @@ async function register(registry: OpenRegistry, options: RunOptions, port: numbe
     shutdown: false,
     signal,
   });
-  say(`${registration.id} is registered at ${publish(host)}`);
+  say(
+    `${registration.id} is registered at ${publish(host)}${fields.lane ? ` in the lane ${fields.lane}` : ''}`,
+  );
   return registration;
 }
 

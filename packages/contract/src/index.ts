@@ -88,6 +88,7 @@ export { INSTANCE_HEALTHS, INSTANCE_STATUSES } from './resources.ts';
 export { describeRoutes, describeTarget, isCatchAll, parseRules } from './rules.ts';
 export {
   DEFAULT_NAMESPACE,
+  describeLanesOff,
   instanceOfKey,
   isLaneName,
   isNamespace,

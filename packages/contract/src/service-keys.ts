@@ -47,3 +47,6 @@ export const isLaneName = (name: string): boolean => /^[a-z\d]([a-z\d-]{0,61}[a-
  */
 export const toLaneNamespace = (namespace: string, lane: string | undefined): string =>
   lane === undefined ? namespace : `~${lane}.${namespace}`;
+
+export const describeLanesOff = (namespace: string): string =>
+  `lanes are off in the namespace ${namespace}; an operator allows them with: musterd ctl lane allow --namespace ${namespace}`;

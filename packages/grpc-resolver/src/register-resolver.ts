@@ -1,5 +1,6 @@
 import { type ChannelOptions, experimental } from '@grpc/grpc-js';
 import { bypassProxy } from './bypass-proxy.ts';
+import { describeCalls } from './describe-calls.ts';
 import { type Registry, ServiceResolver } from './service-resolver.ts';
 import { SharedViews } from './shared-views.ts';
 
@@ -31,6 +32,7 @@ export function registerResolver(
   }
   experimental.registerResolver(scheme, MusterResolver);
   bypassProxy(scheme);
+  describeCalls(scheme, () => muster.getLane());
 }
 
 function serviceIn(target: experimental.GrpcUri): string {

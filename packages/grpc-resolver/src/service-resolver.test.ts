@@ -23,6 +23,7 @@ class ShownView {
   all: readonly Instance[] = [];
   stale: ServiceView['stale'] = false;
   called = true;
+  routes = [];
   refreshes = 0;
   readonly #listeners = new Map<string, (diff: Diff) => void>();
 

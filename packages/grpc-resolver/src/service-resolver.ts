@@ -1,7 +1,8 @@
-import { type ChannelOptions, experimental, status } from '@grpc/grpc-js';
+import { type ChannelOptions, experimental, type ServiceConfig, status } from '@grpc/grpc-js';
 import type { Client, ServiceView } from '@muster/sdk';
 import { toEndpoints } from './endpoints.ts';
 import { holding, picksFirst } from './holding-policy.ts';
+import { selectRouting, VIEW_OPTION } from './routing-policy.ts';
 import type { SharedViews } from './shared-views.ts';
 
 /** Without this timeout, calls that have no deadline would wait forever for an unreachable registry. */
@@ -16,7 +17,7 @@ const COOLDOWN_FACTOR = 4;
 /** An error message lists at most this many names. */
 const LISTED_MAX = 20;
 
-export type Registry = Pick<Client, 'services' | 'status'>;
+export type Registry = Pick<Client, 'services' | 'status' | 'getLane'>;
 
 /** Keeps one channel informed of the instances of a service. */
 export class ServiceResolver implements experimental.Resolver {
@@ -26,6 +27,7 @@ export class ServiceResolver implements experimental.Resolver {
   readonly #listener: experimental.ResolverListener;
   readonly #hasOwnConfig: boolean;
   readonly #picksFirst: boolean;
+  readonly #routingConfig: ServiceConfig;
   #view: Promise<ServiceView> | undefined;
   #timer: NodeJS.Timeout | undefined;
   #off = () => {};
@@ -49,6 +51,7 @@ export class ServiceResolver implements experimental.Resolver {
     this.#listener = listener;
     this.#hasOwnConfig = options['grpc.service_config'] !== undefined;
     this.#picksFirst = picksFirst(options);
+    this.#routingConfig = selectRouting(options);
   }
 
   /** The channel calls this whenever it loses a connection. An open view pushes its changes, unless its member is frozen. */
@@ -104,7 +107,9 @@ export class ServiceResolver implements experimental.Resolver {
     });
     const offStale = view.on('stale', () => this.#changed(view));
     const offSuspects = view.on('suspects', () => this.#changed(view));
+    const offRouting = view.on('routing', () => this.#changed(view));
     this.#off = () => {
+      offRouting();
       offChange();
       offSuspects();
       offStale();
@@ -129,26 +134,31 @@ export class ServiceResolver implements experimental.Resolver {
   }
 
   #publish(view: ServiceView): void {
-    const endpoints = toEndpoints(view.explain());
+    const endpoints = toEndpoints(view);
     // An empty list from a stale view is not trustworthy, so the channel keeps its endpoints.
     if (endpoints.length === 0 && view.stale && this.#published !== '') return;
-    const text = endpoints.length > 0 ? JSON.stringify(endpoints) : whyNoPick(view);
+    const isRouted = view.routes.length > 0 || endpoints.some(({ lane }) => lane);
+    const text = endpoints.length > 0 ? JSON.stringify([isRouted, endpoints]) : whyNoPick(view);
     // Many changes to an instance leave its endpoint as it is, and every update costs the channel work.
     if (text === this.#published) return;
     this.#published = text;
-    this.#dropRemoved(endpoints);
+    this.#dropRemoved(endpoints, isRouted);
     if (endpoints.length === 0) void this.#publishEmpty(view);
-    else this.#answer(experimental.statusOrFromValue([...endpoints]));
+    else if (!isRouted) this.#answer(experimental.statusOrFromValue([...endpoints]));
+    else {
+      const config = experimental.statusOrFromValue(this.#routingConfig);
+      this.#listener(experimental.statusOrFromValue([...endpoints]), { [VIEW_OPTION]: view }, config, '');
+    }
   }
 
   /**
    * `pick_first` keeps its connection to a removed address until it has another one, which may be never. Any policy
    * would keep the last instance while `#publishEmpty` asks the registry.
    */
-  #dropRemoved(endpoints: readonly experimental.Endpoint[]): void {
+  #dropRemoved(endpoints: readonly experimental.Endpoint[], isRouted: boolean): void {
     const before = this.#addresses;
     this.#addresses = endpoints.map(experimental.endpointToString);
-    if (!this.#picksFirst && endpoints.length > 0) return;
+    if ((isRouted || !this.#picksFirst) && endpoints.length > 0) return;
     const left = new Set(this.#addresses);
     if (before.some((address) => !left.has(address)))
       this.#listener(experimental.statusOrFromValue([]), {}, holding(), '');

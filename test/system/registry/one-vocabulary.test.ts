@@ -67,8 +67,8 @@ const FILTERS: Record<keyof typeof INSTANCE_FILTERS, [good: unknown, failing: Va
 
 const pickGood = (cases: Record<string, unknown[]>): Values =>
   Object.fromEntries(Object.entries(cases).map(([name, [good]]) => [name, good]));
-// A permanent instance has no ttl, and a check decides the health.
-const { permanent, check, ...LEASED } = pickGood(FIELDS);
+// A permanent instance has no ttl, a check decides the health, and no filter finds an instance in a lane.
+const { permanent, check, lane, ...LEASED } = pickGood(FIELDS);
 const { namespace, id } = LEASED as { namespace: string; id: string };
 const PERMANENT = { namespace, id, url: LEASED.url, permanent, check };
 const PROGRAM = `console.log('started');
@@ -78,7 +78,7 @@ const START_MS = 60_000;
 let cluster: MusterCluster;
 let endpoints: string;
 before(async () => {
-  cluster = await startMuster(1);
+  cluster = await startMuster(1, { flags: ['--allow-lanes'] });
   [endpoints = ''] = cluster.endpoints;
 });
 after(() => cluster?.close());
@@ -260,6 +260,10 @@ describe('every field is registered', () => {
         [stored?.permanent, stored?.leaseId, stored?.check],
         [true, undefined, way.startsWith('run') ? undefined : shown],
       );
+
+      await register(t, `${way}-lane`, { namespace, id, url: LEASED.url, lane });
+      const [inLane] = await list(`${way}-lane`, { lane });
+      assert.deepEqual([inLane?.lane, await list(`${way}-lane`)], [lane, []]);
     });
   }
 });

@@ -8,8 +8,8 @@ import type { LoginResult, Problem } from '@muster/contract';
 import { type ClientCredentials, type ClientTls, parseEndpoint } from '@muster/etcd-client';
 import { Exit, Failure } from '../process/failure.ts';
 
-type RestRequest = {
-  readonly method?: 'GET' | 'PUT' | 'POST' | 'DELETE';
+export type RestRequest = {
+  readonly method?: 'GET' | 'PUT' | 'POST' | 'PATCH' | 'DELETE';
   readonly path: string;
   /** Parameters that are `undefined` or empty are left out. */
   readonly query?: Readonly<Record<string, string | number | undefined>>;
@@ -29,6 +29,12 @@ export class RestFailure extends Failure {
     );
     this.problem = problem;
   }
+}
+
+/** Whether a request that has failed so may succeed later. */
+export function isOutage(error: unknown): boolean {
+  const { status = 503 } = (error instanceof RestFailure && error.problem) || {};
+  return status >= 500 || status === 429;
 }
 
 type RestOptions = {

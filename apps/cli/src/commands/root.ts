@@ -14,7 +14,7 @@ import { CONFIG_VERBS } from './config/config.ts';
 import { COPY_COMMANDS } from './copy/definitions.ts';
 import { KV_COMMANDS } from './kv/definitions.ts';
 import { LEASE_VERBS } from './lease/lease.ts';
-import { EVENTS, SERVICE } from './service/definitions.ts';
+import { EVENTS, LANE, ROLLOUT, SERVICE } from './service/definitions.ts';
 import { SNAPSHOT_VERBS } from './snapshot/snapshot.ts';
 
 export const COMPLETION_FLAGS = { 'no-descriptions': bool('disable completion descriptions') };
@@ -60,7 +60,9 @@ export function rootCommand(name: string): Group {
     COMPLETION,
     ELECT,
     EVENTS,
+    LANE,
     LOCK,
+    ROLLOUT,
     SERVICE,
     VERSION,
   ].sort((a, b) => (a.name < b.name ? -1 : 1));

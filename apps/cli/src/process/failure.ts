@@ -9,6 +9,8 @@ export const Exit = {
   INVALID_INPUT: 3,
   BAD_FEATURE: 4,
   INTERRUPTED: 5,
+  /** Muster's own. */
+  ROLLED_BACK: 6,
   BAD_ARGS: 128,
 } as const;
 

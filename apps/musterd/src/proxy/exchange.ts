@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 
 /** The headers that the proxy acts on. */
 const READ = [
+  'baggage',
   'content-length',
   'content-type',
   'forwarded',

@@ -9,6 +9,7 @@ import { checkPage, isPrivateName, splitAuthority } from './access.ts';
 import { type Exchange, Refusal } from './exchange.ts';
 import { Http1Connection } from './http1.ts';
 import { serveHttp2 } from './http2.ts';
+import { DottedNames, setLane } from './lanes.ts';
 import { openPort } from './port.ts';
 import { awaitProtocol } from './protocol-detection.ts';
 import { Relay } from './relay.ts';
@@ -28,9 +29,15 @@ type Entrance = {
   readonly service: string | undefined;
   readonly port: number;
   readonly relays: boolean;
+  /** Whether a request may choose its lane. */
+  readonly allowsLanes: boolean;
+  /** The lane that the host of a tunnel names. */
+  readonly lane?: string | undefined;
   /** The side that has been seen to speak first. */
   first?: 'client' | 'server';
 };
+
+type Destination = { readonly service: string; readonly lane?: string | undefined };
 
 export class ServiceProxy {
   /** When a request or a connection last began. */
@@ -38,6 +45,8 @@ export class ServiceProxy {
   readonly #muster: Client;
   readonly #calls: CallsByName;
   readonly #warn: (text: string) => void;
+  readonly #allowsLanes: boolean;
+  readonly #dottedNames: DottedNames;
   readonly #relay = new Relay(
     process.env,
     (url) => isLoopback(url.origin) && this.#ports.has(Number(url.port)),
@@ -48,8 +57,13 @@ export class ServiceProxy {
   readonly #sockets = new Set<Socket>();
   #warnedAtMs = Number.NEGATIVE_INFINITY;
 
-  /** `warn` hears what no response can say. The proxy variables of the environment are read now. */
-  constructor(muster: Client, warn: (text: string) => void) {
+  /**
+   * `warn` hears what no response can say. With `allowsLanes`, requests may choose their lane also beyond loopback. The proxy
+   * variables of the environment are read now.
+   */
+  constructor(muster: Client, warn: (text: string) => void, allowsLanes = false) {
+    this.#allowsLanes = allowsLanes;
+    this.#dottedNames = new DottedNames(muster);
     this.#muster = muster;
     this.#calls = CALLS_OF_CLIENTS.get(muster) as CallsByName;
     this.#warn = warn;
@@ -70,7 +84,13 @@ export class ServiceProxy {
   /** Works like `listen`, on a port that `openPort` has opened. */
   serve(server: Server, service?: string): number {
     const bound = server.address() as AddressInfo;
-    const entrance: Entrance = { service, port: bound.port, relays: isLoopback(bound.address) };
+    const relays = isLoopback(bound.address);
+    const entrance: Entrance = {
+      service,
+      port: bound.port,
+      relays,
+      allowsLanes: relays || this.#allowsLanes,
+    };
     this.#ports.set(bound.port, server);
     server.on('error', ({ message }) => this.#warnRarely(`the proxy cannot accept a connection: ${message}`));
     server.on('drop', () =>
@@ -107,7 +127,7 @@ export class ServiceProxy {
   }
 
   #accept(socket: Socket, entrance: Entrance): void {
-    const { service, first } = entrance;
+    const { service, lane, first } = entrance;
     this.usedAtMs = performance.now();
     let hangUp = () => {};
     const stop = awaitProtocol(socket, (protocol) => {
@@ -116,10 +136,10 @@ export class ServiceProxy {
       const handle = (exchange: Exchange) => this.#handle(exchange, entrance);
       if (protocol === 'http2') serveHttp2(socket, handle);
       else if (protocol === 'http1' || !service) new Http1Connection(socket, handle);
-      else this.#connect(service, socket, (instance) => join(socket, instance));
+      else this.#connect({ service, lane }, socket, (instance) => join(socket, instance));
     });
     if (!service) return;
-    hangUp = this.#awaitGreeting(service, socket, SILENCE_MS[first ?? 'unknown'], (instance) => {
+    hangUp = this.#awaitGreeting({ service, lane }, socket, SILENCE_MS[first ?? 'unknown'], (instance) => {
       stop();
       entrance.first = 'server';
       join(socket, instance);
@@ -128,7 +148,7 @@ export class ServiceProxy {
 
   /** Connects to an instance after `delayMs`, and calls `done` if that speaks first. The result gives up. */
   #awaitGreeting(
-    service: string,
+    destination: Destination,
     client: Socket,
     delayMs: number,
     done: (instance: Socket) => void,
@@ -147,7 +167,7 @@ export class ServiceProxy {
           done(instance);
         });
     };
-    const timer = setTimeout(() => this.#connect(service, client, listen, wanted.signal), delayMs);
+    const timer = setTimeout(() => this.#connect(destination, client, listen, wanted.signal), delayMs);
     const giveUp = () => {
       clearTimeout(timer);
       wanted.abort();
@@ -157,7 +177,12 @@ export class ServiceProxy {
   }
 
   /** Connects to an instance for `client`, which is closed if there is none. */
-  #connect(service: string, client: Socket, done: (instance: Socket) => void, signal?: AbortSignal): void {
+  #connect(
+    { service, lane }: Destination,
+    client: Socket,
+    done: (instance: Socket) => void,
+    signal?: AbortSignal,
+  ): void {
     const isWanted = () => !client.destroyed && !signal?.aborted;
     const fail = (error: Error) => {
       if (!isWanted()) return;
@@ -174,10 +199,9 @@ export class ServiceProxy {
       else instance.destroy();
     };
     const handler = { onConnect() {}, onUpgrade, onError: fail };
-    this.#calls.start(
-      service,
-      new DispatcherCall({ method: 'CONNECT', path: '', scheme: 'tcp' }, handler as never),
-    );
+    const call = new DispatcherCall({ method: 'CONNECT', path: '', scheme: 'tcp' }, handler as never);
+    call.lane = lane;
+    this.#calls.start(service, call);
   }
 
   #handle(exchange: Exchange, entrance: Entrance): void {
@@ -215,13 +239,35 @@ export class ServiceProxy {
       return isProxied
         ? this.#relayTo(`${scheme ?? 'http'}://${authority}`, path, exchange, entrance)
         : this.#serveRoot(exchange, port);
+    // A page's server compares `Origin` with `Host`, and builds its redirects from it.
+    const how = {
+      path,
+      isSecure: scheme?.length === 5,
+      virtualHost: zone === 'localhost' ? authority : undefined,
+    };
+    if (entrance.service || zone !== 'localhost' || !service.includes('.'))
+      return this.#forward(exchange, entrance, { service, lane: entrance.lane }, how);
+    this.#dottedNames
+      .split(service)
+      .then((destination) => exchange.isOver || this.#forward(exchange, entrance, destination, how))
+      .catch((error) => sendRefusal(exchange, explainFailure(error, 'the registry', false)));
+  }
+
+  #forward(
+    exchange: Exchange,
+    entrance: Entrance,
+    { service, lane: named }: Destination,
+    { path, isSecure, virtualHost }: { path: string; isSecure: boolean; virtualHost: string | undefined },
+  ): void {
     if (!isServiceName(service))
       throw new Refusal(400, 'BAD_REQUEST', `${service} is not the name of a service`);
-    if (isTunnel) return this.#accept(exchange.hijack?.(200, []) as Socket, { ...entrance, service });
+    const lane = entrance.allowsLanes ? named : undefined;
+    if (exchange.method === 'CONNECT')
+      return this.#accept(exchange.hijack?.(200, []) as Socket, { ...entrance, service, lane });
+    if (lane || (!entrance.allowsLanes && exchange.known.baggage)) setLane(exchange, lane);
     const options = this.#toOptions(exchange, service, path);
-    options.origin = scheme?.length === 5 ? 'https://service' : 'http://service';
-    // A page's server compares `Origin` with `Host`, and builds its redirects from it.
-    if (zone === 'localhost') options.virtualHost = authority;
+    options.origin = isSecure ? 'https://service' : 'http://service';
+    options.virtualHost = virtualHost;
     this.#calls.start(service, new DispatcherCall(options, new Forwarder(exchange, service) as never));
   }
 

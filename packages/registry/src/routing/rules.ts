@@ -1,6 +1,14 @@
 /** Reads and changes the rules of services and the lanes of namespaces, as a client may. */
 import { utf8 } from '@muster/base';
-import { ifModRevision, isRefusal, KvError, type Lanes, parseRules, type Rules } from '@muster/contract';
+import {
+  describeLanesOff,
+  ifModRevision,
+  isRefusal,
+  KvError,
+  type Lanes,
+  parseRules,
+  type Rules,
+} from '@muster/contract';
 import type { StoreContext } from '@muster/etcd';
 import type { CallOptions, EtcdApi, RequestOp } from '@muster/kv';
 import type { Session } from '../election/session.ts';
@@ -98,7 +106,7 @@ export class RulesStore {
   /** `result` is a `Lanes`, with the services that the client may read. */
   async listLanes(ns: string, call: CallOptions) {
     const access = await ReadAccess.check(this.#context, { ns, service: '*' }, call);
-    const allowed = this.#table.allowsLanes((await this.#readKey(toLanesKey(ns), call)).value);
+    const allowed = await this.allowsLanes(ns, call);
     const all = this.#table.list({ ns, service: '*' }).flatMap(({ lanes }) => lanes);
     const readable = await access.filter(all.map(({ service }) => service));
     const result: Lanes = { allowed, instances: all.filter(({ service }) => readable.has(service)) };
@@ -115,11 +123,14 @@ export class RulesStore {
     return { header, result: { allowed } };
   }
 
+  async allowsLanes(ns: string, call: CallOptions): Promise<boolean> {
+    return this.#table.allowsLanes((await this.#readKey(toLanesKey(ns), call)).value);
+  }
+
   /** Rejects with PERMISSION_DENIED unless the namespace allows lanes. */
   async requireLanes(ns: string, call: CallOptions): Promise<void> {
-    if (this.#table.allowsLanes((await this.#readKey(toLanesKey(ns), call)).value)) return;
-    const remedy = `an operator allows them with: musterd ctl lane allow --namespace ${ns}`;
-    throw new KvError('PERMISSION_DENIED', { detail: `lanes are off in the namespace ${ns}; ${remedy}` });
+    if (!(await this.allowsLanes(ns, call)))
+      throw new KvError('PERMISSION_DENIED', { detail: describeLanesOff(ns) });
   }
 
   /** Callers keep the last valid rules if the key was overwritten with something else. */

@@ -72,9 +72,11 @@ export class CallsByName {
     return (this.#dispatcher ??= createNameDispatcher(this.#dispatch));
   }
 
+  readonly getLane = (): string | undefined => getCurrentLane() ?? this.lane;
+
   /** Starts a call in `pool`, or else as soon as the instances of the service are known. */
   readonly start = (service: string, call: Call, pool?: ServicePool): void => {
-    call.lane ??= getCurrentLane() ?? this.lane;
+    call.lane ??= this.getLane();
     for (const { onCall } of this.#integrations) onCall?.(service, call);
     if (pool) pool.start(call);
     else this.#called.start(service, call);
@@ -110,15 +112,19 @@ export class CallsByName {
       get revision() {
         return view.revision;
       },
+      get routes() {
+        return view.routing.get(name)?.routes ?? [];
+      },
       on: (event: string, listener: (value: never) => void) => {
-        checkEvent('a view', event, 'change', 'stale', 'suspects');
+        checkEvent('a view', event, 'change', 'stale', 'suspects', 'routing');
         const own = listener as (value: unknown) => void;
+        if (event === 'routing') return view.routingChanged.add(own);
         if (event !== 'suspects') return view.on(event as 'change', own);
         return retaining.suspectsChanged.add(() => own(retaining.suspects));
       },
       fetch: this.#createViewFetch(name, pool, { namespace: this.#namespace, name, ...how }),
       pick: ({ headers = {}, ...request } = {}) => {
-        const lane = getCurrentLane() ?? this.lane;
+        const lane = this.getLane();
         const given = Object.entries(headers).flat();
         const all =
           lane && readLane(readHeader(given, 'baggage')) === undefined

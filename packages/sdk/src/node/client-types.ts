@@ -1,5 +1,7 @@
 /** What the client for Node offers beyond the one for browsers. */
+
 import type { Explanation } from '@muster/calls';
+import type { RouteRule } from '@muster/contract';
 import type { Client as CommonClient } from '../client.ts';
 import type { Off } from '../core/events.ts';
 import type { StandardSchema } from '../kv/codec.ts';
@@ -38,14 +40,18 @@ export interface ServiceView extends CommonView {
    * reach the instances that `pick` gave you. `fetch` does so by itself.
    */
   refresh(): void;
+  /** The service's traffic rules. */
+  readonly routes: readonly RouteRule[];
   /** Explains which instances get requests and why, and where the last request went. */
   explain(): Explanation;
   /**
    * `suspects` lists the expired instances that this client may still call, whenever a probe or a call has changed that.
-   * Listen to it besides `change` if you keep a copy of `explain()`.
+   * Listen to it besides `change` if you keep a copy of `explain()`, and to `routing`, which says that the `routes` or the
+   * instances in lanes may have changed.
    */
   readonly on: CommonView['on'] &
-    ((event: 'suspects', listener: (suspects: readonly Instance[]) => void) => Off);
+    ((event: 'suspects', listener: (suspects: readonly Instance[]) => void) => Off) &
+    ((event: 'routing', listener: () => void) => Off);
 }
 
 export interface Services {
@@ -80,6 +86,8 @@ export interface Client extends Omit<CommonClient, 'services'>, Locks {
    * const response = await muster.fetch('http://orders.muster/orders/7', { affinity: 'customer-42' });
    */
   readonly fetch: Fetch;
+  /** Returns the lane of a call that is made now: that of the request being handled, or else the program's own. */
+  getLane(): string | undefined;
   /** An undici `Dispatcher` that routes by service name. It works with undici 6 and later. */
   // biome-ignore lint/suspicious/noExplicitAny: each version of undici has a type of its own for it.
   readonly dispatcher: any;

@@ -55,7 +55,7 @@ export type ConnectOptions = CommonOptions & {
   readonly zone?: string;
   /**
    * The lane that this program is in. Its instances register there, and its calls go to that lane's instances where there are any.
-   * Default: MUSTER_LANE, or else that of its first registration in a lane.
+   * Default: MUSTER_LANE, or else that of its registrations, if they are all in the same one.
    */
   readonly lane?: string;
   /**
@@ -115,6 +115,23 @@ export function connect(given: ConnectOptions = {}): Client {
   return buildClient(core, self, lane, { ...calls, restClient: core.restClient, connection, prng, logger });
 }
 
+/** Puts calls that have no lane in that of the client's registrations, from the moment when one begins and unless it fails. */
+function createLaneAdopter(calls: CallsByName) {
+  const [own, lanes] = [calls.lane, new Set<string | undefined>()];
+  // A program that also serves ordinary requests must not take those into a lane.
+  const adopt = () => (calls.lane = own ?? (lanes.size === 1 ? [...lanes][0] : undefined));
+  return <T>(lane: string | undefined, registering: Promise<T>): Promise<T> => {
+    const isNew = !lanes.has(lane);
+    lanes.add(lane);
+    adopt();
+    return registering.catch((error) => {
+      if (isNew) lanes.delete(lane);
+      adopt();
+      throw error;
+    });
+  };
+}
+
 /** Builds the client for Node on the one that all platforms share. */
 function buildClient(
   core: ReturnType<typeof createClient>,
@@ -130,11 +147,10 @@ function buildClient(
   const { locks, manager } = createProcessLocks({ kv, restClient, prng, logger, randomId, self, watch });
   const prepare = (given: RegisterOptions) =>
     INTEGRATIONS.reduce((what, one) => one.prepareRegistration?.(what, logger) ?? what, given);
+  const adoptLane = createLaneAdopter(calls);
   const register = async (given: RegisterOptions) => {
     const what = prepare(lane === undefined || given?.lane !== undefined ? given : { ...given, lane });
-    const registration = await registerInstance(what, { client: common, restClient, namespace, logger });
-    calls.lane ??= what.lane;
-    return registration;
+    return adoptLane(what.lane, registerInstance(what, { client: common, restClient, namespace, logger }));
   };
   // Whatever a client keeps running refers to its `restClient`.
   const offEnd = closeAtEnd(restClient, () => client.close());
@@ -161,6 +177,7 @@ function buildClient(
       discover: (name, how) => interruptible('discover', calls.discover(name, how)),
     },
     fetch: calls.fetch,
+    getLane: calls.getLane,
     get dispatcher() {
       return calls.dispatcher;
     },

@@ -1,7 +1,7 @@
-/** `service apply` makes the permanent instances of a namespace what a file declares. */
+/** `service apply` makes the permanent instances and the rules of a namespace what a file declares. */
 import { readFile } from 'node:fs/promises';
 import { text } from 'node:stream/consumers';
-import { isLoopback, isServing, KvError, NO_VERDICT, type Registration } from '@muster/contract';
+import { isLoopback, isServing, KvError, NO_VERDICT, type Registration, type Rules } from '@muster/contract';
 import { type InstanceId, instanceKey, loopbackWarning } from '@muster/registry';
 import type { Call, Run } from '../../parser/command.ts';
 import { listView } from '../../print/printer.ts';
@@ -13,13 +13,15 @@ import type { APPLY_FLAGS } from './definitions.ts';
 import { decodeInstanceDocument, type InstanceDocument } from './documents.ts';
 import { write } from './register.ts';
 import { read, readNamespace, warnWithoutProber } from './service.ts';
+import { withRegistry } from './with-registry.ts';
 
 type ApplyCall = Call<typeof APPLY_FLAGS>;
 
-/** What happens to one instance. One that the file does not have is `surplus`. */
+/** What happens to one instance, or to a service's rules. An instance that the file does not have is `surplus`. */
 type Step = {
   readonly name: InstanceId;
   readonly registration?: Registration;
+  readonly rules?: Rules;
   readonly surplus?: InstanceDocument;
   result: 'not applied' | 'created' | 'changed' | 'unchanged' | 'removed' | 'not in the file';
   /** What the store has after the write. */
@@ -40,7 +42,9 @@ export const serviceApply: Run<typeof APPLY_FLAGS> = async (call) => {
   const source = await (file === '-' ? text(call.io.stdin) : readFile(file, 'utf8')).catch((error) => {
     throw new Failure(`cannot read ${file}: ${error.message}`);
   });
-  const declarations = parseDeclarations(source, file === '-' ? 'standard input' : file);
+  const declarations = parseDeclarations(source, file === '-' ? 'standard input' : file, call.flags.service);
+  if (call.flags.all && declarations.services.size === 0 && declarations.rules.size > 0)
+    throw badArgs('the file has only rules, so --all would remove all permanent instances');
   // Each `connect` and `send` would otherwise connect and log in anew.
   const client = await call.connect();
   const send: ApplyCall['send'] = (one) => one(client.api, client.options(call.signal));
@@ -51,6 +55,8 @@ async function apply(call: ApplyCall, declarations: Declarations): Promise<void>
   const steps = await plan(call, declarations);
   const declared = steps.filter((step) => step.registration);
   try {
+    // Rules come first, so that a new version never gets more than its share.
+    await each(steps, (step) => putRules(call, step));
     await each(declared, (step) => register(call, step));
     // Removals come last, so that a service whose instances are replaced is never empty.
     await readBack(call, declared);
@@ -60,9 +66,14 @@ async function apply(call: ApplyCall, declarations: Declarations): Promise<void>
   }
 }
 
-async function plan(call: ApplyCall, declarations: Declarations): Promise<Step[]> {
+async function plan(
+  call: ApplyCall,
+  { services: declarations, rules: routed }: Declarations,
+): Promise<Step[]> {
   const ns = readNamespace(call);
   const steps: Step[] = [];
+  for (const [service, rules] of routed)
+    steps.push({ name: { ns, service, id: '(rules)' }, rules, result: 'not applied' });
   for (const [service, instances] of declarations)
     for (const [id, registration] of instances)
       steps.push({ name: { ns, service, id }, registration, result: 'not applied' });
@@ -94,6 +105,15 @@ async function each(steps: readonly Step[], work: (step: Step) => Promise<void>)
     }
   });
   if (failure) throw failure;
+}
+
+async function putRules(call: ApplyCall, step: Step): Promise<void> {
+  const { name, rules } = step;
+  if (!rules) return;
+  const { isChanged } = await withRegistry(call, await call.connect(), (registry, options) =>
+    registry.rules.put(name, rules, options),
+  );
+  step.result = isChanged ? 'changed' : 'unchanged';
 }
 
 async function register(call: ApplyCall, step: Step): Promise<void> {

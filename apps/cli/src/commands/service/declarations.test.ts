@@ -8,7 +8,7 @@ test('ids stay as they are written, and instances may share fields', () => {
     007: &first {address: a, port: 1, check: {tcp: true}}
     1.10: {<<: *first, port: 2}
   gone: {}`;
-  const declared = parseDeclarations(text, 'f');
+  const declared = parseDeclarations(text, 'f').services;
   const ports = [...(declared.get('db') ?? [])].map(([id, { put }]) => [id, put.port, put.check?.interval]);
   assert.deepEqual(ports, [
     ['007', 1, '10s'],
@@ -44,4 +44,21 @@ test('an empty file, a repeated id and a second document are refused', () => {
   assert.throws(() => parseDeclarations('', 'f'), /expected a map/);
   assert.throws(() => parseDeclarations('services:\n  db:\n    a: {}\n    a: {}', 'f'), /unique at line 4/);
   assert.throws(() => parseDeclarations('services: {}\n---\nservices: {}', 'f'), /multiple documents/);
+});
+
+test('rules stand beside the instances, or alone if their service is named', () => {
+  const rules = { routes: [{ to: [{ version: '2' }] }] };
+  const parse = (file: object, only?: string) => parseDeclarations(JSON.stringify(file), 'f', only);
+  assert.deepEqual([...parse({ rules: { orders: rules } }).rules], [['orders', rules]]);
+  assert.deepEqual([...parse(rules, 'orders').rules], [['orders', rules]]);
+  assert.throws(() => parse(rules), /name their service with --service/);
+  assert.throws(() => parse({ services: {} }, 'orders'), /rules of orders: services: expected/);
+  assert.throws(
+    () => parse({ rules: { a: { routes: [{ to: [] }] } } }),
+    /rules of a: routes\/0\/to: expected/,
+  );
+  assert.throws(
+    () => parse({ services: { a: { b: { url: 'http://b', lane: 'c' } } } }),
+    /a\/b: lane: expected none/,
+  );
 });

@@ -1,23 +1,28 @@
-/** Reads the file of `service apply`, which maps `services` to names, names to ids, and ids to registrations. */
+/** Reads the file of `service apply`. Its `services` maps names to ids, and those to registrations. Its `rules` maps names to rules. */
 import {
   checkValues,
   FieldError,
   hostAndPort,
   NAME_FIELDS,
   parseRegistration,
+  parseRules,
   type Registration,
+  type Rules,
 } from '@muster/contract';
 import { parse } from 'yaml';
 import { Exit, Failure } from '../../process/failure.ts';
 
-/** The registrations by service and id. A service may have none. */
-export type Declarations = ReadonlyMap<string, ReadonlyMap<string, Registration>>;
+export type Declarations = {
+  /** The registrations by service and id. A service may have none. */
+  readonly services: ReadonlyMap<string, ReadonlyMap<string, Registration>>;
+  readonly rules: ReadonlyMap<string, Rules>;
+};
 
 const PROBLEMS_SHOWN = 20;
 const EXAMPLE = '{main: {address: 10.0.0.5, port: 6379, check: {tcp: true}}}';
 
-/** Throws a `Failure` that lists what is wrong in the whole file. */
-export function parseDeclarations(text: string, file: string): Declarations {
+/** Throws a `Failure` that lists what is wrong in the whole file. With `only`, the file is the rules of that service. */
+export function parseDeclarations(text: string, file: string, only = ''): Declarations {
   const refuse = (problems: readonly string[]) => {
     const more = problems.length > PROBLEMS_SHOWN ? [`and ${problems.length - PROBLEMS_SHOWN} more`] : [];
     const lines = [
@@ -34,11 +39,14 @@ export function parseDeclarations(text: string, file: string): Declarations {
   } catch (error) {
     throw refuse([(error as Error).message.replace(/:?\n.*|; please use .*/s, '')]);
   }
-  if (!isMap(root) || !isMap(root.services))
-    throw refuse([`expected a map such as services: {redis: ${EXAMPLE}}`]);
-  const unknown = Object.keys(root).filter((key) => key !== 'services');
+  if (only !== '') root = { rules: { [only]: root } };
+  if (isMap(root) && 'routes' in root) throw refuse(['routes: name their service with --service']);
+  const { services: declared = {}, rules: routed = {}, ...others } = isMap(root) ? root : {};
+  if (!isMap(root) || !isMap(declared) || !isMap(routed) || !('services' in root || 'rules' in root))
+    throw refuse([`expected a map such as services: {redis: ${EXAMPLE}}, or rules: {orders: {routes: []}}`]);
+  const unknown = Object.keys(others);
   const problems = unknown.map(
-    (key) => `${key}: expected only services here${key === 'namespace' ? ': use --namespace' : ''}`,
+    (key) => `${key}: expected only services and rules here${key === 'namespace' ? ': use --namespace' : ''}`,
   );
   const attempt = (where: string, check: () => void) => {
     try {
@@ -51,7 +59,7 @@ export function parseDeclarations(text: string, file: string): Declarations {
     }
   };
   const services = new Map<string, Map<string, Registration>>();
-  for (const [service, instances] of Object.entries(root.services)) {
+  for (const [service, instances] of Object.entries(declared)) {
     const own = new Map<string, Registration>();
     services.set(service, own);
     attempt(service, () => checkValues(NAME_FIELDS, { name: service }));
@@ -60,8 +68,14 @@ export function parseDeclarations(text: string, file: string): Declarations {
     for (const [id, fields] of Object.entries(isMap(instances) ? instances : {}))
       attempt(`${service}/${id}`, () => own.set(id, parseDeclaredInstance(id, fields)));
   }
+  const rules = new Map<string, Rules>();
+  for (const [service, document] of Object.entries(routed))
+    attempt(`rules of ${service}`, () => {
+      checkValues(NAME_FIELDS, { name: service });
+      rules.set(service, { routes: parseRules(document) });
+    });
   if (problems.length > 0) throw refuse(problems);
-  return services;
+  return { services, rules };
 }
 
 function parseDeclaredInstance(id: string, fields: unknown): Registration {
@@ -69,6 +83,8 @@ function parseDeclaredInstance(id: string, fields: unknown): Registration {
   if (!isMap(fields)) throw new FieldError('id', `the fields of an instance under it, as in ${EXAMPLE}`);
   if (fields.permanent === false)
     throw new FieldError('permanent', 'true, because a file declares only permanent instances');
+  if (fields.lane !== undefined)
+    throw new FieldError('lane', 'none in a file: use service register --permanent --lane');
   const registration = parseRegistration({ ...fields, permanent: true });
   if (!hostAndPort(registration.put)) throw new FieldError('url', 'a value, or else address and port');
   return registration;

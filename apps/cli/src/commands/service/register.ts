@@ -1,5 +1,4 @@
-import { randomBytes, randomUUID } from 'node:crypto';
-import { Prng } from '@muster/base';
+import { randomBytes } from 'node:crypto';
 import {
   checkValues,
   FieldError,
@@ -12,20 +11,20 @@ import {
   type Registration,
   readVariables,
 } from '@muster/contract';
-import { NodeClock } from '@muster/http-server/clock';
 import type { CallOptions } from '@muster/kv';
-import { type InstanceId, instanceKey, Registry } from '@muster/registry';
+import { type InstanceId, instanceKey, type Registry } from '@muster/registry';
 import type { EtcdClient } from '../../client/connect.ts';
 import { guard } from '../../client/mutex.ts';
 import { openSession } from '../../client/session.ts';
 import { readFieldFlags } from '../../flags/field-flags.ts';
 import type { Flags } from '../../flags/flag.ts';
-import { nameUser } from '../../flags/globals.ts';
 import type { Call, Run } from '../../parser/command.ts';
 import { badArgs, errorText, Failure } from '../../process/failure.ts';
 import { aborted, pause } from '../../process/pause.ts';
 import type { DRAIN_FLAGS } from './definitions.ts';
-import { readNamespace, readServiceName } from './service.ts';
+import { requireLanes } from './routing.ts';
+import { describeNamespace, readLaneNamespace, readNamespace, readServiceName } from './service.ts';
+import { withRegistry } from './with-registry.ts';
 
 /** The pause between attempts to restore a lost registration. */
 const RETRY_MS = 1000;
@@ -35,8 +34,10 @@ const LEAVE_MS = 1000;
 /** Keeps an instance registered under its own lease until stopped, and registers again if the lease or the key is lost. */
 export const serviceRegister: Run<Flags> = async (call) => {
   const { name, put, ttlSeconds } = readRegistration(call);
+  const isInLane = name.ns !== readNamespace(call);
+  if (isInLane) await requireLanes(call);
   const client = await call.connect();
-  const shown = `Instance ${name.id} of ${name.service}`;
+  const shown = `Instance ${name.id} of ${name.service}${isInLane ? ` in ${describeNamespace(name.ns)}` : ''}`;
   let isKnown = false;
   const register = (lease?: { leaseId: string }) =>
     write(call, client, name, async (registry, options) => {
@@ -82,10 +83,15 @@ function readRegistration(call: Call): Registration & { readonly name: InstanceI
   const service = readServiceName(call.args, 'register');
   const given = readFieldFlags(REGISTRATION_FIELDS, call.flags);
   const variables = readVariables(REGISTRATION_FIELDS, call.io.env, given, call.globals.endpoints);
-  const { namespace: _, id = randomBytes(8).toString('hex'), ...fields } = { ...variables, ...given };
+  const {
+    namespace: _,
+    lane: __,
+    id = randomBytes(8).toString('hex'),
+    ...fields
+  } = { ...variables, ...given };
   if ((fields.url ?? fields.address) === undefined)
     throw new FieldError('url', 'a value, or else address and port');
-  return { name: { ns: readNamespace(call), service, id: id as string }, ...parseRegistration(fields) };
+  return { name: { ns: readLaneNamespace(call), service, id: id as string }, ...parseRegistration(fields) };
 }
 
 export const serviceDeregister: Run<Flags> = async (call) => {
@@ -108,7 +114,7 @@ export const serviceDrain: Run<typeof DRAIN_FLAGS> = async (call) => {
   );
   call.io.out(`Instance ${name.id} of ${name.service} is ${undo ? 'no longer drained' : 'draining'}\n`);
   if (undo) return;
-  const path = `/v1/services/${name.service}/observers?ns=${name.ns}&wait=10s`;
+  const path = `/v1/services/${name.service}/observers?ns=${readNamespace(call)}&wait=10s`;
   call.io.err(
     `musterctl cannot know whether all callers have seen that. Before you stop it, ask GET ${path}\n`,
   );
@@ -119,34 +125,18 @@ function readInstanceId(call: Call, verb: string): InstanceId {
   if (!service || !id || call.args.length !== 2)
     throw badArgs(`service ${verb} command needs a service and an instance as its arguments`);
   checkValues(NAME_FIELDS, { name: service, id });
-  return { ns: readNamespace(call), service, id };
+  return { ns: readLaneNamespace(call), service, id };
 }
 
-const unknownInstance = ({ ns, service, id }: InstanceId) =>
-  new Failure(`no instance ${id} of service ${service} in namespace ${ns}`);
-
-/** Runs `change` with a registry on the remote cluster, and puts its own refusals into words. */
-export async function write<T>(
-  { signal, globals }: Call,
-  { api, options }: EtcdClient,
-  name: InstanceId,
+/** Works like `withRegistry`, for a change of one instance. */
+export function write<T>(
+  call: Call,
+  client: EtcdClient,
+  { ns, service, id }: InstanceId,
   change: (registry: Registry, options: CallOptions) => Promise<T>,
 ): Promise<T> {
-  const log = { debug() {}, info() {}, warn() {} };
-  const registry = new Registry({
-    api,
-    clock: new NodeClock(),
-    prng: new Prng(randomUUID()),
-    log,
-    user: nameUser(globals),
+  return withRegistry(call, client, change).catch((error) => {
+    if (KvError.from(error).code !== 'NOT_FOUND') throw error;
+    throw new Failure(`no instance ${id} of service ${service} in ${describeNamespace(ns)}`);
   });
-  try {
-    return await change(registry, options(signal));
-  } catch (error) {
-    const { code, detail } = KvError.from(error);
-    if (code === 'NOT_FOUND') throw unknownInstance(name);
-    throw code === 'CONFLICT' && detail !== undefined ? new Failure(detail) : error;
-  } finally {
-    registry.close();
-  }
 }

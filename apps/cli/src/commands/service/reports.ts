@@ -1,6 +1,6 @@
 /** What the servers have seen of services: their events and their traffic. */
 import type { EventList, RegistryEvent, Traffic, TrafficBy } from '@muster/contract';
-import { RestFailure } from '../../client/rest.ts';
+import { isOutage } from '../../client/rest.ts';
 import type { Run } from '../../parser/command.ts';
 import { listView, rowText } from '../../print/printer.ts';
 import { badArgs, errorText } from '../../process/failure.ts';
@@ -76,8 +76,7 @@ export const printEvents: Run<typeof EVENTS_FLAGS> = async (call) => {
       [after, isAway] = [page.cursor, false];
     } catch (error) {
       if (signal.aborted) return;
-      const { status = 503 } = (error instanceof RestFailure && error.problem) || {};
-      if (status < 500 && status !== 429) throw error;
+      if (!isOutage(error)) throw error;
       if (!isAway) call.io.err(`Warning: ${errorText(error)}. Trying again; no event will be skipped\n`);
       isAway = true;
       await pause(RETRY_MS, signal);

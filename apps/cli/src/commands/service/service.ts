@@ -7,6 +7,7 @@ import {
   pickServing,
   readVariables,
   servicesPrefix,
+  toLaneNamespace,
 } from '@muster/contract';
 import { chained } from '@muster/etcd';
 import type { Event } from '@muster/kv';
@@ -15,6 +16,7 @@ import { prefixRange } from '../../client/key-range.ts';
 import { watchMessages } from '../../client/watch-iterator.ts';
 import { readFieldFlags } from '../../flags/field-flags.ts';
 import type { Flags } from '../../flags/flag.ts';
+import { LANE_FIELD, resolveLane } from '../../flags/lane.ts';
 import type { Call, Run } from '../../parser/command.ts';
 import type { GoValue } from '../../print/go-text.ts';
 import { listView, rowText } from '../../print/printer.ts';
@@ -28,11 +30,26 @@ export function readNamespace({ flags, io }: Call): string {
   return (given.namespace ?? readVariables(fields, io.env, given).namespace ?? DEFAULT_NAMESPACE) as string;
 }
 
+/** Returns the namespace of the instances' keys, for a command that takes `--lane`. */
+export function readLaneNamespace(call: Call): string {
+  const fields = { lane: LANE_FIELD };
+  const given = readFieldFlags(fields, call.flags);
+  const { lane } = { ...readVariables(fields, call.io.env, given), ...given };
+  return toLaneNamespace(readNamespace(call), resolveLane(lane as string | undefined));
+}
+
+export const describeNamespace = (namespace: string): string =>
+  namespace.replace(/^(?:~(.+?)\.)?/, (_, lane) => `${lane ? `lane ${lane} of ` : ''}namespace `);
+
 const readFilter = (call: Call): InstanceFilter => readFieldFlags(INSTANCE_FILTERS, call.flags);
 
 /** Reads the instances of a service, or of all if `service` is empty. */
-export async function read(call: Call, service: string, filter: InstanceFilter = {}) {
-  const namespace = readNamespace(call);
+export async function read(
+  call: Call,
+  service: string,
+  filter: InstanceFilter = {},
+  namespace = readNamespace(call),
+) {
   const range = prefixRange(servicesPrefix(namespace, service));
   const { header, kvs } = await call.send((api, options) => api.range(range, options));
   const instances = kvs.flatMap((kv) => decodeInstanceDocument(kv, namespace) ?? []);
@@ -44,11 +61,12 @@ export async function readSome(
   call: Call,
   service: string,
   filter: InstanceFilter = {},
+  namespace = readNamespace(call),
 ): Promise<InstanceDocument[]> {
-  const { instances } = await read(call, service, filter);
+  const { instances } = await read(call, service, filter, namespace);
   if (instances.length > 0) return instances;
   const passing = Object.keys(filter).length > 0 ? ' pass the filters' : '';
-  throw new Failure(`no instances of service ${service} in namespace ${readNamespace(call)}${passing}`);
+  throw new Failure(`no instances of service ${service} in ${describeNamespace(namespace)}${passing}`);
 }
 
 export const serviceList: Run<Flags> = async (call) => {
@@ -77,7 +95,12 @@ export async function warnWithoutProber(call: Call): Promise<boolean> {
 }
 
 export const serviceShow: Run<Flags> = async (call) => {
-  const instances = await readSome(call, readServiceName(call.args, 'show'), readFilter(call));
+  const instances = await readSome(
+    call,
+    readServiceName(call.args, 'show'),
+    readFilter(call),
+    readLaneNamespace(call),
+  );
   const hasChecks = instances.some((one) => one.check);
   const rows = instances.map((one) => toCells(one, hasChecks));
   const json = () => instances.map(toJson);
@@ -117,6 +140,7 @@ export function toJson(one: InstanceDocument): GoValue {
     health,
     zone,
     version,
+    lane: one.lane,
     override: override as GoValue | undefined,
     permanent: one.permanent,
     check: one.check,

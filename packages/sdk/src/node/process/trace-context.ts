@@ -6,6 +6,7 @@
  * an SDK has registered through a global symbol, and name the entries of a context by global symbols too.
  */
 import type { Context, ContextManager, TextMapPropagator, TracerProvider } from '@opentelemetry/api';
+import { runOutsideLanes } from './lane-context.ts';
 import { OPEN_TELEMETRY, SPAN_KEY, SUPPRESS_KEY } from './private-names.ts';
 
 type Registered = {
@@ -37,8 +38,8 @@ function within<T>(context: Context, run: () => T): T {
   return manager ? manager.with(context, run) : run();
 }
 
-/** Runs work that outlives the request that happens to start it, so that it does not join that request's trace. */
-export const detached = <T>(run: () => T): T => within(ROOT, run);
+/** Runs work that outlives the request that happens to start it, so that it does not join that request's trace or lane. */
+export const detached = <T>(run: () => T): T => within(ROOT, () => runOutsideLanes(run));
 
 /** Keeps instrumentations from making spans for `run` and all that it starts. It must not call the application. */
 export const suppressed = <T>(run: () => T): T => within(SUPPRESSED, run);

@@ -1,0 +1,144 @@
+import { type ChannelOptions, connectivityState, experimental, type ServiceConfig } from '@grpc/grpc-js';
+import type { ServiceView } from '@muster/sdk';
+import { toRequest } from './describe-calls.ts';
+import { type MusterEndpoint, toEndpoint } from './endpoints.ts';
+
+const { CONNECTING, IDLE, READY, TRANSIENT_FAILURE } = connectivityState;
+const NAME = 'muster_routing';
+/** The resolver passes its view under this name. The prefix lets policies share their connections. */
+export const VIEW_OPTION = `${experimental.SUBCHANNEL_ARGS_EXCLUDE_KEY_PREFIX}.muster_view`;
+/** The view knows nothing of the connections, so it is asked this often for an instance that has one. */
+const DRAWS = 20;
+/** Calls wait this long for a connection to the instances of their route, before they take others. */
+const CONNECT_MS = 3_000;
+
+type Leaf = {
+  readonly policy: experimental.LeafLoadBalancer;
+  readonly isInLane: boolean;
+  /** This runs while calls may wait for the connection. */
+  timer?: NodeJS.Timeout | undefined;
+};
+
+const toKey = (endpoint: MusterEndpoint) =>
+  `${endpoint.lane ?? ''} ${experimental.endpointToString(endpoint)}`;
+const isReady = ({ policy }: Leaf) => policy.getConnectivityState() === READY;
+
+/** The policy of a service that has rules or lanes. It keeps the connections, and the view picks the instance for each call. */
+class RoutingPolicy implements experimental.LoadBalancer, experimental.Picker {
+  readonly #channel: experimental.ChannelControlHelper;
+  readonly #leaves = new Map<string, Leaf>();
+  #options: ChannelOptions = {};
+  #isPaused = false;
+  #lastError = '';
+
+  constructor(channel: experimental.ChannelControlHelper) {
+    this.#channel = channel;
+  }
+
+  updateAddressList(
+    list: experimental.StatusOr<experimental.Endpoint[]>,
+    _: unknown,
+    options: ChannelOptions,
+  ) {
+    if (!list.ok) return true;
+    this.#options = options;
+    const endpoints = list.value as MusterEndpoint[];
+    this.#close(new Set(endpoints.map(toKey)));
+    // Only a caller that uses a lane connects to its instances.
+    for (const endpoint of endpoints) if (endpoint.lane === undefined) this.#connect(endpoint);
+    this.#publish();
+    return true;
+  }
+
+  pick(call: experimental.PickArgs): experimental.PickResult {
+    const view: ServiceView = this.#options[VIEW_OPTION];
+    const { path, headers } = toRequest(call.metadata);
+    let details = `no connection to an instance: ${this.#lastError}`;
+    try {
+      for (const baggage of new Set([headers.baggage, 'muster-lane='])) {
+        let mayWait = false;
+        for (let draw = 0; draw < DRAWS; draw++) {
+          const leaf = this.#connect(toEndpoint(view.pick({ path, headers: { ...headers, baggage } })));
+          if (isReady(leaf)) return leaf.policy.getPicker().pick(call);
+          mayWait ||= leaf.timer !== undefined;
+        }
+        if (mayWait) return new experimental.QueuePicker(this).pick(call);
+      }
+    } catch (error) {
+      details = (error as Error).message;
+    }
+    // A rule never causes an outage.
+    const ordinary = [...this.#leaves.values()].filter(({ isInLane }) => !isInLane);
+    const ready = ordinary.filter(isReady);
+    const leaf =
+      ready[Math.floor(Math.random() * ready.length)] ??
+      ordinary.find(({ policy }) => policy.getConnectivityState() === CONNECTING);
+    return (leaf?.policy.getPicker() ?? new experimental.UnavailablePicker({ details })).pick(call);
+  }
+
+  #connect(endpoint: MusterEndpoint): Leaf {
+    const known = this.#leaves.get(toKey(endpoint));
+    if (known) return known;
+    const endWait = () => {
+      clearTimeout(leaf.timer);
+      leaf.timer = undefined;
+      this.#publish();
+    };
+    const helper = experimental.createChildChannelControlHelper(this.#channel, {
+      updateState: (state, _picker, error) => {
+        this.#lastError = error ?? this.#lastError;
+        if (state === READY || state === TRANSIENT_FAILURE) return endWait();
+        leaf.timer ??= setTimeout(endWait, CONNECT_MS).unref();
+        if (state !== IDLE) return this.#publish();
+        this.#channel.requestReresolution();
+        policy.exitIdle();
+      },
+    });
+    const policy = new experimental.LeafLoadBalancer(endpoint, helper, this.#options, '');
+    const leaf: Leaf = { policy, isInLane: endpoint.lane !== undefined };
+    this.#leaves.set(toKey(endpoint), leaf);
+    this.#isPaused = true;
+    policy.startConnecting();
+    this.#isPaused = false;
+    return leaf;
+  }
+
+  /** Reports the channel's state, which makes it pick again for the calls that wait. */
+  #publish(): void {
+    if (this.#isPaused) return;
+    const states = new Set([...this.#leaves.values()].map(({ policy }) => policy.getConnectivityState()));
+    const state = [READY, CONNECTING, TRANSIENT_FAILURE].find((one) => states.has(one)) ?? IDLE;
+    this.#channel.updateState(state, this, state === TRANSIENT_FAILURE ? this.#lastError : null);
+  }
+
+  #close(kept?: ReadonlySet<string>): void {
+    for (const [key, { policy, timer }] of this.#leaves) {
+      if (kept?.has(key)) continue;
+      clearTimeout(timer);
+      policy.destroy();
+      this.#leaves.delete(key);
+    }
+  }
+
+  exitIdle(): void {}
+  resetBackoff(): void {}
+  destroy = () => this.#close();
+  getTypeName = () => NAME;
+}
+
+class RoutingConfig implements experimental.TypedLoadBalancingConfig {
+  static createFromJson = () => new RoutingConfig();
+  getLoadBalancerName = () => NAME;
+  toJsonObject = () => ({ [NAME]: {} });
+}
+
+/** Registers the policy, and returns the channel's own service config with it. Of that config's policies, only outlier detection stays. */
+export function selectRouting({ 'grpc.service_config': text }: ChannelOptions): ServiceConfig {
+  experimental.registerLoadBalancerType(NAME, RoutingPolicy, RoutingConfig);
+  const own = JSON.parse(text || '{}', (name, value) =>
+    name === 'timeout' && typeof value === 'string' ? experimental.parseDuration(value) : value,
+  );
+  const [policy, outliers] = [{ [NAME]: {} }, own.loadBalancingConfig?.[0]?.outlier_detection];
+  const outermost = outliers ? { outlier_detection: { ...outliers, child_policy: [policy] } } : policy;
+  return { methodConfig: [], ...own, loadBalancingConfig: [outermost] };
+}

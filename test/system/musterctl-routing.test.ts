@@ -1,0 +1,73 @@
+/** musterctl's commands for rules, rollouts and lanes. */
+import assert from 'node:assert/strict';
+import { createServer } from 'node:http';
+import { after, before, type TestContext, test } from 'node:test';
+import { connect } from '@muster/sdk';
+import { musterctlRoutingSuite, runMusterctl } from '../suites/musterctl-routing-suite.ts';
+import { Child } from '../support/child.ts';
+import { type MusterCluster, startMuster } from '../support/muster.ts';
+import { awaitOutput, listen } from '../support/musterd-proxy.ts';
+import { MUSTERCTL } from '../support/programs.ts';
+
+let cluster: MusterCluster;
+before(async () => {
+  cluster = await startMuster(1);
+});
+after(() => cluster?.close());
+
+const getEndpoint = () => cluster.endpoints[0] as string;
+const ctl = (line: string, input?: object) => runMusterctl(getEndpoint(), line, input);
+
+function start(t: TestContext, line: string): Child {
+  const child = new Child(MUSTERCTL, [
+    `--endpoints=${getEndpoint()}`,
+    '--command-timeout=30s',
+    ...line.split(' '),
+  ]);
+  t.after(() => child.stop('SIGKILL'));
+  return child;
+}
+
+musterctlRoutingSuite(getEndpoint);
+
+test('lane list shows the instances of all lanes', async () => {
+  await ctl('lane allow --namespace dev');
+  await ctl('service register pay --namespace dev --lane bob --id b --url http://10.0.0.1:80 --permanent');
+  assert.match(await ctl('lane list --namespace dev'), /\nbob, pay, b, http:\/\/10.0.0.1:80, up/);
+  await ctl('lane forbid --namespace dev');
+  assert.equal(JSON.parse(await ctl('lane list --namespace dev -w json')).allowed, false);
+});
+
+test('rollout start --wait exits with 6 for a version that fails', async (t) => {
+  await using muster = connect({ endpoints: getEndpoint() });
+  for (const [version, status] of [
+    ['1', 200],
+    ['2', 500],
+  ] as const) {
+    const { port } = await listen(createServer((_, response) => response.writeHead(status).end()));
+    await muster.services.register({ name: 'orders', version, url: `http://127.0.0.1:${port}`, ttl: '10m' });
+  }
+  const child = start(t, 'rollout start orders 2 --steps 50 --every 1h --wait');
+  while (child.process.exitCode === null) await (await muster.fetch('http://orders.muster/')).text();
+  await awaitOutput(child, /2, running, 50 %, .*2, rolled-back, 0 %, 2 fails more often/s);
+  assert.equal(await child.exited, 'exit code 6');
+  assert.match(await ctl('rollout status orders'), /^2, rolled-back, 0 %/);
+});
+
+test('rollout status --wait outlasts an outage, and exits with 0 at a promotion', async (t) => {
+  assert.match(await ctl('rollout start mail 2'), /^2, running, 5 %/);
+  assert.match(await ctl('rollout start mail 2'), /^2, running, 5 %/);
+  await assert.rejects(ctl('rollout start mail 3'), { code: 1, stderr: /a rollout of 2 is running/ });
+  await assert.rejects(ctl('service apply - --service mail', { routes: [] }), {
+    stderr: /a rollout of 2 is running/,
+  });
+  const child = start(t, 'rollout status mail --wait');
+  await awaitOutput(child, /2, running/);
+  await cluster.members[0]?.stop('SIGKILL');
+  await awaitOutput(child, /Trying again/);
+  await cluster.members[0]?.start();
+  await ctl('rollout promote mail --reason fine');
+  await awaitOutput(child, /2, promoted, 100 %, promoted by hand: fine/);
+  assert.equal(await child.exited, 'exit code 0');
+  assert.match(await ctl('rollout rollback mail'), /^2, rolled-back, 0 %/);
+});

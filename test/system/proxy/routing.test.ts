@@ -1,0 +1,206 @@
+/** Traffic rules and lanes through the proxy, and the shares through the SDK too. */
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
+import { Agent, createServer, type RequestListener } from 'node:http';
+import { before, describe, type TestContext, test } from 'node:test';
+import { putLanes, send } from '@muster/sdk/admin';
+import { WebSocket, WebSocketServer } from 'ws';
+import { temporaryDirectory } from '../../support/at-exit.ts';
+import { Child } from '../../support/child.ts';
+import { awaitOutput, listen, NO_PROXY_VARIABLES, startProxy } from '../../support/musterd-proxy.ts';
+import { MUSTERD } from '../../support/programs.ts';
+import {
+  awaitCallers,
+  changeRulesUnderLoad,
+  countAnswers,
+  fetchText,
+  setRoutes,
+} from '../../support/routing.ts';
+import { until } from '../../support/until.ts';
+import { call, openSocket, setUpStage, VERSIONS } from './stage.ts';
+
+const stage = setUpStage();
+const agent = new Agent({ keepAlive: true });
+
+/** By default an instance responds with its lane or its version, and then with the baggage that it got. */
+async function addInstance(
+  name: string,
+  fields: { version?: string; lane?: string },
+  listener?: RequestListener,
+) {
+  const label = fields.lane ?? fields.version ?? name;
+  const server = createServer(
+    listener ?? (({ headers }, response) => response.end([label, headers.baggage ?? []].flat().join(' '))),
+  );
+  new WebSocketServer({ server }).on('connection', (socket) => socket.send(label));
+  const url = `http://127.0.0.1:${(await listen(server)).port}`;
+  // The test's own calls stay outside the lanes, because its client also has ordinary instances.
+  return stage.muster.services.register({ name, url, ttl: '10m', shutdown: false, ...fields });
+}
+
+const WAYS = {
+  SDK: async (name: string) => {
+    const request = { origin: `http://${name}.muster`, path: '/', method: 'GET' };
+    return (await stage.muster.dispatcher.request(request)).body.text();
+  },
+  proxy: (name: string) => fetchText(agent, stage.proxy.port, { host: `${name}.muster` }),
+};
+
+describe('rules', () => {
+  for (const canaries of [1, 9])
+    test(`give 5 % to a version with ${canaries} of 10 instances`, async (t) => {
+      const name = `shared-${canaries}`;
+      for (let i = 0; i < 10; i++) await addInstance(name, { version: i < canaries ? '2' : '1' });
+      await setRoutes(stage.muster, name, [
+        {
+          to: [
+            { version: '1', weight: 95 },
+            { version: '2', weight: 5 },
+          ],
+        },
+      ]);
+      for (const [way, ask] of Object.entries(WAYS)) {
+        const { 2: count = 0 } = await countAnswers(10_000, () => ask(name));
+        t.diagnostic(`${way}: ${count / 100} %`);
+        // One point is 4.6 standard deviations.
+        assert.ok(Math.abs(count - 500) <= 100, `${way}: ${count} of 10,000 calls`);
+      }
+    });
+
+  for (const [way, ask] of Object.entries(WAYS))
+    test(`change under load without a failed call through the ${way}`, async () => {
+      const name = `changed-${way.toLowerCase()}`;
+      for (const version of ['1', '2']) await addInstance(name, { version });
+      await changeRulesUnderLoad(stage.muster, name, () => ask(name));
+    });
+
+  test('match headers and paths in both versions of HTTP', async () => {
+    for (const version of ['1', '2', '3']) await addInstance('matched', { version });
+    await setRoutes(stage.muster, 'matched', [
+      { headers: { 'x-beta': '1' }, to: [{ version: '2' }] },
+      { pathPrefix: '/v3/', to: [{ version: '3' }] },
+      { to: [{ version: '1' }] },
+    ]);
+    const requests = [
+      {},
+      { path: '/v3/a?b', headers: { 'X-Beta': '1' } },
+      { path: '/v3/a?b', headers: { 'x-beta': '0' } },
+    ];
+    for (const version of VERSIONS)
+      for (const [at, request] of requests.entries()) {
+        const ask = async () => (await stage.call(version, 'matched.muster', request)).body;
+        assert.deepEqual(await countAnswers(10, ask), { [at + 1]: 10 }, version);
+      }
+  });
+});
+
+describe('lanes', () => {
+  const ask = async (host: string, baggage?: string | string[], port = stage.proxy.port) =>
+    (await call('HTTP/1.1', port, `${host}:${port}`, { headers: baggage ? { baggage } : {} })).body;
+  const startOwnProxy = async (t: TestContext, ...flags: string[]) => {
+    const { child, port } = await startProxy(stage.endpoint, flags);
+    t.after(() => child.stop('SIGKILL'));
+    return port;
+  };
+  const run = (t: TestContext, args: string[], cwd?: string) => {
+    const env = { ...NO_PROXY_VARIABLES, MUSTER_ENDPOINTS: stage.endpoint };
+    const child = new Child(process.execPath, [MUSTERD, 'run', '--linger=0', '--finish=0', ...args], {
+      env,
+      ...(cwd && { cwd }),
+    });
+    t.after(() => child.stop().then(() => child.stop('SIGKILL')));
+    return child;
+  };
+
+  before(async () => {
+    await send(stage.muster, putLanes({ allowed: true }));
+    await addInstance('shop', {});
+    for (const lane of ['alice', 'bob']) await addInstance('shop', { lane });
+  });
+
+  test('are entered by the host, which replaces the lane of the baggage', async () => {
+    assert.equal(await ask('shop.localhost'), 'shop');
+    assert.equal(await ask('shop.localhost', 'muster-lane=bob'), 'bob muster-lane=bob');
+    assert.equal(
+      await ask('shop.Alice.localhost', ['muster-lane=bob', 'a=1']),
+      'alice a=1,muster-lane=alice',
+    );
+    assert.equal(await ask('shop.carol.localhost'), 'shop muster-lane=carol');
+    assert.equal((await stage.call('HTTP/2', 'shop.bob.localhost')).body, 'bob muster-lane=bob');
+    assert.match(await ask('shop.alice.muster'), /no instance of shop.alice is registered/);
+  });
+
+  test('leave a service its dotted name, also when its instances have gone', async () => {
+    assert.equal(await ask('shop.v2.localhost'), 'shop muster-lane=v2');
+    const registration = await addInstance('shop.v2', {});
+    await addInstance('shop.v2', { lane: 'alice' });
+    await until(async () => (await ask('shop.v2.localhost')) === 'shop.v2');
+    assert.equal(await ask('shop.v2.alice.localhost'), 'alice muster-lane=alice');
+    await registration.close();
+    await awaitCallers(stage.muster, 'shop.v2');
+    assert.match(await ask('shop.v2.localhost'), /no instance of shop.v2/);
+  });
+
+  test('are entered by a WebSocket and by a tunnel', async () => {
+    const host = `shop.alice.localhost:${stage.proxy.port}`;
+    const socket = new WebSocket(`ws://127.0.0.1:${stage.proxy.port}/`, {
+      headers: { host },
+      origin: `http://${host}`,
+    });
+    assert.equal(String(await once(socket, 'message').then(([data]) => data)), 'alice');
+    socket.terminate();
+    const tunnel = openSocket(stage.proxy.port);
+    tunnel.socket.write(`CONNECT ${host} HTTP/1.1\r\n\r\nGET / HTTP/1.1\r\nhost: ${host}\r\n\r\n`);
+    await tunnel.receive(/alice muster-lane=alice$/);
+    tunnel.socket.destroy();
+  });
+
+  test('keep their host for redirects, and are closed to foreign pages', async () => {
+    await addInstance('login', {}, ({ headers }, response) =>
+      response.writeHead(302, { location: `http://${headers.host}/in` }).end(),
+    );
+    const host = `login.alice.localhost:${stage.proxy.port}`;
+    const visit = (origin: string) => stage.call('HTTP/1.1', host, { headers: { origin } });
+    assert.equal((await visit('http://shop.alice.localhost:1')).headers.location, `http://${host}/in`);
+    assert.equal((await visit('http://foreign.example')).status, 403);
+  });
+
+  test('are dropped beyond loopback, unless the proxy allows them', async (t) => {
+    const [closed, open] = await Promise.all([
+      startOwnProxy(t, '--listen', '0.0.0.0:0'),
+      startOwnProxy(t, '--listen', '0.0.0.0:0', '--allow-lanes', '--lane=bob'),
+    ]);
+    assert.equal(await ask('shop.alice.localhost', undefined, closed), 'shop');
+    assert.equal(
+      await ask('shop.muster', ['a=1, muster-lane = bob', 'muster%2Dlane=bob'], closed),
+      'shop a=1',
+    );
+    assert.equal(await ask('shop.alice.localhost', undefined, open), 'alice muster-lane=alice');
+    assert.equal(await ask('shop.muster', 'a=1', open), 'bob a=1,muster-lane=bob');
+  });
+
+  test('hold a program of musterd run and its calls, under the name of its branch', async (t) => {
+    const cwd = temporaryDirectory('worktree');
+    const git = (...args: string[]) =>
+      execFileSync('git', ['-c', 'user.name=a', '-c', 'user.email=a@example.com', ...args], { cwd });
+    const program = `http.createServer(async (_, response) => response.end(await (await fetch(process.env.SHOP_URL)).text())).listen(process.env.PORT); console.log('in', process.env.MUSTER_LANE)`;
+    const args = ['front', '--lane=auto', '--upstream=shop', '--', process.execPath, '-e', program];
+    await awaitOutput(run(t, args, cwd), /lane: expected a name, because auto finds no Git branch/);
+    git('init', '-q', '-b', 'Fix/cart_2');
+    await addInstance('shop', { lane: 'fix-cart-2' });
+    const child = run(t, args, cwd);
+    await awaitOutput(child, /in fix-cart-2\n/);
+    await awaitOutput(child, /is registered at \S+ in the lane fix-cart-2/);
+    assert.equal(await ask('front.fix-cart-2.localhost'), 'fix-cart-2 muster-lane=fix-cart-2');
+    assert.match(await ask('front.localhost'), /NO_INSTANCE/);
+    git('commit', '-q', '--allow-empty', '-m', 'first');
+    git('checkout', '-q', '--detach');
+    await awaitOutput(run(t, args, cwd), /HEAD is detached/);
+  });
+
+  test('that are off stop musterd run before its program', async (t) => {
+    const child = run(t, ['front', '--lane=alice', '--namespace=live', '--', 'true']);
+    await awaitOutput(child, /front was not started.*lanes are off in the namespace live/);
+  });
+});
