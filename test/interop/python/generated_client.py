@@ -86,6 +86,13 @@ assert [change.id for change in removal.changes] == ["d"]
 assert call("diff_history", at=removal.revision - 1).removed == 1
 assert call("list_services").services[0].instances == 4
 assert "10.0.0.5:80" in [target for group in call("list_prometheus_targets") for target in group.targets]
+call("put_rules", "orders", body=m.Rules([m.RouteRule(to=[m.RouteTarget(version="2.0.0", weight=5)])]))
+assert call("get_rules", "orders").routes[0].to[0].weight == 5
+assert call("start_rollout", "orders", body=m.RolloutStart(version="3.0.0")).share == 5
+call("patch_rollout", "orders", body=m.RolloutPatch(state=m.RolloutPatchState.PROMOTED))
+assert call("get_rollout", "orders").state == m.RolloutState.PROMOTED
+call("put_lanes", body=m.LanesPut(allowed=True))
+assert call("list_lanes").allowed
 
 assert call("get_cluster_status").members[0].metrics.watchers >= 0
 assert call("list_members").leader == call("get_status").member_id
