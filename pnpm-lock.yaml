@@ -74,6 +74,9 @@ importers:
       '@muster/base':
         specifier: workspace:*
         version: link:../../packages/base
+      '@muster/calls':
+        specifier: workspace:*
+        version: link:../../packages/calls
       '@muster/contract':
         specifier: workspace:*
         version: link:../../packages/contract

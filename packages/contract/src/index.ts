@@ -85,7 +85,14 @@ export { parseServerFrame } from './parse-server-frame.ts';
 export { parseUrl } from './parse-url.ts';
 export type * from './resources.ts';
 export { INSTANCE_HEALTHS, INSTANCE_STATUSES } from './resources.ts';
-export { describeRoutes, describeTarget, isCatchAll, parseRules } from './rules.ts';
+export {
+  describeRoutes,
+  describeTarget,
+  isCatchAll,
+  parseRules,
+  replaceCatchAll,
+  setVersionShare,
+} from './rules.ts';
 export {
   DEFAULT_NAMESPACE,
   describeLanesOff,

@@ -124,6 +124,28 @@ function checkText(place: string, value: unknown, pattern: RegExp, expected: str
 export const isCatchAll = ({ headers = {}, pathPrefix = '/' }: RouteRule): boolean =>
   pathPrefix === '/' && Object.keys(headers).length === 0;
 
+/** Gives a version `share` per cent of the calls, and the other targets the rest in their old proportions. */
+export function setVersionShare(routes: readonly RouteRule[], version: string, share: number): RouteRule[] {
+  const others = routes.find(isCatchAll)?.to.filter((target) => target.version !== version) ?? [];
+  const old = others.some(({ weight }) => weight !== 0)
+    ? others
+    : [...others.filter((one) => one.version), {}];
+  const total = old.reduce((sum, { weight = 1 }) => sum + weight, 0);
+  const scale = ({ weight = 1, ...filter }: RouteTarget) => ({
+    ...filter,
+    weight: Number((((100 - share) * weight) / total).toPrecision(6)),
+  });
+  // Without other targets, the old instances get calls only while the new version has none.
+  const to = share === 100 ? [{ version }] : [...old.map(scale), { version, weight: share }];
+  return replaceCatchAll(routes, to);
+}
+
+/** Gives other targets to the route that takes every request, or adds such a route. */
+export function replaceCatchAll(routes: readonly RouteRule[], to: RouteTarget[]): RouteRule[] {
+  const at = routes.findIndex(isCatchAll);
+  return at < 0 ? [...routes, { to }] : routes.with(at, { ...routes[at], to });
+}
+
 /** Says which instances a target selects, such as `version=2.4.0`. */
 export function describeTarget({ weight: _, metadata = {}, ...filter }: RouteTarget): string {
   const conditions = [

@@ -110,7 +110,7 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
     values: ['base', 'admission', 'contract', 'etcd', 'etcd-client', 'disk', 'registry'],
     types: ['kv'],
   },
-  'apps/dashboard': { values: ['sdk', 'base', 'contract'], types: [] },
+  'apps/dashboard': { values: ['sdk', 'base', 'contract', 'calls'], types: [] },
 };
 
 /** Values that an adapter may take from a core package besides its types, with the reason. */

@@ -10,6 +10,8 @@ import {
   type RolloutStart,
   type RouteRule,
   type RouteTarget,
+  replaceCatchAll,
+  setVersionShare,
 } from '@muster/contract';
 import type { RulesDocument } from '../routing/keys.ts';
 
@@ -53,24 +55,7 @@ export function planStart(
   });
 }
 
-/** Gives the rollout's version its `share`, and the other targets the rest in their old proportions. */
+/** Returns the document in which the rollout's version has its `share`. */
 export function planShare(routes: readonly RouteRule[], rollout: Rollout): RulesDocument {
-  const { version, share } = rollout;
-  const others = routes.find(isCatchAll)?.to.filter((target) => target.version !== version) ?? [];
-  const old = others.some(({ weight }) => weight !== 0)
-    ? others
-    : [...others.filter((one) => one.version), {}];
-  const total = old.reduce((sum, { weight = 1 }) => sum + weight, 0);
-  const scale = ({ weight = 1, ...filter }: RouteTarget) => ({
-    ...filter,
-    weight: Number((((100 - share) * weight) / total).toPrecision(6)),
-  });
-  // Without other targets, the old instances get calls only while the new version has none.
-  const to = share === 100 ? [{ version }] : [...old.map(scale), { version, weight: share }];
-  return { routes: replaceCatchAll(routes, to), rollout };
-}
-
-function replaceCatchAll(routes: readonly RouteRule[], to: RouteTarget[]): RouteRule[] {
-  const at = routes.findIndex(isCatchAll);
-  return at < 0 ? [...routes, { to }] : routes.with(at, { ...routes[at], to });
+  return { routes: setVersionShare(routes, rollout.version, rollout.share), rollout };
 }

@@ -10,10 +10,12 @@ import { BulkActions } from './bulk-actions.tsx';
 import { Callers, DrainProgress } from './callers.tsx';
 import { countBy, explainHealth, sortedInstances, summarizeService } from './condition.ts';
 import { useEvents, useInstances, useReports, useTraffic } from './data.ts';
+import { Lanes } from './lanes.tsx';
 import { InstanceBadges, InstanceName, RecentEvents, ServiceBadges, trailTo } from './parts.tsx';
 import { ProxyLink } from './proxy-link.tsx';
 import { Diagnosis, listTrafficColumns, TrafficCharts, TrafficGaps } from './traffic.tsx';
 import { assessServices, isFailing } from './trouble.ts';
+import { Versions } from './versions.tsx';
 
 /** Each of these asks all members for their callers. The page of an instance always shows its drain. */
 const DRAINS_SHOWN = 2;
@@ -81,8 +83,10 @@ export function ServicePage({ service }: { readonly service: string }) {
                 {newestDrains(instances).map((one) => (
                   <DrainProgress key={one.id} instance={one} serving={serving} />
                 ))}
+                <Versions service={service} instances={instances} traffic={reports.byVersion} />
                 {instances.length > 0 && <Spread instances={instances} />}
                 {summary && <Instances summary={summary} instances={instances} />}
+                <Lanes service={service} />
               </div>
               <div class="stack">
                 <RecentEvents resource={events} service={service} />

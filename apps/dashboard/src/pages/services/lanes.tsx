@@ -1,0 +1,34 @@
+import type { Instance } from '@muster/contract';
+import { listLanes } from '@muster/sdk/admin';
+import { usePolled } from '../../api/resource.ts';
+import { json } from '../../api/session.ts';
+import { Card } from '../../ui/layout.tsx';
+import { namespace } from '../../ui/location.ts';
+import { Notice } from '../../ui/states.tsx';
+import { type Column, Table } from '../../ui/table.tsx';
+import { formatAddress } from './condition.ts';
+import { InstanceBadges } from './parts.tsx';
+
+/** The answer covers the whole namespace. */
+const POLL_MS = 5_000;
+
+const COLUMNS: readonly Column<Instance>[] = [
+  { title: 'Lane', class: 'label', cell: ({ lane }) => lane },
+  { title: 'Instance', class: 'wide-only', cell: ({ id }) => id },
+  { title: 'Address', class: 'mono', cell: formatAddress },
+  { title: 'State', cell: (one) => <InstanceBadges instance={one} /> },
+];
+
+/** Lists a service's instances in lanes, if it has any. No other view counts them, because they get no ordinary calls. */
+export function Lanes({ service }: { readonly service: string }) {
+  const ns = namespace.value;
+  const { data } = usePolled((signal) => json(listLanes({ ns }), signal), [ns], POLL_MS);
+  const rows = data?.instances.filter((one) => one.service === service) ?? [];
+  if (rows.length === 0) return null;
+  return (
+    <Card title="Lanes">
+      {!data?.allowed && <Notice tone="warn">Lanes are off in this namespace, so these get no calls.</Notice>}
+      <Table label="Lanes" columns={COLUMNS} rows={rows} getKey={({ lane, id }) => `${lane}/${id}`} />
+    </Card>
+  );
+}

@@ -1,0 +1,157 @@
+/** Compares a service's versions, and shows how its rules and its rollout divide the calls among them. */
+import { describeRoutes, type Instance, isCatchAll, isServing, type Rollout } from '@muster/contract';
+import type { ComponentChildren } from 'preact';
+import { useMemo, useState } from 'preact/hooks';
+import { may } from '../../api/permissions.ts';
+import { Badge } from '../../ui/badge.tsx';
+import { duration, milliseconds, number, percent, rounded } from '../../ui/format.ts';
+import { Card, Facts } from '../../ui/layout.tsx';
+import { namespace } from '../../ui/location.ts';
+import { Loaded } from '../../ui/states.tsx';
+import { Table } from '../../ui/table.tsx';
+import { computeVersionShares, type Routing, useRouting } from './routing.ts';
+import { isFailing, type RatedRow } from './trouble.ts';
+import { type Change, ChangeDialog } from './version-dialogs.tsx';
+
+const VERSIONS_COMPARED = 3;
+const TONES = { running: 'warn', promoted: 'good', 'rolled-back': 'bad' } as const;
+
+type VersionsProps = {
+  readonly service: string;
+  readonly instances: readonly Instance[];
+  readonly traffic: readonly RatedRow[];
+};
+
+/** It shows nothing for a service with one version and no rules. */
+export function Versions(props: VersionsProps) {
+  const resource = useRouting(namespace.value, props.service);
+  const versions = [...new Set(props.instances.map(({ version = '' }) => version))];
+  if (versions.length < 2 && !resource.data?.routes.length) return null;
+  versions.sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
+  return (
+    <Loaded resource={resource} what="the traffic rules">
+      {(routing) => <VersionsCard {...props} {...routing} versions={versions} />}
+    </Loaded>
+  );
+}
+
+type CardProps = VersionsProps & Routing & { readonly versions: readonly string[] };
+
+function VersionsCard(props: CardProps) {
+  const { service, instances, versions, routes, rollout } = props;
+  const [chosen, choose] = useState<string>();
+  const [draft, setDraft] = useState<number>();
+  const [change, setChange] = useState<Change>();
+  const shares = useMemo(() => computeVersionShares(routes, instances), [routes, instances]);
+  const running = rollout?.state === 'running' ? rollout : undefined;
+  // The canary is the last target of a split, and is otherwise taken to be the highest version.
+  const candidates = [chosen, routes.find(isCatchAll)?.to.slice(1).at(-1)?.version, versions.at(-1)];
+  const version = running?.version ?? candidates.find((one) => one && versions.includes(one)) ?? '';
+  const present = running?.share ?? Math.round(100 * (shares.get(version) ?? 0));
+  const share = draft ?? present;
+  const key = `/muster/~rules/${namespace.value}/${service}`;
+  const mayChange = may('read', { key }) && may('write', { key });
+  const offer = (action: Change['action'], label: string = action) => (
+    <button type="button" onClick={() => setChange({ action, version, share, rollout })}>
+      {label}
+    </button>
+  );
+  const buttons = mayChange && (
+    <>
+      {running ? offer('Promote') : offer('Start', 'Start a rollout')}
+      {(running || (rollout?.state === 'promoted' && versions.length > 1)) && offer('Roll back')}
+    </>
+  );
+  const close = () => {
+    setChange(undefined);
+    setDraft(undefined);
+  };
+  return (
+    <Card title="Versions" aside={buttons}>
+      {mayChange && (running || versions.length > 1) && (
+        <div class="body controls share">
+          Share of
+          <select
+            aria-label="Version to shift"
+            disabled={Boolean(running)}
+            value={version}
+            onChange={(event) => choose(event.currentTarget.value)}
+          >
+            {(running ? [version] : versions.filter(Boolean)).map((one) => (
+              <option key={one}>{one}</option>
+            ))}
+          </select>
+          <input
+            type="range"
+            aria-label={`Share of ${version}`}
+            value={share}
+            onInput={(event) => setDraft(event.currentTarget.valueAsNumber)}
+          />
+          <strong>{share} %</strong>
+          <button
+            type="button"
+            class={share === present ? undefined : 'primary'}
+            disabled={share === present}
+            onClick={() => setChange({ action: 'Set the share', version, share, rollout })}
+          >
+            Apply
+          </button>
+        </div>
+      )}
+      {routes.length > 0 && <RoutingFacts routes={routes} rollout={rollout} />}
+      <Comparison {...props} version={version} shares={shares} />
+      {change && <ChangeDialog {...props} change={change} onClose={close} />}
+    </Card>
+  );
+}
+
+function RoutingFacts({ routes, rollout }: Routing) {
+  const words = routes.map((route, at) => (
+    <div key={at}>{describeRoutes([route]).replace(' -> ', ' → ')}</div>
+  ));
+  return <Facts facts={[...(rollout ? listRolloutFacts(rollout) : []), ['Rules', words]]} />;
+}
+
+function listRolloutFacts({ version, state, share, steps, every, reason, changedAt }: Rollout) {
+  const age = duration(Date.now() - Date.parse(changedAt));
+  const isRunning = state === 'running';
+  const status = (
+    <>
+      {version} <Badge tone={TONES[state]}>{state.replace('-', ' ')}</Badge>{' '}
+      <span class="muted">{isRunning ? `at ${share} % for ${age}` : `${age} ago`}</span>
+    </>
+  );
+  return [
+    ['Rollout', status],
+    ['Steps', isRunning && `${[...steps, 100].join(' → ')} %, each for at least ${duration(1000 * every)}`],
+    ['Reason', reason],
+  ] as const;
+}
+
+type ComparisonProps = CardProps & { readonly version: string; readonly shares: ReadonlyMap<string, number> };
+
+/** `version` is the last column, after the others with the largest shares. */
+function Comparison({ instances, traffic, versions, version, shares }: ComparisonProps) {
+  const getShare = (one: string) => shares.get(one) ?? 0;
+  const others = versions.filter((one) => one !== version).sort((a, b) => getShare(b) - getShare(a));
+  const sides = [...others.slice(0, VERSIONS_COMPARED - 1), version].map((name) => {
+    const own = instances.filter(({ version = '' }) => version === name);
+    const row = traffic.find((one) => one.version === name && one.calls > 0);
+    const cells: Record<string, ComponentChildren> = {
+      Instances: `${number(own.filter(isServing).length)} of ${number(own.length)}`,
+      Share: percent(getShare(name)),
+      'Calls/s': row && rounded(row.perSecond),
+      Errors: row && (
+        <span class={isFailing(row) ? 'failing' : undefined}>{percent(row.errors / row.calls)}</span>
+      ),
+      p50: row?.p50Ms != null && milliseconds(row.p50Ms),
+      p99: row?.p99Ms != null && milliseconds(row.p99Ms),
+    };
+    const cell = (measure: string) => cells[measure] || <span class="muted">–</span>;
+    return { title: name || 'no version', class: 'side', cell, cells };
+  });
+  const columns = [{ title: 'Version', cell: (measure: string) => measure }, ...sides];
+  return (
+    <Table label="Versions" columns={columns} rows={Object.keys(sides[0]?.cells ?? {})} getKey={String} />
+  );
+}
