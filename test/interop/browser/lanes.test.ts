@@ -22,7 +22,7 @@ const SERVICE = `
     if (request.url === '/old') response.writeHead(302, { location: 'http://' + request.headers.host + '/' }).end();
     else response.end(next ? label + ' > ' + (await call()) : label);
   });
-  await muster.services.register({ name, server: server.listen(0, '127.0.0.1'), ttl: '10m' });
+  await muster.services.register({ name, server: server.listen(0, '127.0.0.1'), ttl: '10m', shutdown: false });
   console.log('is registered');`;
 /** It knows nothing of Muster. */
 const PLAIN = `http.createServer(async (_, response) => response.end('bob > ' + (await (await fetch(process.env.STOCK_URL)).text()))).listen(process.env.PORT)`;
@@ -31,7 +31,9 @@ test("Chromium reaches each lane's copy, and none of 10,000 ordinary calls does"
   skip: skipWithout('chromium'),
 }, async (t) => {
   const cluster = await startMuster(1, { flags: ['--allow-lanes'] });
-  t.after(() => cluster.close());
+  const children: Child[] = [];
+  // SIGKILL would leave the program of `musterd run` running.
+  t.after(() => Promise.all(children.map((child) => child.stop())).then(cluster.close));
   const [endpoint = ''] = cluster.endpoints;
   const start = (args: readonly string[], variables = {}) => {
     const env = { ...NO_PROXY_VARIABLES, MUSTER_ENDPOINTS: endpoint, ...variables };
@@ -39,7 +41,7 @@ test("Chromium reaches each lane's copy, and none of 10,000 ordinary calls does"
       env,
       cwd: fileURLToPath(new URL('.', import.meta.url)),
     });
-    t.after(() => child.stop('SIGKILL'));
+    children.push(child);
     return awaitOutput(child, /is registered/);
   };
   const service = ['--input-type=module', '-e', SERVICE];
@@ -60,6 +62,8 @@ test("Chromium reaches each lane's copy, and none of 10,000 ordinary calls does"
       '--lane=bob',
       '--upstream=stock',
       '--ttl=10m',
+      '--linger=0',
+      '--finish=0',
       '--',
       process.execPath,
       '-e',
