@@ -12,12 +12,12 @@ export class Child {
   constructor(
     command: string,
     args: readonly string[],
-    options: { readonly env?: NodeJS.ProcessEnv; readonly cwd?: string } = {},
+    options: { readonly env?: NodeJS.ProcessEnv; readonly cwd?: string; readonly stdin?: 'pipe' } = {},
   ) {
     this.process = spawn(command, args, {
       cwd: options.cwd,
       env: { ...process.env, ...options.env },
-      stdio: ['ignore', 'pipe', 'pipe'],
+      stdio: [options.stdin ?? 'ignore', 'pipe', 'pipe'],
       // A process group of its own: what it has started can be killed with it.
       detached: true,
     });

@@ -31,6 +31,7 @@ type Name = keyof typeof PROGRAMS;
 
 /** A change to these files makes a program out of date. The others have a version in their names. */
 const SOURCES: Partial<Record<Name, readonly string[]>> = {
+  'grpc-xds-1.83.2': ['test/tools/foreign/xds-client/main.go'],
   'proxy-caller': ['test/tools/foreign/proxy-clients/main.go'],
   'shop-orders': ['main.go', 'go.mod', 'go.sum'].map((file) => `apps/examples/polyglot-shop/orders/${file}`),
 };

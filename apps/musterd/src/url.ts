@@ -1,14 +1,10 @@
 /** `musterd url NAME`: prints the URL of a healthy instance, for shell scripts. */
 
+import { pickServing } from '@muster/calls/rules';
 import { LOOKUP_FLAGS, readFieldFlags } from '@muster/cli/service-flags';
-import {
-  INSTANCE_FILTERS,
-  type InstanceFilter,
-  isInstanceUrl,
-  NAME_FIELDS,
-  pickServing,
-} from '@muster/contract';
+import { INSTANCE_FILTERS, type InstanceFilter, isInstanceUrl, NAME_FIELDS } from '@muster/contract';
 import { MusterError } from '@muster/sdk';
+import { getRules, send } from '@muster/sdk/admin';
 import { Failure } from './failure.ts';
 import { describeForeign, endpoints } from './project.ts';
 import {
@@ -49,7 +45,8 @@ export async function url(args: readonly string[]): Promise<void> {
     const view = await muster.services.discover(name, { ...filter, signal: AbortSignal.timeout(TIMEOUT_MS) });
     // The URL is untrusted and will end up in a command line.
     const safe = view.instances.filter((one) => isInstanceUrl(one.url ?? ''));
-    const chosen = pickServing(safe, filter, Math.random());
+    const { body: rules } = await send(muster, getRules({ service: name }), { timeout: TIMEOUT_MS });
+    const chosen = pickServing(safe, filter, rules.routes, Math.random());
     if (chosen === undefined) {
       if (view.all.length === 0 && Object.keys(filter).length > 0)
         throw new Failure(`no instance of ${name} at ${members.join(', ')} passes the filters`);

@@ -6,8 +6,11 @@ import {
   DiscoveryRequestSchema,
   type DiscoveryResponse,
   DiscoveryResponseSchema,
+  HttpConnectionManagerSchema,
+  ListenerSchema,
   LocalityLbEndpointsSchema,
   ResourceError_ResourceNameSchema,
+  RouteConfigurationSchema,
 } from '../src/xds/gen/xds_pb.js';
 
 export const ADS = '/envoy.service.discovery.v3.AggregatedDiscoveryService';
@@ -36,6 +39,21 @@ export function localitiesIn(assignment: Uint8Array) {
     const weights = lbEndpoints.map((one) => one.loadBalancingWeight?.value);
     return { name: locality?.subZone, weight: loadBalancingWeight?.value, endpoints, weights };
   });
+}
+
+/** Returns the routes of the first listener or route configuration in a response, each as its conditions and its cluster. */
+export function listRoutes({ typeUrl, resources }: DiscoveryResponse): string[] {
+  const value = resources[0]?.value as Uint8Array;
+  const findManager = () => fromBinary(ListenerSchema, value).apiListener?.apiListener?.value as Uint8Array;
+  const config = typeUrl.endsWith('Listener')
+    ? fromBinary(HttpConnectionManagerSchema, findManager()).routeConfig
+    : fromBinary(RouteConfigurationSchema, value);
+  return (config?.virtualHosts ?? []).flatMap(({ routes }) =>
+    routes.map(({ match, route }) => {
+      const headers = match?.headers.map(({ name, stringMatch }) => `${name}=${stringMatch?.exact}`) ?? [];
+      return [match?.prefix, ...headers, '->', route?.cluster].join(' ').trim();
+    }),
+  );
 }
 
 /** Returns `Listener a b`, `Cluster a b`, `a=10.0.0.1:80,10.0.0.2:80`, or `a!7` for an error with its code. */

@@ -213,13 +213,7 @@ export class ServicePool extends Dispatcher implements Upstream {
 
   explain(): Explanation {
     const { instances, last } = this.#balancer.explain();
-    const addWays = (one: Explanation['instances'][number]) => {
-      const ways = isServing(one.instance) && this.#router?.listWays(one.instance, this.#isServing);
-      if (!ways) return one;
-      if (ways.length === 0) return { ...one, called: false, why: 'no route leads to it while others serve' };
-      return { ...one, why: `${one.why}; in ${ways.join('; in ')}` };
-    };
-    return { instances: this.#router ? instances.map(addWays) : instances, last };
+    return { instances: this.#router?.explain(instances, this.#isServing) ?? instances, last };
   }
 
   choose(options: ChoiceOptions): Target | undefined {

@@ -110,7 +110,6 @@ export {
   computeSlowStart,
   instanceIdentity,
   isServing,
-  pickServing,
   REGISTRATION_TTL_MS,
 } from './serving.ts';
 

@@ -1,6 +1,5 @@
-import { pickByWeight } from '@muster/base';
 import { hostAndPort } from './instance-address.ts';
-import type { Instance, InstanceFilter } from './resources.ts';
+import type { Instance } from './resources.ts';
 
 type Deciding = Partial<Pick<Instance, 'status' | 'health' | 'weight' | 'url' | 'address' | 'port'>>;
 
@@ -32,21 +31,6 @@ export function computeSlowStart({ warmup, servingSince }: Warming, wallMs: numb
 }
 
 const WARM = { part: 1, risesInMs: Number.POSITIVE_INFINITY };
-
-/**
- * Picks by weight among the instances that have passed `filter` and get calls. A filter by status takes the place of
- * `up`. `draw` is a random number from 0 to 1.
- */
-export function pickServing<T extends Instance>(
-  instances: readonly T[],
-  filter: InstanceFilter,
-  draw: number,
-  wallMs = Date.now(),
-): T | undefined {
-  const serving = instances.filter((one) => isServing(filter.status ? { ...one, status: 'up' } : one));
-  const weighted = serving.map((one) => ({ one, weight: one.weight * computeSlowStart(one, wallMs).part }));
-  return pickByWeight(weighted, draw)?.one;
-}
 
 /** The result is unique because no part can contain a slash. */
 export const instanceIdentity = ({ service, id, lane }: Pick<Instance, 'service' | 'id' | 'lane'>) =>

@@ -132,7 +132,7 @@ const ADAPTERS: Record<string, (values: AdapterValues, host: Host) => Promise<Li
     const isAllowed = networks.length > 0 ? parseNetworks(networks.join()) : () => true;
     const { probe, resolve } = (await import('./network.ts')).networkWithin(isAllowed, warn);
     const options = { probe, resolve: needsAddresses ? resolve : undefined, credentials };
-    const reach = new Reach(registry.context, registry.catalog, options);
+    const reach = new Reach(registry.context, registry, options);
     registry.cache.supplyWith(reach);
     return { addresses: networks, close: async () => reach.close() };
   },

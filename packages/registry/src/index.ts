@@ -1,6 +1,5 @@
 export { instanceMatcher } from '@muster/calls/instance-filter';
 export type { KnownService } from './cache/cached-service.ts';
-export type { Credentials } from './cache/login.ts';
 export type { ServiceCache, ServiceQuery, Subscription } from './cache/service-cache.ts';
 export { GATEWAYS_SPAN, type GatewayEntry, Gateways } from './callers/gateways.ts';
 export type { SocketClient } from './callers/socket-client.ts';
@@ -16,6 +15,7 @@ export {
   type RegistryLimits,
   type RegistryOptions,
 } from './registry.ts';
+export { decodeRules, toRulesKey } from './routing/keys.ts';
 export type { RoutingTable } from './routing/routing-table.ts';
 export {
   type CatalogQuery,
@@ -25,6 +25,7 @@ export {
   overrideKey,
   serviceSpan,
 } from './store/instances.ts';
+export type { Credentials } from './store/login.ts';
 export type { AskOthers } from './store/surveys.ts';
 export type { VersionTotal } from './traffic/traffic-table.ts';
 export { noProberWarning } from './writer/checks.ts';

@@ -1,4 +1,5 @@
 import { LIMITS } from '@muster/admission';
+import { findCatchAll } from '@muster/calls/rules';
 import {
   type Heartbeat,
   type InstanceFilter,
@@ -121,7 +122,7 @@ export class Registry {
     );
     const table = (this.routing = new RoutingTable(session, options.allowsLanes ?? false));
     this.rules = new RulesStore(context, session, table, options.user);
-    this.cache = new ServiceCache(context, this.catalog, options);
+    this.cache = new ServiceCache(context, this, options);
     this.observers = new Observers(context.clock, limits.observers);
     const { trafficRows, ...eventLimits } = { ...HISTORY_LIMITS, ...options };
     this.traffic = new TrafficTable(context.clock, trafficRows);
@@ -261,13 +262,15 @@ export class Registry {
   }
 
   /**
-   * Picks a serving instance at random by weight, for clients such as shell scripts that keep no state to balance with.
-   * `picked.value` is the instance. Rejects with NO_INSTANCE.
+   * Picks a serving instance at random by weight and by the catch-all route, for clients such as shell scripts that keep no
+   * state to balance with. `picked.value` is the instance. Rejects with NO_INSTANCE.
    */
   async pick(query: InstanceQuery, call: CallOptions) {
     const { context } = this;
     const { header, snapshot } = await this.catalog.read(query, call);
-    const steps = snapshot.pick(query.filter ?? {}, context.prng.float(), context.clock.wallMs());
+    await this.routing.loading;
+    const route = findCatchAll(this.routing.getRoutes(query));
+    const steps = snapshot.pick(query.filter ?? {}, context.prng.float(), context.clock.wallMs(), route);
     const picked = await context.inSlices(call, steps);
     if (picked) return { header, picked };
     const detail = `no instance of ${query.service} is up, not critical, has a URL or an address with a port, and passes the filters`;

@@ -18,6 +18,7 @@ import { type MusterMember, startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { findEnvoy } from '../../support/python.ts';
 import { until } from '../../support/until.ts';
+import { addVersions, followRules } from './rules.ts';
 import { World } from './world.ts';
 import { serveGrpc } from './xds-callers.ts';
 
@@ -37,15 +38,15 @@ async function startEnvoy(url: string, env: NodeJS.ProcessEnv = {}) {
   const flags = ['--config-path', 'envoy.yaml', '--concurrency', '1', '--disable-hot-restart', '-l', 'warn'];
   const child = new Child(program as string, flags, { cwd });
   /** Resolves with the body, or with `!` and the status. */
-  const call = async (host = 'orders.muster', method = 'GET'): Promise<string> => {
-    const sent = request(toUrl(port), { method, headers: { host } }).end();
+  const call = async (host = 'orders.muster', method = 'GET', headers = {}): Promise<string> => {
+    const sent = request(toUrl(port), { method, headers: { host, ...headers } }).end();
     const [response] = (await once(sent, 'response')) as [IncomingMessage];
     const body = await text(response);
     return response.statusCode === 200 ? body : `! ${response.statusCode} ${body}`;
   };
-  const repeat = async (count: number, method?: string): Promise<string[]> => {
+  const repeat = async (count: number, method?: string, headers = {}): Promise<string[]> => {
     const answers: string[] = [];
-    while (answers.length < count) answers.push(await call(undefined, method));
+    while (answers.length < count) answers.push(await call(undefined, method, headers));
     return answers;
   };
   // Only an empty or missing cluster counts as no instance. A refused connection has another text.
@@ -134,6 +135,18 @@ describe('Envoy', { skip: program === undefined }, () => {
       return answer === later.id;
     });
     assert.deepEqual(new Set(answers), new Set(['light', 'later']));
+  });
+
+  test('it follows traffic rules, and loses no call while they change', async (t) => {
+    await using world = await World.start({ flags });
+    const instances = await addVersions(world);
+    await using envoy = await startEnvoy(toUrl(world.ports[1]));
+    await until(envoy.call);
+    const call = async (count: number) =>
+      (await Promise.all(Array.from({ length: 10 }, () => envoy.repeat(count / 10)))).flat();
+    const callBeta = (count: number) => envoy.repeat(count, 'POST', { 'x-beta': '1' });
+    await followRules(t, world, instances, [{ name: 'Envoy', call, callBeta }]);
+    assert.equal(await countRejections(world.cluster.members[1] as MusterMember), 0);
   });
 
   test('it carries gRPC and WebSockets, ejects a failing instance, and reads a namespace over TLS', async (t) => {

@@ -1,6 +1,6 @@
 /** Programs in four languages that call `xds:///…` over and over, and the gRPC server that answers them. */
 import { execFile } from 'node:child_process';
-import { EventEmitter, once } from 'node:events';
+import { EventEmitter } from 'node:events';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -49,7 +49,7 @@ type Library = keyof typeof COMMANDS;
 export class Caller implements Consumer {
   readonly name: string;
   readonly child: Child;
-  /** Every failed call of `ORDERS` so far. */
+  /** Every failed call of `ORDERS` so far, with or without a header. */
   readonly failures: string[] = [];
   readonly #answers = new EventEmitter().setMaxListeners(0);
 
@@ -58,7 +58,7 @@ export class Caller implements Consumer {
     this.child = child;
     createInterface(child.process.stdout as Readable).on('line', (line) => {
       const [, target = '', answer = ''] = /^(\S+) (.*)/.exec(line) ?? [];
-      if (target === ORDERS && answer.startsWith('!')) this.failures.push(answer);
+      if (target.split('#')[0] === ORDERS && answer.startsWith('!')) this.failures.push(answer);
       this.#answers.emit(target, answer);
     });
   }
@@ -66,12 +66,26 @@ export class Caller implements Consumer {
   /** Resolves with the next answers. */
   async next(count: number, target = ORDERS): Promise<string[]> {
     const answers: string[] = [];
-    const signal = AbortSignal.timeout(60_000);
-    const silent = () =>
-      Promise.reject(new Error(`${this.name} has gone silent: ${this.child.output.slice(-2000)}`));
-    while (answers.length < count)
-      answers.push((await once(this.#answers, target, { signal }).catch(silent))[0]);
-    return answers;
+    const { promise, resolve, reject } = Promise.withResolvers<string[]>();
+    const timer = setTimeout(
+      () => reject(new Error(`${this.name} has gone silent: ${this.child.output.slice(-2000)}`)),
+      60_000,
+    );
+    const take = (answer: string) => {
+      timer.refresh();
+      if (answers.push(answer) === count) resolve([...answers]);
+    };
+    this.#answers.on(target, take);
+    return promise.finally(() => {
+      clearTimeout(timer);
+      this.#answers.off(target, take);
+    });
+  }
+
+  /** Resolves with the next answers of the first target, which is called without pauses meanwhile. */
+  burst(count: number): Promise<string[]> {
+    this.child.process.stdin?.write(`${count}\n`);
+    return this.next(count);
   }
 
   /** Without instances, every call must fail with UNAVAILABLE. */
@@ -102,7 +116,7 @@ export async function startCallers(url: string, options: CallerOptions = {}) {
   const commands = await Promise.all(libraries.map((library) => COMMANDS[library]()));
   const callers = commands.map(
     ([program = '', ...args], i) =>
-      new Caller(libraries[i] as string, new Child(program, [...args, ...targets], { env })),
+      new Caller(libraries[i] as string, new Child(program, [...args, ...targets], { env, stdin: 'pipe' })),
   );
   const stop = async () => void (await Promise.all(callers.map(({ child }) => child.stop('SIGKILL'))));
   return Object.assign(callers, { [Symbol.asyncDispose]: stop });

@@ -19,6 +19,7 @@ import { goProgram } from '../../support/go.ts';
 import { type MusterMember, startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { until } from '../../support/until.ts';
+import { addVersions, followRules } from './rules.ts';
 import { World } from './world.ts';
 import { type Caller, ORDERS, serveGrpc, skip, startCallers } from './xds-callers.ts';
 
@@ -110,6 +111,27 @@ describe('xDS', { concurrency: 3 }, () => {
       metricOf(world.member.clientUrl, name),
     );
     assert.deepEqual(await Promise.all(metrics), [0, 4]);
+  });
+
+  test('callers follow traffic rules, and lose no call while they change', { skip }, async (t) => {
+    await using world = await startWorld();
+    const instances = await addVersions(world);
+    const beta = `${ORDERS}#x-beta`;
+    // On a busy machine, calls that wait for each other would take many minutes.
+    const targets = [...Array(8).fill(ORDERS), beta];
+    await using callers = await startCallers(urlOf(world.ports[1]), { targets });
+    await Promise.all(callers.flatMap((caller) => [caller.next(1), caller.next(1, beta)]));
+    const routed = callers.map((caller) => ({
+      name: caller.name,
+      call: (count: number) => caller.burst(count),
+      callBeta: (count: number) => caller.next(count, beta),
+    }));
+    await followRules(t, world, instances, routed);
+    assert.deepEqual(
+      callers.flatMap(({ name, failures }) => failures.map((one) => `${name}: ${one}`)),
+      [],
+    );
+    assert.equal(await metricOf(world.cluster.members[1]?.clientUrl as string, 'muster_xds_nacks_total'), 0);
   });
 
   test('a drain waits for the ACK of a client on any member', { skip }, async () => {

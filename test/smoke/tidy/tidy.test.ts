@@ -133,8 +133,10 @@ const EXCEPTIONS = new Set([
   'packages/daemon @muster/sdk/health-probes',
   'packages/daemon @muster/sdk/lookup',
   'packages/daemon contract:isWildcard',
-  // The adapters fall back by the rules of the SDK's callers.
+  // The adapters fall back and share calls by the rules of the SDK's callers.
   'packages/adapters @muster/calls/priorities',
+  'packages/adapters @muster/calls/rules',
+  'packages/registry @muster/calls/rules',
   'packages/registry @muster/calls/instance-filter',
   'packages/registry @muster/calls/retaining',
   'packages/daemon @muster/sdk/tcp-probe',
@@ -144,6 +146,8 @@ const EXCEPTIONS = new Set([
   'packages/gateway kv:watchReason', // a scoped token's watch ends with the same texts as a user's
   'packages/registry kv:watchReason', // so does a subscriber that may not join a feed
   'apps/cli @muster/calls/balancer', // says which instances the SDK would call, and why
+  'apps/cli @muster/calls/router',
+  'apps/cli @muster/calls/rules',
 ]);
 
 test('imports follow the arrows of docs/internals/architecture.md', () => {

@@ -1,6 +1,7 @@
 /** The JSON of Consul's endpoints. Muster has no nodes, so each host of an instance stands for one. */
 import { hash } from 'node:crypto';
 import { sortInSteps } from '@muster/base';
+import { computeShares, findCatchAll } from '@muster/calls/rules';
 import { hostAndPort, type Instance } from '@muster/contract';
 import type { ServiceState } from '@muster/registry';
 import { BestRanked, rankInstance } from '../shared/endpoints.ts';
@@ -25,7 +26,7 @@ type Shown = {
   readonly instance: Instance;
   readonly host: string;
   readonly port: number;
-  readonly weight: number;
+  weight: number;
   readonly status: 'passing' | 'warning' | 'critical';
 };
 
@@ -43,6 +44,8 @@ const LIST = ['[', ']', '[]'] as const;
 const MAP = ['{', '}', '{}'] as const;
 /** Consul's weights are integers, so those of a service are multiplied by this if one has a fraction. */
 const WEIGHT_SCALE = 1000;
+/** Under a catch-all route, this is the weight of the largest share. */
+const SHARE_WEIGHT_MAX = 10_000;
 
 /**
  * Many clients call whatever is listed, so expired and draining instances are listed only while the SDK would fall back on
@@ -64,14 +67,26 @@ function* mapShown(
     if (shown) candidates.push(shown);
     yield '';
   }
+  const route = findCatchAll(service.routes);
+  const shares =
+    route &&
+    computeShares(
+      route,
+      best.items.map(({ instance }) => instance),
+    );
+  const most = [...(shares?.values() ?? [])].reduce((max, share) => Math.max(max, share), 0);
+  // An instance without a share is left out, like one of weight 0.
+  const idle = new Set(shares && best.items.filter(({ instance }) => !shares.has(instance)));
   const called = new Set(best.items);
-  const hasPassing = best.items.some(({ status }) => status === 'passing');
+  const hasPassing = best.items.some((shown) => shown.status === 'passing' && !idle.has(shown));
   for (const shown of candidates) {
+    const share = shares?.get(shown.instance);
+    if (share !== undefined) shown.weight = Math.max(1, Math.round((SHARE_WEIGHT_MAX * share) / most));
     const { instance, host, status } = shown;
     const isListed = passing
       ? called.has(shown) && (status === 'passing' || !hasPassing)
       : called.has(shown) || (instance.status === 'up' && !('suspect' in instance));
-    const isWanted = isListed && status === (wanted ?? status) && host === (node ?? host);
+    const isWanted = isListed && !idle.has(shown) && status === (wanted ?? status) && host === (node ?? host);
     yield isWanted ? toText(passing ? { ...shown, status: 'passing' } : shown) : '';
   }
 }

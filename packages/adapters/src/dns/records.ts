@@ -1,7 +1,8 @@
 /** The encoded records of a service, and the choice of those that fit into a response. */
 import { isIPv4 } from 'node:net';
 import type { Steps } from '@muster/base';
-import type { Instance } from '@muster/contract';
+import { computeShares, findCatchAll } from '@muster/calls/rules';
+import { hostAndPort, type Instance } from '@muster/contract';
 import type { Snapshot } from '@muster/registry';
 import { BestRanked, type Endpoint, findEndpoints, rankInstance } from '../shared/endpoints.ts';
 import { encodeRecord, MESSAGE_BYTES_MAX, type Response, type Section } from './message.ts';
@@ -141,19 +142,31 @@ const toRecordSet = (records: readonly Buffer[]): RecordSet =>
 function* endpointsWith(snapshot: Snapshot, tags: readonly string[]): Steps<Endpoint[]> {
   const { entries } = yield* snapshot.instances({});
   const hasTags = (one: Instance) => tags.every((label) => one.tags.some((tag) => isTag(label, tag)));
-  const best = new BestRanked<Endpoint>();
+  const best = new BestRanked<Instance>();
   for (const [i, { value }] of entries.entries()) {
     if (i % STEP === STEP - 1) yield;
     const rank = hasTags(value) ? rankInstance(value) : undefined;
-    if (rank !== undefined) for (const endpoint of findEndpoints(value, snapshot)) best.add(rank, endpoint);
+    if (rank !== undefined && hostAndPort(value)) best.add(rank, value);
   }
+  const shares = computeShares(findCatchAll(snapshot.states[0]?.routes), best.items);
+  const weights = shares && toUnits(shares);
   const merged = new Map<string, Endpoint>();
-  for (const [i, endpoint] of best.items.entries()) {
+  for (const [i, instance] of best.items.entries()) {
     if (i % STEP === STEP - 1) yield;
-    const key = `${endpoint.port} ${endpoint.host}`;
-    if (endpoint.weight > (merged.get(key)?.weight ?? 0)) merged.set(key, endpoint);
+    for (const endpoint of findEndpoints(instance, snapshot, weights && (weights.get(instance) ?? 0))) {
+      const key = `${endpoint.port} ${endpoint.host}`;
+      if (endpoint.weight > (merged.get(key)?.weight ?? 0)) merged.set(key, endpoint);
+    }
   }
   return [...merged.values()];
+}
+
+/** Rounding would distort the smallest share most, so that one becomes a whole number, unless the largest is then too large. */
+function toUnits(shares: ReadonlyMap<Instance, number>): ReadonlyMap<Instance, number> {
+  const least = [...shares.values()].reduce((min, share) => Math.min(min, share));
+  const most = [...shares.values()].reduce((max, share) => Math.max(max, share));
+  const scale = Math.floor((WEIGHT_UNITS_MAX * least) / most) / least;
+  return scale > 0 ? new Map([...shares].map(([one, share]) => [one, Math.round(share * scale)])) : shares;
 }
 
 /** Small whole weights keep their exact ratios. Others are scaled so that the largest becomes the largest possible. */

@@ -95,9 +95,7 @@ async function setup(user?: Credentials) {
       const timer = cluster.clock.schedule(1, () => done('accepted'));
       return () => cluster.clock.cancel(timer);
     };
-    registry.cache.supplyWith(
-      new Reach(context, registry.catalog, { probe, resolve: async () => addresses }),
-    );
+    registry.cache.supplyWith(new Reach(context, registry, { probe, resolve: async () => addresses }));
     return cluster.run(200);
   };
   return { reach, cluster, member, registry, zone, warnings, put, start, send, ask, expect };

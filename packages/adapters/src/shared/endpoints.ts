@@ -36,11 +36,11 @@ export class BestRanked<T> {
  * Returns where an instance listens. A name that the server has resolved gives each of its addresses, which share the
  * weight. Several instances may have the same host and port.
  */
-export function findEndpoints(instance: Instance, { hosts }: Snapshot): Endpoint[] {
+export function findEndpoints(instance: Instance, { hosts }: Snapshot, weight = instance.weight): Endpoint[] {
   const { host: name, port } = hostAndPort(instance) ?? {};
   if (name === undefined) return [];
   const resolved = name === 'localhost' ? ['127.0.0.1'] : hosts?.get(name);
   return (resolved?.length ? resolved : [name]).map((host, _, { length }) => {
-    return { host, family: isIP(host) as Endpoint['family'], port, weight: instance.weight / length };
+    return { host, family: isIP(host) as Endpoint['family'], port, weight: weight / length };
   });
 }

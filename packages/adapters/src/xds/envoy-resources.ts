@@ -1,7 +1,7 @@
 /** Encodes what makes Envoy a proxy for `http://orders.muster/`: one listener, its routes, and a cluster for each service. */
 
 import { isIP } from 'node:net';
-import { abridged } from '@muster/base';
+import { abridged, groupBy } from '@muster/base';
 import { invalidArgument } from '@muster/etcd';
 import type { Snapshot } from '@muster/registry';
 import {
@@ -12,6 +12,7 @@ import {
   RouteConfigurationSchema,
 } from './gen/xds_pb.js';
 import { EDS, encoded, HTTP_FILTERS, MANAGER, SAME_STREAM, typeUrl } from './resources.ts';
+import { type Branch, splitLabel } from './routes.ts';
 
 /** The name of the listener and of its routes. */
 export const PROXY_NAME = 'muster';
@@ -46,10 +47,32 @@ export function encodeProxyListener(listen: string): Uint8Array {
   return encoded(ListenerSchema, { name: PROXY_NAME, address: { socketAddress }, filterChains });
 }
 
-/** Returns routes that send each request to the cluster that is named like its host. */
-export function encodeProxyRoutes(): Uint8Array {
+/** No host names the cluster of a branch, so only its route leads there. */
+const toClusterName = (service: string) => (splitLabel(service)[0] === '' ? `${service}.muster` : service);
+
+/** Returns routes that send each request to the cluster of its branch, or else to the one that is named like its host. */
+export function encodeProxyRoutes(branches: readonly (Branch & { readonly service: string })[]): Uint8Array {
+  const others = buildRoutes({ prefix: '', headers: [] }, { clusterHeader: ':authority' });
+  // The domain `*` would also expose the bootstrap's own cluster.
+  const virtualHosts = [{ name: PROXY_NAME, domains: ['*.muster'], routes: others }];
+  // Envoy ignores the case of domains, and rejects one that is repeated.
+  for (const [domain, own] of groupBy(branches, ({ service }) => toClusterName(service).toLowerCase())) {
+    const routes = own.flatMap(({ service, label, match: { prefix, headers } }) => {
+      const host = { name: ':authority', stringMatch: { exact: toClusterName(service) } };
+      return buildRoutes(
+        { prefix, headers: [host, ...headers] },
+        { cluster: toClusterName(label + service) },
+      );
+    });
+    virtualHosts.push({ name: domain, domains: [domain], routes: [...routes, ...others] });
+  }
+  return encoded(RouteConfigurationSchema, { name: PROXY_NAME, virtualHosts });
+}
+
+/** Returns one route for the requests that may be repeated, and one for the others. */
+function buildRoutes(match: Branch['match'], destination: { cluster?: string; clusterHeader?: string }) {
   const buildAction = (retryOn: string) => ({
-    clusterHeader: ':authority',
+    ...destination,
     timeout: NO_TIMEOUT,
     retryPolicy: {
       retryOn,
@@ -58,14 +81,11 @@ export function encodeProxyRoutes(): Uint8Array {
       hostSelectionRetryMaxAttempts: 20,
     },
   });
-  const headers = [{ name: ':method', stringMatch: { safeRegex: { regex: IDEMPOTENT } } }];
-  const routes = [
-    { match: { prefix: '', headers }, route: buildAction(`${UNSENT},reset`) },
-    { match: { prefix: '' }, route: buildAction(UNSENT) },
+  const headers = [...match.headers, { name: ':method', stringMatch: { safeRegex: { regex: IDEMPOTENT } } }];
+  return [
+    { match: { ...match, headers }, route: buildAction(`${UNSENT},reset`) },
+    { match, route: buildAction(UNSENT) },
   ];
-  // The domain `*` would also expose the bootstrap's own cluster.
-  const virtualHosts = [{ name: PROXY_NAME, domains: ['*.muster'], routes }];
-  return encoded(RouteConfigurationSchema, { name: PROXY_NAME, virtualHosts });
 }
 
 export type Protocol = 'HTTP/1.1' | 'HTTP/2' | 'other';
@@ -79,7 +99,7 @@ export function findProtocol({ states }: Snapshot): Protocol | undefined {
   return /^(?:grpc|h2c):/i.test(url) ? 'HTTP/2' : 'other';
 }
 
-/** Returns the cluster of a service, which takes its endpoints from the assignment `target`. */
+/** Returns the cluster of a service or of a branch, which takes its endpoints from the assignment `target`. */
 export function encodeProxyCluster(
   service: string,
   target: string,
@@ -94,7 +114,7 @@ export function encodeProxyCluster(
   const options = { [`envoy.${PROTOCOL_OPTIONS}`]: { typeUrl: typeUrl(PROTOCOL_OPTIONS), value } };
   const [maxConnections, maxPendingRequests, maxRequests, maxRetries] = Array(4).fill(CIRCUIT_LIMIT);
   return encoded(ClusterSchema, {
-    name: `${service}.muster`,
+    name: toClusterName(service),
     type: EDS,
     edsClusterConfig: { edsConfig: SAME_STREAM, serviceName: target },
     connectTimeout: { seconds: 3 },

@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto';
 import { create, type DescMessage, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
 import { groupBy, type Steps } from '@muster/base';
+import { type CompiledRoute, computeShares } from '@muster/calls/rules';
 import { computeSlowStart, hostAndPort, type Instance, isServing } from '@muster/contract';
 import { encodeFramed, type GrpcStatus } from '@muster/etcd';
 import type { Snapshot } from '@muster/registry';
@@ -15,6 +16,7 @@ import {
   ListenerSchema,
   LocalityLbEndpointsSchema,
 } from './gen/xds_pb.js';
+import type { Branch } from './routes.ts';
 
 export const typeUrl = (name: string): string => `type.googleapis.com/envoy.${name}`;
 export const LISTENER = typeUrl('config.listener.v3.Listener');
@@ -33,6 +35,8 @@ const GRPC_PREFIX_BYTES = 5;
 const WEIGHT_SUM = 1_000_000;
 /** The weight of the heaviest endpoint. The sum fits into 32 bits for up to 400,000 endpoints. */
 const ENDPOINT_WEIGHT_MAX = 10_000;
+/** Under a route the weights of endpoints add up to this instead, since a small share may be spread over many. */
+const SHARE_SUM = 100_000_000;
 const STEP_INSTANCES = 64;
 
 export const encoded = <Schema extends DescMessage>(
@@ -40,9 +44,19 @@ export const encoded = <Schema extends DescMessage>(
   fields: MessageInitShape<Schema>,
 ): Uint8Array => toBinary(schema, create(schema, fields));
 
-/** Returns a listener that routes every call to the cluster of the same name. */
-export function encodeListener(name: string): Uint8Array {
-  const routes = [{ match: { prefix: '' }, route: { cluster: name } }];
+/**
+ * Returns a listener that routes each call to the cluster of its branch, or else to that of the same name. No call reaches the
+ * routes of the `pending` branches, but the client loads their clusters.
+ */
+export function encodeListener(
+  name: string,
+  branches: readonly Branch[],
+  pending: readonly Branch[] = [],
+): Uint8Array {
+  const routes = [...branches, { label: '', match: { prefix: '' } }, ...pending].map(({ label, match }) => ({
+    match,
+    route: { cluster: label + name },
+  }));
   const value = encoded(HttpConnectionManagerSchema, {
     routeConfig: { name, virtualHosts: [{ name, domains: ['*'], routes }] },
     httpFilters: HTTP_FILTERS,
@@ -60,6 +74,9 @@ type Encoded = {
   readonly key: string;
   readonly weight: number;
   readonly socket: Socket;
+  readonly instance: Instance;
+  /** Under a route, `weight` is a share, and this names the locality. */
+  readonly locality?: string;
   /** The last encoding, and the scaled weight that it has. */
   last?: { readonly value: number; readonly bytes: Uint8Array };
 };
@@ -70,16 +87,19 @@ const kept = new WeakMap<Instance, readonly Encoded[]>();
 function listUsable(instance: Instance, snapshot: Snapshot): readonly Encoded[] {
   let usable = kept.get(instance);
   if (usable !== undefined) return usable;
-  usable = findEndpoints(instance, snapshot).flatMap((one) => toEncoded(one) ?? []);
+  usable = findEndpoints(instance, snapshot).flatMap((one) => toEncoded(one, instance) ?? []);
   // A host name may get other addresses.
   if (usable.length > 0 && !snapshot.hosts?.has(hostAndPort(instance)?.host ?? ''))
     kept.set(instance, usable);
   return usable;
 }
 
-function toEncoded({ host: address, port: portValue = 0, family, weight }: Endpoint): Encoded | undefined {
+function toEncoded(
+  { host: address, port: portValue = 0, family, weight }: Endpoint,
+  instance: Instance,
+): Encoded | undefined {
   if (family === 0 || portValue < 1 || portValue > 65_535) return undefined;
-  return { key: `${portValue} ${address}`, weight, socket: { address, portValue } };
+  return { key: `${portValue} ${address}`, weight, socket: { address, portValue }, instance };
 }
 
 /** Returns a locality with only this endpoint. Protobuf merges messages that follow each other. */
@@ -109,7 +129,12 @@ type Assignment = {
  * Returns the instances that get calls as a `ClusterLoadAssignment`. gRPC's round robin ignores the weights of endpoints but
  * honours those of localities, so the instances of each weight form a locality. By default Envoy does the opposite.
  */
-export function* encodeAssignment(name: string, snapshot: Snapshot, wallMs: number): Steps<Assignment> {
+export function* encodeAssignment(
+  name: string,
+  snapshot: Snapshot,
+  route: CompiledRoute | undefined,
+  wallMs: number,
+): Steps<Assignment> {
   const best = new BestRanked<Encoded>();
   const leftOut: string[] = [];
   // An acknowledgement tells a drain that the client's calls have ended, so only the gap in a deploy is bridged.
@@ -126,27 +151,53 @@ export function* encodeAssignment(name: string, snapshot: Snapshot, wallMs: numb
     validMs = Math.min(validMs, risesInMs);
     for (const one of usable) best.add(rank, part < 1 ? { ...one, weight: one.weight * part } : one);
   }
+  const shared = route && (yield* applyShares(route, best.items));
   const merged = new Map<string, Encoded>();
-  for (const one of best.items) {
+  for (const one of shared ?? best.items) {
     if (one.weight > (merged.get(one.key)?.weight ?? 0)) merged.set(one.key, one);
     if (++steps % STEP_INSTANCES === 0) yield;
   }
   const total = [...merged.values()].reduce((sum, { weight }) => sum + weight, 0);
   const heaviest = [...merged.values()].reduce((most, { weight }) => Math.max(most, weight), 0);
   const endpoints: Uint8Array[] = [];
-  for (const [weight, group] of groupBy(merged.values(), (one) => one.weight)) {
+  for (const [locality, group] of groupBy(merged.values(), (one) => one.locality ?? one.weight)) {
     yield;
-    const value = toWholeWeight((ENDPOINT_WEIGHT_MAX * weight) / heaviest);
+    const { weight } = group[0] as Encoded;
+    const value = toWholeWeight(
+      shared ? (SHARE_SUM * weight) / total : (ENDPOINT_WEIGHT_MAX * weight) / heaviest,
+    );
     const parts: Uint8Array[] = [];
     for (const one of group) {
       if (one.last?.value !== value) one.last = { value, bytes: encodeEndpoint(one.socket, value) };
       if (parts.push(one.last.bytes) % STEP_INSTANCES === 0) yield;
     }
     const share = toWholeWeight((WEIGHT_SUM * weight * group.length) / total);
-    endpoints.push(encodeLocality(`weight ${weight}`, share, parts));
+    endpoints.push(encodeLocality(`weight ${locality}`, share, parts));
   }
   const bytes = encoded(ClusterLoadAssignmentSchema, { clusterName: name, endpoints });
   return { bytes, isEmpty: merged.size === 0, leftOut, validMs };
+}
+
+/**
+ * Returns the endpoints that have a share of the route's calls, or `undefined` if no target has any. The name of a locality does
+ * not depend on the shares, because gRPC connects anew to the endpoints of one that is renamed.
+ */
+function* applyShares(route: CompiledRoute, endpoints: readonly Encoded[]): Steps<Encoded[] | undefined> {
+  const byInstance = groupBy(endpoints, ({ instance }) => instance);
+  const weigh = (instance: Instance) =>
+    byInstance.get(instance)?.reduce((sum, { weight }) => sum + weight, 0) ?? 0;
+  const shares = computeShares(route, [...byInstance.keys()], weigh);
+  if (shares === undefined) return undefined;
+  const shared: Encoded[] = [];
+  for (const [instance, share] of shares) {
+    const targets = route.targets.flatMap(({ key, includes }) => (includes(instance) ? key : [])).join();
+    const own = byInstance.get(instance) ?? [];
+    for (const one of own) {
+      const endpoint = { ...one, weight: share / own.length, locality: `${one.weight} in ${targets}` };
+      if (shared.push(endpoint) % STEP_INSTANCES === 0) yield;
+    }
+  }
+  return shared;
 }
 
 /** A `DiscoveryResponse` with gRPC's prefix. Its nonce and version are a digest, so any stream can be sent the same frame. */

@@ -6,13 +6,20 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Limiter } from '@muster/admission';
 import { Prng, utf8 } from '@muster/base';
-import { GrpcCode, servicesPrefix } from '@muster/contract';
+import { GrpcCode, type RouteRule, servicesPrefix } from '@muster/contract';
 import { type GrpcStatus, toGrpcStatus } from '@muster/etcd';
 import { type Credentials, instanceKey, Registry } from '@muster/registry';
 import { Reach } from '@muster/registry/reach';
 import { login, permissionOf, withUsers } from '../../../member/test/auth-harness.ts';
 import { SimCluster } from '../../../member/test/sim-cluster.ts';
-import { localitiesIn, RESPONSE, type Request, requestBytes, summaryOf } from '../../test/xds-messages.ts';
+import {
+  listRoutes,
+  localitiesIn,
+  RESPONSE,
+  type Request,
+  requestBytes,
+  summaryOf,
+} from '../../test/xds-messages.ts';
 import { ASSIGNMENT, CLUSTER, LISTENER, ROUTES } from './resources.ts';
 import { AdsSession, NAMES_MAX, type SessionHost } from './session.ts';
 import { parseTarget } from './target.ts';
@@ -43,6 +50,11 @@ class Client {
 
   get last() {
     return RESPONSE.read((this.frames.at(-1) as Buffer).subarray(5));
+  }
+
+  findLast(type: string) {
+    const responses = this.frames.map((frame) => RESPONSE.read(frame.subarray(5)));
+    return responses.findLast(({ typeUrl }) => typeUrl === type) ?? assert.fail(`no ${type}`);
   }
 
   /** Returns the summaries of the responses since the last call. */
@@ -87,6 +99,7 @@ async function setup({ user, capacity = 10_000 }: { user?: Credentials; capacity
   const logged: string[] = [];
   const observers: { readonly name: string; readonly seen: () => number; isLost?: boolean }[] = [];
   const registry = new Registry(context);
+  registry.routing.follow(new AbortController().signal);
   const host: SessionHost = {
     services: registry.cache,
     clock,
@@ -109,6 +122,10 @@ async function setup({ user, capacity = 10_000 }: { user?: Credentials; capacity
     const request = { key: instanceKey({ ns: 'default', service, id }), value: utf8(JSON.stringify(fields)) };
     return (await cluster.wait(member.api.put(request, { internal: true }))).header.revision as number;
   };
+  const putRules = async (...routes: RouteRule[]) => {
+    const written = registry.rules.put({ ns: 'default', service: 'orders' }, { routes }, {});
+    return (await cluster.wait(written)).header.revision as number;
+  };
   const others = cluster.members.filter((one) => one !== member);
   const loseQuorum = () => {
     for (const other of others) cluster.crash(other);
@@ -119,7 +136,19 @@ async function setup({ user, capacity = 10_000 }: { user?: Credentials; capacity
     return cluster.run(10_000);
   };
   const open = (token?: string) => new Client(host, cluster, token);
-  return { registry, cluster, member, host, logged, observers, put, open, loseQuorum, regainQuorum };
+  return {
+    registry,
+    cluster,
+    member,
+    host,
+    logged,
+    observers,
+    put,
+    putRules,
+    open,
+    loseQuorum,
+    regainQuorum,
+  };
 }
 
 test('a target is a service, with or without a namespace, the suffix of DNS and a port', () => {
@@ -196,7 +225,7 @@ test('an assignment follows a host name, and falls back on a critical instance, 
   const { registry, put, open } = await setup();
   let address = '10.0.0.5';
   registry.cache.supplyWith(
-    new Reach(registry.context, registry.catalog, { probe: () => () => {}, resolve: async () => [address] }),
+    new Reach(registry.context, registry, { probe: () => () => {}, resolve: async () => [address] }),
   );
   await put('orders', 'a', { url: 'grpc://db.test:1' });
   const client = open();
@@ -558,4 +587,156 @@ test('an outage takes no cluster from Envoy, even if it comes from another membe
   assert.deepEqual([unknown.frames, unknown.status?.code], [[], GrpcCode.UNAVAILABLE]);
   await regainQuorum();
   assert.ok((await ahead.news(3000)).includes('Cluster orders.muster'));
+});
+
+const BETA = { headers: { 'x-beta': '1' }, to: [{ version: '2' }] };
+const split = (weight: number) => ({
+  to: [
+    { version: '1', weight: 100 - weight },
+    { version: '2', weight },
+  ],
+});
+const at = (port: number, version: string, more = {}) => ({
+  url: `http://10.0.0.1:${port}`,
+  version,
+  ...more,
+});
+
+test('shares are weights in localities that keep their names, and a target without instances gives way', async () => {
+  const { put, putRules, open, observers } = await setup();
+  for (const [port, version] of ['1', '2', '2', '3'].entries())
+    await put('orders', `i${port}`, at(port + 1, version));
+  const client = open();
+  await client.ask(['orders']);
+  await client.answer();
+  for (const share of [5, 50]) {
+    const revision = await putRules(split(share));
+    await client.news();
+    const [old, next] = [100 - share, share / 2];
+    assert.deepEqual(localitiesIn(client.last.resources[0]?.value as Uint8Array), [
+      { name: 'weight 1 in version=1', weight: old * 1e4, endpoints: ['10.0.0.1:1'], weights: [old * 1e6] },
+      {
+        name: 'weight 1 in version=2',
+        weight: share * 1e4,
+        endpoints: ['10.0.0.1:2', '10.0.0.1:3'],
+        weights: [next * 1e6, next * 1e6],
+      },
+    ]);
+    assert.ok((observers[0]?.seen() as number) < revision);
+    await client.answer();
+    assert.equal(observers[0]?.seen(), revision);
+  }
+  for (const [change, ports] of [
+    [() => putRules(split(0)), [1]],
+    [() => put('orders', 'i0', at(1, '1', { status: 'draining' })), [2, 3, 4]],
+    [() => putRules(split(5)), [2, 3]],
+    [() => put('orders', 'i0', at(1, '1', { url: 'http://unresolved.test:1' })), undefined],
+    [() => putRules(), [2, 3, 4]],
+  ] as const) {
+    await change();
+    assert.deepEqual(
+      await client.answer(),
+      ports ? [`orders=${ports.map((port) => `10.0.0.1:${port}`)}`] : [],
+    );
+  }
+});
+
+test('rules count as seen only when the server has read them, also if it is ahead with the instances', async (t) => {
+  const { registry, put, open, observers } = await setup();
+  const first = await put('orders', 'a', 1);
+  const client = open();
+  await client.ask(['orders']);
+  t.mock.getter(registry.routing, 'revision', () => first);
+  await put('orders', 'a', 2);
+  await client.answer();
+  await client.answer();
+  assert.equal(observers[0]?.seen(), first);
+});
+
+test('a route with conditions has a cluster that outlasts it, and is seen once gRPC can apply it', async () => {
+  const { put, putRules, open, observers } = await setup();
+  await put('orders', 'a', at(1, '1'));
+  await put('orders', 'b', at(2, '2'));
+  await putRules(split(0));
+  const client = open();
+  await client.ask(['orders'], [LISTENER, CLUSTER, ASSIGNMENT]);
+  await client.answer();
+  const findSeen = () =>
+    Math.min(...observers.filter(({ isLost }) => isLost === undefined).map(({ seen }) => seen()));
+  const added = await putRules({ ...BETA, pathPrefix: '/shop.' }, split(0), BETA);
+  assert.deepEqual(await client.news(), ['Listener orders']);
+  const routes = listRoutes(client.last);
+  const branch = routes[1]?.split(' ').at(-1) as string;
+  assert.deepEqual(routes, ['-> orders', `/shop. x-beta=1 -> ${branch}`]);
+  const answerListener = (more = {}) =>
+    client.answer({ typeUrl: LISTENER, resourceNames: ['orders'], ...more });
+  await answerListener();
+  assert.ok(findSeen() < added);
+  assert.deepEqual(await client.ask(['orders', branch], [CLUSTER, ASSIGNMENT]), [
+    `Cluster orders ${branch}`,
+    `${branch}=10.0.0.1:2`,
+  ]);
+  assert.ok(findSeen() < added);
+  assert.deepEqual(await client.answer(), ['Listener orders']);
+  assert.deepEqual(listRoutes(client.last), routes.toReversed());
+  assert.ok(findSeen() < added);
+  await answerListener();
+  assert.equal(findSeen(), added);
+  const fresh = open();
+  await fresh.ask(['orders'], [LISTENER]);
+  assert.deepEqual(listRoutes(fresh.last), routes.toReversed());
+
+  const moved = await putRules({ ...BETA, pathPrefix: '/shop.', to: [{ version: '3' }] }, split(0));
+  assert.deepEqual(await client.news(), [`${branch}=10.0.0.1:1,10.0.0.1:2`]);
+  assert.ok(findSeen() < moved);
+  await client.answer();
+  const removed = await putRules(split(0));
+  assert.deepEqual((await client.news()).sort(), [`${branch}=10.0.0.1:1`, 'Listener orders'].sort());
+  const responseNonce = client.findLast(LISTENER).nonce;
+  await client.answer({ responseNonce: client.findLast(ASSIGNMENT).nonce });
+  await answerListener({ responseNonce, errorDetail: { message: 'too odd' } });
+  assert.ok(findSeen() < removed);
+  await answerListener({ responseNonce });
+  assert.equal(findSeen(), removed);
+});
+
+test('Envoy gets a route only when it has its endpoints, and keeps the cluster for five minutes', async () => {
+  const { put, putRules, open, observers } = await setup();
+  await put('orders', 'a', at(1, '1'));
+  await put('orders', 'b', at(2, '2'));
+  const envoy = openEnvoy(open());
+  await envoy.news();
+  const [orders] = toTargets('orders') as [string];
+  await envoy.ask([orders]);
+  await envoy.answer();
+  const routes = { typeUrl: ROUTES, resourceNames: ['muster'] };
+  envoy.send(routes);
+  await envoy.news();
+  const plain = listRoutes(envoy.last);
+  const revision = await putRules(BETA);
+  const [clusters = '', ...more] = await envoy.news();
+  const cluster = /\w+~orders/.exec(clusters)?.[0] as string;
+  const [branch] = toTargets(cluster) as [string];
+  assert.deepEqual([await envoy.ask([orders, branch]), more], [[`${branch}=10.0.0.1:2`], []]);
+  assert.deepEqual(await envoy.answer(), ['RouteConfiguration muster']);
+  assert.ok(listRoutes(envoy.last).includes(`:authority=orders.muster x-beta=1 -> ${cluster}`));
+  assert.ok((observers[0]?.seen() as number) < revision);
+  await envoy.answer(routes);
+  assert.equal(observers[0]?.seen(), revision);
+
+  // One that comes back must not be sent routes without the branch first.
+  const back = openEnvoy(open(), {}, envoy.findLast(CLUSTER).versionInfo);
+  back.send(routes);
+  assert.doesNotMatch(
+    [...(await back.ask([orders, branch])), ...(await back.news(1000))].join(),
+    /Route|Cluster/,
+  );
+  await back.answer();
+  await back.answer();
+  assert.deepEqual(back.findLast(ROUTES), envoy.findLast(ROUTES));
+
+  await putRules();
+  assert.doesNotMatch((await envoy.news(290_000)).join(), /Cluster/);
+  assert.deepEqual(listRoutes(envoy.findLast(ROUTES)), plain);
+  assert.deepEqual(await envoy.news(20_000), ['Cluster orders.muster']);
 });

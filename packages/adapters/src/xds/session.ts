@@ -12,11 +12,13 @@ import {
   buildResponse,
   buildUnreachableResponse,
   CLUSTER,
+  encodeListener,
   LISTENER,
   mergeResponses,
   type Response,
   ROUTES,
 } from './resources.ts';
+import { type Branch, SentRoutes } from './routes.ts';
 import { isFatal, Target, type TargetHost, type Version } from './target.ts';
 import { ENVOY_NAMES_MAX, readSettings, type Settings, Wildcard } from './wildcard.ts';
 
@@ -34,6 +36,8 @@ type Watch = {
   readonly target: Target;
   /** It has been sent the cluster. */
   hasCluster?: boolean;
+  /** The branches that calls take in the last listener that it was sent. */
+  active?: readonly Branch[];
   /** The client is known to have no endpoints, not even from an earlier stream. */
   isBlank?: boolean | undefined;
   sent?: Version | undefined;
@@ -76,6 +80,8 @@ export class AdsSession implements StreamSession<Uint8Array> {
   readonly #owed = new Set<string>();
   /** By nonce, in the order in which they were sent. */
   readonly #unanswered = new Map<string, readonly Offer[]>();
+  readonly #routes = new SentRoutes();
+  #areRoutesOutdated = false;
   #hasAskedForAssignments = false;
   #isJava = false;
   /** Absent if the client is not Envoy. */
@@ -157,6 +163,7 @@ export class AdsSession implements StreamSession<Uint8Array> {
       const fields = { ...this.#observer, type: typeUrl, error: abridged(errorDetail.message) };
       this.#host.warn(fields, 'an xDS client has rejected an update, and keeps what it had');
     }
+    if (typeUrl === (this.#envoy ? ROUTES : LISTENER)) this.#routes.settle(request);
     if (typeUrl === ASSIGNMENT) this.#settle(request);
     else if (this.#envoy) {
       (this.#wildcard ??= this.#openWildcard(this.#envoy)).take(request);
@@ -195,6 +202,8 @@ export class AdsSession implements StreamSession<Uint8Array> {
       source,
       listAssignments: () => this.#names.get(ASSIGNMENT) as Set<string>,
       findTarget: (name) => this.#watches.get(name)?.target,
+      hasEndpoints: this.#hasEndpoints,
+      routes: this.#routes,
       follow,
       send: (frame) => this.#send(frame),
       end: (status) => this.#stream.end(status),
@@ -297,18 +306,61 @@ export class AdsSession implements StreamSession<Uint8Array> {
     this.#hasResponded ||= targets.some((target) => target.latest && !isFatal(target.failure));
     if (this.#envoy) return this.#flushEnvoy(targets);
     if (!this.#hasResponded) return;
-    for (const [typeUrl, kind] of [
-      [LISTENER, 'listener'],
-      [CLUSTER, 'cluster'],
-    ] as const) {
-      if (this.#isFull || !this.#owed.delete(typeUrl)) continue;
-      // A response that lacks a name would withdraw it.
-      const watches = this.#listWatches(typeUrl);
-      const values = watches.map(({ target }) => target[kind]);
-      if (typeUrl === CLUSTER) for (const watch of watches) watch.hasCluster = true;
-      this.#send(buildResponse(typeUrl, values).frame);
+    const listeners = this.#names.get(LISTENER) as Set<string>;
+    if (targets.some(({ name, branches }) => listeners.has(name) && !this.#routes.isSent(name, branches)))
+      this.#areRoutesOutdated = true;
+    // A response of either type that lacks a name would withdraw it.
+    if (!this.#isFull && (this.#owed.has(LISTENER) || this.#areRoutesOutdated)) this.#sendListeners();
+    if (!this.#isFull && this.#owed.delete(CLUSTER)) {
+      const watches = this.#listWatches(CLUSTER);
+      for (const watch of watches) watch.hasCluster = true;
+      this.#send(
+        buildResponse(
+          CLUSTER,
+          watches.map(({ target }) => target.cluster),
+        ).frame,
+      );
     }
     for (const [watch, response] of this.#takeDue()) this.#sendOffers(response, [watch]);
+  }
+
+  #sendListeners(): void {
+    const watches = this.#listWatches(LISTENER);
+    // A client that comes back would lose the routes of a target that has not been read yet.
+    if (watches.some(({ target }) => target.isLoading)) return;
+    const table = new Map<string, readonly Branch[]>();
+    this.#areRoutesOutdated = false;
+    const values = watches.map((watch) => {
+      const { name, branches, listener } = watch.target;
+      // grpc-go 1.83.2 fails the calls that take a route in the moment in which its cluster is added. It adds all at once.
+      const isNew = ({ label }: Branch) => watch.active?.every((one) => one.label !== label);
+      const pending = this.#hasBranches(watch.target) ? [] : branches.filter(isNew);
+      watch.active = pending.length > 0 ? branches.filter((one) => !pending.includes(one)) : branches;
+      if (branches.length > 0) table.set(name, watch.active);
+      this.#areRoutesOutdated ||= pending.length > 0;
+      return pending.length > 0 ? encodeListener(name, watch.active, pending) : listener;
+    });
+    const { nonce, frame } = buildResponse(LISTENER, values);
+    if (this.#owed.delete(LISTENER) || nonce !== this.#routes.nonce) this.#send(frame);
+    this.#routes.note(nonce, table);
+  }
+
+  /** Whether the client has accepted an assignment. */
+  readonly #hasEndpoints = (name: string): boolean => this.#watches.get(name)?.accepted !== undefined;
+
+  /**
+   * Whether the client follows a target's present routes. gRPC acknowledges routes, and then assignments, without applying
+   * them until it has the assignment of every branch.
+   */
+  #hasRoutes(target: Target): boolean {
+    const { name, branches } = target;
+    if (this.#envoy) return !this.#wildcard?.hasRoutesFor(name) || this.#routes.isAccepted(name, branches);
+    if (!this.#names.get(LISTENER)?.has(name)) return true;
+    return this.#hasBranches(target) && this.#routes.isAccepted(name, branches);
+  }
+
+  #hasBranches({ name, branches }: Target): boolean {
+    return branches.every(({ label }) => this.#hasEndpoints(label + name));
   }
 
   #flushEnvoy(due: readonly Target[]): void {
@@ -358,7 +410,7 @@ export class AdsSession implements StreamSession<Uint8Array> {
     const { version } = target.latest;
     // Only a client that may read the service can hold up its drains.
     if (version.revision !== undefined && target.service) {
-      const seen = () => target.seenWith(watch.accepted);
+      const seen = () => (this.#hasRoutes(target) ? target.seenWith(watch.accepted) : 0);
       const { token } = this.#stream.options;
       watch.leave ??= this.#host.observers.add({ ...target.service, token }, this.#observer, seen);
     } else {

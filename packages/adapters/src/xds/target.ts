@@ -2,6 +2,7 @@
 
 import { type ClientId, getScheduler, type Limiter } from '@muster/admission';
 import { abridged, type Clock, type Timer } from '@muster/base';
+import { findCatchAll } from '@muster/calls/rules';
 import {
   DEFAULT_NAMESPACE,
   GrpcCode,
@@ -24,6 +25,7 @@ import {
   encodeListener,
   type Response,
 } from './resources.ts';
+import { findLabelled, listBranches, NO_BRANCHES, splitLabel } from './routes.ts';
 
 type Service = { readonly ns: string; readonly name: string };
 
@@ -67,7 +69,13 @@ export class Target {
   readonly name: string;
   /** Absent if the name is invalid. */
   readonly service: Service | undefined;
-  readonly listener: Uint8Array;
+  /** Says which branch of the service's routes this is. It is empty for the service's own target. */
+  readonly label: string;
+  /** The routes that lead from this target to others. It stays the same object while they do. */
+  branches = NO_BRANCHES;
+  /** Whether the route of this branch has gone. */
+  isRetired = false;
+  listener: Uint8Array;
   readonly cluster: Uint8Array;
   /** The cluster for Envoy. It outlasts the instances, and is absent if there were none yet, or none that Envoy can call. */
   proxyCluster: Uint8Array | undefined;
@@ -90,14 +98,20 @@ export class Target {
     this.#host = host;
     this.name = name;
     this.#credentials = credentials;
-    this.service = parseTarget(name);
-    this.listener = encodeListener(name);
+    const [label, rest] = splitLabel(name);
+    [this.label, this.service] = [label, parseTarget(rest)];
+    this.listener = encodeListener(name, NO_BRANCHES);
     this.cluster = encodeCluster(name);
   }
 
   /** The response to send. It is absent while there is none yet, or while an empty one may be out of date. */
   get latest() {
     return this.#isInDoubt ? undefined : this.#latest;
+  }
+
+  /** Whether there is neither a response nor a failure yet. */
+  get isLoading(): boolean {
+    return this.#latest === undefined;
   }
 
   /** Whether `latest` is the assignment of a service that has no endpoints. */
@@ -111,9 +125,9 @@ export class Target {
     return this.#isInDoubt ? this.#toStatus(NO_QUORUM) : undefined;
   }
 
-  /** Returns the revision up to which a client that has accepted this version knows every change of the endpoints. */
+  /** Returns the revision up to which a client that has accepted this version knows every change of the endpoints and their shares. */
   seenWith(version: Version | undefined): number {
-    const { state, revision = 0 } = this.#subscription ?? {};
+    const [state, revision] = [this.#subscription?.state, this.#revision];
     if (version?.revision === undefined) return 0;
     const isNewest = version === this.#latest?.version && getSource(state) === this.#source;
     if (isNewest) version.revision = revision;
@@ -151,6 +165,11 @@ export class Target {
     if (this.#reweigh) this.#host.clock.cancel(this.#reweigh);
   }
 
+  get #revision(): number {
+    const { revision = 0, rulesRevision = 0 } = this.#subscription ?? {};
+    return Math.min(revision, rulesRevision);
+  }
+
   /** A client may know instances from a member that is ahead of this one. */
   get #isInDoubt(): boolean {
     const state = this.#subscription?.state;
@@ -162,7 +181,7 @@ export class Target {
     if (this.#isBusy) return;
     this.#isBusy = true;
     for (;;) {
-      const { state, revision = 0 } = this.#subscription ?? {};
+      const [state, revision] = [this.#subscription?.state, this.#revision];
       const source = getSource(state);
       if (source === undefined || (source === this.#source && !this.#isOutdated)) break;
       this.#isOutdated = false;
@@ -174,7 +193,9 @@ export class Target {
 
   async #assign(snapshot: Snapshot, revision: number): Promise<void> {
     const { clock } = this.#host;
-    const steps = encodeAssignment(this.name, snapshot, clock.wallMs());
+    const routes = snapshot.states[0]?.routes;
+    const labelled = findLabelled(routes, this.label);
+    const steps = encodeAssignment(this.name, snapshot, labelled ?? findCatchAll(routes), clock.wallMs());
     const { bytes, isEmpty, leftOut, validMs } = await getScheduler(clock).run(steps, { connection: this });
     if (this.#reweigh) clock.cancel(this.#reweigh);
     if (validMs < Number.POSITIVE_INFINITY && this.#subscription)
@@ -182,7 +203,7 @@ export class Target {
         this.#isOutdated = true;
         void this.#update();
       });
-    if (leftOut.length > this.#leftOut) {
+    if (leftOut.length > this.#leftOut && this.label === '') {
       const fields = { target: this.name, count: leftOut.length, instances: leftOut.slice(0, 5) };
       this.#host.warn(
         fields,
@@ -192,8 +213,15 @@ export class Target {
     const protocol = findProtocol(snapshot);
     if (protocol && protocol !== this.#protocol && this.service) {
       this.#protocol = protocol;
-      this.proxyCluster = encodeProxyCluster(this.service.name, this.name, protocol);
+      this.proxyCluster = encodeProxyCluster(this.label + this.service.name, this.name, protocol);
     }
+    // A service without instances has no rules here. Its routes stay, so that they hold at once when it returns.
+    if (snapshot.states.length > 0 && this.label === '') {
+      const branches = listBranches(routes, this.branches);
+      if (branches !== this.branches)
+        [this.branches, this.listener] = [branches, encodeListener(this.name, branches)];
+    }
+    this.isRetired = this.label !== '' && labelled === undefined;
     [this.#source, this.#isEmpty, this.#leftOut] = [snapshot, isEmpty, leftOut.length];
     this.#publish(buildResponse(ASSIGNMENT, [bytes]), revision);
   }

@@ -7,6 +7,7 @@ import type { Credentials, ServiceQuery } from '@muster/registry';
 import { encodeProxyListener, encodeProxyRoutes, PROXY_NAME } from './envoy-resources.ts';
 import type { DiscoveryRequest, Node } from './gen/xds_pb.js';
 import { buildResponse, CLUSTER, LISTENER, ROUTES } from './resources.ts';
+import { type Branch, NO_BRANCHES, type SentRoutes } from './routes.ts';
 import { isFatal, type Target, type TargetHost, toReadStatus } from './target.ts';
 
 /** The stream, as a wildcard uses it. Names are those of targets. */
@@ -16,6 +17,9 @@ type WildcardStream = {
   /** Returns the names whose assignments Envoy has asked for. */
   listAssignments(): ReadonlySet<string>;
   findTarget(name: string): Target | undefined;
+  /** Whether Envoy has accepted an assignment. */
+  hasEndpoints(name: string): boolean;
+  readonly routes: SentRoutes;
   /** Replaces the names that the stream follows for their clusters. */
   follow(names: readonly string[]): Promise<void> | undefined;
   send(frame: Buffer): void;
@@ -57,8 +61,12 @@ export class Wildcard {
   /** What follows a service's name in its target. Only this form is unambiguous for every name. */
   readonly #suffix: string;
   readonly #listener: Uint8Array;
-  /** By service. It is absent until the first list. */
+  /** By service, with the label of a branch before it. It is absent until the first list. */
   #needed: Map<string, Need> | undefined;
+  /** The branches of the targets that have any. */
+  readonly #branches = new Map<string, readonly Branch[]>();
+  #areRoutesOutdated = true;
+  #listed: readonly string[] = [];
   #nameBytes = 0;
   #sent = new Map<string, Uint8Array>();
   /** The version of the clusters that Envoy has. */
@@ -79,6 +87,11 @@ export class Wildcard {
     this.#listener = listener;
   }
 
+  /** A bootstrap file may have a listener or clusters of its own, which Muster's routes do not cover. */
+  hasRoutesFor(name: string): boolean {
+    return this.#asked.has(ROUTES) && name.endsWith(this.#suffix);
+  }
+
   /** Takes a request for anything but assignments. */
   take({ typeUrl, resourceNames, versionInfo }: DiscoveryRequest): void {
     if (typeUrl === ROUTES && !resourceNames.includes(PROXY_NAME)) return void this.#asked.delete(typeUrl);
@@ -95,16 +108,52 @@ export class Wildcard {
    * for which Envoy awaits the assignment.
    */
   flush(due: readonly Target[]): string[] {
+    this.#takeBranches(due);
     this.#isOutdated ||= due.some(({ name, proxyCluster }) => proxyCluster !== this.#sent.get(name));
     const changed = this.#isOutdated ? this.#sendClusters() : [];
     if (this.#owed.delete(LISTENER)) this.#stream.send(buildResponse(LISTENER, [this.#listener]).frame);
-    if (this.#owed.delete(ROUTES)) this.#stream.send(buildResponse(ROUTES, [encodeProxyRoutes()]).frame);
+    if (this.#asked.has(ROUTES) && (this.#areRoutesOutdated || this.#owed.has(ROUTES))) this.#sendRoutes();
     return changed;
   }
 
   close(): void {
     this.#isClosed = true;
     if (this.#timer) this.#host.clock.cancel(this.#timer);
+  }
+
+  #takeBranches(due: readonly Target[]): void {
+    const changed = due.filter(
+      ({ name, branches }) =>
+        branches !== (this.#branches.get(name) ?? NO_BRANCHES) && name.endsWith(this.#suffix),
+    );
+    if (changed.length === 0) return;
+    for (const { name, branches } of changed)
+      if (branches.length > 0) this.#branches.set(name, branches);
+      else this.#branches.delete(name);
+    this.#areRoutesOutdated = true;
+    if (this.#needed) void this.#update(this.#listed);
+  }
+
+  /** Returns the branches that follow from the rules, each with its service and the name of its target. */
+  #listBranches() {
+    return [...this.#branches].flatMap(([target, branches]) => {
+      const service = target.slice(0, -this.#suffix.length);
+      return branches.map((branch) => ({ ...branch, service, name: branch.label + target }));
+    });
+  }
+
+  /** A route to a cluster that Envoy lacks would fail calls, so it waits for that cluster, or is left out if there is none. */
+  #sendRoutes(): void {
+    if (this.#isOutdated || this.#needed === undefined) return;
+    const { hasEndpoints, findTarget, routes } = this.#stream;
+    const branches = this.#listBranches().filter(({ name }) => this.#sent.has(name));
+    if (branches.some(({ name }) => !hasEndpoints(name) && !findTarget(name)?.failure)) return;
+    this.#areRoutesOutdated = false;
+    const { nonce, frame } = buildResponse(ROUTES, [
+      encodeProxyRoutes(branches.filter(({ name }) => hasEndpoints(name))),
+    ]);
+    if (this.#owed.delete(ROUTES) || nonce !== routes.nonce) this.#stream.send(frame);
+    routes.note(nonce, new Map(this.#branches));
   }
 
   #sendClusters(): string[] {
@@ -114,6 +163,7 @@ export class Wildcard {
     const changed = [...clusters.keys()].filter((name) => clusters.get(name) !== this.#sent.get(name));
     if (changed.length === 0 && clusters.size === this.#sent.size && clusters.size > 0) return [];
     this.#sent = clusters;
+    this.#areRoutesOutdated = true;
     // In this order all members arrive at the same version, so that an Envoy which moves need not read its clusters again.
     const values = [...clusters.keys()].sort().map((name) => clusters.get(name) as Uint8Array);
     const { nonce, frame } = buildResponse(CLUSTER, values);
@@ -172,7 +222,9 @@ export class Wildcard {
   #update(listed: readonly string[]): Promise<void> | undefined {
     const nowMs = this.#host.clock.nowMs();
     let isChanged = this.#needed === undefined;
-    const services = isChanged ? [...this.#listInherited(), ...listed] : listed;
+    this.#listed = listed;
+    const labelled = this.#listBranches().map(({ label, service }) => label + service);
+    const services = [...(isChanged ? this.#listInherited() : []), ...listed, ...labelled];
     const needed = (this.#needed ??= new Map<string, Need>());
     let leftOut = 0;
     for (const service of services) {
@@ -188,10 +240,11 @@ export class Wildcard {
     for (const [service, need] of needed) {
       if (need.atMs === nowMs) continue;
       // The list may lack a service that still has endpoints, such as after the store was restored.
-      const { isEmpty, failure } = this.#stream.findTarget(need.name) ?? {};
-      if (failure ? isFatal(failure) : !isEmpty) need.atMs = nowMs;
+      const { isEmpty, isRetired, failure } = this.#stream.findTarget(need.name) ?? {};
+      if (failure ? isFatal(failure) : !isEmpty && !isRetired) need.atMs = nowMs;
       if (nowMs - need.atMs < KEEP_MS) continue;
       needed.delete(service);
+      this.#branches.delete(need.name);
       this.#nameBytes -= need.name.length + NAME_PREFIX_BYTES;
       isChanged = true;
     }

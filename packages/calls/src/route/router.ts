@@ -1,5 +1,5 @@
 import type { Chance } from '@muster/base';
-import type { Routing } from '@muster/contract';
+import { isServing as isInstanceServing, type Routing } from '@muster/contract';
 import type { Instance } from '../source/source.ts';
 import { readLane } from './baggage.ts';
 import { hashText } from './hash.ts';
@@ -35,8 +35,21 @@ export class Router {
       : this.#draw(route.targets.filter(isServing), request.affinity);
   };
 
+  /** Adds the lanes and the routes to what a balancer says of its instances. */
+  explain<T extends { readonly instance: Instance; readonly called: boolean; readonly why: string }>(
+    instances: readonly T[],
+    isServing: (subset: Subset) => boolean,
+  ): T[] {
+    return instances.map((one) => {
+      const ways = isInstanceServing(one.instance) && this.#listWays(one.instance, isServing);
+      if (!ways) return one;
+      if (ways.length === 0) return { ...one, called: false, why: 'no route leads to it while others serve' };
+      return { ...one, why: `${one.why}; in ${ways.join('; in ')}` };
+    });
+  }
+
   /** Names the lane and the routes that lead to an instance. It returns `undefined` if requests that match no route may reach it. */
-  listWays(instance: Instance, isServing: (subset: Subset) => boolean): string[] | undefined {
+  #listWays(instance: Instance, isServing: (subset: Subset) => boolean): string[] | undefined {
     if (instance.lane !== undefined) return [`lane ${instance.lane}`];
     const last = findCatchAll(this.#routes);
     const ways = this.#routes.slice(0, last && this.#routes.indexOf(last) + 1).flatMap(({ targets, all }) => {

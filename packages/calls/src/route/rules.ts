@@ -1,5 +1,13 @@
 /** What traffic rules mean. Callers and the servers' adapters both use this, so that they divide the calls alike. */
-import { describeTarget, isCatchAll, isServing, type RouteRule } from '@muster/contract';
+import { pickByWeight } from '@muster/base';
+import {
+  computeSlowStart,
+  describeTarget,
+  type InstanceFilter,
+  isCatchAll,
+  isServing,
+  type RouteRule,
+} from '@muster/contract';
 import type { Instance } from '../source/source.ts';
 import { instanceMatcher } from './instance-filter.ts';
 import { ORDINARY, type RoutedRequest, type Subset } from './route.ts';
@@ -46,7 +54,7 @@ export function compileRoutes(rules: readonly RouteRule[]): CompiledRoute[] {
 }
 
 /** Returns the route of a client that sees no requests, such as one that uses DNS. */
-export const findCatchAll = (routes: readonly CompiledRoute[]): CompiledRoute | undefined =>
+export const findCatchAll = (routes: readonly CompiledRoute[] = []): CompiledRoute | undefined =>
   routes.find(({ rule }) => isCatchAll(rule));
 
 /**
@@ -71,4 +79,25 @@ export function computeShares<T extends Instance>(
       shares.set(one, (shares.get(one) ?? 0) + (weight / total) * (weigh(one) / sum));
   }
   return shares;
+}
+
+/**
+ * Picks by weight and by the catch-all route among the instances that have passed `filter` and get calls. A filter by status takes
+ * the place of `up`. `draw` is a random number from 0 to 1.
+ */
+export function pickServing<T extends Instance>(
+  instances: readonly T[],
+  filter: InstanceFilter,
+  rules: readonly RouteRule[],
+  draw: number,
+): T | undefined {
+  const wallMs = Date.now();
+  const weigh = (one: T) => one.weight * computeSlowStart(one, wallMs).part;
+  const serving = instances.filter((one) => isServing(filter.status ? { ...one, status: 'up' } : one));
+  const shares = computeShares(findCatchAll(compileRoutes(rules)), serving, weigh);
+  const weighted = [...(shares?.keys() ?? serving)].map((one) => ({
+    one,
+    weight: shares?.get(one) ?? weigh(one),
+  }));
+  return pickByWeight(weighted, draw)?.one;
 }

@@ -724,7 +724,8 @@ export interface paths {
         /**
          * Pick one instance, for shell scripts
          * @description Picks at random, by weight, among the instances that are `up`, are not `critical`, have a URL or an address
-         *     with a port, and match the filters. If there is none, the response is 503 `NO_INSTANCE`.
+         *     with a port, and match the filters. They share the picks as the service's catch-all route says. If there is none,
+         *     the response is 503 `NO_INSTANCE`.
          */
         get: operations["pickInstance"];
         put?: never;

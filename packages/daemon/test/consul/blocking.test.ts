@@ -36,7 +36,7 @@ test('an expired instance that runs stays in the lists, and the index rises when
     probed.resolve(done);
     return () => {};
   };
-  const reach = new Reach(registry.context, registry.catalog, { probe });
+  const reach = new Reach(registry.context, registry, { probe });
   t.after(() => reach.close());
   registry.cache.supplyWith(reach);
   const { lease } = await registry.register(

@@ -7,14 +7,15 @@ import type { Catalog } from '../catalog/catalog.ts';
 import type { Snapshot } from '../catalog/snapshot.ts';
 import type { RegistryContext } from '../store/context.ts';
 import { serviceSpan } from '../store/instances.ts';
-import type { Login } from './login.ts';
-import type { Supplement, Supplier } from './supplement.ts';
+import type { Login } from '../store/login.ts';
+import { RoutedSnapshots } from './routed-snapshots.ts';
+import type { Sources, Supplement, Supplier } from './supplement.ts';
 
 /** What is known of a service. The same object is returned for as long as all of this holds. */
 export type KnownService = {
   /**
-   * What callers need, which may include expired instances, marked `suspect`. It stays the same object while its content does,
-   * so answers can be kept by it in a `WeakMap`.
+   * What callers need, which includes the rules, and may include expired instances, marked `suspect`. It stays the same object
+   * while its content does, so answers can be kept by it in a `WeakMap`.
    */
   readonly snapshot: Snapshot;
   /** What the store has. */
@@ -65,6 +66,7 @@ export class CachedService {
   readonly #login: Login;
   readonly #name: { readonly ns: string; readonly service: string };
   readonly #isCalled: boolean;
+  readonly #routed: RoutedSnapshots;
   #known: KnownService | undefined;
   #failure: KvError | undefined;
   #epoch = '';
@@ -82,14 +84,14 @@ export class CachedService {
   #timer: Timer | undefined;
   #poll: Timer | undefined;
   #supplement: Supplement | undefined;
-  /** How many changes the supplement has reported, and how many of them the state has. */
+  /** How many changes the supplement and the rules have reported, and how many of them the state has. */
   #news = 0;
   #appliedNews = 0;
   #isClosed = false;
 
   constructor(
     context: RegistryContext,
-    catalog: Catalog,
+    { catalog, routing }: Sources,
     login: Login,
     ns: string,
     service: string,
@@ -100,6 +102,7 @@ export class CachedService {
     this.#catalog = catalog;
     this.#login = login;
     this.#name = { ns, service };
+    this.#routed = new RoutedSnapshots(routing, this.#name, this.#onNews);
   }
 
   get isEmpty(): boolean {
@@ -110,6 +113,11 @@ export class CachedService {
   get revision(): number {
     const passed = this.#isBehind ? 0 : (this.#watch?.nextRevision ?? 0) - 1;
     return Math.max(this.#revision, passed);
+  }
+
+  /** The same for the changes of rules. */
+  get rulesRevision(): number {
+    return this.#routed.revision;
   }
 
   /** See `ServiceCache.read`. */
@@ -164,12 +172,8 @@ export class CachedService {
 
   /** See `ServiceCache.supplyWith`. */
   supplyWith(supplier: Supplier): void {
-    const onChange = (): void => {
-      this.#news++;
-      this.follow();
-    };
-    this.#supplement = supplier.open(this.#name.ns, this.#name.service, onChange);
-    if (this.#known) onChange();
+    this.#supplement = supplier.open(this.#name.ns, this.#name.service, this.#onNews);
+    if (this.#known) this.#onNews();
   }
 
   /** Gives up the watch, so that the store is asked again. */
@@ -184,8 +188,14 @@ export class CachedService {
     this.#isClosed = true;
     for (const timer of [this.#timer, this.#poll]) if (timer) this.#context.clock.cancel(timer);
     this.#supplement?.close();
+    this.#routed.close();
     this.unwatch();
   }
+
+  readonly #onNews = (): void => {
+    this.#news++;
+    this.follow();
+  };
 
   get #isBehind(): boolean {
     return this.#watch === undefined || this.#reported > this.#revision || this.#news > this.#appliedNews;
@@ -223,9 +233,11 @@ export class CachedService {
     const [known, failure, news] = [this.#known, this.#failure, this.#news];
     return (this.#refreshing = this.#login
       .call((call) => this.#ask(call), source)
-      .then(async (reading) =>
-        this.#take(reading, await this.#supplement?.apply(reading.snapshot, reading.changedAt)),
-      )
+      .then(async (reading) => {
+        // A server that has just started must not send calls to a version that was rolled back.
+        await this.#routed.table.loading;
+        this.#take(reading, await this.#supplement?.apply(reading.snapshot, reading.changedAt));
+      })
       .catch((error) => this.#fail(KvError.from(error)))
       .then(() => {
         this.#refreshing = undefined;
@@ -274,17 +286,24 @@ export class CachedService {
     const sinceReplacedMs = this.#context.clock.nowMs() - (this.#replacedAtMs ?? Number.NEGATIVE_INFINITY);
     if (isEmpty && !this.isEmpty && sinceReplacedMs < REPLACED_STORE_MS) return this.#confirm(false);
     const isSame = known?.registered.services.digest === snapshot.services.digest;
-    const isShownSame = supplemented === undefined || supplemented === known?.snapshot;
+    const shown = this.#routed.apply(
+      supplemented ?? (isSame && this.#replacedAtMs === undefined ? known.registered : snapshot),
+    );
+    const isShownSame = shown === known?.snapshot;
     if (isSame && isShownSame && this.#replacedAtMs === undefined) {
       // The last refresh may have shown the news already, but under a revision from before it.
       if (this.#news > this.#appliedNews) this.#known = { ...known, changedAt: revision };
       return this.#confirm(isCurrent);
     }
     this.#replacedAtMs = undefined;
-    // The store does not know when a supplement has changed.
-    const isSupplemented = (supplemented ?? snapshot) !== snapshot || known?.snapshot !== known?.registered;
-    const shown = { snapshot: supplemented ?? snapshot, changedAt: isSupplemented ? revision : changedAt };
-    this.#known = { ...shown, registered: snapshot, isCurrent };
+    // The store does not know when a supplement or the rules have changed.
+    const isSupplemented = shown !== snapshot || known?.snapshot !== known?.registered;
+    this.#known = {
+      snapshot: shown,
+      changedAt: isSupplemented ? revision : changedAt,
+      registered: snapshot,
+      isCurrent,
+    };
     if (known) this.#restUntilMs = this.#context.clock.nowMs() + computeRestMs(known.snapshot, snapshot);
   }
 
@@ -301,8 +320,9 @@ export class CachedService {
     if (!this.#known) return void (this.#failure = error);
     this.#confirm(false);
     // Hosts move and processes end during an outage too.
-    const snapshot = await this.#supplement?.apply(this.#known.registered, 0);
-    if (snapshot && snapshot !== this.#known.snapshot) this.#known = { ...this.#known, snapshot };
+    const { registered } = this.#known;
+    const snapshot = this.#routed.apply((await this.#supplement?.apply(registered, 0)) ?? registered);
+    if (snapshot !== this.#known.snapshot) this.#known = { ...this.#known, snapshot };
   }
 
   #startWatch(call: CallOptions): void {

@@ -4,7 +4,7 @@ import { isRefusal, isServiceName, KvError, unless } from '@muster/contract';
 import type { CallOptions, EtcdApi, Permission } from '@muster/kv';
 import type { RegistryContext } from '../store/context.ts';
 import { serviceSpan } from '../store/instances.ts';
-import type { Login } from './login.ts';
+import type { Login } from '../store/login.ts';
 
 /** The services to read for a list of a namespace. */
 export type Readable = {

@@ -8,9 +8,11 @@ import { SimCluster, type SimMember } from '../../../member/test/sim-cluster.ts'
 import { remote } from '../../test/remote.ts';
 import { Catalog } from '../catalog/catalog.ts';
 import type { Snapshot } from '../catalog/snapshot.ts';
+import { Session } from '../election/session.ts';
+import { RoutingTable } from '../routing/routing-table.ts';
 import { instanceKey } from '../store/instances.ts';
+import type { Credentials } from '../store/login.ts';
 import type { KnownService } from './cached-service.ts';
-import type { Credentials } from './login.ts';
 import { ServiceCache } from './service-cache.ts';
 
 const listIds = ({ snapshot }: KnownService) =>
@@ -22,7 +24,8 @@ async function setup(chooseApi = (m: SimMember, _: SimCluster): EtcdApi => m.api
   const api = chooseApi(member, cluster);
   const context = { api, clock: cluster.clock, prng: new Prng(1), log: { debug() {}, warn() {} } };
   const catalog = new Catalog(context);
-  const cache = new ServiceCache(context, catalog, { servicesMax });
+  const routing = new RoutingTable(new Session(context, undefined), false);
+  const cache = new ServiceCache(context, { catalog, routing }, { servicesMax });
   const toKey = (service: string, id: string) => instanceKey({ ns: 'default', service, id });
   const internal: CallOptions = { internal: true };
   const put = (service: string, id: string, to = member.api) =>

@@ -1,11 +1,10 @@
 import { setRecent } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { Catalog } from '../catalog/catalog.ts';
 import type { RegistryContext } from '../store/context.ts';
+import { type Credentials, identifyLogin, Login } from '../store/login.ts';
 import { CachedService, type KnownService, type Reader, type ServiceListener } from './cached-service.ts';
-import { type Credentials, identifyLogin, Login } from './login.ts';
 import { type Readable, ReadableServices, WHOLE_NAMESPACE } from './readable-services.ts';
-import type { Supplier } from './supplement.ts';
+import type { Sources, Supplier } from './supplement.ts';
 
 export type ServiceQuery = Reader & {
   /** Neither this nor `service` may contain a slash. */
@@ -23,6 +22,8 @@ export type Subscription = {
   readonly state: KnownService | KvError | undefined;
   /** The listener has been told of every change up to this revision. It rises without a call when nothing changes. */
   readonly revision: number;
+  /** The same for the changes of rules, which another watch reports. */
+  readonly rulesRevision: number;
   close(): void;
 };
 
@@ -44,7 +45,7 @@ const IDLE_MS = 600_000;
  */
 export class ServiceCache {
   readonly #context: RegistryContext;
-  readonly #catalog: Catalog;
+  readonly #sources: Sources;
   readonly #servicesMax: number;
   readonly #findUser: CacheOptions['findUser'];
   readonly #services = new Map<string, CachedService>();
@@ -54,9 +55,9 @@ export class ServiceCache {
   #sweptAtMs = 0;
   #supplier: Supplier | undefined;
 
-  constructor(context: RegistryContext, catalog: Catalog, options: CacheOptions = {}) {
+  constructor(context: RegistryContext, sources: Sources, options: CacheOptions = {}) {
     this.#context = context;
-    this.#catalog = catalog;
+    this.#sources = sources;
     this.#servicesMax = options.servicesMax ?? SERVICES_MAX;
     this.#findUser = options.findUser;
   }
@@ -132,6 +133,9 @@ export class ServiceCache {
       get revision() {
         return service.revision;
       },
+      get rulesRevision() {
+        return service.rulesRevision;
+      },
       close: () => {
         service.listeners.delete(own);
         service.usedAtMs = this.#context.clock.nowMs();
@@ -166,7 +170,7 @@ export class ServiceCache {
     if (service === undefined) {
       if (!this.#makeRoom(nowMs)) return undefined;
       const login = this.#findLogin(credentials);
-      service = new CachedService(this.#context, this.#catalog, login, ns, name, isCalled(query));
+      service = new CachedService(this.#context, this.#sources, login, ns, name, isCalled(query));
       this.#services.set(key, service);
       if (this.#supplier) service.supplyWith(this.#supplier);
     }

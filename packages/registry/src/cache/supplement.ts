@@ -1,5 +1,10 @@
 /** What lets the cache show more of a service than the store has. `Reach` implements it. */
+import type { Catalog } from '../catalog/catalog.ts';
 import type { Snapshot } from '../catalog/snapshot.ts';
+import type { RoutingTable } from '../routing/routing-table.ts';
+
+/** What the store has: the ordinary instances, and the rules and lanes. A `Registry` will do. */
+export type Sources = { readonly catalog: Catalog; readonly routing: RoutingTable };
 
 /** The additions to one service, or to all of a namespace. */
 export type Supplement = {

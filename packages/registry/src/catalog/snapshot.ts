@@ -1,6 +1,7 @@
 /** What readers get from the catalog. A snapshot never changes, so it keeps the answers that were computed from it. */
 import type { Steps } from '@muster/base';
 import { instanceMatcher } from '@muster/calls/instance-filter';
+import { type CompiledRoute, computeShares } from '@muster/calls/rules';
 import {
   compileSearch,
   computeSlowStart,
@@ -31,10 +32,17 @@ export type ServiceState = {
   readonly isDrained: boolean;
   /** The sum of the instances' `bytes`. */
   readonly bytes: number;
+  /** The traffic rules. Only the cache's snapshots have any. */
+  readonly routes?: readonly CompiledRoute[];
 };
 
-/** The instances that get calls, each with the sum of the weights up to its own. Slow start raises one at `untilMs`. */
-type Choices = { readonly entries: readonly Entry<Instance>[]; upTo: readonly number[]; untilMs: number };
+/** The instances that get calls, each with the sum of the weights up to its own under `route`. Slow start raises one at `untilMs`. */
+type Choices = {
+  readonly entries: readonly Entry<Instance>[];
+  upTo: readonly number[];
+  untilMs: number;
+  route?: CompiledRoute | undefined;
+};
 
 /** A pick follows slow start with at most this delay. */
 const REWEIGH_MS = 100;
@@ -102,7 +110,12 @@ export class Snapshot {
   }
 
   /** Chooses by weight among the serving instances that pass the filter. `draw` is uniform in [0, 1), and `wallMs` is the time since 1970. */
-  *pick(filter: InstanceFilter, draw: number, wallMs: number): Steps<Entry<Instance> | undefined> {
+  *pick(
+    filter: InstanceFilter,
+    draw: number,
+    wallMs: number,
+    route?: CompiledRoute,
+  ): Steps<Entry<Instance> | undefined> {
     const query = `pick ${JSON.stringify(filter)}`;
     let choices = this.#answers.get(query) as Choices | undefined;
     if (choices === undefined) {
@@ -111,9 +124,9 @@ export class Snapshot {
       const unweighed = { entries, upTo: [], untilMs: Number.NEGATIVE_INFINITY };
       choices = this.#keep(query, unweighed, entries.length * REFERENCE_BYTES);
     }
-    if (wallMs >= choices.untilMs) weigh(choices, wallMs);
+    if (wallMs >= choices.untilMs || route !== choices.route) weigh(choices, wallMs, route);
     const drawn = draw * (choices.upTo.at(-1) ?? 0);
-    return choices.entries[lowerBound(choices.upTo, (sum) => sum < drawn)];
+    return choices.entries[lowerBound(choices.upTo, (sum) => sum <= drawn)];
   }
 
   /** Lists the operators' overrides, also those of instances that are not registered. */
@@ -166,14 +179,25 @@ export class Snapshot {
   }
 }
 
-/** Adds up the weights as slow start leaves them at this time. */
-function weigh(choices: Choices, wallMs: number): void {
+/** Adds up the weights as slow start and the route leave them at this time. */
+function weigh(choices: Choices, wallMs: number, route: CompiledRoute | undefined): void {
   let sum = 0;
   let validMs = Number.POSITIVE_INFINITY;
-  choices.upTo = choices.entries.map(({ value }) => {
-    const { part, risesInMs } = computeSlowStart(value, wallMs);
+  const computeWeight = (instance: Instance) => {
+    const { part, risesInMs } = computeSlowStart(instance, wallMs);
     validMs = Math.min(validMs, risesInMs);
-    return (sum += value.weight * part);
-  });
+    return instance.weight * part;
+  };
+  const shares =
+    route &&
+    computeShares(
+      route,
+      choices.entries.map(({ value }) => value),
+      computeWeight,
+    );
+  choices.upTo = choices.entries.map(
+    ({ value }) => (sum += shares ? (shares.get(value) ?? 0) : computeWeight(value)),
+  );
+  choices.route = route;
   choices.untilMs = wallMs + Math.max(validMs, REWEIGH_MS);
 }

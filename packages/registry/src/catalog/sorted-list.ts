@@ -36,3 +36,6 @@ export class SortedList<T> {
     return item !== undefined && this.#getName(item) === name ? item : undefined;
   }
 }
+
+export const isSameList = <T>(a: readonly T[], b: readonly T[]): boolean =>
+  a.length === b.length && a.every((item, i) => item === b[i]);

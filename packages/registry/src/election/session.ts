@@ -1,9 +1,9 @@
 import { type Log, sleep, throttleWarnings } from '@muster/base';
 import { isRefusal, KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
-import { type Credentials, Login } from '../cache/login.ts';
 import { REGISTRY_PREFIX } from '../store/check-keys.ts';
 import type { RegistryContext } from '../store/context.ts';
+import { type Credentials, Login } from '../store/login.ts';
 
 const TIMEOUT_MS = 3000;
 const WARN_EVERY_MS = 60_000;

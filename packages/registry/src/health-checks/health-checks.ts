@@ -1,11 +1,11 @@
 /** The health checks that the registry runs. docs/internals/decisions/0041-one-elected-prober.md explains the design. */
 import { type Log, onAbort, waitAtMost } from '@muster/base';
 import type { Compare } from '@muster/kv';
-import type { Credentials } from '../cache/login.ts';
 import { campaign } from '../election/election.ts';
 import { Session } from '../election/session.ts';
 import { PROBER_ELECTION } from '../store/check-keys.ts';
 import type { RegistryContext } from '../store/context.ts';
+import type { Credentials } from '../store/login.ts';
 import { Follower } from './follow.ts';
 import { withHeaders } from './headers.ts';
 import { createExaminer, type Probe, Prober } from './prober.ts';

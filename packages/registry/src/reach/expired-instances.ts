@@ -20,10 +20,21 @@ import {
   type Probe,
   RetainingSource,
 } from '@muster/calls/retaining';
-import { formatEpoch, instanceOfKey, isServing, KvError, socketAddress } from '@muster/contract';
+import {
+  formatEpoch,
+  instanceOfKey,
+  isServing,
+  KvError,
+  shownInstance,
+  socketAddress,
+} from '@muster/contract';
 import type { Event, WatchBatch, WatchHandle, WatchResponse } from '@muster/kv';
+import type { Sources } from '../cache/supplement.ts';
 import type { Catalog } from '../catalog/catalog.ts';
+import { isSameList } from '../catalog/sorted-list.ts';
 import type { Session } from '../election/session.ts';
+import { parseRoutingKey } from '../routing/keys.ts';
+import type { RoutingTable } from '../routing/routing-table.ts';
 import { EXPIRED_KEY, REGISTRY_PREFIX, toSpan } from '../store/check-keys.ts';
 import { decodeChange } from '../store/instances.ts';
 
@@ -49,6 +60,7 @@ const NO_CHANGE: Change = { added: [], changed: [], removed: [] };
 export class ExpiredInstances {
   readonly #session: Session;
   readonly #catalog: Catalog;
+  readonly #routing: RoutingTable;
   readonly #probe: Probe;
   readonly #onChange: (ns: string, service: string) => void;
   /** By namespace and service. */
@@ -68,12 +80,13 @@ export class ExpiredInstances {
 
   constructor(
     session: Session,
-    catalog: Catalog,
+    { catalog, routing }: Sources,
     probe: Probe,
     onChange: (ns: string, service: string) => void,
   ) {
     this.#session = session;
     this.#catalog = catalog;
+    this.#routing = routing;
     this.#probe = probe;
     this.#onChange = onChange;
   }
@@ -184,8 +197,13 @@ export class ExpiredInstances {
     const expiring = new Set<string>();
     for (const event of events) {
       yield;
-      const { namespace: ns, service } = instanceOfKey(utf8TextOrUndefined(event.kv.key) ?? '') ?? {};
-      if (ns === undefined || service === undefined) continue;
+      const key = utf8TextOrUndefined(event.kv.key) ?? '';
+      const inLane = parseRoutingKey(key);
+      if (inLane?.kind === 'instance' && event.type === 'put')
+        for (const one of this.#followed.get(inLane.ns)?.values() ?? [])
+          dropAt(one, [shownInstance(inLane, event.kv)]);
+      const { namespace: ns, service } = instanceOfKey(key) ?? {};
+      if (inLane || ns === undefined || service === undefined) continue;
       const before = event.type === 'delete' && event.prevKv && decodeChange(event.prevKv, ns);
       if (before && isServing(before) && before.leaseId && this.#count < SUSPECTS_MAX)
         expiring.add(`${ns}/${service}`);
@@ -251,12 +269,14 @@ export class ExpiredInstances {
   }
 
   /** A probe cannot tell that another service has taken the address, because that one answers too. */
-  async #dropIfTaken({ ns, retaining }: Followed, url: string): Promise<void> {
+  async #dropIfTaken(followed: Followed, url: string): Promise<void> {
+    const { ns, retaining } = followed;
     const query = { ns, service: '*', serializable: true };
     const read = await this.#session.call((call) => this.#catalog.read(query, call)).catch(() => undefined);
     const others = read?.snapshot.at(new Set([socketAddress(url) ?? ''])).entries ?? [];
     const suspect = others.length > 0 && retaining.suspects.find((one) => one.url === url);
     if (suspect && others.some(({ value }) => isSuccessor(value, suspect))) retaining.reportAbsent(suspect);
+    else dropAt(followed, this.#routing.listLaneInstances(ns), url);
   }
 
   #publish(one: Followed): void {
@@ -295,5 +315,11 @@ export class ExpiredInstances {
   }
 }
 
-export const isSameList = <T>(a: readonly T[], b: readonly T[]): boolean =>
-  a.length === b.length && a.every((item, i) => item === b[i]);
+/** An instance in a lane must get no other calls, so it displaces the suspects at its address, or only those with `url`. */
+function dropAt({ retaining }: Followed, inLanes: readonly Instance[], url?: string): void {
+  if (inLanes.length === 0) return;
+  const taken = new Set(inLanes.flatMap((one) => socketAddress(one.url ?? '') ?? []));
+  for (const suspect of [...retaining.suspects])
+    if (suspect.url === (url ?? suspect.url) && taken.has(socketAddress(suspect.url ?? '') ?? ''))
+      retaining.reportAbsent(suspect);
+}

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng, runSteps } from '@muster/base';
-import { type InstancePut, KvError } from '@muster/contract';
+import { type InstancePut, KvError, toLaneNamespace } from '@muster/contract';
 import { codeOf, withUsers } from '../../../member/test/auth-harness.ts';
 import { SimCluster } from '../../../member/test/sim-cluster.ts';
 import { remote } from '../../test/remote.ts';
@@ -48,15 +48,16 @@ async function setup({ isRemote = false } = {}) {
       return world.hosts.get(host);
     },
   };
-  registry.cache.supplyWith(new Reach(registry.context, registry.catalog, network));
+  registry.routing.follow(new AbortController().signal);
+  registry.cache.supplyWith(new Reach(registry.context, registry, network));
   await cluster.run(500);
   const call = { internal: true };
   const toName = (path: string) => {
-    const [id = '', service = 'orders'] = path.split('/').reverse();
-    return { ns: 'default', service, id };
+    const [id = '', service = 'orders', lane] = path.split('/').reverse();
+    return { ns: lane ? toLaneNamespace('default', lane) : 'default', service, id };
   };
   const leases = new Map<string, bigint>();
-  /** `path` is an id in `orders`, or `SERVICE/ID`. */
+  /** `path` is an id in `orders`, `SERVICE/ID` or `LANE/SERVICE/ID`. */
   const register = async (path: string, port: number, more: InstancePut = {}) => {
     const put = { url: `http://10.0.0.1:${port}`, ttl: 3600, ...more };
     leases.set(path, (await cluster.wait(writer.register(toName(path), put, call))).lease);
@@ -137,6 +138,18 @@ test('an expired instance goes when another service has registered at its addres
   await register('billing/b', 1);
   await cluster.run(25_000);
   assert.equal(await shownAfter(0), '');
+});
+
+test('an expired instance goes at once when an instance in a lane has its address', async () => {
+  const { world, register, expire, shownAfter } = await setup();
+  for (const [i, id] of ['a', 'b', 'c'].entries()) await register(id, i + 1);
+  await register('alice/billing/before', 1);
+  await register('alice/orders/expired', 4);
+  await expire('a', 'b', 'c', 'alice/orders/expired');
+  assert.equal(await shownAfter(500), 'b?,c?');
+  await register('alice/orders/after', 2);
+  assert.equal(await shownAfter(500), 'c?');
+  assert.ok(!world.probed.includes('http://10.0.0.1:4'));
 });
 
 test('host names are resolved before the first answer, are followed, and outlast the resolver and the quorum', async () => {

@@ -6,13 +6,13 @@ import { getScheduler } from '@muster/admission';
 import { type Steps, sleep, waitAtMost } from '@muster/base';
 import type { Instance, Probe } from '@muster/calls/retaining';
 import { hostAndPort } from '@muster/contract';
-import type { Credentials } from '../cache/login.ts';
-import type { Supplement, Supplier } from '../cache/supplement.ts';
-import type { Catalog } from '../catalog/catalog.ts';
+import type { Sources, Supplement, Supplier } from '../cache/supplement.ts';
 import { type ServiceState, Snapshot } from '../catalog/snapshot.ts';
+import { isSameList } from '../catalog/sorted-list.ts';
 import { Session } from '../election/session.ts';
 import type { RegistryContext } from '../store/context.ts';
-import { ExpiredInstances, isSameList } from './expired-instances.ts';
+import type { Credentials } from '../store/login.ts';
+import { ExpiredInstances } from './expired-instances.ts';
 import { HostNames, RESOLVE_MS, type Resolve } from './host-names.ts';
 
 /** Both functions must keep to the networks that the operator has allowed. */
@@ -45,11 +45,11 @@ export class Reach implements Supplier {
   readonly listeners = new Map<string, Set<() => void>>();
   readonly #closed = new AbortController();
 
-  constructor(context: RegistryContext, catalog: Catalog, { probe, resolve, credentials }: Options) {
+  constructor(context: RegistryContext, sources: Sources, { probe, resolve, credentials }: Options) {
     const session = new Session(context, credentials);
     this.context = context;
     this.hosts = resolve && new HostNames(resolve, context.clock);
-    this.expired = new ExpiredInstances(session, catalog, probe, (ns, service) => {
+    this.expired = new ExpiredInstances(session, sources, probe, (ns, service) => {
       for (const name of [service, '*'])
         for (const listener of this.listeners.get(`${ns}/${name}`) ?? []) listener();
     });

@@ -1,5 +1,6 @@
 /** Keeps all rules and lanes in memory. Callers may read only their services, so the server reads these for them. */
 import { deferred, onAbort, utf8Text, waitAtMost } from '@muster/base';
+import { type CompiledRoute, compileRoutes } from '@muster/calls/rules';
 import {
   formatEpoch,
   type Instance,
@@ -26,6 +27,8 @@ type Entry = ServiceId & {
   /** What callers get. It stays the same object while its content does. */
   routing: Routing | undefined;
 };
+
+const compiled = new WeakMap<Routing['routes'], readonly CompiledRoute[]>();
 
 /** Gets the service whose routing has changed. */
 type Listener = (service: string) => void;
@@ -108,6 +111,19 @@ export class RoutingTable {
   list({ ns, service }: ServiceId): Routing[] {
     const entries = service === '*' ? [...this.#entries.values()] : [this.#entries.get(`${ns}/${service}`)];
     return entries.flatMap((entry) => (entry?.ns === ns && entry.routing) || []);
+  }
+
+  /** Returns the same array until the rules are written again, or `undefined` if there are none. */
+  getRoutes(name: ServiceId): readonly CompiledRoute[] | undefined {
+    const routes = this.get(name)?.routes;
+    if (!routes?.length) return undefined;
+    if (!compiled.has(routes)) compiled.set(routes, compileRoutes(routes));
+    return compiled.get(routes);
+  }
+
+  /** Unlike `list`, this includes those that get no calls. */
+  listLaneInstances(ns: string): Instance[] {
+    return [...this.#entries.values()].flatMap((entry) => (entry.ns === ns ? [...entry.lanes.values()] : []));
   }
 
   getRules({ ns, service }: ServiceId): RulesDocument | undefined {

@@ -1,13 +1,16 @@
 import io.grpc.CallOptions;
 import io.grpc.Grpc;
 import io.grpc.InsecureChannelCredentials;
+import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.ClientCalls;
+import io.grpc.stub.MetadataUtils;
 import java.io.ByteArrayInputStream;
 import java.io.InputStream;
 import java.util.Scanner;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 
 /** Does with grpc-java what xds-client/main.go does. */
@@ -28,8 +31,16 @@ public class XdsCaller {
           .setFullMethodName("shop.Orders/Who")
           .build();
 
-  static void call(String target) {
-    var channel = Grpc.newChannelBuilder(target, InsecureChannelCredentials.create()).build();
+  static final AtomicLong burst = new AtomicLong();
+
+  static void call(String target, boolean isFirst) {
+    var parts = target.split("#");
+    var headers = new Metadata();
+    if (parts.length > 1) headers.put(Metadata.Key.of(parts[1], Metadata.ASCII_STRING_MARSHALLER), "1");
+    var channel =
+        Grpc.newChannelBuilder(parts[0], InsecureChannelCredentials.create())
+            .intercept(MetadataUtils.newAttachHeadersInterceptor(headers))
+            .build();
     while (true) {
       String answer;
       try {
@@ -39,11 +50,12 @@ public class XdsCaller {
         answer = "! " + error.getStatus().getCode().value() + " " + error.getMessage().replace('\n', ' ');
       }
       System.out.println(target + " " + answer);
-      LockSupport.parkNanos(20_000_000);
+      if (!isFirst || burst.decrementAndGet() < 0) LockSupport.parkNanos(20_000_000);
     }
   }
 
   public static void main(String[] targets) {
-    for (var target : targets) new Thread(() -> call(target)).start();
+    for (var target : targets) new Thread(() -> call(target, target.equals(targets[0]))).start();
+    for (var input = new Scanner(System.in); input.hasNextLong(); ) burst.set(input.nextLong());
   }
 }

@@ -1,13 +1,20 @@
 // Does with grpc-js what main.go does. It runs in a project that has the two packages.
-import { Client, credentials } from '@grpc/grpc-js';
+import { Client, credentials, Metadata } from '@grpc/grpc-js';
 import { register } from '@grpc/grpc-js-xds';
 
 register();
+// Each channel rebuilds its balancers at every change, which is slow, so callers of one name share theirs.
+const clients = {};
+let burst = 0;
+process.stdin.on('data', (line) => (burst = Number(line)));
 for (const target of process.argv.slice(2)) {
-  const client = new Client(target, credentials.createInsecure());
+  const [name, header] = target.split('#');
+  const metadata = Metadata.fromHttp2Headers(header ? { [header]: '1' } : {});
+  const client = (clients[name] ??= new Client(name, credentials.createInsecure()));
   const report = (error, answer) => {
     console.log(target, error ? `! ${error.code} ${JSON.stringify(error.details)}` : answer);
-    setTimeout(call, 20);
+    if (target === process.argv[2] && burst-- > 0) call();
+    else setTimeout(call, 20);
   };
   const call = () =>
     client.makeUnaryRequest(
@@ -15,6 +22,7 @@ for (const target of process.argv.slice(2)) {
       Buffer.from,
       String,
       '',
+      metadata,
       { deadline: Date.now() + 60_000 },
       report,
     );

@@ -6,20 +6,30 @@ import time
 
 import grpc
 
+burst = 0
+
 
 def call(target):
-    who = grpc.insecure_channel(target).unary_unary("/shop.Orders/Who")
+    global burst
+    name, _, header = target.partition("#")
+    metadata = [(header, "1")] if header else []
+    who = grpc.insecure_channel(name).unary_unary("/shop.Orders/Who")
     while True:
         try:
-            answer = who(b"", timeout=60).decode()
+            answer = who(b"", timeout=60, metadata=metadata).decode()
         except grpc.RpcError as error:
             answer = f"! {error.code().value[0]} {error.details()!r}"
         os.write(1, f"{target} {answer}\n".encode())
-        time.sleep(0.02)
+        if target == sys.argv[1] and burst > 0:
+            burst -= 1
+        else:
+            time.sleep(0.02)
 
 
 threads = [threading.Thread(target=call, args=(target,)) for target in sys.argv[1:]]
 for thread in threads:
     thread.start()
+for line in sys.stdin:
+    burst = int(line)
 for thread in threads:
     thread.join()

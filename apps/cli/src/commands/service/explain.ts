@@ -1,21 +1,30 @@
 import { Balancer } from '@muster/calls/balancer';
+import { Router } from '@muster/calls/router';
+import { isServing } from '@muster/contract';
 import type { Call, Run } from '../../parser/command.ts';
 import { listView } from '../../print/printer.ts';
 import type { EXPLAIN_FLAGS } from './definitions.ts';
 import type { InstanceDocument } from './documents.ts';
-import { readServiceName, readSome, toJson } from './service.ts';
+import { readRoutes, readServiceName, readSome, toJson } from './service.ts';
 
 /** Uses a fresh balancer, so that the wording matches the SDK's `explain()`. */
 export const serviceExplain: Run<typeof EXPLAIN_FLAGS> = async (call: Call<typeof EXPLAIN_FLAGS>) => {
   const { zone } = call.flags;
-  const documents = await readSome(call, readServiceName(call.args, 'explain'));
+  const service = readServiceName(call.args, 'explain');
+  const documents = await readSome(call, service);
+  const prng = { float: Math.random };
   const balancer = new Balancer({
     clock: { nowMs: () => performance.now(), wallMs: Date.now },
-    prng: { float: Math.random },
+    prng,
     zone: zone === '' ? undefined : zone,
   });
   for (const document of documents) balancer.set(document);
-  const { instances } = balancer.explain();
+  const router = new Router({ routes: await readRoutes(call, service), lanes: [] }, prng);
+  const [serving, served] = [documents.filter(isServing), new Map<object, boolean>()];
+  const instances = router.explain(balancer.explain().instances, (subset) => {
+    if (!served.has(subset)) served.set(subset, serving.some(subset.includes));
+    return served.get(subset) as boolean;
+  });
   const rows = instances.map(({ instance, called, why }) => [instance.id, called ? 'yes' : 'no', why]);
   if (call.io.outIsTerminal)
     call.io.err(

@@ -1,18 +1,21 @@
+import { pickServing } from '@muster/calls/rules';
 import {
   checkValues,
   DEFAULT_NAMESPACE,
   INSTANCE_FILTERS,
   type InstanceFilter,
   NAME_FIELDS,
-  pickServing,
+  type RouteRule,
+  type Rules,
   readVariables,
   servicesPrefix,
   toLaneNamespace,
 } from '@muster/contract';
 import { chained } from '@muster/etcd';
 import type { Event } from '@muster/kv';
-import { instanceMatcher, noProberWarning } from '@muster/registry';
+import { decodeRules, instanceMatcher, noProberWarning, toRulesKey } from '@muster/registry';
 import { prefixRange } from '../../client/key-range.ts';
+import { RestFailure } from '../../client/rest.ts';
 import { watchMessages } from '../../client/watch-iterator.ts';
 import { readFieldFlags } from '../../flags/field-flags.ts';
 import type { Flags } from '../../flags/flag.ts';
@@ -69,6 +72,26 @@ export async function readSome(
   throw new Failure(`no instances of service ${service} in ${describeNamespace(namespace)}${passing}`);
 }
 
+/** Reads a service's rules from their key. A user who may read only the service gets them from a server's REST API. */
+export async function readRoutes(call: Call, service: string): Promise<readonly RouteRule[]> {
+  const ns = readNamespace(call);
+  const key = toRulesKey({ ns, service });
+  const read = await call.send((api, options) =>
+    api
+      .range({ key }, options)
+      .catch((error) => (error.code === 'PERMISSION_DENIED' ? undefined : Promise.reject(error))),
+  );
+  if (read) return (read.kvs[0] && decodeRules(read.kvs[0].value)?.routes) ?? [];
+  try {
+    const request = { path: `/v1/services/${service}/rules`, query: { ns } };
+    return (await (await call.connectRest()).send<Rules>(request, call.signal)).routes;
+  } catch (error) {
+    if (!(error instanceof RestFailure)) throw error;
+    call.io.err(`Warning: traffic rules are ignored, since they cannot be read: ${error.message}\n`);
+    return [];
+  }
+}
+
 export const serviceList: Run<Flags> = async (call) => {
   if (call.args.length > 0) throw badArgs('service list command accepts no arguments');
   const { instances } = await read(call, '', readFilter(call));
@@ -113,7 +136,8 @@ const COLUMNS = ['INSTANCE', 'ADDRESS', 'STATUS', 'HEALTH', 'ZONE', 'VERSION', '
 export const servicePick: Run<Flags> = async (call) => {
   const service = readServiceName(call.args, 'pick');
   const filter = readFilter(call);
-  const picked = pickServing((await read(call, service, filter)).instances, filter, Math.random());
+  const { instances } = await read(call, service, filter);
+  const picked = pickServing(instances, filter, await readRoutes(call, service), Math.random());
   if (!picked)
     throw new Failure(
       `no instance of ${service} is up, not critical, has a URL or an address with a port, and passes the filters`,

@@ -610,6 +610,11 @@ export declare const HeaderMatcher_RegexMatcherSchema: GenMessage<HeaderMatcher_
  */
 export declare type HeaderMatcher_StringMatcher = Message<"muster.xds.HeaderMatcher.StringMatcher"> & {
   /**
+   * @generated from field: string exact = 1;
+   */
+  exact: string;
+
+  /**
    * @generated from field: muster.xds.HeaderMatcher.RegexMatcher safe_regex = 5;
    */
   safeRegex?: HeaderMatcher_RegexMatcher | undefined;

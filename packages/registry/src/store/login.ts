@@ -1,6 +1,6 @@
 import { KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
-import type { RegistryContext } from '../store/context.ts';
+import type { RegistryContext } from './context.ts';
 
 /**
  * A read has the permissions of these. A `user` without a password is taken on trust, so it must come from the operator and never

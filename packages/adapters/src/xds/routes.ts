@@ -1,0 +1,71 @@
+/**
+ * Carries traffic rules over xDS. Shares are weights within one assignment, so they change without a change of routes, and no
+ * cluster is empty while the service has an instance. A target's own assignment follows the catch-all route. Each route before
+ * that one has a further target, such as `0a1b2c3d4e5f~orders`, which is named after its conditions. Once the route has gone,
+ * that target has the same endpoints as the service's own, so a client that still uses it loses no call.
+ */
+import { hash } from 'node:crypto';
+import { type CompiledRoute, findCatchAll } from '@muster/calls/rules';
+import type { DiscoveryRequest } from './gen/xds_pb.js';
+
+type HeaderMatcher = { readonly name: string; readonly stringMatch: { readonly exact: string } };
+
+/** A route with conditions. `label` stands before the name of a service or a target to name those of the route. */
+export type Branch = {
+  readonly label: string;
+  readonly match: { readonly prefix: string; readonly headers: HeaderMatcher[] };
+};
+
+export const NO_BRANCHES: readonly Branch[] = [];
+
+/** Returns the label that a name begins with, which may be empty, and the rest. */
+export function splitLabel(name: string): [label: string, rest: string] {
+  const [label = ''] = /^[\da-f]{12}~/.exec(name) ?? [];
+  return [label, name.slice(label.length)];
+}
+
+function toBranch({ rule: { pathPrefix: prefix = '', headers: wanted = {} } }: CompiledRoute): Branch {
+  const headers = Object.entries(wanted).map(([name, exact]) => ({ name, stringMatch: { exact } }));
+  const match = { prefix, headers };
+  return { label: `${hash('sha256', JSON.stringify(match)).slice(0, 12)}~`, match };
+}
+
+/** Returns the routes before the catch-all one. It returns `before` if they are the same. */
+export function listBranches(routes: readonly CompiledRoute[] = [], before = NO_BRANCHES): readonly Branch[] {
+  const last = findCatchAll(routes);
+  const branches = routes.slice(0, last && routes.indexOf(last)).map(toBranch);
+  if (branches.length === 0) return NO_BRANCHES;
+  return JSON.stringify(branches) === JSON.stringify(before) ? before : branches;
+}
+
+/** Returns the route that has a label, if there still is one. */
+export const findLabelled = (routes: readonly CompiledRoute[] | undefined, label: string) =>
+  label === '' ? undefined : routes?.find((route) => toBranch(route).label === label);
+
+/** The branches of each target that has any, by its name. */
+type BranchTable = ReadonlyMap<string, readonly Branch[]>;
+
+/** Tracks which routes a client has. gRPC gets them in its listeners, and Envoy in its route configuration. */
+export class SentRoutes {
+  nonce = '';
+  #sent: BranchTable = new Map();
+  #accepted = this.#sent;
+
+  /** Notes a response. A repeated one needs no further answer. */
+  note(nonce: string, table: BranchTable): void {
+    if (nonce === this.nonce && this.#accepted === this.#sent) this.#accepted = table;
+    [this.nonce, this.#sent] = [nonce, table];
+  }
+
+  settle({ responseNonce, errorDetail }: DiscoveryRequest): void {
+    if (responseNonce === this.nonce && errorDetail === undefined) this.#accepted = this.#sent;
+  }
+
+  isSent(name: string, branches: readonly Branch[]): boolean {
+    return (this.#sent.get(name) ?? NO_BRANCHES) === branches;
+  }
+
+  isAccepted(name: string, branches: readonly Branch[]): boolean {
+    return this.isSent(name, branches) && (this.#accepted.get(name) ?? NO_BRANCHES) === branches;
+  }
+}
