@@ -158,6 +158,17 @@ test('a reader sees only the services and configurations that it may read', asyn
   for (const call of [{}, { token: 'forged' }]) await assert.rejects(list({}, call), { code: /USER|TOKEN/ });
 });
 
+test('a reader of all configurations sees their events, however many there are', async () => {
+  const { api, register, list, wait } = await setup();
+  await register('orders/a');
+  for (let batch = 0; batch < 11; batch++) {
+    const keys = Array.from({ length: 100 }, (_, at) => utf8(`config/flags/${batch * 100 + at}`));
+    const success = keys.map((key) => ({ type: 'put', put: { key, value: utf8('{}') } }) as const);
+    await wait(api.txn({ compare: [], success, failure: [] }, OWN));
+  }
+  assert.deepEqual(await list({ limit: 1 }), ['config flags/1099']);
+});
+
 test("the log names the user of an operator's change, whatever the change claims, and omits an owner's", async () => {
   const { cluster, member, registry, register, read, lines, wait } = await setup({ user: 'somebody else' });
   await withUsers(cluster, [['readwrite', '/', '0']]);

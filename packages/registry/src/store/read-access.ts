@@ -1,11 +1,13 @@
 import { utf8 } from '@muster/base';
-import { configKey, permitted } from '@muster/contract';
+import { CONFIG_PREFIX, configKey, permitted } from '@muster/contract';
 import type { StoreContext } from '@muster/etcd';
-import type { CallOptions, ResponseHeader } from '@muster/kv';
+import type { CallOptions, RangeRequest, ResponseHeader } from '@muster/kv';
+import { toSpan } from './check-keys.ts';
 import { type CatalogQuery, checkAccess } from './instances.ts';
 
 /** Each name costs a read. Further ones count as not readable. */
 const NAMES_MAX = 1000;
+const CONFIG_SPAN = toSpan(CONFIG_PREFIX);
 
 /** Finds out what one client may read, for an answer that comes from a server's memory. The store remains the authority. */
 export class ReadAccess {
@@ -49,9 +51,16 @@ export class ReadAccess {
     return this.#known.get('*') || (await ask('*')) || ask(service);
   }
 
-  mayReadConfig(name: string): Promise<boolean> {
-    const request = { key: utf8(configKey(name)), countOnly: true, serializable: true };
-    return this.#ask(configKey(name), () => this.#context.api.range(request, this.#call));
+  async mayReadConfig(name: string): Promise<boolean> {
+    const ask = (known: string, span: RangeRequest) =>
+      this.#ask(known, () =>
+        this.#context.api.range(
+          { ...span, countOnly: true, uncounted: true, serializable: true },
+          this.#call,
+        ),
+      );
+    const key = configKey(name);
+    return (await ask(CONFIG_PREFIX, CONFIG_SPAN)) || ask(key, { key: utf8(key) });
   }
 
   async #ask(name: string, read: () => Promise<unknown>): Promise<boolean> {
