@@ -136,7 +136,13 @@ export function write<T>(
   change: (registry: Registry, options: CallOptions) => Promise<T>,
 ): Promise<T> {
   return withRegistry(call, client, change).catch((error) => {
-    if (KvError.from(error).code !== 'NOT_FOUND') throw error;
+    const { code, message } = KvError.from(error);
+    // An operator who has just read the events at a gateway is likely to try the same endpoint.
+    if (message.startsWith('no connection to any of'))
+      throw new Failure(
+        `${message}: give --endpoints of a running member or of etcd, since gateways serve no gRPC`,
+      );
+    if (code !== 'NOT_FOUND') throw error;
     throw new Failure(`no instance ${id} of service ${service} in ${describeNamespace(ns)}`);
   });
 }
