@@ -1,7 +1,8 @@
 /** Collects the callers' reports during one step of a rollout, and decides what follows from those of all servers. */
 import type { ReportRow, Rollout, TrafficCounts } from '@muster/contract';
 import { Counters, type Counts } from '../traffic/counters.ts';
-import { addEvidence, type Evidence, NO_EVIDENCE, testStratum, weighEvidence } from './sequential-test.ts';
+import { addEvidence, NO_EVIDENCE, weighEvidence } from './sequential-test.ts';
+import { type Testimony, Witness } from './witness.ts';
 
 /** A server tells this many callers apart. Further ones share their places. */
 const WITNESSES_MAX = 32;
@@ -11,54 +12,49 @@ const ALPHA = 0.01;
 const EVIDENCE = { corroborated: 20, suspicious: 3 };
 /** A step needs this many calls to each side. */
 const CALLS_MIN = 30;
-/** A sole accuser counts once the others have had this long to report, if none of them calls the new version. */
-const HEARING_MS = 2500;
-
-/** One caller's part. `calls` went to the new version. */
-type Witness = { readonly calls: number; readonly evidence: Evidence };
+/**
+ * An accuser decides alone if the others have compared fewer `calls` than these. They get `ms` to report, and the whole step if
+ * they make enough `callsPerSecond` to be expected to reach the new version.
+ */
+const HEARING = { calls: 5, ms: 2500, callsPerSecond: 2 };
 
 /** One server's part. `intervalMs` is how often its callers report. */
 export type Findings = {
   readonly canary: Counts;
   readonly baseline: Counts;
-  readonly witnesses: readonly Witness[];
+  readonly witnesses: readonly Testimony[];
   readonly intervalMs: number;
 };
 
-const createSides = () => ({ canary: new Counters(), baseline: new Counters() });
-
 export class Analysis {
-  readonly #version: string;
-  readonly #totals = createSides();
-  /** `open` is the stratum, which ends when it has calls on both sides. */
-  readonly #witnesses: { calls: number; evidence: Evidence; open: ReturnType<typeof createSides> }[] = [];
+  readonly #step: Pick<Rollout, 'version' | 'share'>;
+  readonly #totals = { canary: new Counters(), baseline: new Counters() };
+  readonly #witnesses: Witness[] = [];
   readonly #places = new WeakMap<object, number>();
   #callers = 0;
 
-  constructor(version: string) {
-    this.#version = version;
+  constructor(step: Pick<Rollout, 'version' | 'share'>) {
+    this.#step = step;
   }
 
   /** Adds the rows of one service from one report. */
   add(caller: object, rows: readonly ReportRow[]): void {
     const place = this.#places.get(caller) ?? this.#callers++ % WITNESSES_MAX;
     this.#places.set(caller, place);
-    const witness = (this.#witnesses[place] ??= { calls: 0, evidence: NO_EVIDENCE, open: createSides() });
-    const { open } = witness;
+    const witness = (this.#witnesses[place] ??= new Witness(this.#step.share / 100));
     for (const { instance, version, calls, errors, latency = [] } of rows) {
       if (instance === undefined) continue;
-      const side = version === this.#version ? 'canary' : 'baseline';
-      for (const sides of [open, this.#totals]) sides[side].add({ calls, errors, noInstance: 0, latency });
-      if (side === 'canary') witness.calls += calls;
+      const side = version === this.#step.version ? 'canary' : 'baseline';
+      const counts = { calls, errors, noInstance: 0, latency };
+      witness.add(side, counts);
+      this.#totals[side].add(counts);
     }
-    if (open.canary.calls === 0 || open.baseline.calls === 0) return;
-    witness.evidence = addEvidence(witness.evidence, testStratum(open.canary, open.baseline));
-    witness.open = createSides();
+    witness.endReport();
   }
 
   report(intervalMs: number): Findings {
     const { canary, baseline } = this.#totals;
-    const witnesses = this.#witnesses.map(({ calls, evidence }) => ({ calls, evidence }));
+    const witnesses = this.#witnesses.map(({ testimony }) => ({ ...testimony }));
     return { canary: canary.toCounts(), baseline: baseline.toCounts(), witnesses, intervalMs };
   }
 }
@@ -77,9 +73,13 @@ export function decide(rollout: Rollout, findings: readonly Findings[], elapsedM
     const figures = `${version} had ${describeCounts(canary)}, and the others ${describeCounts(baseline)}`;
     return { action, reason: `${finding}: at ${share} %, ${figures}`, canary, baseline };
   };
-  const hearingMs = HEARING_MS + Math.max(0, ...findings.map(({ intervalMs }) => intervalMs - 1000));
-  const witnesses = findings.flatMap((one) => one.witnesses).filter(({ calls }) => calls > 0);
-  const { verdict, of, ratio } = hear(witnesses, steps.length / ALPHA, elapsedMs >= hearingMs);
+  const hearingMs = HEARING.ms + Math.max(0, ...findings.map(({ intervalMs }) => intervalMs - 1000));
+  const witnesses = findings.flatMap((one) => one.witnesses);
+  const areSilent = (others: readonly Testimony[]) => {
+    const areBusy = count(others, 'reported') >= (HEARING.callsPerSecond * elapsedMs) / 1000;
+    return count(others, 'compared') < HEARING.calls && elapsedMs >= hearingMs + (areBusy ? every * 1000 : 0);
+  };
+  const { verdict, of, ratio } = hear(witnesses, steps.length / ALPHA, areSilent);
   if (verdict === 'worse')
     return conclude('roll back', `${version} ${of === 'errors' ? 'fails more often' : 'is slower'}`);
   if (verdict === 'disputed')
@@ -89,38 +89,47 @@ export function decide(rollout: Rollout, findings: readonly Findings[], elapsedM
       'wait',
       `waiting, because there are too few calls to compare (${CALLS_MIN} on each side are needed)`,
     );
+  if (count(witnesses, 'compared') < CALLS_MIN)
+    return conclude('wait', 'waiting, because too few calls come from callers that steadily reach both sides');
   if (elapsedMs < every * 1000)
     return conclude('wait', `comparing for ${Math.ceil(every - elapsedMs / 1000)} s more`);
   if (ratio >= EVIDENCE.suspicious && elapsedMs < 2 * every * 1000)
     return conclude('wait', `comparing for longer, because ${version} may be worse`);
-  return conclude('advance', `${version} is no worse`);
+  return conclude('advance', `${version} is no worse${verdict === 'outvoted' ? ' for all callers but one' : ''}`);
+}
+
+const count = (witnesses: readonly Testimony[], calls: 'reported' | 'compared') =>
+  witnesses.reduce((sum, one) => sum + one[calls], 0);
+
+/** `without` has the ratio that remains if each one is left out. */
+function weigh(witnesses: readonly Testimony[]) {
+  const sum = witnesses.reduce((total, { evidence }) => addEvidence(total, evidence), NO_EVIDENCE);
+  const without = witnesses.map(({ evidence }) => weighEvidence(addEvidence(sum, evidence, -1)).ratio);
+  return { ...weighEvidence(sum), without, isCorroborated: Math.min(...without) >= EVIDENCE.corroborated };
 }
 
 /** No single caller decides while others are heard: neither by accusing, nor by drowning their accusations. */
-function hear(witnesses: readonly Witness[], threshold: number, mayBeAlone: boolean) {
-  const weigh = (all: readonly Witness[]) => {
-    const sum = all.reduce((total, { evidence }) => addEvidence(total, evidence), NO_EVIDENCE);
-    const without = all.map(({ evidence }) => weighEvidence(addEvidence(sum, evidence, -1)).ratio);
-    const weighed = weighEvidence(sum);
-    const isCorroborated = all.length > 1 && Math.min(...without) >= EVIDENCE.corroborated;
-    return { ...weighed, without, isAccused: weighed.ratio >= threshold, isCorroborated };
-  };
+function hear(
+  witnesses: readonly Testimony[],
+  threshold: number,
+  areSilent: (others: readonly Testimony[]) => boolean,
+) {
   const all = weigh(witnesses);
-  const kindest = all.without.indexOf(Math.max(...all.without));
-  const rest = weigh(witnesses.filter((_, at) => at !== kindest));
-  const isAlone = witnesses.length === 1 && mayBeAlone;
-  if (all.isAccused && (all.isCorroborated || isAlone)) return { ...all, verdict: 'worse' };
+  const leaveOut = (ratio: number) => witnesses.toSpliced(all.without.indexOf(ratio), 1);
+  const [least, most] = [Math.min(...all.without), Math.max(...all.without)];
+  const isAccused = all.ratio >= threshold;
   // Choosing whom to leave out is a further look at the same calls.
-  const isDrowned = rest.ratio >= threshold * witnesses.length;
+  const isDrowned = most >= threshold * witnesses.length;
+  if (!isAccused && !isDrowned) return { ...all, verdict: 'fine' };
+  const others = leaveOut(least);
+  if (isAccused && (all.isCorroborated || areSilent(others))) return { ...all, verdict: 'worse' };
+  const rest = weigh(leaveOut(most));
   if (isDrowned && rest.isCorroborated) return { ...rest, verdict: 'worse' };
-  if (!all.isAccused && !isDrowned) return { ...all, verdict: 'fine' };
-  // An accuser is outvoted by at least two others that have made enough calls and found nothing.
-  const accuser = all.without.indexOf(Math.min(...all.without));
-  const others = witnesses.filter((_, at) => at !== accuser);
-  const { ratio } = weigh(others);
-  const isOutvoted =
-    others.length > 1 && others.reduce((sum, { calls }) => sum + calls, 0) >= CALLS_MIN && ratio < 1;
-  return { ...all, ratio, verdict: isOutvoted ? 'fine' : 'disputed' };
+  // An accuser is outvoted by others that have made enough calls and found nothing, even without any one of them.
+  const { ratio, without } = weigh(others);
+  const calls = count(others, 'compared') - Math.max(0, ...others.map(({ compared }) => compared));
+  const isOutvoted = calls >= CALLS_MIN && Math.max(ratio, ...without) < 1;
+  return { ...all, ratio, verdict: isOutvoted ? 'outvoted' : 'disputed' };
 }
 
 function describeCounts({ calls, errors, p50Ms, p99Ms }: TrafficCounts): string {

@@ -14,6 +14,7 @@ import {
   setVersionShare,
 } from '@muster/contract';
 import type { RulesDocument } from '../routing/keys.ts';
+import type { Verdict } from './analysis.ts';
 
 const DEFAULTS = { steps: [5, 25, 50], every: 60 };
 /** A route has eight targets at most, and the new version and the rest need one each. */
@@ -53,6 +54,13 @@ export function planStart(
     reason,
     changedAt: time,
   });
+}
+
+/** Returns the rollout after a verdict that is not to wait. */
+export function planNextStep(rollout: Rollout, { action, ...found }: Verdict, time: string): Rollout {
+  const share = action === 'roll back' ? 0 : (rollout.steps.find((step) => step > rollout.share) ?? 100);
+  const state = share === 0 ? 'rolled-back' : share === 100 ? 'promoted' : 'running';
+  return { ...rollout, ...found, state, share, changedAt: time };
 }
 
 /** Returns the document in which the rollout's version has its `share`. */

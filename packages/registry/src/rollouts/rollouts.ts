@@ -19,7 +19,7 @@ import { type RulesStore, refuseIfRunning, updateRules } from '../routing/rules.
 import { identify, type Surveys } from '../store/surveys.ts';
 import type { TrafficTable } from '../traffic/traffic-table.ts';
 import { Analysis, decide, type Findings } from './analysis.ts';
-import { planShare, planStart } from './plan.ts';
+import { planNextStep, planShare, planStart } from './plan.ts';
 
 const LOOK_EVERY_MS = 500;
 
@@ -65,12 +65,13 @@ export class Rollouts {
       this.#isDriving = false;
     };
     table.onChange = () => {
-      const running = table.listRunningRollouts().map(({ ns, service, rollout: { changedAt, version } }) => {
+      const running = table.listRunningRollouts().map(({ ns, service, rollout }) => {
+        const { changedAt } = rollout;
         const key = `${ns}/${service}`;
         const known = this.#analyses.get(key);
         return [
           key,
-          known?.changedAt === changedAt ? known : { changedAt, analysis: new Analysis(version) },
+          known?.changedAt === changedAt ? known : { changedAt, analysis: new Analysis(rollout) },
         ] as const;
       });
       this.#analyses = new Map(running);
@@ -132,18 +133,16 @@ export class Rollouts {
 
   async #look(name: ServiceId, rollout: Rollout): Promise<void> {
     const { session } = this.#host;
-    const { action, ...found } = await this.#decide(name, rollout, {});
-    if (action === 'wait') return;
-    const share = action === 'roll back' ? 0 : (rollout.steps.find((step) => step > rollout.share) ?? 100);
-    const state = share === 0 ? 'rolled-back' : share === 100 ? 'promoted' : 'running';
-    const next = { ...rollout, ...found, state, share, changedAt: this.#now() } as const;
+    const verdict = await this.#decide(name, rollout, {});
+    if (verdict.action === 'wait') return;
+    const next = planNextStep(rollout, verdict, this.#now());
     // An operator, or a server that was elected before, may have been quicker.
     const change = (before: RulesDocument) =>
       before.rollout?.changedAt === rollout.changedAt && before.rollout.state === 'running'
         ? planShare(before.routes, next)
         : before;
     const { isChanged } = await session.call((call) => updateRules(session.context.api, name, call, change));
-    const { version, reason } = next;
+    const { version, state, share, reason } = next;
     if (isChanged)
       this.#host.context.log.info(
         { ns: name.ns, service: name.service, version, state, share, reason },

@@ -3,7 +3,7 @@
  * alternatives (Robbins, 1970). It may be looked at as often as one likes: if the new version is no worse, the evidence ever
  * reaches `x` with a probability of at most `1 / x`.
  *
- * The calls of one caller in a short time form a stratum, in which the test asks only on which side the failures fell. So an
+ * The calls of one caller in a short time (`Witness`) form a stratum, in which the test asks only on which side the failures fell. So an
  * outage that hits both versions, a slow network at one caller and a changing share are no evidence.
  */
 import { LATENCY_SKETCH } from '@muster/contract';

@@ -1,0 +1,73 @@
+/** Cuts one caller's reports into strata, and adds up their evidence. */
+import { Counters, type Counts } from '../traffic/counters.ts';
+import { addEvidence, type Evidence, NO_EVIDENCE, testStratum } from './sequential-test.ts';
+
+/**
+ * A stratum ends with the report that brings it to this many calls, on whichever side. If it waited for a call to the new version,
+ * that would always be among its last, and so be blamed for an outage that has just begun.
+ */
+const STRATUM_CALLS_MIN = 10;
+/** A count is unusual if it lies this many standard deviations from what the caller's earlier strata suggest. */
+const UNUSUAL = { errors: 2, share: 2.5 };
+
+export type Testimony = {
+  /** The calls to both sides. */
+  reported: number;
+  /** The calls to the new version that were compared with others. */
+  compared: number;
+  evidence: Evidence;
+};
+
+export class Witness {
+  readonly testimony: Testimony = { reported: 0, compared: 0, evidence: NO_EVIDENCE };
+  readonly #share: number;
+  readonly #past = { canary: 0, baseline: 0, baselineErrors: 0 };
+  #open = { canary: new Counters(), baseline: new Counters() };
+  #wasSteady = true;
+
+  /** `share` is the part of the calls that the new version is meant to get, from 0 to 1. */
+  constructor(share: number) {
+    this.#share = share;
+  }
+
+  add(side: 'canary' | 'baseline', counts: Counts): void {
+    this.#open[side].add(counts);
+    this.testimony.reported += counts.calls;
+  }
+
+  /** Call this after the last `add` of a report. */
+  endReport(): void {
+    const { canary, baseline } = this.#open;
+    if (canary.calls + baseline.calls < STRATUM_CALLS_MIN) return;
+    this.#open = { canary: new Counters(), baseline: new Counters() };
+    const isSteady = this.#isSteady(canary, baseline);
+    const mayAccuse = isSteady && this.#wasSteady;
+    this.#wasSteady = isSteady;
+    this.#past.canary += canary.calls;
+    this.#past.baseline += baseline.calls;
+    this.#past.baselineErrors += Math.min(baseline.errors, baseline.calls);
+    if (canary.calls === 0 || baseline.calls === 0) return;
+    const found = testStratum(canary.toCounts(), baseline.toCounts());
+    const { testimony } = this;
+    if (mayAccuse) testimony.compared += canary.calls;
+    testimony.evidence = addEvidence(testimony.evidence, mayAccuse ? found : found.map((one) => Math.min(one, 0)));
+  }
+
+  /**
+   * The test assumes that chance alone divides the calls. But when old instances begin to fail or to hang, a caller turns to the new
+   * version, which then gets more than its share of a common outage.
+   */
+  #isSteady(canary: Counts, baseline: Counts): boolean {
+    const past = this.#past;
+    const share = Math.max(this.#share, past.canary / (past.canary + past.baseline || 1));
+    const errorRate = past.baselineErrors / (past.baseline || 1);
+    return (
+      isWithin(UNUSUAL.errors, baseline.errors, baseline.calls, errorRate) &&
+      (canary.calls < share * (canary.calls + baseline.calls) ||
+        isWithin(UNUSUAL.share, canary.calls, canary.calls + baseline.calls, share))
+    );
+  }
+}
+
+const isWithin = (deviations: number, count: number, trials: number, chance: number) =>
+  Math.abs(count - trials * chance) <= deviations * Math.sqrt(trials * chance * (1 - chance));
