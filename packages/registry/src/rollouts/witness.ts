@@ -13,7 +13,7 @@ const UNUSUAL = { errors: 2, share: 2.5 };
 export type Testimony = {
   /** The calls to both sides. */
   reported: number;
-  /** The calls to the new version that were compared with others. */
+  /** The calls that had a counterpart on the other side in their stratum. */
   compared: number;
   evidence: Evidence;
 };
@@ -49,7 +49,7 @@ export class Witness {
     if (canary.calls === 0 || baseline.calls === 0) return;
     const found = testStratum(canary.toCounts(), baseline.toCounts());
     const { testimony } = this;
-    if (mayAccuse) testimony.compared += canary.calls;
+    if (mayAccuse) testimony.compared += Math.min(canary.calls, baseline.calls);
     testimony.evidence = addEvidence(testimony.evidence, mayAccuse ? found : found.map((one) => Math.min(one, 0)));
   }
 

@@ -92,6 +92,8 @@ export class Subscription<I extends Item, E> implements Subscriber {
     // A planned move does not detach the session, and `consumed` subscribes only a detached one.
     const frame = this.#session.full ? void this.#session.detach() : this.#session.subscribe(id, epoch);
     this.#reportStatus();
+    // An attempt that ended before its snapshot may have brought rules, and a server is silent about those that are gone.
+    if (frame?.snapshot) this.#handlers.onRouting?.({ t: 'routing', id, services: [], replace: true });
     return frame && this.#isView ? { ...frame, coalesce: 'key' } : frame;
   }
 

@@ -1,9 +1,9 @@
 /**
- * `node test/tools/bench/overhead/main.ts --against folder [--only calls,registrations,idle,busy] [--quick] [--no-register]`
+ * `node test/tools/bench/overhead/main.ts --against folder [--only calls,registrations,idle,busy,rules] [--quick] [--no-register]`
  *
- * Measures what events and traffic cost. The first three parts compare this checkout with another installed one, each with its own
- * SDK. `busy` compares busy callers with idle ones in this checkout, and with `--no-register` those register nothing. Each part takes
- * about two and a half minutes. `--quick` only shows that it runs.
+ * Measures what events, traffic and rules cost. The first three parts compare this checkout with another installed one, each with its own
+ * SDK. `busy` compares busy callers with idle ones in this checkout, and with `--no-register` those register nothing. `rules` has two rows:
+ * calls without rules against the other checkout, and calls with ten routes against none. Each row takes about two and a half minutes. `--quick` only shows that it runs.
  */
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
@@ -51,15 +51,30 @@ function prepareBoth(prepare: (setup: Setup) => Promise<Measure>): Part['prepare
   };
 }
 
-const PARTS: Readonly<Record<string, Part>> = {
-  calls: {
-    title: 'Calls by name a second',
-    target: '≥ 0.97',
-    starts: 4,
-    rounds: 12,
-    seconds: 1,
-    prepare: prepareBoth(prepareCalls),
-  },
+const CALLS: Part = {
+  title: 'Calls by name a second',
+  target: '≥ 0.97',
+  starts: 4,
+  rounds: 12,
+  seconds: 1,
+  prepare: prepareBoth(prepareCalls),
+};
+
+const PARTS: Readonly<Record<string, Part | readonly Part[]>> = {
+  calls: CALLS,
+  rules: [
+    CALLS,
+    {
+      ...CALLS,
+      title: 'Calls by name a second, without rules and with ten routes',
+      target: '≥ 0.95',
+      async prepare(setup, isSwapped) {
+        const measures = [];
+        for (const side of isSwapped ? [1, 0] : [0, 1]) measures[side] = await prepareCalls(setup, side === 1);
+        return measures;
+      },
+    },
+  ],
   registrations: {
     title: 'Registrations a second on three members',
     target: '≥ 0.9',
@@ -115,10 +130,10 @@ async function runPart(part: Part): Promise<string> {
   return `| ${part.title} | ${formatPairs(...series)} | ${part.target} |`;
 }
 
-const chosen = values.only.split(',').map((name) => {
+const chosen = values.only.split(',').flatMap((name) => {
   if (!PARTS[name]) throw new Error(`no part ${name}; there are: ${Object.keys(PARTS).join(', ')}`);
   return PARTS[name];
 });
 const lines = ['| what | baseline | candidate | ratio | target |', '|---|---|---|---|---|'];
-for (const part of chosen) lines.push(await runPart(part));
+for (const part of new Set(chosen)) lines.push(await runPart(part));
 console.log(lines.join('\n'));

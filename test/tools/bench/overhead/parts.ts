@@ -23,6 +23,15 @@ export type Setup = {
 /** Within this time all members have recorded their events, so that none of that falls into the other checkout's round. */
 const RECORDING_MS = 3200;
 
+/** Only the last matches. It divides the calls between two targets, as in a rollout, and evenly over the three instances. */
+const TEN_ROUTES = [
+  ...Array.from({ length: 9 }, (_, i) => ({
+    ...(i % 3 === 0 ? { pathPrefix: `/v${i}/` } : { headers: { [`x-test-${i}`]: '1' } }),
+    to: [{ zone: 'a' }],
+  })),
+  { to: [{ weight: 2 }, { zone: 'a', weight: 1 }] },
+];
+
 const findSdk = ({ checkout }: Setup) => resolve(checkout, 'packages/sdk/src/node/index.ts');
 const listUrls = ({ nodes }: Cluster) => nodes.map(({ url }) => url);
 
@@ -56,7 +65,7 @@ async function measureCpu({ nodes }: Cluster, seconds: number): Promise<number> 
 }
 
 /** Three processes are the instances of every service. */
-async function startCallers(setup: Setup, members: number, callers: number) {
+async function startCallers(setup: Setup, members: number, callers: number, hasRules = false) {
   const { stack, registers } = setup;
   const { cluster, send } = await startMembers(setup, members);
   const services = Math.ceil(callers / INSTANCES_OF_SERVICE);
@@ -70,6 +79,7 @@ async function startCallers(setup: Setup, members: number, callers: number) {
     const paths = Array.from({ length: services }, (_, i) => `/v1/services/s${i}/instances/${id}`);
     await Promise.all(paths.map((path) => send(['PUT', path, body])));
   }
+  if (hasRules) await send(['PUT', '/v1/services/s0/rules', { routes: TEN_ROUTES }]);
   const settings: CallerSettings = {
     sdk: findSdk(setup),
     endpoints: listUrls(cluster),
@@ -82,8 +92,8 @@ async function startCallers(setup: Setup, members: number, callers: number) {
   return { cluster, send, child };
 }
 
-export async function prepareCalls(setup: Setup) {
-  const { child } = await startCallers(setup, 1, 1);
+export async function prepareCalls(setup: Setup, hasRules = false) {
+  const { child } = await startCallers(setup, 1, 1, hasRules);
   await child.ask(2 * setup.seconds);
   return () => child.ask<number>(setup.seconds);
 }

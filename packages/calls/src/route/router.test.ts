@@ -1,0 +1,147 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { longTimers, Prng } from '@muster/base';
+import type { RouteRule } from '@muster/contract';
+import type { Target } from '../pick/outlier-detection.ts';
+import { ServicePool } from '../service-pool.ts';
+import { createFixedSource } from '../source/list-source.ts';
+import type { Instance } from '../source/source.ts';
+import { readLane, replaceLane } from './baggage.ts';
+import type { RoutedRequest } from './route.ts';
+
+const split = (share: number): RouteRule[] => [
+  { to: [{ version: '1', weight: 100 - share }, { version: '2', weight: share }] },
+];
+const withHeaders = (headers: Record<string, string>) => ({ getHeader: (name: string) => headers[name] });
+const IN_LANE = withHeaders({ baggage: 'user=7, muster-lane=alice;ttl=1' });
+
+/** `versions` has one character for each instance. With `inLane`, the lane `alice` has an instance of the version `a`. */
+function createPool(versions: string, routes: RouteRule[], inLane = false) {
+  const source = createFixedSource(
+    'orders',
+    [...versions].map((version, i) => ({ id: `i${i}`, url: `http://i${i}`, version })),
+  );
+  const time = { nowMs: 1 };
+  const clock = { ...longTimers<NodeJS.Timeout>(setTimeout, clearTimeout), nowMs: () => time.nowMs, wallMs: Date.now };
+  const pool = new ServicePool('orders', source, { clock, prng: new Prng(1) });
+  const copy = { ...(source.all[0] as Instance), lane: 'alice', url: 'http://alice', version: 'a' };
+  pool.setRouting({ routes, lanes: inLane ? [copy] : [] });
+  const pick = (count: number, request?: Partial<RoutedRequest>) =>
+    Array.from({ length: count }, () => pool.pick(request).version);
+  return {
+    pool,
+    source,
+    time,
+    pick,
+    /** Returns the versions that such requests reach. */
+    reach: (request?: Partial<RoutedRequest>) => [...new Set(pick(300, request))].sort().join(''),
+    findTarget: (version: string) =>
+      pool.choose({ subset: { name: version, includes: (one) => one.version === version } }) as Target,
+  };
+}
+
+test('the first route whose conditions all hold wins, and without one all instances get calls', () => {
+  const { reach } = createPool('123', [
+    { headers: { 'x-beta': '1' }, pathPrefix: '/v2/', to: [{ version: '3' }] },
+    { headers: { 'x-beta': '1' }, to: [{ version: '2' }] },
+    { pathPrefix: '/v2/', to: [{ version: '1' }] },
+  ]);
+  const beta = withHeaders({ 'x-beta': '1' });
+  assert.equal(reach({ ...beta, path: '/v2/a?b' }), '3');
+  assert.equal(reach({ ...beta, path: '/v2' }), '2');
+  assert.equal(reach({ ...withHeaders({ 'x-beta': '11' }), path: '/v2/' }), '1');
+  assert.equal(reach({ path: '/' }), '123');
+});
+
+test('a share does not depend on the number of instances', () => {
+  for (const versions of ['1222222222', '1111111112']) {
+    const picked = createPool(versions, split(5)).pick(10_000);
+    const { length } = picked.filter((version) => version === '2');
+    assert.ok(Math.abs(length - 500) < 100, `${length} calls with ${versions}`);
+  }
+});
+
+test('keys are divided by the share, and those that have moved stay at their instance while it grows', () => {
+  const { pool } = createPool('111222', []);
+  const keys = Array.from({ length: 5000 }, (_, i) => `user-${i}`);
+  let moved = new Map<string, string>();
+  for (const share of [5, 25, 50, 90]) {
+    pool.setRouting({ routes: split(share), lanes: [] });
+    const owners = keys.map((affinity) => [affinity, pool.pick({ affinity })] as const);
+    const now = new Map(owners.flatMap(([key, { id, version }]) => (version === '2' ? [[key, id]] : [])));
+    assert.ok(Math.abs(now.size / 50 - share) < 2, `${now.size} keys at ${share} %`);
+    for (const [key, id] of moved) assert.equal(now.get(key), id);
+    assert.equal(new Set(now.values()).size, 3);
+    moved = now;
+  }
+});
+
+test('a target without filters has the instances that no other selects, also with the weight 0', () => {
+  assert.equal(createPool('123', [{ to: [{}, { version: '2', weight: 0 }] }]).reach(), '13');
+});
+
+test('an empty target gives its share to the others, and an empty route to all instances', () => {
+  const { source, reach } = createPool('123', split(50));
+  const drain = (at: number) =>
+    source.apply({ changed: [{ after: { ...(source.all[at] as Instance), status: 'draining' } }] });
+  assert.equal(reach(), '12');
+  drain(1);
+  assert.equal(reach(), '1');
+  drain(0);
+  assert.equal(reach(), '3');
+});
+
+test('a dead canary gets no calls until its ejection ends', () => {
+  const { pool, time, reach, findTarget } = createPool('123', split(50));
+  pool.record(findTarget('2'), 'absent', 1);
+  assert.equal(reach(), '1');
+  time.nowMs += 60_000;
+  assert.equal(reach(), '12');
+});
+
+test('a canary that hangs gets no further calls', () => {
+  const { time, reach, findTarget } = createPool('12', split(50));
+  const canary = findTarget('2');
+  for (let i = 0; i < 3; i++) canary.requestStarted(time.nowMs);
+  time.nowMs += 500;
+  assert.equal(reach(), '1');
+});
+
+test('only requests in a lane reach its instance, even if all others are dead or gone', () => {
+  const { pool, source, reach, findTarget } = createPool('1', [{ to: [{ version: 'a' }] }], true);
+  assert.equal(reach(IN_LANE), 'a');
+  assert.equal(reach(withHeaders({ baggage: 'muster-lane=bob' })), '1');
+  const ordinary = findTarget('1');
+  pool.record(ordinary, 'absent', 1);
+  assert.equal(reach(), '1');
+  assert.equal(pool.choose({ not: [ordinary] }), undefined);
+  source.apply({ removed: [{ instance: ordinary.instance, reason: 'deregistered' }] });
+  assert.throws(() => pool.pick(), { code: 'NO_INSTANCE' });
+});
+
+test('a lane whose instance is dead borrows those that the rules allow', () => {
+  const { pool, reach, findTarget } = createPool('12', split(0), true);
+  pool.record(findTarget('a'), 'absent', 1);
+  assert.equal(reach(IN_LANE), '1');
+});
+
+test('explain names the route, and the instances that none leads to', () => {
+  const { pool } = createPool('123', [{ name: 'beta', pathPrefix: '/beta', to: [{ version: '2' }] }, ...split(5)]);
+  pool.pick({ path: '/beta' });
+  const { last, instances } = pool.explain();
+  assert.equal(last?.route, 'route beta, to version=2');
+  assert.deepEqual(
+    instances.map(({ called, why }) => [called, why]),
+    [
+      [true, 'serving; in route 2, to version=1, with 95 %'],
+      [true, 'serving; in route beta, to version=2, with 100 %; in route 2, to version=2, with 5 %'],
+      [false, 'no route leads to it while others serve'],
+    ],
+  );
+});
+
+test('the lane is one member of the baggage, and the others stay', () => {
+  assert.equal(readLane('not-muster-lane=a,b=muster-lane=c'), undefined);
+  assert.equal(replaceLane('a=1, muster-lane=x,b=2', 'y'), 'a=1,b=2,muster-lane=y');
+  assert.equal(replaceLane('muster-lane=x', undefined), '');
+});

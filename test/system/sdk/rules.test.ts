@@ -1,0 +1,240 @@
+/** Rules and lanes on their way from a real member to its callers. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer, request } from 'node:http';
+import { join } from 'node:path';
+import { describe, type TestContext, test } from 'node:test';
+import type { ObserverList, RouteRule } from '@muster/contract';
+import type { Client } from '@muster/sdk';
+import {
+  getRollout,
+  getRules,
+  listEvents,
+  listLanes,
+  patchRollout,
+  putLanes,
+  putRules,
+  send,
+  startRollout,
+} from '@muster/sdk/admin';
+import { NAMES_ALONE_MAX } from '../../../packages/sdk/src/core/limits.ts';
+import { startCaller } from '../../suites/sdk/callers.ts';
+import { temporaryDirectory } from '../../support/at-exit.ts';
+import { makeGateway } from '../../support/gateway.ts';
+import { freePorts } from '../../support/ports.ts';
+import { until } from '../../support/until.ts';
+import { count, keysOf, portOf, rig } from './outages/rig.ts';
+
+const ORDERS = { service: 'orders' };
+const IN_LANE = { headers: { baggage: 'muster-lane=alice' } };
+const to = (version: string): RouteRule[] => [{ to: [{ version }] }];
+
+/** Returns the instances that a client's calls reach. */
+const reach = async (client: Client, init?: RequestInit) =>
+  keysOf(await count(40, () => client.fetch('http://orders.muster/', init), 8)).join();
+const reaches = (client: Client, ids: string, init?: RequestInit) =>
+  until(async () => assert.equal(await reach(client, init), ids));
+
+/** The instances `a` and `b` have the versions 1 and 2. */
+async function startOrders(t: TestContext, routes: RouteRule[] = []) {
+  const world = await rig(t);
+  await world.instance('a', { version: '1', ttl: '5m' });
+  await world.instance('b', { version: '2', ttl: '5m' });
+  const admin = world.client();
+  const apply = (routes: RouteRule[]) => send(admin, putRules(ORDERS, { routes }));
+  await apply(routes);
+  const addLane = async () => {
+    await send(admin, putLanes({ allowed: true }));
+    return world.instance('copy', { by: world.client(), lane: 'alice', ttl: '5m' });
+  };
+  return { ...world, admin, apply, addLane };
+}
+
+describe('rules and lanes', { concurrency: 3 }, () => {
+  test('a first call follows the rules, a bad document changes nothing, and changes are events', async (t) => {
+    const { admin, apply, client } = await startOrders(t, to('2'));
+    assert.equal(await reach(client()), 'b');
+    for (const [target, place] of [
+      [{ weight: -1 }, /routes\/1\/to\/0\/weight/],
+      [{ weight: 0 }, /routes\/1\/to/],
+    ] as const)
+      await assert.rejects(apply([...to('1'), { to: [target] }]), { code: 'BAD_REQUEST', message: place });
+    assert.deepEqual((await send(admin, getRules(ORDERS))).body, { routes: to('2') });
+    await apply(to('2'));
+    await apply([]);
+    const { events } = (await send(admin, listEvents({ ...ORDERS, type: ['rules'] }))).body;
+    assert.deepEqual(
+      events.map((event) => `${event.from} -> ${event.to}`),
+      ['version=2 -> undefined', 'undefined -> version=2'],
+    );
+  });
+
+  test('a rollout owns the rules while it runs, and a later one spares the version that was rolled back', async (t) => {
+    const { admin, apply, instance } = await startOrders(t);
+    await assert.rejects(send(admin, getRollout(ORDERS)), { code: 'NOT_FOUND' });
+    await assert.rejects(send(admin, startRollout(ORDERS, { version: '2', steps: [50, 5] })), /steps/);
+    await send(admin, startRollout(ORDERS, { version: '2' }));
+    assert.match((await send(admin, getRollout(ORDERS))).body.reason, /too few calls/);
+    await assert.rejects(apply([]), { code: 'CONFLICT' });
+    await assert.rejects(send(admin, startRollout(ORDERS, { version: '3' })), { code: 'CONFLICT' });
+    await send(admin, patchRollout(ORDERS, { state: 'rolled-back' }));
+    await reaches(admin, 'a');
+    await send(admin, startRollout(ORDERS, { version: '3', steps: [50] }));
+    assert.match((await send(admin, getRollout(ORDERS))).body.reason, /no instance of 3 is serving/);
+    await instance('c', { version: '3' });
+    await reaches(admin, 'a,c');
+    await send(admin, patchRollout(ORDERS, { state: 'promoted' }));
+    await reaches(admin, 'c');
+  });
+
+  test('a caller has seen rules only when it has read them, also behind a gateway', async (t) => {
+    const { admin, apply, member } = await startOrders(t);
+    const gateway = makeGateway((await freePorts(1))[0] as number, [member.clientUrl]);
+    t.after(() => gateway.stop('SIGKILL'));
+    await gateway.start();
+    const callers = await Promise.all(
+      [member.clientUrl, gateway.url].map((url, i) => startCaller('orders', `c${i}`, url)),
+    );
+    t.after(() => Promise.all(callers.map((caller) => caller.stop('SIGKILL'))));
+    const list = async (wait: string) => {
+      const { body } = await send<ObserverList>(admin, { path: '/v1/services/orders/observers', query: { wait } });
+      return body.observers.map(({ client, seen }) => `${client} ${seen}`).sort();
+    };
+    await until(async () => assert.deepEqual(await list('1s'), ['c0 true', 'c1 true']));
+    for (const caller of callers) caller.process.kill('SIGSTOP');
+    await apply(to('2'));
+    assert.deepEqual(await list('1s'), ['c0 false', 'c1 false']);
+    for (const caller of callers) caller.process.kill('SIGCONT');
+    await until(async () => assert.deepEqual(await list('1s'), ['c0 true', 'c1 true']));
+  });
+
+  test('a caller that starts without the registry has the rules and lanes of its cacheFile', async (t) => {
+    const { client, member, apply, addLane } = await startOrders(t, to('1'));
+    const cacheFile = join(temporaryDirectory('rules'), 'muster.json');
+    const earlier = client({ cacheFile });
+    assert.equal(await reach(earlier), 'a');
+    await addLane();
+    await apply(to('2'));
+    await reaches(earlier, 'b');
+    await earlier.close();
+    await apply([]);
+    await member.stop();
+    const later = client({ cacheFile });
+    assert.deepEqual([await reach(later), await reach(later, IN_LANE)], ['b', 'copy']);
+    await member.start();
+    await reaches(later, 'a,b');
+  });
+
+  test('a caller keeps its rules while it is cut off, and then learns that they are gone', async (t) => {
+    const { relayed, apply, cut, heal, member, startEmpty } = await startOrders(t, to('2'));
+    assert.equal(await reach(relayed), 'b');
+    cut();
+    await apply([]);
+    assert.equal(await reach(relayed), 'b');
+    heal();
+    await reaches(relayed, 'a,b');
+    await apply(to('1'));
+    await reaches(relayed, 'a');
+    await member.stop();
+    await startEmpty();
+    await reaches(relayed, 'a,b');
+  });
+
+  test('rules arrive over event streams if WebSockets are refused', async (t) => {
+    const { client, member, apply, warnings } = await startOrders(t, to('2'));
+    const proxy = createServer((from, response) => {
+      const { method, headers } = from;
+      const forwarded = request(member.clientUrl + from.url, { method, headers }, (head) =>
+        head.pipe(response.writeHead(head.statusCode as number, head.headers)),
+      );
+      from.pipe(forwarded.on('error', () => response.destroy()));
+    }).on('upgrade', (_, socket) => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n'));
+    t.after(() => proxy.close().closeAllConnections());
+    await once(proxy.listen(0, '127.0.0.1'), 'listening');
+    const caller = client({ endpoints: `http://127.0.0.1:${portOf(proxy)}` });
+    assert.equal(await reach(caller), 'b');
+    assert.match(warnings.join(), /WebSocket/);
+    await apply(to('1'));
+    await reaches(caller, 'a');
+  });
+
+  test('a caller of so many services that they share one view follows rules and lanes', async (t) => {
+    const { client, apply, addLane } = await startOrders(t, to('2'));
+    const caller = client();
+    const names = Array.from({ length: NAMES_ALONE_MAX }, (_, i) => `s${i}`);
+    await Promise.all(names.map((name) => assert.rejects(caller.fetch(`http://${name}.muster/`))));
+    assert.equal(await reach(caller), 'b');
+    await addLane();
+    await reaches(caller, 'copy', IN_LANE);
+    await apply([]);
+    await reaches(caller, 'a,b');
+  });
+
+  test('lanes are off until they are allowed, and forbidding them ends their calls', async (t) => {
+    const { admin, client, instance, addLane } = await startOrders(t);
+    assert.deepEqual((await send(admin, listLanes())).body, { allowed: false, instances: [] });
+    await assert.rejects(instance('early', { by: client(), lane: 'alice' }), /lanes are off/);
+    await admin.kv.put('/muster/~alice.default/services/orders/raw', '{"url":"http://127.0.0.1:1","status":"up"}');
+    assert.deepEqual((await send(admin, listLanes())).body.instances, []);
+    await admin.kv.delete('/muster/~alice.default/services/orders/raw');
+    const { registration } = await addLane();
+    await reaches(admin, 'copy', IN_LANE);
+    await reaches(admin, 'a,b');
+    assert.equal((await admin.services.discover('orders')).all.length, 2);
+    await send(admin, putLanes({ allowed: false }));
+    await reaches(admin, 'a,b', IN_LANE);
+    await send(admin, putLanes({ allowed: true }));
+    await reaches(admin, 'copy', IN_LANE);
+    await registration.drain();
+    await reaches(admin, 'a,b', IN_LANE);
+  });
+
+  test('permissions separate registering, lanes and rules', async (t) => {
+    const { client, member, addLane, listen } = await startOrders(t, to('2'));
+    await addLane();
+    const post = async (path: string, body: object) =>
+      assert.ok((await fetch(`${member.clientUrl}/v3/auth/${path}`, { method: 'POST', body: JSON.stringify(body) })).ok);
+    for (const [name, permType, prefix] of [
+      ['root', 'READ', '/'],
+      ['owner', 'READWRITE', '/muster/default/'],
+      ['bob', 'READWRITE', '/muster/~bob.default/'],
+      ['caller', 'READ', '/muster/default/services/orders/'],
+      ['pipeline', 'READWRITE', '/muster/~rules/default/'],
+    ] as const) {
+      await post('user/add', { name, password: name });
+      await post('role/add', { name });
+      await post('user/grant', { user: name, role: name });
+      const range = { key: btoa(prefix), range_end: btoa(prefix.replace(/\/$/, '0')) };
+      await post('role/grant', { name, perm: { permType, ...range } });
+    }
+    await post('enable', {});
+    const logIn = (user: string) => client({ auth: { name: user, password: user } });
+    const [owner, bob, caller] = [logIn('owner'), logIn('bob'), logIn('caller')];
+    const denied = { code: 'PERMISSION_DENIED' };
+    for (const user of [owner, bob]) {
+      for (const change of [
+        putRules(ORDERS, { routes: [] }),
+        putRules(ORDERS, { routes: to('2') }),
+        startRollout(ORDERS, { version: '1' }),
+        patchRollout(ORDERS, { state: 'promoted' }),
+        putLanes({ allowed: true }),
+      ])
+        await assert.rejects(send<unknown>(user, change), denied, JSON.stringify(change));
+      for (const key of ['/muster/~rules/default/orders', '/muster/~lanes/default'])
+        await assert.rejects(user.kv.put(key, 'true'), denied);
+    }
+    const server = await listen((_, response) => response.end('bob'));
+    const register = (user: Client, lane?: string) =>
+      user.services.register({ name: 'orders', server, shutdown: false, ...(lane && { lane }) });
+    await assert.rejects(register(bob), denied);
+    await assert.rejects(register(bob, 'alice'), denied);
+    await assert.rejects(register(owner, 'bob'), denied);
+    await register(bob, 'bob');
+    assert.deepEqual([await reach(caller), await reach(caller, IN_LANE)], ['b', 'copy']);
+    await reaches(caller, 'bob', { headers: { baggage: 'muster-lane=bob' } });
+    assert.deepEqual((await send(caller, getRules(ORDERS))).body, { routes: to('2') });
+    await assert.rejects(send(caller, getRules({ service: 'payments' })), denied);
+    await send(logIn('pipeline'), putRules(ORDERS, { routes: to('1') }));
+    await reaches(caller, 'a');
+  });
+});
