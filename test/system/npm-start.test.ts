@@ -1,14 +1,19 @@
 /** `npm start` as a process: what it says, what is there, how it ends, and what is there the next time. */
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import { Resolver } from 'node:dns/promises';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { delimiter } from 'node:path';
 import { after, test } from 'node:test';
+import { promisify } from 'node:util';
 import { Child } from '../support/child.ts';
+import { skipWithout } from '../support/debian.ts';
 import { getLocalhost } from '../support/localhost.ts';
 import { planStart, type StartPlan, spawnStart, waitUntilUp } from '../support/npm-start.ts';
 import { until } from '../support/until.ts';
+
+const CLONE = new URL('../..', import.meta.url);
 
 const children: Child[] = [];
 after(() => Promise.all(children.map((child) => child.stop('SIGKILL'))));
@@ -93,6 +98,18 @@ test('it starts, tells of deaths, stops in order, and finds its data again', asy
   const { status } = await fetch(`${url}/v1/services/payments/instances/payments-1`);
   assert.equal(status, 404, 'the samples stopped while the members could still deregister them');
   assert.equal(await second.stop('SIGTERM'), 'exit code 0');
+});
+
+test('its lines for a canary and for a lane work as printed', { skip: skipWithout('curl') }, async () => {
+  const child = await waitUntilUp(start(await planStart()));
+  const run = (pattern: RegExp) =>
+    promisify(execFile)('sh', ['-c', pattern.exec(child.output)?.[0] as string], { cwd: CLONE });
+  await until(async () => assert.match((await run(/curl \S+alice\S+/)).stdout, /"instance":"orders-alice"/));
+  await assert.rejects(run(/npm run .* rollout .*/), {
+    code: 6,
+    stdout: /1\.1\.0, rolled-back, 0 %, 1\.1\.0 fails more often/,
+  });
+  assert.equal(await child.stop('SIGINT'), 'exit code 0');
 });
 
 test('nothing goes on serving when it is killed', async () => {

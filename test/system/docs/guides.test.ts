@@ -18,8 +18,8 @@ const GUIDES = new URL('../../../docs/guide/', import.meta.url);
 
 /** This guide needs a project, and commands that keep running. */
 const WITH_MUSTERD = 'other-languages.md';
-/** The commands of this guide look at what its example has done. */
-const AFTER_EXAMPLE = 'incidents.md';
+/** The commands of these guides look at what their examples have done. */
+const AFTER_EXAMPLE = ['incidents.md', 'canaries.md', 'lanes.md'];
 
 for (const page of readdirSync(GUIDES)) {
   const guide = readFileSync(new URL(page, GUIDES), 'utf8');
@@ -30,7 +30,7 @@ for (const page of readdirSync(GUIDES)) {
     t.after(() => cluster.close());
     const env = { ...process.env, MUSTER_ENDPOINTS: String(cluster.endpoints) };
     const options = { cwd: import.meta.dirname, env, timeout: 60_000 };
-    for (const code of page === AFTER_EXAMPLE ? examplesOf(guide) : [])
+    for (const code of AFTER_EXAMPLE.includes(page) ? examplesOf(guide) : [])
       await promisify(execFile)(process.execPath, ['--input-type=module-typescript', '-e', code], options);
     for (const step of blocks.join('').split(/^\$ /m).slice(1)) {
       const [command = '', ...expected] = step.trimEnd().split('\n');

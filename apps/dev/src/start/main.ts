@@ -16,7 +16,7 @@ const PROJECT = process.env.MUSTER_PROJECT_DIR ?? process.cwd();
 const USAGE = `npm start -- [--bare] [FLAGS]
 
 Runs musterd --members 3 --port 2379, with the proxy on port 7878, DNS on 8600, Consul's API on 8500 and xDS on 8502,
-and three sample services, which --bare leaves out. FLAGS go to musterd,
+and sample services, which --bare leaves out. FLAGS go to musterd,
 for instance --port 12379, --ephemeral or --listen-dns=.
 The data stays in .muster/, in the clone or in the folder that MUSTER_PROJECT_DIR names.`;
 
@@ -31,6 +31,7 @@ const SAMPLES = [
   { name: 'orders', id: 'orders-1', peer: 'payments', zone: 'a', version: '1.0.0' },
   { name: 'orders', id: 'orders-2', peer: 'payments', zone: 'b', version: '1.1.0', 'fail-every': '3' },
   { name: 'payments', id: 'payments-1', peer: 'orders', zone: 'a', version: '1.0.0', pause: '200' },
+  { name: 'orders', id: 'orders-alice', lane: 'alice', zone: 'a', version: '1.2.0' },
 ];
 
 const args = process.argv.slice(2);
@@ -102,7 +103,18 @@ Things to try in another terminal:
   curl ${urls[0]}/v1/services/orders/instances
   curl -N '${urls[1]}/v1/watch?prefix=hello'
 ${proxyPort ? `  curl http://orders.localhost:${proxyPort}/\n` : ''}${dnsPort ? `  dig @${dnsHost} -p ${dnsPort} +short orders.muster SRV\n` : ''}
-${flags.bare ? '' : 'The samples call each other. Version 1.1.0 of orders fails now and then on purpose: find it in the console.\n'}Muster is up${flags.bare ? '' : ', with the sample services orders and payments'}. Ctrl-C stops everything in order.`);
+${flags.bare ? '' : describeSamples(urls[0], proxyPort)}Muster is up${flags.bare ? '' : ', with the sample services orders and payments'}. Ctrl-C stops everything in order.`);
+}
+
+function describeSamples(url: string | undefined, proxyPort: number | undefined): string {
+  const lane = `Reach the copy of orders in the lane alice, which no other request does:
+  curl http://orders.alice.localhost:${proxyPort}/
+`;
+  return `The samples call each other. Version 1.1.0 of orders fails now and then on purpose: find it in the console.
+Try it as a canary, from this folder, and see it rolled back:
+  npm run -s musterctl -- --endpoints ${url} rollout start orders 1.1.0 --steps 25,50 --wait
+${proxyPort ? lane : ''}
+`;
 }
 
 /** Resolves when the instance serves, or has ended. Its log is not shown, but a crash is. */

@@ -17,6 +17,7 @@ const { values: flags } = parseArgs({
     /** Another service whose instances it keeps in view and calls. */
     peer: { type: 'string' },
     zone: { type: 'string', default: 'a' },
+    lane: { type: 'string' },
     version: { type: 'string', default: '1.0.0' },
     /** It answers one in so many calls of its peers with 500. */
     'fail-every': { type: 'string' },
@@ -66,6 +67,7 @@ await muster.services.register({
   name: flags.name,
   id: flags.id,
   zone: flags.zone,
+  ...(flags.lane && { lane: flags.lane }),
   url: `http://127.0.0.1:${port}/`,
   address: '127.0.0.1',
   port,
