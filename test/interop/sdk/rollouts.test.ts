@@ -8,4 +8,5 @@ describe('rollouts on gateways before etcd', { skip }, () =>
     // The gateway that reads a service first is elected.
     await fetch(`${cluster.endpoints[0]}/v1/services/any/instances`);
     return { ...cluster, leader: async () => 0 };
-  }));
+  }),
+);

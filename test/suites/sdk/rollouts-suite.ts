@@ -39,7 +39,8 @@ async function startTraffic(t: TestContext, clients: readonly Client[], name: st
       method: 'GET',
     });
     traffic.versions.push(await body.text());
-    if (statusCode !== 200) [traffic.failed, traffic.lastFailedAtMs] = [traffic.failed + 1, performance.now()];
+    if (statusCode !== 200)
+      [traffic.failed, traffic.lastFailedAtMs] = [traffic.failed + 1, performance.now()];
   };
   const keepCalling = async () => {
     const calls: Promise<void>[] = [];
@@ -66,7 +67,10 @@ async function startTraffic(t: TestContext, clients: readonly Client[], name: st
       });
       const kept = rollout.state === 'promoted' ? '2' : '1';
       const from = traffic.versions.length;
-      await until(() => traffic.versions.length > from + 200 && traffic.versions.slice(-200).every((one) => one === kept));
+      await until(
+        () =>
+          traffic.versions.length > from + 200 && traffic.versions.slice(-200).every((one) => one === kept),
+      );
       return rollout;
     } finally {
       ended.abort();
@@ -96,7 +100,10 @@ export function rolloutsSuite(startCluster: (size: number) => Promise<Cluster>):
     const { state, reason } = await roll({ steps: [25, 50], every: '1s' });
     assert.deepEqual([state, traffic.failed], ['promoted', 0], reason);
     const { body } = await send(clients[1] as Client, listEvents({ service: 'good', type: ['rollout'] }));
-    assert.deepEqual(body.events.map(({ to }) => to), ['promoted', '50 %', '25 %']);
+    assert.deepEqual(
+      body.events.map(({ to }) => to),
+      ['promoted', '50 %', '25 %'],
+    );
   });
 
   for (const killsLeader of [false, true])
@@ -109,7 +116,9 @@ export function rolloutsSuite(startCluster: (size: number) => Promise<Cluster>):
         if (killsLeader) await leader?.stop('SIGKILL');
       });
       const tookMs = traffic.lastFailedAtMs - startedAtMs;
-      t.diagnostic(`${traffic.failed} calls failed, the last after ${(tookMs / 1000).toFixed(1)} s: ${reason}`);
+      t.diagnostic(
+        `${traffic.failed} calls failed, the last after ${(tookMs / 1000).toFixed(1)} s: ${reason}`,
+      );
       assert.equal(state, 'rolled-back');
       assert.match(reason, /^2 fails more often: at 5 %, 2 had \d+ errors in \d+ calls/);
       stressTimeLimit(tookMs, 15_000);

@@ -97,7 +97,10 @@ describe('rules and lanes', { concurrency: 3 }, () => {
     );
     t.after(() => Promise.all(callers.map((caller) => caller.stop('SIGKILL'))));
     const list = async (wait: string) => {
-      const { body } = await send<ObserverList>(admin, { path: '/v1/services/orders/observers', query: { wait } });
+      const { body } = await send<ObserverList>(admin, {
+        path: '/v1/services/orders/observers',
+        query: { wait },
+      });
       return body.observers.map(({ client, seen }) => `${client} ${seen}`).sort();
     };
     await until(async () => assert.deepEqual(await list('1s'), ['c0 true', 'c1 true']));
@@ -174,7 +177,10 @@ describe('rules and lanes', { concurrency: 3 }, () => {
     const { admin, client, instance, addLane } = await startOrders(t);
     assert.deepEqual((await send(admin, listLanes())).body, { allowed: false, instances: [] });
     await assert.rejects(instance('early', { by: client(), lane: 'alice' }), /lanes are off/);
-    await admin.kv.put('/muster/~alice.default/services/orders/raw', '{"url":"http://127.0.0.1:1","status":"up"}');
+    await admin.kv.put(
+      '/muster/~alice.default/services/orders/raw',
+      '{"url":"http://127.0.0.1:1","status":"up"}',
+    );
     assert.deepEqual((await send(admin, listLanes())).body.instances, []);
     await admin.kv.delete('/muster/~alice.default/services/orders/raw');
     const { registration } = await addLane();
@@ -193,7 +199,10 @@ describe('rules and lanes', { concurrency: 3 }, () => {
     const { client, member, addLane, listen } = await startOrders(t, to('2'));
     await addLane();
     const post = async (path: string, body: object) =>
-      assert.ok((await fetch(`${member.clientUrl}/v3/auth/${path}`, { method: 'POST', body: JSON.stringify(body) })).ok);
+      assert.ok(
+        (await fetch(`${member.clientUrl}/v3/auth/${path}`, { method: 'POST', body: JSON.stringify(body) }))
+          .ok,
+      );
     for (const [name, permType, prefix] of [
       ['root', 'READ', '/'],
       ['owner', 'READWRITE', '/muster/default/'],

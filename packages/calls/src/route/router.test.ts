@@ -10,7 +10,12 @@ import { readLane, replaceLane } from './baggage.ts';
 import type { RoutedRequest } from './route.ts';
 
 const split = (share: number): RouteRule[] => [
-  { to: [{ version: '1', weight: 100 - share }, { version: '2', weight: share }] },
+  {
+    to: [
+      { version: '1', weight: 100 - share },
+      { version: '2', weight: share },
+    ],
+  },
 ];
 const withHeaders = (headers: Record<string, string>) => ({ getHeader: (name: string) => headers[name] });
 const IN_LANE = withHeaders({ baggage: 'user=7, muster-lane=alice;ttl=1' });
@@ -22,7 +27,11 @@ function createPool(versions: string, routes: RouteRule[], inLane = false) {
     [...versions].map((version, i) => ({ id: `i${i}`, url: `http://i${i}`, version })),
   );
   const time = { nowMs: 1 };
-  const clock = { ...longTimers<NodeJS.Timeout>(setTimeout, clearTimeout), nowMs: () => time.nowMs, wallMs: Date.now };
+  const clock = {
+    ...longTimers<NodeJS.Timeout>(setTimeout, clearTimeout),
+    nowMs: () => time.nowMs,
+    wallMs: Date.now,
+  };
   const pool = new ServicePool('orders', source, { clock, prng: new Prng(1) });
   const copy = { ...(source.all[0] as Instance), lane: 'alice', url: 'http://alice', version: 'a' };
   pool.setRouting({ routes, lanes: inLane ? [copy] : [] });
@@ -126,7 +135,10 @@ test('a lane whose instance is dead borrows those that the rules allow', () => {
 });
 
 test('explain names the route, and the instances that none leads to', () => {
-  const { pool } = createPool('123', [{ name: 'beta', pathPrefix: '/beta', to: [{ version: '2' }] }, ...split(5)]);
+  const { pool } = createPool('123', [
+    { name: 'beta', pathPrefix: '/beta', to: [{ version: '2' }] },
+    ...split(5),
+  ]);
   pool.pick({ path: '/beta' });
   const { last, instances } = pool.explain();
   assert.equal(last?.route, 'route beta, to version=2');

@@ -90,12 +90,18 @@ export function decide(rollout: Rollout, findings: readonly Findings[], elapsedM
       `waiting, because there are too few calls to compare (${CALLS_MIN} on each side are needed)`,
     );
   if (count(witnesses, 'compared') < CALLS_MIN)
-    return conclude('wait', 'waiting, because too few calls come from callers that steadily reach both sides');
+    return conclude(
+      'wait',
+      'waiting, because too few calls come from callers that steadily reach both sides',
+    );
   if (elapsedMs < every * 1000)
     return conclude('wait', `comparing for ${Math.ceil(every - elapsedMs / 1000)} s more`);
   if (ratio >= EVIDENCE.suspicious && elapsedMs < 2 * every * 1000)
     return conclude('wait', `comparing for longer, because ${version} may be worse`);
-  return conclude('advance', `${version} is no worse${verdict === 'outvoted' ? ' for all callers but one' : ''}`);
+  return conclude(
+    'advance',
+    `${version} is no worse${verdict === 'outvoted' ? ' for all callers but one' : ''}`,
+  );
 }
 
 const count = (witnesses: readonly Testimony[], calls: 'reported' | 'compared') =>

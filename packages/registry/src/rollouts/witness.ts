@@ -50,7 +50,10 @@ export class Witness {
     const found = testStratum(canary.toCounts(), baseline.toCounts());
     const { testimony } = this;
     if (mayAccuse) testimony.compared += Math.min(canary.calls, baseline.calls);
-    testimony.evidence = addEvidence(testimony.evidence, mayAccuse ? found : found.map((one) => Math.min(one, 0)));
+    testimony.evidence = addEvidence(
+      testimony.evidence,
+      mayAccuse ? found : found.map((one) => Math.min(one, 0)),
+    );
   }
 
   /**

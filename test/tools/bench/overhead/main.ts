@@ -70,7 +70,8 @@ const PARTS: Readonly<Record<string, Part | readonly Part[]>> = {
       target: '≥ 0.95',
       async prepare(setup, isSwapped) {
         const measures = [];
-        for (const side of isSwapped ? [1, 0] : [0, 1]) measures[side] = await prepareCalls(setup, side === 1);
+        for (const side of isSwapped ? [1, 0] : [0, 1])
+          measures[side] = await prepareCalls(setup, side === 1);
         return measures;
       },
     },

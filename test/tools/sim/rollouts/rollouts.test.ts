@@ -6,7 +6,11 @@ import { testRollouts } from './suite.ts';
 testRollouts({ rollouts: 5, others: 5 });
 
 for (const [name, scene, reason] of [
-  ['too few calls', { callsPerSecond: 2 }, /too few calls to compare .*: at 5 %, 2.0.0 had \d+ errors in \d+ calls/],
+  [
+    'too few calls',
+    { callsPerSecond: 2 },
+    /too few calls to compare .*: at 5 %, 2.0.0 had \d+ errors in \d+ calls/,
+  ],
   ['two callers that disagree', { callers: 1, liar: 'canary' }, /^one caller finds 2.0.0 worse/],
   ['callers that each stay on one side', { callers: 20, isSticky: true }, /too few calls/],
 ] satisfies [string, Scene, RegExp][])

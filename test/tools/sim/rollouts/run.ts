@@ -2,8 +2,8 @@
 import { Prng } from '@muster/base';
 import type { Rollout } from '@muster/contract';
 import { TrafficMeter } from '../../../../packages/calls/src/attempt/traffic-meter.ts';
-import type { Outcome, Target } from '../../../../packages/calls/src/pick/outlier-detection.ts';
 import { Balancer } from '../../../../packages/calls/src/pick/balancer.ts';
+import type { Outcome, Target } from '../../../../packages/calls/src/pick/outlier-detection.ts';
 import type { Subset } from '../../../../packages/calls/src/route/route.ts';
 import { Router } from '../../../../packages/calls/src/route/router.ts';
 import { createFixedSource } from '../../../../packages/calls/src/source/list-source.ts';

@@ -30,7 +30,12 @@ export function testRollouts({ rollouts, others }: { rollouts: number; others: n
   check('has three times the latency', { canary: { medianMs: 60 }, every: '20s' }, rollouts, 'rolled-back');
   for (const [name, scene] of Object.entries(INNOCENT)) check(name, scene, others, 'spared');
   check('one caller slanders', { liar: 'canary' }, others, 'promoted');
-  check('fails, and one caller praises', { liar: 'baseline', canary: { errors: 0.3 } }, others, 'rolled-back');
+  check(
+    'fails, and one caller praises',
+    { liar: 'baseline', canary: { errors: 0.3 } },
+    others,
+    'rolled-back',
+  );
   check('fails for its only caller', { callers: 1, canary: { errors: 0.3 } }, others, 'rolled-back');
 
   test('a version that fails 30 % of its calls is rolled back within 15 s and 100 failed calls', () => {
