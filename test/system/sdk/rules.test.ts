@@ -50,7 +50,7 @@ async function startOrders(t: TestContext, routes: RouteRule[] = []) {
   return { ...world, admin, apply, addLane };
 }
 
-describe('rules and lanes', { concurrency: 3 }, () => {
+describe('rules and lanes', { concurrency: 2 }, () => {
   test('a first call follows the rules, a bad document changes nothing, and changes are events', async (t) => {
     const { admin, apply, client } = await startOrders(t, to('2'));
     assert.equal(await reach(client()), 'b');

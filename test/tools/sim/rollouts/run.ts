@@ -164,11 +164,11 @@ class Simulation {
   }
 }
 
-/** Runs a scene with the seeds from 1 to `count`. `failed` counts the calls that failed until the rollout ended. */
-export function simulateRollouts(scene: Scene, count: number) {
+/** Runs a scene with `count` seeds. `failed` counts the calls that failed until the rollout ended. */
+export function simulateRollouts(scene: Scene, count: number, firstSeed = 1) {
   return Array.from({ length: count }, (_, i) => {
-    const simulation = new Simulation(scene, i + 1);
+    const simulation = new Simulation(scene, firstSeed + i);
     const { state, reason } = simulation.run();
-    return { seed: i + 1, state, reason, seconds: simulation.nowMs / 1000, failed: simulation.failed };
+    return { seed: firstSeed + i, state, reason, seconds: simulation.nowMs / 1000, failed: simulation.failed };
   });
 }

@@ -1,6 +1,7 @@
 /** What rollouts must decide. The unit tier runs a few seeds, and the stress tier a thousand. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { type Scene, simulateRollouts } from './run.ts';
 
 const INNOCENT: Record<string, Scene> = {
@@ -14,7 +15,9 @@ const INNOCENT: Record<string, Scene> = {
 /** `rollouts` is the number of seeds for the error rates of the test itself. The other scenes get `others`. */
 export function testRollouts({ rollouts, others }: { rollouts: number; others: number }): void {
   const check = (name: string, scene: Scene, count: number, state: 'rolled-back' | 'promoted' | 'spared') =>
-    test(`a version that ${name} is ${state}`, (t) => {
+    test(`a version that ${name} is ${state}`, async (t) => {
+      // Otherwise no result is printed until the last scene has ended.
+      await setImmediate();
       const runs = simulateRollouts({ every: '8s', ...scene }, count);
       const rolledBack = runs.filter((run) => run.state === 'rolled-back');
       const findMost = (figure: 'seconds' | 'failed') => Math.max(0, ...rolledBack.map((run) => run[figure]));
