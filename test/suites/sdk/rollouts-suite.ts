@@ -12,6 +12,7 @@ import { until } from '../../support/until.ts';
 import type { TestCluster } from './cluster.ts';
 
 const CALL_EVERY_MS = 5;
+const WORKERS = 12;
 const QUIET = { info() {}, warn() {} };
 
 /** `leader` finds the server that decides. */
@@ -42,21 +43,21 @@ async function startTraffic(t: TestContext, clients: readonly Client[], name: st
     if (statusCode !== 200)
       [traffic.failed, traffic.lastFailedAtMs] = [traffic.failed + 1, performance.now()];
   };
-  const keepCalling = async () => {
-    const calls: Promise<void>[] = [];
-    for (let dueMs = performance.now(); !ended.signal.aborted; dueMs += CALL_EVERY_MS) {
-      // After a long stall, the missed calls would come as one burst.
-      dueMs = Math.max(dueMs, performance.now() - 200);
-      if (dueMs > performance.now()) await sleep(dueMs - performance.now());
-      calls.push(call(clients[calls.length % clients.length] as Client));
+  /** Each worker has one call in flight at most, so a busy machine lowers the rate and builds no queue. */
+  const work = async (worker: number) => {
+    const client = clients[worker % clients.length] as Client;
+    for (let dueMs = performance.now() + worker * CALL_EVERY_MS; !ended.signal.aborted; ) {
+      await sleep(Math.max(0, dueMs - performance.now()));
+      await call(client).catch(() => traffic.failed++);
+      dueMs = Math.max(dueMs + WORKERS * CALL_EVERY_MS, performance.now());
     }
-    await Promise.all(calls);
   };
+  for (const client of clients) await until(() => client.fetch(`http://${name}.muster/`, { method: 'HEAD' }));
   /** Resolves with the ended rollout, when all callers follow its last rules. */
   const roll = async (start: Omit<RolloutStart, 'version'>, meanwhile?: () => Promise<unknown>) => {
     const [admin, service] = [clients[0] as Client, { service: name }];
     await send(admin, startRollout(service, { version: '2', ...start }));
-    const calling = keepCalling();
+    const calling = Promise.all(Array.from({ length: WORKERS }, (_, worker) => work(worker)));
     try {
       await meanwhile?.();
       const rollout = await until<Rollout>(async () => {

@@ -43,6 +43,8 @@ async function startOrders(t: TestContext, routes: RouteRule[] = []) {
   const admin = world.client();
   const apply = (routes: RouteRule[]) => send(admin, putRules(ORDERS, { routes }));
   await apply(routes);
+  // On a busy machine, a member that has just started may not have read its rules yet.
+  if (routes[0]) await reaches(admin, routes[0].to[0]?.version === '1' ? 'a' : 'b');
   const addLane = async () => {
     await send(admin, putLanes({ allowed: true }));
     return world.instance('copy', { by: world.client(), lane: 'alice', ttl: '5m' });

@@ -188,6 +188,8 @@ export class RoutingTable {
 
   #list(serializable: boolean) {
     const { api } = this.#session.context;
+    // Only the first attempt has a second one to leave time for.
+    const timeoutMs = this.#isLoaded || serializable ? undefined : LOAD_MS / 2;
     return startingOver(SCAN_LIMITS, (sample) =>
       this.#session.call(async (call) => {
         const found = { kvs: [] as KeyValue[], revision: 0, epoch: '' };
@@ -201,7 +203,7 @@ export class RoutingTable {
           [found.revision, found.epoch] = [slice.revision, formatEpoch(slice.header)];
         }
         return found;
-      }, LOAD_MS / 2),
+      }, timeoutMs),
     );
   }
 

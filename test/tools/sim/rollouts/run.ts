@@ -169,6 +169,12 @@ export function simulateRollouts(scene: Scene, count: number, firstSeed = 1) {
   return Array.from({ length: count }, (_, i) => {
     const simulation = new Simulation(scene, firstSeed + i);
     const { state, reason } = simulation.run();
-    return { seed: firstSeed + i, state, reason, seconds: simulation.nowMs / 1000, failed: simulation.failed };
+    return {
+      seed: firstSeed + i,
+      state,
+      reason,
+      seconds: simulation.nowMs / 1000,
+      failed: simulation.failed,
+    };
   });
 }
