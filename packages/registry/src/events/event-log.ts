@@ -6,6 +6,7 @@ import { SCAN_LIMITS, scan, startingOver } from '@muster/etcd';
 import type { KeyValue, RequestOp, WatchHandle, WatchResponse } from '@muster/kv';
 import type { Session } from '../election/session.ts';
 import { toSpan } from '../store/check-keys.ts';
+import { EVERYWHERE } from './derive.ts';
 
 /** It is outside the registry's prefix, so that those who may change services cannot change their history. */
 export const EVENTS_PREFIX = '/muster-events/';
@@ -115,7 +116,9 @@ export class EventLog {
     if (total <= limit) return surplus;
     // The chunks of a stream were loaded and added in the order of their positions.
     for (const entry of this.chunks) {
-      const [, { stream: name, count, timeMs }] = entry;
+      const [, { stream: own, ns, count, timeMs }] = entry;
+      // A program may keep very many keys under `config/`, so they compete as one.
+      const name = ns === EVERYWHERE ? ns : own;
       if (timeMs < expiredAtMs) continue;
       const stream = streams.get(name) ?? { count: 0, chunks: [] };
       streams.set(name, stream);

@@ -114,6 +114,15 @@ test('neither a flapping instance nor a crash loop pushes out the other events',
     assert.ok(events.includes(kept), `${kept} is not among ${events}`);
 });
 
+test('many keys under config/ do not push out the events of services', async () => {
+  const { registry, register, list, wait } = await setup({ eventLimit: 20 });
+  await register('orders/a');
+  const bytes = (text: string) => new TextEncoder().encode(text);
+  for (let at = 0; at < 40; at++)
+    await wait(registry.context.api.put({ key: bytes(`config/c${at}`), value: bytes('1') }, OWN));
+  assert.ok((await list({ limit: 1000 })).includes('registered a'));
+});
+
 test('an override and a heartbeat give their reasons, and a reason ends with its status', async () => {
   const { registry, register, read, wait } = await setup();
   const name = toName('orders/a');
