@@ -81,9 +81,9 @@ test('a request goes past a dead instance with its body, and the ejection counts
   assert.deepEqual(
     pool.explain().instances.map(({ why, inFlight }) => [why.replace(/, for.*/, ''), inFlight]),
     [
-      ['outside the route to canary', 0],
+      ['serving', 0],
       ['left out after it was not at its address', 0],
-      ['outside the route to canary', 0],
+      ['serving', 0],
       ['serving', 0],
     ],
   );

@@ -130,7 +130,7 @@ export class ServicePool extends Dispatcher implements Upstream {
       call.prepareToWait();
       if (this.refresh(() => this.start(call))) return;
       this.#options.meter?.record(undefined, 'absent', 0);
-      const problem = this.#describeNoInstance();
+      const problem = this.#describeNoInstance(subset);
       const described = this.#balancer.size === 0 ? this.#options.describeEmpty?.(this.#name) : '';
       void Promise.resolve(described).then((end = '') => call.fail(createNoInstanceError(problem + end)));
     }
@@ -183,9 +183,10 @@ export class ServicePool extends Dispatcher implements Upstream {
     affinity,
     getHeader = () => undefined,
   }: Partial<RoutedRequest> = {}): Instance {
-    const target = this.choose({ affinity, subset: this.#route({ method, path, affinity, getHeader }) });
+    const subset = this.#route({ method, path, affinity, getHeader });
+    const target = this.choose({ affinity, subset });
     if (!target || !isServing(target.instance)) this.refresh();
-    if (!target) throw createNoInstanceError(this.#describeNoInstance());
+    if (!target) throw createNoInstanceError(this.#describeNoInstance(subset));
     return target.instance;
   }
 
@@ -282,11 +283,14 @@ export class ServicePool extends Dispatcher implements Upstream {
     for (const resume of this.#waiting?.splice(0) ?? []) resume();
   }
 
-  #describeNoInstance(): string {
+  #describeNoInstance(subset: Subset | undefined): string {
     const { size } = this.#balancer;
     const reasons = this.#balancer
       .explain(LISTED_MAX)
-      .instances.map((one) => `${one.instance.id}: ${one.why}`);
+      .instances.map(({ instance, why }) => {
+        const isOutside = subset?.includes(instance) === false;
+        return `${instance.id}: ${isOutside ? `outside the route to ${subset.name}` : why}`;
+      });
     return `no instance of ${this.#name} ${size > 0 ? `can be called (${formatList(reasons, size)})` : 'is registered'}`;
   }
 

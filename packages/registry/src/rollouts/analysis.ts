@@ -9,7 +9,7 @@ const WITNESSES_MAX = 32;
 /** The chance that a version which is no worse is rolled back, at most. */
 const ALPHA = 0.01;
 /** Without the caller who accuses most, the evidence must still reach `corroborated`. A step lasts up to twice as long from `suspicious` on. */
-const EVIDENCE = { corroborated: 20, suspicious: 3 };
+const EVIDENCE = { corroborated: 100, suspicious: 3 };
 /** A step needs this many calls to each side. */
 const CALLS_MIN = 30;
 /**
