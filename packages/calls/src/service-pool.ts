@@ -285,12 +285,11 @@ export class ServicePool extends Dispatcher implements Upstream {
 
   #describeNoInstance(subset: Subset | undefined): string {
     const { size } = this.#balancer;
-    const reasons = this.#balancer
-      .explain(LISTED_MAX)
-      .instances.map(({ instance, why }) => {
-        const isOutside = subset?.includes(instance) === false;
-        return `${instance.id}: ${isOutside ? `outside the route to ${subset.name}` : why}`;
-      });
+    const reasons = this.#balancer.explain(LISTED_MAX).instances.map(({ instance, why }) => {
+      if (instance.lane !== undefined) return `${instance.id}: only for the lane ${instance.lane}, ${why}`;
+      const isOutside = subset?.includes(instance) === false;
+      return `${instance.id}: ${isOutside ? `outside the route to ${subset.name}` : why}`;
+    });
     return `no instance of ${this.#name} ${size > 0 ? `can be called (${formatList(reasons, size)})` : 'is registered'}`;
   }
 

@@ -125,7 +125,7 @@ test('only requests in a lane reach its instance, even if all others are dead or
   assert.equal(reach(), '1');
   assert.equal(pool.choose({ not: [ordinary] }), undefined);
   source.apply({ removed: [{ instance: ordinary.instance, reason: 'deregistered' }] });
-  assert.throws(() => pool.pick(), { code: 'NO_INSTANCE' });
+  assert.throws(() => pool.pick(), { code: 'NO_INSTANCE', message: /only for the lane alice/ });
 });
 
 test('a lane whose instance is dead borrows those that the rules allow', () => {
