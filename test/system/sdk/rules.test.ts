@@ -89,6 +89,19 @@ describe('rules and lanes', { concurrency: 2 }, () => {
     await reaches(admin, 'c');
   });
 
+  test('a promotion prefers its version only until the others have gone', async (t) => {
+    const { client, instance } = await rig(t);
+    const [admin, old] = [client(), await instance('a', { version: '1' })];
+    await instance('b', { version: '2' });
+    await send(admin, startRollout(ORDERS, { version: '2' }));
+    await send(admin, patchRollout(ORDERS, { state: 'promoted' }));
+    await reaches(admin, 'b');
+    await old.registration.close();
+    await until(async () => (await send(admin, getRules(ORDERS))).body.routes.length === 0);
+    await instance('c', { version: '3' });
+    await reaches(admin, 'b,c');
+  });
+
   test('a caller has seen rules only when it has read them, also behind a gateway', async (t) => {
     const { admin, apply, member } = await startOrders(t);
     const gateway = makeGateway((await freePorts(1))[0] as number, [member.clientUrl]);

@@ -65,5 +65,15 @@ export function planNextStep(rollout: Rollout, { action, ...found }: Verdict, ti
 
 /** Returns the document in which the rollout's version has its `share`. */
 export function planShare(routes: readonly RouteRule[], rollout: Rollout): RulesDocument {
-  return { routes: setVersionShare(routes, rollout.version, rollout.share), rollout };
+  return {
+    routes: setVersionShare(routes, rollout.version, rollout.share),
+    rollout,
+    isPinned: rollout.state === 'promoted' || undefined,
+  };
+}
+
+/** Ends the preference for a promoted version, which would keep all calls on its last instance during the next deploy. */
+export function planUnpin({ routes, rollout }: RulesDocument): RulesDocument {
+  const isLast = routes.findIndex(isCatchAll) === routes.length - 1;
+  return { routes: isLast ? routes.slice(0, -1) : replaceCatchAll(routes, [{}]), rollout };
 }

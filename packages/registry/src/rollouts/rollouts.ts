@@ -9,19 +9,22 @@ import {
   type RolloutPatch,
   type RolloutStart,
 } from '@muster/contract';
-import type { StoreContext } from '@muster/etcd';
+import { SCAN_LIMITS, type StoreContext, scan } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 import type { Catalog } from '../catalog/catalog.ts';
 import type { Session } from '../election/session.ts';
 import type { RulesDocument, ServiceId } from '../routing/keys.ts';
 import type { RoutingTable } from '../routing/routing-table.ts';
 import { type RulesStore, refuseIfRunning, updateRules } from '../routing/rules.ts';
+import { decodeInstance, serviceSpan } from '../store/instances.ts';
 import { identify, type Surveys } from '../store/surveys.ts';
 import type { TrafficTable } from '../traffic/traffic-table.ts';
 import { Analysis, decide, type Findings } from './analysis.ts';
-import { planNextStep, planShare, planStart } from './plan.ts';
+import { planNextStep, planShare, planStart, planUnpin } from './plan.ts';
 
 const LOOK_EVERY_MS = 500;
+/** This reads a service's instances, and is not urgent. */
+const UNPIN_EVERY_LOOKS = 10;
 
 /** `changedAt` names the step. */
 type StepId = ServiceId & Pick<Rollout, 'changedAt'>;
@@ -52,11 +55,17 @@ export class Rollouts {
   /** Follows the rollouts until the signal fires, and advances them while this server `isElected`. */
   drive(isElected: () => boolean, signal: AbortSignal): void {
     const { table, session, context } = this.#host;
+    let hasPinned = false;
+    const hasWork = () => this.#analyses.size > 0 || hasPinned;
     const run = async () => {
       this.#isDriving = true;
-      for (; this.#analyses.size > 0 && !signal.aborted; await sleep(context.clock, LOOK_EVERY_MS, signal)) {
+      for (let round = 0; hasWork() && !signal.aborted; await sleep(context.clock, LOOK_EVERY_MS, signal)) {
+        const pinned = ++round % UNPIN_EVERY_LOOKS === 0 ? table.listPinned() : [];
         const looks = isElected()
-          ? table.listRunningRollouts().map((one) => this.#look(one, one.rollout))
+          ? [
+              ...table.listRunningRollouts().map((one) => this.#look(one, one.rollout)),
+              ...pinned.map((one) => this.#unpin(one, one.rollout)),
+            ]
           : [];
         await Promise.all(
           looks.map((look) => look.catch((error) => session.failed('cannot advance a rollout', error))),
@@ -75,6 +84,7 @@ export class Rollouts {
         ] as const;
       });
       this.#analyses = new Map(running);
+      hasPinned = table.listPinned().length > 0;
       if (!this.#isDriving) void run();
     };
   }
@@ -148,6 +158,28 @@ export class Rollouts {
         { ns: name.ns, service: name.service, version, state, share, reason },
         'a rollout has changed',
       );
+  }
+
+  /** Removes the route of a promoted version once all instances have that version. */
+  async #unpin(name: ServiceId, { version, changedAt }: Rollout): Promise<void> {
+    const { session } = this.#host;
+    const { api } = session.context;
+    await session.call(async (call) => {
+      let count = 0;
+      for await (const { kvs } of scan(
+        api,
+        { span: serviceSpan(name.ns, name.service) },
+        SCAN_LIMITS,
+        call,
+      )) {
+        const instances = kvs.flatMap((kv) => decodeInstance(kv, name.ns) ?? []);
+        if (instances.some((one) => one.version !== version)) return;
+        count += instances.length;
+      }
+      const change = (before: RulesDocument) =>
+        before.isPinned && before.rollout?.changedAt === changedAt ? planUnpin(before) : before;
+      if (count > 0) await updateRules(api, name, call, change);
+    });
   }
 
   async #decide({ ns, service }: ServiceId, rollout: Rollout, call: CallOptions) {

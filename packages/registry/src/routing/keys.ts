@@ -19,7 +19,12 @@ export const ROUTING_PREFIX = `${REGISTRY_PREFIX}~`;
 export type ServiceId = { readonly ns: string; readonly service: string };
 
 /** A rollout and the routes that it has set change in one write. */
-export type RulesDocument = { readonly routes: readonly RouteRule[]; readonly rollout?: Rollout | undefined };
+export type RulesDocument = {
+  readonly routes: readonly RouteRule[];
+  readonly rollout?: Rollout | undefined;
+  /** A promotion has left the route that takes every request, and it is removed when no other version is left. */
+  readonly isPinned?: true | undefined;
+};
 
 export const toRulesKey = ({ ns, service }: ServiceId): Uint8Array =>
   utf8(`${ROUTING_PREFIX}rules/${ns}/${service}`);
@@ -51,8 +56,14 @@ export function parseRoutingKey(key: string): RoutingKey | undefined {
 /** Returns `undefined` unless the routes are valid: a client may write anything there. */
 export function decodeRules(value: Uint8Array): RulesDocument | undefined {
   return orElse(() => {
-    const { routes, rollout } = JSON.parse(passedBound(value, DOCUMENT_BOUNDS) ? '' : utf8Text(value));
-    return { routes: parseRules({ routes }), rollout: isRollout(rollout) ? rollout : undefined };
+    const { routes, rollout, isPinned } = JSON.parse(
+      passedBound(value, DOCUMENT_BOUNDS) ? '' : utf8Text(value),
+    );
+    return {
+      routes: parseRules({ routes }),
+      rollout: isRollout(rollout) ? rollout : undefined,
+      isPinned: isPinned === true || undefined,
+    };
   }, undefined);
 }
 

@@ -136,6 +136,12 @@ export class RoutingTable {
     );
   }
 
+  listPinned(): (ServiceId & { readonly rollout: Rollout })[] {
+    return [...this.#entries.values()].flatMap(({ ns, service, rules: { rollout, isPinned } = {} }) =>
+      rollout && isPinned ? { ns, service, rollout } : [],
+    );
+  }
+
   /** Interprets the value of a namespace's setting, if it has one. */
   allowsLanes(value: Uint8Array | undefined): boolean {
     return value === undefined ? this.#allowsLanes : utf8Text(value) === 'true';

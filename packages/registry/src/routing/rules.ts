@@ -95,7 +95,7 @@ export class RulesStore {
     const routes = parseRules(rules);
     const change = (before: RulesDocument) => {
       refuseIfRunning(before);
-      return { ...before, routes };
+      return { routes, rollout: before.rollout };
     };
     const { header, isChanged } = await updateRules(this.#context.api, name, call, change, {
       user: this.#user,
