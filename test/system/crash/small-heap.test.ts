@@ -6,14 +6,14 @@ import { connect } from 'node:http2';
 import { after, before, type TestContext, test } from 'node:test';
 import { WebSocket } from 'ws';
 import { Child } from '../../support/child.ts';
-import { type MusterCluster, startMuster } from '../../support/muster.ts';
+import { type MusterCluster, OWN_WATCHES, startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { GATEWAY } from '../../support/programs.ts';
 
 const env = { NODE_OPTIONS: '--max-old-space-size=128' };
 const PER_SOCKET = 250;
-/** How many of 1,250 watches are refused, since one address gets nine tenths of the limit. */
-const beyond = (limit: number): number => 1250 - Math.ceil(0.9 * limit);
+/** How many of 1,250 watches are refused, since one address gets nine tenths of what the server's own leave. */
+const beyond = (limit: number): number => 1250 - Math.ceil(0.9 * (limit - OWN_WATCHES));
 let cluster: MusterCluster;
 /** The gateway's member has a full heap, so that only the gateway refuses. */
 let roomy: MusterCluster;

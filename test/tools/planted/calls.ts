@@ -31,7 +31,13 @@ export const CALL_BUGS = [
     "isTimeout ? 'failed' : 'aborted'",
     "'unclear'",
   ),
-  bug('stall-goes-unnoticed', 'unbounded', 'pick/outlier-detection.ts', ' || this.isStalled(nowMs)', ''),
+  bug(
+    'stall-goes-unnoticed',
+    'unbounded',
+    'pick/outlier-detection.ts',
+    ' || this.isStalled(nowMs)) return 1',
+    ') return 1',
+  ),
   bug(
     'unsent-call-is-retried-once',
     'unsent',

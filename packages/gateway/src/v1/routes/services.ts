@@ -3,6 +3,7 @@ import { setMember } from '@muster/base';
 import {
   checkValues,
   type Heartbeat,
+  INSTANCE_FIELDS,
   INSTANCE_FILTERS,
   type InstanceFilter,
   type InstanceList,
@@ -159,7 +160,9 @@ async function putInstance(
 ): Promise<Reply> {
   const { registry } = context;
   const put = await request.json();
-  const lane = put.lane ?? readLane(request);
+  // The registry checks the fields, but the lane is needed before that.
+  checkValues(INSTANCE_FIELDS, { lane: put?.lane });
+  const lane = put?.lane ?? readLane(request);
   if (lane !== (readLane(request) ?? lane))
     throw badRequest('query /lane: the same lane as in the body expected');
   if (lane !== undefined) await registry.rules.requireLanes(request.ns, request.call);

@@ -6,7 +6,7 @@
  * an SDK has registered through a global symbol, and name the entries of a context by global symbols too.
  */
 import type { Context, ContextManager, TextMapPropagator, TracerProvider } from '@opentelemetry/api';
-import { runOutsideLanes } from './lane-context.ts';
+import { getCurrentLane, runOutsideLanes } from './lane-context.ts';
 import { OPEN_TELEMETRY, SPAN_KEY, SUPPRESS_KEY } from './private-names.ts';
 
 type Registered = {
@@ -39,7 +39,8 @@ function within<T>(context: Context, run: () => T): T {
 }
 
 /** Runs work that outlives the request that happens to start it, so that it does not join that request's trace or lane. */
-export const detached = <T>(run: () => T): T => within(ROOT, () => runOutsideLanes(run));
+export const detached = <T>(run: () => T): T =>
+  getCurrentLane() === undefined ? within(ROOT, run) : within(ROOT, () => runOutsideLanes(run));
 
 /** Keeps instrumentations from making spans for `run` and all that it starts. It must not call the application. */
 export const suppressed = <T>(run: () => T): T => within(SUPPRESSED, run);
