@@ -122,9 +122,13 @@ it('a program that fails leaves its service missing, and one that is stopped lea
     await run.exited;
   });
   await Promise.all(runs);
+  const gauges = /^muster_service_(healthy_instances|drained).*"(failed|stopped)".*/gm;
   await until(async () =>
-    assert.deepEqual((await scrape()).match(/^.*"(failed|stopped)".*/gm), [
+    assert.deepEqual((await scrape()).match(gauges)?.sort(), [
+      'muster_service_drained{ns="default",service="failed"} 0',
       'muster_service_drained{ns="default",service="stopped"} 1',
+      'muster_service_healthy_instances{ns="default",service="failed"} 0',
+      'muster_service_healthy_instances{ns="default",service="stopped"} 0',
     ]),
   );
 });

@@ -7,7 +7,7 @@ import { type Client, connect } from '@muster/sdk';
 import { WebSocket } from 'ws';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { makeGateway } from '../../support/gateway.ts';
-import { type MusterMember, makeMember, statusOf } from '../../support/muster.ts';
+import { type MusterMember, makeMember, OWN_WATCHES, statusOf } from '../../support/muster.ts';
 import { PeerRelays } from '../../support/peer-relays.ts';
 import { freePorts } from '../../support/ports.ts';
 
@@ -50,17 +50,19 @@ async function isolate(url: string): Promise<void> {
   relays.cut(BigInt((await statusOf(url))?.header.member_id as string));
 }
 
+/** Returns the number of watches at a member beside its own. */
 async function watchersAt(url: string): Promise<number> {
   const metrics = await (await fetch(`${url}/metrics`)).text();
-  return Number(/^etcd_debugging_mvcc_watcher_total (\d+)/m.exec(metrics)?.[1]);
+  return Number(/^etcd_debugging_mvcc_watcher_total (\d+)/m.exec(metrics)?.[1]) - OWN_WATCHES;
 }
 
-/** Returns a watch through a gateway that the member at `url` serves, beside the one that it serves already. */
+/** Returns a watch through a gateway that the member at `url` serves. */
 async function watchThrough(client: Client, url: string): Promise<ReturnType<Client['watch']>> {
   for (;;) {
+    const before = await watchersAt(url);
     const watch = client.watch('k/', { snapshot: false });
     await watch.ready;
-    if ((await watchersAt(url)) === 2) return watch;
+    if ((await watchersAt(url)) === before + 1) return watch;
     // The gateway had learned of the other members already, and chose one of them.
     await watch.close();
   }
