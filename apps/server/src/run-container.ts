@@ -1,7 +1,7 @@
 /** The container's entry points run a member with support for Bitnami's variables and for StatefulSets. */
 import { readFileSync } from 'node:fs';
 import { checkReady } from '@muster/daemon/health-check';
-import { readCommandLine } from './config/command-line.ts';
+import { readCommandLine, StartRefused } from './config/command-line.ts';
 import { buildConfig } from './config/config.ts';
 import { archiveData } from './container/archive-data.ts';
 import { bitnamiDataDir, needsLogin, takeBitnamiVariables } from './container/bitnami.ts';
@@ -26,6 +26,8 @@ export async function runContainer(argv: readonly string[], program: string): Pr
     prepare: () => {
       password = takeBitnamiVariables(env);
       openToOthers(flags, env);
+      if (password !== undefined && readCommandLine(flags, env).values['admin-user'] !== '')
+        throw new StartRefused('expected either --admin-user or ETCD_ROOT_PASSWORD, but got both');
     },
     onServing: (_, { api }, log) => {
       if (password === undefined) return;

@@ -44,7 +44,7 @@ export function runMember(argv: readonly string[], options: RunOptions): Promise
 }
 
 async function start(argv: readonly string[], options: RunOptions): Promise<void> {
-  const { program, adjustConfig, isAboutToEnable, onStarted, onServing, onDataRejected } = options;
+  const { program, adjustConfig, onStarted, onDataRejected } = options;
   requireNode();
   options.prepare?.();
   const line = readCommandLine(argv, process.env);
@@ -55,6 +55,7 @@ async function start(argv: readonly string[], options: RunOptions): Promise<void
   const warnings: string[] = [...line.warnings];
   const config = await discovered(buildConfig(line, warnings));
   refuseEtcdData(config.dataDir);
+  const { isAboutToEnable, onServing } = withAdminUser(options, config);
   const logger = createLogger({
     level: config.logLevel,
     format: config.logFormat,
@@ -112,6 +113,22 @@ async function start(argv: readonly string[], options: RunOptions): Promise<void
     },
     () => {},
   );
+}
+
+/** Adds the hooks of `--admin-user`, which keep clients out until authentication is on. */
+function withAdminUser(options: RunOptions, { adminUser }: Config): RunOptions {
+  if (adminUser === undefined) return options;
+  let isSecured = false;
+  return {
+    ...options,
+    isAboutToEnable: () => !isSecured,
+    onServing: async (addresses, server, log) => {
+      const { secureWithAdmin } = await import('./container/housekeeping.ts');
+      await secureWithAdmin(server.api, adminUser, log);
+      isSecured = true;
+      options.onServing?.(addresses, server, log);
+    },
+  };
 }
 
 function exitWithLostData({ message }: Error, logger: Logger, archiveData: (() => void) | undefined): never {

@@ -32,6 +32,11 @@ export function addMemberMetrics({ config, runtime }: Startup, data: MemberData,
   const { member, api } = opened;
   metrics.addSource(() => sample(config, data, opened));
   metrics.addGauge('etcd_debugging_mvcc_keys_total', 'Keys in the store.', createKeyCounter(api, clock));
+  metrics.addGauge(
+    'muster_last_backup_timestamp_seconds',
+    'When this member last saved a backup or sent one to a client. 0 if none is known.',
+    () => opened.lastBackup.timeMs / 1000,
+  );
   metrics.identify({
     serverId: idText(member.id),
     serverVersion: ETCD_VERSION,

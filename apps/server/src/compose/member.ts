@@ -5,7 +5,14 @@ import type { SplitPeersFile } from '@muster/disk';
 import { computeMemberId } from '@muster/disk/member-ids';
 import { bindRefusal, tcpAddress } from '@muster/http-server';
 import { StartRefused } from '@muster/http-server/start-refused';
-import { CorruptionMonitor, localApi, Member, type MemberLog, type MemberOptions } from '@muster/member';
+import {
+  CorruptionMonitor,
+  localApi,
+  Member,
+  type MemberLog,
+  type MemberOptions,
+  type StorageMaintenance,
+} from '@muster/member';
 import { TcpPeerTransport } from '@muster/peer';
 import { openAuthPorts } from '../auth/auth-ports.ts';
 import { checkIdentity } from '../bootstrap/identity-check.ts';
@@ -30,11 +37,12 @@ export async function openMember(startup: Startup, data: MemberData, hooks: Hook
   undo.push(() => new Promise((resolve) => transport.close(resolve)));
   member = createMember(startup, data, transport, hooks);
   await checkIdentity(config, member.id, member.machine.members());
+  const backups = trackBackups(data.parts.maintenance);
   const api = localApi(member, {
     version: ETCD_VERSION,
     storageVersion: ETCD_STORAGE_VERSION,
     quotaBytes: config.quotaBytes,
-    maintenance: data.parts.maintenance,
+    maintenance: backups.maintenance,
     auth: { ...authPorts, isAboutToEnable: startup.isAboutToEnable },
   });
   const corruption = new CorruptionMonitor(member, {
@@ -43,7 +51,20 @@ export async function openMember(startup: Startup, data: MemberData, hooks: Hook
     log: memberLog(logger),
   });
   if (config.initialCorruptCheck) await checkCorruption(member, corruption, undo);
-  return { member, transport, api, corruption };
+  return { member, transport, api, corruption, lastBackup: backups.last };
+}
+
+/** Notes when a client has last been sent a whole backup, in milliseconds since 1970. */
+function trackBackups(storage: StorageMaintenance) {
+  const last = { timeMs: 0 };
+  const maintenance: StorageMaintenance = {
+    ...storage,
+    async *backup(signal) {
+      yield* storage.backup(signal);
+      last.timeMs = Date.now();
+    },
+  };
+  return { maintenance, last };
 }
 
 function saveSplitPeers(file: SplitPeersFile, ids: readonly bigint[], logger: Logger): void {

@@ -12,10 +12,11 @@ import { monitorStalls } from '../monitoring/stall-monitor.ts';
 import { startAutoCompaction } from './auto-compactor.ts';
 import { type Clients, closeClients, serveClients } from './clients.ts';
 import { countsFor } from './count-limits.ts';
-import { openData } from './data.ts';
+import { type MemberData, openData } from './data.ts';
 import { type OpenMember, openMember } from './member.ts';
 import { addMemberMetrics } from './member-metrics.ts';
 import { untilServing } from './readiness.ts';
+import { scheduleBackups } from './scheduled-backups.ts';
 import type { ServerOptions, Startup } from './startup.ts';
 
 /** A running member with its client port. */
@@ -70,6 +71,7 @@ async function open(options: ServerOptions, undo: Startup['undo']) {
     'member started',
   );
   let isStopping = false;
+  const stopBackups = startBackups(startup, data, opened, () => isStopping);
   return {
     ...opened,
     port: clients.port,
@@ -83,9 +85,11 @@ async function open(options: ServerOptions, undo: Startup['undo']) {
       corruption.stop();
       stopCompaction();
       stopQuotaWarning();
+      const backupsStopped = stopBackups?.();
       await closeClients(config, member, clients);
       await new Promise<void>((resolve) => member.stop(resolve));
       await new Promise<void>((resolve) => transport.close(resolve));
+      await backupsStopped;
       await data.storage.close();
       logger.info({ member: ids.member }, 'stopped');
     },
@@ -111,4 +115,23 @@ function startCompaction(
   };
   const onError = ({ message }: Error) => logger.warn({ error: message }, 'auto compaction failed');
   return startAutoCompaction(config.autoCompaction, runtime.clock, target, onError);
+}
+
+function startBackups(
+  { config, logger }: Startup,
+  { parts }: MemberData,
+  { member, api, lastBackup }: OpenMember,
+  isStopping: () => boolean,
+) {
+  const source = {
+    async ready() {
+      while (api.isEnablingAuth && !isStopping()) await delay(100);
+      await untilServing(member, isStopping);
+    },
+    read: (signal: AbortSignal) => parts.maintenance.backup(signal),
+    onKnown(timeMs: number) {
+      lastBackup.timeMs = Math.max(lastBackup.timeMs, timeMs);
+    },
+  };
+  return config.backups && scheduleBackups(config.backups, source, logger);
 }

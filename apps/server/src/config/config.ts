@@ -85,6 +85,8 @@ export function buildConfig(line: CommandLine, warnings: string[] = []) {
       bcryptCost: checkBcryptCost(values['bcrypt-cost']),
       legacy: values['legacy-auth'],
     },
+    adminUser: readAdminUser(line),
+    backups: readBackupSchedule(line),
     isTrustedGateway: values['trusted-gateways'],
     grpc: readGrpcLimits(line),
     ...readCorruptionChecks(line, warnings),
@@ -119,6 +121,18 @@ function readGatewayLimits({ values, given }: CommandLine): GatewayLimits {
     // This has no flag, and must fit within the limit that has one.
     outFrameBytes: Math.min(DEFAULT_LIMITS.outFrameBytes, values['max-buffered-bytes']),
   });
+}
+
+function readAdminUser({ values }: CommandLine): string | undefined {
+  if (values['admin-user'] === '' || values['client-cert-auth']) return values['admin-user'] || undefined;
+  throw flagsRefused('--admin-user needs --client-cert-auth, because that user logs in by certificate');
+}
+
+function readBackupSchedule({ values, given }: CommandLine) {
+  const { 'backup-dir': directory, 'backup-interval': intervalMs, 'backup-retention': retention } = values;
+  if (directory !== '') return { directory, intervalMs, retention };
+  if (!given.has('backup-interval') && !given.has('backup-retention')) return undefined;
+  throw flagsRefused('--backup-interval and --backup-retention need --backup-dir');
 }
 
 function readDiscovery({ values }: CommandLine) {

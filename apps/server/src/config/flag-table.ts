@@ -230,6 +230,11 @@ const AUTH = {
     'false',
     'Allow listing members and renewing leases without a login, like etcd before 3.6. Patroni 3 needs it.',
   ),
+  'admin-user': own(
+    parseText,
+    '',
+    'If authentication is off at the start, give this certificate user the role root and enable it before serving.',
+  ),
   'bcrypt-cost': flag(parseUnsigned, '10', "Cost of a password's bcrypt hash: 4 to 31."),
 };
 
@@ -259,6 +264,16 @@ const CHECKS = {
     '',
     'Features to turn on or off: InitialCorruptCheck=true,CompactHashCheck=true.',
   ),
+};
+
+const BACKUPS = {
+  'backup-dir': own(parseText, '', 'Directory in which this member saves backups. Empty: it saves none.'),
+  'backup-interval': own(
+    parsePositiveDuration,
+    '24h',
+    'Age of the newest backup at which the next is saved.',
+  ),
+  'backup-retention': own(parsePositive, '7', 'Number of backups to keep. Older ones are deleted.'),
 };
 
 const METRICS = {
@@ -372,6 +387,7 @@ export const FLAG_GROUPS = {
   Security: SECURITY,
   Auth: AUTH,
   Checks: CHECKS,
+  Backups: BACKUPS,
   Metrics: METRICS,
   Gateway: GATEWAY,
   Adapters: ADAPTERS,
@@ -385,6 +401,7 @@ export const FLAGS = {
   ...SECURITY,
   ...AUTH,
   ...CHECKS,
+  ...BACKUPS,
   ...METRICS,
   ...GATEWAY,
   ...ADAPTERS,

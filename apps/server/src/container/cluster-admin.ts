@@ -16,7 +16,7 @@ export interface ClusterAdmin {
 export function clusterAdmin(
   env: Readonly<Record<string, string | undefined>>,
   rootPassword: string | undefined,
-): ClusterAdmin {
+): ClusterAdmin & { addVoter: ClusterAdmin['addLearner'] } {
   const asked = async <T>(call: (api: EtcdApi) => Promise<T>): Promise<T> => {
     const remote = connectEtcd({
       endpoints: (env.MUSTER_ENDPOINTS || 'http://127.0.0.1:2379').split(','),
@@ -34,6 +34,7 @@ export function clusterAdmin(
   return {
     members: () => asked(async (api) => (await api.memberList({}, options)).members),
     remove: (id) => asked(async (api) => void (await api.memberRemove({ id }, options))),
+    addVoter: (peerUrls) => asked(async (api) => (await api.memberAdd({ peerUrls }, options)).members),
     addLearner: (peerUrls) =>
       asked(async (api) => (await api.memberAdd({ peerUrls, isLearner: true }, options)).members),
   };

@@ -37,7 +37,7 @@ export async function secure(api: EtcdApi, password: string, log: Logger, needsL
         // and could arrive after another member has enabled authentication. A delete is refused from then on.
         if (!isFormerRootGone && users.includes(ROOT)) await api.userDelete({ name: ROOT }, INTERNAL);
         isFormerRootGone = true;
-        await enableWithRoot(api, password);
+        await enableWithRoots(api, [{ name: ROOT, password }]);
         return log.info({}, 'authentication is now enabled: root has the password from ETCD_ROOT_PASSWORD');
       }
       if (!needsLogin) return log.warn({}, IGNORED);
@@ -51,11 +51,29 @@ export async function secure(api: EtcdApi, password: string, log: Logger, needsL
   }
 }
 
+/**
+ * Implements `--admin-user`: enables authentication with that user and root, who both have no password. Users that exist
+ * already stay as they are. Retries until it succeeds.
+ */
+export async function secureWithAdmin(api: EtcdApi, admin: string, log: Logger): Promise<void> {
+  const users = [ROOT, admin].map((name) => ({ name, password: '', noPassword: true }));
+  for (;;) {
+    try {
+      if ((await api.authStatus(INTERNAL)).enabled) return;
+      await enableWithRoots(api, users);
+      return log.info({ admin }, 'authentication is now enabled, as --admin-user asks');
+    } catch (error) {
+      log.error({ err: error }, 'authentication could not be enabled: clients are refused until that works');
+    }
+    await delay(LOOK_EVERY_MS, undefined, { ref: false });
+  }
+}
+
 /** Members that start together race through these steps. */
-async function enableWithRoot(api: EtcdApi, password: string): Promise<void> {
-  await unless('USER_EXISTS', api.userAdd({ name: ROOT, password }, INTERNAL));
+async function enableWithRoots(api: EtcdApi, users: readonly Parameters<EtcdApi['userAdd']>[0][]) {
+  for (const user of users) await unless('USER_EXISTS', api.userAdd(user, INTERNAL));
   await unless('ROLE_EXISTS', api.roleAdd({ name: ROOT }, INTERNAL));
-  await api.userGrantRole({ user: ROOT, role: ROOT }, INTERNAL);
+  for (const { name } of users) await api.userGrantRole({ user: name, role: ROOT }, INTERNAL);
   await api.authEnable(INTERNAL);
 }
 
