@@ -1,5 +1,5 @@
 # Three members on one host: the registry outlives each of them, and upgrades, but not the host. For three hosts there is
-# `musterd init systemd`. Clients on this host use http://127.0.0.1:2379, other services of this file http://m1:2379.
+# `musterd init cluster`. Clients on this host use http://127.0.0.1:2379, other services of this file http://m1:2379.
 name: muster
 
 x-image: &image

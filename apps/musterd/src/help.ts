@@ -17,6 +17,10 @@ export const HELP = `Muster, a service registry for the project in this folder.
   musterd ctl VERB ...               etcdctl's verbs and more: get, put, watch, service list. musterd ctl --help
   musterd server [FLAGS]             Run a single member, for production.
   musterd gateway [FLAGS]            Serve the registry in front of any etcd v3 cluster.
+  musterd init cluster --hosts A,B,C Write what installs a secured cluster on these hosts.
+  musterd cert issue|renew           Issue the certificate of a service or a person, or renew certificates.
+  musterd cluster replace|add|restore
+                                     Replace or add a member of that cluster, or restore it from a backup.
   musterd init compose|systemd|kubernetes|helm|alerts
                                      Write the files that production needs.
   musterd init xds [URL]             Write the bootstrap file with which gRPC clients dial xds:///orders.

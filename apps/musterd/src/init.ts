@@ -4,19 +4,14 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { nearest } from '@muster/base';
 import { MUSTER_VERSION } from '@muster/server/version';
+import { describeCommands, runClusterCommand } from './cluster/commands.ts';
+import { readExampleEnvironment, readUnit, TARBALL } from './cluster/templates.ts';
 import { ENVOY_HELP, initEnvoy } from './envoy-bootstrap.ts';
 import { Failure } from './failure.ts';
 import { readJson } from './project.ts';
 import { initXds, XDS_HELP } from './xds-bootstrap.ts';
 
-/** Templates for an installation from npm. */
 const OWN = new URL('../deploy/', import.meta.url);
-/** Templates for a checkout of the repository. `rewriteForNpm` rewrites the program's path in them. */
-const SERVER = new URL('../../server/deploy/', import.meta.url);
-const CHECKOUT_PROGRAM = '/opt/muster/apps/server/src/main.ts';
-const NPM_PROGRAM = '/opt/muster/node_modules/musterd/dist/musterd.js server';
-
-const TARBALL = `musterd-${MUSTER_VERSION}.tgz`;
 
 /** The argument of `npm install` for this version, and the instructions if that is a local tarball. */
 const PACKAGE = isFromNpm() ? `musterd@${MUSTER_VERSION}` : `./${TARBALL}`;
@@ -27,8 +22,8 @@ const HOW_TO_COPY =
   HOW_TO_MAKE && `${HOW_TO_MAKE}Copy it beside the Dockerfile, which takes it from there.\n`;
 
 type Target = {
-  /** Where each file comes from. */
-  readonly files: () => Readonly<Record<string, URL>>;
+  /** The text of each file, or where it comes from. */
+  readonly files: () => Readonly<Record<string, URL | string>>;
   readonly next: string;
 };
 
@@ -39,16 +34,13 @@ const TARGETS: Readonly<Record<string, Target>> = {
 compose.yaml has an example of a service of yours, which finds the members by MUSTER_ENDPOINTS.`,
   },
   systemd: {
-    files: () => ({
-      'muster.service': new URL('muster.service', SERVER),
-      'etcd.env': new URL('etcd.env', SERVER),
-    }),
-    next: `${HOW_TO_MAKE}Then, on each of three hosts:
+    files: () => ({ 'muster.service': readUnit(), 'etcd.env': readExampleEnvironment() }),
+    next: `${HOW_TO_MAKE}These are for certificates of your own, or an etcd.env that you have. Otherwise \`musterd init cluster\` does it all.
+Then, on each of three hosts:
   put its name and address into etcd.env, and its certificates where that file says
-  (peers need an authority of their own: docs/operating/install.md in Muster's repository has the commands)
+  (peers need an authority of their own: docs/reference/cluster.md in Muster's repository says what they must contain)
   sudo npm install --prefix /opt/muster ${PACKAGE}
   sudo useradd --system --home-dir /var/lib/muster --shell /usr/sbin/nologin muster
-  sudo install -d -o muster -g muster -m 700 /var/lib/muster
   sudo cp etcd.env /etc/ && sudo cp muster.service /etc/systemd/system/
   sudo systemctl enable --now muster
 Programs find them by MUSTER_ENDPOINTS=https://10.0.0.11:2379,... and their certificates by MUSTER_CACERT, MUSTER_CERT and
@@ -60,7 +52,7 @@ MUSTER_KEY: docs/operating/programs.md has an example.`,
       'kubernetes.yaml': new URL('kubernetes.yaml', OWN),
     }),
     next: `${HOW_TO_COPY}Then: build the image, push it where your cluster finds it, name it in kubernetes.yaml, kubectl create namespace muster,
-make the secrets that the head of that file describes (without cert-manager as in docs/operating/install.md of
+make the secrets that the head of that file describes (without cert-manager as in docs/reference/cluster.md of
 Muster's repository), and: kubectl apply -f kubernetes.yaml`,
   },
   helm: {
@@ -79,6 +71,7 @@ helm install my ./muster --set image.registry=YOUR.REGISTRY   (muster/README.md 
 
 export async function init(args: readonly string[]): Promise<void> {
   const isHelp = args.some((arg) => /^(-h|--?help)$/.test(arg));
+  if (args[0] === 'cluster') return runClusterCommand('init', args);
   if (args[0] === 'xds' && !isHelp) return initXds(args.slice(1));
   if (args[0] === 'envoy' && !isHelp) return initEnvoy(args.slice(1));
   const target =
@@ -87,10 +80,10 @@ export async function init(args: readonly string[]): Promise<void> {
     const names = Object.keys(TARGETS);
     if (isHelp)
       throw new Failure(
-        `musterd init ${names.join('|')}\nWrites the files that production needs.\n\n${XDS_HELP}\n\n${ENVOY_HELP}`,
+        `${describeCommands('init')}\n\nmusterd init ${names.join('|')}\nWrites the files that production needs.\n\n${XDS_HELP}\n\n${ENVOY_HELP}`,
         0,
       );
-    names.push('xds', 'envoy');
+    names.push('cluster', 'xds', 'envoy');
     const near = nearest(args[0] ?? '', names) ?? 'compose';
     throw new Failure(`expected one of ${names.join(', ')}: musterd init ${near}`, 2);
   }
@@ -100,7 +93,7 @@ export async function init(args: readonly string[]): Promise<void> {
   if (there.length > 0) throw new Failure(`nothing was written: ${there.join(' and ')} would be overwritten`);
   for (const [name, from] of Object.entries(files)) {
     mkdirSync(dirname(name), { recursive: true });
-    writeFileSync(name, rewriteForNpm(readFileSync(from, 'utf8')));
+    writeFileSync(name, typeof from === 'string' ? from : rewriteForNpm(readFileSync(from, 'utf8')));
   }
   process.stdout.write(`Written: ${names.join(', ')}.\n${target.next}\n`);
 }
@@ -116,10 +109,7 @@ function listFilesBelow(from: URL, into: string): Record<string, URL> {
 function rewriteForNpm(text: string): string {
   // The name in a package registry is known to be ours only if this program came from there.
   const fallback = isFromNpm() ? ` 2>/dev/null || echo musterd@${MUSTER_VERSION}` : '';
-  return text
-    .replace(CHECKOUT_PROGRAM, NPM_PROGRAM)
-    .replace(/^Documentation=.*\n/m, '')
-    .replace('ls /context/musterd-*.tgz', (command) => command + fallback);
+  return text.replace('ls /context/musterd-*.tgz', (command) => command + fallback);
 }
 
 type Lock = { readonly packages?: Readonly<Record<string, { readonly resolved?: string }>> };

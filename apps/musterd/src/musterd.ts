@@ -15,6 +15,8 @@ const COMMANDS: Readonly<Record<string, (args: readonly string[]) => Promise<voi
   },
   gateway: async (args) => (await import('@muster/gateway-app/run')).runGateway(args),
   container: async (args) => (await import('./container.ts')).container(args),
+  cluster: async (args) => (await import('./cluster/commands.ts')).runClusterCommand('cluster', args),
+  cert: async (args) => (await import('./cluster/commands.ts')).runClusterCommand('cert', args),
   init: async (args) => (await import('./init.ts')).init(args),
 };
 

@@ -159,7 +159,7 @@ it('overwrites nothing, and says what it can write', () => {
   assert.equal(nomad.status, 2);
   assert.match(
     nomad.stderr,
-    /^expected one of compose, systemd, kubernetes, helm, alerts, xds, envoy: musterd init compose$/m,
+    /^expected one of compose, systemd, kubernetes, helm, alerts, cluster, xds, envoy: musterd init compose$/m,
   );
 });
 

@@ -1,0 +1,94 @@
+/** Makes keys (ECDSA, P-256) and X.509 certificates. All keys and certificates are PEM. */
+// The library needs this polyfill, and throws at its import without it.
+import 'reflect-metadata';
+import { createPrivateKey, createPublicKey, generateKeyPairSync } from 'node:crypto';
+import { isIP } from 'node:net';
+import * as x509 from '@peculiar/x509';
+import { Failure } from '../failure.ts';
+
+export type KeyPair = { readonly cert: string; readonly key: string };
+
+/** A member's certificate cannot log in, and a client's cannot pass as a member's. */
+const USAGES = {
+  client: [x509.ExtendedKeyUsage.clientAuth],
+  member: [x509.ExtendedKeyUsage.serverAuth],
+  peer: [x509.ExtendedKeyUsage.serverAuth, x509.ExtendedKeyUsage.clientAuth],
+};
+export type Purpose = keyof typeof USAGES;
+
+const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
+const DAY_MS = 86_400_000;
+const AUTHORITY_DAYS = 3650;
+/** Certificates are dated back by this much, for hosts whose clocks are behind. */
+const CLOCK_SKEW_MS = 3_600_000;
+
+function generateKey(): string {
+  const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+  return privateKey.export({ type: 'pkcs8', format: 'pem' }) as string;
+}
+
+/** Makes a root authority that is valid for ten years. */
+export async function createAuthority(name: string): Promise<KeyPair> {
+  const key = generateKey();
+  const cert = await sign(name, key, { key }, AUTHORITY_DAYS, [
+    new x509.BasicConstraintsExtension(true, 0, true),
+    new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign, true),
+  ]);
+  return { cert, key };
+}
+
+/** `name` is a user for a client, and otherwise a host. The certificate ends with its authority at the latest. */
+export async function issueCertificate(
+  authority: KeyPair,
+  purpose: Purpose,
+  name: string,
+  days: number,
+  key = generateKey(),
+): Promise<KeyPair> {
+  const hosts = { client: [], member: [name, '127.0.0.1', 'localhost'], peer: [name] }[purpose];
+  const names = [...new Set(hosts)].map((value) => ({ type: isIP(value) ? 'ip' : 'dns', value }) as const);
+  const cert = await sign(name, key, authority, days, [
+    new x509.BasicConstraintsExtension(false, undefined, true),
+    new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
+    new x509.ExtendedKeyUsageExtension(USAGES[purpose]),
+    ...(names.length > 0 ? [new x509.SubjectAlternativeNameExtension(names)] : []),
+  ]);
+  return { cert, key };
+}
+
+export function readCommonName(cert: string): string {
+  return new x509.X509Certificate(cert).subjectName.getField('CN')[0] ?? '';
+}
+
+async function sign(
+  name: string,
+  key: string,
+  signer: { readonly key: string; readonly cert?: string },
+  days: number,
+  extensions: readonly x509.Extension[],
+): Promise<string> {
+  const toPublic = (pem: string) =>
+    new x509.PublicKey(createPublicKey(pem).export({ type: 'spki', format: 'pem' }) as string);
+  const issuer = signer.cert === undefined ? undefined : new x509.X509Certificate(signer.cert);
+  const now = Date.now();
+  const endMs = Math.min(now + days * DAY_MS, issuer?.notAfter.getTime() ?? Number.POSITIVE_INFINITY);
+  if (endMs <= now)
+    throw new Failure(`the authority ${issuer?.subject} has expired, and can sign nothing more`);
+  const subject = new x509.Name([{ CN: [{ utf8String: name }] }]);
+  const pkcs8 = createPrivateKey(signer.key).export({ type: 'pkcs8', format: 'der' });
+  const certificate = await x509.X509CertificateGenerator.create({
+    subject,
+    issuer: issuer?.subjectName ?? subject,
+    notBefore: new Date(now - CLOCK_SKEW_MS),
+    notAfter: new Date(endMs),
+    publicKey: toPublic(key),
+    signingKey: await crypto.subtle.importKey('pkcs8', pkcs8, ALGORITHM, false, ['sign']),
+    signingAlgorithm: ALGORITHM,
+    extensions: [
+      ...extensions,
+      await x509.SubjectKeyIdentifierExtension.create(toPublic(key)),
+      await x509.AuthorityKeyIdentifierExtension.create(toPublic(signer.key)),
+    ],
+  });
+  return `${certificate.toString('pem')}\n`;
+}

@@ -1,0 +1,61 @@
+/** What the administrator's commands and those on a host share: addresses, and files that are never half written. */
+import { closeSync, fchownSync, fsyncSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { isIP, isIPv6 } from 'node:net';
+import { Failure } from '../failure.ts';
+
+export type Owner = { readonly uid: number; readonly gid: number };
+
+/** The ids of members that `musterd cluster replace` has removed, one a line, in a host's folder. */
+export const REMOVED_IDS = 'removed-members';
+
+const DNS_NAME = /^(?=.{1,253}$)([a-z\d]([a-z\d-]{0,61}[a-z\d])?\.)*(?!\d+$)[a-z\d]([a-z\d-]{0,61}[a-z\d])?$/;
+
+/** Parses addresses and DNS names, separated by commas, and returns them in their canonical form. Throws `Failure`. */
+export function parseHosts(text: string): string[] {
+  const hosts = text.split(',').map((given) => {
+    const host = given
+      .trim()
+      .toLowerCase()
+      .replace(/^\[(.*)\]$/, '$1');
+    const isHost = isIP(host) ? !/^(0\.0\.0\.0|[0:]+)$|%/.test(host) : DNS_NAME.test(host);
+    if (isHost) return isIPv6(host) ? readHost(formatUrl(host, 2379)) : host;
+    throw new Failure(`"${given}": expected a host's IP address or DNS name, without a scheme or a port`, 2);
+  });
+  const twice = hosts.find((host, i) => hosts.indexOf(host) < i);
+  if (twice) throw new Failure(`${twice} is named twice: each member needs a host of its own`, 2);
+  return hosts;
+}
+
+export const formatUrl = (host: string, port: number): string =>
+  `https://${isIPv6(host) ? `[${host}]` : host}:${port}`;
+
+export const readHost = (url: string): string => new URL(url).hostname.replace(/^\[(.*)\]$/, '$1');
+
+/** Returns the value of `--initial-cluster`. Each member is named after its host. */
+export const formatCluster = (hosts: readonly string[]): string =>
+  hosts.map((host) => `${host}=${formatUrl(host, 2380)}`).join(',');
+
+/** Returns the text of an environment file with these variables set, and all else unchanged. */
+export function setVariables(text: string, values: Readonly<Record<string, string>>): string {
+  return Object.entries(values).reduce((result, [name, value]) => {
+    const line = new RegExp(`^[ \\t]*${name}=.*$`, 'gm');
+    const wanted = `${name}=${value}`;
+    return line.test(result) ? result.replace(line, () => wanted) : `${result.trimEnd()}\n${wanted}\n`;
+  }, text);
+}
+
+/** Creates or replaces a file in one step, because running programs read it. */
+export function replaceFile(path: string, content: string, mode = 0o600, owner?: Owner): void {
+  const part = `${path}.part`;
+  rmSync(part, { force: true });
+  const file = openSync(part, 'wx', mode);
+  try {
+    if (owner) fchownSync(file, owner.uid, owner.gid);
+    writeFileSync(file, content);
+    fsyncSync(file);
+    renameSync(part, path);
+  } finally {
+    closeSync(file);
+    rmSync(part, { force: true });
+  }
+}

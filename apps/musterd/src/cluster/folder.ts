@@ -1,0 +1,229 @@
+/** The cluster's folder on the administrator's machine: `admin/`, one folder for each host, and `clients/`. */
+import { execFileSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+} from 'node:fs';
+import { isIP } from 'node:net';
+import { dirname, join, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { Failure } from '../failure.ts';
+import {
+  createAuthority,
+  issueCertificate,
+  type KeyPair,
+  type Purpose,
+  readCommonName,
+} from './certificates.ts';
+import { formatCluster, formatUrl, readHost, replaceFile, setVariables } from './files.ts';
+import { readUnit, TARBALL } from './templates.ts';
+
+const TEMPLATES = new URL('../../deploy/host/', import.meta.url);
+const ADMIN = 'admin';
+const CLIENTS = 'clients';
+const USER = /^\w[\w.@-]*(\/\w[\w.-]*)?$/;
+
+/** The files of a key pair are `NAME.pem` and `NAME-key.pem`. */
+const FILES = {
+  client: { name: 'client', authority: 'ca' },
+  member: { name: 'member', authority: 'ca' },
+  peer: { name: 'peer', authority: 'peer-ca' },
+} as const;
+
+const read = (path: string | URL) => readFileSync(path, 'utf8');
+const readPair = (base: string): KeyPair => ({ cert: read(`${base}.pem`), key: read(`${base}-key.pem`) });
+
+function writePair(base: string, { cert, key }: KeyPair): void {
+  replaceFile(`${base}-key.pem`, key);
+  replaceFile(`${base}.pem`, cert, 0o644);
+}
+
+/** Fills a folder under another name, so that `path` is either complete or absent. */
+async function createFolder(path: string, fill: (staged: string) => Promise<void>): Promise<void> {
+  if (existsSync(path)) throw new Failure(`nothing was written: ${path} would be overwritten`);
+  mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+  const staged = mkdtempSync(join(dirname(path), '.muster-'));
+  try {
+    await fill(staged);
+    renameSync(staged, path);
+  } finally {
+    rmSync(staged, { recursive: true, force: true });
+  }
+}
+
+export class ClusterFolder {
+  readonly path: string;
+  /** How long the certificates that it issues are valid. */
+  readonly #days: number;
+  #tarball: string | undefined;
+
+  constructor(path: string, days: number) {
+    this.path = path;
+    this.#days = days;
+  }
+
+  async create(hosts: readonly string[]): Promise<void> {
+    for (const host of hosts) this.findHost(host);
+    await createFolder(this.path, async (path) => {
+      const staged = new ClusterFolder(path, this.#days);
+      const token = `muster-${randomBytes(6).toString('hex')}`;
+      const admin = join(path, ADMIN);
+      mkdirSync(admin, { mode: 0o700 });
+      for (const name of ['ca', 'peer-ca'])
+        writePair(join(admin, name), await createAuthority(`${token} ${name}`));
+      await staged.#issue(admin, 'client', ADMIN);
+      replaceFile(join(admin, 'env'), formatExports(listVariables(join(this.path, ADMIN), hosts)));
+      const founding = { ETCD_INITIAL_CLUSTER: formatCluster(hosts), ETCD_INITIAL_CLUSTER_TOKEN: token };
+      for (const host of hosts) await staged.writeHost(host, founding);
+    });
+  }
+
+  /** The hosts of the members, as `admin/env` has them. Throws `Failure` if this is no cluster's folder. */
+  get hosts(): string[] {
+    const env = join(this.path, ADMIN, 'env');
+    const urls = existsSync(env) && /MUSTER_ENDPOINTS=['"]?([^'"\s]+)/.exec(read(env))?.[1];
+    if (urls) return urls.split(',').map(readHost);
+    throw new Failure(
+      `${env} is missing or names no member: pass --dir with the folder of \`musterd init cluster\``,
+    );
+  }
+
+  /** The variables with which the administrator reaches the cluster. */
+  get adminVariables(): Record<string, string> {
+    return listVariables(join(this.path, ADMIN), this.hosts);
+  }
+
+  /** Records a change of the members, in `admin/env` and in the folder of each host. */
+  setMembers(hosts: readonly string[], initialCluster: string): void {
+    replaceFile(join(this.path, ADMIN, 'env'), formatExports(listVariables(join(this.path, ADMIN), hosts)));
+    const joining = { ETCD_INITIAL_CLUSTER: initialCluster, ETCD_INITIAL_CLUSTER_STATE: 'existing' };
+    for (const env of hosts.map((host) => join(this.findHost(host), 'etcd.env')).filter(existsSync))
+      replaceFile(env, setVariables(read(env), joining), 0o644);
+  }
+
+  /** Returns the path of a host's folder. */
+  findHost(host: string): string {
+    if (host !== ADMIN && host !== CLIENTS) return join(this.path, host);
+    throw new Failure(`${host} is the name of another folder: give that host's full name, or its address`, 2);
+  }
+
+  /** Creates a host's folder with these variables, or gives the one that is there new certificates and this program. */
+  async writeHost(host: string, variables: Readonly<Record<string, string>>): Promise<void> {
+    const path = this.findHost(host);
+    const fill = async (into: string) => {
+      for (const purpose of ['member', 'peer'] as const) await this.#issue(into, purpose, host);
+      replaceFile(join(into, 'muster.service'), readUnit(), 0o644);
+      replaceFile(join(into, 'install.sh'), read(new URL('install.sh', TEMPLATES)), 0o755);
+      this.#addProgram(into);
+    };
+    if (existsSync(path)) await fill(path);
+    else {
+      await createFolder(path, async (staged) => {
+        replaceFile(join(staged, 'etcd.env'), formatEnvironment(host, variables), 0o644);
+        await fill(staged);
+      });
+    }
+    if (existsSync(join(path, TARBALL))) this.#tarball = join(path, TARBALL);
+  }
+
+  /** Issues the certificate of a service or a person. Resolves with its folder and the variables that use it. */
+  async issueClient(user: string): Promise<{ path: string; variables: Record<string, string> }> {
+    const path = this.#findClient(user);
+    const variables = listVariables(path, this.hosts);
+    if (existsSync(path))
+      throw new Failure(`nothing was written: ${path} exists. To renew it: musterd cert renew ${user}`);
+    await createFolder(path, (staged) => this.#issue(staged, 'client', user));
+    return { path, variables };
+  }
+
+  /**
+   * Renews the certificates of these hosts and users, or of all. The keys stay, so a program that reads its files
+   * meanwhile never sees a pair that does not match. Resolves with the folders.
+   */
+  async renew(names: readonly string[]): Promise<string[]> {
+    const { hosts } = this;
+    const clients = join(this.path, CLIENTS);
+    const users = existsSync(clients) ? readdirSync(clients).map((name) => name.replace('+', '/')) : [];
+    const known = [...hosts, ADMIN, ...users.filter((user) => USER.test(user))];
+    const unknown = names.find((name) => !known.includes(name));
+    if (unknown !== undefined)
+      throw new Failure(`nothing was renewed: ${unknown} is none of ${known.join(', ')}`, 2);
+    const chosen = (name: string) => names.length === 0 || names.includes(name);
+    const paths = [
+      ...hosts.filter(chosen).map((host) => this.findHost(host)),
+      ...known
+        .slice(hosts.length)
+        .filter(chosen)
+        .map((user) => this.#findClient(user)),
+    ].filter(existsSync);
+    for (const path of paths) {
+      for (const purpose of Object.keys(FILES) as Purpose[]) {
+        const base = join(path, FILES[purpose].name);
+        if (!existsSync(`${base}.pem`)) continue;
+        const { cert, key } = readPair(base);
+        await this.#issue(path, purpose, readCommonName(cert), key);
+      }
+    }
+    return paths;
+  }
+
+  #findClient(user: string): string {
+    if (!USER.test(user))
+      throw new Failure(`"${user}": expected a name such as orders, staging/orders or ann@example.com`, 2);
+    return user === ADMIN ? join(this.path, ADMIN) : join(this.path, CLIENTS, user.replace('/', '+'));
+  }
+
+  async #issue(into: string, purpose: Purpose, name: string, key?: string): Promise<void> {
+    const files = FILES[purpose];
+    const authority = readPair(join(this.path, ADMIN, files.authority));
+    writePair(join(into, files.name), await issueCertificate(authority, purpose, name, this.#days, key));
+    replaceFile(join(into, `${files.authority}.pem`), authority.cert, 0o644);
+  }
+
+  /** Packs this very program. A clone of the repository has no package, and then the folder gets none. */
+  #addProgram(into: string): void {
+    const root = dirname(dirname(fileURLToPath(import.meta.url)));
+    if (!existsSync(join(root, 'dist/musterd.js'))) return;
+    for (const old of readdirSync(into).filter((name) => /^musterd-.*\.tgz$/.test(name)))
+      rmSync(join(into, old));
+    if (this.#tarball) return copyFileSync(this.#tarball, join(into, TARBALL));
+    execFileSync('npm', ['pack', root, '--ignore-scripts', '--loglevel=error'], { cwd: into, stdio: 'pipe' });
+  }
+}
+
+function listVariables(folder: string, hosts: readonly string[]): Record<string, string> {
+  return {
+    MUSTER_ENDPOINTS: hosts.map((host) => formatUrl(host, 2379)).join(','),
+    MUSTER_CACERT: resolve(folder, 'ca.pem'),
+    MUSTER_CERT: resolve(folder, 'client.pem'),
+    MUSTER_KEY: resolve(folder, 'client-key.pem'),
+  };
+}
+
+/** Returns lines for a POSIX shell. */
+export function formatExports(variables: Readonly<Record<string, string>>): string {
+  const quote = (text: string) => (/^[\w@+:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
+  return Object.entries(variables)
+    .map(([name, value]) => `export ${name}=${quote(value)}\n`)
+    .join('');
+}
+
+function formatEnvironment(host: string, variables: Readonly<Record<string, string>>): string {
+  // Only an address can be bound, and a name may resolve to loopback on its own host.
+  const bound = isIP(host) ? [...new Set([host, '127.0.0.1'])] : ['0.0.0.0'];
+  return setVariables(read(new URL('etcd.env', TEMPLATES)), {
+    ETCD_NAME: host,
+    ETCD_LISTEN_CLIENT_URLS: bound.map((address) => formatUrl(address, 2379)).join(','),
+    ETCD_ADVERTISE_CLIENT_URLS: formatUrl(host, 2379),
+    ETCD_LISTEN_PEER_URLS: formatUrl(bound[0] as string, 2380),
+    ETCD_INITIAL_ADVERTISE_PEER_URLS: formatUrl(host, 2380),
+    ...variables,
+  });
+}

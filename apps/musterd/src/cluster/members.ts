@@ -1,0 +1,61 @@
+/** Adds a member to the running cluster or replaces one, and prepares the folder that installs it. */
+import { appendFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { idText } from '@muster/base';
+import { KvError } from '@muster/contract';
+import { clusterAdmin } from '@muster/server/cluster-admin';
+import { Failure } from '../failure.ts';
+import { formatUrl, REMOVED_IDS, readHost } from './files.ts';
+import type { ClusterFolder } from './folder.ts';
+
+/** A change is refused until the members have been connected for five seconds, or while they elect a leader. */
+const PASSING = ['UNHEALTHY_CLUSTER', 'NO_LEADER'];
+const ATTEMPTS = 15;
+
+/**
+ * A replacement joins as a voter, because the majority is then no larger than before the removal. An additional member
+ * joins as a learner. A second call completes one that was interrupted. Resolves with the new member's id.
+ */
+export async function addMember(folder: ClusterFolder, host: string, replaced?: string): Promise<string> {
+  const admin = clusterAdmin(folder.adminVariables, undefined);
+  const path = folder.findHost(host);
+  let members = await retry('listed', () => admin.members());
+  const find = (name?: string) => members.find(({ peerUrls }) => peerUrls.map(readHost).includes(name ?? ''));
+  if (replaced !== undefined && !find(replaced) && !folder.hosts.includes(replaced))
+    throw new Failure(`${replaced} has no member: expected one of ${folder.hosts.join(', ')}`, 2);
+  if (host !== replaced && find(host)?.clientUrls.length)
+    throw new Failure(`${host} has a member already`, 2);
+  await folder.writeHost(host, { ETCD_INITIAL_CLUSTER_STATE: 'existing' });
+  const old = find(replaced);
+  if (old && (host !== replaced || old.clientUrls.length > 0)) {
+    await retry('removed', () => admin.remove(old.id));
+    members = members.filter((member) => member !== old);
+    appendFileSync(join(path, REMOVED_IDS), `${idText(old.id)}\n`);
+    process.stdout.write(`The member ${idText(old.id)} at ${replaced} was removed.\n`);
+  }
+  const add = replaced === undefined ? admin.addLearner : admin.addVoter;
+  if (!find(host)) members = await retry('added', () => add([formatUrl(host, 2380)]));
+  const urls = members.flatMap(({ peerUrls }) => peerUrls).sort();
+  folder.setMembers([...new Set(urls.map(readHost))], urls.map((url) => `${readHost(url)}=${url}`).join(','));
+  if (replaced !== undefined && replaced !== host)
+    rmSync(folder.findHost(replaced), { recursive: true, force: true });
+  return idText(find(host)?.id ?? 0n);
+}
+
+async function retry<T>(what: string, call: () => Promise<T>): Promise<T> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await call();
+    } catch (error) {
+      const { code, message } = KvError.from(error);
+      if (attempt === ATTEMPTS || !PASSING.includes(code)) {
+        const remedy =
+          'Bring the other members up, and repeat this command. If most are lost, restore a backup.';
+        throw new Failure(`no member could be ${what}: ${message}\n${remedy}`);
+      }
+      if (attempt === 1) process.stderr.write(`Waiting for the other members: ${message}\n`);
+      await delay(1000);
+    }
+  }
+}
