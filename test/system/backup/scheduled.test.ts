@@ -75,6 +75,6 @@ test('the gauge counts a backup that a client saved', async (t) => {
   assert.ok((await readGauge(member)) >= before);
 });
 
-test('a schedule without a directory is refused', () => {
-  assert.throws(() => startOf(['--backup-interval=1h'], {}), /need --backup-dir/);
+test('a schedule without a directory causes a warning', () => {
+  assert.throws(() => startOf(['--backup-interval=1h'], {}), /--backup-dir is not set/);
 });

@@ -86,7 +86,7 @@ export function buildConfig(line: CommandLine, warnings: string[] = []) {
       legacy: values['legacy-auth'],
     },
     adminUser: readAdminUser(line),
-    backups: readBackupSchedule(line),
+    backups: readBackupSchedule(line, warnings),
     isTrustedGateway: values['trusted-gateways'],
     grpc: readGrpcLimits(line),
     ...readCorruptionChecks(line, warnings),
@@ -128,11 +128,12 @@ function readAdminUser({ values }: CommandLine): string | undefined {
   throw flagsRefused('--admin-user needs --client-cert-auth, because that user logs in by certificate');
 }
 
-function readBackupSchedule({ values, given }: CommandLine) {
+function readBackupSchedule({ values, given }: CommandLine, warnings: string[]) {
   const { 'backup-dir': directory, 'backup-interval': intervalMs, 'backup-retention': retention } = values;
   if (directory !== '') return { directory, intervalMs, retention };
-  if (!given.has('backup-interval') && !given.has('backup-retention')) return undefined;
-  throw flagsRefused('--backup-interval and --backup-retention need --backup-dir');
+  if (given.has('backup-interval') || given.has('backup-retention'))
+    warnings.push('no backups are saved, because --backup-dir is not set');
+  return undefined;
 }
 
 function readDiscovery({ values }: CommandLine) {
