@@ -801,6 +801,9 @@ importers:
       istanbul-reports:
         specifier: ^3.2.0
         version: 3.2.0
+      jose:
+        specifier: ^6.3.1
+        version: 6.3.1
       rolldown:
         specifier: ^1.4.0
         version: 1.4.0

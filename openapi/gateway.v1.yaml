@@ -2055,6 +2055,56 @@ paths:
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
 
+  /v1/auth/user:
+    get:
+      operationId: getUser
+      tags: [auth]
+      summary: Say whom the request's token or certificate stands for
+      description: The object is empty if authentication is off, or if a gateway cannot tell.
+      parameters:
+        - $ref: "#/components/parameters/timeout"
+      responses:
+        "200":
+          description: The client's name and user
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/CurrentUser" } }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
+
+  /v1/auth/issuers:
+    get:
+      operationId: listIssuers
+      tags: [auth]
+      summary: List the OIDC issuers at which people can sign in
+      description: |
+        Sign in with the authorization code flow and PKCE, with `audience` as the client id, and send the ID token as
+        `Authorization: Bearer <token>`.
+      security: []
+      parameters:
+        - $ref: "#/components/parameters/timeout"
+      responses:
+        "200":
+          description: The issuers of the access file that give a role to somebody
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/IssuerList" } }
+        "400": { $ref: "#/components/responses/Problem" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
+
   /v1/auth/tokens:
     post:
       operationId: createToken
@@ -2101,7 +2151,7 @@ components:
       {
         type: http,
         scheme: bearer,
-        description: "From `/v1/auth/login` or `/v1/auth/tokens`; needed where authentication is on.",
+        description: "From `/v1/auth/login`, `/v1/auth/tokens` or an OIDC issuer; needed where authentication is on, unless a client certificate names a user.",
       }
     password: { type: http, scheme: basic, description: Only for `/v1/sd/prometheus`. }
 
@@ -2375,6 +2425,29 @@ components:
       properties:
         name: { type: string, minLength: 1, maxLength: 1000 }
         password: { type: string, maxLength: 1000 }
+    CurrentUser:
+      type: object
+      properties:
+        name: { type: string, description: The person or service that events name. }
+        user: { type: string, description: The user of the store whose roles apply. }
+    IssuerList:
+      type: object
+      required: [issuers]
+      properties:
+        issuers:
+          type: array
+          items:
+            type: object
+            required: [url, audience]
+            properties:
+              url: { type: string }
+              audience: { type: string, description: It is also the OAuth client id. }
+              scopes:
+                {
+                  type: array,
+                  items: { type: string },
+                  description: "The scopes to ask for, if the access file names them.",
+                }
     LoggedIn:
       type: object
       required: [token]

@@ -1,4 +1,5 @@
-import { FieldError, KvError } from '@muster/contract';
+import { printableLines } from '@muster/base';
+import { FieldError, isRefusal, KvError } from '@muster/contract';
 import type { ConnectSpec, EtcdClient } from './client/connect.ts';
 import { rootCommand } from './commands/root.ts';
 import type { Flags } from './flags/flag.ts';
@@ -36,6 +37,9 @@ type RunOptions = {
   readonly connect?: Connect;
 };
 
+/** These explain a refusal. All others print what etcdctl does, which scripts may compare. */
+const OWN_COMMANDS = ['access', 'config', 'lane', 'rollout', 'service'];
+
 /** Runs one command line to its end, errors printed; resolves with the exit code. */
 export async function run({
   name,
@@ -51,9 +55,11 @@ export async function run({
     opened.push(client);
     return client;
   };
+  let isOwn = false;
   try {
     const root = rootCommand(name);
     const parsed = parseLine(root, GLOBAL_FLAGS, argv);
+    isOwn = OWN_COMMANDS.includes(parsed.path[0] ?? '');
     if (parsed.help || isGroup(parsed.command)) {
       const { helpText } = await import('./parser/help.ts');
       io.out(helpText(root, parsed.path, parsed.command, listGlobalFlags(parsed.command)));
@@ -65,8 +71,10 @@ export async function run({
     );
     const format = checkedFormat(globals, listFormats(verb));
     const dial = async (spec: ConnectSpec) => (connect ?? (await connector()).connectTo)(spec, globals, io);
+    // A password is asked for only once.
+    let given: Promise<ConnectSpec> | undefined;
     const readSpec = async () => ({
-      ...(await (await connector()).readConnectSpec(globals, io)),
+      ...(await (given ??= connector().then(({ readConnectSpec }) => readConnectSpec(globals, io)))),
       ...(guard && { refusal: guard.refusal }),
       ...(credentials && { credentials }),
     });
@@ -90,13 +98,17 @@ export async function run({
         const { api, options } = await call.connect();
         return one(api, options(signal));
       },
+      spec: readSpec,
       dial: (spec) => kept(dial(spec)),
     };
     const view = await verb.run(call);
     if (view) await call.printer.print(view);
     return Exit.SUCCESS;
   } catch (error) {
-    return report(error instanceof FieldError ? badArgs(error.message) : error, io, signal);
+    const status = report(error instanceof FieldError ? badArgs(error.message) : error, io, signal);
+    const detail = isOwn && error instanceof KvError && isRefusal(error) && error.detail;
+    if (detail) io.err(`${printableLines(detail)}\n`);
+    return status;
   } finally {
     await Promise.allSettled(opened.map(async (client) => (await client).close()));
   }

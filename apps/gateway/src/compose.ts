@@ -1,16 +1,23 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import type { Clock } from '@muster/base';
 import { isLoopback } from '@muster/contract';
 import { misused } from '@muster/daemon/command-line';
 import { readClientLimits, readClientPolicy } from '@muster/daemon/flags';
-import { createRuntime, openFrontend } from '@muster/daemon/frontend';
+import { createRuntime, openFrontend, type Runtime } from '@muster/daemon/frontend';
 import { openGatewayPort } from '@muster/daemon/gateway-port';
 import type { Logger } from '@muster/daemon/logger';
 import { logLoweredLimits } from '@muster/daemon/lowered-limits';
-import { Metrics, withScopedRecipes, withScopedTokens } from '@muster/gateway';
+import {
+  actAs,
+  Identities,
+  Metrics,
+  withIdentities,
+  withScopedRecipes,
+  withScopedTokens,
+} from '@muster/gateway';
 import { ClientPort, TlsIdentity } from '@muster/http-server';
 import { createConcurrency } from '@muster/kv';
+import { EtcdAccounts } from './etcd-accounts.ts';
 import { EtcdIssuers } from './etcd-issuers.ts';
 import { type FlagValues, wantsTls } from './flags.ts';
 import { countsFor, Upstream } from './upstream.ts';
@@ -29,7 +36,9 @@ export async function startGateway(values: FlagValues, log: Logger) {
   const upstream = new Upstream(values, clock, log);
   await upstream.poll();
   const { remote } = upstream;
-  const { api, ownApi, concurrency, issuers } = createApis(upstream, clock);
+  const { api, ownApi, concurrency, issuers, accounts, identities } = createApis(upstream, runtime);
+  // Adapters cannot wait to learn whether a certificate names a user.
+  if (takesCertificates(values)) await accounts.refresh().catch(() => {});
   const peerPort = await openGatewayPort(
     findPeerAddress(values),
     values['advertise-peer-address'],
@@ -40,18 +49,25 @@ export async function startGateway(values: FlagValues, log: Logger) {
     api,
     ownApi,
     entry: peerPort.entry,
+    identities,
     identify: (call) => issuers.findName(call),
     concurrency,
     limits,
     dashboardDir: fileURLToPath(new URL('../../dashboard/dist/', import.meta.url)),
     version: () => upstream.version,
     probe: (clientUrl) => upstream.probe(clientUrl),
-    inspect: (clientUrls, call) => upstream.inspect(clientUrls, call),
+    inspect: async (clientUrls, call) =>
+      upstream.inspect(
+        clientUrls,
+        identities.covers(call.token) ? (await actAs(identities, call)).call : call,
+      ),
     memberUrls: () => remote.endpoints.map((url) => (/^\w+:/.test(url) ? url : `http://${url}`)),
   });
   const { registry, gateway, v1, http, connectionLimiter, failReadiness, serveAdapters } = frontend;
   upstream.onConnection = () => {
     issuers.reconnected();
+    accounts.reconnected();
+    if (takesCertificates(values)) accounts.refresh().catch(() => {});
     registry.reconnected();
   };
   const tls = loadIdentity(values, log);
@@ -76,6 +92,7 @@ export async function startGateway(values: FlagValues, log: Logger) {
       const graceMs = values['shutdown-timeout'];
       await Promise.all([port.close(graceMs, values['shutdown-delay']), adapters.close(graceMs), drained]);
       await frontend.leave();
+      accounts.close();
       peerPort.close();
       gateway.close();
       upstream.close();
@@ -91,11 +108,15 @@ function findPeerAddress(values: FlagValues): string {
   );
 }
 
-function createApis({ remote, tokenRemote, user }: Upstream, clock: Clock) {
+function createApis(upstream: Upstream, { clock, log, policy }: Runtime) {
+  const { remote, tokenRemote, user } = upstream;
   const clients = withClusterLimits(remote.api, clock);
   const own = tokenRemote === remote ? clients : withClusterLimits(tokenRemote.api, clock);
   const issuers = new EtcdIssuers(own, clients, user, clock);
-  const api = withScopedTokens({ ...clients, authenticate: issuers.authenticate }, issuers, clock);
+  const accounts = new EtcdAccounts(issuers, clock, () => upstream.isMuster);
+  const identities = new Identities(accounts, { clock, log, tokenFiles: policy.tokenFiles });
+  const scoped = withScopedTokens({ ...clients, authenticate: issuers.authenticate }, issuers, clock);
+  const api = withIdentities(scoped, identities, clock);
   const recipes = createConcurrency(api, clock);
   // Observing through ranges and watches lets the gateway charge and pace it like those.
   const observe: typeof recipes.observe = (request, options) => recipes.observe(request, options);
@@ -103,9 +124,17 @@ function createApis({ remote, tokenRemote, user }: Upstream, clock: Clock) {
     api,
     ownApi: own,
     issuers,
-    concurrency: withScopedRecipes({ ...remote.concurrency, observe }, recipes),
+    accounts,
+    identities,
+    concurrency: withScopedRecipes({ ...remote.concurrency, observe }, recipes, (token) =>
+      identities.covers(token),
+    ),
   };
 }
+
+/** Calling in a certificate's name takes root, which the gateway has only if it was given a user for its own work. */
+const takesCertificates = (values: FlagValues): boolean =>
+  values['client-cert-auth'] && values['token-user'] !== '';
 
 function loadIdentity(values: FlagValues, log: Logger): TlsIdentity | undefined {
   if (!wantsTls(values)) return undefined;
@@ -119,7 +148,8 @@ function loadIdentity(values: FlagValues, log: Logger): TlsIdentity | undefined 
     files: { cert, key, ...(ca === '' ? {} : { ca }), ...(crl === '' ? {} : { crl }) },
     policy: {
       requireCertificate,
-      certificateNames: false,
+      admitsAnonymous: values['client-cert-optional'],
+      certificateNames: takesCertificates(values),
       allowedNames: [],
       allowedHosts: [],
       cipherSuites: [],

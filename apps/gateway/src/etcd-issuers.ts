@@ -12,6 +12,7 @@ import {
   type CallOptions,
   type EtcdApi,
   GrantedPermissions,
+  type KeyPermissions,
   type ResponseHeader,
   ROOT,
 } from '@muster/kv';
@@ -20,14 +21,15 @@ import {
 const KEY_ROLE = 'muster-token-key';
 /** Each issuer gets an empty role with this prefix and a random suffix. A new user of the same name lacks it. */
 const ISSUER_ROLE = 'muster-token-issuer-';
+export const isIssuerRole = (role: string): boolean => role.startsWith(ISSUER_ROLE);
 
 /** etcd answers questions about users through its log, so calls share them, and there is a pause between two. */
 const PAUSE_MS = 20;
-const OWN: CallOptions = { timeoutMs: 5000, requireLeader: 'lasting' };
+export const OWN: CallOptions = { timeoutMs: 5000, requireLeader: 'lasting' };
 const LOGINS_MAX = 16_384;
 
 const NEEDS_ROOT =
-  'in front of etcd the gateway checks scoped tokens itself: start it with --token-user NAME:PASSWORD, for a user who has the role root';
+  'the gateway needs root to check this kind of login: start it with --token-user NAME:PASSWORD, for a user who has the role root';
 const LOGIN_PROBE_EVERY_MS = 10_000;
 const NEEDS_LOGIN =
   'etcd does not tell whose token this is: log in at this gateway, or create tokens as a user without the role root';
@@ -58,6 +60,7 @@ export class EtcdIssuers implements Issuers {
   /** The look that has not begun yet, and the names that it must load. */
   #next: { readonly names: Set<string>; readonly done: Promise<void> } | undefined;
   #idle: Promise<unknown> = Promise.resolve();
+  #ensuring: Promise<string> | undefined;
   #enrolling: Promise<unknown> = Promise.resolve();
 
   /** `own` calls as root. `clients` makes the calls of clients, as `defaultUser` if they have no token. */
@@ -86,6 +89,11 @@ export class EtcdIssuers implements Issuers {
 
   header(): ResponseHeader {
     return this.#header;
+  }
+
+  /** The auth revision of the last look. It is NaN before the first, and for etcd 3.4. */
+  get authRevision(): number | 'off' {
+    return this.#users === 'off' ? 'off' : (this.#users?.revision ?? Number.NaN);
   }
 
   find(name: string): FoundIssuer {
@@ -188,26 +196,43 @@ export class EtcdIssuers implements Issuers {
   }
 
   async #issuer(name: string, key: string): Promise<Issuer | undefined> {
-    const roles = await this.#fetchRoles(name);
-    const marks = roles.filter((role) => role.startsWith(ISSUER_ROLE));
+    const roles = await this.fetchRoles(name);
+    const marks = roles.filter(isIssuerRole);
     if (key === '' || marks.length === 0) return undefined;
-    const secret = JSON.stringify([key, name, marks.sort()]);
-    if (roles.includes(ROOT)) return { secret, permissions: ALL_PERMISSIONS };
     return {
-      secret,
-      permissions: new GrantedPermissions(await Promise.all(roles.map((role) => this.#grants(role)))),
+      secret: JSON.stringify([key, name, marks.sort()]),
+      permissions: await this.fetchPermissions(roles),
     };
   }
 
-  async #key(): Promise<string> {
-    return (await this.#grants(KEY_ROLE)).map(({ key }) => hex(key)).join();
+  async fetchPermissions(roles: readonly string[]): Promise<KeyPermissions> {
+    if (roles.includes(ROOT)) return ALL_PERMISSIONS;
+    return new GrantedPermissions(await Promise.all(roles.map((role) => this.fetchGrants(role))));
   }
 
-  async #fetchRoles(name: string): Promise<readonly string[]> {
+  /** Resolves with the secret that all gateways share, and adds it if there is none. */
+  ensureKey(): Promise<string> {
+    const ensure = async () => {
+      const key = await this.#key();
+      if (key !== '') return key;
+      await unless('ROLE_EXISTS', this.reader.roleAdd({ name: KEY_ROLE }, OWN));
+      const permission = { type: 'read', key: utf8(randomBytes(32).toString('base64url')) } as const;
+      await this.reader.roleGrantPermission({ name: KEY_ROLE, permission }, OWN);
+      return this.#key();
+    };
+    this.#ensuring ??= ensure().finally(() => (this.#ensuring = undefined));
+    return this.#ensuring;
+  }
+
+  async #key(): Promise<string> {
+    return (await this.fetchGrants(KEY_ROLE)).map(({ key }) => hex(key)).join();
+  }
+
+  async fetchRoles(name: string): Promise<readonly string[]> {
     return (await unless('USER_NOT_FOUND', this.reader.userGet({ name }, OWN)))?.roles ?? [];
   }
 
-  async #grants(role: string) {
+  async fetchGrants(role: string) {
     return (await unless('ROLE_NOT_FOUND', this.reader.roleGet({ role }, OWN)))?.permissions ?? [];
   }
 
@@ -229,12 +254,8 @@ export class EtcdIssuers implements Issuers {
   #enrol(name: string): Promise<void> {
     const enrol = async () => {
       if (typeof this.find(name) === 'object') return;
-      if ((await this.#key()) === '') {
-        await unless('ROLE_EXISTS', this.reader.roleAdd({ name: KEY_ROLE }, OWN));
-        const permission = { type: 'read', key: utf8(randomBytes(32).toString('base64url')) } as const;
-        await this.reader.roleGrantPermission({ name: KEY_ROLE, permission }, OWN);
-      }
-      if (!(await this.#fetchRoles(name)).some((role) => role.startsWith(ISSUER_ROLE))) {
+      await this.ensureKey();
+      if (!(await this.fetchRoles(name)).some(isIssuerRole)) {
         const role = `${ISSUER_ROLE}${randomBytes(8).toString('hex')}`;
         await this.reader.roleAdd({ name: role }, OWN);
         await this.reader.userGrantRole({ user: name, role }, OWN);
@@ -248,7 +269,7 @@ export class EtcdIssuers implements Issuers {
 }
 
 /** A refusal of the gateway's own login must not look like one of the client's token. */
-function withSetupAdvice(thrown: unknown): never {
+export function withSetupAdvice(thrown: unknown): never {
   const { code, message } = KvError.from(thrown);
   if (code === 'AUTH_OLD_REVISION')
     throw new KvError('UNAVAILABLE', { detail: 'the users keep changing: try again' });

@@ -62,7 +62,7 @@ const FLAGS = {
   'token-user': flag(
     parseText,
     '',
-    "name:password for the gateway's own work: events, rules and finding other gateways. Scoped tokens in front of etcd need the role root. Default: --user.",
+    "name:password for the gateway's own work: events, rules and finding other gateways. Certificates as logins need the role root, and so do scoped and OIDC tokens in front of etcd. Default: --user.",
   ),
   cacert: flag(parseText, '', 'PEM file of the authorities that sign the members.'),
   cert: flag(parseText, '', 'PEM file of the certificate shown to the members.'),
@@ -77,7 +77,11 @@ const FLAGS = {
   'cert-file': flag(parseText, '', 'PEM file of the certificate for https URLs.'),
   'key-file': flag(parseText, '', 'PEM file of its key.'),
   'trusted-ca-file': flag(parseText, '', "PEM file of callers' authorities. Implies --client-cert-auth."),
-  'client-cert-auth': flag(parseBoolean, 'false', 'Callers without a certificate are refused.'),
+  'client-cert-auth': flag(
+    parseBoolean,
+    'false',
+    "Callers without a certificate are refused. If --token-user has the role root, a certificate's common name is the user.",
+  ),
   'client-crl-file': flag(parseText, '', "Callers' certificates that are revoked, as PEM or DER."),
   ...CLIENT_FLAGS,
   ...ADAPTER_FLAGS,

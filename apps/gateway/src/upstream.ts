@@ -42,6 +42,8 @@ export class Upstream {
   readonly tokenRemote: RemoteEtcd;
   /** The name in `--user`. */
   readonly user: string | undefined;
+  /** Whether the cluster has shown to consist of Muster's members, which alone send an epoch. */
+  isMuster = false;
   /** Called whenever a connection to a member has opened. */
   onConnection = (): void => {};
   readonly #clock: Clock;
@@ -148,7 +150,8 @@ export class Upstream {
     this.#renewTls();
     const call = { timeoutMs: LOOK_TIMEOUT_MS, waitForReady: true };
     try {
-      const { version, storageVersion } = await this.remote.api.status(call);
+      const { version, storageVersion, header } = await this.remote.api.status(call);
+      this.isMuster = header.epoch !== undefined;
       if (CHECKS_FEWER_PERMISSIONS.test(version) && !CHECKS_FEWER_PERMISSIONS.test(this.#version.server)) {
         this.#log.warn(
           { version },
@@ -161,8 +164,12 @@ export class Upstream {
       this.#reached({ version });
     } catch (error) {
       if (this.#closed) return;
-      if (isAuthError(error)) this.#reached({});
-      else if (this.#reachable !== false)
+      if (isAuthError(error)) {
+        // A member answers this without a login.
+        const status = await this.remote.api.authStatus(call).catch(() => undefined);
+        this.isMuster = status?.header.epoch !== undefined;
+        this.#reached({});
+      } else if (this.#reachable !== false)
         this.#log.warn({ error: (error as Error).message }, 'the cluster is unreachable');
       this.#reachable = isAuthError(error);
     }

@@ -1,3 +1,4 @@
+export * from './access.ts';
 export {
   isAuthError,
   isRefusal,
@@ -28,7 +29,7 @@ export {
   whyNotJson,
 } from './config-versions.ts';
 export { parseDurationMs, parseSeconds } from './durations.ts';
-export { ANY_EPOCH, EPOCH_METADATA, formatEpoch } from './epoch.ts';
+export { ANY_EPOCH, DETAIL_METADATA, EPOCH_METADATA, formatEpoch } from './epoch.ts';
 export {
   DISK_FULL_PREFIX,
   ERRORS,

@@ -4,7 +4,7 @@ import { hostname } from 'node:os';
 import type { AdapterContext, Listener } from '@muster/adapters/context';
 import type { XdsOptions } from '@muster/adapters/xds';
 import { throttleWarnings } from '@muster/base';
-import type { Gateway, Metrics, openRatePolicy, V1 } from '@muster/gateway';
+import type { Gateway, Identities, Metrics, openRatePolicy, V1 } from '@muster/gateway';
 import type { Credentials } from '@muster/registry';
 import { flag, misused, type ParsedFlags } from './command-line.ts';
 import { BadValue, parseListenUrls, parseNames, parseNetworks } from './flag-values.ts';
@@ -71,6 +71,7 @@ export type GrpcSettings = XdsOptions['grpc'];
 type Host = AdapterContext & {
   readonly role: 'member' | 'gateway';
   readonly gateway: Gateway;
+  readonly identities?: Identities;
   readonly v1: V1;
   readonly metrics: Metrics;
   readonly grpc: GrpcSettings | undefined;
@@ -168,13 +169,14 @@ const ADAPTERS: Record<string, (values: AdapterValues, host: Host) => Promise<Li
       user,
       longPolls: host.v1.longPolls,
       check: checks.forReadsOn(urls),
+      findCertificate: (request) => checks.findUserCertificate(request),
       guard,
     });
   },
 
   async xDS({ 'listen-xds-urls': urls, 'xds-user': user }, host) {
     if (urls.length === 0) return undefined;
-    const { gateway, metrics } = host;
+    const { gateway, metrics, identities } = host;
     const grpc: GrpcSettings = {
       observer: metrics,
       refuse: (headers, socket) => gateway.checks.refuseCall(headers, socket),
@@ -182,7 +184,9 @@ const ADAPTERS: Record<string, (values: AdapterValues, host: Host) => Promise<Li
       ...host.grpc,
     };
     const { serveXds } = await import('@muster/adapters/xds');
-    const xds = await serveXds({ urls, user, grpc }, host);
+    const findCertificate = (name: string) =>
+      identities?.accounts.has(name) ? identities.toToken(name) : undefined;
+    const xds = await serveXds({ urls, user, findCertificate, grpc }, host);
     metrics.addGauge('muster_xds_streams', 'Open xDS streams.', () => xds.stats.streams);
     const help = 'xDS responses that clients have rejected.';
     metrics.addCounter('muster_xds_nacks_total', help, [], () => [[{}, xds.stats.nacks]]);

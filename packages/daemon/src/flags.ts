@@ -51,7 +51,29 @@ function parseRedisUrl(text: string): string {
 const countFlag = (usual: number, help: string): Flag<number> =>
   flag(parsePositive, String(fitHeap(usual)), `${help} The default is lower with a heap under 2 GiB.`);
 
+function parseTokenFiles(text: string): ReadonlyMap<string, string> {
+  return new Map(
+    parseNames(text).map((pair) => {
+      const [, url, file] = /^(https?:[^=]+)=(.+)$/.exec(pair) ?? [];
+      if (url && file) return [url, file];
+      throw new BadValue(
+        `${pair}: expected an issuer's URL and a file, as in https://issuer.example=/run/token`,
+      );
+    }),
+  );
+}
+
 export const CLIENT_FLAGS = {
+  'client-cert-optional': flag(
+    parseBoolean,
+    'false',
+    'With --client-cert-auth, admits clients without a certificate too. They log in with a password or a token.',
+  ),
+  'issuer-token-file': flag(
+    parseTokenFiles,
+    '',
+    'URL=FILE, comma-separated: the bearer token with which the keys of that OIDC issuer are fetched, as Kubernetes requires.',
+  ),
   cors: flag(
     parseOrigins,
     '',
@@ -117,6 +139,7 @@ export function readClientPolicy(values: ParsedFlags<typeof CLIENT_FLAGS>, liste
     rate: { perSecond: values['rate-limit'], redisUrl: values['redis-url'] },
     clientBytes: values['max-client-bytes'] || defaultClientBytes(),
     allowsLanes: values['allow-lanes'],
+    tokenFiles: values['issuer-token-file'],
     history: {
       eventLimit: values['event-limit'],
       eventRetentionMs: values['event-retention'],

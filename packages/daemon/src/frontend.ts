@@ -4,6 +4,7 @@ import { MemoryBudget, Refusals } from '@muster/admission';
 import {
   createGateway,
   createV1,
+  findCurrentUser,
   type GatewayOptions,
   type Metrics,
   OriginPolicy,
@@ -75,7 +76,8 @@ function openRegistry(runtime: Runtime, options: FrontendOptions) {
   const { askOthers: askMembers, entry, isLeader } = options;
   const compact: typeof options.api.compact = (...args) =>
     registry.events.guardCompaction(() => audited.compact(...args));
-  const audited = withAudit(options.api, { ...runtime, ...options });
+  const identify: AuditOptions['identify'] = async (call) => (await findCurrentUser(options, call)).name;
+  const audited = withAudit(options.api, { ...runtime, identify });
   const api: typeof audited = Object.create(audited, { compact: { value: compact } });
   const gateways = new Gateways(
     { ...runtime, api: options.ownApi ?? api },
@@ -103,6 +105,7 @@ function openRegistry(runtime: Runtime, options: FrontendOptions) {
   );
   const leave = () => {
     left.abort();
+    options.identities?.close();
     return Promise.all([registry.events.close(), gateways.close()]);
   };
   return { api, registry, leave };

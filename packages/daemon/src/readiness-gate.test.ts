@@ -15,6 +15,7 @@ const POLICY = {
   rate: { perSecond: 0, redisUrl: '' },
   clientBytes: 2 ** 20,
   allowsLanes: false,
+  tokenFiles: new Map(),
   history: { ...HISTORY_LIMITS, eventLimit: 0 },
 };
 

@@ -23,6 +23,7 @@ test("a server's ids of leases do not come from a generator that its ids of requ
     rate: { perSecond: 0, redisUrl: '' },
     clientBytes: 2 ** 20,
     allowsLanes: false,
+    tokenFiles: new Map(),
     history: { ...HISTORY_LIMITS, eventLimit: 0 },
   };
   const log = createLogger({ level: 'error', format: 'json', outputs: ['stderr'] });

@@ -1,5 +1,13 @@
 import type { ServiceError } from '@grpc/grpc-js';
-import { DISK_FULL_PREFIX, ERRORS, type ErrorCode, GrpcCode, KvError } from '@muster/contract';
+import { orElse } from '@muster/base';
+import {
+  DETAIL_METADATA,
+  DISK_FULL_PREFIX,
+  ERRORS,
+  type ErrorCode,
+  GrpcCode,
+  KvError,
+} from '@muster/contract';
 
 /** A member refuses a write with these texts before it proposes it. A backup without room has another text. */
 const DISK_REFUSALS: ReadonlySet<string> = new Set(
@@ -15,6 +23,8 @@ export class CallFailure extends Error {
   readonly notSent: boolean;
   /** True if the connection failed, false if a server responded with an error. */
   readonly broken: boolean;
+  /** Why a member of Muster has refused the login or the permission. */
+  detail: string | undefined;
 
   constructor(code: number, text: string, notSent = false, broken = notSent) {
     super(text);
@@ -46,7 +56,8 @@ export class CallFailure extends Error {
   }
 
   toKvError(): KvError {
-    return fromGrpcStatus(this.code, this.message, this);
+    const error = fromGrpcStatus(this.code, this.message, this);
+    return this.detail === undefined ? error : new KvError(error.code, { detail: this.detail });
   }
 }
 
@@ -76,7 +87,10 @@ export function classifyFailure(error: ServiceError): CallFailure {
   const broken = notSent || BROKEN.test(text);
   // A connection that ended between two frames is reported as internal or unknown by grpc-js.
   const code = broken && error.code !== GrpcCode.CANCELLED ? GrpcCode.UNAVAILABLE : error.code;
-  return new CallFailure(code, text, notSent, broken);
+  const failure = new CallFailure(code, text, notSent, broken);
+  const [detail] = error.metadata?.get(DETAIL_METADATA) ?? [];
+  if (detail !== undefined) failure.detail = orElse(() => decodeURIComponent(String(detail)), undefined);
+  return failure;
 }
 
 /** The closest error for each gRPC code, used when a text is not in the error table. */

@@ -19,6 +19,7 @@ import { setHeaders, textReply, toResponse } from './http/reply.ts';
 import { getClientId } from './http/request-body.ts';
 import { RequestChecks, RULES } from './http/request-checks.ts';
 import { getPath, normalizeTarget, targetError } from './http/request-target.ts';
+import type { Identities } from './identity/identities.ts';
 import type { GatewayLimits } from './limits/gateway-limits.ts';
 import { type OpsOptions, opsRoutes, pageNotFound } from './ops/routes.ts';
 import { fileResponse, type StaticFile } from './ops/static-file.ts';
@@ -41,6 +42,8 @@ export type GatewayOptions = OpsOptions & {
   readonly budget?: MemoryBudget;
   /** Decides which origins and host names are accepted. Default: the server's own pages, under any host name. */
   readonly originPolicy?: OriginPolicy;
+  /** Lets a certificate log in. `api` must have the layer `withIdentities`. */
+  readonly identities?: Identities;
   /** The rate limit per client. Default: none. */
   readonly rate?: RatePolicy | undefined;
   /** Whether etcd's JSON API is served (`--enable-grpc-gateway`). Default true. */
@@ -89,6 +92,7 @@ export function createGateway(given: GatewayOptions): Gateway {
     options.originPolicy ?? new OriginPolicy(),
     options.rate,
     options.authEnabled,
+    options.identities,
   );
   const serveV1 = v1Handler(v1.app, checks, options.prng);
   const others = routeOtherPaths(options, checks);
@@ -157,7 +161,7 @@ function routeOtherPaths(options: GatewayOptions, checks: RequestChecks): Hono {
     return undefined;
   });
   app.all('/openapi.json', (c) => v1.app.fetch(c.req.raw, c.env));
-  app.route('/', opsRoutes(options, originPolicy));
+  app.route('/', opsRoutes(options, checks));
   if (staticFiles !== undefined) {
     app.get('*', async (c, next) => {
       const file = await staticFiles(c.req.path);

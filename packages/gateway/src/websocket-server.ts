@@ -51,16 +51,15 @@ export class UpgradeHandler {
     const path = parsePath(req.url ?? '');
     const rules = etcdPath === undefined ? RULES.v1Socket : RULES.v3Socket;
     // An upgrade counts as a request, because on etcd's paths each socket is one call.
-    const refusal =
-      checks.check(rules, req, path).refusal ??
-      this.#findRefusal(req, etcdPath !== undefined || path === '/v1/watch');
+    const verdict = checks.check(rules, req, path);
+    const refusal = verdict.refusal ?? this.#findRefusal(req, etcdPath !== undefined || path === '/v1/watch');
     if (refusal !== undefined) {
       log.debug({ url: req.url, origin: req.headers.origin, ...refusal }, 'socket refused');
       return refuse(socket, refusal, clock);
     }
     (etcdPath === undefined ? this.#own : this.#etcd).handleUpgrade(req, socket, head, (ws) => {
       this.#track(ws, req);
-      if (json === undefined || etcdPath === undefined) return v1.acceptSocket(ws, req);
+      if (json === undefined || etcdPath === undefined) return v1.acceptSocket(ws, req, verdict.certificate);
       const onInput = probeIfUnanswered(req.socket, clock, () => ws.ping());
       socket.on('data', onInput);
       serveEtcdSocket(json, ws, req, etcdPath);

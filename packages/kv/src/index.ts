@@ -8,6 +8,7 @@ export {
   checkRoot,
   checkTxn,
   checkUser,
+  listAccesses,
 } from './auth/auth-checks.ts';
 export { type AuthStore, ROOT } from './auth/auth-store.ts';
 export { ALL_PERMISSIONS, GrantedPermissions, type KeyPermissions } from './auth/key-permissions.ts';
@@ -54,6 +55,7 @@ export {
   validateTxnSteps,
 } from './txn/request-validation.ts';
 export { commandCost, keepsValues } from './txn/storage-quota.ts';
+export { pendingWatch } from './watch/pending-watch.ts';
 export {
   WatchHub,
   type WatchStats,

@@ -17,6 +17,7 @@ export {
 } from './registry.ts';
 export { decodeRules, toRulesKey } from './routing/keys.ts';
 export type { RoutingTable } from './routing/routing-table.ts';
+export { CHECK_INDEX_PREFIX, CHECK_SECRETS_PREFIX, REGISTRY_PREFIX } from './store/check-keys.ts';
 export {
   type CatalogQuery,
   decodeInstance,

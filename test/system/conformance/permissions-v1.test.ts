@@ -72,6 +72,7 @@ const ROWS: readonly Row[] = [
   ['GET /v1/watch?prefix=k', 200, 200],
   ['GET /v1/watch?cluster=true', 200, 200],
   ['POST /v1/auth/tokens', 403, 200, { services: ['s'] }],
+  ['GET /v1/auth/user', 200, 200],
   ['GET /v1/members', 200, 200],
   ['GET /v1/members/status', 200, 200],
   ['GET /v1/status', 200, 200],
@@ -80,7 +81,7 @@ const ROWS: readonly Row[] = [
 
 /** These need no login. */
 const OPEN = [
-  ...['/health', '/livez', '/readyz', '/version', '/metrics', '/openapi.json'].map(
+  ...['/health', '/livez', '/readyz', '/version', '/metrics', '/openapi.json', '/v1/auth/issuers'].map(
     (path) => [`GET ${path}`] as const,
   ),
   ['POST /v1/auth/login', { name: 'powerless', password: 'password' }],

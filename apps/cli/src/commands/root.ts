@@ -1,6 +1,7 @@
 import { bool } from '../flags/flag.ts';
 import { FORMATS } from '../flags/globals.ts';
 import { type Group, verb } from '../parser/command.ts';
+import { ACCESS } from './access/definitions.ts';
 import { AUTH_VERBS } from './auth/auth.ts';
 import { ROLE_VERBS } from './auth/role.ts';
 import { USER_VERBS } from './auth/user.ts';
@@ -56,6 +57,7 @@ export function rootCommand(name: string): Group {
     ...COPY_COMMANDS,
     ...KV_COMMANDS,
     ...MAINTENANCE_VERBS,
+    ACCESS,
     CHECK,
     COMPLETION,
     ELECT,

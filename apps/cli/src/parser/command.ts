@@ -23,6 +23,8 @@ export type Call<F extends Flags = Flags> = {
   send<T>(call: (api: EtcdApi, options: CallOptions) => Promise<T>): Promise<T>;
   /** Returns a client of the REST API at the endpoints of the flags. */
   connectRest(): Promise<RestClient>;
+  /** Returns the endpoints, certificates and login that the flags name. */
+  spec(): Promise<ConnectSpec>;
   /** Connects to another cluster; closed with the rest. */
   dial(spec: ConnectSpec): Promise<EtcdClient>;
 };

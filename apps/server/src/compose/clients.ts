@@ -2,10 +2,11 @@ import { KvError } from '@muster/contract';
 import type { GrpcSettings } from '@muster/daemon/adapters';
 import { openFrontend } from '@muster/daemon/frontend';
 import { ENVELOPE_BYTES, GrpcServer } from '@muster/etcd/grpc-server';
-import { withScopedTokens } from '@muster/gateway';
+import { Identities, withIdentities, withScopedTokens } from '@muster/gateway';
 import type { TlsIdentity } from '@muster/http-server';
 import { createConcurrency, txnItemsMax } from '@muster/kv';
 import type { LocalApi, Member } from '@muster/member';
+import { createMemberAccounts, openKeyStore } from '../auth/member-accounts.ts';
 import { memberIssuers } from '../auth/member-issuers.ts';
 import { type Config, findDashboardDir } from '../config/config.ts';
 import { ETCD_CLUSTER_VERSION, ETCD_STORAGE_VERSION, ETCD_VERSION } from '../config/version.ts';
@@ -26,7 +27,19 @@ export async function serveClients(
 ) {
   const { clock, budget, metrics, log } = runtime;
   const store = withAskMembers(local, member, (question) => frontend.registry.answerMember(question));
-  const api: LocalApi = withScopedTokens(store, memberIssuers(member, local), clock);
+  const keyOptions = {
+    clock,
+    log,
+    tokenFiles: config.tokenFiles,
+    keyStore: openKeyStore(config.dataDir, log),
+  };
+  const identities = new Identities(createMemberAccounts(member, local), keyOptions);
+  undo.push(async () => identities.close());
+  const api: LocalApi = withIdentities(
+    withScopedTokens(store, memberIssuers(member, local), clock),
+    identities,
+    clock,
+  );
   // HTTP and gRPC share this, because a client may retry a lock over the other protocol.
   const concurrency = createConcurrency(api, clock);
   const epoch = () => member.machine.epoch;
@@ -39,7 +52,8 @@ export async function serveClients(
     authEnabled: () => api.authEnabled,
     isEnablingAuth: () => api.isEnablingAuth,
     epoch,
-    findUser: (token) => api.findUser(token),
+    identities,
+    findUser: (token) => api.findUser(token) ?? identities.recall(token)?.user,
     memberUrls: () => member.machine.members().flatMap(({ clientUrls }) => clientUrls),
     memberHealth: (id) => id === member.id || member.isConnected(id),
     askOthers: askOthers(member),

@@ -56,6 +56,7 @@ export function readTlsConfig(values: FlagValues, port: Port, warnings: string[]
     files: settings.files,
     policy: {
       requireCertificate: settings.requireCertificate,
+      ...(port === 'client' && values['client-cert-optional'] && { admitsAnonymous: true }),
       allowedNames: settings.names,
       allowedHosts: settings.hosts,
       ...(port === 'peer' && { verifyAddress: !values['peer-skip-client-san-verification'] }),

@@ -169,10 +169,12 @@ const SECURITY = {
   'client-cert-auth': flag(
     parseBoolean,
     'false',
-    'Refuse clients without a certificate; its common name is the user of gRPC calls.',
+    'Refuse clients without a certificate; its common name is the user, except under /v3.',
   ),
   'trusted-ca-file': flag(parseText, '', 'Authorities whose client certificates are trusted.'),
   'client-crl-file': flag(parseText, '', 'Client certificates that are revoked.'),
+  'client-cert-optional': asOwn(CLIENT_FLAGS['client-cert-optional']),
+  'issuer-token-file': asOwn(CLIENT_FLAGS['issuer-token-file']),
   'client-cert-allowed-cn': flag(parseNames, '', 'A client certificate must have one of these common names.'),
   'client-cert-allowed-hostname': flag(
     parseNames,

@@ -32,6 +32,8 @@ type ConsulOptions = AdapterContext & {
   readonly longPolls: LongPolls;
   /** Checks host, origin and rate. */
   check(req: Request, token: string | undefined, isBlocking: boolean): Refusal | undefined;
+  /** Returns the token of a client certificate that names a user. */
+  findCertificate?(req: Request): string | undefined;
   /** Puts the gateway's limits on pipelined requests, bodies and unread responses around a listener. */
   guard(listener: RequestListener): RequestListener;
 };
@@ -126,12 +128,14 @@ class Handler {
   /** Responds itself unless the request is a question to the catalog. */
   #admit(req: Request, res: Response): Question | undefined {
     const { method, url = '', headers, socket } = req;
-    const isPlain = isDecidedByUrl(req);
+    const certificate = this.#options.findCertificate?.(req);
+    const isPlain = certificate === undefined && isDecidedByUrl(req);
     const known = isPlain ? this.#questions.get(url) : undefined;
     if (known !== undefined) return this.#passes(req, res, undefined, false) ? known : undefined;
     const [, path = '', search] = /^([^?]*)\??(.*)$/s.exec(url) ?? [];
     const query = new URLSearchParams(search);
-    const own = readCredentials(headers, query);
+    const own =
+      readCredentials(headers, query) ?? (certificate === undefined ? undefined : { token: certificate });
     if (!this.#passes(req, res, own && 'token' in own ? own.token : undefined, query.has('index')))
       return undefined;
     if (method !== 'GET' && method !== 'HEAD')

@@ -13,6 +13,7 @@ export type XdsOptions = {
   readonly urls: readonly string[];
   /** As whom clients without a token read. */
   readonly user: Credentials | undefined;
+  readonly findCertificate?: SessionHost['findCertificate'];
   /** The checks, limits and metrics that the server's other gRPC calls have. */
   readonly grpc: Pick<GrpcServerOptions, 'refuse' | 'admit' | 'limits' | 'health' | 'observer'>;
 };
@@ -28,13 +29,23 @@ const LOG_PERIOD_MS = 10_000;
 
 /** Binds every URL, or none. Throws `StartRefused` if an address is not available. */
 export async function serveXds(options: XdsOptions, context: AdapterContext): Promise<XdsListener> {
-  const { urls, user } = options;
+  const { urls, user, findCertificate } = options;
   const { registry, clock, log, budget, tls, connectionLimiter, limits } = context;
   const warn = throttleWarnings(log, clock, LOG_LINES, LOG_PERIOD_MS);
   const stats = { streams: 0, nacks: 0 };
   const limiter = new Limiter(LIMITS.xdsTargets, clock);
   const { cache: services, observers } = registry;
-  const host: SessionHost = { services, clock, limiter, warn, user, observers, targets: new Map(), stats };
+  const host: SessionHost = {
+    services,
+    clock,
+    limiter,
+    warn,
+    user,
+    findCertificate,
+    observers,
+    targets: new Map(),
+    stats,
+  };
   const routes: GrpcRoute[] = [
     {
       type: 'stream',

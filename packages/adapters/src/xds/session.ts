@@ -25,6 +25,8 @@ import { ENVOY_NAMES_MAX, readSettings, type Settings, Wildcard } from './wildca
 export type SessionHost = TargetHost & {
   /** As whom streams without a token read. */
   readonly user: Credentials | undefined;
+  /** Returns the token for a certificate's common name, if that is a user. */
+  readonly findCertificate?: ((name: string) => string | undefined) | undefined;
   readonly observers: Pick<Registry['observers'], 'add'>;
   /** By token and name. */
   readonly targets: Map<string, Target>;
@@ -68,6 +70,7 @@ const REST_MS_PER_TARGET = 0.1;
 export class AdsSession implements StreamSession<Uint8Array> {
   ready = true;
   readonly #host: SessionHost;
+  readonly #token: string | undefined;
   readonly #stream: CallStream<Buffer>;
   readonly #clientId: ClientId;
   readonly #queue: RunQueue;
@@ -98,6 +101,8 @@ export class AdsSession implements StreamSession<Uint8Array> {
   constructor(host: SessionHost, stream: CallStream<Buffer>) {
     this.#host = host;
     this.#stream = stream;
+    const { token, certificateName } = stream.options;
+    this.#token = token || (certificateName && host.findCertificate?.(certificateName)) || undefined;
     this.#clientId = stream.options.caller ?? { connection: stream };
     this.#queue = getScheduler(host.clock).queues.feed;
     this.#observer = { client: '', address: stream.options.source ?? '' };
@@ -191,7 +196,7 @@ export class AdsSession implements StreamSession<Uint8Array> {
   }
 
   #openWildcard(settings: Settings): Wildcard {
-    const { token, source } = this.#stream.options;
+    const [token, { source }] = [this.#token, this.#stream.options];
     const follow = (names: readonly string[]) => {
       const added = this.#replaceNames(CLUSTER, new Set(names));
       const pending = this.#queue.advance(this.#clientId, this.#subscribe(CLUSTER, added, false));
@@ -237,12 +242,12 @@ export class AdsSession implements StreamSession<Uint8Array> {
   }
 
   #toKey(name: string): string {
-    return JSON.stringify([this.#stream.options.token, name]);
+    return JSON.stringify([this.#token, name]);
   }
 
   #watch(name: string): Watch {
     const { targets, user } = this.#host;
-    const { token, source } = this.#stream.options;
+    const [token, { source }] = [this.#token, this.#stream.options];
     const key = this.#toKey(name);
     const target = targets.get(key) ?? new Target(this.#host, name, token ? { token } : user);
     targets.set(key, target);
@@ -411,8 +416,11 @@ export class AdsSession implements StreamSession<Uint8Array> {
     // Only a client that may read the service can hold up its drains.
     if (version.revision !== undefined && target.service) {
       const seen = () => (this.#hasRoutes(target) ? target.seenWith(watch.accepted) : 0);
-      const { token } = this.#stream.options;
-      watch.leave ??= this.#host.observers.add({ ...target.service, token }, this.#observer, seen);
+      watch.leave ??= this.#host.observers.add(
+        { ...target.service, token: this.#token },
+        this.#observer,
+        seen,
+      );
     } else {
       watch.leave?.(true);
       watch.leave = undefined;

@@ -882,6 +882,47 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/auth/user": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Say whom the request's token or certificate stands for
+         * @description The object is empty if authentication is off, or if a gateway cannot tell.
+         */
+        get: operations["getUser"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/auth/issuers": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List the OIDC issuers at which people can sign in
+         * @description Sign in with the authorization code flow and PKCE, with `audience` as the client id, and send the ID token as
+         *     `Authorization: Bearer <token>`.
+         */
+        get: operations["listIssuers"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/auth/tokens": {
         parameters: {
             query?: never;
@@ -932,6 +973,21 @@ export interface components {
         Login: {
             name: string;
             password: string;
+        };
+        CurrentUser: {
+            /** @description The person or service that events name. */
+            name?: string;
+            /** @description The user of the store whose roles apply. */
+            user?: string;
+        };
+        IssuerList: {
+            issuers: {
+                url: string;
+                /** @description It is also the OAuth client id. */
+                audience: string;
+                /** @description The scopes to ask for, if the access file names them. */
+                scopes?: string[];
+            }[];
         };
         LoggedIn: {
             token: string;
@@ -4766,6 +4822,71 @@ export interface operations {
             410: components["responses"]["Problem"];
             413: components["responses"]["Problem"];
             415: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+        };
+    };
+    getUser: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The client's name and user */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CurrentUser"];
+                };
+            };
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+        };
+    };
+    listIssuers: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The issuers of the access file that give a role to somebody */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["IssuerList"];
+                };
+            };
+            400: components["responses"]["Problem"];
+            403: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
             421: components["responses"]["Misdirected"];
             429: components["responses"]["Problem"];
             431: components["responses"]["HeadTooLarge"];

@@ -29,7 +29,9 @@ export function readCallOptions(
   if (headers['muster-calls'] === 'false') options.calls = false;
   const epoch = headers[EPOCH_METADATA];
   if (epoch !== undefined && epoch !== ANY_EPOCH) options.epoch = epoch;
-  if (certificateName !== undefined) options.certificateName = certificateName;
+  // A browser shows its certificate for any page.
+  if (certificateName !== undefined && headers.origin === undefined)
+    options.certificateName = certificateName;
   if (source !== undefined) options.source = source;
   const version = headers['client-api-version'];
   if (version !== undefined && !isValidText(version)) {

@@ -1,6 +1,6 @@
 /** Writes gRPC responses to an HTTP/2 stream. */
 import { abridged } from '@muster/base';
-import { EPOCH_METADATA } from '@muster/contract';
+import { DETAIL_METADATA, EPOCH_METADATA } from '@muster/contract';
 import { encodeFields, type ServerStream } from '@muster/http-server';
 import type { GrpcStatus } from '../messages/status.ts';
 
@@ -8,12 +8,15 @@ const HEADERS = [':status', '200', 'content-type', 'application/grpc'];
 const PLAIN_HEADERS = encodeFields(HEADERS);
 const OK_TRAILERS = encodeFields(['grpc-status', '0', 'grpc-message', '']);
 
-const statusFields = ({ code, message }: GrpcStatus) => [
+const DETAIL_CHARS_MAX = 600;
+
+const statusFields = ({ code, message, detail }: GrpcStatus) => [
   'grpc-status',
   String(code),
   'grpc-message',
   // A message can quote the client, and escaping makes it up to nine times as long.
   percentEncoded(abridged(message)),
+  ...(detail === undefined ? [] : [DETAIL_METADATA, percentEncoded(abridged(detail, DETAIL_CHARS_MAX))]),
 ];
 
 /** Sends the response headers; `finish` must follow. `epoch` is set only if the client asked for it. */

@@ -1,6 +1,6 @@
 import type { BudgetShare, Limiter, MemoryBudget, RunQueue } from '@muster/admission';
 import type { Clock, Timer } from '@muster/base';
-import { GrpcCode, KvError } from '@muster/contract';
+import { GrpcCode, isRefusal, KvError } from '@muster/contract';
 import { Http2Code, type ServerStream, type StreamListener } from '@muster/http-server';
 import type { Caller, CallOptions } from '@muster/kv';
 import { evicted, GrpcStatus, toGrpcStatus } from '../messages/status.ts';
@@ -151,6 +151,7 @@ export abstract class ServerCall implements Caller, StreamListener {
   fail(thrown: unknown): void {
     if (this.#over) return;
     const status = toGrpcStatus(thrown);
+    if (this.#wantsEpoch && thrown instanceof KvError && isRefusal(thrown)) status.detail = thrown.detail;
     if (status.fault !== undefined) this.host.onFault(status.fault, this.#method.path);
     this.conclude(status.code);
     this.sendError(status);

@@ -6,6 +6,8 @@ export class GrpcStatus extends Error {
   readonly code: number;
   /** Set if the server itself failed, which the operator must learn from the log. */
   readonly fault: KvError | undefined;
+  /** Goes into the trailer `DETAIL_METADATA`, because etcd's clients compare the text. */
+  detail: string | undefined;
 
   constructor(code: number, text: string, fault?: KvError) {
     super(text);

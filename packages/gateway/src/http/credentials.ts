@@ -23,10 +23,13 @@ export function bearerToken(authorization: string | undefined): string | undefin
  * Also accepts HTTP Basic (RFC 7617), for Prometheus, which cannot log in. No response may ask for it, because a browser
  * would then prompt for a password and send it unasked from then on. Throws AUTH_FAILED if it is malformed.
  */
-export function staticCredentials(authorization: string | undefined): Credentials | undefined {
+export function staticCredentials(
+  authorization: string | undefined,
+  certificate?: string,
+): Credentials | undefined {
   const basic = /^basic\s+(.*)$/is.exec(authorization ?? '')?.[1];
   if (basic === undefined) {
-    const token = bearerToken(authorization);
+    const token = bearerToken(authorization) ?? certificate;
     return token === undefined ? undefined : { token };
   }
   const text = Buffer.from(basic, 'base64').toString();
@@ -69,16 +72,27 @@ function withoutScheme(token: string): string {
   return token.startsWith('Bearer ') ? token.slice('Bearer '.length) : token;
 }
 
-const named = new WeakMap<Socket, boolean>();
+const names = new WeakMap<Socket, string | null>();
 
-/** Whether the client has a verified certificate with a common name. Under HTTP/2, `socket` is a stand-in. */
-export function hasCommonName(socket: Socket | undefined): boolean {
+/**
+ * Returns the common name of the client's verified certificate, `''` if there is none, or `null` if the connection has closed
+ * before it was read. Under HTTP/2, `socket` is a stand-in.
+ */
+export function getCommonName(socket: Socket | undefined): string | null {
   const tls = socket as TLSSocket | undefined;
-  if (tls?.authorized !== true) return false;
-  if (!named.has(tls)) {
+  if (tls?.authorized !== true) return '';
+  if (!names.has(tls)) {
     // Despite its types, Node returns null once the connection is closed, and an empty object without a certificate.
     const certificate = tls.getPeerCertificate();
-    named.set(tls, certificate === null || (certificate.subject?.CN ?? '').length > 0);
+    // With several names the last wins, as in Go.
+    names.set(tls, certificate && ([certificate.subject?.CN].flat().at(-1) ?? ''));
   }
-  return named.get(tls) as boolean;
+  return names.get(tls) as string | null;
 }
+
+/** A proxy's own certificate says nothing of the client whose request it forwards. */
+export function isForwarded(headers: IncomingHttpHeaders): boolean {
+  return FORWARDED.some((name) => headers[name] !== undefined);
+}
+
+const FORWARDED = ['forwarded', 'x-forwarded-for', 'x-forwarded-host', 'x-forwarded-port', 'x-real-ip'];

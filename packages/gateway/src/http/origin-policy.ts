@@ -106,6 +106,18 @@ export class OriginPolicy {
     return page === undefined || !this.#isOriginKnown(page, headers, socket);
   }
 
+  /**
+   * Whether a program, a person or a page of this cluster has caused a request over TLS. A browser shows its certificate for
+   * any page, so no other page may use that, whatever `--cors` allows.
+   */
+  mayUseCertificate(headers: IncomingHttpHeaders): boolean {
+    const { origin, 'sec-fetch-site': site } = headers;
+    if (origin === undefined)
+      return site === undefined ? !isBrowser(headers) : site === 'same-origin' || isTyped(headers);
+    if (origin === `https://${headers.host ?? firstValue(headers[':authority'])}`) return true;
+    return origin.startsWith('https:') && this.#members().some((member) => member.origin === origin);
+  }
+
   /** Counts and logs a refusal that is about to be sent. */
   report({ reason, text }: OriginRefusal, { origin, host }: IncomingHttpHeaders, socket?: Socket): void {
     this.#refusals?.add(reason, text.trim(), { origin, host, address: socket?.remoteAddress });

@@ -6,9 +6,17 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
 import type { CallOptions } from '@muster/kv';
+import type { Identities } from '../identity/identities.ts';
 import type { RatePolicy, TightestVerdict } from '../rate/rate-policy.ts';
 import type { RawHeaders } from './cors.ts';
-import { bearerToken, etcdSocketToken, etcdToken, hasCommonName, socketToken } from './credentials.ts';
+import {
+  bearerToken,
+  etcdSocketToken,
+  etcdToken,
+  getCommonName,
+  isForwarded,
+  socketToken,
+} from './credentials.ts';
 import { RecentAttempts } from './duplicate-attempts.ts';
 import { firstValue } from './node-bindings.ts';
 import type { OriginPolicy } from './origin-policy.ts';
@@ -17,8 +25,8 @@ import type { OriginPolicy } from './origin-policy.ts';
 type Rules = {
   /** A GET can read the store, so a foreign page must not be able to cause one. */
   readonly foreignReads?: true;
-  /** Over gRPC the name in a client certificate is the user. etcd refuses it where it would be ignored silently. */
-  readonly certificateName?: true;
+  /** The name in a client certificate is the user. etcd's JSON API ignores it, and refuses it rather than do so silently. */
+  readonly certificateName?: 'user' | 'refused';
   readonly duplicates?: true;
   /** Finds the token that the rate limit charges along with the address. Without it there is no limit. */
   readonly rateByToken?: (headers: IncomingHttpHeaders) => string | undefined;
@@ -29,14 +37,15 @@ type Rules = {
 export const RULES = {
   v1: {
     foreignReads: true,
+    certificateName: 'user',
     duplicates: true,
     rateByToken: ({ authorization }) => bearerToken(authorization),
     rateHeaders: true,
   },
   v1Preflight: { foreignReads: true },
-  v1Socket: { rateByToken: socketToken },
-  v3: { certificateName: true, rateByToken: etcdToken },
-  v3Socket: { certificateName: true, rateByToken: etcdSocketToken },
+  v1Socket: { certificateName: 'user', rateByToken: socketToken },
+  v3: { certificateName: 'refused', rateByToken: etcdToken },
+  v3Socket: { certificateName: 'refused', rateByToken: etcdSocketToken },
   /** Health, metrics and the dashboard. */
   ops: {},
   /** `admitCall` charges the rate later, because an exemption can depend on the decoded request. */
@@ -52,7 +61,12 @@ export type Refusal = {
 };
 
 /** Each transport renders a refusal in its own format. `headers` go into the response in any case. */
-type Verdict = { readonly refusal?: Refusal; readonly headers?: RawHeaders | undefined };
+type Verdict = {
+  readonly refusal?: Refusal;
+  readonly headers?: RawHeaders | undefined;
+  /** The token that stands for the client's certificate. A token in the request takes precedence. */
+  readonly certificate?: string | undefined;
+};
 
 type CheckedRequest = {
   readonly method?: string | undefined;
@@ -77,8 +91,16 @@ export class RequestChecks {
   readonly #rate: RatePolicy | undefined;
   readonly #authEnabled: (() => boolean) | undefined;
   readonly #attempts = new RecentAttempts();
+  readonly #identities: Identities | undefined;
+  readonly #certificates = new WeakMap<Socket, string>();
 
-  constructor(originPolicy: OriginPolicy, rate?: RatePolicy, authEnabled?: () => boolean) {
+  constructor(
+    originPolicy: OriginPolicy,
+    rate?: RatePolicy,
+    authEnabled?: () => boolean,
+    identities?: Identities,
+  ) {
+    this.#identities = identities;
     this.originPolicy = originPolicy;
     this.#rate = rate;
     this.#authEnabled = authEnabled;
@@ -93,21 +115,46 @@ export class RequestChecks {
       policy.report(foreign, headers, socket);
       return { refusal: foreign };
     }
-    if (rules.certificateName && this.#authEnabled?.() && hasCommonName(socket))
+    if (rules.certificateName === 'refused' && this.#authEnabled?.() && getCommonName(socket) !== '')
       return { refusal: NAMED_CERTIFICATE };
     // A refusal by rate promises that nothing has happened, so the SDK would repeat a write that the original has made.
     const attempt = rules.duplicates && method === 'POST' ? firstValue(headers['x-attempt-id']) : undefined;
     if (attempt && !this.#attempts.add(attempt, socket?.remoteAddress)) return { refusal: DUPLICATE };
     const rate = this.#rate;
-    if (rate === undefined || rules.rateByToken === undefined) return PASSED;
-    const quota = rate.take({ address: socket?.remoteAddress, token: rules.rateByToken(headers) }, path);
+    const certificate = rules.certificateName === 'user' ? this.#findCertificate(headers, socket) : undefined;
+    const passed = certificate === undefined ? PASSED : { certificate };
+    if (rate === undefined || rules.rateByToken === undefined) return passed;
+    const quota = rate.take(
+      { address: socket?.remoteAddress, token: rules.rateByToken(headers) ?? certificate },
+      path,
+    );
     const reported = rules.rateHeaders && rateHeaders(quota, rate.windowMs);
-    if (quota.ok) return reported ? { headers: reported } : PASSED;
+    if (quota.ok) return reported ? { headers: reported, certificate } : passed;
     const text = `more than ${quota.max} requests in ${seconds(rate.windowMs)} s from this ${quota.by}`;
     return {
       refusal: { reason: 'rate', status: 429, text, retryAfter: seconds(quota.resetMs) },
       headers: reported,
     };
+  }
+
+  #findCertificate(headers: IncomingHttpHeaders, socket: Socket | undefined): string | undefined {
+    const name = getCommonName(socket);
+    if (
+      !name ||
+      !socket ||
+      !this.#identities ||
+      isForwarded(headers) ||
+      !this.originPolicy.mayUseCertificate(headers)
+    )
+      return undefined;
+    if (!this.#certificates.has(socket)) this.#certificates.set(socket, this.#identities.toToken(name));
+    return this.#certificates.get(socket);
+  }
+
+  /** Returns the token of a certificate that names a user. Adapters and metrics serve other clients as they do strangers. */
+  findUserCertificate({ headers, socket }: CheckedRequest): string | undefined {
+    const name = getCommonName(socket);
+    return name && this.#identities?.accounts.has(name) ? this.#findCertificate(headers, socket) : undefined;
   }
 
   /** Returns the check for a further port that only reads the store. It shares the rate limit with this one. */

@@ -8,7 +8,7 @@ import type { Registry } from '@muster/registry';
 import { type Context, type Handler, Hono } from 'hono';
 import { staticCredentials } from '../http/credentials.ts';
 import { getRequestHead, nodeEnv } from '../http/node-bindings.ts';
-import type { OriginPolicy } from '../http/origin-policy.ts';
+import type { RequestChecks } from '../http/request-checks.ts';
 import { ALARMS, CHECKS_BY_PATH, type Checks, checkHealth, runChecks } from './health.ts';
 import type { Metrics } from './metrics.ts';
 import { SharedProbes } from './shared-probes.ts';
@@ -48,7 +48,7 @@ const OPTIONS = {
 const UNCACHED = { 'Cache-Control': 'no-store' };
 const TEXT = { 'Content-Type': 'text/plain; charset=utf-8', ...UNCACHED };
 
-export function opsRoutes(deps: OpsOptions, originPolicy: OriginPolicy): Hono {
+export function opsRoutes(deps: OpsOptions, checks: RequestChecks): Hono {
   const { api, clock, metrics, version } = deps;
   const options = { ...OPTIONS, isEnablingAuth: deps.isEnablingAuth };
   const app = new Hono();
@@ -93,12 +93,12 @@ export function opsRoutes(deps: OpsOptions, originPolicy: OriginPolicy): Hono {
     const vars = probes.run('vars', () => readVars(api));
     return c.json(await probes.queued(c, vars));
   });
-  app.all('/metrics', serveMetrics(deps, originPolicy, probes));
+  app.all('/metrics', serveMetrics(deps, checks, probes));
   for (const path of ['/health', '/livez', '/readyz', '/version']) app.all(path, refuseMethod);
   return app;
 }
 
-function serveMetrics(deps: OpsOptions, originPolicy: OriginPolicy, probes: SharedProbes): Handler {
+function serveMetrics(deps: OpsOptions, checks: RequestChecks, probes: SharedProbes): Handler {
   const { metrics } = deps;
   const counts = new ServiceCounts(deps.registry);
   const encoded = new WeakMap<Promise<string>, Promise<Uint8Array>>();
@@ -108,9 +108,12 @@ function serveMetrics(deps: OpsOptions, originPolicy: OriginPolicy, probes: Shar
     if (named?.every(isNamespace) === false)
       return respondWithText(400, 'ns: names of namespaces expected, such as ns=default,staging\n');
     const counted = counts.text({
-      namespaces: originPolicy.mayBeForeign(headers, socket) ? [] : named && [...new Set(named)],
+      namespaces: checks.originPolicy.mayBeForeign(headers, socket) ? [] : named && [...new Set(named)],
       // Without users, made-up credentials would all be accepted, and each would get its own watches.
-      credentials: deps.authEnabled?.() === false ? undefined : identifyScraper(headers.authorization),
+      credentials:
+        deps.authEnabled?.() === false
+          ? undefined
+          : identifyScraper(headers.authorization, checks.findUserCertificate({ headers, socket })),
       source: socket?.remoteAddress,
     });
     const text = metrics.scrape();
@@ -133,9 +136,9 @@ function serveMetrics(deps: OpsOptions, originPolicy: OriginPolicy, probes: Shar
 }
 
 /** Credentials never fail a scrape, since the server's own metrics need none. Malformed ones are refused like a wrong token. */
-function identifyScraper(authorization: string | undefined) {
+function identifyScraper(authorization: string | undefined, certificate: string | undefined) {
   try {
-    return staticCredentials(authorization);
+    return staticCredentials(authorization, certificate);
   } catch {
     return { token: 'malformed' };
   }

@@ -60,12 +60,21 @@ export function withScopedTokens<Api extends EtcdApi>(api: Api, issuers: Issuers
   return Object.create(api, Object.getOwnPropertyDescriptors({ ...calls, ...streams }));
 }
 
-/** etcd's own locks and elections know no scoped tokens, so calls with one go to `recipes`, which are built on the layer. */
-export function withScopedRecipes(remote: ConcurrencyApi, recipes: ConcurrencyApi): ConcurrencyApi {
+/**
+ * etcd's own locks and elections know only its own tokens. So calls with a scoped one, or one that `isOther`, go to `recipes`,
+ * which are built on the layers.
+ */
+export function withScopedRecipes(
+  remote: ConcurrencyApi,
+  recipes: ConcurrencyApi,
+  isOther: (token: string | undefined) => boolean,
+): ConcurrencyApi {
   const calls = METHOD_ROWS.filter(([, { servedBy }]) => servedBy === 'concurrency').map(([name]) => [
     name,
     (request: never, options?: CallOptions) =>
-      (isScopedToken(options?.token) ? recipes : remote)[name as keyof ConcurrencyApi](request, options),
+      (isScopedToken(options?.token) || isOther(options?.token) ? recipes : remote)[
+        name as keyof ConcurrencyApi
+      ](request, options),
   ]);
   return Object.fromEntries(calls);
 }

@@ -107,14 +107,8 @@ export class TokenChecker {
     }
   }
 
-  /** Runs the making or checking of a signature. They share their threads with the log's writes. */
   queued<T>(options: CallOptions, job: () => Promise<T>): Promise<T> {
-    const { caller, signal, timeoutMs = CHECK_TIMEOUT_MS } = options;
-    const client = abortedWhen(
-      { address: getClientAddress(options) ?? '', connection: caller?.connection },
-      () => caller?.aborted || signal?.aborted || false,
-    );
-    return this.#signatures.run(client, job, { timeoutMs, timeoutError });
+    return queueSignature(this.#signatures, options, job);
   }
 
   #verify(token: string, claims: Claims, { secret }: Issuer, options: CallOptions) {
@@ -146,6 +140,16 @@ export class TokenChecker {
       this.#chars -= oldest.length;
     }
   }
+}
+
+/** Runs the making or checking of a signature with a permit. They share their threads with the log's writes. */
+export function queueSignature<T>(limiter: Limiter, options: CallOptions, job: () => Promise<T>): Promise<T> {
+  const { caller, signal, timeoutMs = CHECK_TIMEOUT_MS } = options;
+  const client = abortedWhen(
+    { address: getClientAddress(options) ?? '', connection: caller?.connection },
+    () => caller?.aborted || signal?.aborted || false,
+  );
+  return limiter.run(client, job, { timeoutMs, timeoutError });
 }
 
 /** Returns the options without anything that names a user or skips the checks. */

@@ -30,7 +30,7 @@ export function v1Handler(app: Hono, checks: RequestChecks, prng: Prng): V1Handl
     const url = splitUrl(request.url);
     const isPreflight = request.method === 'OPTIONS';
     const verdict = checks.check(isPreflight ? RULES.v1Preflight : RULES.v1, head, url.path, url.query);
-    const { refusal } = verdict;
+    const { refusal, certificate } = verdict;
     // A page that is not allowed gets no CORS headers.
     if (refusal?.reason === 'host' || refusal?.reason === 'origin')
       return send(textReply(refusal.status, refusal.text));
@@ -46,7 +46,15 @@ export function v1Handler(app: Hono, checks: RequestChecks, prng: Prng): V1Handl
     if (refusal !== undefined) return respond(refusalProblem(refusal, url.path, requestId));
     if (isPreflight) return respond(emptyReply(204, new ReplyHeaders()));
     const { incoming, outgoing, body } = env;
-    return app.fetch(request, { incoming, outgoing, body, url, requestId, respond } satisfies V1Env);
+    return app.fetch(request, {
+      incoming,
+      outgoing,
+      body,
+      url,
+      requestId,
+      certificate,
+      respond,
+    } satisfies V1Env);
   };
 }
 

@@ -9,7 +9,7 @@ import { StatusSampler } from './context/cluster-status.ts';
 import { V1Context, type V1Deps } from './context/context.ts';
 import { loadDocument, type OpenApiDocument } from './openapi/document.ts';
 import { requireQueryKey } from './params/keys.ts';
-import { createToken, login } from './routes/auth.ts';
+import { createToken, getUser, listIssuers, login } from './routes/auth.ts';
 import { getClusterStatus, getStatus, listMembers } from './routes/cluster.ts';
 import { deleteKey, getEntry, getKey, putEntry, putKey } from './routes/kv.ts';
 import { deleteKeys, listKeys } from './routes/kv-prefix.ts';
@@ -28,8 +28,8 @@ export type { V1Deps } from './context/context.ts';
 export type V1 = {
   /** The routes have full paths (`/v1/…`, `/openapi.json`). `v1Handler` runs the request checks before it calls them. */
   readonly app: Hono;
-  /** Takes over a WebSocket of `/v1/watch`. */
-  acceptSocket(ws: WebSocket, request: IncomingMessage): void;
+  /** Takes over a WebSocket of `/v1/watch`. `certificate` is the token that counts until the client sends one. */
+  acceptSocket(ws: WebSocket, request: IncomingMessage, certificate?: string): void;
   readonly document: OpenApiDocument;
   /** Counts the adapters' long polls with those of `/v1`, and has `drain` answer them. */
   readonly longPolls: Pick<V1Context, 'takeStream' | 'onRelease'>;
@@ -56,11 +56,13 @@ export function createV1(deps: V1Deps): V1 {
     watch: (_, request) => watch.stream(request),
     listMembers: (_, request) => listMembers(context, cluster, request),
     getClusterStatus: (_, request) => getClusterStatus(context, sampler, request),
+    getUser: (_, request) => getUser(context, deps, request),
+    listIssuers: (_, request) => listIssuers(context, deps, request),
     getDocument: () => ({ status: 200, headers: headerMap(documentHeaders), body: [document.json] }),
   });
   return {
     app,
-    acceptSocket: (ws, request) => watch.accept(ws, request),
+    acceptSocket: (...args) => watch.accept(...args),
     document,
     longPolls: context,
     answerMember: (question) => sampler.answer(question) ?? deps.registry.answerMember(question),

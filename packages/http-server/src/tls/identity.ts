@@ -40,6 +40,8 @@ type TlsFiles = {
 type TlsPolicy = {
   /** Refuses clients without a certificate signed by `ca`. If false, no certificate is requested. */
   readonly requireCertificate: boolean;
+  /** Admits a client that shows no certificate all the same. One that is shown must pass. */
+  readonly admitsAnonymous?: boolean;
   /** The other side's certificate must have one of these common names, unless the list is empty. */
   readonly allowedNames: readonly string[];
   /** The other side's certificate must cover one of these hosts, unless the list is empty. */
@@ -241,6 +243,10 @@ export class TlsIdentity {
   admits(socket: TLSSocket): boolean {
     if (!this.policy.requireCertificate) return true;
     const certificate = socket.getPeerCertificate();
+    if (this.policy.admitsAnonymous && !hasSubject(certificate)) {
+      socket.authorized = false;
+      return true;
+    }
     const reason = findRefusal(socket, certificate) ?? findNameRefusal(certificate, this.policy);
     if (reason === undefined) {
       // Handlers use the common name as a user only if this flag is set.

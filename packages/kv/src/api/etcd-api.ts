@@ -140,9 +140,10 @@ export type CallOptions = {
   /**
    * Shared by the calls of one long request, such as a wait for a lock. A member notes here whose `token` it is. Once a
    * call has succeeded and `isProven` is set, later ones run as that user even if the token has ended, as a watch does.
+   * `ended` fires with a `KvError` if watches must not outlast the token.
    */
-  readonly login?: { user?: Exclude<Origin, string>; isProven: boolean };
-  /** The common name of the verified client certificate. As in etcd, it is the user of gRPC calls without a token. */
+  readonly login?: { user?: Exclude<Origin, string>; isProven: boolean; ended?: AbortSignal | undefined };
+  /** The common name of the verified client certificate. As in etcd, it is the user of calls without a token. */
   readonly certificateName?: string;
   /** The client's address, if known. It is used to limit password guesses and to log changes to users. */
   readonly source?: string;

@@ -3,8 +3,8 @@
  * applied.
  */
 
-import { hex, IntegerMap, mark, type Steps, utf8TextOrUndefined } from '@muster/base';
-import { idToHex, KvError } from '@muster/contract';
+import { hex, IntegerMap, mark, type Steps, utf8Text, utf8TextOrUndefined } from '@muster/base';
+import { idToHex, KvError, suggestAccessLine } from '@muster/contract';
 import type { Identity, Origin } from '../api/auth-api.ts';
 import type { PutRequest, RequestOp, TxnRequest } from '../api/types.ts';
 import type { Command } from '../commands/commands.ts';
@@ -157,6 +157,28 @@ function requireOp(
   }
 }
 
+type Access = {
+  readonly type: 'read' | 'write';
+  readonly key: Uint8Array;
+  readonly rangeEnd?: Uint8Array | undefined;
+};
+
+/** Lists the permissions on keys that `requireOp` asks for, to explain a refusal. */
+export function listAccesses(op: RequestOp): Access[] {
+  if (op.type === 'none') return [];
+  if (op.type === 'range') return [{ ...op.range, type: 'read' }];
+  if (op.type === 'txn') {
+    const { compare, success, failure } = op.txn;
+    const reads = compare.map(({ key, rangeEnd }) => ({ type: 'read', key, rangeEnd }) as const);
+    return [...reads, ...[...success, ...failure].flatMap(listAccesses)];
+  }
+  const write = op.type === 'put' ? op.put : op.deleteRange;
+  return (write.prevKv ? (['write', 'read'] as const) : (['write'] as const)).map((type) => ({
+    ...write,
+    type,
+  }));
+}
+
 /** Skips the ranges that the user may write, so the cost depends on the user's permissions and not on the lease's size. */
 function requireLease(permissions: KeyPermissions, leases: LeaseTable, id: bigint): void {
   for (let from = permissions.nextUnwritable(LOWEST_KEY); from !== undefined; ) {
@@ -184,7 +206,10 @@ function requireWrite(permissions: KeyPermissions, key: Uint8Array, rangeEnd?: U
 function deniedKeys(what: 'read' | 'write', key: Uint8Array, rangeEnd: Uint8Array | undefined): KvError {
   const keys =
     rangeEnd === undefined ? keyText(key) : `all keys from ${keyText(key)} to ${keyText(rangeEnd)}`;
-  return denied(`this user may not ${what} ${keys}: ask root to grant a role with that permission`);
+  const line = suggestAccessLine(what, utf8Text(key.subarray(0, 2 * SHOWN_BYTES)));
+  return denied(
+    `this user may not ${what} ${keys}: ask root to grant a role with that permission, or to add to the access file ${line}`,
+  );
 }
 
 const SHOWN_BYTES = 100;

@@ -6,6 +6,7 @@ import {
   checkRead,
   type EtcdApi,
   type Origin,
+  pendingWatch,
   type WatchHandle,
   type WatchRequest,
   type WatchSink,
@@ -14,7 +15,6 @@ import {
 import { ANY_USER_OF_THE_NAME, reasonAgainstWatch } from '../apply/watch-permissions.ts';
 import type { Member } from '../main-loop/member.ts';
 import type { Calls, Check } from './calls.ts';
-import { pendingWatch } from './pending-watch.ts';
 
 /** etcd's Watch service. A watch needs read access to its range for as long as it lasts (see `revokeWatches`). */
 export function watchService(calls: Calls) {

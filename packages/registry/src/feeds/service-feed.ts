@@ -47,6 +47,7 @@ export class Subscriber implements WatchHandle {
   isClosed = false;
   /** The number of the feed's progress response that it waits for, or 0. */
   awaitedProgress = 0;
+  onCancel: (() => void) | undefined;
   readonly #release: Release | undefined;
 
   constructor(query: CatalogQuery, next: number, sink: WatchSink, call: CallOptions, release?: Release) {
@@ -81,6 +82,7 @@ export class Subscriber implements WatchHandle {
   cancel(): void {
     this.isClosed = true;
     this.#release?.();
+    this.onCancel?.();
     this.feed?.remove(this);
   }
 

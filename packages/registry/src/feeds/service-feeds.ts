@@ -1,5 +1,6 @@
 /** Lets all subscribers of a service share one watch of the store. */
 import { getClientAddress, LIMITS, Limiter } from '@muster/admission';
+import { onAbort } from '@muster/base';
 import { ERRORS, isScopedToken, KvError } from '@muster/contract';
 import { type CallOptions, type WatchHandle, type WatchSink, watchReason } from '@muster/kv';
 import type { RegistryContext } from '../store/context.ts';
@@ -45,17 +46,9 @@ export class ServiceFeeds implements FeedHost {
   watch(query: CatalogQuery, startRevision: number, sink: WatchSink, call: CallOptions): WatchHandle {
     const release = this.#limiter.tryAcquire(getClientAddress(call));
     const subscriber = new Subscriber(query, startRevision, sink, call, release);
-    const refuse = (reason: string, detail?: string) =>
-      subscriber.end({
-        type: 'canceled',
-        header: NO_HEADER,
-        compactRevision: 0,
-        reason,
-        ...(detail && { detail }),
-      });
-    if (!release) this.context.clock.defer(() => refuse(ERRORS.TOO_MANY_REQUESTS.text));
+    if (!release) this.context.clock.defer(() => refuse(subscriber, ERRORS.TOO_MANY_REQUESTS.text));
     else if (call.token === undefined && this.#isKnown(subscriber)) this.attach(subscriber);
-    else this.#admit(subscriber).catch((error) => refuse(watchReason(error), KvError.from(error).detail));
+    else this.#admit(subscriber).catch((error) => refuseWith(subscriber, error));
     return subscriber;
   }
 
@@ -109,5 +102,20 @@ export class ServiceFeeds implements FeedHost {
       subscriber.call = { ...call, login: { ...login, isProven: true } };
     } else if (call.token !== undefined) subscriber.holder = `token ${call.token}`;
     this.attach(subscriber);
+    const { ended } = login;
+    if (ended) subscriber.onCancel = onAbort(ended, () => refuseWith(subscriber, ended.reason));
   }
 }
+
+function refuse(subscriber: Subscriber, reason: string, detail?: string): void {
+  subscriber.end({
+    type: 'canceled',
+    header: NO_HEADER,
+    compactRevision: 0,
+    reason,
+    ...(detail && { detail }),
+  });
+}
+
+const refuseWith = (subscriber: Subscriber, error: unknown): void =>
+  refuse(subscriber, watchReason(error), KvError.from(error).detail);

@@ -3,13 +3,22 @@ import { once } from 'node:events';
 import { connect } from 'node:http2';
 import { create, type DescMethod, toJson } from '@bufbuild/protobuf';
 import * as grpc from '@grpc/grpc-js';
-import { request } from 'undici';
+import { Agent, request } from 'undici';
 import { WebSocket } from 'ws';
 import { ASSIGNMENT } from '../../../../packages/adapters/src/xds/resources.ts';
 import { ADS, REQUEST, RESPONSE } from '../../../../packages/adapters/test/xds-messages.ts';
 import { RawCall } from '../../../../packages/etcd/test/grpc-harness.ts';
 import { firstAnswer } from '../../../support/grpc-call.ts';
 import type { EtcdRequest, HttpRequest } from './table.ts';
+
+/** PEM texts for an https URL. An empty token is not sent. */
+export type ClientTls = { readonly ca: Buffer; readonly cert?: Buffer; readonly key?: Buffer };
+
+const agents = new Map<ClientTls, Agent>();
+
+export function getAgent(tls: ClientTls): Agent {
+  return agents.get(tls) ?? (agents.set(tls, new Agent({ connect: tls })).get(tls) as Agent);
+}
 
 const readable = (value: unknown): string =>
   JSON.stringify(value, (_, one) =>
@@ -21,11 +30,13 @@ export async function overHttp(
   url: string,
   asked: HttpRequest,
   headers: Record<string, string>,
+  tls?: ClientTls,
 ): Promise<string> {
   const [line, body] = typeof asked === 'string' ? [asked] : asked;
   const [method, path] = line.split(' ') as ['GET', string];
   const answer = await request(url + path, {
     method,
+    ...(tls && { dispatcher: getAgent(tls) }),
     headers: { ...headers, ...(body && { 'content-type': 'application/json' }) },
     ...(body && { body: JSON.stringify(body) }),
   });
@@ -38,17 +49,21 @@ export async function overHttp(
 }
 
 /** An idle client does not keep the process alive. */
-const clients = new Map<string, grpc.Client>();
+const clients = new Map<string | ClientTls, grpc.Client>();
 
 export async function overGrpc(
   url: string,
   rpc: DescMethod,
   asked: EtcdRequest,
   token: string,
+  tls?: ClientTls,
 ): Promise<string> {
-  const client = clients.get(url) ?? new grpc.Client(new URL(url).host, grpc.credentials.createInsecure());
-  clients.set(url, client);
-  const answer = await firstAnswer(client, rpc, asked, token);
+  const credentials = tls
+    ? grpc.credentials.createSsl(tls.ca, tls.key, tls.cert)
+    : grpc.credentials.createInsecure();
+  const client = clients.get(tls ?? url) ?? new grpc.Client(new URL(url).host, credentials);
+  clients.set(tls ?? url, client);
+  const answer = await firstAnswer(client, rpc, asked, token || undefined);
   return `${'code' in answer ? 'failed ' : ''}${readable(answer)}`;
 }
 
@@ -61,8 +76,9 @@ export async function overSocket(
   protocols: string[],
   frames: readonly object[],
   wanted = /^(?!.*"welcome")/,
+  tls?: ClientTls,
 ): Promise<string> {
-  const socket = new WebSocket(url.replace('http', 'ws'), protocols);
+  const socket = new WebSocket(url.replace('http', 'ws'), protocols, tls);
   try {
     await once(socket, 'open');
     for (const frame of frames) socket.send(JSON.stringify(frame));
@@ -75,12 +91,14 @@ export async function overSocket(
   }
 }
 
-export async function overXds(url: string, target: string, token: string): Promise<string> {
-  const session = connect(url).on('error', () => {});
+export async function overXds(url: string, target: string, token: string, tls?: ClientTls): Promise<string> {
+  const session = connect(url, tls).on('error', () => {});
   try {
-    const call = new RawCall(session, `${ADS}/StreamAggregatedResources`, {
-      authorization: `Bearer ${token}`,
-    });
+    const call = new RawCall(
+      session,
+      `${ADS}/StreamAggregatedResources`,
+      token ? { authorization: `Bearer ${token}` } : {},
+    );
     call.send(REQUEST, { typeUrl: ASSIGNMENT, resourceNames: [target] });
     const response = await call.next(RESPONSE).catch(() => undefined);
     const code = response ? response.resourceErrors[0]?.errorDetail?.code : (await call.answer).status;

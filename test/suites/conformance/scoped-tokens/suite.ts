@@ -9,7 +9,7 @@ import { loadDocument } from '../../../../packages/gateway/src/v1/openapi/docume
 import { Watcher } from '../../../../packages/gateway/test/v1-harness.ts';
 import { base64, post } from '../../../support/etcd-json.ts';
 import { until } from '../../../support/until.ts';
-import { jsonOf, overGrpc, overHttp, overSocket, overXds } from './protocols.ts';
+import { type ClientTls, jsonOf, overGrpc, overHttp, overSocket, overXds } from './protocols.ts';
 import {
   CONSUL_ROW,
   ETCD_ROWS,
@@ -30,9 +30,10 @@ export type Server = {
   readonly hasGrpc: boolean;
   /** Where users are changed, which for a gateway is behind its back. */
   readonly store: string;
+  readonly tls?: ClientTls;
 };
 
-const bearer = (token: string) => ({ authorization: `Bearer ${token}` });
+const bearer = (token: string) => (token ? { authorization: `Bearer ${token}` } : {});
 
 /** Sends the token without a scheme, which all releases of etcd accept, and returns the parsed body. */
 export async function call(url: string, token: string | undefined, asked: HttpRequest) {
@@ -89,7 +90,7 @@ export async function prepare(store: string): Promise<void> {
   await post(store, '/v3/auth/enable', {});
 }
 
-type Probe = { readonly name: string; readonly kind: string; ask(token: string): Promise<string> };
+export type Probe = { readonly name: string; readonly kind: string; ask(token: string): Promise<string> };
 
 function probes<Request>(
   way: string,
@@ -105,18 +106,26 @@ function probes<Request>(
   );
 }
 
-function etcdProbes({ url, hasGrpc }: Server): Probe[] {
+function etcdProbes({ url, hasGrpc, tls }: Server): Probe[] {
   return METHOD_ROWS.flatMap(([name, method]) => {
     const { rpc } = method as unknown as { readonly rpc: DescMethod };
     const row = ETCD_ROWS[name];
     return [
-      ...(hasGrpc ? probes(`gRPC ${name}`, row, (asked, token) => overGrpc(url, rpc, asked, token)) : []),
+      ...(hasGrpc
+        ? probes(`gRPC ${name}`, row, (asked, token) => overGrpc(url, rpc, asked, token, tls))
+        : []),
       ...method.jsonPaths.flatMap((path) => [
         ...probes(`/v3/${path}`, row, (asked, token) =>
-          overHttp(url, [`POST /v3/${path}`, jsonOf(rpc, asked)], { authorization: token }),
+          overHttp(url, [`POST /v3/${path}`, jsonOf(rpc, asked)], token ? { authorization: token } : {}, tls),
         ),
         ...probes(`socket /v3/${path}`, row, (asked, token) =>
-          overSocket(`${url}/v3/${path}`, ['Bearer', token], [jsonOf(rpc, asked)]),
+          overSocket(
+            `${url}/v3/${path}`,
+            token ? ['Bearer', token] : [],
+            [jsonOf(rpc, asked)],
+            undefined,
+            tls,
+          ),
         ),
       ]),
     ];
@@ -125,25 +134,45 @@ function etcdProbes({ url, hasGrpc }: Server): Probe[] {
 
 const hello = { t: 'hello', v: 1 };
 
-function otherProbes({ url, consul, xds }: Server, epoch: string): Probe[] {
+function otherProbes({ url, consul, xds, tls }: Server, epoch: string): Probe[] {
   const http = (asked: HttpRequest, token: string) =>
-    overHttp(url, typeof asked === 'string' ? asked.replace('EPOCH', epoch) : asked, bearer(token));
+    overHttp(url, typeof asked === 'string' ? asked.replace('EPOCH', epoch) : asked, bearer(token), tls);
   return [
     ...Object.entries(V1_ROWS).flatMap(([id, row]) => probes(id, row, http)),
     ...probes('SSE', V1_ROWS.watch, (asked, token) =>
-      overHttp(url, asked, { ...bearer(token), accept: 'text/event-stream' }),
+      overHttp(url, asked, { ...bearer(token), accept: 'text/event-stream' }, tls),
     ),
     ...probes('subprotocol', SOCKET_ROW, (frame, token) =>
-      overSocket(`${url}/v1/watch`, [WATCH_PROTOCOL, `bearer.${token}`], [hello, frame]),
+      overSocket(
+        `${url}/v1/watch`,
+        [WATCH_PROTOCOL, ...(token ? [`bearer.${token}`] : [])],
+        [hello, frame],
+        undefined,
+        tls,
+      ),
     ),
     ...probes('auth frame', SOCKET_ROW, (frame, token) =>
-      overSocket(`${url}/v1/watch`, [WATCH_PROTOCOL], [{ t: 'auth', token }, hello, frame]),
+      overSocket(
+        `${url}/v1/watch`,
+        [WATCH_PROTOCOL],
+        [...(token ? [{ t: 'auth', token }] : []), hello, frame],
+        undefined,
+        tls,
+      ),
     ),
-    ...probes('Consul', CONSUL_ROW, (asked, token) => overHttp(consul, asked, { 'x-consul-token': token })),
-    ...probes('xDS', XDS_ROW, (target, token) => overXds(xds, target, token)),
+    ...probes('Consul', CONSUL_ROW, (asked, token) =>
+      overHttp(consul, asked, { 'x-consul-token': token }, tls),
+    ),
+    ...probes('xDS', XDS_ROW, (target, token) => overXds(xds, target, token, tls)),
     ...probes('ops', OPS_ROW, http),
   ];
 }
+
+/** Returns a request for every endpoint of every protocol. */
+export const listProbes = (server: Server, epoch: string): Probe[] => [
+  ...etcdProbes(server),
+  ...otherProbes(server, epoch),
+];
 
 function outcomeOf(text: string): string {
   if (text.includes(SECRET) || text.includes(base64(SECRET))) return `leaked: ${text}`;
@@ -185,7 +214,7 @@ export function tableTests(serverOf: () => Server, suffix = ''): void {
   before(async () => {
     const { url } = serverOf();
     const { epoch, revision } = await call(url, await logIn(url, 'root'), 'GET /v1/status');
-    all = [...etcdProbes(serverOf()), ...otherProbes(serverOf(), epoch)];
+    all = listProbes(serverOf(), epoch);
     expiring = await mint(url, 'root', { ...SCOPE, ttl: '3s' });
     const { token } = expiring;
     const sub = { t: 'sub', id: 'a', sel: { service: { name: 'orders' } } };

@@ -209,6 +209,8 @@ export const V1_ROWS: Readonly<Record<keyof OpenApiOperations, Row<HttpRequest>>
   getStatus: { within: ['GET /v1/status'] },
   getDocument: { open: ['GET /openapi.json'] },
   login: { open: [['POST /v1/auth/login', { name: 'root', password: 'pw' }]] },
+  getUser: { write: ['GET /v1/auth/user'] },
+  listIssuers: { open: ['GET /v1/auth/issuers'] },
   createToken: { write: [['POST /v1/auth/tokens', SCOPE]] },
 };
 

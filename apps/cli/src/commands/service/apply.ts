@@ -1,6 +1,4 @@
 /** `service apply` makes the permanent instances and the rules of a namespace what a file declares. */
-import { readFile } from 'node:fs/promises';
-import { text } from 'node:stream/consumers';
 import { isLoopback, isServing, KvError, NO_VERDICT, type Registration, type Rules } from '@muster/contract';
 import { type InstanceId, instanceKey, loopbackWarning } from '@muster/registry';
 import type { Call, Run } from '../../parser/command.ts';
@@ -8,6 +6,7 @@ import { listView } from '../../print/printer.ts';
 import { badArgs, errorText, Failure, onlyArg } from '../../process/failure.ts';
 import { inParallel } from '../../process/parallel.ts';
 import { pause } from '../../process/pause.ts';
+import { readInput } from '../yaml-file.ts';
 import { type Declarations, parseDeclarations } from './declarations.ts';
 import type { APPLY_FLAGS } from './definitions.ts';
 import { decodeInstanceDocument, type InstanceDocument } from './documents.ts';
@@ -39,10 +38,8 @@ export const serviceApply: Run<typeof APPLY_FLAGS> = async (call) => {
     'service apply command needs a file as its argument, or - for standard input',
   );
   if (call.flags.all && !call.flags.prune) throw badArgs('--all needs --prune');
-  const source = await (file === '-' ? text(call.io.stdin) : readFile(file, 'utf8')).catch((error) => {
-    throw new Failure(`cannot read ${file}: ${error.message}`);
-  });
-  const declarations = parseDeclarations(source, file === '-' ? 'standard input' : file, call.flags.service);
+  const { text, name } = await readInput(file, call.io);
+  const declarations = parseDeclarations(text, name, call.flags.service);
   if (call.flags.all && declarations.services.size === 0 && declarations.rules.size > 0)
     throw badArgs('the file has only rules, so --all would remove all permanent instances');
   // Each `connect` and `send` would otherwise connect and log in anew.

@@ -9,8 +9,7 @@ import {
   type Registration,
   type Rules,
 } from '@muster/contract';
-import { parse } from 'yaml';
-import { Exit, Failure } from '../../process/failure.ts';
+import { isMap, parseYaml, refuseFile } from '../yaml-file.ts';
 
 export type Declarations = {
   /** The registrations by service and id. A service may have none. */
@@ -18,27 +17,12 @@ export type Declarations = {
   readonly rules: ReadonlyMap<string, Rules>;
 };
 
-const PROBLEMS_SHOWN = 20;
 const EXAMPLE = '{main: {address: 10.0.0.5, port: 6379, check: {tcp: true}}}';
 
 /** Throws a `Failure` that lists what is wrong in the whole file. With `only`, the file is the rules of that service. */
 export function parseDeclarations(text: string, file: string, only = ''): Declarations {
-  const refuse = (problems: readonly string[]) => {
-    const more = problems.length > PROBLEMS_SHOWN ? [`and ${problems.length - PROBLEMS_SHOWN} more`] : [];
-    const lines = [
-      `${file} is not valid, so nothing was written:`,
-      ...problems.slice(0, PROBLEMS_SHOWN),
-      ...more,
-    ];
-    return new Failure(lines.join('\n  '), Exit.INVALID_INPUT);
-  };
-  let root: unknown;
-  try {
-    // Ids such as 007 must stay as they are written, and thousands of instances may share one check by an alias.
-    root = parse(text, { stringKeys: true, merge: true, maxAliasCount: 1_000_000, logLevel: 'error' });
-  } catch (error) {
-    throw refuse([(error as Error).message.replace(/:?\n.*|; please use .*/s, '')]);
-  }
+  const refuse = (problems: readonly string[]) => refuseFile(file, problems);
+  let root = parseYaml(text, file);
   if (only !== '') root = { rules: { [only]: root } };
   if (isMap(root) && 'routes' in root) throw refuse(['routes: name their service with --service']);
   const { services: declared = {}, rules: routed = {}, ...others } = isMap(root) ? root : {};
@@ -88,8 +72,4 @@ function parseDeclaredInstance(id: string, fields: unknown): Registration {
   const registration = parseRegistration({ ...fields, permanent: true });
   if (!hostAndPort(registration.put)) throw new FieldError('url', 'a value, or else address and port');
   return registration;
-}
-
-function isMap(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype;
 }

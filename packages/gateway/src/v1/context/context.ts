@@ -3,6 +3,7 @@ import { formatEpoch, KvError, type MemberMetrics, permitted } from '@muster/con
 import { StoreContext, type StoreOptions } from '@muster/etcd';
 import type { Caller, CallOptions, ResponseHeader, StatusResult, WithHeader } from '@muster/kv';
 import type { AskOthers, Registry } from '@muster/registry';
+import type { Identities } from '../../identity/identities.ts';
 import type { GatewayLimits } from '../../limits/gateway-limits.ts';
 import type { RatePolicy } from '../../rate/rate-policy.ts';
 
@@ -10,6 +11,10 @@ export type V1Deps = StoreOptions & {
   /** It must be built on the same `api`. */
   readonly registry: Registry;
   readonly limits: GatewayLimits;
+  /** Absent where neither certificates nor OIDC tokens log in. */
+  readonly identities?: Identities;
+  /** Resolves with the user of a token that the store checks itself, or with `undefined` if there are no users. */
+  readonly identify?: (call: CallOptions) => Promise<string | undefined>;
   /** Asks the other members. A standalone gateway has `inspect` instead. */
   readonly askOthers?: AskOthers;
   /** Counts the renewals on sockets, which pass no middleware. */

@@ -1,7 +1,18 @@
-import { type LoginResult, parseSeconds, type ScopedToken } from '@muster/contract';
+import {
+  type CurrentUser,
+  GATEWAY_USER_PREFIX,
+  type IssuerList,
+  KvError,
+  type LoginResult,
+  parseSeconds,
+  type ScopedToken,
+  unless,
+} from '@muster/contract';
+import type { CallOptions } from '@muster/kv';
 import { headerMap, type Reply } from '../../http/reply.ts';
+import { withoutCredentials } from '../../tokens/token-checker.ts';
 import { TOKEN_LIMITS } from '../../tokens/token-format.ts';
-import type { V1Context } from '../context/context.ts';
+import type { V1Context, V1Deps } from '../context/context.ts';
 import { json } from '../responses/json-response.ts';
 import { ANONYMOUS_BYTES, type V1Request } from '../routing/router.ts';
 
@@ -27,6 +38,49 @@ export async function createToken(context: V1Context, request: V1Request<'create
     token,
     expiresAt: new Date(expiresAtSeconds * 1000).toISOString(),
     ttl: ttlSeconds,
+  };
+  return json(body, 200, headerMap({ 'cache-control': 'no-store' }));
+}
+
+export async function getUser(
+  context: V1Context,
+  deps: V1Deps,
+  request: V1Request<'getUser'>,
+): Promise<Reply> {
+  const call = context.leaderlessCall(request.call);
+  await context.refuseScopedToken(call);
+  // Some versions of etcd tell their status to root only. The refusal still shows that the login is valid.
+  await unless('PERMISSION_DENIED', context.api.status(call));
+  const body: CurrentUser = await findCurrentUser(deps, call).catch((error) =>
+    KvError.from(error).code === 'PERMISSION_DENIED' ? Promise.reject(error) : {},
+  );
+  return json(body, 200, headerMap({ 'cache-control': 'no-store' }));
+}
+
+/** Rejects if it cannot tell, as a gateway may not. */
+export async function findCurrentUser(
+  { identities, identify }: Pick<V1Deps, 'identities' | 'identify'>,
+  call: CallOptions,
+): Promise<CurrentUser> {
+  const found = await identities?.describe(call);
+  if (found) return found;
+  const user = await identify?.(identities?.covers(call.token) ? withoutCredentials(call) : call);
+  return user === undefined ? {} : { name: user.replace(GATEWAY_USER_PREFIX, ''), user };
+}
+
+export async function listIssuers(
+  context: V1Context,
+  { identities }: V1Deps,
+  request: V1Request<'listIssuers'>,
+): Promise<Reply> {
+  const call = withoutCredentials(context.leaderlessCall(request.call));
+  const found = await unless('NOT_CAPABLE', Promise.resolve(identities?.listSignIns(call)));
+  const body: IssuerList = {
+    issuers: (found ?? []).map(({ url, audience, scopes }) => ({
+      url,
+      audience,
+      ...(scopes && { scopes: [...scopes] }),
+    })),
   };
   return json(body, 200, headerMap({ 'cache-control': 'no-store' }));
 }

@@ -14,7 +14,7 @@ export async function listPrometheusTargets(
   const filter = parseFilter(request.query);
   const ns = request.ns;
   const reader = {
-    credentials: staticCredentials(request.header('authorization')),
+    credentials: staticCredentials(request.header('authorization'), request.call.token),
     source: request.call.source,
   };
   const names = [...new Set(request.query.service ?? ['*'])];

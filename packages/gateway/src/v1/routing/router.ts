@@ -31,6 +31,8 @@ import { readBody } from './read-body.ts';
 export type V1Env = NodeEnv & {
   readonly url: ReturnType<typeof splitUrl>;
   readonly requestId: string;
+  /** The token that stands for the client's certificate. */
+  readonly certificate: string | undefined;
   respond(reply: Reply): Response;
 };
 
@@ -81,7 +83,7 @@ export class V1Request<Op extends OperationId> {
       outgoing && new HttpCaller(clientIdIn(hono), outgoing, context.budget, () => abortResponseIn(hono));
     const call = context.callOptions(
       timeout === undefined ? undefined : parseDurationMs(timeout),
-      bearerToken(hono.req.header('authorization')),
+      bearerToken(hono.req.header('authorization')) ?? getEnv(hono).certificate,
       hono.req.header('x-store-epoch'),
       incoming?.socket.remoteAddress,
       this.#caller,

@@ -50,7 +50,7 @@ export class WatchGateway {
   }
 
   /** Takes over a socket whose upgrade was accepted. */
-  accept(ws: WebSocket, request: IncomingMessage): void {
+  accept(ws: WebSocket, request: IncomingMessage, certificate?: string): void {
     const { searchParams } = new URL(request.url ?? '/', 'http://localhost');
     if (searchParams.size > 0) {
       refuseParameters(ws, [...searchParams.keys()]);
@@ -60,7 +60,7 @@ export class WatchGateway {
       ws.close(CloseCode.LATER, 'going away');
       return;
     }
-    this.#sessions.add(new WsSession(this.#sessionDeps, ws, request));
+    this.#sessions.add(new WsSession(this.#sessionDeps, ws, request, certificate));
   }
 
   /** `GET /v1/watch` without an upgrade. */

@@ -102,7 +102,7 @@ export class WsSession {
   /** The time between reports that the client was told last. */
   #reportMs: number | undefined;
 
-  constructor(deps: SessionDeps, ws: WebSocket, request: IncomingMessage) {
+  constructor(deps: SessionDeps, ws: WebSocket, request: IncomingMessage, certificate?: string) {
     this.#deps = deps;
     this.#context = deps.context;
     this.#ws = ws;
@@ -118,7 +118,7 @@ export class WsSession {
     );
     this.#self = this.#context.registry.trackSocket(request.socket.remoteAddress ?? '');
     this.#heardAtMs = this.#context.clock.nowMs();
-    this.#token = socketToken(request.headers);
+    this.#token = socketToken(request.headers) ?? certificate;
     this.#hooks = {
       context: this.#context,
       cluster: deps.cluster,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { WatchHandle } from '@muster/kv';
+import type { WatchHandle } from '../api/etcd-api.ts';
 import { pendingWatch } from './pending-watch.ts';
 
 function made() {

@@ -1,4 +1,4 @@
-import type { WatchHandle } from '@muster/kv';
+import type { WatchHandle } from '../api/etcd-api.ts';
 
 /**
  * Returns a handle for a watch whose permission is still being checked. `begin` must resolve even for a refused watch.

@@ -1,0 +1,257 @@
+/** Reads the access file (docs/reference/access.md), and translates it into permissions on keys. */
+import { X509Certificate } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { nearest, orElse, prefixEnd, utf8 } from '@muster/base';
+import {
+  BUILT_IN_ROLES,
+  type BuiltInRole,
+  type ClaimRule,
+  CONFIG_PREFIX,
+  configKey,
+  configVersionsPrefix,
+  isConfigName,
+  isLaneName,
+  isLoopback,
+  isNamespace,
+  isServiceName,
+  type OidcIssuer,
+  parseSeconds,
+  parseUrl,
+  servicesPrefix,
+  splitServiceName,
+  toLaneNamespace,
+} from '@muster/contract';
+import { type Permission, type PermissionType, ROOT } from '@muster/kv';
+import { CHECK_INDEX_PREFIX, CHECK_SECRETS_PREFIX, REGISTRY_PREFIX } from '@muster/registry';
+import { isMap, parseYaml, refuseFile } from '../yaml-file.ts';
+
+export type AccessFile = {
+  /** The permissions of each service, by the name of its user. */
+  readonly services: ReadonlyMap<string, readonly Permission[]>;
+  readonly users: ReadonlyMap<string, BuiltInRole>;
+  readonly issuers: readonly OidcIssuer[];
+};
+
+/** A kubelet replaces a token within a day, however long it lasts. */
+const MAX_AGE = '48h';
+
+const permit = (type: PermissionType, prefix: string): Permission => ({
+  type,
+  key: utf8(prefix),
+  rangeEnd: prefixEnd(utf8(prefix)),
+});
+
+/** `admin` is the store's role root. The headers of checks are secrets, which an operator may replace but not read. */
+export const ROLE_PERMISSIONS: Readonly<Record<Exclude<BuiltInRole, 'admin'>, readonly Permission[]>> = {
+  viewer: [permit('read', REGISTRY_PREFIX), permit('read', CONFIG_PREFIX)],
+  operator: [
+    permit('readwrite', REGISTRY_PREFIX),
+    permit('readwrite', CONFIG_PREFIX),
+    permit('write', CHECK_SECRETS_PREFIX),
+  ],
+};
+
+/** Throws a `Failure` that lists what is wrong in the whole file. The files that it names are relative to `folder`. */
+export function parseAccessFile(text: string, file: string, folder: string): AccessFile {
+  const reader = new Reader(folder);
+  const root = parseYaml(text, file);
+  // An empty file would prune everything.
+  if (!isMap(root))
+    throw refuseFile(file, ['expected a map such as services: { orders: { calls: [payments] } }']);
+  const fields = reader.readFields('the file', root, ['services', 'users', 'issuers']);
+  const services = new Map(
+    reader
+      .readEntries('services', fields.services)
+      .map(([name, line]) => [name, reader.readService(name, line)]),
+  );
+  const users = new Map(
+    reader.readEntries('users', fields.users).map(([name, line]) => [name, reader.readUser(name, line)]),
+  );
+  for (const name of users.keys())
+    if (services.has(name)) reader.problems.push(`users.${name}: that is the name of a service too`);
+  const issuers = reader
+    .readList('issuers', fields.issuers)
+    .map((one, i) => reader.readIssuer(`issuers[${i}]`, one));
+  for (const [i, issuer] of issuers.entries()) {
+    if (issuers.findIndex((other) => isSameIssuer(other, issuer)) < i)
+      reader.problems.push(`issuers[${i}]: this url and audience are listed twice: put their rules together`);
+    for (const [j, { service }] of issuer.rules.entries())
+      if (service && !services.has(service))
+        reader.problems.push(`issuers[${i}].rules[${j}].service: ${service} is not listed under services`);
+  }
+  if (reader.problems.length > 0) throw refuseFile(file, reader.problems);
+  return { services, users, issuers };
+}
+
+export const isSameIssuer = (a: OidcIssuer, b: OidcIssuer): boolean =>
+  a.url === b.url && a.audience === b.audience;
+
+/** Its methods note a problem and return something harmless, so that one run finds all problems. */
+class Reader {
+  readonly problems: string[] = [];
+  readonly #folder: string;
+
+  constructor(folder: string) {
+    this.#folder = folder;
+  }
+
+  readService(user: string, line: unknown): Permission[] {
+    const at = `services.${user}`;
+    const { ns, name } = splitServiceName(user);
+    this.#expect(
+      at,
+      isNamespace(ns) && isServiceName(name) && !user.startsWith('default/'),
+      'a name such as orders, or staging/orders outside the default namespace',
+    );
+    this.#expect(at, user !== ROOT, 'another name, because the user root may do everything');
+    const fields = this.readFields(at, line, ['calls', 'config', 'keys', 'lanes', 'checks']);
+    const readTexts = (field: string, isValid: (text: string) => boolean, expected: string) =>
+      this.readList(`${at}.${field}`, fields[field]).map((one) =>
+        this.#readText(`${at}.${field}`, one, expected, isValid),
+      );
+    const isCallable = (text: string) => {
+      const called = splitServiceName(text);
+      return isNamespace(called.ns) && (called.name === '*' || isServiceName(called.name));
+    };
+    const isOutside = (prefix: string) => !prefix.startsWith('/muster') && !'/muster'.startsWith(prefix);
+    this.#expect(`${at}.checks`, typeof (fields.checks ?? false) === 'boolean', 'true or false');
+    return [
+      ...readTexts('calls', isCallable, 'names of services, as NAME, NAMESPACE/NAME or "*"')
+        .map((text) => splitServiceName(text, ns))
+        .map((called) => permit('read', servicesPrefix(called.ns, called.name === '*' ? '' : called.name))),
+      ...readTexts('config', isConfigName, 'names of configurations').flatMap((config): Permission[] => [
+        { type: 'read', key: utf8(configKey(config)) },
+        permit('read', configVersionsPrefix(config)),
+      ]),
+      // Of two permissions on one range the last counts, so those that write come last.
+      ...[undefined, ...readTexts('lanes', isLaneName, 'names of lanes')].map((lane) =>
+        permit('readwrite', servicesPrefix(toLaneNamespace(ns, lane), name)),
+      ),
+      ...readTexts('keys', isOutside, 'prefixes of keys outside /muster').map((prefix) =>
+        permit('readwrite', prefix),
+      ),
+      ...(fields.checks ? [CHECK_INDEX_PREFIX, CHECK_SECRETS_PREFIX] : []).map((prefix) =>
+        permit('readwrite', `${prefix}${ns}/${name}/`),
+      ),
+    ];
+  }
+
+  readUser(name: string, line: unknown): BuiltInRole {
+    const at = `users.${name}`;
+    this.#expect(
+      at,
+      name !== '' && !/^(role:|muster-gateway\/)/.test(name),
+      'the common name of a certificate',
+    );
+    const role = this.#readRole(`${at}.role`, this.readFields(at, line, ['role']).role);
+    this.#expect(`${at}.role`, name !== ROOT || role === 'admin', 'admin, which the user root always is');
+    return role;
+  }
+
+  readIssuer(at: string, line: unknown): OidcIssuer {
+    const fields = this.readFields(at, line, [
+      'url',
+      'audience',
+      'ca',
+      'jwksUrl',
+      'scopes',
+      'maxAge',
+      'rules',
+    ]);
+    const { ca, jwksUrl, scopes, maxAge = MAX_AGE } = fields;
+    const isSafe = (text: string) =>
+      parseUrl(text) !== undefined &&
+      (text.startsWith('https://') || (text.startsWith('http://') && isLoopback(text)));
+    const readUrl = (field: string) =>
+      this.#readText(`${at}.${field}`, fields[field], 'an https URL', isSafe);
+    const maxAgeSeconds = parseSeconds(String(maxAge)) ?? 0;
+    this.#expect(`${at}.maxAge`, maxAgeSeconds > 0, 'a duration such as 12h');
+    const rules = this.readList(`${at}.rules`, fields.rules).map((rule, i) =>
+      this.#readRule(`${at}.rules[${i}]`, rule),
+    );
+    return {
+      url: readUrl('url'),
+      audience: this.#readText(
+        `${at}.audience`,
+        fields.audience,
+        'the aud of the tokens that are meant for this registry',
+      ),
+      ...(ca !== undefined && { ca: this.#readAuthorities(`${at}.ca`, ca) }),
+      ...(jwksUrl !== undefined && { jwksUrl: readUrl('jwksUrl') }),
+      ...(scopes !== undefined && {
+        scopes: this.readList(`${at}.scopes`, scopes).map((one) =>
+          this.#readText(`${at}.scopes`, one, 'names of scopes'),
+        ),
+      }),
+      maxAgeSeconds,
+      rules,
+    };
+  }
+
+  #readRule(at: string, line: unknown): ClaimRule {
+    const { claim, value, role, service } = this.readFields(at, line, ['claim', 'value', 'role', 'service']);
+    this.#expect(at, (role === undefined) !== (service === undefined), 'either role or service');
+    const match = {
+      claim: this.#readText(`${at}.claim`, claim, 'the name of a claim, such as sub or groups'),
+      value: this.#readText(`${at}.value`, typeof value === 'boolean' ? String(value) : value, 'a text'),
+    };
+    if (role !== undefined) return { ...match, role: this.#readRole(`${at}.role`, role) };
+    return {
+      ...match,
+      service: service === undefined ? '' : this.#readText(`${at}.service`, service, 'a name'),
+    };
+  }
+
+  #readRole(at: string, role: unknown): BuiltInRole {
+    const isRole = (text: string) => BUILT_IN_ROLES.includes(text as BuiltInRole);
+    return this.#readText(at, role, `one of ${BUILT_IN_ROLES.join(', ')}`, isRole) as BuiltInRole;
+  }
+
+  /** Only certificates are kept, in case the file has a private key too. */
+  #readAuthorities(at: string, given: unknown): string {
+    const text = this.#readText(at, given, 'a PEM file');
+    const pem = text.includes('-----BEGIN')
+      ? text
+      : orElse(() => readFileSync(resolve(this.#folder, text), 'utf8'), '');
+    const certificates = pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
+    const isValid =
+      certificates.length > 0 &&
+      certificates.every((one) => orElse(() => new X509Certificate(one), undefined));
+    this.#expect(at, text === '' || isValid, "a readable PEM file of the issuer's authorities, or its text");
+    return certificates.join('\n');
+  }
+
+  readFields(at: string, value: unknown, names: readonly string[]): Readonly<Record<string, unknown>> {
+    const entries = this.readEntries(at, value, `a map with ${names.join(', ')}`);
+    for (const [name] of entries) {
+      const near = nearest(name, names);
+      if (!names.includes(name))
+        this.problems.push(
+          `${at}: there is no field ${name}${near ? `; did you mean ${near}?` : `, only ${names.join(', ')}`}`,
+        );
+    }
+    return Object.fromEntries(entries);
+  }
+
+  readEntries(at: string, value: unknown, expected = 'a map by name'): [string, unknown][] {
+    this.#expect(at, isMap(value ?? {}), expected);
+    return isMap(value) ? Object.entries(value) : [];
+  }
+
+  readList(at: string, value: unknown): readonly unknown[] {
+    this.#expect(at, Array.isArray(value ?? []), 'a list, as in [a, b]');
+    return Array.isArray(value) ? value : [];
+  }
+
+  #readText(at: string, value: unknown, expected: string, isValid = (_: string) => true): string {
+    const isText = typeof value === 'string' && value !== '' && isValid(value);
+    const advice = typeof value === 'number' ? ': put it in quotes' : '';
+    this.#expect(at, isText, `${expected}, got ${JSON.stringify(value) ?? 'nothing'}${advice}`);
+    return isText ? value : '';
+  }
+
+  #expect(at: string, holds: boolean, expected: string): void {
+    if (!holds) this.problems.push(`${at}: expected ${expected}`);
+  }
+}

@@ -1,0 +1,106 @@
+/** `access apply` makes users, roles and issuers what a file declares. */
+import { X509Certificate } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { orElse } from '@muster/base';
+import { type CurrentUser, GATEWAY_USER_PREFIX, KvError, matchRule } from '@muster/contract';
+import type { ConnectSpec, EtcdClient } from '../../client/connect.ts';
+import type { Call, Run } from '../../parser/command.ts';
+import { listView } from '../../print/printer.ts';
+import { errorText, Failure, onlyArg } from '../../process/failure.ts';
+import { inParallel } from '../../process/parallel.ts';
+import { readInput } from '../yaml-file.ts';
+import { parseAccessFile } from './access-file.ts';
+import type { ACCESS_FLAGS } from './definitions.ts';
+import { type AuthState, type Plan, planAccess } from './plan.ts';
+
+type ApplyCall = Call<typeof ACCESS_FLAGS>;
+
+const CALLS_AT_A_TIME = 16;
+
+export const applyAccess: Run<typeof ACCESS_FLAGS> = async (call) => {
+  const path = onlyArg(
+    call.args,
+    'access apply command needs a file as its argument, or - for standard input',
+  );
+  const { text, name } = await readInput(path, call.io);
+  const file = parseAccessFile(text, name, dirname(path));
+  const client = await call.connect();
+  const plan = planAccess(file, await readState(client, call.signal), call.flags.prune);
+  await refuseLockout(call, plan);
+  for (const [done, write] of call.flags['dry-run'] ? [] : plan.writes.entries()) {
+    await write(client.api, client.options(call.signal)).catch((error) => {
+      throw new Failure(
+        `${errorText(error)}, after ${done} of ${plan.writes.length} writes: apply the file again to finish`,
+      );
+    });
+  }
+  const rows = plan.steps.map(({ kind, name, result, changes }) => [kind, name, result, changes.join('; ')]);
+  await call.printer.print(listView(['KIND', 'NAME', 'RESULT', 'CHANGES'], rows, () => plan.steps));
+  if (plan.steps.some(({ result }) => result === 'not in the file'))
+    call.io.err('What is not in the file keeps its access. --prune removes it.\n');
+  if (call.flags['dry-run']) call.io.err('This was a dry run, so nothing was written.\n');
+  const status = await client.api.authStatus(client.options(call.signal)).catch(() => undefined);
+  if (status?.enabled === false)
+    call.io.err(
+      'Warning: users are off, so everybody may do everything. Add the user root, and run auth enable.\n',
+    );
+};
+
+async function readState({ api, options }: EtcdClient, signal: AbortSignal): Promise<AuthState> {
+  const readAll = async <T>(names: readonly string[], read: (name: string) => Promise<T>) => {
+    const found = new Map<string, T>();
+    const left = names.values();
+    await inParallel(CALLS_AT_A_TIME, async () => {
+      for (const name of left) found.set(name, await read(name));
+    });
+    return new Map(names.map((name) => [name, found.get(name) as T]));
+  };
+  const { users } = await api.userList(options(signal)).catch((error) => {
+    if (KvError.from(error).code !== 'PERMISSION_DENIED') throw error;
+    throw new Failure(`${errorText(error)}: applying an access file takes the role admin`);
+  });
+  const { roles } = await api.roleList(options(signal));
+  return {
+    users: await readAll(
+      users.filter((name) => !name.startsWith(GATEWAY_USER_PREFIX)),
+      async (name) => (await api.userGet({ name }, options(signal))).roles,
+    ),
+    roles: await readAll(roles, async (role) => (await api.roleGet({ role }, options(signal))).permissions),
+  };
+}
+
+/** Throws if this command's own login could not apply another file afterwards. */
+async function refuseLockout(call: ApplyCall, { demoted, document }: Plan): Promise<void> {
+  const spec = await call.spec();
+  const { credentials } = spec;
+  const claims = credentials && 'token' in credentials ? decodeClaims(credentials.token) : undefined;
+  if (claims?.iss === undefined && demoted.size === 0) return;
+  const user = await findOwnUser(call, spec);
+  const issuer = document.issuers.find(
+    ({ url, audience }) => url === claims?.iss && [claims.aud].flat().includes(audience),
+  );
+  const isLost =
+    user === 'role:admin'
+      ? matchRule(issuer?.rules ?? [], claims ?? {})?.role !== 'admin'
+      : demoted.has(user ?? '');
+  const whose = user === 'role:admin' ? 'your token' : `your own user, ${user}`;
+  if (isLost)
+    throw new Failure(
+      `nothing was written, because the file would take the role admin from ${whose}: keep it, or have another admin apply the file`,
+    );
+}
+
+/** Resolves with `undefined` while users are off. */
+async function findOwnUser(call: ApplyCall, { credentials, cert }: ConnectSpec): Promise<string | undefined> {
+  if (credentials && 'name' in credentials) return credentials.name;
+  if (credentials)
+    return (await (await call.connectRest()).send<CurrentUser>({ path: '/v1/auth/user' }, call.signal)).user;
+  return cert === ''
+    ? undefined
+    : new X509Certificate(await readFile(cert)).subject.match(/(?<=^CN=).*/gm)?.at(-1);
+}
+
+function decodeClaims(token: string): { readonly iss?: unknown; readonly aud?: unknown } | undefined {
+  return orElse(() => JSON.parse(Buffer.from(token.split('.')[1] ?? '', 'base64url').toString()), undefined);
+}

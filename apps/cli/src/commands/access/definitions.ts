@@ -1,0 +1,27 @@
+import { bool } from '../../flags/flag.ts';
+import { FORMATS } from '../../flags/globals.ts';
+import { type Group, verb } from '../../parser/command.ts';
+
+export const ACCESS_FLAGS = {
+  'dry-run': bool('print what would change, and write nothing'),
+  prune: bool('remove the services, users and issuers that an earlier file declared and this one does not'),
+};
+
+export const ACCESS: Group = {
+  name: 'access',
+  summary: 'Who may do what, declared in one file',
+  children: [
+    verb({
+      name: 'apply',
+      summary: 'Makes users, roles and OIDC issuers what a file declares',
+      usage: '<file> [options]',
+      description:
+        'The file is YAML or JSON, and - reads standard input. For example: ' +
+        '{services: {orders: {calls: [payments], config: [orders]}}, users: {ann: {role: operator}}}. ' +
+        'Nothing is written unless the whole file is valid, and only what differs is written.',
+      flags: ACCESS_FLAGS,
+      formats: FORMATS,
+      run: async (call) => (await import('./apply.ts')).applyAccess(call),
+    }),
+  ],
+};

@@ -1,0 +1,219 @@
+/** Works out the changes of users and roles that make the store what an access file declares. */
+import { equalBytes, hex, utf8Text } from '@muster/base';
+import {
+  ACCESS_ROLE,
+  type AccessDocument,
+  type BuiltInRole,
+  decodeAccess,
+  encodeAccess,
+  toRuleUser,
+} from '@muster/contract';
+import { type CallOptions, type EtcdApi, type Permission, ROOT } from '@muster/kv';
+import { Failure } from '../../process/failure.ts';
+import { type AccessFile, isSameIssuer, ROLE_PERMISSIONS } from './access-file.ts';
+
+export type AuthState = {
+  /** The roles of each user. */
+  readonly users: ReadonlyMap<string, readonly string[]>;
+  readonly roles: ReadonlyMap<string, readonly Permission[]>;
+};
+
+type Write = (api: EtcdApi, options: CallOptions) => Promise<unknown>;
+
+/** What happens to one entry of the file. */
+export type Step = {
+  readonly kind: 'role' | 'service' | 'user' | 'issuer';
+  readonly name: string;
+  readonly result: 'created' | 'changed' | 'unchanged' | 'removed' | 'not in the file';
+  /** Each begins with `+` or `-`. */
+  readonly changes: readonly string[];
+};
+
+export type Plan = {
+  readonly steps: readonly Step[];
+  /** In this order nobody lacks, at any moment, a permission that both the old and the new file give. */
+  readonly writes: readonly Write[];
+  /** The users who lose the role root. */
+  readonly demoted: ReadonlySet<string>;
+  readonly document: AccessDocument;
+};
+
+const SERVICE_ROLE_PREFIX = 'service:';
+const STORE_ROLES = ['viewer', 'operator', ROOT];
+
+const toStoreRole = (role: BuiltInRole): string => (role === 'admin' ? ROOT : role);
+const identifyRange = ({ key, rangeEnd }: Permission): string =>
+  `${hex(key)} ${hex(rangeEnd ?? new Uint8Array())}`;
+const describe = ({ type, key, rangeEnd }: Permission): string =>
+  `${type} ${utf8Text(key)}${rangeEnd?.length ? '*' : ''}`;
+
+/** Throws a `Failure` if a role that the file needs belongs to somebody else. */
+export function planAccess(file: AccessFile, state: AuthState, prunes: boolean): Plan {
+  const before = decodeAccess(state.roles.get(ACCESS_ROLE) ?? []);
+  const planner = new Planner(state);
+  const steps: Step[] = [];
+  const note = (kind: Step['kind'], name: string, existed: boolean, changes: readonly string[]) =>
+    steps.push({
+      kind,
+      name,
+      result: !existed ? 'created' : changes.length > 0 ? 'changed' : 'unchanged',
+      changes,
+    });
+  const drop = (kind: Step['kind'], name: string, remove: () => readonly string[]) =>
+    steps.push({
+      kind,
+      name,
+      result: prunes ? 'removed' : 'not in the file',
+      changes: prunes ? remove() : [],
+    });
+
+  for (const [name, permissions] of Object.entries(ROLE_PERMISSIONS)) {
+    const own = permissions.map(describe);
+    if (before.version === 0 && state.roles.get(name)?.some((one) => !own.includes(describe(one))))
+      throw new Failure(
+        `nothing was written, because the built-in role ${name} would replace one of yours: give its users another role, and delete it`,
+      );
+    const changes = planner.putRole(name, permissions);
+    if (changes.length > 0) note('role', name, state.roles.has(name), changes);
+  }
+  for (const [name, permissions] of file.services) {
+    const role = SERVICE_ROLE_PREFIX + name;
+    const former = before.users.includes(name) ? STORE_ROLES : [];
+    note('service', name, state.roles.has(role), [
+      ...planner.putRole(role, permissions),
+      ...planner.putUser(name, role, former),
+    ]);
+  }
+  for (const [name, role] of file.users) {
+    const changes = planner.putUser(name, toStoreRole(role), STORE_ROLES);
+    note('user', name, state.users.has(name), changes);
+  }
+  const isDeclared = (name: string) => file.services.has(name) || file.users.has(name);
+  const otherIssuers = before.issuers.filter((old) => !file.issuers.some((one) => isSameIssuer(one, old)));
+  const otherUsers = before.users.filter((name) => !isDeclared(name));
+  for (const role of state.roles.keys()) {
+    const name = role.slice(SERVICE_ROLE_PREFIX.length);
+    if (role.startsWith(SERVICE_ROLE_PREFIX) && !file.services.has(name))
+      drop('service', name, () => [
+        ...planner.deleteRole(role),
+        ...(isDeclared(name) ? [] : planner.deleteUser(name, [role])),
+      ]);
+  }
+  for (const name of otherUsers) drop('user', name, () => planner.deleteUser(name, STORE_ROLES));
+  for (const issuer of file.issuers) {
+    const old = before.issuers.find((one) => isSameIssuer(one, issuer));
+    const changes = compareLines(listLines(old), listLines(issuer));
+    for (const rule of issuer.rules)
+      if (rule.role)
+        changes.push(
+          ...planner
+            .putUser(toRuleUser(rule), toStoreRole(rule.role), [])
+            .map((change) => `${change} for ${toRuleUser(rule)}`),
+        );
+    note('issuer', issuer.url, old !== undefined, changes);
+  }
+  for (const issuer of otherIssuers) drop('issuer', issuer.url, () => []);
+
+  const document = {
+    version: before.version,
+    users: [...file.users.keys(), ...(prunes ? [] : otherUsers)].sort(),
+    issuers: [...file.issuers, ...(prunes ? [] : otherIssuers)],
+  };
+  const isSame = before.version > 0 && equalBytes(encodeAccess(document), encodeAccess(before));
+  const key = encodeAccess({ ...document, version: before.version + Number(!isSame) });
+  // The document comes last, so that a run that was cut short still knows what it has to remove.
+  const additions = planner.additions.splice(0);
+  const removals = planner.removals.splice(0);
+  planner.putRole(ACCESS_ROLE, [{ type: 'read', key }]);
+  return {
+    steps,
+    writes: [...additions, ...removals, ...planner.additions, ...planner.removals],
+    demoted: planner.demoted,
+    document,
+  };
+}
+
+function listLines(issuer: AccessDocument['issuers'][number] | undefined): string[] {
+  const { url: _, rules = [], ca, ...settings } = issuer ?? {};
+  return [
+    ...Object.entries(settings).map(([name, value]) => `${name} ${value}`),
+    ...(ca ? [`ca …${ca.replace(/-----.*?-----|\s/g, '').slice(-12)}`] : []),
+    ...rules.map(({ claim, value, role, service }) => `${claim}=${value} is ${role ?? service}`),
+  ];
+}
+
+const compareLines = (old: readonly string[], now: readonly string[]): string[] => [
+  ...now.filter((line) => !old.includes(line)).map((line) => `+${line}`),
+  ...old.filter((line) => !now.includes(line)).map((line) => `-${line}`),
+];
+
+/** Collects writes. Each method returns the changes that it has planned. */
+class Planner {
+  readonly additions: Write[] = [];
+  readonly removals: Write[] = [];
+  readonly demoted = new Set<string>();
+  readonly #users: Map<string, readonly string[]>;
+  readonly #roles: Map<string, readonly Permission[]>;
+
+  constructor({ users, roles }: AuthState) {
+    this.#users = new Map(users);
+    this.#roles = new Map(roles);
+  }
+
+  putRole(name: string, permissions: readonly Permission[]): string[] {
+    const held = this.#roles.get(name);
+    const wanted = new Map(permissions.map((one) => [identifyRange(one), one]));
+    const has = new Map(held?.map((one) => [identifyRange(one), one.type]));
+    const missing = [...wanted.values()].filter((one) => has.get(identifyRange(one)) !== one.type);
+    const surplus = (held ?? []).filter((one) => !wanted.has(identifyRange(one)));
+    this.#roles.set(name, permissions);
+    if (!held) this.additions.push((api, options) => api.roleAdd({ name }, options));
+    for (const permission of missing)
+      this.additions.push((api, options) => api.roleGrantPermission({ name, permission }, options));
+    for (const { type: _, ...range } of surplus)
+      this.removals.push((api, options) => api.roleRevokePermission({ role: name, ...range }, options));
+    return compareLines(surplus.map(describe), missing.map(describe));
+  }
+
+  /** Gives the user `role`, and takes away those of `former`. A user who exists keeps the password and other roles. */
+  putUser(name: string, role: string, former: readonly string[]): string[] {
+    const held = this.#users.get(name);
+    if (!held)
+      this.additions.push((api, options) => api.userAdd({ name, password: '', noPassword: true }, options));
+    const isMissing = !held?.includes(role);
+    if (isMissing) this.additions.push((api, options) => api.userGrantRole({ user: name, role }, options));
+    const revoked = this.#revoke(
+      name,
+      former.filter((one) => one !== role),
+    );
+    this.#users.set(name, [...(held ?? []), role]);
+    return [...(isMissing ? [`+role ${role}`] : []), ...revoked];
+  }
+
+  deleteRole(role: string): string[] {
+    this.removals.push((api, options) => api.roleDelete({ role }, options));
+    return compareLines((this.#roles.get(role) ?? []).map(describe), []);
+  }
+
+  /** A user who has roles that the file did not give stays, with those. */
+  deleteUser(name: string, roles: readonly string[]): string[] {
+    const held = this.#users.get(name);
+    if (name === ROOT || !held) return [];
+    if (held.some((role) => !roles.includes(role)))
+      return this.#revoke(
+        name,
+        roles.filter((role) => STORE_ROLES.includes(role)),
+      );
+    if (held.includes(ROOT)) this.demoted.add(name);
+    this.removals.push((api, options) => api.userDelete({ name }, options));
+    return [`-user ${name}`];
+  }
+
+  #revoke(name: string, roles: readonly string[]): string[] {
+    const revoked = roles.filter((role) => this.#users.get(name)?.includes(role));
+    if (revoked.includes(ROOT)) this.demoted.add(name);
+    for (const role of revoked)
+      this.removals.push((api, options) => api.userRevokeRole({ name, role }, options));
+    return revoked.map((role) => `-role ${role}`);
+  }
+}

@@ -1,0 +1,309 @@
+/** Finds out whom a client certificate or an OIDC token stands for (docs/internals/decisions/0062-identities.md). */
+import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
+import { setMaxListeners } from 'node:events';
+import { LIMITS, Limiter } from '@muster/admission';
+import { abridged, orElse, setRecent, type Timer } from '@muster/base';
+import {
+  type AccessDocument,
+  isScopedToken,
+  KvError,
+  matchRule,
+  type OidcIssuer,
+  readClaim,
+  toRuleUser,
+} from '@muster/contract';
+import type { CallOptions } from '@muster/kv';
+import { decodeJwt, decodeProtectedHeader, errors, type JWTPayload, jwtVerify } from 'jose';
+import { queueSignature, withoutCredentials } from '../tokens/token-checker.ts';
+import type { Accounts } from './accounts.ts';
+import { IssuerKeys, identifyKeys, type KeyOptions } from './issuer-keys.ts';
+
+const CERTIFICATE = 'certificate.';
+const MAC_CHARS = 43;
+/** Neither `none` nor a shared secret, for which a public key could be mistaken (RFC 8725, section 2.1). */
+const ALGORITHMS = [
+  ...['RS', 'PS', 'ES'].flatMap((kind) => [256, 384, 512].map((bits) => kind + bits)),
+  'EdDSA',
+  'Ed25519',
+];
+/** An issuer's clock may be ahead by this much. */
+const SKEW_SECONDS = 60;
+const TOKEN_CHARS_MAX = 16_384;
+const REMEMBERED_MAX = 32_768;
+const NAME_CHARS_MAX = 256;
+const REVIEW_MS = 1000;
+
+const invalid = (detail: string) => new KvError('INVALID_AUTH_TOKEN', { detail });
+const quote = (claim: unknown) => abridged(JSON.stringify(claim) ?? 'missing', NAME_CHARS_MAX);
+const EXPIRED = invalid("the token has expired, or is older than its issuer's maxAge: get a new one");
+const WITHDRAWN = invalid(
+  "the token's key or rule has changed since it was accepted: send it again, or get a new one",
+);
+
+export type Identity = {
+  /** The user whose permissions apply. */
+  readonly user: string;
+  /** The person or the service, for events and the log. */
+  readonly name: string;
+  /** What a token was accepted for. A certificate has none. */
+  readonly proof?: Proof;
+};
+
+type Proof = {
+  readonly claims: JWTPayload;
+  readonly kid: string | undefined;
+  readonly keys: IssuerKeys;
+  readonly fingerprint: string | undefined;
+  endsAtMs: number;
+  /** The document by which `endsAtMs` and the user were found last. */
+  access?: AccessDocument;
+};
+
+export class Identities {
+  readonly accounts: Accounts;
+  readonly #options: KeyOptions;
+  readonly #secret = randomBytes(32);
+  readonly #signatures: Limiter;
+  readonly #known = new Map<string, Identity>();
+  /** The tokens for which watches may be open. */
+  readonly #watched = new Map<Identity, AbortController>();
+  #keys = new Map<OidcIssuer, IssuerKeys>();
+  #access: Accounts['access'];
+  #timer: Timer;
+
+  /** It follows the issuers' keys until it is closed. */
+  constructor(accounts: Accounts, options: KeyOptions) {
+    this.accounts = accounts;
+    this.#options = options;
+    this.#signatures = new Limiter(LIMITS.tokenChecks, options.clock);
+    this.#timer = options.clock.schedule(REVIEW_MS, () => this.#review());
+  }
+
+  close(): void {
+    this.#options.clock.cancel(this.#timer);
+  }
+
+  /**
+   * Returns a token for the common name of a verified certificate, so that all that keeps clients apart by their tokens does
+   * so for certificates too. It is valid in this process only, and is never sent anywhere.
+   */
+  toToken(commonName: string): string {
+    return (
+      CERTIFICATE +
+      createHmac('sha256', this.#secret).update(commonName).digest('base64url') +
+      Buffer.from(commonName).toString('base64url')
+    );
+  }
+
+  /** Whether a token claims to be a certificate's or an issuer's. All others are for the store to check. */
+  covers(token: string | undefined): boolean {
+    if (token === undefined) return false;
+    return token.startsWith(CERTIFICATE) || (this.#isIssued(token) && !this.accounts.takesTokens);
+  }
+
+  #isIssued(token: string): boolean {
+    if (!token.startsWith('ey') || isScopedToken(token)) return false;
+    if (this.#known.has(token)) return true;
+    const claims = decodeClaims(token);
+    // etcd's own JWTs have these two claims.
+    return claims?.iss !== undefined && (claims.username === undefined || claims.revision === undefined);
+  }
+
+  /** Returns the identity of a token that was accepted before, and is still valid. */
+  recall(token: string): Identity | undefined {
+    const identity = this.#known.get(token);
+    if (identity === undefined || this.#findRefusal(identity) === undefined) return identity;
+    this.#known.delete(token);
+    return undefined;
+  }
+
+  /**
+   * Checks a token. The result is `undefined` for an issuer's token while authentication is off. Fails with INVALID_AUTH_TOKEN,
+   * with PERMISSION_DENIED if no rule matches, or because the store or the issuer cannot be asked. It waits only at first sight.
+   */
+  identify(token: string, options: CallOptions): Identity | undefined | Promise<Identity | undefined> {
+    const known = this.recall(token);
+    if (known) return known;
+    if (!token.startsWith(CERTIFICATE)) return this.#verify(token, options);
+    const name = Buffer.from(token.slice(CERTIFICATE.length + MAC_CHARS), 'base64url').toString();
+    const [given, expected] = [Buffer.from(token), Buffer.from(this.toToken(name))];
+    if (given.length !== expected.length || !timingSafeEqual(given, expected))
+      throw new KvError('INVALID_AUTH_TOKEN');
+    return this.#remember(token, { user: name, name });
+  }
+
+  /**
+   * Names the client of a call, with the user whose roles it may read. Resolves with `undefined` unless a certificate or an
+   * issuer's token makes it a user. Rejects as `identify` does.
+   */
+  async describe(call: CallOptions): Promise<{ readonly name: string; readonly user: string } | undefined> {
+    const { token = '' } = call;
+    if (!this.covers(token) && !this.#isIssued(token)) return undefined;
+    const identity = await this.identify(token, withoutCredentials(call));
+    if (identity === undefined || !this.accounts.has(identity.user)) return undefined;
+    return {
+      name: identity.name,
+      user: this.covers(token) ? this.accounts.toStoreName(identity.user) : identity.user,
+    };
+  }
+
+  /** Returns a signal that fires with a `KvError` within a second after the identity's token has ended. */
+  follow(identity: Identity): AbortSignal | undefined {
+    if (!identity.proof) return undefined;
+    const ended = this.#watched.get(identity) ?? new AbortController();
+    this.#watched.set(identity, ended);
+    setMaxListeners(0, ended.signal);
+    return ended.signal;
+  }
+
+  /** Resolves with the issuers at which people can sign in. */
+  async listSignIns(options: CallOptions): Promise<readonly OidcIssuer[]> {
+    if (this.accounts.access === undefined) await this.accounts.refresh(options);
+    const issuers = [...this.#followIssuers()].filter(([{ rules }]) => rules.some(({ role }) => role));
+    await Promise.all(issuers.map(([, keys]) => keys.hasSignIn ?? keys.fetchIfDue()));
+    return issuers.filter(([, keys]) => keys.hasSignIn !== false).map(([issuer]) => issuer);
+  }
+
+  async #verify(token: string, options: CallOptions): Promise<Identity | undefined> {
+    const claims = decodeClaims(token);
+    if (claims === undefined) throw new KvError('INVALID_AUTH_TOKEN');
+    // This server may lag behind the one through which the issuer or the rule was added.
+    if (this.accounts.access !== 'off' && !this.#findRule(claims)) await this.accounts.refresh(options);
+    if (this.accounts.access === 'off') return undefined;
+    const issuer = this.#findIssuer(claims);
+    if (issuer === undefined) throw this.#explainStranger(claims);
+    const keys = this.#keys.get(issuer) as IssuerKeys;
+    const check = async () => {
+      await keys.load();
+      return queueSignature(this.#signatures, options, () => this.#checkSignature(token, claims, keys));
+    };
+    const proof = (await check()) ?? (await keys.fetchForToken()?.then(check));
+    if (proof === undefined)
+      throw invalid(`the token is not signed by a key that ${issuer.url} has published: get a new one`);
+    const rule = this.#findRule(claims);
+    if (rule === undefined) {
+      const line = `- { claim: sub, value: ${quote(claims.sub)}, role: viewer }`;
+      const detail = `no rule of ${issuer.url} matches the token: add one to the access file, such as ${line}`;
+      throw new KvError('PERMISSION_DENIED', { detail });
+    }
+    const [person = ''] = ['email', 'preferred_username', 'sub'].flatMap((claim) => readClaim(claims, claim));
+    const identity = {
+      user: toRuleUser(rule),
+      name: rule.service ?? abridged(person, NAME_CHARS_MAX),
+      proof,
+    };
+    const refusal = this.#findRefusal(identity);
+    if (refusal) throw refusal;
+    return this.#remember(token, this.#known.get(token) ?? identity);
+  }
+
+  /** Resolves with `undefined` if no known key has signed the token. Rejects with INVALID_AUTH_TOKEN for its other faults. */
+  async #checkSignature(token: string, claims: JWTPayload, keys: IssuerKeys): Promise<Proof | undefined> {
+    // An earlier call with the same token may have had its turn meanwhile.
+    const known = this.recall(token)?.proof;
+    if (known) return known;
+    const { kid } = orElse(() => decodeProtectedHeader(token), { kid: undefined });
+    const [resolver, fingerprint] = [await keys.load(), keys.fingerprint(kid)];
+    const rules = {
+      algorithms: ALGORITHMS,
+      requiredClaims: ['exp'],
+      clockTolerance: SKEW_SECONDS,
+      currentDate: new Date(this.#options.clock.wallMs()),
+    };
+    try {
+      await jwtVerify(token, resolver, rules).catch(async (error) => {
+        if (!(error instanceof errors.JWKSMultipleMatchingKeys)) throw error;
+        for await (const key of error)
+          if (await jwtVerify(token, key, rules).catch(rethrowUnlessForeign)) return;
+        throw new errors.JWKSNoMatchingKey();
+      });
+    } catch (error) {
+      return rethrowUnlessForeign(error);
+    }
+    return { claims, kid, keys, fingerprint, endsAtMs: 0 };
+  }
+
+  #findIssuer({ iss, aud }: JWTPayload): OidcIssuer | undefined {
+    const audiences = [aud].flat();
+    return [...this.#followIssuers().keys()].find(
+      ({ url, audience }) => url === iss && audiences.includes(audience),
+    );
+  }
+
+  #findRule(claims: JWTPayload) {
+    return matchRule(this.#findIssuer(claims)?.rules ?? [], claims);
+  }
+
+  #explainStranger({ iss, aud }: JWTPayload): KvError {
+    const issuer = [...this.#keys.keys()].find(({ url }) => url === iss);
+    if (issuer)
+      return invalid(`the token's audience is ${quote(aud)}: get one for ${quote(issuer.audience)}`);
+    return invalid(
+      `the token's issuer is unknown: add to the access file issuers: [{ url: ${quote(iss)}, … }]`,
+    );
+  }
+
+  /** Returns why a token that was accepted is not valid any more. */
+  #findRefusal({ user, proof }: Identity): KvError | undefined {
+    const { access } = this.accounts;
+    if (proof === undefined || typeof access !== 'object') return undefined;
+    if (proof.access !== access) {
+      const [issuer, rule] = [this.#findIssuer(proof.claims), this.#findRule(proof.claims)];
+      if (!issuer || !rule || toRuleUser(rule) !== user || this.#keys.get(issuer) !== proof.keys)
+        return WITHDRAWN;
+      const { exp = 0, iat = exp } = proof.claims;
+      proof.endsAtMs = Math.min(exp, iat + issuer.maxAgeSeconds) * 1000;
+      proof.access = access;
+    }
+    if (proof.endsAtMs <= this.#options.clock.wallMs()) return EXPIRED;
+    return proof.keys.fingerprint(proof.kid) === proof.fingerprint ? undefined : WITHDRAWN;
+  }
+
+  #remember(token: string, identity: Identity): Identity {
+    setRecent(this.#known, token, identity, REMEMBERED_MAX);
+    return identity;
+  }
+
+  /** Returns the declared issuers with their keys, which outlast a change of their rules. */
+  #followIssuers(): ReadonlyMap<OidcIssuer, IssuerKeys> {
+    const { access } = this.accounts;
+    if (access === this.#access) return this.#keys;
+    this.#access = access;
+    const kept = new Map([...this.#keys].map(([issuer, keys]) => [identifyKeys(issuer), keys]));
+    this.#keys = new Map();
+    for (const issuer of typeof access === 'object' ? access.issuers : []) {
+      const keys = kept.get(identifyKeys(issuer)) ?? new IssuerKeys(issuer, this.#options);
+      kept.set(identifyKeys(issuer), keys);
+      this.#keys.set(issuer, keys);
+    }
+    return this.#keys;
+  }
+
+  /** Keys are fetched before they are needed, so that a client can move here while its issuer is away. */
+  #review(): void {
+    this.#timer = this.#options.clock.schedule(REVIEW_MS, () => this.#review());
+    for (const keys of this.#followIssuers().values()) void keys.fetchIfDue();
+    for (const [identity, ended] of this.#watched) {
+      const refusal = this.#findRefusal(identity);
+      if (refusal && this.#watched.delete(identity)) ended.abort(refusal);
+    }
+    // The oldest tokens come first, and usually end first.
+    for (const [token, { proof }] of this.#known) if (proof && this.recall(token)) break;
+  }
+}
+
+/** Returns what a token claims, which is not to be trusted yet. */
+function decodeClaims(token: string): JWTPayload | undefined {
+  return token.length > TOKEN_CHARS_MAX ? undefined : orElse(() => decodeJwt(token), undefined);
+}
+
+/** Returns `undefined` if the error says that another key is needed. */
+function rethrowUnlessForeign(error: unknown): undefined {
+  if (error instanceof errors.JWKSNoMatchingKey || error instanceof errors.JWSSignatureVerificationFailed)
+    return undefined;
+  if (error instanceof KvError) throw error;
+  if (error instanceof errors.JWTExpired) throw EXPIRED;
+  throw invalid(
+    `the token is not acceptable (${(error as Error).message}): get a signed one from its issuer`,
+  );
+}

@@ -1,0 +1,226 @@
+/** Certificates and OIDC tokens, as a layer around `EtcdApi` that turns them into calls of a user of the store. */
+import { type Clock, onAbort, utf8Text } from '@muster/base';
+import { ERRORS, KvError, suggestAccessLine, suggestRoleLine } from '@muster/contract';
+import { METHOD_ROWS } from '@muster/etcd';
+import {
+  type CallOptions,
+  type EtcdApi,
+  listAccesses,
+  pendingWatch,
+  type RequestOp,
+  type WatchHandle,
+  type WatchRequest,
+  type WatchSink,
+  watchReason,
+} from '@muster/kv';
+import { withoutCredentials } from '../tokens/token-checker.ts';
+import type { Identities, Identity } from './identities.ts';
+
+type Call = (...args: unknown[]) => Promise<unknown>;
+/** `identity` is absent while authentication is off. */
+type Acting = { readonly identity: Identity | undefined; readonly call: CallOptions };
+
+const NO_HEADER = { clusterId: 0n, memberId: 0n, raftTerm: 0 };
+
+/** Returns `api` with calls that accept what `identities` covers. Other credentials pass through untouched. */
+export function withIdentities<Api extends EtcdApi>(api: Api, identities: Identities, clock: Clock): Api {
+  const calls: Record<string, unknown> = {};
+  for (const [name, { servedBy, takesRequest }] of METHOD_ROWS) {
+    if (servedBy !== 'api' || !(name in api) || name === 'authenticate') continue;
+    // Calls are looked up when they are made, because the test kit replaces one.
+    const call: Call = (...args) => (api[name as keyof EtcdApi] as Call)(...args);
+    calls[name] = takesRequest
+      ? (request: unknown, options?: CallOptions) =>
+          options && identities.covers(options.token)
+            ? callAs(identities, options, name, request, (acting) => call(request, acting))
+            : call(request, options)
+      : (options?: CallOptions) =>
+          options && identities.covers(options.token)
+            ? callAs(identities, options, name, undefined, call)
+            : call(options);
+  }
+  const streams: Pick<EtcdApi, 'watch' | 'snapshot'> = {
+    watch: (request, sink, options) =>
+      options && identities.covers(options.token)
+        ? watchAs({ api, identities, clock }, request, sink, options)
+        : api.watch(request, sink, options),
+    snapshot: (options) =>
+      options && identities.covers(options.token) ? saveAs(api, identities, options) : api.snapshot(options),
+  };
+  return Object.create(api, Object.getOwnPropertyDescriptors({ ...calls, ...streams }));
+}
+
+/** Returns the options with which the store is called for a covered token. It waits only if it must, to keep calls in order. */
+export function actAs(identities: Identities, options: CallOptions): Acting | Promise<Acting> {
+  const { token, login } = options;
+  const anonymous = withoutCredentials(options);
+  const act = (identity: Identity | undefined): Acting | Promise<Acting> => {
+    if (identity === undefined) return { identity, call: anonymous };
+    if (login && !login.isProven) {
+      login.user = { username: identity.user, authRevision: 0 };
+      login.ended = identities.follow(identity);
+    }
+    const call = identities.accounts.actAs(identity.user, anonymous);
+    return call instanceof Promise ? call.then((one) => ({ identity, call: one })) : { identity, call };
+  };
+  if (login?.isProven && login.user) return act({ user: login.user.username, name: login.user.username });
+  const identity = identities.identify(token as string, anonymous);
+  return identity instanceof Promise ? identity.then(act) : act(identity);
+}
+
+async function callAs(
+  identities: Identities,
+  options: CallOptions,
+  method: string,
+  request: unknown,
+  send: Call,
+) {
+  for (let isRepeated = false; ; isRepeated = true) {
+    const acting = actAs(identities, options);
+    const { identity, call } = acting instanceof Promise ? await acting : acting;
+    try {
+      return await send(call);
+    } catch (error) {
+      if (!identity) throw error;
+      if (!forgetIfEnded(identities, identity, call, error))
+        throw explain(identities, identity, error, method, request);
+      if (isRepeated) throw new KvError('UNAVAILABLE', { detail: 'the users keep changing: try again' });
+    }
+  }
+}
+
+async function* saveAs(
+  api: EtcdApi,
+  identities: Identities,
+  options: CallOptions,
+): ReturnType<EtcdApi['snapshot']> {
+  yield* api.snapshot((await actAs(identities, options)).call);
+}
+
+/** Returns whether the store has refused a login that this server made for the client, and then drops that. */
+function forgetIfEnded(
+  { accounts }: Identities,
+  { user }: Identity,
+  { token }: CallOptions,
+  error: unknown,
+): boolean {
+  if (token === undefined || KvError.from(error).row.http !== 401) return false;
+  accounts.forget?.(user, token);
+  return true;
+}
+
+type Layer = { readonly api: EtcdApi; readonly identities: Identities; readonly clock: Clock };
+
+/** The watch ends when its token does. */
+function watchAs(layer: Layer, request: WatchRequest, sink: WatchSink, options: CallOptions): WatchHandle {
+  const { api, identities, clock } = layer;
+  const open = ({ identity, call }: Acting): WatchHandle => {
+    if (identity === undefined) return api.watch(request, sink, call);
+    let header = NO_HEADER;
+    let forget = () => {};
+    const handle = api.watch(
+      request,
+      (response) => {
+        header = response.header;
+        if (response.type !== 'canceled') return sink(response);
+        forget();
+        const error = KvError.fromText(response.reason);
+        if (forgetIfEnded(identities, identity, call, error))
+          return sink({ ...response, reason: ERRORS.UNAVAILABLE.text });
+        const explained = explain(identities, identity, error, 'range', request);
+        return sink(explained === error ? response : toCanceled(explained, header));
+      },
+      call,
+    );
+    const cancel = () => {
+      forget();
+      forgetCall();
+      handle.cancel();
+    };
+    const ended = identities.follow(identity);
+    const forgetCall = ended ? onAbort(options.signal, () => forget()) : () => {};
+    if (!options.signal?.aborted)
+      forget = onAbort(ended, () => {
+        cancel();
+        sink(toCanceled(ended?.reason, header));
+      });
+    return wrapHandle(handle, cancel);
+  };
+  const begin = async () => {
+    // A gateway's login may have ended unnoticed, and only a call can be repeated with a new one.
+    if (identities.accounts.forget) {
+      const probe = { key: request.key, countOnly: true, serializable: true };
+      await callAs(identities, options, 'range', probe, (call) => api.range(probe, call as CallOptions));
+    }
+    return actAs(identities, options);
+  };
+  const refuse = (error: unknown): WatchHandle => {
+    let isCanceled = false;
+    clock.defer(() => isCanceled || options.signal?.aborted || sink(toCanceled(error, NO_HEADER)));
+    return wrapHandle(undefined, () => (isCanceled = true));
+  };
+  return pendingWatch(
+    begin().then(
+      (acting) => () => open(acting),
+      (error) => () => refuse(error),
+    ),
+  );
+}
+
+const wrapHandle = (handle: WatchHandle | undefined, cancel: () => void): WatchHandle => ({
+  cancel,
+  resume: () => handle?.resume(),
+  requestProgress: () => handle?.requestProgress(),
+  get synced() {
+    return handle?.synced ?? false;
+  },
+  get nextRevision() {
+    return handle?.nextRevision ?? 0;
+  },
+});
+
+function toCanceled(error: unknown, header: typeof NO_HEADER) {
+  const { detail } = KvError.from(error);
+  return {
+    type: 'canceled',
+    header,
+    compactRevision: 0,
+    reason: watchReason(error),
+    ...(detail && { detail }),
+  } as const;
+}
+
+/** Adds to a refusal the line of the access file that would permit the request. */
+function explain(
+  { accounts }: Identities,
+  { user, proof }: Identity,
+  thrown: unknown,
+  method: string,
+  request: unknown,
+): unknown {
+  const { code } = KvError.from(thrown);
+  const { access } = accounts;
+  if ((code !== 'PERMISSION_DENIED' && code !== 'USER_EMPTY') || typeof access !== 'object') return thrown;
+  if (!accounts.has(user)) {
+    const detail = `the ${proof ? 'token' : 'certificate'} names ${JSON.stringify(user)}, who is no user: log in, or add to the access file services: { ${user}: {} }`;
+    return new KvError('USER_EMPTY', { detail });
+  }
+  const permissions = accounts.findPermissions(user);
+  if (code === 'USER_EMPTY' || !permissions || /^(lease|createToken)/.test(method)) return thrown;
+  const deny = (what: string, line: string) =>
+    new KvError('PERMISSION_DENIED', {
+      detail: `${user} may not ${what}: the access file permits it with ${line}`,
+    });
+  if (!['range', 'put', 'deleteRange', 'txn'].includes(method))
+    return deny('administer the store', suggestRoleLine('admin', user));
+  const missing = listAccesses({ type: method, [method]: request } as RequestOp).filter(
+    ({ type, key, rangeEnd }) =>
+      type === 'read' ? !permissions.mayRead(key, rangeEnd) : !permissions.mayWrite(key, rangeEnd),
+  );
+  // A transaction that may not write would gain nothing from the permission to read.
+  const first = missing.find(({ type }) => type === 'write') ?? missing[0];
+  if (first === undefined) return thrown;
+  const key = utf8Text(first.key.subarray(0, 200));
+  const hasRole = user.startsWith('role:') || access.users.includes(user);
+  return deny(`${first.type} ${JSON.stringify(key)}`, suggestAccessLine(first.type, key, user, hasRole));
+}

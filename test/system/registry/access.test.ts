@@ -1,0 +1,180 @@
+/** `musterctl access apply`. */
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { after, before, test } from 'node:test';
+import { promisify } from 'node:util';
+import { asRoot, call, logIn } from '../../suites/conformance/scoped-tokens/suite.ts';
+import { applyAccess, runAccessApply } from '../../support/access.ts';
+import { CertificateAuthority } from '../../support/certificates.ts';
+import { post } from '../../support/etcd-json.ts';
+import { type MusterCluster, startMuster } from '../../support/muster.ts';
+import { freePorts } from '../../support/ports.ts';
+import { MUSTERCTL } from '../../support/programs.ts';
+import { AUDIENCE, startIssuer } from '../../support/token-issuer.ts';
+
+const ROOT = '--user=root:pw';
+const authority = new CertificateAuthority();
+let muster: MusterCluster;
+let [url, secure] = ['', ''];
+
+before(async () => {
+  [url, secure] = (await freePorts(2)).map((port, i) => `${i ? 'https' : 'http'}://127.0.0.1:${port}`) as [
+    string,
+    string,
+  ];
+  const { cert, key } = authority.issue({ name: 'server' });
+  const tls = [
+    `--cert-file=${cert}`,
+    `--key-file=${key}`,
+    `--trusted-ca-file=${authority.cert}`,
+    '--client-cert-auth',
+  ];
+  const urls = [`--listen-client-urls=${url},${secure}`, `--advertise-client-urls=${url}`];
+  muster = await startMuster(1, { flags: ['--bcrypt-cost=4', ...urls, ...tls] });
+});
+after(() => muster?.close());
+
+const askAuth = async (path: string, body = {}) =>
+  call(url, await logIn(url, 'root'), [`POST /v3/auth/${path}`, body]);
+const readRevision = async () => (await askAuth('status')).authRevision;
+
+function listCertificateFlags(name: string): string[] {
+  const { cert, key } = authority.issue({ name });
+  return [`--cacert=${authority.cert}`, `--cert=${cert}`, `--key=${key}`];
+}
+
+test("it does not take over a role of somebody's own, and says that users are off", async () => {
+  await post(url, '/v3/auth/role/add', { name: 'viewer' });
+  await post(url, '/v3/auth/role/grant', { name: 'viewer', perm: { key: btoa('mine') } });
+  assert.match(
+    (await runAccessApply(url, {})).stderr,
+    /nothing was written.* viewer would replace one of yours/,
+  );
+  await post(url, '/v3/auth/role/delete', { role: 'viewer' });
+  assert.match((await applyAccess(url, {})).stderr, /users are off/);
+  await post(url, '/v3/auth/user/add', { name: 'root', password: 'pw' });
+  await post(url, '/v3/auth/user/grant', { user: 'root', role: 'root' });
+  await post(url, '/v3/auth/enable', {});
+});
+
+for (const page of ['operating/access.md', 'reference/access.md'])
+  test(`the file in ${page} is valid, a dry run writes nothing, and neither does a second run`, async () => {
+    const text = readFileSync(new URL(`../../../docs/${page}`, import.meta.url), 'utf8');
+    const file = /^```yaml\n(.*?)^```/ms
+      .exec(text)?.[1]
+      ?.replace(/ca: \S+/, `ca: ${authority.cert}`) as string;
+    const before = await readRevision();
+    const dry = await applyAccess(url, file, ROOT, '--dry-run');
+    assert.equal(await readRevision(), before);
+    assert.equal((await applyAccess(url, file, ROOT)).stdout, dry.stdout);
+    const applied = await readRevision();
+    assert.notEqual(applied, before);
+    assert.doesNotMatch((await applyAccess(url, file, ROOT, '--prune')).stdout, /created|, changed|removed/);
+    assert.equal(await readRevision(), applied);
+    await applyAccess(url, {}, ROOT, '--prune');
+  });
+
+test('an invalid file gets all its problems with their places, and writes nothing', async () => {
+  const before = await readRevision();
+  const file = {
+    services: { fine: {}, orders: { call: ['a'], config: 'b', keys: ['/'] }, root: {}, 'a b': {} },
+    users: { ann: { role: 'boss' }, fine: { role: 'viewer' } },
+    issuers: [
+      {
+        url: 'http://login.example.com',
+        ca: 'missing.pem',
+        rules: [
+          { claim: 'sub', value: 7, service: 'shop' },
+          { claim: 'a', value: 'b' },
+        ],
+      },
+    ],
+  };
+  const { status, stderr } = await runAccessApply(url, file, ROOT);
+  assert.equal(status, 3);
+  for (const problem of [
+    'services.orders: there is no field call; did you mean calls?',
+    'services.orders.config: expected a list',
+    'services.orders.keys: expected prefixes of keys outside /muster',
+    'services.root: expected another name',
+    'services.a b: expected a name',
+    'users.ann.role: expected one of viewer, operator, admin, got "boss"',
+    'users.fine: that is the name of a service too',
+    'issuers[0].url: expected an https URL',
+    'issuers[0].audience: expected',
+    'issuers[0].ca: expected a readable PEM file',
+    'issuers[0].rules[0].value: expected a text, got 7: put it in quotes',
+    'issuers[0].rules[0].service: shop is not listed',
+    'issuers[0].rules[1]: expected either role or service',
+  ])
+    assert.ok(stderr.includes(problem), `${problem}\n${stderr}`);
+  for (const text of ['', '[', '- a'])
+    assert.equal((await runAccessApply(url, text, ROOT, '--prune')).status, 3);
+  assert.equal(await readRevision(), before);
+});
+
+test('a line is applied exactly, and only --prune removes what is left out, though nothing made by hand', async () => {
+  for (const name of ['legacy', 'manual']) await asRoot(url, 'auth/user/add', { name, password: 'pw' });
+  await asRoot(url, 'auth/role/add', { name: 'own' });
+  await asRoot(url, 'auth/user/grant', { user: 'legacy', role: 'own' });
+  const first = {
+    services: { legacy: { calls: ['a', 'b'] }, 'staging/gone': { calls: ['a'] } },
+    users: { bob: { role: 'operator' } },
+  };
+  await applyAccess(url, first, ROOT);
+  const readCode = async (name: string) =>
+    (await call(url, await logIn(url, 'legacy'), `GET /v1/services/${name}/instances`)).code;
+  assert.deepEqual([await readCode('a'), await readCode('b')], [undefined, undefined]);
+
+  const { stdout, stderr } = await applyAccess(url, { services: { legacy: { calls: ['a'] } } }, ROOT);
+  assert.equal(
+    stdout,
+    'service, legacy, changed, -read /muster/default/services/b/*\nservice, staging/gone, not in the file, \nuser, bob, not in the file, \n',
+  );
+  assert.match(stderr, /--prune removes it/);
+  assert.deepEqual([await readCode('a'), await readCode('b')], [undefined, 'PERMISSION_DENIED']);
+  const show = promisify(execFile)(MUSTERCTL, [
+    `--endpoints=${secure}`,
+    ...listCertificateFlags('staging/gone'),
+    'service',
+    'show',
+    'b',
+  ]);
+  await assert.rejects(show, { stderr: /calls: \[.*b\]/ });
+
+  await applyAccess(url, {}, ROOT, '--prune');
+  const { users } = await askAuth('user/list');
+  assert.deepEqual(
+    users.filter((name: string) => !name.startsWith('role:')),
+    ['legacy', 'manual', 'root'],
+  );
+  assert.deepEqual((await askAuth('user/get', { name: 'legacy' })).roles, ['own']);
+});
+
+test('it refuses to lock out its own user, whether that has a password, a certificate or a token', async () => {
+  const issuer = await startIssuer();
+  const rule = { claim: 'sub', value: 'eve', role: 'admin' };
+  const issuers = [{ url: issuer.url, audience: AUDIENCE, rules: [rule] }];
+  const file = { users: { ann: { role: 'admin' } }, issuers };
+  await asRoot(url, 'auth/user/add', { name: 'ann', password: 'pw' });
+  await applyAccess(url, file, ROOT);
+  const [before, eve] = [await readRevision(), `--token=${await issuer.sign({ sub: 'eve' })}`];
+  const demoted = { users: { ann: { role: 'operator' } }, issuers };
+  for (const [endpoint, changed, ...flags] of [
+    [url, demoted, '--user=ann:pw'],
+    [url, { issuers }, '--user=ann:pw', '--prune'],
+    [url, { services: { ann: {} } }, `--token=${await logIn(url, 'ann')}`],
+    [secure, demoted, '--dry-run', ...listCertificateFlags('ann')],
+    [url, { ...file, issuers: [{ ...issuers[0], rules: [{ ...rule, role: 'operator' }] }] }, eve],
+    [url, { users: file.users }, eve, '--prune'],
+  ] as const)
+    assert.match(
+      (await runAccessApply(endpoint, changed, ...flags)).stderr,
+      /nothing was written.* take the role admin/,
+      flags.join(),
+    );
+  assert.equal(await readRevision(), before);
+  await applyAccess(url, demoted, eve);
+  assert.match((await runAccessApply(url, file, '--user=ann:pw')).stderr, /takes the role admin/);
+});
