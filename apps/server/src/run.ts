@@ -56,11 +56,8 @@ async function start(argv: readonly string[], options: RunOptions): Promise<void
   const config = await discovered(buildConfig(line, warnings));
   refuseEtcdData(config.dataDir);
   const { isAboutToEnable, onServing } = withAdminUser(options, config);
-  const logger = createLogger({
-    level: config.logLevel,
-    format: config.logFormat,
-    outputs: config.logOutputs,
-  });
+  const { logLevel: level, logFormat: format, logOutputs: outputs } = config;
+  const logger = createLogger({ level, format, outputs });
   for (const warning of warnings) logger.warn(warning);
   const lifecycle = new Lifecycle(logger, 'member');
   // Importing the class would load the whole member even for a start that is refused.

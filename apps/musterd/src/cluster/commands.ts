@@ -3,9 +3,10 @@ import { existsSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { Failure } from '../failure.ts';
+import { printableLines } from '@muster/base';
 import { parseHosts } from './files.ts';
 import type { ClusterFolder } from './folder.ts';
+import { Refusal } from './refusal.ts';
 import { TARBALL } from './templates.ts';
 
 type Flags = Readonly<Record<string, string | undefined>>;
@@ -28,7 +29,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
 addresses or DNS names. TLS, users, compaction and daily backups are on. Certificates are valid for 365 days.`,
     count: [0, 0],
     async run(_, { hosts: given, out, days }) {
-      if (given === undefined) throw new Failure('expected: musterd init cluster --hosts A,B,C', 2);
+      if (given === undefined) throw new Refusal('expected: musterd init cluster --hosts A,B,C', 2);
       const hosts = parseHosts(given);
       const folder = await openFolder({ dir: out, days });
       await folder.create(hosts);
@@ -85,7 +86,7 @@ need the same file and the same new TOKEN. --hosts names the members, by default
     count: [1, 1],
     async run([file = ''], { token = '', hosts }) {
       if (!/^[\w.-]+$/.test(token))
-        throw new Failure(
+        throw new Refusal(
           'expected --token with a new word that is the same on all hosts, such as restore-1',
           2,
         );
@@ -111,42 +112,49 @@ export const describeCommands = (start: string): string =>
     .map(([name, { usage, summary }]) => `musterd ${name} ${usage}\n${summary}`)
     .join('\n\n');
 
-/** `group` is the first word of the command, and `argv` begins with the second. Throws `Failure`. */
+/** `group` is the first word of the command, and `argv` begins with the second. Prints a refusal, and sets the exit status. */
 export async function runClusterCommand(group: string, [verb, ...argv]: readonly string[]): Promise<void> {
   const name = `${group} ${verb}`;
   const command = COMMANDS[name];
-  const isHelp = [verb, ...argv].some((arg) => /^(-h|--?help)$/.test(arg ?? ''));
-  if (isHelp || !command) throw new Failure(describeCommands(command ? name : group), isHelp ? 0 : 2);
-  const misused = (why: string) => new Failure(`${why}\nUsage: musterd ${name} ${command.usage}`, 2);
-  const options = Object.fromEntries(
-    [...command.usage.matchAll(/--([a-z-]+)( [A-Z])?/g)].map(([, flag, value]) => [
-      flag,
-      { type: value ? 'string' : 'boolean' } as const,
-    ]),
-  );
+  if ([verb, ...argv].some((arg) => /^(-h|--?help)$/.test(arg ?? '')))
+    return say(describeCommands(command ? name : group));
   try {
-    const { positionals, values } = parseArgs({ args: argv, options, allowPositionals: true });
-    const [least, most] = command.count;
-    if (positionals.length < least) throw misused('an argument is missing');
-    if (positionals.length > most) throw misused(`unexpected argument ${positionals[most]}`);
+    if (!command) throw new Refusal(`expected one of these commands:\n\n${describeCommands(group)}`, 2);
+    const { positionals, values } = parseArguments(name, command, argv);
     await command.run(positionals, values as Flags);
   } catch (error) {
-    const { code, message, syscall, status } = error as NodeJS.ErrnoException & { status?: number };
-    if (String(code).startsWith('ERR_PARSE_ARGS')) throw misused(message.split('. ')[0] as string);
+    const { message, syscall, status } = error as NodeJS.ErrnoException & { status?: number };
     // A file that cannot be written, or a program that fails, is no bug of ours and needs no stack.
-    throw syscall === undefined && status === undefined ? error : new Failure(message);
+    if (syscall === undefined && status === undefined) throw error;
+    process.stderr.write(`${printableLines(message)}\n`);
+    process.exitCode = status || 1;
+  }
+}
+
+function parseArguments(name: string, { usage, count: [least, most] }: Command, args: readonly string[]) {
+  const flags = [...usage.matchAll(/--([a-z-]+)( [A-Z])?/g)];
+  const options = Object.fromEntries(
+    flags.map(([, flag, value]) => [flag, { type: value ? 'string' : 'boolean' } as const]),
+  );
+  try {
+    const parsed = parseArgs({ args: [...args], options, allowPositionals: true });
+    if (parsed.positionals.length < least) throw new Error('an argument is missing');
+    if (parsed.positionals.length > most) throw new Error(`unexpected argument ${parsed.positionals[most]}`);
+    return parsed;
+  } catch (error) {
+    throw new Refusal(`${(error as Error).message.split('. ')[0]}\nUsage: musterd ${name} ${usage}`, 2);
   }
 }
 
 async function openFolder({ dir = 'muster-cluster', days = '365' }: Flags): Promise<ClusterFolder> {
-  if (!/^[1-9]\d{0,4}$/.test(days)) throw new Failure(`--days ${days}: expected a whole number above 0`, 2);
-  if (dir === '') throw new Failure("expected the path of the cluster's folder, but it is empty", 2);
+  if (!/^[1-9]\d{0,4}$/.test(days)) throw new Refusal(`--days ${days}: expected a whole number above 0`, 2);
+  if (dir === '') throw new Refusal("expected the path of the cluster's folder, but it is empty", 2);
   return new (await import('./folder.ts')).ClusterFolder(dir, Number(days));
 }
 
 function parseHost(text: string): string {
   const [host = '', ...more] = parseHosts(text);
-  if (more.length > 0) throw new Failure('expected one host, because members change one at a time', 2);
+  if (more.length > 0) throw new Refusal('expected one host, because members change one at a time', 2);
   return host;
 }
 

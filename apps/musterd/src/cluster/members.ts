@@ -5,9 +5,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { idText } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { clusterAdmin } from '@muster/server/cluster-admin';
-import { Failure } from '../failure.ts';
 import { formatUrl, REMOVED_IDS, readHost } from './files.ts';
 import type { ClusterFolder } from './folder.ts';
+import { Refusal } from './refusal.ts';
 
 /** A change is refused until the members have been connected for five seconds, or while they elect a leader. */
 const PASSING = ['UNHEALTHY_CLUSTER', 'NO_LEADER'];
@@ -23,9 +23,9 @@ export async function addMember(folder: ClusterFolder, host: string, replaced?: 
   let members = await retry('listed', () => admin.members());
   const find = (name?: string) => members.find(({ peerUrls }) => peerUrls.map(readHost).includes(name ?? ''));
   if (replaced !== undefined && !find(replaced) && !folder.hosts.includes(replaced))
-    throw new Failure(`${replaced} has no member: expected one of ${folder.hosts.join(', ')}`, 2);
+    throw new Refusal(`${replaced} has no member: expected one of ${folder.hosts.join(', ')}`, 2);
   if (host !== replaced && find(host)?.clientUrls.length)
-    throw new Failure(`${host} has a member already`, 2);
+    throw new Refusal(`${host} has a member already`, 2);
   await folder.writeHost(host, { ETCD_INITIAL_CLUSTER_STATE: 'existing' });
   const old = find(replaced);
   if (old && (host !== replaced || old.clientUrls.length > 0)) {
@@ -52,7 +52,7 @@ async function retry<T>(what: string, call: () => Promise<T>): Promise<T> {
       if (attempt === ATTEMPTS || !PASSING.includes(code)) {
         const remedy =
           'Bring the other members up, and repeat this command. If most are lost, restore a backup.';
-        throw new Failure(`no member could be ${what}: ${message}\n${remedy}`);
+        throw new Refusal(`no member could be ${what}: ${message}\n${remedy}`);
       }
       if (attempt === 1) process.stderr.write(`Waiting for the other members: ${message}\n`);
       await delay(1000);

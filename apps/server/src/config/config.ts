@@ -78,13 +78,7 @@ export function buildConfig(line: CommandLine, warnings: string[] = []) {
     maxRequestBytes: values['max-request-bytes'],
     watchProgressMs: values['watch-progress-notify-interval'],
     autoCompaction: parseAutoCompaction(values['auto-compaction-mode'], values['auto-compaction-retention']),
-    /** `token` is the unparsed value of `--auth-token`. */
-    auth: {
-      token: values['auth-token'],
-      tokenTtlSeconds: values['auth-token-ttl'],
-      bcryptCost: checkBcryptCost(values['bcrypt-cost']),
-      legacy: values['legacy-auth'],
-    },
+    auth: readAuth(line),
     adminUser: readAdminUser(line),
     backups: readBackupSchedule(line, warnings),
     isTrustedGateway: values['trusted-gateways'],
@@ -121,6 +115,16 @@ function readGatewayLimits({ values, given }: CommandLine): GatewayLimits {
     // This has no flag, and must fit within the limit that has one.
     outFrameBytes: Math.min(DEFAULT_LIMITS.outFrameBytes, values['max-buffered-bytes']),
   });
+}
+
+function readAuth({ values }: CommandLine) {
+  return {
+    /** The unparsed value of `--auth-token`. */
+    token: values['auth-token'],
+    tokenTtlSeconds: values['auth-token-ttl'],
+    bcryptCost: checkBcryptCost(values['bcrypt-cost']),
+    legacy: values['legacy-auth'],
+  };
 }
 
 function readAdminUser({ values }: CommandLine): string | undefined {
