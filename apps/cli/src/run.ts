@@ -108,10 +108,16 @@ export async function run({
     const status = report(error instanceof FieldError ? badArgs(error.message) : error, io, signal);
     const detail = isOwn && error instanceof KvError && isRefusal(error) && error.detail;
     if (detail) io.err(`${printableLines(detail)}\n`);
-    return status;
+    return status && (findErrorExit(argv[0], error) ?? status);
   } finally {
     await Promise.allSettled(opened.map(async (client) => (await client).close()));
   }
+}
+
+/** Looks the verb up by its name, because the line may not have been parsed. A failure without a message is a result. */
+function findErrorExit(name: string | undefined, error: unknown): number | undefined {
+  const command = rootCommand('').children.find((one) => one.name === name);
+  return command && !isGroup(command) && errorText(error) !== '' ? command.errorExit : undefined;
 }
 
 const listFormats = (verb: Verb) => verb.formats ?? WITHOUT_TABLE;

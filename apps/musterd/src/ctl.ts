@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { credentialsFrom, readPassword, reloading } from '@muster/base';
 import { main } from '@muster/cli/main';
-import { findRegistry, type Registry } from '@muster/sdk/project';
+import { isLoopback, parseUrlPort } from '@muster/contract';
+import { findHolder, findRegistry, type Registry } from '@muster/sdk/project';
 import { Failure } from './failure.ts';
 import { describeForeign, endpoints } from './project.ts';
 
@@ -36,6 +37,13 @@ export async function ctl(args: readonly string[]): Promise<void> {
   const isLoginNamed = LOGIN.some((name) => isNamed(name, args, process.env));
   const credentials = isLoginNamed ? undefined : credentialsFrom(env.MUSTER_USER, password, token);
   await main(env, isNamed('endpoints', args, process.env) ? undefined : guard, credentials);
+}
+
+/** Runs `ctl doctor`, and tells it if the registry is one that plain `musterd` serves for a project on this machine. */
+export function runDoctor(args: readonly string[]): Promise<void> {
+  const isOfProject = (url: string) => isLoopback(url) && findHolder(parseUrlPort(url) ?? 0) !== undefined;
+  const isDevelopment = !isNamed('endpoints', args, process.env) && endpoints().every(isOfProject);
+  return ctl(['doctor', ...(isDevelopment ? ['--development'] : []), ...args]);
 }
 
 const secret = (name: string) =>

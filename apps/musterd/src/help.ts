@@ -15,6 +15,7 @@ export const HELP = `Muster, a service registry for the project in this folder.
   musterd proxy                      Run that proxy alone, at 127.0.0.1:7878, also for http://NAME.localhost:7878/.
   musterd url NAME                   Print the URL of a healthy instance. Filters narrow the choice: --zone, --version.
   musterd ctl VERB ...               etcdctl's verbs and more: get, put, watch, service list. musterd ctl --help
+  musterd doctor                     Check a cluster from here, and print a remedy for each finding.
   musterd server [FLAGS]             Run a single member, for production.
   musterd gateway [FLAGS]            Serve the registry in front of any etcd v3 cluster.
   musterd init cluster --hosts A,B,C Write what installs a secured cluster on these hosts.

@@ -9,6 +9,7 @@ const COMMANDS: Readonly<Record<string, (args: readonly string[]) => Promise<voi
   proxy: async (args) => (await import('./proxy-command.ts')).runProxy(args),
   url: async (args) => (await import('./url.ts')).url(args),
   ctl: async (args) => (await import('./ctl.ts')).ctl(args),
+  doctor: async (args) => (await import('./ctl.ts')).runDoctor(args),
   server: async (args) => {
     const { runMember } = await import('@muster/server/run');
     await runMember(args, { program: 'musterd server' });

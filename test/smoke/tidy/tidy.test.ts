@@ -125,6 +125,9 @@ const EXCEPTIONS = new Set([
   'apps/cli @muster/kv/wait-queue',
   'packages/registry @muster/kv/wait-queue',
   'apps/cli http-server:NodeClock', // the registry's writer needs a clock
+  // `doctor` checks names and explains failed handshakes as the servers do.
+  'apps/cli http-server:checkHost',
+  'apps/cli http-server:tlsReason',
   // It reads the values of its flags as the servers do.
   'apps/cli daemon:BadValue',
   'apps/cli daemon:parseBoolean',

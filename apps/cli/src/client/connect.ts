@@ -101,13 +101,13 @@ export async function connectRest(spec: ConnectSpec, globals: Globals): Promise<
 const KEEPALIVE_MIN_MS = 10_000;
 
 /** An endpoint without a scheme uses TLS if any TLS flag is given. */
-function parseAddress(endpoint: string, spec: ConnectSpec): string {
+export function parseAddress(endpoint: string, spec: ConnectSpec): string {
   if (/^(https?:\/\/|unixs?:)/.test(endpoint)) return endpoint;
   const secure = !spec.insecureTransport || spec.cacert !== '' || spec.cert !== '' || spec.skipVerify;
   return `${secure ? 'https' : 'http'}://${endpoint}`;
 }
 
-async function loadTls(spec: ConnectSpec) {
+export async function loadTls(spec: ConnectSpec) {
   if ((spec.cert === '') !== (spec.key === '')) {
     throw badArgs(`KeyFile and CertFile must both be present[key: ${spec.key}, cert: ${spec.cert}]`);
   }

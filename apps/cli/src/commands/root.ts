@@ -13,6 +13,7 @@ import { ELECT } from './concurrency/elect.ts';
 import { LOCK } from './concurrency/lock.ts';
 import { CONFIG_VERBS } from './config/config.ts';
 import { COPY_COMMANDS } from './copy/definitions.ts';
+import { DOCTOR } from './doctor/definitions.ts';
 import { KV_COMMANDS } from './kv/definitions.ts';
 import { LEASE_VERBS } from './lease/lease.ts';
 import { EVENTS, LANE, ROLLOUT, SERVICE } from './service/definitions.ts';
@@ -60,6 +61,7 @@ export function rootCommand(name: string): Group {
     ACCESS,
     CHECK,
     COMPLETION,
+    DOCTOR,
     ELECT,
     EVENTS,
     LANE,

@@ -43,6 +43,8 @@ export type Verb<F extends Flags = Flags> = {
   readonly flags: F;
   /** The supported output formats. The default is all except `table`. */
   readonly formats?: readonly Format[];
+  /** The exit code of every error, for a verb at the top whose exit code 1 is a result, as with diff and grep. */
+  readonly errorExit?: number;
   readonly run: Run<F>;
 };
 

@@ -37,6 +37,11 @@ export function addMemberMetrics({ config, runtime }: Startup, data: MemberData,
     'When this member last saved a backup or sent one to a client. 0 if none is known.',
     () => opened.lastBackup.timeMs / 1000,
   );
+  metrics.addGauge(
+    'muster_auto_compaction_enabled',
+    'Whether this member compacts while it leads: 1 or 0.',
+    () => Number(config.autoCompaction.mode !== 'off'),
+  );
   metrics.identify({
     serverId: idText(member.id),
     serverVersion: ETCD_VERSION,

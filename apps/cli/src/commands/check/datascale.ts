@@ -5,7 +5,7 @@ import { Exit, Failure } from '../../process/failure.ts';
 import { inParallel } from '../../process/parallel.ts';
 import { bar, progressLine } from '../../process/progress.ts';
 import type { DATASCALE_FLAGS } from './definitions.ts';
-import { residentBytes } from './server-metrics.ts';
+import { fetchMetrics } from './server-metrics.ts';
 import { checkEmpty, cleanUp } from './test-keys.ts';
 
 type Load = { readonly keys: number; readonly clients: number };
@@ -28,14 +28,16 @@ export const checkDatascale: Run<typeof DATASCALE_FLAGS> = async (call) => {
   const endpoint = call.globals.endpoints[0] as string;
   const client = await call.connect();
   await checkEmpty(client, call.flags.prefix, call.signal);
-  const before = await residentBytes(endpoint, call.globals, call.signal);
+  const readResidentBytes = async () =>
+    (await fetchMetrics(endpoint, call.globals, call.signal)).get('process_resident_memory_bytes') ?? 0;
+  const before = await readResidentBytes();
   call.io.out(
     `Start data scale check for work load [${load.keys} key-value pairs, ${KEY_BYTES + VALUE_BYTES} bytes per key-value, ${load.clients} concurrent clients].\n`,
   );
   let after = before;
   try {
     await fill(call, client, load);
-    after = await residentBytes(endpoint, call.globals, call.signal);
+    after = await readResidentBytes();
   } finally {
     await cleanUp(call, client);
   }

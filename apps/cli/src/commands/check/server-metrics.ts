@@ -9,19 +9,20 @@ import { Failure } from '../../process/failure.ts';
 /** More than any server's page of metrics. */
 const PAGE_BYTES_MAX = 16 * 1024 * 1024;
 
-/** `process_resident_memory_bytes` of an endpoint's process. */
-export async function residentBytes(
+/** Reads the metrics of an endpoint's server. Each key is a name with its labels, as the page has them. */
+export async function fetchMetrics(
   endpoint: string,
   globals: Globals,
   signal: AbortSignal,
-): Promise<number> {
+): Promise<ReadonlyMap<string, number>> {
   const https = /^https:/.test(endpoint) || (!/^http:/.test(endpoint) && !globals['insecure-transport']);
   const host = withDefaultHost(endpoint)
     .replace(/^https?:\/\//, '')
     .replace(/\/$/, '');
-  const page = await fetchPage(`${https ? 'https' : 'http'}://${host}/metrics`, globals, signal);
-  const match = /^process_resident_memory_bytes ([0-9.e+]+)$/m.exec(page);
-  return match ? Number(match[1]) : 0;
+  // An empty list of namespaces spares a member the counting of its instances.
+  const page = await fetchPage(`${https ? 'https' : 'http'}://${host}/metrics?ns=`, globals, signal);
+  const samples = [...page.matchAll(/^(\w+(?:\{.*\})?) (\S+)$/gm)];
+  return new Map(samples.map(([, name = '', value]) => [name, Number(value)]));
 }
 
 async function fetchPage(url: string, globals: Globals, signal: AbortSignal): Promise<string> {

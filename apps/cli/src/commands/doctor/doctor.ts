@@ -1,0 +1,75 @@
+import { printable } from '@muster/base';
+import type { Run } from '../../parser/command.ts';
+import type { View } from '../../print/printer.ts';
+import { badArgs, Exit, Failure } from '../../process/failure.ts';
+import { checkCertificates } from './certificates.ts';
+import {
+  checkAlarms,
+  checkBackups,
+  checkCompaction,
+  checkDisks,
+  checkMembers,
+  checkPeerPorts,
+  checkUsers,
+} from './cluster.ts';
+import type { DOCTOR_FLAGS } from './definitions.ts';
+import { checkInstances } from './instances.ts';
+import { type Check, type Remark, surveyCluster } from './survey.ts';
+
+const CHECKS: Readonly<Record<string, Check>> = {
+  members: checkMembers,
+  alarms: checkAlarms,
+  certificates: checkCertificates,
+  'peer-ports': checkPeerPorts,
+  users: checkUsers,
+  compaction: checkCompaction,
+  backups: checkBackups,
+  disks: checkDisks,
+  instances: checkInstances,
+};
+const PRODUCTION_CHECKS = ['peer-ports', 'users', 'compaction', 'backups'];
+
+type Result = { readonly check: string; readonly remarks: readonly Remark[] };
+
+export const runDoctor: Run<typeof DOCTOR_FLAGS> = async (call) => {
+  if (call.args.length > 0) throw badArgs('doctor takes no arguments: name the cluster with --endpoints');
+  const survey = await surveyCluster(call);
+  const results = await Promise.all(
+    Object.entries(CHECKS).map(async ([check, run]): Promise<Result> => {
+      const isLeftOut = call.flags.development && PRODUCTION_CHECKS.includes(check);
+      const remarks = isLeftOut
+        ? [{ reason: 'A registry for development does without.' }]
+        : await run(survey);
+      return { check, remarks: [...new Map(remarks.map((one) => [JSON.stringify(one), one])).values()] };
+    }),
+  );
+  call.signal.throwIfAborted();
+  await call.printer.print(buildReport(results));
+  const isFound = results.some(({ remarks }) => remarks.some((one) => 'problem' in one));
+  const isAnyUp = survey.endpoints.some(
+    ({ status, metrics, probe }) => status || metrics || probe.chain.length > 0,
+  );
+  if (isFound && isAnyUp) throw new Failure('', Exit.ERROR);
+  if (survey.failure) throw new Failure(`the cluster could not be examined: ${survey.failure}`);
+};
+
+function buildReport(results: readonly Result[]): View {
+  const all = results.flatMap(({ check, remarks }) => remarks.map((one) => ({ check, ...one })));
+  const findings = all.filter((one) => 'problem' in one);
+  const skipped = all.filter((one) => 'reason' in one);
+  const passed = results.filter(({ remarks }) => remarks.length === 0).map(({ check }) => check);
+  const formatLine = (state: string, check: string, text = '') =>
+    `${`${state.padEnd(13)}${check.padEnd(14)}${printable(text)}`.trimEnd()}\n`;
+  return {
+    json: () => ({ findings, skipped, passed }),
+    simple: () => [
+      ...passed.map((check) => formatLine('ok', check)),
+      ...skipped.map(({ check, reason }) => formatLine('not checked', check, reason)),
+      ...findings.map(
+        ({ check, problem, remedy }) =>
+          formatLine('FOUND', check, problem) + formatLine('', '  remedy:', remedy),
+      ),
+      `Findings: ${findings.length}. Checks passed: ${passed.length} of ${results.length}.\n`,
+    ],
+  };
+}

@@ -1,0 +1,66 @@
+import { X509Certificate } from 'node:crypto';
+import { connect, isIP } from 'node:net';
+import { connect as connectTls, type DetailedPeerCertificate, type TLSSocket } from 'node:tls';
+import { type ClientTls, parseEndpoint } from '@muster/etcd-client';
+import { tlsReason } from '@muster/http-server/tls-alerts';
+
+export type Probe = {
+  /** `closed` means that the port took the connection, and ended it without an answer. */
+  outcome: 'answered' | 'closed' | 'unreachable';
+  /** Why there was no answer. */
+  detail: string;
+  /** The server's certificate and its authorities. It is empty unless a handshake got that far. */
+  chain: X509Certificate[];
+  /** OpenSSL's code, if the chain could not be verified. */
+  verifyError?: string;
+};
+
+/**
+ * Finds out whether a port admits this client, and which certificates it shows, however bad they are. It sends no login.
+ * Whatever is sent back means admission: client ports and etcd's peer port answer the request, and Muster's peer port
+ * says that it is malformed.
+ */
+export function probePort(url: string, tls: ClientTls | undefined, timeoutMs: number): Promise<Probe> {
+  const { host = '', target, secure } = parseEndpoint(url);
+  const address = host
+    ? { host, port: Number(target.split(':').at(-1)) }
+    : { path: target.slice('unix:'.length) };
+  const socket = secure
+    ? connectTls({
+        ...address,
+        ...tls,
+        ...(host && !isIP(host) && { servername: host }),
+        rejectUnauthorized: false,
+        checkServerIdentity: () => undefined,
+      })
+    : connect(address);
+  const shown: Pick<Probe, 'chain' | 'verifyError'> = { chain: [] };
+  return new Promise((resolve) => {
+    const end = (outcome: Probe['outcome'], detail: string) => {
+      clearTimeout(timer);
+      socket.destroy();
+      resolve({ outcome, detail, ...shown });
+    };
+    const timer = setTimeout(end, timeoutMs, 'unreachable', `no answer within ${timeoutMs} ms`);
+    let failure: Probe['outcome'] = 'unreachable';
+    socket.on('connect', () => (failure = 'closed'));
+    socket.on('secureConnect', () => {
+      const { authorized, authorizationError } = socket as TLSSocket;
+      shown.chain = listChain((socket as TLSSocket).getPeerCertificate(true));
+      if (!authorized) shown.verifyError = String(authorizationError);
+    });
+    socket.on('data', () => end('answered', ''));
+    socket.on('error', (error: NodeJS.ErrnoException) =>
+      end(failure, tlsReason(error) || String(error.code)),
+    );
+    socket.on('end', () => end(failure, 'it closed the connection'));
+    socket.write('GET /version HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n');
+  });
+}
+
+function listChain(leaf: DetailedPeerCertificate): X509Certificate[] {
+  // A root is its own issuer, and iterating over a set also visits what is added meanwhile.
+  const chain = new Set([leaf]);
+  for (const { issuerCertificate } of chain) if (issuerCertificate) chain.add(issuerCertificate);
+  return [...chain].filter(({ raw }) => raw).map(({ raw }) => new X509Certificate(raw));
+}
