@@ -38,7 +38,14 @@ export async function startGateway(values: FlagValues, log: Logger) {
   const { remote } = upstream;
   const { api, ownApi, concurrency, issuers, accounts, identities } = createApis(upstream, runtime);
   // Adapters cannot wait to learn whether a certificate names a user.
-  if (takesCertificates(values)) await accounts.refresh().catch(() => {});
+  if (takesCertificates(values))
+    await accounts
+      .refresh()
+      .catch(
+        (error) =>
+          error.code === 'NOT_CAPABLE' &&
+          log.warn({ error: error.detail }, 'certificates are no logins here'),
+      );
   const peerPort = await openGatewayPort(
     findPeerAddress(values),
     values['advertise-peer-address'],

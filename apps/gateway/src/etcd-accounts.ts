@@ -4,12 +4,14 @@
  */
 import { createHmac } from 'node:crypto';
 import type { Clock, Timer } from '@muster/base';
-import { ACCESS_ROLE, decodeAccess, GATEWAY_USER_PREFIX, KvError, unless } from '@muster/contract';
+import { ACCESS_ROLE, decodeAccess, GATEWAY_USER_PREFIX, KvError, NO_ACCESS, unless } from '@muster/contract';
 import type { Accounts } from '@muster/gateway';
 import type { CallOptions, KeyPermissions } from '@muster/kv';
 import { type EtcdIssuers, isIssuerRole, OWN, withSetupAdvice } from './etcd-issuers.ts';
 
 const POLL_MS = 1000;
+/** etcd logs each refusal. */
+const REFUSED_POLL_MS = 10_000;
 
 /** `revision` is the auth revision at which the roles were copied. */
 type Session = { readonly token: string; readonly revision: number; readonly permissions: KeyPermissions };
@@ -27,6 +29,7 @@ export class EtcdAccounts implements Accounts {
   readonly #opening = new Map<string, Promise<Session>>();
   #reading: Promise<unknown> = Promise.resolve();
   #timer: Timer | undefined;
+  #isRefused = false;
   #isClosed = false;
 
   constructor(issuers: EtcdIssuers, clock: Clock, isMuster: () => boolean) {
@@ -39,13 +42,21 @@ export class EtcdAccounts implements Accounts {
     return this.#isMuster() || this.#issuers.header().epoch !== undefined;
   }
 
-  /** From its first success on, it is repeated every second. */
+  /** From its first use on, it is repeated. Rejects with NOT_CAPABLE if the gateway's own user is not root. */
   async refresh(): Promise<void> {
-    await this.#issuers.refresh([]);
-    const read = this.#reading.then(() => this.#read());
-    this.#reading = read.catch(() => {});
-    await read.catch(withSetupAdvice);
     if (this.#timer === undefined) this.#poll();
+    try {
+      await this.#issuers.refresh([]);
+      const read = this.#reading.then(() => this.#read());
+      this.#reading = read.catch(() => {});
+      await read.catch(withSetupAdvice);
+      this.#isRefused = false;
+    } catch (error) {
+      this.#isRefused = KvError.from(error).code === 'NOT_CAPABLE';
+      // Calls with a certificate then go on as strangers, without asking again.
+      if (this.#isRefused && typeof this.access !== 'object') this.access = NO_ACCESS;
+      throw error;
+    }
   }
 
   /** Call this for each new connection. Another cluster may be at the same auth revision. */
@@ -87,7 +98,7 @@ export class EtcdAccounts implements Accounts {
 
   #poll(): void {
     if (this.#isClosed) return;
-    this.#timer = this.#clock.schedule(POLL_MS, () => {
+    this.#timer = this.#clock.schedule(this.#isRefused ? REFUSED_POLL_MS : POLL_MS, () => {
       // The last known state stays while the cluster is away.
       void this.refresh()
         .catch(() => {})

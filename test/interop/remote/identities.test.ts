@@ -1,10 +1,17 @@
 /** Certificates and OIDC tokens through a gateway in front of etcd, which knows neither. */
-import { after, describe } from 'node:test';
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { after, describe, test } from 'node:test';
 import { testIdentities } from '../../suites/conformance/identities.ts';
+import { overHttp } from '../../suites/conformance/scoped-tokens/protocols.ts';
+import { applyAccess } from '../../support/access.ts';
+import { CertificateAuthority } from '../../support/certificates.ts';
 import { type EtcdProcess, startEtcd } from '../../support/etcd.ts';
 import { makeGateway } from '../../support/gateway.ts';
 import { goProgram } from '../../support/go.ts';
 import { freePorts } from '../../support/ports.ts';
+import { until } from '../../support/until.ts';
+import { addUsers, PASSWORD } from '../../support/users.ts';
 
 const program = goProgram('etcd-3.7.5');
 
@@ -20,4 +27,52 @@ describe('identities in front of etcd 3.7.5', { skip: program === undefined }, (
     return { store: etcd.url, hasGrpc: false };
   });
   after(() => Promise.all([gateway?.stop('SIGKILL'), etcd?.stop()]));
+});
+
+test("a gateway logs in again when etcd's tokens end, follows revoked roles, and without root serves certificates as before", {
+  skip: program === undefined,
+}, async (t) => {
+  const authority = new CertificateAuthority();
+  const own = authority.issue({ name: 'server' });
+  // Each change of users ends all of these tokens.
+  const etcd = await startEtcd(program as string, [
+    '--bcrypt-cost=4',
+    `--auth-token=jwt,priv-key=${own.key},sign-method=HS256`,
+  ]);
+  t.after(() => etcd.stop());
+  await addUsers(etcd.url, 'READ', 'public/');
+  const apply = (services: object) =>
+    applyAccess(etcd.url, { services }, `--user=root:${PASSWORD}`, '--prune');
+  await apply({ orders: { calls: ['payments'] } });
+  const tls = [
+    `--cert-file=${own.cert}`,
+    `--key-file=${own.key}`,
+    `--trusted-ca-file=${authority.cert}`,
+    '--client-cert-auth',
+  ];
+  const { cert, key } = authority.issue({ name: 'orders' });
+  const client = { ca: readFileSync(authority.cert), cert: readFileSync(cert), key: readFileSync(key) };
+  const start = async (tokenUser: string) => {
+    const [plain, port] = (await freePorts(2)) as [number, number];
+    const url = `https://127.0.0.1:${port}`;
+    const users = [`--user=shop:${PASSWORD}`, `--token-user=${tokenUser}:${PASSWORD}`];
+    const gateway = makeGateway(
+      plain,
+      [etcd.url],
+      [`--listen-urls=http://127.0.0.1:${plain},${url}`, ...users, ...tls],
+    );
+    t.after(() => gateway.stop('SIGKILL'));
+    await gateway.start();
+    return (path: string) => overHttp(url, `GET /v1/${path}`, {}, client);
+  };
+  const [asRoot, withoutRoot] = await Promise.all([start('root'), start('shop')]);
+  const PAYMENTS = 'services/payments/instances';
+  assert.doesNotMatch(await asRoot(PAYMENTS), /^failed/);
+  assert.match(await withoutRoot(PAYMENTS), /^failed 403/);
+  assert.doesNotMatch(await withoutRoot('kv?prefix=public/'), /^failed/);
+  await apply({ orders: { calls: ['payments'] }, other: {} });
+  assert.doesNotMatch(await asRoot('watch?service=payments&snapshot=true'), /problem|^failed/);
+  assert.doesNotMatch(await asRoot(PAYMENTS), /^failed/);
+  await apply({});
+  await until(async () => assert.match(await asRoot(PAYMENTS), /^failed 40[13]/));
 });

@@ -130,9 +130,9 @@ test('a line is applied exactly, and only --prune removes what is left out, thou
   const { stdout, stderr } = await applyAccess(url, { services: { legacy: { calls: ['a'] } } }, ROOT);
   assert.equal(
     stdout,
-    'service, legacy, changed, -read /muster/default/services/b/*\nservice, staging/gone, not in the file, \nuser, bob, not in the file, \n',
+    'KIND, NAME, RESULT, CHANGES\nservice, legacy, changed, -read /muster/default/services/b/*\nservice, staging/gone, not in the file, \nuser, bob, not in the file, \n',
   );
-  assert.match(stderr, /--prune removes it/);
+  assert.match(stderr, /legacy may do more than its line says, by the role own.*--prune removes it/s);
   assert.deepEqual([await readCode('a'), await readCode('b')], [undefined, 'PERMISSION_DENIED']);
   const show = promisify(execFile)(MUSTERCTL, [
     `--endpoints=${secure}`,
@@ -145,10 +145,7 @@ test('a line is applied exactly, and only --prune removes what is left out, thou
 
   await applyAccess(url, {}, ROOT, '--prune');
   const { users } = await askAuth('user/list');
-  assert.deepEqual(
-    users.filter((name: string) => !name.startsWith('role:')),
-    ['legacy', 'manual', 'root'],
-  );
+  assert.deepEqual(users, ['legacy', 'manual', 'root']);
   assert.deepEqual((await askAuth('user/get', { name: 'legacy' })).roles, ['own']);
 });
 

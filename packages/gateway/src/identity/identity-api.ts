@@ -20,6 +20,7 @@ type Call = (...args: unknown[]) => Promise<unknown>;
 /** `identity` is absent while authentication is off. */
 type Acting = { readonly identity: Identity | undefined; readonly call: CallOptions };
 
+const PROBE_TIMEOUT_MS = 5000;
 const NO_HEADER = { clusterId: 0n, memberId: 0n, raftTerm: 0 };
 
 /** Returns `api` with calls that accept what `identities` covers. Other credentials pass through untouched. */
@@ -117,7 +118,10 @@ function watchAs(layer: Layer, request: WatchRequest, sink: WatchSink, options: 
   const open = ({ identity, call }: Acting): WatchHandle => {
     if (identity === undefined) return api.watch(request, sink, call);
     let header = NO_HEADER;
-    let forget = () => {};
+    let listeners: readonly (() => void)[] = [];
+    const forget = () => {
+      for (const remove of listeners) remove();
+    };
     const handle = api.watch(
       request,
       (response) => {
@@ -134,23 +138,23 @@ function watchAs(layer: Layer, request: WatchRequest, sink: WatchSink, options: 
     );
     const cancel = () => {
       forget();
-      forgetCall();
       handle.cancel();
     };
     const ended = identities.follow(identity);
-    const forgetCall = ended ? onAbort(options.signal, () => forget()) : () => {};
-    if (!options.signal?.aborted)
-      forget = onAbort(ended, () => {
-        cancel();
-        sink(toCanceled(ended?.reason, header));
-      });
+    const end = () => {
+      cancel();
+      sink(toCanceled(ended?.reason, header));
+    };
+    if (ended && !options.signal?.aborted) listeners = [onAbort(options.signal, forget), onAbort(ended, end)];
     return wrapHandle(handle, cancel);
   };
   const begin = async () => {
     // A gateway's login may have ended unnoticed, and only a call can be repeated with a new one.
     if (identities.accounts.forget) {
       const probe = { key: request.key, countOnly: true, serializable: true };
-      await callAs(identities, options, 'range', probe, (call) => api.range(probe, call as CallOptions));
+      const read: Call = (call) =>
+        api.range(probe, { ...(call as CallOptions), timeoutMs: PROBE_TIMEOUT_MS });
+      await callAs(identities, options, 'range', probe, read).catch(() => {});
     }
     return actAs(identities, options);
   };

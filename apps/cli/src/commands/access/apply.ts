@@ -37,6 +37,7 @@ export const applyAccess: Run<typeof ACCESS_FLAGS> = async (call) => {
   }
   const rows = plan.steps.map(({ kind, name, result, changes }) => [kind, name, result, changes.join('; ')]);
   await call.printer.print(listView(['KIND', 'NAME', 'RESULT', 'CHANGES'], rows, () => plan.steps));
+  for (const warning of plan.warnings) call.io.err(`Warning: ${warning}.\n`);
   if (plan.steps.some(({ result }) => result === 'not in the file'))
     call.io.err('What is not in the file keeps its access. --prune removes it.\n');
   if (call.flags['dry-run']) call.io.err('This was a dry run, so nothing was written.\n');

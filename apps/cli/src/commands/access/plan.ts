@@ -3,6 +3,7 @@ import { equalBytes, hex, utf8Text } from '@muster/base';
 import {
   ACCESS_ROLE,
   type AccessDocument,
+  BUILT_IN_ROLES,
   type BuiltInRole,
   decodeAccess,
   encodeAccess,
@@ -31,6 +32,7 @@ export type Step = {
 
 export type Plan = {
   readonly steps: readonly Step[];
+  readonly warnings: readonly string[];
   /** In this order nobody lacks, at any moment, a permission that both the old and the new file give. */
   readonly writes: readonly Write[];
   /** The users who lose the role root. */
@@ -52,6 +54,7 @@ export function planAccess(file: AccessFile, state: AuthState, prunes: boolean):
   const before = decodeAccess(state.roles.get(ACCESS_ROLE) ?? []);
   const planner = new Planner(state);
   const steps: Step[] = [];
+  const warnings: string[] = [];
   const note = (kind: Step['kind'], name: string, existed: boolean, changes: readonly string[]) =>
     steps.push({
       kind,
@@ -79,6 +82,13 @@ export function planAccess(file: AccessFile, state: AuthState, prunes: boolean):
   for (const [name, permissions] of file.services) {
     const role = SERVICE_ROLE_PREFIX + name;
     const former = before.users.includes(name) ? STORE_ROLES : [];
+    const others = state.users
+      .get(name)
+      ?.filter((one) => ![role, ...former].includes(one) && !one.startsWith('muster-'));
+    if (others?.length)
+      warnings.push(
+        `${name} may do more than its line says, by the role ${others.join(' and ')}: user revoke-role takes that away`,
+      );
     note('service', name, state.roles.has(role), [
       ...planner.putRole(role, permissions),
       ...planner.putUser(name, role, former),
@@ -119,6 +129,9 @@ export function planAccess(file: AccessFile, state: AuthState, prunes: boolean):
     users: [...file.users.keys(), ...(prunes ? [] : otherUsers)].sort(),
     issuers: [...file.issuers, ...(prunes ? [] : otherIssuers)],
   };
+  const ruleUsers = document.issuers.flatMap(({ rules }) => rules.map(toRuleUser));
+  for (const name of prunes ? BUILT_IN_ROLES.map((role) => `role:${role}`) : [])
+    if (!ruleUsers.includes(name)) planner.deleteUser(name, STORE_ROLES);
   const isSame = before.version > 0 && equalBytes(encodeAccess(document), encodeAccess(before));
   const key = encodeAccess({ ...document, version: before.version + Number(!isSame) });
   // The document comes last, so that a run that was cut short still knows what it has to remove.
@@ -127,6 +140,7 @@ export function planAccess(file: AccessFile, state: AuthState, prunes: boolean):
   planner.putRole(ACCESS_ROLE, [{ type: 'read', key }]);
   return {
     steps,
+    warnings,
     writes: [...additions, ...removals, ...planner.additions, ...planner.removals],
     demoted: planner.demoted,
     document,
