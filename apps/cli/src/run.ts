@@ -41,25 +41,18 @@ type RunOptions = {
 const OWN_COMMANDS = ['access', 'config', 'lane', 'rollout', 'service'];
 
 /** Runs one command line to its end, errors printed; resolves with the exit code. */
-export async function run({
-  name,
-  argv,
-  io,
-  signal,
-  guard,
-  credentials,
-  connect,
-}: RunOptions): Promise<number> {
+export async function run(options: RunOptions): Promise<number> {
+  const { name, argv, io, signal, guard, credentials, connect } = options;
   const opened: Promise<EtcdClient>[] = [];
   const kept = (client: Promise<EtcdClient>) => {
     opened.push(client);
     return client;
   };
-  let isOwn = false;
+  let command = '';
   try {
     const root = rootCommand(name);
     const parsed = parseLine(root, GLOBAL_FLAGS, argv);
-    isOwn = OWN_COMMANDS.includes(parsed.path[0] ?? '');
+    command = parsed.path[0] ?? '';
     if (parsed.help || isGroup(parsed.command)) {
       const { helpText } = await import('./parser/help.ts');
       io.out(helpText(root, parsed.path, parsed.command, listGlobalFlags(parsed.command)));
@@ -95,8 +88,8 @@ export async function run({
         return (await connector()).connectRest(await readSpec(), globals);
       },
       async send(one) {
-        const { api, options } = await call.connect();
-        return one(api, options(signal));
+        const client = await call.connect();
+        return one(client.api, client.options(signal));
       },
       spec: readSpec,
       dial: (spec) => kept(dial(spec)),
@@ -106,12 +99,16 @@ export async function run({
     return Exit.SUCCESS;
   } catch (error) {
     const status = report(error instanceof FieldError ? badArgs(error.message) : error, io, signal);
-    const detail = isOwn && error instanceof KvError && isRefusal(error) && error.detail;
-    if (detail) io.err(`${printableLines(detail)}\n`);
+    if (OWN_COMMANDS.includes(command)) explainRefusal(error, io);
     return status && (findErrorExit(argv[0], error) ?? status);
   } finally {
     await Promise.allSettled(opened.map(async (client) => (await client).close()));
   }
+}
+
+function explainRefusal(error: unknown, io: Io): void {
+  if (error instanceof KvError && isRefusal(error) && error.detail)
+    io.err(`${printableLines(error.detail)}\n`);
 }
 
 /** Looks the verb up by its name, because the line may not have been parsed. A failure without a message is a result. */

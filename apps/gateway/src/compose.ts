@@ -16,7 +16,7 @@ import {
   withScopedTokens,
 } from '@muster/gateway';
 import { ClientPort, TlsIdentity } from '@muster/http-server';
-import { createConcurrency } from '@muster/kv';
+import { type CallOptions, createConcurrency } from '@muster/kv';
 import { EtcdAccounts } from './etcd-accounts.ts';
 import { EtcdIssuers } from './etcd-issuers.ts';
 import { type FlagValues, wantsTls } from './flags.ts';
@@ -37,15 +37,7 @@ export async function startGateway(values: FlagValues, log: Logger) {
   await upstream.poll();
   const { remote } = upstream;
   const { api, ownApi, concurrency, issuers, accounts, identities } = createApis(upstream, runtime);
-  // Adapters cannot wait to learn whether a certificate names a user.
-  if (takesCertificates(values))
-    await accounts
-      .refresh()
-      .catch(
-        (error) =>
-          error.code === 'NOT_CAPABLE' &&
-          log.warn({ error: error.detail }, 'certificates are no logins here'),
-      );
+  await loadUsers(values, accounts, log);
   const peerPort = await openGatewayPort(
     findPeerAddress(values),
     values['advertise-peer-address'],
@@ -63,18 +55,14 @@ export async function startGateway(values: FlagValues, log: Logger) {
     dashboardDir: fileURLToPath(new URL('../../dashboard/dist/', import.meta.url)),
     version: () => upstream.version,
     probe: (clientUrl) => upstream.probe(clientUrl),
-    inspect: async (clientUrls, call) =>
-      upstream.inspect(
-        clientUrls,
-        identities.covers(call.token) ? (await actAs(identities, call)).call : call,
-      ),
+    inspect: async (clientUrls, call) => upstream.inspect(clientUrls, await toStoreCall(identities, call)),
     memberUrls: () => remote.endpoints.map((url) => (/^\w+:/.test(url) ? url : `http://${url}`)),
   });
   const { registry, gateway, v1, http, connectionLimiter, failReadiness, serveAdapters } = frontend;
   upstream.onConnection = () => {
     issuers.reconnected();
     accounts.reconnected();
-    if (takesCertificates(values)) accounts.refresh().catch(() => {});
+    void loadUsers(values, accounts, log);
     registry.reconnected();
   };
   const tls = loadIdentity(values, log);
@@ -142,6 +130,19 @@ function createApis(upstream: Upstream, { clock, log, policy }: Runtime) {
 /** Calling in a certificate's name takes root, which the gateway has only if it was given a user for its own work. */
 const takesCertificates = (values: FlagValues): boolean =>
   values['client-cert-auth'] && values['token-user'] !== '';
+
+/** Adapters cannot wait to learn whether a certificate names a user. */
+async function loadUsers(values: FlagValues, accounts: EtcdAccounts, log: Logger): Promise<void> {
+  if (!takesCertificates(values)) return;
+  await accounts.refresh().catch(({ code, detail }) => {
+    if (code === 'NOT_CAPABLE') log.warn({ error: detail }, 'certificates are no logins at this gateway');
+  });
+}
+
+/** Returns the options for a call that passes none of the layers. */
+async function toStoreCall(identities: Identities, call: CallOptions): Promise<CallOptions> {
+  return identities.covers(call.token) ? (await actAs(identities, call)).call : call;
+}
 
 function loadIdentity(values: FlagValues, log: Logger): TlsIdentity | undefined {
   if (!wantsTls(values)) return undefined;

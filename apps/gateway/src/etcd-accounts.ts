@@ -53,7 +53,7 @@ export class EtcdAccounts implements Accounts {
       this.#isRefused = false;
     } catch (error) {
       this.#isRefused = KvError.from(error).code === 'NOT_CAPABLE';
-      // Calls with a certificate then go on as strangers, without asking again.
+      // Calls with a certificate then go on as if they had none, without asking again.
       if (this.#isRefused && typeof this.access !== 'object') this.access = NO_ACCESS;
       throw error;
     }
@@ -88,7 +88,7 @@ export class EtcdAccounts implements Accounts {
     if (this.access === 'off') return options;
     if (this.has(user)) return this.#open(user).then(({ token }) => ({ ...options, token }));
     const recheck = () => (this.has(user) ? this.actAs(user, options) : options);
-    // Until the next poll, a new user's certificate is a stranger's.
+    // Until the next poll, a new user's certificate counts for nothing.
     return this.access ? options : unless('NOT_CAPABLE', this.refresh()).then(recheck);
   }
 

@@ -1,4 +1,8 @@
+/** Refusals, scoped tokens, and what the access file declares (docs/internals/decisions/0062-identities.md). */
+import { orElse, utf8, utf8Text } from '@muster/base';
+import { CONFIG_PREFIX } from './config-keys.ts';
 import { KvError } from './errors.ts';
+import { DEFAULT_NAMESPACE } from './service-keys.ts';
 
 /** Whether the error asks for a login or a permission, which shows that the cluster itself is serving. */
 export function isAuthError(thrown: unknown): boolean {
@@ -39,3 +43,132 @@ const ENCODED_HEADER = 'eyJhbGciOiJIUzI1NiIsInR5cCI6InNjb3BlZCtqd3QifQ.';
 /** Whether a credential claims to be a scoped token. It may still be forged or expired. */
 export const isScopedToken = (token: string | undefined): token is string =>
   token?.startsWith(ENCODED_HEADER) === true;
+
+/** Each includes those before it. */
+export const BUILT_IN_ROLES = ['viewer', 'operator', 'admin'] as const;
+export type BuiltInRole = (typeof BUILT_IN_ROLES)[number];
+
+/** Gives a role, or the login of a service, to the tokens whose `claim` is `value` or lists it. */
+export type ClaimRule = { readonly claim: string; readonly value: string } & (
+  | { readonly role: BuiltInRole; readonly service?: undefined }
+  | { readonly service: string; readonly role?: undefined }
+);
+
+export type OidcIssuer = {
+  /** It must equal a token's `iss`. */
+  readonly url: string;
+  readonly audience: string;
+  /** The authorities that sign the issuer's certificate, as PEM. */
+  readonly ca?: string | undefined;
+  readonly jwksUrl?: string | undefined;
+  readonly scopes?: readonly string[] | undefined;
+  /** A token ends this long after its `iat`, if that is before its `exp`. */
+  readonly maxAgeSeconds: number;
+  readonly rules: readonly ClaimRule[];
+};
+
+/** The part of the access file that users and roles cannot express. Of two documents, the higher `version` counts. */
+export type AccessDocument = {
+  readonly version: number;
+  /** The names under `users`. */
+  readonly users: readonly string[];
+  readonly issuers: readonly OidcIssuer[];
+};
+
+/** Nobody holds this role. The key in its permission is the `AccessDocument`, since only root can change a role. */
+export const ACCESS_ROLE = 'muster-access';
+
+/** A stand-alone gateway calls in a user's name by logging in as a user with this prefix and the same roles. */
+export const GATEWAY_USER_PREFIX = 'muster-gateway/';
+
+export const NO_ACCESS: AccessDocument = { version: 0, users: [], issuers: [] };
+
+export const encodeAccess = (document: AccessDocument): Uint8Array => utf8(JSON.stringify(document));
+
+/** Returns the newest document among the permissions of `ACCESS_ROLE`. There are two while one replaces the other. */
+export function decodeAccess(permissions: readonly { readonly key: Uint8Array }[]): AccessDocument {
+  let newest = NO_ACCESS;
+  for (const { key } of permissions) {
+    const document = orElse(() => JSON.parse(utf8Text(key)), undefined);
+    const isWhole = Array.isArray(document?.users) && Array.isArray(document.issuers);
+    if (isWhole && document.version > newest.version) newest = document;
+  }
+  return newest;
+}
+
+/** Returns the user as whom a rule's tokens act. All people with one role share a user. */
+export const toRuleUser = ({ role, service }: ClaimRule): string => service ?? `role:${role}`;
+
+/** Returns the matching rule that permits most. An operator may do all that a service may, and a viewer may not. */
+export function matchRule(rules: readonly ClaimRule[], claims: object): ClaimRule | undefined {
+  const matching = rules.filter(({ claim, value }) => readClaim(claims, claim).includes(value));
+  for (const role of ['admin', 'operator', undefined, 'viewer']) {
+    const rule = matching.find((one) => one.role === role);
+    if (rule) return rule;
+  }
+  return undefined;
+}
+
+/** Returns a claim's values as text. A dot leads into an object, or belongs to a name, as in `kubernetes.io.namespace`. */
+export function readClaim(claims: object, path: string): string[] {
+  // Some issuers let people enter any address.
+  const { email_verified: isVerified = true } = claims as { readonly email_verified?: unknown };
+  if (path === 'email' && String(isVerified) !== 'true') return [];
+  return Object.entries(claims).flatMap(([name, value]) => {
+    if (name === path) return [value].flat().flatMap((one) => (typeof one === 'object' ? [] : String(one)));
+    const leadsOn = path.startsWith(`${name}.`) && typeof value === 'object' && value !== null;
+    return leadsOn ? readClaim(value, path.slice(name.length + 1)) : [];
+  });
+}
+
+/** Splits `NAME` or `NAMESPACE/NAME`. */
+export function splitServiceName(text: string, ns = DEFAULT_NAMESPACE): { ns: string; name: string } {
+  const slash = text.indexOf('/');
+  return slash < 0 ? { ns, name: text } : { ns: text.slice(0, slash), name: text.slice(slash + 1) };
+}
+
+const SERVICE_KEY = /^\/muster\/(?:~([^./]+)\.)?([^/]+)\/services\/([^/]*)/;
+const CHECK_KEY = /^\/muster(?:\/_health|-secrets)\/checks\/([^/]+)\/([^/]+)\//;
+const SHOWN_CHARS = 200;
+
+/**
+ * Returns the line of the access file that would let `user` read or write a key. `hasRole` says that the user is a person
+ * rather than a service. Without a user, the line is about some service `NAME`.
+ */
+export function suggestAccessLine(
+  access: 'read' | 'write',
+  key: string,
+  user?: string,
+  hasRole = false,
+): string {
+  const isRegistry = key.startsWith('/muster/') || key.startsWith(CONFIG_PREFIX) || CHECK_KEY.test(key);
+  const role = !isRegistry
+    ? 'admin'
+    : access === 'read' && !key.startsWith('/muster-')
+      ? 'viewer'
+      : 'operator';
+  const field = hasRole ? undefined : suggestField(access, key.slice(0, SHOWN_CHARS), user);
+  return field ? `services: { ${user ?? 'NAME'}: { ${field} } }` : suggestRoleLine(role, user);
+}
+
+/** Returns the line of the access file that gives `user` a role. */
+export function suggestRoleLine(role: BuiltInRole, user = 'NAME'): string {
+  if (user.startsWith('role:')) return `role: ${role}, in a rule of the token's issuer`;
+  return `users: { ${user}: { role: ${role} } }`;
+}
+
+function suggestField(access: 'read' | 'write', key: string, user: string | undefined): string | undefined {
+  const own = splitServiceName(user ?? '');
+  const isOwn = (ns?: string, name?: string) => user === undefined || (ns === own.ns && name === own.name);
+  const [, lane, ns, name] = SERVICE_KEY.exec(key) ?? [];
+  if (lane !== undefined) return isOwn(ns, name) ? `lanes: [${lane}]` : undefined;
+  if (ns !== undefined) {
+    const called = `${ns === own.ns ? '' : `${ns}/`}${name || '*'}`;
+    return access === 'read' ? `calls: [${name ? called : `"${called}"`}]` : undefined;
+  }
+  const [, checkedNs, checked] = CHECK_KEY.exec(key) ?? [];
+  if (checked !== undefined) return isOwn(checkedNs, checked) ? 'checks: true' : undefined;
+  if (key.startsWith(CONFIG_PREFIX))
+    return access === 'read' ? `config: [${key.slice(CONFIG_PREFIX.length).split('@')[0]}]` : undefined;
+  return /^(\/muster|\0?$)/.test(key) ? undefined : `keys: [${JSON.stringify(key)}]`;
+}

@@ -1,11 +1,26 @@
-export * from './access.ts';
 export {
+  ACCESS_ROLE,
+  type AccessDocument,
+  BUILT_IN_ROLES,
+  type BuiltInRole,
+  type ClaimRule,
+  decodeAccess,
+  encodeAccess,
+  GATEWAY_USER_PREFIX,
   isAuthError,
   isRefusal,
   isScopedToken,
+  matchRule,
+  NO_ACCESS,
   NO_SPACE_REMEDY,
+  type OidcIssuer,
   permitted,
+  readClaim,
   SCOPED_TOKEN_HEADER,
+  splitServiceName,
+  suggestAccessLine,
+  suggestRoleLine,
+  toRuleUser,
   unless,
 } from './auth.ts';
 export { ifAbsent, ifLease, ifModRevision } from './compares.ts';

@@ -20,26 +20,11 @@ import type { Startup } from './startup.ts';
 export type Clients = Readonly<Awaited<ReturnType<typeof serveClients>>>;
 
 /** Serves the member's API over HTTP and gRPC. `failReadiness` fails the health checks of both. */
-export async function serveClients(
-  { config, runtime, undo }: Startup,
-  { member, api: local }: OpenMember,
-  tls: TlsIdentity | undefined,
-) {
+export async function serveClients(startup: Startup, opened: OpenMember, tls: TlsIdentity | undefined) {
+  const [{ config, runtime, undo }, { member, api: local }] = [startup, opened];
   const { clock, budget, metrics, log } = runtime;
   const store = withAskMembers(local, member, (question) => frontend.registry.answerMember(question));
-  const keyOptions = {
-    clock,
-    log,
-    tokenFiles: config.tokenFiles,
-    keyStore: openKeyStore(config.dataDir, log),
-  };
-  const identities = new Identities(createMemberAccounts(member, local), keyOptions);
-  undo.push(async () => identities.close());
-  const api: LocalApi = withIdentities(
-    withScopedTokens(store, memberIssuers(member, local), clock),
-    identities,
-    clock,
-  );
+  const { api, identities } = withLogins(startup, opened, store);
   // HTTP and gRPC share this, because a client may retry a lock over the other protocol.
   const concurrency = createConcurrency(api, clock);
   const epoch = () => member.machine.epoch;
@@ -95,6 +80,16 @@ export async function serveClients(
     frontend.failReadiness();
   };
   return { registry, gateway, v1, port, adapters, failReadiness, leave: frontend.leave };
+}
+
+/** Puts the layers around `store` that take scoped tokens, certificates and OIDC tokens. */
+function withLogins({ config, runtime, undo }: Startup, { member, api: local }: OpenMember, store: LocalApi) {
+  const { clock, log } = runtime;
+  const options = { clock, log, tokenFiles: config.tokenFiles, keyStore: openKeyStore(config.dataDir, log) };
+  const identities = new Identities(createMemberAccounts(member, local), options);
+  undo.push(async () => identities.close());
+  const scoped = withScopedTokens(store, memberIssuers(member, local), clock);
+  return { api: withIdentities(scoped, identities, clock), identities };
 }
 
 /** Sends clients elsewhere, transfers leadership, and finishes running requests. */

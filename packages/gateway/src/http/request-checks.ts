@@ -6,7 +6,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
 import type { CallOptions } from '@muster/kv';
-import type { Identities } from '../identity/identities.ts';
 import type { RatePolicy, TightestVerdict } from '../rate/rate-policy.ts';
 import type { RawHeaders } from './cors.ts';
 import {
@@ -73,6 +72,9 @@ type CheckedRequest = {
   readonly headers: IncomingHttpHeaders;
   readonly socket?: Socket | undefined;
 };
+
+/** The part of `Identities` that makes a certificate a login. */
+type Identities = { toToken(commonName: string): string; readonly accounts: { has(user: string): boolean } };
 
 const PASSED: Verdict = {};
 const NAMED_CERTIFICATE: Refusal = {
@@ -151,7 +153,7 @@ export class RequestChecks {
     return this.#certificates.get(socket);
   }
 
-  /** Returns the token of a certificate that names a user. Adapters and metrics serve other clients as they do strangers. */
+  /** Returns the token of a certificate that names a user. Adapters and metrics ignore any other certificate. */
   findUserCertificate({ headers, socket }: CheckedRequest): string | undefined {
     const name = getCommonName(socket);
     return name && this.#identities?.accounts.has(name) ? this.#findCertificate(headers, socket) : undefined;

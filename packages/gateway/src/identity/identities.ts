@@ -171,7 +171,7 @@ export class Identities {
     if (this.accounts.access !== 'off' && !this.#findRule(claims)) await this.accounts.refresh(options);
     if (this.accounts.access === 'off') return undefined;
     const issuer = this.#findIssuer(claims);
-    if (issuer === undefined) throw this.#explainStranger(claims);
+    if (issuer === undefined) throw this.#explainUnknownIssuer(claims);
     const keys = this.#keys.get(issuer) as IssuerKeys;
     const check = async () => {
       await keys.load();
@@ -234,7 +234,7 @@ export class Identities {
     return matchRule(this.#findIssuer(claims)?.rules ?? [], claims);
   }
 
-  #explainStranger({ iss, aud }: JWTPayload): KvError {
+  #explainUnknownIssuer({ iss, aud }: JWTPayload): KvError {
     const issuer = [...this.#keys.keys()].find(({ url }) => url === iss);
     if (issuer)
       return invalid(`the token's audience is ${quote(aud)}: get one for ${quote(issuer.audience)}`);

@@ -205,6 +205,8 @@ function explain(
   const { code } = KvError.from(thrown);
   const { access } = accounts;
   if ((code !== 'PERMISSION_DENIED' && code !== 'USER_EMPTY') || typeof access !== 'object') return thrown;
+  // A gateway has served this client as one without a certificate, whose user lacks the permission.
+  if (!accounts.has(user) && code === 'PERMISSION_DENIED' && accounts.forget) return thrown;
   if (!accounts.has(user)) {
     const detail = `the ${proof ? 'token' : 'certificate'} names ${JSON.stringify(user)}, who is no user: log in, or add to the access file services: { ${user}: {} }`;
     return new KvError('USER_EMPTY', { detail });

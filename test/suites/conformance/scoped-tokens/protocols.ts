@@ -16,7 +16,7 @@ export type ClientTls = { readonly ca: Buffer; readonly cert?: Buffer; readonly 
 
 const agents = new Map<ClientTls, Agent>();
 
-export function getAgent(tls: ClientTls): Agent {
+function getAgent(tls: ClientTls): Agent {
   return agents.get(tls) ?? (agents.set(tls, new Agent({ connect: tls })).get(tls) as Agent);
 }
 

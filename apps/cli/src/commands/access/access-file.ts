@@ -24,7 +24,7 @@ import {
 } from '@muster/contract';
 import { type Permission, type PermissionType, ROOT } from '@muster/kv';
 import { CHECK_INDEX_PREFIX, CHECK_SECRETS_PREFIX, REGISTRY_PREFIX } from '@muster/registry';
-import { isMap, parseYaml, refuseFile } from '../yaml-file.ts';
+import { isMap, parseYaml, refuseFile } from '../../process/yaml-file.ts';
 
 export type AccessFile = {
   /** The permissions of each service, by the name of its user. */
@@ -124,7 +124,7 @@ class Reader {
         { type: 'read', key: utf8(configKey(config)) },
         permit('read', configVersionsPrefix(config)),
       ]),
-      // Of two permissions on one range the last counts, so those that write come last.
+      // The last of two permissions on one range counts, so those that write come last.
       ...[undefined, ...readTexts('lanes', isLaneName, 'names of lanes')].map((lane) =>
         permit('readwrite', servicesPrefix(toLaneNamespace(ns, lane), name)),
       ),

@@ -9,7 +9,7 @@ import type { Call, Run } from '../../parser/command.ts';
 import { listView } from '../../print/printer.ts';
 import { errorText, Failure, onlyArg } from '../../process/failure.ts';
 import { inParallel } from '../../process/parallel.ts';
-import { readInput } from '../yaml-file.ts';
+import { readInput } from '../../process/yaml-file.ts';
 import { parseAccessFile } from './access-file.ts';
 import type { ACCESS_FLAGS } from './definitions.ts';
 import { type AuthState, type Plan, planAccess } from './plan.ts';

@@ -53,15 +53,10 @@ const describe = ({ type, key, rangeEnd }: Permission): string =>
 export function planAccess(file: AccessFile, state: AuthState, prunes: boolean): Plan {
   const before = decodeAccess(state.roles.get(ACCESS_ROLE) ?? []);
   const planner = new Planner(state);
-  const steps: Step[] = [];
-  const warnings: string[] = [];
-  const note = (kind: Step['kind'], name: string, existed: boolean, changes: readonly string[]) =>
-    steps.push({
-      kind,
-      name,
-      result: !existed ? 'created' : changes.length > 0 ? 'changed' : 'unchanged',
-      changes,
-    });
+  const planning = { file, state, before, planner };
+  const otherIssuers = before.issuers.filter((old) => !file.issuers.some((one) => isSameIssuer(one, old)));
+  const otherUsers = before.users.filter((name) => !file.services.has(name) && !file.users.has(name));
+  const steps = [...planRoles(planning), ...planUsers(planning), ...planIssuers(planning)];
   const drop = (kind: Step['kind'], name: string, remove: () => readonly string[]) =>
     steps.push({
       kind,
@@ -69,61 +64,16 @@ export function planAccess(file: AccessFile, state: AuthState, prunes: boolean):
       result: prunes ? 'removed' : 'not in the file',
       changes: prunes ? remove() : [],
     });
-
-  for (const [name, permissions] of Object.entries(ROLE_PERMISSIONS)) {
-    const own = permissions.map(describe);
-    if (before.version === 0 && state.roles.get(name)?.some((one) => !own.includes(describe(one))))
-      throw new Failure(
-        `nothing was written, because the built-in role ${name} would replace one of yours: give its users another role, and delete it`,
-      );
-    const changes = planner.putRole(name, permissions);
-    if (changes.length > 0) note('role', name, state.roles.has(name), changes);
-  }
-  for (const [name, permissions] of file.services) {
-    const role = SERVICE_ROLE_PREFIX + name;
-    const former = before.users.includes(name) ? STORE_ROLES : [];
-    const others = state.users
-      .get(name)
-      ?.filter((one) => ![role, ...former].includes(one) && !one.startsWith('muster-'));
-    if (others?.length)
-      warnings.push(
-        `${name} may do more than its line says, by the role ${others.join(' and ')}: user revoke-role takes that away`,
-      );
-    note('service', name, state.roles.has(role), [
-      ...planner.putRole(role, permissions),
-      ...planner.putUser(name, role, former),
-    ]);
-  }
-  for (const [name, role] of file.users) {
-    const changes = planner.putUser(name, toStoreRole(role), STORE_ROLES);
-    note('user', name, state.users.has(name), changes);
-  }
-  const isDeclared = (name: string) => file.services.has(name) || file.users.has(name);
-  const otherIssuers = before.issuers.filter((old) => !file.issuers.some((one) => isSameIssuer(one, old)));
-  const otherUsers = before.users.filter((name) => !isDeclared(name));
   for (const role of state.roles.keys()) {
     const name = role.slice(SERVICE_ROLE_PREFIX.length);
-    if (role.startsWith(SERVICE_ROLE_PREFIX) && !file.services.has(name))
-      drop('service', name, () => [
-        ...planner.deleteRole(role),
-        ...(isDeclared(name) ? [] : planner.deleteUser(name, [role])),
-      ]);
+    if (!role.startsWith(SERVICE_ROLE_PREFIX) || file.services.has(name)) continue;
+    drop('service', name, () => [
+      ...planner.deleteRole(role),
+      ...(file.users.has(name) ? [] : planner.deleteUser(name, [role])),
+    ]);
   }
   for (const name of otherUsers) drop('user', name, () => planner.deleteUser(name, STORE_ROLES));
-  for (const issuer of file.issuers) {
-    const old = before.issuers.find((one) => isSameIssuer(one, issuer));
-    const changes = compareLines(listLines(old), listLines(issuer));
-    for (const rule of issuer.rules)
-      if (rule.role)
-        changes.push(
-          ...planner
-            .putUser(toRuleUser(rule), toStoreRole(rule.role), [])
-            .map((change) => `${change} for ${toRuleUser(rule)}`),
-        );
-    note('issuer', issuer.url, old !== undefined, changes);
-  }
   for (const issuer of otherIssuers) drop('issuer', issuer.url, () => []);
-
   const document = {
     version: before.version,
     users: [...file.users.keys(), ...(prunes ? [] : otherUsers)].sort(),
@@ -132,19 +82,74 @@ export function planAccess(file: AccessFile, state: AuthState, prunes: boolean):
   const ruleUsers = document.issuers.flatMap(({ rules }) => rules.map(toRuleUser));
   for (const name of prunes ? BUILT_IN_ROLES.map((role) => `role:${role}`) : [])
     if (!ruleUsers.includes(name)) planner.deleteUser(name, STORE_ROLES);
+  const writes = planner.takeWrites();
+  // The document comes last, so that a run that was cut short still knows what it has to remove.
   const isSame = before.version > 0 && equalBytes(encodeAccess(document), encodeAccess(before));
   const key = encodeAccess({ ...document, version: before.version + Number(!isSame) });
-  // The document comes last, so that a run that was cut short still knows what it has to remove.
-  const additions = planner.additions.splice(0);
-  const removals = planner.removals.splice(0);
   planner.putRole(ACCESS_ROLE, [{ type: 'read', key }]);
-  return {
-    steps,
-    warnings,
-    writes: [...additions, ...removals, ...planner.additions, ...planner.removals],
-    demoted: planner.demoted,
-    document,
-  };
+  writes.push(...planner.takeWrites());
+  return { steps, warnings: listWarnings(planning), writes, demoted: planner.demoted, document };
+}
+
+type Planning = {
+  readonly file: AccessFile;
+  readonly state: AuthState;
+  readonly before: AccessDocument;
+  readonly planner: Planner;
+};
+
+function toStep(kind: Step['kind'], name: string, existed: boolean, changes: readonly string[]): Step {
+  return { kind, name, result: !existed ? 'created' : changes.length > 0 ? 'changed' : 'unchanged', changes };
+}
+
+function planRoles({ state, before, planner }: Planning): Step[] {
+  return Object.entries(ROLE_PERMISSIONS).flatMap(([name, permissions]) => {
+    const own = permissions.map(describe);
+    if (before.version === 0 && state.roles.get(name)?.some((one) => !own.includes(describe(one))))
+      throw new Failure(
+        `nothing was written, because the built-in role ${name} would replace one of yours: give its users another role, and delete it`,
+      );
+    const changes = planner.putRole(name, permissions);
+    return changes.length > 0 ? toStep('role', name, state.roles.has(name), changes) : [];
+  });
+}
+
+function planUsers({ file, state, before, planner }: Planning): Step[] {
+  const services = [...file.services].map(([name, permissions]) => {
+    const role = SERVICE_ROLE_PREFIX + name;
+    const former = before.users.includes(name) ? STORE_ROLES : [];
+    const changes = [...planner.putRole(role, permissions), ...planner.putUser(name, role, former)];
+    return toStep('service', name, state.roles.has(role), changes);
+  });
+  const users = [...file.users].map(([name, role]) =>
+    toStep('user', name, state.users.has(name), planner.putUser(name, toStoreRole(role), STORE_ROLES)),
+  );
+  return [...services, ...users];
+}
+
+function planIssuers({ file, before, planner }: Planning): Step[] {
+  return file.issuers.map((issuer) => {
+    const old = before.issuers.find((one) => isSameIssuer(one, issuer));
+    const changes = compareLines(listLines(old), listLines(issuer));
+    for (const rule of issuer.rules) {
+      const user = toRuleUser(rule);
+      if (rule.role && planner.putUser(user, toStoreRole(rule.role), []).length > 0)
+        changes.push(`+user ${user}`);
+    }
+    return toStep('issuer', issuer.url, old !== undefined, changes);
+  });
+}
+
+/** The roles that begin with `muster-` are the gateways' own, and permit nothing. */
+function listWarnings({ file, state, before }: Planning): string[] {
+  return [...file.services.keys()].flatMap((name) => {
+    const managed = [SERVICE_ROLE_PREFIX + name, ...(before.users.includes(name) ? STORE_ROLES : [])];
+    const others = (state.users.get(name) ?? []).filter(
+      (role) => !managed.includes(role) && !role.startsWith('muster-'),
+    );
+    if (others.length === 0) return [];
+    return `${name} may do more than its line says, by the role ${others.join(' and ')}: user revoke-role takes that away`;
+  });
 }
 
 function listLines(issuer: AccessDocument['issuers'][number] | undefined): string[] {
@@ -163,8 +168,8 @@ const compareLines = (old: readonly string[], now: readonly string[]): string[] 
 
 /** Collects writes. Each method returns the changes that it has planned. */
 class Planner {
-  readonly additions: Write[] = [];
-  readonly removals: Write[] = [];
+  readonly #additions: Write[] = [];
+  readonly #removals: Write[] = [];
   readonly demoted = new Set<string>();
   readonly #users: Map<string, readonly string[]>;
   readonly #roles: Map<string, readonly Permission[]>;
@@ -174,6 +179,11 @@ class Planner {
     this.#roles = new Map(roles);
   }
 
+  /** Returns the writes since the last call, with those that grant before those that revoke. */
+  takeWrites(): Write[] {
+    return [...this.#additions.splice(0), ...this.#removals.splice(0)];
+  }
+
   putRole(name: string, permissions: readonly Permission[]): string[] {
     const held = this.#roles.get(name);
     const wanted = new Map(permissions.map((one) => [identifyRange(one), one]));
@@ -181,11 +191,11 @@ class Planner {
     const missing = [...wanted.values()].filter((one) => has.get(identifyRange(one)) !== one.type);
     const surplus = (held ?? []).filter((one) => !wanted.has(identifyRange(one)));
     this.#roles.set(name, permissions);
-    if (!held) this.additions.push((api, options) => api.roleAdd({ name }, options));
+    if (!held) this.#additions.push((api, options) => api.roleAdd({ name }, options));
     for (const permission of missing)
-      this.additions.push((api, options) => api.roleGrantPermission({ name, permission }, options));
+      this.#additions.push((api, options) => api.roleGrantPermission({ name, permission }, options));
     for (const { type: _, ...range } of surplus)
-      this.removals.push((api, options) => api.roleRevokePermission({ role: name, ...range }, options));
+      this.#removals.push((api, options) => api.roleRevokePermission({ role: name, ...range }, options));
     return compareLines(surplus.map(describe), missing.map(describe));
   }
 
@@ -193,9 +203,9 @@ class Planner {
   putUser(name: string, role: string, former: readonly string[]): string[] {
     const held = this.#users.get(name);
     if (!held)
-      this.additions.push((api, options) => api.userAdd({ name, password: '', noPassword: true }, options));
+      this.#additions.push((api, options) => api.userAdd({ name, password: '', noPassword: true }, options));
     const isMissing = !held?.includes(role);
-    if (isMissing) this.additions.push((api, options) => api.userGrantRole({ user: name, role }, options));
+    if (isMissing) this.#additions.push((api, options) => api.userGrantRole({ user: name, role }, options));
     const revoked = this.#revoke(
       name,
       former.filter((one) => one !== role),
@@ -205,7 +215,7 @@ class Planner {
   }
 
   deleteRole(role: string): string[] {
-    this.removals.push((api, options) => api.roleDelete({ role }, options));
+    this.#removals.push((api, options) => api.roleDelete({ role }, options));
     return compareLines((this.#roles.get(role) ?? []).map(describe), []);
   }
 
@@ -219,7 +229,7 @@ class Planner {
         roles.filter((role) => STORE_ROLES.includes(role)),
       );
     if (held.includes(ROOT)) this.demoted.add(name);
-    this.removals.push((api, options) => api.userDelete({ name }, options));
+    this.#removals.push((api, options) => api.userDelete({ name }, options));
     return [`-user ${name}`];
   }
 
@@ -227,7 +237,7 @@ class Planner {
     const revoked = roles.filter((role) => this.#users.get(name)?.includes(role));
     if (revoked.includes(ROOT)) this.demoted.add(name);
     for (const role of revoked)
-      this.removals.push((api, options) => api.userRevokeRole({ name, role }, options));
+      this.#removals.push((api, options) => api.userRevokeRole({ name, role }, options));
     return revoked.map((role) => `-role ${role}`);
   }
 }

@@ -6,7 +6,7 @@ import { listView } from '../../print/printer.ts';
 import { badArgs, errorText, Failure, onlyArg } from '../../process/failure.ts';
 import { inParallel } from '../../process/parallel.ts';
 import { pause } from '../../process/pause.ts';
-import { readInput } from '../yaml-file.ts';
+import { readInput } from '../../process/yaml-file.ts';
 import { type Declarations, parseDeclarations } from './declarations.ts';
 import type { APPLY_FLAGS } from './definitions.ts';
 import { decodeInstanceDocument, type InstanceDocument } from './documents.ts';

@@ -9,7 +9,7 @@ import {
   type Registration,
   type Rules,
 } from '@muster/contract';
-import { isMap, parseYaml, refuseFile } from '../yaml-file.ts';
+import { isMap, parseYaml, refuseFile } from '../../process/yaml-file.ts';
 
 export type Declarations = {
   /** The registrations by service and id. A service may have none. */

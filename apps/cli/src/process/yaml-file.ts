@@ -2,8 +2,8 @@
 import { readFile } from 'node:fs/promises';
 import { text } from 'node:stream/consumers';
 import { parse } from 'yaml';
-import { Exit, Failure } from '../process/failure.ts';
-import type { Io } from '../process/io.ts';
+import { Exit, Failure } from './failure.ts';
+import type { Io } from './io.ts';
 
 const PROBLEMS_SHOWN = 20;
 

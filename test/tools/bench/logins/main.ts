@@ -1,5 +1,5 @@
 /**
- * `node test/tools/bench/logins.ts [--gateway] [--rounds 15]`
+ * `node test/tools/bench/logins/main.ts [--gateway] [--rounds 15]`
  *
  * Measures lookups a second over TLS with a certificate and with an OIDC token, as ratios to those with a password's token, in turn on
  * one server. With `--gateway` that is a gateway in front of the member.
@@ -9,16 +9,16 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { type ConnectionOptions, connect } from 'node:tls';
 import { parseArgs } from 'node:util';
-import { applyAccess } from '../../support/access.ts';
-import { CertificateAuthority } from '../../support/certificates.ts';
-import { post } from '../../support/etcd-json.ts';
-import { makeGateway } from '../../support/gateway.ts';
-import { startMuster } from '../../support/muster.ts';
-import { freePorts } from '../../support/ports.ts';
-import { AUDIENCE, startIssuer } from '../../support/token-issuer.ts';
-import { until } from '../../support/until.ts';
-import { addUsers, PASSWORD } from '../../support/users.ts';
-import { formatPairs } from './compare.ts';
+import { applyAccess } from '../../../support/access.ts';
+import { CertificateAuthority } from '../../../support/certificates.ts';
+import { post } from '../../../support/etcd-json.ts';
+import { makeGateway } from '../../../support/gateway.ts';
+import { startMuster } from '../../../support/muster.ts';
+import { freePorts } from '../../../support/ports.ts';
+import { AUDIENCE, startIssuer } from '../../../support/token-issuer.ts';
+import { until } from '../../../support/until.ts';
+import { addUsers, PASSWORD } from '../../../support/users.ts';
+import { formatPairs } from '../compare.ts';
 
 const CONNECTIONS = 50;
 const ROUND_MS = 1000;
