@@ -176,7 +176,7 @@ describe('musterd doctor', { concurrency: 3 }, () => {
       hung,
       new RegExp(`^members: ${first?.name} at \\S+ is unreachable: no answer.* member remove \\w+$`),
     );
-    for (const check of ['certificates', 'peer-ports', 'disks']) assertSkipped(hung, check, /./);
+    for (const check of ['alarms', 'certificates', 'peer-ports', 'disks']) assertSkipped(hung, check, /./);
 
     await Promise.all([first?.stop('SIGKILL'), second?.stop('SIGKILL')]);
     await until(async () => (await readMetrics(leader)).includes('\netcd_server_has_leader 0'));

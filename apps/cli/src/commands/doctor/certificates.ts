@@ -41,9 +41,8 @@ export const checkCertificates: Check = (survey) => {
 
 /** Whether this check reports why an endpoint cannot be used, so that it does not count as unreachable too. */
 export function isCertificateAtFault({ tls }: Survey, { url, probe }: Endpoint): boolean {
-  if (probe.chain.length === 0 || probe.outcome === 'unreachable') return false;
   const isDistrusted = probe.verifyError !== undefined || !isNamed(url, probe.chain);
-  return probe.outcome === 'closed' || (isDistrusted && !tls?.insecureSkipVerify);
+  return probe.outcome === 'refused' || (isDistrusted && !tls?.insecureSkipVerify);
 }
 
 const describeName = (name = '') => `"${name.replaceAll('\n', ', ')}"`;
@@ -107,7 +106,7 @@ function checkTrust({ tls, call }: Survey, { url, probe, status }: Endpoint): Re
   }
   const own = parseCertificates(tls?.cert);
   // A refusal for a date has its finding already.
-  if (outcome !== 'closed' || chain.length === 0 || status || ![...own, ...chain].every(isCurrent)) return [];
+  if (outcome !== 'refused' || status || ![...own, ...chain].every(isCurrent)) return [];
   if (own.length === 0) {
     const remedy = 'Give one with --cert and --key, or MUSTER_CERT and MUSTER_KEY.';
     return [{ problem: `${url} admits no client without a certificate.`, remedy }];

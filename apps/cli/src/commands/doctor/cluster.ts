@@ -85,10 +85,11 @@ function checkEndpoint(survey: Survey, endpoint: Endpoint): Remark[] {
 }
 
 /** A member's status has the cluster's alarms, and the trouble of its own disk. */
-export const checkAlarms: Check = ({ members }) => {
+export const checkAlarms: Check = (survey) => {
+  const { members } = survey;
   const errors = members.flatMap(({ endpoint }) => endpoint?.status?.errors ?? []);
-  if (!members.some(({ endpoint }) => endpoint?.status)) return [{ reason: 'No member gave its status.' }];
-  return errors.flatMap((text) => {
+  const silent = members.filter(({ endpoint }) => !endpoint?.status);
+  const findings = errors.flatMap((text) => {
     const [, id, alarm] = /memberID:(\d+) +alarm:(\w+)/.exec(text) ?? [];
     if (id === undefined) return [];
     const { name = idText(BigInt(id)) } = members.find(({ info }) => info?.id === BigInt(id)) ?? {};
@@ -101,6 +102,11 @@ export const checkAlarms: Check = ({ members }) => {
       remedy: `${remedy} Then run: musterd ctl alarm disarm`,
     };
   });
+  return [
+    ...findings,
+    ...silent.map(({ name }) => ({ reason: `${name} gave no status.` })),
+    ...noteUnlisted(survey),
+  ];
 };
 
 export const checkPeerPorts: Check = (survey) => {
@@ -121,12 +127,8 @@ export const checkPeerPorts: Check = (survey) => {
         'Give --peer-trusted-ca-file an authority that signs only for members, or list them in --peer-cert-allowed-cn.';
       return { problem, remedy };
     }
-    // A proxy in front of a member that is down closes connections too, but shows no certificate and sends no alert.
-    const isRefusal = anonymous.chain.length > 0 || anonymous.detail.startsWith('the other side');
-    const { outcome, detail } = asClient?.outcome === 'unreachable' ? asClient : anonymous;
-    return outcome === 'closed' && isRefusal
-      ? []
-      : { reason: `${url} cannot be tried from here: ${detail}.` };
+    const { outcome, detail } = anonymous.outcome === 'refused' ? (asClient ?? anonymous) : anonymous;
+    return outcome === 'refused' ? [] : { reason: `${url} cannot be tried from here: ${detail}.` };
   });
   const hidden = survey.members.filter(({ info, peerPorts }) => info && peerPorts.length === 0);
   const notes = hidden.map(({ name }) => ({ reason: `The peer URL of ${name} is local to its machine.` }));

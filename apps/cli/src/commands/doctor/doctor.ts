@@ -47,7 +47,8 @@ export const runDoctor: Run<typeof DOCTOR_FLAGS> = async (call) => {
   await call.printer.print(buildReport(results));
   const isFound = results.some(({ remarks }) => remarks.some((one) => 'problem' in one));
   const isAnyUp = survey.endpoints.some(
-    ({ status, metrics, probe }) => status || metrics || probe.chain.length > 0,
+    ({ status, metrics, probe }) =>
+      status || metrics || probe.chain.length > 0 || probe.outcome === 'refused',
   );
   if (isFound && isAnyUp) throw new Failure('', Exit.ERROR);
   if (survey.failure) throw new Failure(`the cluster could not be examined: ${survey.failure}`);

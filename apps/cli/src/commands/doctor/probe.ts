@@ -5,8 +5,8 @@ import { type ClientTls, parseEndpoint } from '@muster/etcd-client';
 import { tlsReason } from '@muster/http-server/tls-alerts';
 
 export type Probe = {
-  /** `closed` means that the port took the connection, and ended it without an answer. */
-  outcome: 'answered' | 'closed' | 'unreachable';
+  /** A port that ends the connection without an answer has `refused` it if TLS got as far as the client's certificate. */
+  outcome: 'answered' | 'refused' | 'closed' | 'unreachable';
   /** Why there was no answer. */
   detail: string;
   /** The server's certificate and its authorities. It is empty unless a handshake got that far. */
@@ -39,7 +39,10 @@ export function probePort(url: string, tls: ClientTls | undefined, timeoutMs: nu
     const end = (outcome: Probe['outcome'], detail: string) => {
       clearTimeout(timer);
       socket.destroy();
-      resolve({ outcome, detail, ...shown });
+      // In TLS 1.2 an alert can end the handshake before the server's certificate is available.
+      const isRefused =
+        outcome === 'closed' && (shown.chain.length > 0 || / (our|a) certificate/.test(detail));
+      resolve({ outcome: isRefused ? 'refused' : outcome, detail, ...shown });
     };
     const timer = setTimeout(end, timeoutMs, 'unreachable', `no answer within ${timeoutMs} ms`);
     let failure: Probe['outcome'] = 'unreachable';
