@@ -2096,6 +2096,7 @@ paths:
           content:
             application/json: { schema: { $ref: "#/components/schemas/IssuerList" } }
         "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
         "410": { $ref: "#/components/responses/Problem" }
         "421": { $ref: "#/components/responses/Misdirected" }

@@ -52,7 +52,7 @@ for (const [version, warnings] of [
     const log = { debug() {}, info() {}, warn: (_: object, text: string) => warned.push(text) };
     const upstream = new Upstream(line.values, new NodeClock(), log as unknown as Logger);
     t.after(() => upstream.close());
-    t.mock.method(upstream.remote.api, 'status', async () => ({ version }));
+    t.mock.method(upstream.remote.api, 'status', async () => ({ version, header: {} }));
     await upstream.poll();
     await upstream.poll();
     assert.equal(warned.filter((text) => text.includes('upgrade etcd')).length, warnings);

@@ -4885,6 +4885,7 @@ export interface operations {
                 };
             };
             400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
             403: components["responses"]["Problem"];
             410: components["responses"]["Problem"];
             421: components["responses"]["Misdirected"];
