@@ -80,7 +80,7 @@ export class CallSender {
         const failure = asFailure(thrown);
         const mayRetry = repeatable && (leftMs() ?? Number.POSITIVE_INFINITY) > CLIENT_LIMITS.silenceMs;
         if (channel) recordCallFailure(channel, failure, mayRetry, options);
-        if (this.tokens.renewable(options, failure) && authTries++ < CLIENT_LIMITS.authTriesMax) {
+        if (this.tokens.renewable(options, failure, token) && authTries++ < CLIENT_LIMITS.authTriesMax) {
           this.tokens.forget(token);
           if (authTries > 1) await sleep(this.clock, CLIENT_LIMITS.retryPauseMs, options?.signal);
           continue;

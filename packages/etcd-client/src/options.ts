@@ -15,7 +15,7 @@ export type ClientTls = {
   readonly serverName?: string | undefined;
 };
 
-/** Either a user name and password to log in with, or a fixed token that cannot be renewed. */
+/** Either a user name and password to log in with, or a token. Both are read at each use, so a getter can rotate them. */
 export type ClientCredentials =
   | { readonly name: string; readonly password: string }
   | { readonly token: string };

@@ -70,10 +70,15 @@ export class TokenProvider {
     return this.#getting;
   }
 
-  /** Returns whether a new login could help. It cannot if the caller supplied the token. */
-  renewable(options: CallOptions | undefined, failure: { readonly message: string }): boolean {
-    const canLogIn = this.#credentials !== undefined && 'password' in this.#credentials;
-    return canLogIn && (options?.token ?? '') === '' && RENEW.has(failure.message);
+  /** Returns whether a new token could help after `token` has failed. It cannot if the caller supplied the token. */
+  renewable(
+    options: CallOptions | undefined,
+    failure: { readonly message: string },
+    token: string | undefined,
+  ): boolean {
+    const credentials = this.#credentials;
+    if (credentials === undefined || options?.token || !RENEW.has(failure.message)) return false;
+    return 'password' in credentials || sendable(credentials.token) !== token;
   }
 
   /** Drops a token that a server has refused. */

@@ -366,7 +366,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
   }
 
   #renews(failure: { readonly message: string }, token: string | undefined): boolean {
-    if (!this.#sender.tokens.renewable(this.#options, failure)) return false;
+    if (!this.#sender.tokens.renewable(this.#options, failure, token)) return false;
     if (this.#authTries++ >= CLIENT_LIMITS.authTriesMax) return false;
     this.#sender.tokens.forget(token);
     return true;
@@ -384,7 +384,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
     // The reason for a refusal is a gRPC status formatted as one line.
     const message = reason.replace(/^rpc error: code = \w+ desc = /, '');
     // All watches of a stream share its token, so their refusals count as one try.
-    const isCounted = stream.stale && this.#sender.tokens.renewable(this.#options, { message });
+    const isCounted = stream.stale && this.#sender.tokens.renewable(this.#options, { message }, stream.token);
     if (isCounted || this.#renews({ message }, stream.token)) {
       stream.stale = true;
       this.attach(watch);

@@ -85,7 +85,13 @@ type State =
     }
   | { readonly kind: 'closed' };
 
-type SubscriberState = { id: string | undefined; timer: Timer | undefined; attempts: number };
+type SubscriberState = {
+  id?: string | undefined;
+  /** The token that the subscription began with, and with which it ends. The socket may have a newer one. */
+  token?: string | undefined;
+  timer?: Timer | undefined;
+  attempts: number;
+};
 
 /**
  * Manages the socket that all subscriptions of a client share. The socket exists only while there are subscriptions.
@@ -147,7 +153,7 @@ export class Connection {
 
   attach(subscriber: Subscriber): Attachment {
     if (this.#state.kind === 'closed') throw closedError('the client');
-    this.#subscribers.set(subscriber, { id: undefined, timer: undefined, attempts: 0 });
+    this.#subscribers.set(subscriber, { attempts: 0 });
     const link = this.link();
     if (link) this.#subscribe(subscriber, link);
     else if (this.#state.kind === 'idle') this.#dial();
@@ -261,6 +267,7 @@ export class Connection {
     const frame = subscriber.subscribe(id, link.welcome.epoch);
     if (!frame) return;
     entry.id = id;
+    entry.token = link.token;
     this.#byId.set(id, subscriber);
     link.send(frame);
   }
@@ -305,7 +312,8 @@ export class Connection {
     const isData = frame.t === 'ev' || frame.t === 'snap';
     if (isData) this.#revision = Math.max(this.#revision, frame.rev);
     const problem = frame.t === 'end' ? frame.problem : undefined;
-    if (problem && link.tokenRefused(problem.status)) return this.#resubscribe(subscriber, entry, link, true);
+    if (problem && this.#options.login?.refused(entry.token, problem.status))
+      return this.#resubscribe(subscriber, entry, link, true);
     const verdict = subscriber.receive(frame);
     // The frame may have closed the subscriber.
     if (!this.#subscribers.has(subscriber)) return;

@@ -67,7 +67,7 @@ export class SocketSession {
   #isPingPending = false;
   readonly #login: Tokens | undefined;
   /** The token that was sent last. */
-  #token: string | undefined;
+  declare token: string | undefined;
 
   constructor(options: SessionOptions, handlers: SessionHandlers) {
     this.endpoint = options.endpoint;
@@ -133,15 +133,10 @@ export class SocketSession {
 
   /** Sends a token for the subscriptions that follow. Returns false if the server has it already. */
   present(token: string | undefined): boolean {
-    if (token === undefined || token === this.#token) return false;
-    this.#token = token;
+    if (token === undefined || token === this.token) return false;
+    this.token = token;
     this.send({ t: 'auth', token });
     return true;
-  }
-
-  /** Reports a problem's status. Returns true if another token may mend it. */
-  tokenRefused(status: unknown): boolean | undefined {
-    return this.#login?.refused(this.#token, status);
   }
 
   #hello(client: string): void {
@@ -182,7 +177,7 @@ export class SocketSession {
     if (!frame || frame.t === 'pong') return;
     if (frame.t === 'err') {
       this.problem = frame.problem;
-      if (frame.problem.status === 401 && !this.tokenRefused(401))
+      if (frame.problem.status === 401 && !this.#login?.refused(this.token, 401))
         this.#handlers.onRefused(MusterError.fromProblem(frame.problem));
     } else if ((frame.t === 'welcome') === (this.welcome !== undefined)) {
       this.fail(`sent ${frame.t} out of order`);

@@ -21,13 +21,16 @@ const EXPIRED = {
 };
 
 /** `supply` gets the number of the call, from 1. */
-function setup(supply: string | ((n: number) => unknown)) {
+function setup(supply: string | ((n: number) => unknown) | TokenAuth) {
   const clock = new ManualClock();
   const transport = new FakeTransport();
   const warnings: string[] = [];
   let calls = 0;
   let connection!: Connection;
-  const auth = { token: typeof supply === 'string' ? supply : () => supply(++calls) } as TokenAuth;
+  const auth =
+    typeof supply === 'object'
+      ? supply
+      : ({ token: typeof supply === 'string' ? supply : () => supply(++calls) } as TokenAuth);
   const { client } = createClient(
     { auth, logger: { info() {}, warn: (text) => warnings.push(text) } },
     {
@@ -114,6 +117,26 @@ test('events that were under way at a renewal come once, and its old subscriptio
   const values = [];
   for await (const change of watch) if (change.type === 'put') values.push(change.entry.value);
   assert.deepEqual([values, calls()], [['5', '6', '7'], 2]);
+});
+
+test('a watch that ends with a rotated token resumes, although the socket has the new one already', async () => {
+  const file = { token: 'old.1' };
+  const { client, transport, pass, id, resume, shown } = setup(file);
+  const follow = async (key: string) => {
+    const next = client.watch(key, { from: 'e1.4' })[Symbol.asyncIterator]().next();
+    next.catch(() => {});
+    await pass(0);
+    resume();
+    return id();
+  };
+  const ids = [await follow('a'), await follow('b')];
+  file.token = 'new.2';
+  for (const one of ids) {
+    transport.socket.say({ t: 'end', id: one, problem: EXPIRED });
+    await pass(1000);
+  }
+  assert.deepEqual([shown(), transport.socket.subs.length], [['old.1', 'new.2'], 4]);
+  await client.close();
 });
 
 test('a token without times is used until it is refused, and all who need the next share one call', async () => {
