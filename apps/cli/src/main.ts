@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { rawText, SAME_SIGNAL_MS } from '@muster/base';
-import type { ConnectSpec } from './client/connect.ts';
+import type { ConnectSpec, FindLogin } from './client/connect.ts';
 import { type Guard, run } from './run.ts';
 
 /** 128 plus the signal's number: how a shell shows a program that a signal ended. */
@@ -15,6 +15,7 @@ export async function main(
   env: NodeJS.ProcessEnv = process.env,
   guard?: Guard,
   credentials?: ConnectSpec['credentials'],
+  findLogin?: FindLogin,
 ): Promise<void> {
   const stop = new AbortController();
   let bySignal: number | undefined;
@@ -54,6 +55,7 @@ export async function main(
     signal: stop.signal,
     guard,
     credentials,
+    findLogin,
   });
   await Promise.all([flushed(process.stdout), flushed(process.stderr)]);
   // Exit explicitly, so that an idle socket cannot keep the process alive.

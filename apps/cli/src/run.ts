@@ -1,6 +1,6 @@
 import { printableLines } from '@muster/base';
 import { FieldError, isRefusal, KvError } from '@muster/contract';
-import type { ConnectSpec, EtcdClient } from './client/connect.ts';
+import type { ConnectSpec, EtcdClient, FindLogin } from './client/connect.ts';
 import { rootCommand } from './commands/root.ts';
 import type { Flags } from './flags/flag.ts';
 import { FORMATS, GLOBAL_FLAGS, type Globals, withEnvironment } from './flags/globals.ts';
@@ -33,6 +33,7 @@ type RunOptions = {
   readonly guard?: Guard | undefined;
   /** Replaces the credentials of the flags. They are read whenever they are used, so getters can follow a file. */
   readonly credentials?: ConnectSpec['credentials'];
+  readonly findLogin?: FindLogin | undefined;
   /** Replaces the network connection in tests. */
   readonly connect?: Connect;
 };
@@ -42,7 +43,7 @@ const OWN_COMMANDS = ['access', 'config', 'lane', 'rollout', 'service'];
 
 /** Runs one command line to its end, errors printed; resolves with the exit code. */
 export async function run(options: RunOptions): Promise<number> {
-  const { name, argv, io, signal, guard, credentials, connect } = options;
+  const { name, argv, io, signal, guard, credentials, findLogin, connect } = options;
   const opened: Promise<EtcdClient>[] = [];
   const kept = (client: Promise<EtcdClient>) => {
     opened.push(client);
@@ -67,7 +68,9 @@ export async function run(options: RunOptions): Promise<number> {
     // A password is asked for only once.
     let given: Promise<ConnectSpec> | undefined;
     const readSpec = async () => ({
-      ...(await (given ??= connector().then(({ readConnectSpec }) => readConnectSpec(globals, io)))),
+      ...(await (given ??= connector().then(({ readConnectSpec }) =>
+        readConnectSpec(globals, io, findLogin),
+      ))),
       ...(guard && { refusal: guard.refusal }),
       ...(credentials && { credentials }),
     });

@@ -1,5 +1,6 @@
 import { effect } from '@preact/signals';
 import { render } from 'preact';
+import { resumeSignIn } from './api/session.ts';
 import { App } from './shell/app.tsx';
 import { route } from './ui/location.ts';
 
@@ -11,7 +12,9 @@ addEventListener('keydown', (event) => {
   document.getElementById('filter')?.focus();
 });
 
-render(<App />, document.getElementById('app') as HTMLElement);
+const root = document.getElementById('app') as HTMLElement;
+if (location.search) render(<p class="loading">Signing in…</p>, root);
+void resumeSignIn().then(() => render(<App />, root));
 
 // Another view begins at its top, for the eye and for the keyboard, as another page would.
 let path = route.peek().segments.join('/');

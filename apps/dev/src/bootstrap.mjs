@@ -21,6 +21,7 @@ const DASHBOARD_SOURCES = [
   'apps/dashboard/package.json',
   'apps/dashboard/public',
   'apps/dashboard/src',
+  'packages/sign-in/src',
   'apps/dev/src/licenses.ts',
   'packages/base/src',
   'packages/contract/src',

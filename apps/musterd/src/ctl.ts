@@ -4,6 +4,7 @@ import { main } from '@muster/cli/main';
 import { isLoopback, parseUrlPort } from '@muster/contract';
 import { findHolder, findRegistry, type Registry } from '@muster/sdk/project';
 import { Failure } from './failure.ts';
+import { dropInheritedLogin, useLogin } from './login/store.ts';
 import { describeForeign, endpoints } from './project.ts';
 
 const LOGIN = ['user', 'password', 'token'] as const;
@@ -12,6 +13,7 @@ const GROUPS = [['endpoints'], LOGIN, ['cacert'], ['cert', 'key']] as const;
 
 /** Runs `musterctl`, with defaults from the project's registry and the `MUSTER_*` variables. */
 export async function ctl(args: readonly string[]): Promise<void> {
+  dropInheritedLogin(process.env);
   const env = { ...process.env };
   const registry = findRegistry(process.env);
   const [password, token] = [secret('MUSTER_PASSWORD'), secret('MUSTER_TOKEN')];
@@ -36,7 +38,7 @@ export async function ctl(args: readonly string[]): Promise<void> {
   };
   const isLoginNamed = LOGIN.some((name) => isNamed(name, args, process.env));
   const credentials = isLoginNamed ? undefined : credentialsFrom(env.MUSTER_USER, password, token);
-  await main(env, isNamed('endpoints', args, process.env) ? undefined : guard, credentials);
+  await main(env, isNamed('endpoints', args, process.env) ? undefined : guard, credentials, findLogin);
 }
 
 /** Runs `ctl doctor`, and tells it if the registry is one that plain `musterd` serves for a project on this machine. */
@@ -46,8 +48,13 @@ export function runDoctor(args: readonly string[]): Promise<void> {
   return ctl(['doctor', ...(isDevelopment ? ['--development'] : []), ...args]);
 }
 
-const secret = (name: string) =>
-  reloading(() => readPassword(process.env, name, readFileSync, (text) => new Failure(text, 2)));
+async function findLogin(members: readonly string[]) {
+  const file = await useLogin(members);
+  return credentialsFrom(undefined, () => undefined, secret('MUSTER_TOKEN', { MUSTER_TOKEN_FILE: file }));
+}
+
+const secret = (name: string, env = process.env) =>
+  reloading(() => readPassword(env, name, readFileSync, (text) => new Failure(text, 2)));
 
 /** Refuses to use another project's registry that has taken over this project's port. */
 function checkOwner(registry: Registry): void {

@@ -16,6 +16,7 @@ export const HELP = `Muster, a service registry for the project in this folder.
   musterd url NAME                   Print the URL of a healthy instance. Filters narrow the choice: --zone, --version.
   musterd ctl VERB ...               etcdctl's verbs and more: get, put, watch, service list. musterd ctl --help
   musterd doctor                     Check a cluster from here, and print a remedy for each finding.
+  musterd login, musterd logout      Sign in with your browser, where the registry has single sign-on.
   musterd server [FLAGS]             Run a single member, for production.
   musterd gateway [FLAGS]            Serve the registry in front of any etcd v3 cluster.
   musterd init cluster --hosts A,B,C Write what installs a secured cluster on these hosts.
@@ -29,6 +30,6 @@ export const HELP = `Muster, a service registry for the project in this folder.
   musterd help COMMAND               Explain one of these.
 
 Commands use the registry in MUSTER_ENDPOINTS, or else this project's, or else http://127.0.0.1:2379. To log in,
-set MUSTER_USER and MUSTER_PASSWORD (or MUSTER_PASSWORD_FILE), or MUSTER_TOKEN. For TLS, set MUSTER_CACERT,
-MUSTER_CERT and MUSTER_KEY. Programs started by \`musterd run\` inherit all of these.
+set MUSTER_USER and MUSTER_PASSWORD (or MUSTER_PASSWORD_FILE), or MUSTER_TOKEN (or MUSTER_TOKEN_FILE). For TLS, set
+MUSTER_CACERT, MUSTER_CERT and MUSTER_KEY. Programs started by \`musterd run\` inherit all of these.
 `;

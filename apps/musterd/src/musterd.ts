@@ -10,6 +10,8 @@ const COMMANDS: Readonly<Record<string, (args: readonly string[]) => Promise<voi
   url: async (args) => (await import('./url.ts')).url(args),
   ctl: async (args) => (await import('./ctl.ts')).ctl(args),
   doctor: async (args) => (await import('./ctl.ts')).runDoctor(args),
+  login: async (args) => (await import('./login-commands.ts')).logIn(args),
+  logout: async (args) => (await import('./login-commands.ts')).logOut(args),
   server: async (args) => {
     const { runMember } = await import('@muster/server/run');
     await runMember(args, { program: 'musterd server' });

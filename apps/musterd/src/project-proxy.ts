@@ -22,7 +22,7 @@ export async function openProjectProxy(plans: readonly MemberPlan[], wanted: num
     ]);
     // The option `endpoints` would keep the client from reading a login from the environment.
     process.env.MUSTER_ENDPOINTS = plans.map(({ url }) => url).join();
-    const { muster } = openRegistry(
+    const { muster } = await openRegistry(
       {},
       { namespace: DEFAULT_NAMESPACE, clientName: formatClientName('proxy') },
     );

@@ -68,7 +68,7 @@ export async function runProxy(args: readonly string[]): Promise<void> {
   });
   const { listen = String(PROXY_PORT), upstream, name = 'proxy', allowLanes, ...options } = values;
   const { host, port } = parseAddress(listen) as { host: string; port: number };
-  const { muster } = openRegistry(flags, { ...options, clientName: formatClientName(name) });
+  const { muster } = await openRegistry(flags, { ...options, clientName: formatClientName(name) });
   const proxy = new ServiceProxy(muster, say, allowLanes);
   const stopped = new Promise<string>((resolve) => onStop(resolve, () => process.exit(0)));
   const shown = host.includes(':') ? `[${host}]` : host;

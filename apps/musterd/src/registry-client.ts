@@ -12,6 +12,7 @@ import {
 import { type Client, type ConnectOptions, connect, MusterError } from '@muster/sdk';
 import { findRegistry, type Registry } from '@muster/sdk/project';
 import { Failure } from './failure.ts';
+import { dropInheritedLogin, findOtherCredentials, useLogin } from './login/store.ts';
 import { describeForeign, endpoints } from './project.ts';
 
 /** Each stands for the variable of its name, such as MUSTER_CACERT. */
@@ -23,7 +24,7 @@ const REGISTRY_FLAGS = {
   key: string("The file of that certificate's key."),
 };
 const REGISTRY_HELP =
-  'MUSTER_ENDPOINTS selects the registry. Credentials come from MUSTER_USER and related variables, or from flags:';
+  'MUSTER_ENDPOINTS selects the registry. Credentials come from `musterd login`, from MUSTER_USER and related variables, or from flags:';
 
 type Command = {
   readonly name: string;
@@ -77,8 +78,8 @@ export const formatClientName = (name: string): string =>
 
 export type OpenRegistry = Registry & { readonly muster: Client };
 
-/** Connects to the registry. The flags are copied into the environment, so that child programs use them too. */
-export function openRegistry(given: FlagValues, options: ConnectOptions = {}): OpenRegistry {
+/** Connects to the registry. The flags and the login are copied into the environment, so that child programs use them too. */
+export async function openRegistry(given: FlagValues, options: ConnectOptions = {}): Promise<OpenRegistry> {
   const { env } = process;
   const flags = given as Record<keyof typeof REGISTRY_FLAGS, string>;
   if (options.namespace) env.MUSTER_NAMESPACE = options.namespace;
@@ -95,6 +96,12 @@ export function openRegistry(given: FlagValues, options: ConnectOptions = {}): O
     if (path) env[`MUSTER_${name.toUpperCase().replace('-', '_')}`] = resolve(path);
   }
   const registry = findRegistry(env);
+  dropInheritedLogin(env);
+  const mayUseLogin = !findOtherCredentials(env) && !options.auth && !describeForeign(registry);
+  const file =
+    mayUseLogin &&
+    (await useLogin(endpoints(registry)).catch((error) => Promise.reject(new Failure(error.message))));
+  if (file) env.MUSTER_TOKEN_FILE = file;
   try {
     const muster = connect(options);
     // If the port is another project's, leave child programs to find the registry themselves.
@@ -142,12 +149,12 @@ export async function describeRefusal(
   const who = user === '' ? 'this token' : `user ${user}`;
   switch (error instanceof MusterError ? error.code : '') {
     case 'USER_EMPTY':
-      return `the registry wants a login: set ${LOGIN}`;
+      return `the registry wants a login: set ${LOGIN}, or run \`musterd login\``;
     case 'AUTH_FAILED':
     case 'AUTH_NO_PASSWORD_USER':
       return `the registry does not know user ${user} with this password: check ${LOGIN}`;
     case 'INVALID_AUTH_TOKEN':
-      return `the registry refuses this token, which may have expired: set MUSTER_TOKEN to a new one, or ${LOGIN}`;
+      return `the registry refuses this token, which may have expired: set MUSTER_TOKEN to a new one, or ${LOGIN}, or run \`musterd login\``;
     case 'PERMISSION_DENIED':
       if (/lanes are off/.test((error as Error).message)) return (error as Error).message;
       return (
@@ -164,7 +171,7 @@ export async function describeRefusal(
 }
 
 /** Diagnoses TLS problems. The probe uses a dummy token, because a login that times out hides its cause. */
-async function describeTlsFailure(): Promise<string | undefined> {
+export async function describeTlsFailure(): Promise<string | undefined> {
   const { MUSTER_ENDPOINTS: members = '', MUSTER_CERT: own } = process.env;
   if (!members.includes('https:')) return undefined;
   await using client = connect({ auth: { token: 'none' } });

@@ -45,7 +45,7 @@ const say = (text: string) => void process.stderr.write(`musterd: ${text}\n`);
 
 export async function run(args: readonly string[]): Promise<void> {
   const options = parseRunOptions(args);
-  const registry = openRegistry(options.flags, {
+  const registry = await openRegistry(options.flags, {
     clientName: formatClientName(options.name),
     ...(options.cacheFile && { cacheFile: options.cacheFile }),
   });

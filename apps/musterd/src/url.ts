@@ -33,7 +33,7 @@ export async function url(args: readonly string[]): Promise<void> {
   }));
   // Silence the SDK's warnings: this command reports errors itself.
   const logger = { info() {}, warn() {} };
-  const registry = openRegistry(flags, { ...scope, logger });
+  const registry = await openRegistry(flags, { ...scope, logger });
   const { notice, muster } = registry;
   const members = endpoints(registry);
   if (notice) process.stderr.write(`${notice}\n`);

@@ -70,6 +70,7 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
   },
   'packages/calls': { values: ['base', 'contract'], types: [] },
   'packages/sdk': { values: ['base', 'admission', 'contract', 'calls'], types: [] },
+  'packages/sign-in': { values: [], types: [] },
   'packages/grpc-resolver': { values: [], types: ['sdk'] },
   'apps/server': {
     values: [
@@ -103,14 +104,17 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
     ],
     types: [],
   },
-  'apps/musterd': { values: ['base', 'calls', 'cli', 'contract', 'gateway-app', 'sdk', 'server'], types: [] },
+  'apps/musterd': {
+    values: ['base', 'calls', 'cli', 'contract', 'gateway-app', 'sdk', 'server', 'sign-in'],
+    types: [],
+  },
   'apps/dev': { values: ['musterd', 'sdk'], types: [] },
   // Of disk: what a snapshot file says, and a data directory made of one; both work without a server.
   'apps/cli': {
     values: ['base', 'admission', 'contract', 'etcd', 'etcd-client', 'disk', 'registry'],
     types: ['kv'],
   },
-  'apps/dashboard': { values: ['sdk', 'base', 'contract', 'calls'], types: [] },
+  'apps/dashboard': { values: ['sdk', 'base', 'contract', 'calls', 'sign-in'], types: [] },
 };
 
 /** Values that an adapter may take from a core package besides its types, with the reason. */

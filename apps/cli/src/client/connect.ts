@@ -31,8 +31,11 @@ export type ConnectSpec = {
   readonly refusal?: (url: string) => string | undefined;
 };
 
+/** Looks for stored credentials for these URLs. It is asked only if neither a user, a token nor a certificate is given. */
+export type FindLogin = (endpoints: readonly string[]) => Promise<ConnectSpec['credentials']>;
+
 /** Builds the connection settings from the global flags. Prompts for a password if only a user is given. */
-export async function readConnectSpec(globals: Globals, io: Io): Promise<ConnectSpec> {
+export async function readConnectSpec(globals: Globals, io: Io, findLogin?: FindLogin): Promise<ConnectSpec> {
   if (globals['discovery-srv'] !== '' || globals['discovery-srv-name'] !== '') {
     throw new Failure(
       '--discovery-srv is not supported: name the cluster with --endpoints host:port,host:port',
@@ -41,7 +44,7 @@ export async function readConnectSpec(globals: Globals, io: Io): Promise<Connect
   }
   if (globals.endpoints.length === 0)
     throw badArgs('no endpoints: expected --endpoints host:port[,host:port]');
-  return {
+  const spec = {
     endpoints: globals.endpoints,
     cacert: globals.cacert,
     cert: globals.cert,
@@ -50,6 +53,8 @@ export async function readConnectSpec(globals: Globals, io: Io): Promise<Connect
     insecureTransport: globals['insecure-transport'],
     credentials: await readCredentials(globals, io),
   };
+  if (spec.credentials || spec.cert !== '') return spec;
+  return { ...spec, credentials: await findLogin?.(spec.endpoints.map((one) => parseAddress(one, spec))) };
 }
 
 export async function connectTo(spec: ConnectSpec, globals: Globals, io: Io): Promise<EtcdClient> {

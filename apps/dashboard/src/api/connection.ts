@@ -5,7 +5,7 @@ import { listMembers } from '@muster/sdk/admin';
 import { type Client, type ConnectionStatus, connect } from '@muster/sdk/browser';
 import { signal } from '@preact/signals';
 import { baseUrl, endpoint } from './endpoint.ts';
-import { json, renew, session } from './session.ts';
+import { getFreshToken, json, renew, session } from './session.ts';
 
 const PROBE_TIMEOUT_MS = 2_000;
 const FAILOVER_EVERY_MS = 2_000;
@@ -41,14 +41,16 @@ async function open(namespace: string): Promise<Client> {
     endpoints: endpoint.peek(),
     namespace,
     clientName: 'console',
-    auth: {
-      // The SDK asks again only after a refusal.
-      get token() {
-        if (given !== undefined) renew(given).catch(() => {});
-        given = session.peek()?.token;
-        return given as string;
-      },
-    },
+    auth: session.peek()?.signIn
+      ? { token: getFreshToken }
+      : {
+          // The SDK asks again only after a refusal.
+          get token() {
+            if (given !== undefined) renew(given).catch(() => {});
+            given = session.peek()?.token;
+            return given as string;
+          },
+        },
   });
   client.on('status', onStatus);
   client.cluster().on('change', (state) => {

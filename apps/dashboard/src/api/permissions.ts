@@ -2,7 +2,7 @@
 import { signal } from '@preact/signals';
 import { getErrorStatus } from './errors.ts';
 import { INFINITY, type KeyRange, keyRange, prefixRange, within } from './key-ranges.ts';
-import { forgetSession, json, session } from './session.ts';
+import { forgetSession, json, loadUser, session } from './session.ts';
 
 type Access = 'read' | 'write';
 
@@ -29,7 +29,7 @@ let readFor: string | undefined;
 
 /** Reads the user's roles again, which every user may do. */
 export async function loadPermissions(signal?: AbortSignal): Promise<void> {
-  const name = session.peek()?.name;
+  const name = await loadUser(signal);
   if (name !== undefined && readFor !== name) permissions.value = UNKNOWN;
   readFor = name;
   const found = await (name === undefined

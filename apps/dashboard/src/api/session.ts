@@ -1,14 +1,18 @@
-/** The login, and requests on its behalf. The token is stored for the tab, so that it survives a reload. The password stays in memory. */
-import type { LoginRequest, LoginResult } from '@muster/contract';
+/** The login, and requests on its behalf. Tokens are stored for the tab, so that they survive a reload. The password stays in memory. */
+import type { CurrentUser, IssuerList, LoginRequest, LoginResult } from '@muster/contract';
 import { type ApiRequest, type ApiResponse, send } from '@muster/sdk/admin';
 import { connect } from '@muster/sdk/browser';
+import type { Issuer, PendingSignIn, SignIn } from '@muster/sign-in';
 import { computed, signal } from '@preact/signals';
 import { baseUrl, endpoint } from './endpoint.ts';
-import { getErrorStatus } from './errors.ts';
+import { getErrorMessage, getErrorStatus } from './errors.ts';
 
-type Session = { readonly name: string; readonly token: string };
+type Session = { readonly name: string; readonly token: string; readonly signIn?: SignIn };
+type Prompt = { readonly done: () => void; readonly isOptional?: true; readonly error?: unknown };
 
+const REVOKE_WAIT_MS = 3_000;
 const STORED = `muster-session ${baseUrl}`;
+const PENDING = `muster-sign-in ${baseUrl}`;
 
 /** This is `undefined` until a server has asked for a login and got one. */
 export const session = signal<Session | undefined>(
@@ -16,9 +20,10 @@ export const session = signal<Session | undefined>(
 );
 
 /** While this is set, the person is asked to log in. Unless that `isOptional`, requests wait for `done`. */
-export const loginPrompt = signal<{ readonly done: () => void; readonly isOptional?: true } | undefined>(
-  undefined,
-);
+export const loginPrompt = signal<Prompt | undefined>(undefined);
+
+/** The name under which the server knows this browser. A client certificate, or a gateway's own user, gives one without a session. */
+export const userName = signal(session.peek()?.name);
 
 /** A gateway with a user of its own demands no login, but refuses what that user may not do. */
 export const wasRefusedWithoutLogin = signal(false);
@@ -34,6 +39,17 @@ const auth = {
 
 let credentials: LoginRequest | undefined;
 let renewal: Promise<void> | undefined;
+let refreshing: Promise<boolean> | undefined;
+
+const loadSignIn = () => import('@muster/sign-in');
+// The server of this page may be gone by the time that the token expires.
+if (session.peek()?.signIn) void loadSignIn();
+
+function keepSession(next: Session): void {
+  session.value = next;
+  userName.value = next.name;
+  sessionStorage.setItem(STORED, JSON.stringify(next));
+}
 
 /** Rejects with the server's reason if the login is refused. */
 export async function logIn({ name, password }: LoginRequest): Promise<void> {
@@ -41,12 +57,87 @@ export async function logIn({ name, password }: LoginRequest): Promise<void> {
   const { token } = (await send<LoginResult>(anonymousClient.peek(), request, { retry: false })).body;
   const before = session.peek();
   credentials = { name, password };
-  session.value = { name, token };
-  sessionStorage.setItem(STORED, JSON.stringify(session.value));
+  keepSession({ name, token });
   // What is on the page was read with the permissions of somebody else.
-  if (before !== undefined && before.name !== name) return location.reload();
+  if (before !== undefined && (before.name !== name || before.signIn)) return location.reload();
   loginPrompt.peek()?.done();
   loginPrompt.value = undefined;
+}
+
+/** Lists the issuers at which people can sign in. */
+export async function listIssuers(): Promise<readonly Issuer[]> {
+  return (await send<IssuerList>(anonymousClient.peek(), { path: '/v1/auth/issuers' })).body.issuers;
+}
+
+/** Leaves the page for the issuer, which sends the person back to the one address that it knows of this server. */
+export async function signInAt(issuer: Issuer): Promise<void> {
+  const { url, pending } = await (await loadSignIn()).beginSignIn(issuer, `${baseUrl}/ui/`);
+  sessionStorage.setItem(PENDING, JSON.stringify({ ...pending, hash: location.hash }));
+  location.assign(url);
+}
+
+/** Completes a sign-in, if the page was opened with an issuer's answer, and goes back to the view at which it began. */
+export async function resumeSignIn(): Promise<void> {
+  const query = new URLSearchParams(location.search);
+  if (!query.has('state') || !(query.has('code') || query.has('error'))) return;
+  const pending: (PendingSignIn & { hash: string }) | null = JSON.parse(
+    sessionStorage.getItem(PENDING) ?? 'null',
+  );
+  sessionStorage.removeItem(PENDING);
+  history.replaceState(null, '', location.pathname + (pending?.hash ?? ''));
+  dispatchEvent(new HashChangeEvent('hashchange'));
+  try {
+    if (!pending) throw new Error('This sign-in is over, or was begun in another tab. Sign in again.');
+    const signIn = await (await loadSignIn()).finishSignIn(pending, query);
+    const headers = { authorization: `Bearer ${signIn.token}` };
+    const { name } = await send<CurrentUser>(anonymousClient.peek(), { path: '/v1/auth/user', headers }).then(
+      ({ body }) => body,
+      (error) => Promise.reject(new Error(`Muster does not accept this sign-in: ${getErrorMessage(error)}`)),
+    );
+    if (name !== undefined) keepSession({ name, token: signIn.token, signIn });
+  } catch (error) {
+    loginPrompt.value = { done: () => location.reload(), isOptional: true, error };
+  }
+}
+
+/** Resolves with false if the issuer gives no further token. */
+function refresh(current: Session, signIn: SignIn): Promise<boolean> {
+  const replace = async () => {
+    const next = await (await loadSignIn()).refreshSignIn(signIn);
+    if (session.peek() === current)
+      keepSession({
+        ...current,
+        token: (next ?? signIn).token,
+        signIn: next ?? { ...signIn, refreshToken: undefined },
+      });
+    return next !== undefined;
+  };
+  return (refreshing ??= replace().finally(() => {
+    refreshing = undefined;
+  }));
+}
+
+/** Resolves with the token of a sign-in, which is renewed first if half of its time is over. */
+export async function getFreshToken(): Promise<string> {
+  const current = session.peek();
+  const signIn = current?.signIn;
+  if (signIn && Date.now() > signIn.askedAtMs + signIn.lifetimeMs / 2) await refresh(current, signIn);
+  return session.peek()?.token as string;
+}
+
+/** Resolves with the store's user whose roles apply, or with `undefined` if there is no login. */
+export async function loadUser(signal?: AbortSignal): Promise<string | undefined> {
+  const request: ApiRequest<CurrentUser> = { path: '/v1/auth/user' };
+  // A gateway with a user of its own serves a browser without a login, so that refusal must bring no prompt.
+  const { name, user }: CurrentUser = session.peek()
+    ? await json(request, signal)
+    : await send(anonymousClient.peek(), request, { ...(signal && { signal }), retry: false }).then(
+        ({ body }) => body,
+        (error) => (getErrorStatus(error) === 401 ? {} : Promise.reject(error)),
+      );
+  // A gateway does not always know whom a password's token names.
+  userName.value = name ?? session.peek()?.name;
+  return user ?? userName.peek();
 }
 
 export function offerLogin(): void {
@@ -55,15 +146,24 @@ export function offerLogin(): void {
 
 export function forgetSession(): void {
   sessionStorage.removeItem(STORED);
-  session.value = credentials = undefined;
+  // The socket would go on asking for this sign-in's tokens.
+  if (session.peek()?.signIn) location.reload();
+  session.value = userName.value = credentials = undefined;
 }
 
-export function logOut(): void {
+export async function logOut(): Promise<void> {
+  const signIn = session.peek()?.signIn;
+  // Until the reload, requests wait without a prompt, and a refresh that is under way stores nothing.
+  renewal = new Promise(() => {});
+  session.value = userName.value = credentials = undefined;
   sessionStorage.removeItem(STORED);
+  // The refresh token is forgotten either way, so an issuer that fails does not keep the person waiting.
+  const revoking = signIn && loadSignIn().then(({ revokeSignIn }) => revokeSignIn(signIn));
+  await Promise.race([revoking?.catch(() => {}), new Promise((late) => setTimeout(late, REVOKE_WAIT_MS))]);
   location.reload();
 }
 
-/** Replaces a token that was refused, and asks the person if the password is not known or no longer right. */
+/** Replaces a token that was refused, and asks the person if neither a password nor a refresh token gets a new one. */
 export async function renew(refused: string | undefined): Promise<void> {
   if (session.peek()?.token !== refused) return;
   renewal ??= logInAgain().finally(() => {
@@ -73,14 +173,24 @@ export async function renew(refused: string | undefined): Promise<void> {
 }
 
 async function logInAgain(): Promise<void> {
+  const current = session.peek();
+  let error: unknown;
+  if (current?.signIn && (await refresh(current, current.signIn))) {
+    // The registry may refuse the new token too, such as after its rules have changed.
+    error = await send(userClient.peek(), { path: '/v1/auth/user' }).then(
+      () => undefined,
+      (thrown) => thrown,
+    );
+    if (getErrorStatus(error) !== 401) return;
+  }
   try {
     if (credentials) return await logIn(credentials);
-  } catch (error) {
-    if (getErrorStatus(error) !== 401) throw error;
+  } catch (thrown) {
+    if (getErrorStatus(thrown) !== 401) throw thrown;
     credentials = undefined;
   }
   return new Promise((resolve) => {
-    loginPrompt.value = { done: resolve };
+    loginPrompt.value = { done: resolve, error: error ?? loginPrompt.peek()?.error };
   });
 }
 

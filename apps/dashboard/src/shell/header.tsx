@@ -1,7 +1,7 @@
 import type { ConnectionStatus } from '@muster/sdk/browser';
 import { cluster, status } from '../api/connection.ts';
 import { baseUrl } from '../api/endpoint.ts';
-import { logOut, offerLogin, session, wasRefusedWithoutLogin } from '../api/session.ts';
+import { logOut, offerLogin, session, userName, wasRefusedWithoutLogin } from '../api/session.ts';
 import { Badge, type Tone } from '../ui/badge.tsx';
 import { href } from '../ui/location.ts';
 import { nextTheme, theme } from '../ui/theme.ts';
@@ -46,9 +46,15 @@ export function Header({ path }: { readonly path: string | undefined }) {
             <Badge tone={tone}>{text}</Badge>
           </span>
         </a>
-        {!session.value && wasRefusedWithoutLogin.value && (
+        {!session.value && userName.value && (
+          <span class="muted user">
+            <span class="wide-only">Logged in as </span>
+            {userName.value}
+          </span>
+        )}
+        {!session.value && (userName.value || wasRefusedWithoutLogin.value) && (
           <button type="button" onClick={offerLogin}>
-            Log in
+            {userName.value ? 'Switch user' : 'Log in'}
           </button>
         )}
         {session.value && (

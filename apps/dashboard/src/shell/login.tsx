@@ -1,12 +1,16 @@
 import { useState } from 'preact/hooks';
 import { getErrorMessage } from '../api/errors.ts';
-import { logIn, loginPrompt, session } from '../api/session.ts';
+import { usePolled } from '../api/resource.ts';
+import { listIssuers, logIn, loginPrompt, session, signInAt } from '../api/session.ts';
 import { Dialog, Field } from '../ui/dialog.tsx';
 import { Notice } from '../ui/states.tsx';
 
+const ISSUERS_EVERY_MS = 15_000;
+
 /** It opens above the view, so that an ended session loses nothing that was typed. */
 export function Login() {
-  const [error, setError] = useState<unknown>();
+  const [error, setError] = useState(loginPrompt.peek()?.error);
+  const { data: issuers = [] } = usePolled(listIssuers, [], ISSUERS_EVERY_MS);
   const submit = (form: HTMLFormElement) => {
     const data = new FormData(form);
     logIn({ name: String(data.get('name')), password: String(data.get('password')) }).catch(setError);
@@ -16,18 +20,29 @@ export function Login() {
   return (
     <Dialog title="Log in to Muster" onSubmit={submit} {...(isOptional && { onClose: close })}>
       <p class="muted">{session.value ? 'Your session has ended.' : 'This registry has users.'}</p>
+      {error !== undefined && <Notice tone="bad">{getErrorMessage(error)}</Notice>}
+      {issuers.map((issuer) => (
+        <button
+          key={issuer.url}
+          type="button"
+          class="primary issuer"
+          onClick={() => signInAt(issuer).catch(setError)}
+        >
+          Sign in with {issuer.url.replace(/^https?:\/\/|\/$/g, '')}
+        </button>
+      ))}
+      {issuers.length > 0 && <p class="muted">Or log in with a password.</p>}
       <Field
         label="User"
         name="name"
         autocomplete="username"
         autocapitalize="none"
-        defaultValue={session.value?.name}
+        defaultValue={session.value?.signIn ? '' : session.value?.name}
         required
       />
       <Field label="Password" name="password" type="password" autocomplete="current-password" required />
-      {error !== undefined && <Notice tone="bad">{getErrorMessage(error)}</Notice>}
       <footer>
-        <button type="submit" class="primary">
+        <button type="submit" class={issuers.length > 0 ? undefined : 'primary'}>
           Log in
         </button>
         {isOptional && (

@@ -37,7 +37,8 @@ describe('the console', NEEDS_CHROMIUM, () => {
       (count) =>
         performance.getEntriesByType('resource').filter(({ name }) => name.includes('/assets/')).length >=
         count,
-      readdirSync(join(DASHBOARD, 'assets')).length,
+      // The code of single sign-on is loaded only for that.
+      readdirSync(join(DASHBOARD, 'assets')).length - 1,
     );
     await first?.stop('SIGKILL');
     await world.cluster.leader();
@@ -157,13 +158,12 @@ describe('the console', NEEDS_CHROMIUM, () => {
     t.after(() => gateway.stop('SIGKILL'));
     await gateway.start();
     const page = await world.open('#/services/team-b', { server: gateway.url });
-    await page.getByRole('button', { name: 'Drain i1' }).click();
-    await page.keyboard.press('Enter');
-    await page.getByRole('alert').getByText('permission').waitFor();
-    await page.keyboard.press('Escape');
-    await page.getByRole('button', { name: 'Log in' }).click();
+    await page.getByText('Logged in as reader').waitFor();
+    await page.getByRole('button', { name: 'Drain i1' }).waitFor({ state: 'detached' });
+    await page.getByRole('button', { name: 'Switch user' }).click();
     await logIn(page, 'root');
     await page.getByRole('button', { name: 'Log out root' }).waitFor();
+    await page.getByRole('button', { name: 'Drain i1' }).waitFor();
     await page.close();
   });
 

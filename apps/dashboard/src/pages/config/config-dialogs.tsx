@@ -1,7 +1,7 @@
 import { type Config, type ConfigVersion, planRestore } from '@muster/contract';
 import { useState } from 'preact/hooks';
 import { label } from '../../api/raw-names.ts';
-import { session } from '../../api/session.ts';
+import { userName } from '../../api/session.ts';
 import type { Read } from '../../store/reads.ts';
 import { ActionDialog } from '../../ui/action.tsx';
 import { Field } from '../../ui/dialog.tsx';
@@ -34,7 +34,7 @@ function useChange(now: Read<Config>, verb: string) {
       {conflict}
       <div class="fields">
         <Field label="Note" placeholder="The reason for the change" value={note} onText={setNote} />
-        {!session.value && (
+        {!userName.value && (
           <Field
             label="Author"
             placeholder="console"
@@ -46,7 +46,7 @@ function useChange(now: Read<Config>, verb: string) {
       </div>
     </>
   );
-  return { seen, by: session.value?.name ?? (author.trim() || 'console'), note: note.trim(), fields };
+  return { seen, by: userName.value ?? (author.trim() || 'console'), note: note.trim(), fields };
 }
 
 export function EditConfig({ now, onClose }: Props) {

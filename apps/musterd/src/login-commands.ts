@@ -1,0 +1,169 @@
+/** `musterd login` signs a person in through their browser, with a redirect to loopback (RFC 8252). `musterd logout` ends that. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { deferred, orElse, printableLines } from '@muster/base';
+import { bool, duration, int, string } from '@muster/cli/service-flags';
+import type { CurrentUser, IssuerList } from '@muster/contract';
+import { type Client, MusterError } from '@muster/sdk';
+import { send } from '@muster/sdk/admin';
+import { beginSignIn, finishSignIn, type Issuer, revokeSignIn, type SignIn } from '@muster/sign-in';
+import { Failure } from './failure.ts';
+import { findLogins, findOtherCredentials, removeLogin, saveLogin } from './login/store.ts';
+import { describeForeign, endpoints } from './project.ts';
+import { describeTlsFailure, openRegistry, parseFlags } from './registry-client.ts';
+
+const LOGIN = {
+  name: 'musterd login',
+  usage: '[FLAGS]',
+  summary: "Signs you in at the registry's issuer. Commands without other credentials then use that login.",
+  flags: {
+    issuer: string('The URL of the issuer, if the registry has several.'),
+    port: int('The port of the redirect URI http://127.0.0.1:PORT/callback. By default it is any free one.'),
+    'no-browser': bool(
+      'Only prints the URL. Otherwise it is opened too, with the program in BROWSER if that is set.',
+    ),
+    timeout: duration('How long to wait for the sign-in.', '5m'),
+  },
+};
+const LOGOUT = {
+  name: 'musterd logout',
+  usage: '',
+  summary: 'Deletes your login at the registry, and has the issuer revoke its refresh token.',
+  flags: {},
+};
+const REGISTRY_TIMEOUT_MS = 5_000;
+
+type LoginFlags = { issuer: string; port: number; 'no-browser': boolean; timeout: { ms: number } };
+
+const say = (text: string) => void process.stderr.write(`${printableLines(text)}\n`);
+
+function takeFlags<T>(words: readonly string[], flags: T): T {
+  if (words.length > 0)
+    throw new Error(`expected only flags, got ${words[0]}: MUSTER_ENDPOINTS selects the registry`);
+  return flags;
+}
+
+export async function logIn(args: readonly string[]): Promise<void> {
+  const flags = parseFlags(LOGIN, args, takeFlags) as LoginFlags;
+  // Without `auth`, the client would use the former login or the variables.
+  const registry = await openRegistry(flags, {
+    auth: { token: undefined as never },
+    logger: { info() {}, warn() {} },
+  });
+  const other = findOtherCredentials(process.env);
+  const members = endpoints(registry);
+  try {
+    const foreign = describeForeign(registry);
+    if (foreign) throw new Failure(foreign);
+    const { issuers } = await get<IssuerList>(registry.muster, 'issuers');
+    await receiveSignIn(chooseIssuer(issuers, flags.issuer), flags, async (signIn) => {
+      const { name } = await get<CurrentUser>(registry.muster, 'user', signIn.token);
+      if (name === undefined) throw new Failure('the registry has no users, so it needs no login');
+      await saveLogin({ ...signIn, name, endpoints: members });
+      say(`You are logged in to ${members.join(', ')} as ${name}.`);
+      if (!signIn.refreshToken)
+        say(
+          `The issuer gave no refresh token, so this lasts until ${new Date(signIn.askedAtMs + signIn.lifetimeMs).toLocaleString()}.`,
+        );
+      if (other) say(`Commands will not use this login while ${other} is set.`);
+    });
+  } catch (error) {
+    throw error instanceof Failure ? error : new Failure((error as Error).message);
+  } finally {
+    await registry.muster.close();
+  }
+}
+
+async function get<T>(muster: Client, name: string, token?: string): Promise<T> {
+  const request = { path: `/v1/auth/${name}`, headers: token ? { authorization: `Bearer ${token}` } : {} };
+  try {
+    return (await send<T>(muster, request, { timeout: REGISTRY_TIMEOUT_MS })).body;
+  } catch (error) {
+    if (!(error instanceof MusterError)) throw error;
+    if (error.status === undefined)
+      throw new Failure((await describeTlsFailure()) ?? `${error.message}: is MUSTER_ENDPOINTS correct?`);
+    throw token ? new Failure(`the registry does not accept this sign-in: ${error.message}`) : error;
+  }
+}
+
+function chooseIssuer(issuers: readonly Issuer[], named: string): Issuer {
+  const trim = (url: string) => url.replace(/\/$/, '');
+  const [first, second] = issuers.filter(({ url }) => named === '' || trim(url) === trim(named));
+  if (first && (named || !second)) return first;
+  if (issuers.length === 0)
+    throw new Failure(
+      'the registry has no issuer at which people can sign in: `musterd ctl access apply` adds one',
+    );
+  throw new Failure(`--issuer must name one of: ${issuers.map(({ url }) => url).join(', ')}`, 2);
+}
+
+/** Sends the person to the issuer and waits for their return. The browser is told how `keep` has ended. */
+async function receiveSignIn(issuer: Issuer, flags: LoginFlags, keep: (signIn: SignIn) => Promise<void>) {
+  const server = createServer();
+  await once(server.listen(flags.port, '127.0.0.1'), 'listening').catch((error: Error) => {
+    throw new Failure(`${error.message}: choose another --port`);
+  });
+  const redirectUri = `http://127.0.0.1:${(server.address() as AddressInfo).port}/callback`;
+  const done = deferred<void>();
+  const late = `no sign-in came back in time. If the issuer has refused the redirect URI, register ${redirectUri} there and give its --port`;
+  const timer = setTimeout(() => done.reject(new Failure(late)), Math.min(flags.timeout.ms, 2 ** 31 - 1));
+  done.promise.catch(() => {});
+  try {
+    const { url, pending } = await beginSignIn(issuer, redirectUri);
+    let outcome: Promise<void> | undefined;
+    server.on('request', async (request, response) => {
+      const query = orElse(() => new URL(request.url ?? '', redirectUri).searchParams, undefined);
+      // Any page or program can reach this port, and must not be able to end the wait.
+      if (query?.get('state') !== pending.state) return void response.writeHead(404).end();
+      clearTimeout(timer);
+      const ended = (outcome ??= finishSignIn(pending, query).then(keep));
+      const text = await ended.then(
+        () => 'You are logged in to Muster, and can close this tab.',
+        (error: Error) => `The login has failed. ${error.message}`,
+      );
+      response.writeHead(200, {
+        'content-type': 'text/plain; charset=utf-8',
+        'x-content-type-options': 'nosniff',
+      });
+      await new Promise((sent) => (response.destroyed ? sent(0) : response.on('close', sent).end(text)));
+      ended.then(done.resolve, done.reject);
+    });
+    say(`Sign in with a browser on this machine, at:\n\n  ${url}\n`);
+    if (!flags['no-browser']) openBrowser(url);
+    await done.promise;
+  } finally {
+    clearTimeout(timer);
+    server.close();
+    server.closeAllConnections();
+  }
+}
+
+/** A failure does not matter, because the URL has been printed. */
+function openBrowser(url: string): void {
+  const openers: Record<string, string[]> = {
+    darwin: ['open'],
+    win32: ['rundll32', 'url.dll,FileProtocolHandler'],
+  };
+  const [program = 'xdg-open', ...args] = process.env.BROWSER
+    ? [process.env.BROWSER]
+    : (openers[process.platform] ?? []);
+  spawn(program, [...args, url], { stdio: 'ignore', detached: true })
+    .on('error', () => {})
+    .unref();
+}
+
+export async function logOut(args: readonly string[]): Promise<void> {
+  parseFlags(LOGOUT, args, takeFlags);
+  const found = findLogins(endpoints(), 'some');
+  if (found.length === 0) say(`You are not logged in to ${endpoints().join(', ')}.`);
+  for (const { folder } of found) {
+    const login = await removeLogin(folder);
+    if (!login) continue;
+    say(`${login.name} is logged out of ${login.endpoints.join(', ')}.`);
+    await revokeSignIn(login).catch((error: Error) =>
+      say(`The refresh token is deleted, but not revoked. ${error.message}`),
+    );
+  }
+}
