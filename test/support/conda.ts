@@ -6,14 +6,22 @@ import { fileURLToPath } from 'node:url';
 import { missing } from './missing.ts';
 
 const HOME = fileURLToPath(new URL('../../node_modules/.cache/muster-test/conda', import.meta.url));
-const VERSIONS = { actionlint: '1.7.12', caddy: '2.11.2', consul: '1.7.3', traefik: '3.7.1' } as const;
+const VERSIONS = {
+  actionlint: '1.7.12',
+  caddy: '2.11.2',
+  consul: '1.7.3',
+  'kubernetes-server': '1.34.3',
+  traefik: '3.7.1',
+} as const;
+/** The other packages have the name of their program. */
+type Program = Exclude<keyof typeof VERSIONS, 'kubernetes-server'> | 'kube-apiserver';
 const PACKAGES = Object.entries(VERSIONS).map(([name, version]) => `${name}=${version}`);
 const STAMP = join(HOME, 'installed.txt');
 
 const isInstalled = (): boolean => existsSync(STAMP) && readFileSync(STAMP, 'utf8') === PACKAGES.join(' ');
 
 /** Returns the path of a program. If it is not installed, this warns and returns `undefined`, or throws in CI. */
-export function condaProgram(name: keyof typeof VERSIONS): string | undefined {
+export function condaProgram(name: Program): string | undefined {
   return isInstalled() ? join(HOME, 'bin', name) : missing(name);
 }
 
@@ -25,7 +33,7 @@ export function installCondaPrograms(): void {
   );
   if (installer === undefined)
     throw new Error(
-      'actionlint, Caddy, Consul and Traefik come from conda-forge: install micromamba, and try again.',
+      'actionlint, Caddy, Consul, Kubernetes and Traefik come from conda-forge: install micromamba, and try again.',
     );
   console.log(`Installing with ${installer}: ${PACKAGES.join(' ')}`);
   rmSync(HOME, { recursive: true, force: true });
