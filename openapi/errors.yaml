@@ -261,12 +261,12 @@ Managing members:
     remedy: Use another URL, or first remove the member that is being replaced.
   MEMBER_BAD_URLS:
     cause: A peer URL is not `http://host:port` or `https://host:port`, there are none or more than 16, or one is `http` where peers must show certificates.
-    remedy: Correct `--peer-urls`; see [what is refused](../operating/members.md#what-is-refused).
+    remedy: Correct `--peer-urls`; see [what is refused](cluster.md#what-is-refused).
   MEMBER_NOT_ENOUGH_STARTED:
     cause: After this change too few voters would have started to form a majority, or none would be left.
     remedy: Start or remove the members that were added before. Add new ones as learners.
   UNHEALTHY_CLUSTER:
-    cause: A change of members [would risk the majority](../operating/members.md#what-is-refused), because too few have been connected for five seconds, or another change came first.
+    cause: A change of members [would risk the majority](cluster.md#what-is-refused), because too few have been connected for five seconds, or another change came first.
     remedy: Wait five seconds and try again. Start the members that are down, or remove those first.
   TOO_MANY_LEARNERS:
     cause: The cluster already has as many learners as `--max-learners` allows.

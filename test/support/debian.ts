@@ -37,7 +37,11 @@ const PROGRAMS = {
   'python3-etcd3gw': ['python3-etcd3gw', `${PYTHON_MODULES}/etcd3gw`],
   'python3-venv': ['python3-venv', '/usr/share/python-wheels'],
   'redis-server': ['redis-server'],
+  ssh: ['openssh-client'],
+  sshd: ['openssh-server'],
   strace: ['strace'],
+  sudo: ['sudo'],
+  systemd: ['systemd', '/lib/systemd/systemd'],
   wrk: ['wrk'],
 } as const;
 

@@ -1,4 +1,4 @@
-/** Debian's Prometheus with the configuration of its guide. It applies new targets only every 5 s, so the cases run side by side. */
+/** Debian's Prometheus with the configuration of its guide, without TLS. It applies new targets only every 5 s, so the cases run side by side. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
@@ -22,6 +22,7 @@ import { World } from './world.ts';
 
 const GUIDE = readFileSync(new URL('../../../docs/guide/prometheus.md', import.meta.url), 'utf8');
 const blockOf = (language: string) => GUIDE.split(`\`\`\`${language}\n`)[1]?.split('```')[0] as string;
+const BASIC_AUTH = /`(basic_auth: .*?)`/.exec(GUIDE)?.[1] as string;
 const run = (args: readonly string[], cwd?: string) => promisify(execFile)(process.execPath, args, { cwd });
 const etcd = goProgram('etcd-3.7.5');
 
@@ -34,12 +35,11 @@ async function startPrometheus(t: TestContext, servers: readonly string[], passw
   await run([MUSTERD, 'init', 'alerts'], cwd);
   const config = blockOf('yaml')
     .replaceAll('15s', '500ms')
-    .replace('http://muster.example.com', servers[0] as string)
+    .replace('https://10.0.0.11:2379', servers[0] as string)
+    .replace('    scheme: https\n', '')
+    .replace(/tls_config: .*(\n.*_file: .*)*/g, password ? BASIC_AUTH : '')
     .replace(/\[10\.0\.0\.11.*\]/, JSON.stringify(servers.map((url) => new URL(url).host)));
-  writeFileSync(
-    join(cwd, 'prometheus.yml'),
-    password ? config.replaceAll('# basic_auth', 'basic_auth') : config,
-  );
+  writeFileSync(join(cwd, 'prometheus.yml'), config);
   writeFileSync(join(cwd, 'muster-password'), `${password}\n`);
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
   const flags = [
@@ -68,7 +68,7 @@ async function startPrometheus(t: TestContext, servers: readonly string[], passw
   };
 }
 
-/** Registers an instance and an odd one at `url`, and turns users on at `store` with the guide's commands. */
+/** Registers an instance and an odd one at `url`, and turns users on at `store`. */
 async function scrapeWithUsers(t: TestContext, store: string, url: string) {
   const server = createServer((request, response) =>
     response.end(request.url === '/stats' ? 'sold 7\n' : ''),
@@ -85,10 +85,17 @@ async function scrapeWithUsers(t: TestContext, store: string, url: string) {
     const body = JSON.stringify({ ...instance, ttl: 600 });
     assert.equal((await fetch(`${url}/v1/services/orders/instances/${id}`, { ...init, body })).status, 201);
   }
-  const commands = `${blockOf('sh')}musterctl user add root\nmusterctl user grant-role root root\nmusterctl auth enable`;
-  for (const line of commands.split('\n')) {
+  for (const line of [
+    'user add prometheus',
+    'role add prometheus',
+    'role grant-permission prometheus read /muster/ --prefix',
+    'user grant-role prometheus prometheus',
+    'user add root',
+    'user grant-role root root',
+    'auth enable',
+  ]) {
     const password = line.includes('user add') ? ['--new-user-password=se:cret'] : [];
-    await run([MUSTERD, 'ctl', `--endpoints=${store}`, ...line.split(' ').slice(1), ...password]);
+    await run([MUSTERD, 'ctl', `--endpoints=${store}`, ...line.split(' '), ...password]);
   }
   const prometheus = await startPrometheus(t, [url], 'se:cret');
   await prometheus.until('sold{job="orders",version="2.1.0"}', 7);

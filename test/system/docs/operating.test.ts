@@ -1,104 +1,317 @@
-/** The operator's guide, page after page on three hosts: every line of its `console` blocks runs and says what is shown. */
+/**
+ * The operator's guide, page after page, from the packed tarball on the hosts of `hosts.ts`. Every line of its `console`
+ * blocks runs as it is written and says what is shown, while 40 services register and call each other.
+ */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { skipWithout } from '../../support/debian.ts';
-import { Hosts } from './hosts.ts';
+import { NAMES } from '../../../apps/dev/src/release/published.ts';
+import { packed } from '../../support/packed.ts';
+import { until } from '../../support/until.ts';
+import { Hosts, skipWithoutHosts } from './hosts.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const only = process.env.GUIDE_PAGE;
+const readPage = (page: string) => readFileSync(join(root, 'docs/operating', page), 'utf8');
+const readBlock = (page: string, language: string) =>
+  readPage(page).split(`\`\`\`${language}\n`)[1]?.split('```')[0] as string;
 
-type Step = { readonly host: string; readonly command: string; readonly expected: readonly string[] };
+type Step = {
+  readonly section: string;
+  readonly host: string;
+  readonly command: string;
+  readonly expected: string[];
+};
 
-/** The pages in the order of the index; the first sets up what the others use. */
-const pages = [
-  ...readFileSync(join(root, 'docs/operating/README.md'), 'utf8').matchAll(/\]\(([\w-]+\.md)\)/g),
-].map(([, path]) => path as string);
+/** The pages in the order of the index; the first sets up what the others use. `access.md` has a test of its own. */
+const pages = [...readPage('README.md').matchAll(/^\| \[.*?\]\(([\w-]+\.md)\)/gm)]
+  .map(([, path]) => path as string)
+  .filter((page) => page !== 'access.md');
 
-function stepsOf(page: string): Step[] {
-  const text = readFileSync(join(root, 'docs/operating', page), 'utf8');
-  const steps: { host: string; command: string; expected: string[] }[] = [];
-  for (const [, block = ''] of text.matchAll(/^```console\n([\s\S]*?)^```/gm)) {
-    for (const line of block.trimEnd().split('\n')) {
-      const prompt = /^(\w*)\$ (.*)$/.exec(line);
-      const last = steps.at(-1);
-      if (prompt) {
-        steps.push({ host: prompt[1] || 'admin', command: prompt[2] as string, expected: [] });
-      } else if (last?.expected.length === 0 && last.command.endsWith('\\')) {
-        last.command += `\n${line}`;
-      } else last?.expected.push(line);
+/** Each calls the next, and the last the first. The guide declares the first two. */
+const SERVICES = ['orders', 'payments', ...Array.from({ length: 38 }, (_, i) => `service-${i + 3}`)];
+const MEMBERS = ['member1', 'member2', 'member3'];
+const SERVICE = `import { createServer } from 'node:http';
+import { connect } from '@muster/sdk';
+const [name, next, port] = process.argv.slice(2);
+const muster = connect();
+const call = () => muster.fetch('http://' + next + '.muster/').then((response) => response.text());
+const server = createServer(async (request, response) => {
+  if (request.url === '/metrics') response.end('sold 7\\n');
+  else response.end(request.url === '/call' ? await call().catch(String) : name + '\\n');
+});
+await muster.services.register({ name, server: server.listen(Number(port)) });
+`;
+
+function readSteps(page: string): Step[] {
+  const steps: Step[] = [];
+  let section = '';
+  for (const [, heading, block = ''] of readPage(page).matchAll(/^## (.*)$|^```console\n([\s\S]*?)^```/gm)) {
+    section = heading ?? section;
+    for (const line of block.split('\n').slice(0, -1)) {
+      const [, host, command] = /^(\w+)\$ (.*)$/.exec(line) ?? [];
+      if (host && command) steps.push({ section, host, command, expected: [] });
+      else steps.at(-1)?.expected.push(line);
     }
   }
   return steps;
 }
 
-const escaped = (text: string) => text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
+/** A line counts as one command only if it has no list, pipe, loop or substitution. */
+function listCommands(page: string, isCounted: (section: string) => boolean): string[] {
+  const commands = readSteps(page).flatMap(({ section, command }) => (isCounted(section) ? [command] : []));
+  for (const command of commands) assert.doesNotMatch(command, /[;&|`(]/);
+  assert.ok(commands.length > 0);
+  return commands;
+}
+
+const escapeText = (text: string) => text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
 
 /** `...` stands for whatever is there: alone on its line for any lines, within one for any part of it. */
-function patternOf(expected: readonly string[]): RegExp {
+function toPattern(expected: readonly string[]): RegExp {
   const lines = expected.map((line) => {
     if (line === '...') return '(?:.*\n)*?';
-    return `${line.split('...').map(escaped).join('.*')}\n`;
+    return `${line.split('...').map(escapeText).join('.*')}\n`;
   });
   return new RegExp(`^${lines.join('')}$`);
 }
 
-async function check(hosts: Hosts, { host, command, expected }: Step): Promise<void> {
-  const { output, status } = await hosts.run(host, command).catch((error: Error) => {
-    throw new Error(`${error.message}\n${hosts.journals()}`);
-  });
+const hosts = new Hosts();
+
+async function check({ host, command, expected }: Omit<Step, 'section'>): Promise<string> {
+  const { output, status } = await hosts.run(host, command);
   const said = output === '' ? '' : `${output}\n`;
-  const shown = `${host}$ ${command}\n${said}(status ${status})`;
-  if (!patternOf(expected).test(said))
-    assert.fail(`${shown}\nexpected:\n${expected.join('\n')}\n${hosts.journals()}`);
   // A refusal that is shown is one; anything else succeeds.
-  assert.equal(status !== 0, /^Error: /m.test(said), shown);
+  const isRefusal = expected.some((line) => line.startsWith('Error: '));
+  if (toPattern(expected).test(said) && (status !== 0) === isRefusal) return output;
+  const shown = `${host}$ ${command}\n${said}(status ${status})\nexpected:\n${expected.join('\n')}`;
+  assert.fail(`${shown}\n${await hosts.readJournals()}`);
 }
 
-/** A service on the third host takes the member's place, with all that the member has but its peer certificate. */
-async function joinAsService(hosts: Hosts): Promise<void> {
-  const run = (host: string, command: string, ...expected: string[]) =>
-    check(hosts, { host, command, expected });
-  const awaitLog = (host: string, pattern: string) =>
-    run(host, `until journalctl -u muster | grep -q '${pattern}'; do sleep 0.1; done`);
-  const restartWith = async (name: string) => {
-    await run('etcd3', 'sudo systemctl stop muster');
-    await run('admin', `scp ${name}.pem etcd3:/etc/ssl/etcd/peer.pem`);
-    await run('admin', `scp ${name}-key.pem etcd3:/etc/ssl/etcd/peer-key.pem`);
-    await run('etcd3', 'sudo systemctl start muster');
+const run = (host: string, command: string, ...expected: string[]) => check({ host, command, expected });
+const write = (host: string, path: string, text: string) => run(host, `cat >${path} <<'END'\n${text}END`);
+const readPid = (host: string) => run(host, 'sudo systemctl show --value --property=MainPID muster', '...');
+
+async function refuse(host: string, command: string, why: RegExp): Promise<void> {
+  const { output, status } = await hosts.run(host, command);
+  assert.match(output, why);
+  assert.notEqual(status, 0);
+}
+
+/** Repeats a command until it prints this. */
+const awaitOutput = (host: string, command: string, expected: string) =>
+  until(async () => assert.equal((await hosts.run(host, command)).output, expected));
+
+const findNext = (i: number) => SERVICES[(i + 1) % SERVICES.length];
+
+async function writeAccessFile(): Promise<void> {
+  const more = SERVICES.map((name, i) => `  ${name}: { calls: [${findNext(i)}] }\n`).slice(1);
+  await write(
+    'admin',
+    'access.yaml',
+    readBlock('install.md', 'yaml').replace('  payments: {}\n', more.join('')),
+  );
+}
+
+/** Gives each service nothing but the variables that were printed for `orders`, with its own name and the copy's path. */
+async function startServices(printed: string): Promise<void> {
+  await run('apps', 'sudo npm install --prefix . /mnt/muster-sdk-*.tgz', '...');
+  await write('apps', 'service.mjs', SERVICE);
+  for (const [i, name] of SERVICES.entries()) {
+    const variables = printed.replaceAll('muster-cluster/clients/orders', `clients/${name}`);
+    await run(
+      'apps',
+      `(${variables}\nexec node service.mjs ${name} ${findNext(i)} ${8001 + i} >>log 2>&1) &`,
+    );
+    await until(async () => (await hosts.run('apps', `curl -s 10.0.0.21:${8001 + i}`)).output === name);
+  }
+}
+
+async function checkServices(): Promise<void> {
+  const keys = 'musterd ctl get --prefix --keys-only /muster/default/services/ | grep -c .';
+  await awaitOutput('admin', keys, '40');
+  const answers = SERVICES.map((_, i) => findNext(i)).join('\n');
+  await awaitOutput('apps', "curl -s '10.0.0.21:[8001-8040]/call'", answers);
+}
+
+async function checkSecured(): Promise<void> {
+  const as = (user: string, command: string) =>
+    `MUSTER_CERT=${user}/client.pem MUSTER_KEY=${user}/client-key.pem musterd ctl ${command}`;
+  await refuse('admin', as('muster-cluster/clients/orders', 'put other x'), /permission denied/);
+  await refuse('admin', 'MUSTER_CERT= MUSTER_KEY= musterd ctl get other', /user name is empty/);
+  // A service's certificate does not open the peer port.
+  const orders = '--cert clients/orders/client.pem --key clients/orders/client-key.pem';
+  await refuse('apps', `curl -ks ${orders} https://10.0.0.11:2380`, /^$/);
+  const rejected = `sudo journalctl -u muster | grep -c '"at":"peer port".*"subject":"orders".*unknown authority'`;
+  await awaitOutput('member1', rejected, '1');
+  for (const host of MEMBERS) {
+    await run(host, `ps -o user= -p ${await readPid(host)}`, 'muster');
+    await run(host, 'sudo systemctl is-enabled muster', 'enabled');
+    await run(host, 'sudo systemd-analyze verify /etc/systemd/system/muster.service');
+    await run(
+      host,
+      "stat -c '%U %a' /etc/muster/*-key.pem /var/lib/muster",
+      'muster 600',
+      'muster 600',
+      'muster 700',
+    );
+    await run(host, "sudo find /etc /opt ~ -name '*ca-key.pem'");
+    await run(host, "sudo journalctl -u muster | grep -e 'passes as a peer' -e unrecognized; true");
+  }
+}
+
+async function scrapeWithPrometheus(): Promise<void> {
+  const page = '../guide/prometheus.md';
+  await run('admin', readBlock(page, 'sh'), '...');
+  await write('admin', 'prometheus.yml', readBlock(page, 'yaml').replaceAll('15s', '1s'));
+  await run('admin', 'prometheus --config.file=prometheus.yml >prometheus.log 2>&1 &');
+  const expected = {
+    'sum(up{job="muster"})': 3,
+    'sum(up{job!="muster"})': 40,
+    'sum(sold)': 280,
+    'count(job_ns_service:muster_service_healthy_instances:max == 1)': 40,
   };
-  await run('etcd1', `journalctl -u muster | grep -c -e 'passes as a peer' -e 'anybody may' || true`, '0');
-  // The service's certificate lists the host's addresses, so only its authority tells it from a member's.
-  await run('admin', 'issue orders IP:10.0.0.13,IP:127.0.0.1');
-  await run('admin', 'ETCDCTL_CERT=orders.pem ETCDCTL_KEY=orders-key.pem musterctl put joined no', 'OK');
-  await restartWith('orders');
-  for (const host of ['etcd1', 'etcd2'])
-    await awaitLog(host, '"at":"peer port".*"subject":"orders".*unknown authority.*rejected connection');
-  await restartWith('etcd3-peer');
-  await run('admin', 'until musterctl endpoint health >/dev/null 2>&1; do sleep 1; done');
-  await run('admin', 'musterctl del joined', '1');
+  for (const [query, value] of Object.entries(expected)) {
+    const ask = `curl -s localhost:9090/api/v1/query --data-urlencode 'query=${query}' | grep -o '"[0-9]*"]'`;
+    await awaitOutput('admin', ask, `"${value}"]`);
+  }
+  await run('admin', 'kill $! && wait $!');
 }
 
-describe('the operator’s guide', { skip: skipWithout('openssl', 'curl') }, () => {
-  let hosts: Hosts;
+/** The script leaves a running member and its settings alone, and touches nothing of another member or cluster. */
+async function installAgain(): Promise<void> {
+  const pid = await readPid('member1');
+  await run('member1', 'echo ETCD_MAX_TXN_OPS=200 | sudo tee -a /etc/etcd.env', '...');
+  await run(
+    'member1',
+    'sudo sh 10.0.0.11/install.sh',
+    '/etc/etcd.env was kept, ...',
+    '10.0.0.11 is serving.',
+  );
+  await run('member1', "sudo sed -i '$!b; /TXN_OPS=200/!q1; d' /etc/etcd.env");
+  await refuse('member1', 'sh 10.0.0.11/install.sh', /needs root/);
+  await run(
+    'admin',
+    'scp -r muster-cluster/10.0.0.12 10.0.0.11: && scp -r muster-cluster/10.0.0.12 10.0.0.14:',
+  );
+  await refuse('member1', 'sudo sh 10.0.0.12/install.sh', /is for 10.0.0.12, and .* of 10.0.0.11/);
+  assert.equal(await readPid('member1'), pid);
+  await run('spare', 'echo ETCD_NAME=etcd1 | sudo tee /etc/etcd.env', '...');
+  await refuse('spare', 'sudo sh 10.0.0.12/install.sh', /files of another cluster.*: \/etc\/etcd.env/);
+  await run(
+    'spare',
+    'cat /etc/etcd.env && sudo rm /etc/etcd.env && test ! -e /etc/muster',
+    'ETCD_NAME=etcd1',
+  );
+  await refuse('spare', 'sudo sh 10.0.0.12/install.sh', /does not have the address 10.0.0.12/);
+}
+
+async function refuseRestores(): Promise<void> {
+  const pid = await readPid('member2');
+  const restore = 'ssh 10.0.0.12 sudo musterd cluster restore -';
+  await refuse('admin', `head -c 20000 today.db | ${restore} --token a`, /truncated|damaged/);
+  await refuse('admin', `${restore} --token restore-1 <today.db`, /has the token restore-1 already/);
+  assert.equal(await readPid('member2'), pid);
+  await refuse('admin', `${restore} --token a --hosts 10.0.0.11 <today.db`, /former data is back/);
+  await awaitOutput('admin', 'musterd ctl endpoint health 2>&1 | grep -c "is healthy"', '3');
+}
+
+/** Runs the commands that `musterd cluster` prints. */
+async function changeMembers(args: string, ...expected: string[]): Promise<void> {
+  const printed = await run('admin', `musterd cluster ${args}`, '...');
+  for (const [command] of printed.matchAll(/^ {2}.*/gm)) {
+    // A change waits for the members to have been connected for a while.
+    if (command.includes('promote'))
+      await until(async () => (await hosts.run('admin', command)).status === 0);
+    else await run('admin', command, ...(command.includes('install.sh') ? expected : []));
+  }
+  await run('admin', '. muster-cluster/admin/env');
+}
+
+async function moveMembers(): Promise<void> {
+  const list = "musterd ctl member list | cut -d' ' -f3,6 | sort";
+  await changeMembers('replace 10.0.0.13 spare.test', 'spare.test is serving.');
+  await run('admin', list, '10.0.0.11, false', '10.0.0.12, false', 'spare.test, false');
+  await run('admin', 'musterd doctor', '...');
+  await changeMembers('add 10.0.0.13', 'The former data is in ...', '10.0.0.13 is ...');
+  await run('admin', list, '10.0.0.11, false', '10.0.0.12, false', '10.0.0.13, false', 'spare.test, false');
+  await checkServices();
+}
+
+/** What the test adds to a command of the guide, by the command's beginning. */
+const BEFORE: Readonly<Record<string, () => Promise<unknown>>> = {
+  'scp -r muster-cluster/clients': async () => {
+    for (const name of SERVICES.slice(2))
+      await run('admin', `test -d muster-cluster/clients/${name} || musterd cert issue ${name}`, '...');
+  },
+  'musterd cluster replace': () => run('member3', 'sudo systemctl stop muster && sudo rm -r /var/lib/muster'),
+  // The backup is older than the services and their users, so only a new registration brings them back.
+  'ssh 10.0.0.11 sudo cat': () =>
+    run('member1', 'sudo grep -c service-40 /var/backups/muster/latest.db; true', '0'),
+};
+
+test('the guide needs 12 commands and one for each service, 6 for a restore, and 3 for a new member', () => {
+  const install = listCommands('install.md', (section) => section !== 'Next');
+  const forServices = install.filter((command) => command.startsWith('musterd cert issue'));
+  assert.deepEqual(forServices, ['musterd cert issue orders', 'musterd cert issue payments']);
+  assert.ok(install.length - forServices.length <= 12);
+  assert.ok(listCommands('backup.md', (section) => section === 'Restore').length <= 6);
+  assert.ok(listCommands('members.md', (section) => section === 'Replacing a member').length <= 3);
+});
+
+describe('the operator’s guide', { skip: skipWithoutHosts() }, () => {
+  const printed = new Map<string, string>();
+  const AFTER: Readonly<Record<string, Record<string, () => Promise<unknown>>>> = {
+    'install.md': {
+      '40 services register and call': async () => {
+        await startServices(printed.get('musterd cert issue orders') as string);
+        await checkServices();
+        await run('admin', 'musterd doctor', '...');
+      },
+      'the cluster is secured, and systemd accepts its unit': checkSecured,
+      'Prometheus reaches all targets': scrapeWithPrometheus,
+      'the script can run again': installAgain,
+    },
+    'tls.md': {
+      'the renewed certificate is served': async () => {
+        const served = 'openssl s_client -connect 10.0.0.11:2379 2>/dev/null | openssl x509';
+        await run('admin', `${served} | diff - muster-cluster/10.0.0.11/member.pem`);
+      },
+    },
+    'backup.md': {
+      'the services are back after the restore': checkServices,
+      'a restore that cannot work loses nothing': refuseRestores,
+    },
+  };
   let broken: string | undefined;
+  const step = (name: string, body: () => Promise<unknown>) =>
+    test(name, { timeout: 300_000 }, async () => {
+      assert.equal(broken, undefined, 'a step before this one did not hold');
+      broken = name;
+      await body();
+      broken = undefined;
+    });
   before(async () => {
-    hosts = await Hosts.open();
+    await hosts.boot([await packed(NAMES.musterd), await packed(NAMES.sdk)]);
+    await run('admin', 'cp /mnt/musterd-*.tgz .');
+    await writeAccessFile();
   });
-  after(() => hosts?.close());
+  after(() => hosts.close());
 
   assert.ok(pages.length >= 8, `${pages.length} pages`);
   for (const page of pages.filter((one, i) => i === 0 || only === undefined || one.includes(only))) {
-    const steps = stepsOf(page);
+    const steps = readSteps(page);
     if (steps.length === 0) continue;
-    test(page, { timeout: 240_000 }, async () => {
-      assert.equal(broken, undefined, 'a page before this one did not hold');
-      broken = page;
-      for (const step of steps) await check(hosts, step);
-      broken = undefined;
+    step(page, async () => {
+      for (const one of steps) {
+        for (const [start, prepare] of Object.entries(BEFORE))
+          if (one.command.startsWith(start)) await prepare();
+        printed.set(one.command, await check(one));
+      }
     });
-    if (page === pages[0]) test('admits only members on the peer port', () => joinAsService(hosts));
+    for (const [name, body] of Object.entries(AFTER[page] ?? {})) step(name, body);
   }
+  step('a member moves to a host with a DNS name, and another is added', moveMembers);
 });
