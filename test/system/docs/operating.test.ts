@@ -32,6 +32,7 @@ const pages = [...readPage('README.md').matchAll(/^\| \[.*?\]\(([\w-]+\.md)\)/gm
 
 /** Each calls the next, and the last the first. The guide declares the first two. */
 const SERVICES = ['orders', 'payments', ...Array.from({ length: 38 }, (_, i) => `service-${i + 3}`)];
+const RETRY = '--retry 60 --retry-connrefused --retry-delay 1';
 const MEMBERS = ['member1', 'member2', 'member3'];
 const SERVICE = `import { createServer } from 'node:http';
 import { connect } from '@muster/sdk';
@@ -125,7 +126,8 @@ async function startServices(printed: string): Promise<void> {
       'apps',
       `(${variables}\nexec node service.mjs ${name} ${findNext(i)} ${8001 + i} >>log 2>&1) &`,
     );
-    await until(async () => (await hosts.run('apps', `curl -s 10.0.0.21:${8001 + i}`)).output === name);
+    // A few start at a time, so that none of them starves.
+    if (i % 4 === 3) await run('apps', `curl -s ${RETRY} '10.0.0.21:[${7998 + i}-${8001 + i}]'`, ...SERVICES.slice(i - 3, i + 1));
   }
 }
 
@@ -165,8 +167,8 @@ async function checkSecured(): Promise<void> {
 async function scrapeWithPrometheus(): Promise<void> {
   const page = '../guide/prometheus.md';
   await run('admin', readBlock(page, 'sh'), '...');
-  await write('admin', 'prometheus.yml', readBlock(page, 'yaml').replaceAll('15s', '1s'));
-  await run('admin', 'prometheus --config.file=prometheus.yml >prometheus.log 2>&1 &');
+  await write('admin', 'prometheus.yml', readBlock(page, 'yaml').replaceAll('15s', '2s'));
+  await run('admin', 'prometheus --config.file=prometheus.yml --storage.tsdb.path=data >prometheus.log 2>&1 &');
   const expected = {
     'sum(up{job="muster"})': 3,
     'sum(up{job!="muster"})': 40,
@@ -240,11 +242,14 @@ async function moveMembers(): Promise<void> {
   await checkServices();
 }
 
+let hasIssued = false;
+
 /** What the test adds to a command of the guide, by the command's beginning. */
 const BEFORE: Readonly<Record<string, () => Promise<unknown>>> = {
   'scp -r muster-cluster/clients': async () => {
-    for (const name of SERVICES.slice(2))
-      await run('admin', `test -d muster-cluster/clients/${name} || musterd cert issue ${name}`, '...');
+    if (hasIssued) return;
+    hasIssued = true;
+    await run('admin', `echo ${SERVICES.slice(2).join(' ')} | xargs -n 1 -P 2 musterd cert issue`, '...');
   },
   'musterd cluster replace': () => run('member3', 'sudo systemctl stop muster && sudo rm -r /var/lib/muster'),
   // The backup is older than the services and their users, so only a new registration brings them back.
@@ -288,7 +293,7 @@ describe('the operator’s guide', { skip: skipWithoutHosts() }, () => {
   let broken: string | undefined;
   const step = (name: string, body: () => Promise<unknown>) =>
     test(name, { timeout: 300_000 }, async () => {
-      assert.equal(broken, undefined, 'a step before this one did not hold');
+      if (broken !== undefined) throw new Error(`an earlier step did not hold: ${broken}`);
       broken = name;
       await body();
       broken = undefined;
