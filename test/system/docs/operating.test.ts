@@ -127,7 +127,12 @@ async function startServices(printed: string): Promise<void> {
       `(${variables}\nexec node service.mjs ${name} ${findNext(i)} ${8001 + i} >>log 2>&1) &`,
     );
     // A few start at a time, so that none of them starves.
-    if (i % 4 === 3) await run('apps', `curl -s ${RETRY} '10.0.0.21:[${7998 + i}-${8001 + i}]'`, ...SERVICES.slice(i - 3, i + 1));
+    if (i % 4 === 3)
+      await run(
+        'apps',
+        `curl -s ${RETRY} '10.0.0.21:[${7998 + i}-${8001 + i}]'`,
+        ...SERVICES.slice(i - 3, i + 1),
+      );
   }
 }
 
@@ -168,7 +173,10 @@ async function scrapeWithPrometheus(): Promise<void> {
   const page = '../guide/prometheus.md';
   await run('admin', readBlock(page, 'sh'), '...');
   await write('admin', 'prometheus.yml', readBlock(page, 'yaml').replaceAll('15s', '2s'));
-  await run('admin', 'prometheus --config.file=prometheus.yml --storage.tsdb.path=data >prometheus.log 2>&1 &');
+  await run(
+    'admin',
+    'prometheus --config.file=prometheus.yml --storage.tsdb.path=data >prometheus.log 2>&1 &',
+  );
   const expected = {
     'sum(up{job="muster"})': 3,
     'sum(up{job!="muster"})': 40,
@@ -213,7 +221,7 @@ async function installAgain(): Promise<void> {
 async function refuseRestores(): Promise<void> {
   const pid = await readPid('member2');
   const restore = 'ssh 10.0.0.12 sudo musterd cluster restore -';
-  await refuse('admin', `head -c 20000 today.db | ${restore} --token a`, /truncated|damaged/);
+  await refuse('admin', `head -c 20000 today.db | ${restore} --token a`, /backup is damaged/);
   await refuse('admin', `${restore} --token restore-1 <today.db`, /has the token restore-1 already/);
   assert.equal(await readPid('member2'), pid);
   await refuse('admin', `${restore} --token a --hosts 10.0.0.11 <today.db`, /former data is back/);
@@ -236,7 +244,7 @@ async function moveMembers(): Promise<void> {
   const list = "musterd ctl member list | cut -d' ' -f3,6 | sort";
   await changeMembers('replace 10.0.0.13 spare.test', 'spare.test is serving.');
   await run('admin', list, '10.0.0.11, false', '10.0.0.12, false', 'spare.test, false');
-  await run('admin', 'musterd doctor', '...');
+  await run('admin', 'musterd doctor', '...', 'Findings: 0. Checks passed: 9 of 9.');
   await changeMembers('add 10.0.0.13', 'The former data is in ...', '10.0.0.13 is ...');
   await run('admin', list, '10.0.0.11, false', '10.0.0.12, false', '10.0.0.13, false', 'spare.test, false');
   await checkServices();
@@ -252,6 +260,12 @@ const BEFORE: Readonly<Record<string, () => Promise<unknown>>> = {
     await run('admin', `echo ${SERVICES.slice(2).join(' ')} | xargs -n 1 -P 2 musterd cert issue`, '...');
   },
   'musterd cluster replace': () => run('member3', 'sudo systemctl stop muster && sudo rm -r /var/lib/muster'),
+  // The third host has been set up anew.
+  'ssh 10.0.0.13 sudo musterd cluster restore': async () => {
+    const files = '/var/lib/muster /etc/muster /etc/etcd.env /etc/systemd/system/muster.service';
+    await run('member3', `sudo systemctl stop muster && sudo rm -r ${files}`);
+    await run('member3', 'sudo sh 10.0.0.13/install.sh --no-start', '10.0.0.13 is installed.');
+  },
   // The backup is older than the services and their users, so only a new registration brings them back.
   'ssh 10.0.0.11 sudo cat': () =>
     run('member1', 'sudo grep -c service-40 /var/backups/muster/latest.db; true', '0'),
@@ -273,7 +287,7 @@ describe('the operator’s guide', { skip: skipWithoutHosts() }, () => {
       '40 services register and call': async () => {
         await startServices(printed.get('musterd cert issue orders') as string);
         await checkServices();
-        await run('admin', 'musterd doctor', '...');
+        await run('admin', 'musterd doctor', '...', 'Findings: 0. Checks passed: 9 of 9.');
       },
       'the cluster is secured, and systemd accepts its unit': checkSecured,
       'Prometheus reaches all targets': scrapeWithPrometheus,

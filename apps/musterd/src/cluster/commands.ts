@@ -85,6 +85,8 @@ addresses or DNS names. TLS, users, compaction and daily backups are on. Certifi
 need the same file and the same new TOKEN. --hosts names the members, by default those in /etc/etcd.env.`,
     count: [1, 1],
     async run([file = ''], { token = '', hosts }) {
+      if (file === '-' && process.stdin.isTTY)
+        throw new Refusal('expected a backup on standard input, or its path', 2);
       if (!/^[\w.-]+$/.test(token))
         throw new Refusal(
           'expected --token with a new word that is the same on all hosts, such as restore-1',

@@ -5,7 +5,7 @@ import { Refusal } from './refusal.ts';
 
 export type Owner = { readonly uid: number; readonly gid: number };
 
-/** The ids of members that `musterd cluster replace` has removed, one a line, in a host's folder. */
+/** The ids of members that `musterd cluster replace` has removed, one a line, in `admin/` and in each host's folder. */
 export const REMOVED_IDS = 'removed-members';
 
 const DNS_NAME = /^(?=.{1,253}$)([a-z\d]([a-z\d-]{0,61}[a-z\d])?\.)*(?!\d+$)[a-z\d]([a-z\d-]{0,61}[a-z\d])?$/;

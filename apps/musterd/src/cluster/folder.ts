@@ -2,6 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import {
+  appendFileSync,
   copyFileSync,
   existsSync,
   mkdirSync,
@@ -21,7 +22,7 @@ import {
   type Purpose,
   readCommonName,
 } from './certificates.ts';
-import { formatCluster, formatUrl, readHost, replaceFile, setVariables } from './files.ts';
+import { formatCluster, formatUrl, REMOVED_IDS, readHost, replaceFile, setVariables } from './files.ts';
 import { Refusal } from './refusal.ts';
 import { readUnit, TARBALL } from './templates.ts';
 
@@ -104,8 +105,16 @@ export class ClusterFolder {
   setMembers(hosts: readonly string[], initialCluster: string): void {
     replaceFile(join(this.path, ADMIN, 'env'), formatExports(listVariables(join(this.path, ADMIN), hosts)));
     const joining = { ETCD_INITIAL_CLUSTER: initialCluster, ETCD_INITIAL_CLUSTER_STATE: 'existing' };
-    for (const env of hosts.map((host) => join(this.findHost(host), 'etcd.env')).filter(existsSync))
-      replaceFile(env, setVariables(read(env), joining), 0o644);
+    const removed = join(this.path, ADMIN, REMOVED_IDS);
+    for (const path of hosts.map((host) => this.findHost(host)).filter(existsSync)) {
+      replaceFile(join(path, 'etcd.env'), setVariables(read(join(path, 'etcd.env')), joining), 0o644);
+      if (existsSync(removed)) copyFileSync(removed, join(path, REMOVED_IDS));
+    }
+  }
+
+  /** Records that a member's data is of no more use, so that an installation on its host may move that aside. */
+  noteRemoval(id: string): void {
+    appendFileSync(join(this.path, ADMIN, REMOVED_IDS), `${id}\n`);
   }
 
   /** Returns the path of a host's folder. */

@@ -212,7 +212,13 @@ function restoreData(backup: string, env: Environment, owner: Owner): void {
       cwd: '/',
       env: {},
     });
-  snapshot('status', backup);
+  try {
+    snapshot('status', backup);
+  } catch (error) {
+    throw new Refusal(
+      `${(error as Error).message}\nNothing was changed, because the backup is damaged or incomplete.`,
+    );
+  }
   const wasActive = isActive();
   run('systemctl', ['stop', 'muster']);
   const putBack = moveDataAside(env);

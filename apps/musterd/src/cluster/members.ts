@@ -1,11 +1,10 @@
 /** Adds a member to the running cluster or replaces one, and prepares the folder that installs it. */
-import { appendFileSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { rmSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { idText } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { clusterAdmin } from '@muster/server/cluster-admin';
-import { formatUrl, REMOVED_IDS, readHost } from './files.ts';
+import { formatUrl, readHost } from './files.ts';
 import type { ClusterFolder } from './folder.ts';
 import { Refusal } from './refusal.ts';
 
@@ -19,7 +18,6 @@ const ATTEMPTS = 15;
  */
 export async function addMember(folder: ClusterFolder, host: string, replaced?: string): Promise<string> {
   const admin = clusterAdmin(folder.adminVariables, undefined);
-  const path = folder.findHost(host);
   let members = await retry('listed', () => admin.members());
   const find = (name?: string) => members.find(({ peerUrls }) => peerUrls.map(readHost).includes(name ?? ''));
   if (replaced !== undefined && !find(replaced) && !folder.hosts.includes(replaced))
@@ -31,7 +29,7 @@ export async function addMember(folder: ClusterFolder, host: string, replaced?: 
   if (old && (host !== replaced || old.clientUrls.length > 0)) {
     await retry('removed', () => admin.remove(old.id));
     members = members.filter((member) => member !== old);
-    appendFileSync(join(path, REMOVED_IDS), `${idText(old.id)}\n`);
+    folder.noteRemoval(idText(old.id));
     process.stdout.write(`The member ${idText(old.id)} at ${replaced} was removed.\n`);
   }
   const add = replaced === undefined ? admin.addLearner : admin.addVoter;
