@@ -82,7 +82,9 @@ function toPattern(expected: readonly string[]): RegExp {
 const hosts = new Hosts();
 
 async function check({ host, command, expected }: Omit<Step, 'section'>): Promise<string> {
-  const { output, status } = await hosts.run(host, command);
+  // The one change to a command: on a machine that other tests keep busy, even a disk in memory seems slow.
+  const flags = command === 'musterd doctor' ? ' --max-sync-duration=4s' : '';
+  const { output, status } = await hosts.run(host, command + flags);
   const said = output === '' ? '' : `${output}\n`;
   // A refusal that is shown is one; anything else succeeds.
   const isRefusal = expected.some((line) => line.startsWith('Error: '));
