@@ -25,10 +25,10 @@ type Step = {
   readonly expected: string[];
 };
 
-/** The pages in the order of the index; the first sets up what the others use. `access.md` has a test of its own. */
-const pages = [...readPage('README.md').matchAll(/^\| \[.*?\]\(([\w-]+\.md)\)/gm)]
-  .map(([, path]) => path as string)
-  .filter((page) => page !== 'access.md');
+/** The pages in the order of the index; the first sets up what the others use. */
+const pages = [...readPage('README.md').matchAll(/^\| \[.*?\]\(([\w-]+\.md)\)/gm)].map(
+  ([, path]) => path as string,
+);
 
 /** Each calls the next, and the last the first. The guide declares the first two. */
 const SERVICES = ['orders', 'payments', ...Array.from({ length: 38 }, (_, i) => `service-${i + 3}`)];
@@ -244,10 +244,10 @@ async function changeMembers(args: string, ...expected: string[]): Promise<void>
 
 async function moveMembers(): Promise<void> {
   const list = "musterd ctl member list | cut -d' ' -f3,6 | sort";
-  await changeMembers('replace 10.0.0.13 spare.test', 'spare.test is serving.');
-  await run('admin', list, '10.0.0.11, false', '10.0.0.12, false', 'spare.test, false');
+  await changeMembers('replace 10.0.0.11 spare.test', 'spare.test is serving.');
+  await run('admin', list, '10.0.0.12, false', '10.0.0.13, false', 'spare.test, false');
   await run('admin', 'musterd doctor', '...', 'Findings: 0. Checks passed: 9 of 9.');
-  await changeMembers('add 10.0.0.13', 'The former data is in ...', '10.0.0.13 is ...');
+  await changeMembers('add 10.0.0.11', '...', 'The former data is in ...', '10.0.0.11 is ...');
   await run('admin', list, '10.0.0.11, false', '10.0.0.12, false', '10.0.0.13, false', 'spare.test, false');
   await checkServices();
 }
@@ -282,7 +282,7 @@ test('the guide needs 12 commands and one for each service, 6 for a restore, and
   assert.ok(listCommands('members.md', (section) => section === 'Replacing a member').length <= 3);
 });
 
-describe('the operator’s guide', { skip: skipWithoutHosts() }, () => {
+describe('the operator’s guide', { skip: skipWithoutHosts(), timeout: 1_200_000 }, () => {
   const printed = new Map<string, string>();
   const AFTER: Readonly<Record<string, Record<string, () => Promise<unknown>>>> = {
     'install.md': {

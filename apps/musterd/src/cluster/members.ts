@@ -17,7 +17,12 @@ const ATTEMPTS = 15;
  * joins as a learner. A second call completes one that was interrupted. Resolves with the new member's id.
  */
 export async function addMember(folder: ClusterFolder, host: string, replaced?: string): Promise<string> {
-  const admin = clusterAdmin(folder.adminVariables, undefined);
+  // The member that leaves may hang, or stop before it has answered.
+  const others = folder.hosts.filter((other) => other !== replaced && other !== host);
+  if (others.length === 0)
+    throw new Refusal('no other member has the data: add one first, or restore a backup');
+  const MUSTER_ENDPOINTS = others.map((other) => formatUrl(other, 2379)).join(',');
+  const admin = clusterAdmin({ ...folder.adminVariables, MUSTER_ENDPOINTS }, undefined);
   let members = await retry('listed', () => admin.members());
   const find = (name?: string) => members.find(({ peerUrls }) => peerUrls.map(readHost).includes(name ?? ''));
   if (replaced !== undefined && !find(replaced) && !folder.hosts.includes(replaced))
