@@ -2062,6 +2062,12 @@ paths:
       summary: Say whom the request's token or certificate stands for
       description: The object is empty if authentication is off, or if a gateway cannot tell.
       parameters:
+        - {
+            name: permissions,
+            in: query,
+            description: Add the user's permissions.,
+            schema: { type: boolean },
+          }
         - $ref: "#/components/parameters/timeout"
       responses:
         "200":
@@ -2431,6 +2437,16 @@ components:
       properties:
         name: { type: string, description: The person or service that events name. }
         user: { type: string, description: The user of the store whose roles apply. }
+        permissions:
+          type: array
+          description: What its roles permit, in the form of `/v3/auth/role/get`, which a certificate cannot call. Keys are in base64.
+          items:
+            type: object
+            required: [permType, key, range_end]
+            properties:
+              permType: { type: string, enum: [READ, WRITE, READWRITE] }
+              key: { type: string }
+              range_end: { type: string }
     IssuerList:
       type: object
       required: [issuers]

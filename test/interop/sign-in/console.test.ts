@@ -193,6 +193,8 @@ describe('single sign-on in the console', NEEDS_CHROMIUM, () => {
     const page = await world.open('#/keys', { server, ignoreHTTPSErrors: true, clientCertificates });
     await page.getByText('Logged in as carol').waitFor();
     await page.getByText('Live', { exact: true }).waitFor();
+    await page.getByText('There are no keys here').or(page.getByRole('table')).waitFor();
+    await button(page, 'New key').waitFor({ state: 'detached' });
     await checkView(page, 'certificate');
     assert.equal(await page.getByRole('dialog').count(), 0);
   });

@@ -29,12 +29,14 @@ let readFor: string | undefined;
 
 /** Reads the user's roles again, which every user may do. */
 export async function loadPermissions(signal?: AbortSignal): Promise<void> {
-  const name = await loadUser(signal);
+  const name = session.peek()?.name;
   if (name !== undefined && readFor !== name) permissions.value = UNKNOWN;
   readFor = name;
-  const found = await (name === undefined
-    ? EVERYTHING
-    : permissionsOfUser(name, signal).catch(offerEverything));
+  const { permissions: perm } = await loadUser(signal);
+  let found = EVERYTHING;
+  if (perm) found = decodePermissions([{ perm }]);
+  // A gateway does not always know whom a password's token names.
+  else if (name !== undefined) found = await permissionsOfUser(name, signal).catch(offerEverything);
   const before = permissions.peek();
   if (before === UNKNOWN || JSON.stringify(found) !== JSON.stringify(before)) permissions.value = found;
 }
@@ -51,21 +53,25 @@ async function permissionsOfUser(name: string, signal?: AbortSignal): Promise<re
   const { roles = [] } = await ask<{ roles?: string[] }>('user/get', { name });
   if (roles.includes('root')) return EVERYTHING;
   const found = await Promise.all(roles.map((role) => ask<Role>('role/get', { role })));
-  return found.flatMap(decodePermissions).sort((a, b) => (a.start < b.start ? -1 : 1));
+  return decodePermissions(found);
 }
 
-/** `/v3` can be closed to a browser that may use `/v1`, for example by a proxy or because of its client certificate. */
+/** `/v3` can be closed to a browser that may use `/v1`, for example by a proxy. */
 function offerEverything(error: unknown): readonly Permission[] {
   if ([400, 403, 404].includes(getErrorStatus(error) ?? 0)) return EVERYTHING;
   throw error;
 }
 
-function decodePermissions({ perm = [] }: Role): Permission[] {
-  return perm.map(({ permType = 'READ', key = '', range_end = '' }) => {
-    const [start, end] = [atob(key), atob(range_end)];
-    if (end === '\0') return { start: start === '\0' ? '' : start, end: INFINITY, access: ACCESS[permType] };
-    return { start, end: end === '' ? `${start}\0` : end, access: ACCESS[permType] };
-  });
+function decodePermissions(roles: readonly Role[]): Permission[] {
+  const all = roles
+    .flatMap(({ perm = [] }) => perm)
+    .map(({ permType = 'READ', key = '', range_end = '' }) => {
+      const [start, end] = [atob(key), atob(range_end)];
+      if (end === '\0')
+        return { start: start === '\0' ? '' : start, end: INFINITY, access: ACCESS[permType] };
+      return { start, end: end === '' ? `${start}\0` : end, access: ACCESS[permType] };
+    });
+  return all.sort((a, b) => (a.start < b.start ? -1 : 1));
 }
 
 /** Whether the user has this access to a key, or to all keys with a prefix. A component that asks is kept up to date. */

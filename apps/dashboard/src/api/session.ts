@@ -125,19 +125,18 @@ export async function getFreshToken(): Promise<string> {
   return session.peek()?.token as string;
 }
 
-/** Resolves with the store's user whose roles apply, or with `undefined` if there is no login. */
-export async function loadUser(signal?: AbortSignal): Promise<string | undefined> {
-  const request: ApiRequest<CurrentUser> = { path: '/v1/auth/user' };
+/** Asks the server who this browser is. Without a login, the result is empty. */
+export async function loadUser(signal?: AbortSignal): Promise<CurrentUser> {
+  const request: ApiRequest<CurrentUser> = { path: '/v1/auth/user', query: { permissions: true } };
   // A gateway with a user of its own serves a browser without a login, so that refusal must bring no prompt.
-  const { name, user }: CurrentUser = session.peek()
+  const found: CurrentUser = session.peek()
     ? await json(request, signal)
     : await send(anonymousClient.peek(), request, { ...(signal && { signal }), retry: false }).then(
         ({ body }) => body,
         (error) => (getErrorStatus(error) === 401 ? {} : Promise.reject(error)),
       );
-  // A gateway does not always know whom a password's token names.
-  userName.value = name ?? session.peek()?.name;
-  return user ?? userName.peek();
+  userName.value = found.name ?? session.peek()?.name;
+  return found;
 }
 
 export function offerLogin(): void {

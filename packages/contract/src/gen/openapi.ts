@@ -979,6 +979,13 @@ export interface components {
             name?: string;
             /** @description The user of the store whose roles apply. */
             user?: string;
+            /** @description What its roles permit, in the form of `/v3/auth/role/get`, which a certificate cannot call. Keys are in base64. */
+            permissions?: {
+                /** @enum {string} */
+                permType: "READ" | "WRITE" | "READWRITE";
+                key: string;
+                range_end: string;
+            }[];
         };
         IssuerList: {
             issuers: {
@@ -4832,7 +4839,10 @@ export interface operations {
     };
     getUser: {
         parameters: {
-            query?: never;
+            query?: {
+                /** @description Add the user's permissions. */
+                permissions?: boolean;
+            };
             header?: {
                 /** @description How long the request may take (up to 60s). */
                 "X-Timeout"?: components["parameters"]["timeout"];

@@ -54,7 +54,28 @@ export async function getUser(
   const body: CurrentUser = await findCurrentUser(deps, call).catch((error) =>
     KvError.from(error).code === 'PERMISSION_DENIED' ? Promise.reject(error) : {},
   );
-  return json(body, 200, headerMap({ 'cache-control': 'no-store' }));
+  const permissions =
+    request.query.permissions && body.user && (await listPermissions(context, body.user, call));
+  return json(
+    { ...body, ...(permissions && { permissions }) },
+    200,
+    headerMap({ 'cache-control': 'no-store' }),
+  );
+}
+
+/** Every user may read its own roles. */
+async function listPermissions({ api }: V1Context, name: string, call: CallOptions) {
+  const { roles } = await api.userGet({ name }, call);
+  if (roles.includes('root')) return [{ permType: 'READWRITE', key: 'AA==', range_end: 'AA==' }];
+  const found = await Promise.all(roles.map((role) => api.roleGet({ role }, call)));
+  const encode = (key: Uint8Array = new Uint8Array()) => Buffer.from(key).toString('base64');
+  return found
+    .flatMap(({ permissions }) => permissions)
+    .map(({ type, key, rangeEnd }) => ({
+      permType: type.toUpperCase(),
+      key: encode(key),
+      range_end: encode(rangeEnd),
+    }));
 }
 
 /** Rejects if it cannot tell, as a gateway may not. */
