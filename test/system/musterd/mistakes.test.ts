@@ -102,7 +102,7 @@ describe('musterd', () => {
       ['run --help', /^musterd run NAME .*-- COMMAND[\s\S]*--linger SECONDS /],
       ['help run', /^musterd run NAME /],
       ['help url', /^musterd url NAME/],
-      ['help init', /^musterd init compose\|/],
+      ['help init', /^musterd init cluster .*^musterd init compose\|/ms],
       ['help ctl put', /musterd ctl put \[options\] <key>/],
       ['help server', /--listen-client-urls/],
       ['help', /^ +musterd run NAME -- COMMAND/m],
@@ -121,13 +121,13 @@ describe('musterd', () => {
       ['xxxxxxxx', undefined],
     ] as const) {
       const hint = meant === undefined ? '' : ` Did you mean: ${meant}`;
-      const output = `musterd has no command ${word}. Its commands are run, proxy, url, ctl, doctor, login, logout, server, gateway, container, init, help.${hint}\n`;
+      const output = `musterd has no command ${word}. Its commands are run, proxy, url, ctl, doctor, login, logout, server, gateway, container, cluster, cert, init, help.${hint}\n`;
       assert.deepEqual(await musterd(word), { how: 'exit code 2', output });
     }
     const { output } = await musterd('init', 'kubernets');
     assert.equal(
       output,
-      'expected one of compose, systemd, kubernetes, helm, alerts, xds, envoy: musterd init kubernetes\n',
+      'expected one of compose, systemd, kubernetes, helm, alerts, cluster, xds, envoy: musterd init kubernetes\n',
     );
   });
 
