@@ -54,7 +54,13 @@ export function Header({ path }: { readonly path: string | undefined }) {
         )}
         {!session.value && (userName.value || wasRefusedWithoutLogin.value) && (
           <button type="button" onClick={offerLogin}>
-            {userName.value ? 'Switch user' : 'Log in'}
+            {userName.value ? (
+              <span>
+                Switch<span class="wide-only"> user</span>
+              </span>
+            ) : (
+              'Log in'
+            )}
           </button>
         )}
         {session.value && (
