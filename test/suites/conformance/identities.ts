@@ -131,8 +131,10 @@ export function testIdentities(
 
   test('on every endpoint a certificate and a token read what their service may, and nothing else', async () => {
     // A member lists for its adapters the services that the user may read. A gateway cannot.
-    const isList = (name: string) => server.hasGrpc && /^Consul (?!.*(service|checks)\/)|prometheus$/.test(name);
-    const expect = ({ kind, name }: Probe) => (kind === 'write' ? undefined : kind === 'outside' && !isList(name) ? 'denied' : 'allowed');
+    const isList = (name: string) =>
+      server.hasGrpc && /^Consul (?!.*(service|checks)\/)|prometheus$/.test(name);
+    const expect = ({ kind, name }: Probe) =>
+      kind === 'write' ? undefined : kind === 'outside' && !isList(name) ? 'denied' : 'allowed';
     await tryAll(anonymous, await issuer.sign({ sub: 'orders' }), expect);
     await tryAll(certificates.orders, '', (probe) => (isEtcdJson(probe) ? undefined : expect(probe)));
   });
@@ -217,7 +219,12 @@ export function testIdentities(
     ] as const) {
       const sent = { ...browser, ...headers };
       assert.equal((await ask(certificates.ann, ORDERS, sent)).status, status, JSON.stringify(headers));
-      const consul = await overHttp(server.consul, 'GET /v1/health/service/orders', { ...sent, ...('origin' in headers && headers.origin === url && { origin: server.consul }) }, certificates.ann);
+      const consul = await overHttp(
+        server.consul,
+        'GET /v1/health/service/orders',
+        { ...sent, ...('origin' in headers && headers.origin === url && { origin: server.consul }) },
+        certificates.ann,
+      );
       assert.equal(consul.startsWith('['), status === 200, consul);
     }
     assert.equal((await ask(certificates.ann, ORDERS, { 'x-forwarded-for': '10.0.0.9' })).status, 401);
