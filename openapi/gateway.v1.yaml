@@ -815,6 +815,7 @@ paths:
         - $ref: "#/components/parameters/filterStatus"
         - $ref: "#/components/parameters/filterHealth"
         - $ref: "#/components/parameters/filterZone"
+        - $ref: "#/components/parameters/filterCluster"
         - $ref: "#/components/parameters/filterVersion"
         - $ref: "#/components/parameters/filterTag"
         - $ref: "#/components/parameters/filterMeta"
@@ -1116,7 +1117,7 @@ paths:
           in: query
           description: |
             Words that must all occur, in any case, in an instance's service, id, address, version, zone, tags, metadata, status
-            or health. A word that begins with `service=`, `version=`, `zone=`, `host=` or `tag=` must match the whole value.
+            or health. A word that begins with `service=`, `version=`, `zone=`, `origin=`, `host=` or `tag=` must match the whole value.
           schema: { type: string, minLength: 1, maxLength: 256 }
           example: zone=eu-a
         - $ref: "#/components/parameters/consistency"
@@ -1245,6 +1246,10 @@ paths:
           in: query
           description: Check the changes up to this revision instead of all so far.
           schema: { type: integer, minimum: 0 }
+        - name: local
+          in: query
+          description: Leaves out the callers in the clusters that import this one.
+          schema: { type: boolean }
         - $ref: "#/components/parameters/wait"
         - $ref: "#/components/parameters/prefer"
         - $ref: "#/components/parameters/namespace"
@@ -1517,6 +1522,34 @@ paths:
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
         "507": { $ref: "#/components/responses/Problem" }
+  /v1/sync:
+    get:
+      operationId: getSyncStatus
+      tags: [services]
+      summary: List the origins from which `musterd sync` imports instances
+      description: |
+        The request needs the permission to read all services of the namespace.
+      parameters:
+        - $ref: "#/components/parameters/ns"
+        - $ref: "#/components/parameters/namespace"
+        - $ref: "#/components/parameters/timeout"
+      responses:
+        "200":
+          description: The origins
+          headers:
+            X-Store-Revision: { $ref: "#/components/headers/X-Store-Revision" }
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/SyncStatus" } }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "421": { $ref: "#/components/responses/Misdirected" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "431": { $ref: "#/components/responses/HeadTooLarge" }
+        "500": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
   /v1/lanes:
     get:
       operationId: listLanes
@@ -1766,6 +1799,7 @@ paths:
       parameters:
         - $ref: "#/components/parameters/ns"
         - $ref: "#/components/parameters/filterZone"
+        - $ref: "#/components/parameters/filterCluster"
         - $ref: "#/components/parameters/filterVersion"
         - $ref: "#/components/parameters/filterTag"
         - $ref: "#/components/parameters/filterMeta"
@@ -1811,6 +1845,7 @@ paths:
         - $ref: "#/components/parameters/filterStatus"
         - $ref: "#/components/parameters/filterHealth"
         - $ref: "#/components/parameters/filterZone"
+        - $ref: "#/components/parameters/filterCluster"
         - $ref: "#/components/parameters/filterVersion"
         - $ref: "#/components/parameters/filterTag"
         - $ref: "#/components/parameters/filterMeta"
@@ -1864,7 +1899,10 @@ paths:
           in: query
           description: Instances of this service, or of all with `*`.
           schema: { type: string, pattern: '^(\*|[A-Za-z0-9][A-Za-z0-9._-]{0,127})$' }
-        - { name: cluster, in: query, description: Members and leader., schema: { type: boolean } }
+        - name: cluster
+          in: query
+          description: Alone, `true` selects the members and the leader. With `service` it is the filter of a lookup.
+          schema: { type: string, pattern: "^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$" }
         - $ref: "#/components/parameters/ns"
         - $ref: "#/components/parameters/filterStatus"
         - $ref: "#/components/parameters/filterHealth"
@@ -2275,6 +2313,11 @@ components:
         in: query,
         schema: { type: array, items: { $ref: "#/components/schemas/InstanceHealth" }, maxItems: 8 },
       }
+    filterCluster:
+      name: cluster
+      in: query
+      description: Only the instances that were imported from this cluster. `local` selects the cluster's own.
+      schema: { type: string, pattern: "^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$" }
     filterZone: { name: zone, in: query, schema: { type: string, minLength: 1, maxLength: 128 } }
     filterVersion:
       name: version
@@ -2897,6 +2940,9 @@ components:
         version: { type: string }
         zone: { type: string }
         lane: { type: string, description: Only the requests in this lane reach it. }
+        origin: { type: string, description: The name under which `musterd sync` has imported it }
+        cluster:
+          { type: string, description: "The other cluster in which it runs, which makes it a fallback" }
         weight: { type: number }
         tags: { type: array, items: { type: string } }
         metadata: { type: object, additionalProperties: { type: string } }
@@ -3119,6 +3165,7 @@ components:
           description: Its share of the route's calls, whatever its number of instances. The default is 1.
         version: { type: string, minLength: 1, maxLength: 64 }
         zone: { type: string, minLength: 1, maxLength: 128 }
+        cluster: { type: string, pattern: "^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$" }
         tag:
           { type: array, minItems: 1, maxItems: 16, items: { type: string, minLength: 1, maxLength: 2048 } }
         metadata: { $ref: "#/components/schemas/Metadata" }
@@ -3201,6 +3248,25 @@ components:
       required: [allowed]
       properties:
         allowed: { type: boolean }
+    Origin:
+      type: object
+      required: [name, source, state, since]
+      properties:
+        name: { type: string }
+        source: { type: string, enum: [kubernetes, cluster] }
+        state:
+          type: string
+          enum: [synced, unreachable, refused, empty, stopped]
+          description: |
+            In every state but `synced`, the last known instances stay. `refused` is about the importer's login or permissions
+            at the source, `empty` says that the source has lost its instances, and `stopped` that no importer runs.
+        since: { type: string, format: date-time, description: When it became `synced` or ceased to be }
+        reason: { type: string, description: What is wrong }
+    SyncStatus:
+      type: object
+      required: [origins]
+      properties:
+        origins: { type: array, items: { $ref: "#/components/schemas/Origin" } }
     Lanes:
       type: object
       required: [allowed, instances]
@@ -3210,9 +3276,23 @@ components:
     EventType:
       type: string
       enum:
-        [registered, deregistered, expired, health, status, updated, override, config, rules, rollout, gap]
+        [
+          registered,
+          deregistered,
+          expired,
+          health,
+          status,
+          updated,
+          override,
+          config,
+          rules,
+          rollout,
+          sync,
+          gap,
+        ]
       description: |
         `status` is a change of the status that the owner declares, and `updated` one of its url, version, zone or weight.
+        `sync` is a change of the state of an origin.
         `gap` says that events are missing, because the store was compacted while no server was recording.
     Event:
       type: object
@@ -3225,6 +3305,7 @@ components:
         instance: { type: string }
         version: { type: string, description: The instance's version }
         config: { type: string, description: The name of the configuration }
+        origin: { type: string, description: The origin whose state has changed }
         from: { type: string, description: "What has changed, as it was, such as `passing` or `weight=5`" }
         to:
           {

@@ -115,11 +115,14 @@ export {
   instanceOfKey,
   isLaneName,
   isNamespace,
+  isOriginName,
   isServiceName,
+  LOCAL_CLUSTER,
   OVERRIDE_SUFFIX,
   serviceOfPrefix,
   servicesPrefix,
   toLaneNamespace,
+  toOriginKey,
 } from './service-keys.ts';
 export {
   compileSearch,
@@ -153,6 +156,8 @@ export {
   type ServiceSelection,
   type StreamFrame,
   type SubFrame,
+  SYNC_SERVICES_MAX,
+  type SyncFrame,
   WATCH_PROTOCOL,
   WATCH_VERSION,
   type WatchSelection,

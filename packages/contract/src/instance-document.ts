@@ -15,6 +15,7 @@ import {
   type InstanceStatus,
   type Verdict,
 } from './resources.ts';
+import { isOriginName } from './service-keys.ts';
 
 export const WEIGHT_MAX = 1_000_000;
 /** No ttl or warm-up is longer. */
@@ -52,6 +53,10 @@ export type StoredInstance = {
   override?: InstanceOverride;
   /** It was registered without a lease. */
   permanent?: true;
+  /** The importer of this name has written it. */
+  origin?: string;
+  /** It runs in another cluster. */
+  cluster?: string;
   check?: StoredCheck;
   /** Only the prober changes this, whereas `health` is what the owner reports. */
   verdict?: Verdict;
@@ -229,6 +234,8 @@ function cleaned(from: Record<string, unknown>): StoredInstance {
   if (isTime(from.servingSince)) stored.servingSince = from.servingSince;
   if (isObject(from.metadata)) stored.metadata = textMembers(from.metadata);
   if (from.permanent === true) stored.permanent = true;
+  if (isOriginName(from.origin)) stored.origin = from.origin;
+  if (isOriginName(from.cluster)) stored.cluster = from.cluster;
   if (check && !Array.isArray(check)) stored.check = check;
   const verdict = stored.check && isObject(from.verdict) && parseVerdict(from.verdict);
   if (verdict) stored.verdict = verdict;

@@ -152,6 +152,10 @@ export const INSTANCE_FILTERS = {
     ...text('text of 1 to 128 characters', (zone) => isText(zone, 1, 128)),
     help: 'Only instances in this zone.',
   },
+  cluster: {
+    ...text('local, or the name of an imported cluster such as eu', isLaneName),
+    help: "Only instances that were imported from this cluster, or with local only this cluster's own.",
+  },
   version: {
     ...text(
       'an exact version or a caret range such as ^2.1',

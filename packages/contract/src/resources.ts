@@ -44,6 +44,8 @@ export type RolloutStart = Schemas['RolloutStart'];
 export type RolloutPatch = Schemas['RolloutPatch'];
 export type Rollout = Schemas['Rollout'];
 export type Lanes = Schemas['Lanes'];
+export type Origin = Schemas['Origin'];
+export type SyncStatus = Schemas['SyncStatus'];
 export type LanesPut = Schemas['LanesPut'];
 export type EventType = Schemas['EventType'];
 export type RegistryEvent = Schemas['Event'];
@@ -77,6 +79,8 @@ export type InstanceFilter = {
   /** An instance must have one of these healths. */
   readonly health?: readonly InstanceHealth[];
   readonly zone?: string;
+  /** The name under which another cluster is imported, or `local` for this cluster's own instances. */
+  readonly cluster?: string;
   /**
    * An exact version, or a caret range as in npm, such as `^2.1`. `^0.2` excludes 0.3, and both exclude prereleases such as
    * `2.1.0-rc1`. Other ranges are refused.

@@ -50,3 +50,14 @@ export const toLaneNamespace = (namespace: string, lane: string | undefined): st
 
 export const describeLanesOff = (namespace: string): string =>
   `lanes are off in the namespace ${namespace}; an operator allows them with: musterd ctl lane allow --namespace ${namespace}`;
+
+/** As a filter, this name stands for the cluster's own instances. */
+export const LOCAL_CLUSTER = 'local';
+
+/** The name of an origin is a label of DNS, because `orders.eu.cluster.muster` asks for it. */
+export const isOriginName = (name: unknown): name is string =>
+  typeof name === 'string' && isLaneName(name) && name !== LOCAL_CLUSTER;
+
+/** This key holds the state of an origin. Its importers hold their election under the same name. */
+export const toOriginKey = (namespace: string, origin: string): string =>
+  `/muster/~sync/${namespace}/${origin}`;

@@ -39,7 +39,7 @@ export const instanceIdentity = ({ service, id, lane }: Pick<Instance, 'service'
 /** The ttl of a registration that gives none. */
 export const REGISTRATION_TTL_MS = 15_000;
 
-const EXACT_WORD = /^(service|version|zone|host|tag)=./;
+const EXACT_WORD = /^(service|version|zone|origin|host|tag)=./;
 
 /** Returns a test of whether all words occur in what is known of an instance, in any case. A word like `zone=a` is exact. */
 export function compileSearch(search: string): (instance: Instance) => boolean {
@@ -49,7 +49,13 @@ export function compileSearch(search: string): (instance: Instance) => boolean {
   if (words.length === 0) return () => true;
   return (one) => {
     const { service, id, url, address, port, version, zone, status, health, tags, metadata } = one;
-    const named = Object.entries({ service, version, zone, host: hostAndPort(one)?.host });
+    const named = Object.entries({
+      service,
+      version,
+      zone,
+      origin: one.origin,
+      host: hostAndPort(one)?.host,
+    });
     const parts = [
       id,
       url,

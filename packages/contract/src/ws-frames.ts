@@ -96,9 +96,20 @@ export type SubFrame = {
   readonly credit?: number;
   readonly coalesce?: 'none' | 'key';
 };
+/** A `sync` frame names at most this many services. */
+export const SYNC_SERVICES_MAX = 100;
+
+/** An importer acknowledges changes for the callers in the cluster with this id, except for these services. */
+export type SyncFrame = {
+  readonly t: 'sync';
+  readonly cluster: string;
+  /** `name` may be `*`. Its callers have `seen` only that revision so far, or some of them are `unknown`. */
+  readonly services: readonly { readonly name: string; readonly seen?: number; readonly unknown?: boolean }[];
+};
 export type ClientFrame =
   | { readonly t: 'hello'; readonly v: number; readonly client?: string }
   | SubFrame
+  | SyncFrame
   | { readonly t: 'unsub'; readonly id: string }
   /** The client has processed everything up to `rev`. `credit` sets a new window. */
   | { readonly t: 'ack'; readonly id: string; readonly rev: number; readonly credit?: number }

@@ -29,7 +29,13 @@ import { type HistoryQuery, HistoryReader } from './history/history.ts';
 import { Rollouts } from './rollouts/rollouts.ts';
 import { RoutingTable } from './routing/routing-table.ts';
 import { RulesStore } from './routing/rules.ts';
-import { type CatalogQuery, decodeInstance, type InstanceId, instanceKey } from './store/instances.ts';
+import {
+  type CatalogQuery,
+  checkAccess,
+  decodeInstance,
+  type InstanceId,
+  instanceKey,
+} from './store/instances.ts';
 import { Surveys } from './store/surveys.ts';
 import { type TrafficQuery, TrafficReader } from './traffic/traffic.ts';
 import { TrafficTable } from './traffic/traffic-table.ts';
@@ -348,6 +354,15 @@ export class Registry {
    */
   listEvents(query: EventQuery, call: CallOptions) {
     return this.#events.list(query, call);
+  }
+
+  /** Lists the origins of imported instances, for a client that may read all services. `result` is a `SyncStatus`. */
+  async getSyncStatus(ns: string, call: CallOptions) {
+    await this.context.refuseScopedToken(call);
+    const { header } = await checkAccess(this.context.api, { ns, service: '*' }, call);
+    await this.routing.loading;
+    if (this.routing.isLoaded) return { header, result: { origins: this.routing.origins.list(ns) } };
+    throw new KvError('NOT_CAPABLE', { detail: `the origins cannot be read: ${ROUTING_REMEDY}` });
   }
 
   /** Answers what another server has sent with `askOthers`, or resolves with `undefined` if it cannot. */

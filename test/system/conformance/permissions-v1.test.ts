@@ -59,6 +59,7 @@ const ROWS: readonly Row[] = [
   ['PATCH /v1/services/s/rollout', 403, 200, { state: 'rolled-back' }],
   ['PUT /v1/lanes', 403, 200, { allowed: false }],
   // These list only what the user may read.
+  ['GET /v1/sync', 403, 200],
   ['GET /v1/lanes', 200, 200],
   ['GET /v1/traffic', 200, 200],
   ['GET /v1/events', 200, 200],

@@ -60,6 +60,7 @@ const FILTERS: Record<keyof typeof INSTANCE_FILTERS, [good: unknown, failing: Va
   status: [['down', 'maintenance'], { status: 'up' }, ['UP']],
   health: [['warning'], { health: 'passing' }, ['fine']],
   zone: ['eu-1', { zone: 'eu-2' }, ''],
+  cluster: ['local', {}, 'EU'],
   version: ['^2.9', { version: '3.0' }, '>=2'],
   tag: [FIELDS.tags[0], { tags: ['canary'] }, ['']],
   metadata: [{ note: 'a,b', shard: '7' }, { metadata: { note: 'a,b' } }, { team: true }],
@@ -233,6 +234,11 @@ async function addDecoys(t: TestContext, name: string): Promise<void> {
       url: `https://${id}`,
       weight: 1_000_000,
     });
+  // Only an importer writes this field.
+  await using client = connect({ endpoints });
+  await client.kv.update(`/muster/${namespace}/services/${name}/cluster`, (text) =>
+    text?.replace('{', '{"cluster":"eu",'),
+  );
 }
 
 const readRefusal = (attempt: Promise<unknown> | undefined) =>

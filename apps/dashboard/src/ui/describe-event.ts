@@ -17,8 +17,18 @@ export const getStateTone = (state: string | undefined): Tone => TONES.get(state
 /** The subject and the predicate make a sentence. The tone is that of the state to which the event has led. */
 type Wording = { readonly subject: string; readonly predicate: string; readonly tone: Tone };
 
-export function wordEvent({ type, service, instance, version, config, from, to }: RegistryEvent): Wording {
-  const subject = type === 'gap' ? 'Events' : (config ?? [service, instance].filter(Boolean).join('/'));
+export function wordEvent({
+  type,
+  service,
+  instance,
+  version,
+  config,
+  origin,
+  from,
+  to,
+}: RegistryEvent): Wording {
+  const subject =
+    type === 'gap' ? 'Events' : (config ?? origin ?? [service, instance].filter(Boolean).join('/'));
   const say = (predicate: string, tone: Tone = 'neutral') => ({ subject, predicate, tone });
   const before = from ? ` from ${from}` : '';
   switch (type) {
@@ -47,6 +57,8 @@ export function wordEvent({ type, service, instance, version, config, from, to }
       return to === 'promoted'
         ? say(`had version ${version} promoted`, 'good')
         : say(`sends ${to} of its calls to version ${version}`);
+    case 'sync':
+      return to === 'synced' ? say('is in sync', 'good') : say(`is out of sync: ${to}`, 'bad');
     case 'gap':
       return say('are missing: the store was compacted while no server was recording', 'warn');
   }

@@ -3,6 +3,7 @@ import { waitAtMost } from '@muster/base';
 import { DEFAULT_NAMESPACE, isRefusal } from '@muster/contract';
 import type { Registry, ServiceQuery } from '@muster/registry';
 import { formatCounts, type NamespaceState } from './counts.ts';
+import { formatOrigins } from './origins.ts';
 import { formatTraffic } from './traffic.ts';
 
 const NAMESPACES_MAX = 64;
@@ -64,7 +65,14 @@ export class ServiceCounts {
     const isAll = isConfirmed && this.#isAll && !namespaces && shown.length === this.#names.length;
     const readable = new Set(shown.map(({ ns }) => ns));
     const totals = [...this.#registry.traffic.totals.values()].filter(({ ns }) => readable.has(ns));
-    return [...formatCounts(shown, isAll), ...(totals.length > 0 ? [formatTraffic(totals)] : [])];
+    const origins = shown.flatMap(({ ns }) =>
+      this.#registry.routing.origins.list(ns).map((one) => ({ ns, ...one })),
+    );
+    return [
+      ...formatCounts(shown, isAll),
+      ...formatOrigins(origins),
+      ...(totals.length > 0 ? [formatTraffic(totals)] : []),
+    ];
   }
 
   #list(): Promise<void> | undefined {
@@ -90,7 +98,9 @@ export class ServiceCounts {
       else found = await find(true).catch(() => undefined);
     }
     if (found === undefined) return;
-    this.#names = [...new Set([...found.names, ...this.#names])].slice(0, NAMESPACES_MAX);
+    this.#names = [
+      ...new Set([...found.names, ...this.#registry.routing.origins.namespaces, ...this.#names]),
+    ].slice(0, NAMESPACES_MAX);
     this.#isAll = !found.more;
   }
 }

@@ -1,5 +1,5 @@
 /** The filters of lookups and of rules. That of the `version` is an exact text, or a caret range as in npm. */
-import { CARET_RANGE, type Instance, type InstanceFilter } from '@muster/contract';
+import { CARET_RANGE, type Instance, type InstanceFilter, LOCAL_CLUSTER } from '@muster/contract';
 import Range from 'semver/classes/range.js';
 
 /** This part of a version is compared. It is bounded because a direct write to the store can set any text. */
@@ -7,13 +7,14 @@ const VERSION = /^v?(\d{1,9}(?:\.\d{1,9}){0,3})(?:-([^+]{1,64}))?/;
 
 /** Compiles a filter into a test of whether an instance meets all of its conditions. */
 export function instanceMatcher(filter: InstanceFilter): (instance: Instance) => boolean {
-  const { status, health, zone, tag } = filter;
+  const { status, health, zone, cluster, tag } = filter;
   const matchesVersion = filter.version === undefined ? undefined : compileVersionFilter(filter.version);
   const metadata = Object.entries(filter.metadata ?? {});
   return (instance) => {
     if (status && !status.includes(instance.status)) return false;
     if (health && !health.includes(instance.health)) return false;
     if (zone !== undefined && instance.zone !== zone) return false;
+    if (cluster !== undefined && (instance.cluster ?? LOCAL_CLUSTER) !== cluster) return false;
     if (matchesVersion && !matchesVersion(instance.version)) return false;
     if (tag && !tag.every((one) => instance.tags.includes(one))) return false;
     return metadata.every(([name, value]) => instance.metadata[name] === value);

@@ -603,6 +603,26 @@ export interface paths {
         patch: operations["patchRollout"];
         trace?: never;
     };
+    "/v1/sync": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List the origins from which `musterd sync` imports instances
+         * @description The request needs the permission to read all services of the namespace.
+         */
+        get: operations["getSyncStatus"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/lanes": {
         parameters: {
             query?: never;
@@ -1311,6 +1331,10 @@ export interface components {
             zone?: string;
             /** @description Only the requests in this lane reach it. */
             lane?: string;
+            /** @description The name under which `musterd sync` has imported it */
+            origin?: string;
+            /** @description The other cluster in which it runs, which makes it a fallback */
+            cluster?: string;
             weight: number;
             tags: string[];
             metadata: {
@@ -1511,6 +1535,7 @@ export interface components {
             weight?: number;
             version?: string;
             zone?: string;
+            cluster?: string;
             tag?: string[];
             metadata?: components["schemas"]["Metadata"];
             status?: components["schemas"]["InstanceStatus"][];
@@ -1573,16 +1598,38 @@ export interface components {
         LanesPut: {
             allowed: boolean;
         };
+        Origin: {
+            name: string;
+            /** @enum {string} */
+            source: "kubernetes" | "cluster";
+            /**
+             * @description In every state but `synced`, the last known instances stay. `refused` is about the importer's login or permissions
+             *     at the source, `empty` says that the source has lost its instances, and `stopped` that no importer runs.
+             * @enum {string}
+             */
+            state: "synced" | "unreachable" | "refused" | "empty" | "stopped";
+            /**
+             * Format: date-time
+             * @description When it became `synced` or ceased to be
+             */
+            since: string;
+            /** @description What is wrong */
+            reason?: string;
+        };
+        SyncStatus: {
+            origins: components["schemas"]["Origin"][];
+        };
         Lanes: {
             allowed: boolean;
             instances: components["schemas"]["Instance"][];
         };
         /**
          * @description `status` is a change of the status that the owner declares, and `updated` one of its url, version, zone or weight.
+         *     `sync` is a change of the state of an origin.
          *     `gap` says that events are missing, because the store was compacted while no server was recording.
          * @enum {string}
          */
-        EventType: "registered" | "deregistered" | "expired" | "health" | "status" | "updated" | "override" | "config" | "rules" | "rollout" | "gap";
+        EventType: "registered" | "deregistered" | "expired" | "health" | "status" | "updated" | "override" | "config" | "rules" | "rollout" | "sync" | "gap";
         Event: {
             /**
              * Format: date-time
@@ -1597,6 +1644,8 @@ export interface components {
             version?: string;
             /** @description The name of the configuration */
             config?: string;
+            /** @description The origin whose state has changed */
+            origin?: string;
             /** @description What has changed, as it was, such as `passing` or `weight=5` */
             from?: string;
             /** @description The same afterwards. It is absent if an override or a configuration is gone. */
@@ -1951,6 +2000,8 @@ export interface components {
         trafficWindow: components["schemas"]["Duration"];
         filterStatus: components["schemas"]["InstanceStatus"][];
         filterHealth: components["schemas"]["InstanceHealth"][];
+        /** @description Only the instances that were imported from this cluster. `local` selects the cluster's own. */
+        filterCluster: string;
         filterZone: string;
         /** @description An exact version, or a caret range as in npm: `^2.1` matches 2.1.0 and later below 3, and `^0.2` matches 0.2.0 and later below 0.3. A prerelease such as `2.1.0-rc.2` matches only a range such as `^2.1.0-rc.1`. Other ranges, such as `~2.1`, `>=2` or `2.x`, are refused. */
         filterVersion: string;
@@ -3187,6 +3238,8 @@ export interface operations {
                 status?: components["parameters"]["filterStatus"];
                 health?: components["parameters"]["filterHealth"];
                 zone?: components["parameters"]["filterZone"];
+                /** @description Only the instances that were imported from this cluster. `local` selects the cluster's own. */
+                cluster?: components["parameters"]["filterCluster"];
                 /** @description An exact version, or a caret range as in npm: `^2.1` matches 2.1.0 and later below 3, and `^0.2` matches 0.2.0 and later below 0.3. A prerelease such as `2.1.0-rc.2` matches only a range such as `^2.1.0-rc.1`. Other ranges, such as `~2.1`, `>=2` or `2.x`, are refused. */
                 version?: components["parameters"]["filterVersion"];
                 /** @description The instance must have all of these tags. A comma separates tags, and `%2C` is a comma within one. */
@@ -3625,7 +3678,7 @@ export interface operations {
                 url?: string[];
                 /**
                  * @description Words that must all occur, in any case, in an instance's service, id, address, version, zone, tags, metadata, status
-                 *     or health. A word that begins with `service=`, `version=`, `zone=`, `host=` or `tag=` must match the whole value.
+                 *     or health. A word that begins with `service=`, `version=`, `zone=`, `origin=`, `host=` or `tag=` must match the whole value.
                  * @example zone=eu-a
                  */
                 q?: string;
@@ -3779,6 +3832,8 @@ export interface operations {
                 ns?: components["parameters"]["ns"];
                 /** @description Check the changes up to this revision instead of all so far. */
                 revision?: number;
+                /** @description Leaves out the callers in the clusters that import this one. */
+                local?: boolean;
                 /** @description Wait up to this long (at most 10m) for the selection to change, starting now or after the cursor in `since`. */
                 wait?: components["parameters"]["wait"];
             };
@@ -4177,6 +4232,45 @@ export interface operations {
             507: components["responses"]["Problem"];
         };
     };
+    getSyncStatus: {
+        parameters: {
+            query?: {
+                /** @description Namespace of services. */
+                ns?: components["parameters"]["ns"];
+            };
+            header?: {
+                /** @description The same as `ns`, which takes precedence. */
+                "X-Namespace"?: components["parameters"]["namespace"];
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The origins */
+            200: {
+                headers: {
+                    "X-Store-Revision": components["headers"]["X-Store-Revision"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SyncStatus"];
+                };
+            };
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            421: components["responses"]["Misdirected"];
+            429: components["responses"]["Problem"];
+            431: components["responses"]["HeadTooLarge"];
+            500: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
+        };
+    };
     listLanes: {
         parameters: {
             query?: {
@@ -4467,6 +4561,8 @@ export interface operations {
                 /** @description Namespace of services. */
                 ns?: components["parameters"]["ns"];
                 zone?: components["parameters"]["filterZone"];
+                /** @description Only the instances that were imported from this cluster. `local` selects the cluster's own. */
+                cluster?: components["parameters"]["filterCluster"];
                 /** @description An exact version, or a caret range as in npm: `^2.1` matches 2.1.0 and later below 3, and `^0.2` matches 0.2.0 and later below 0.3. A prerelease such as `2.1.0-rc.2` matches only a range such as `^2.1.0-rc.1`. Other ranges, such as `~2.1`, `>=2` or `2.x`, are refused. */
                 version?: components["parameters"]["filterVersion"];
                 /** @description The instance must have all of these tags. A comma separates tags, and `%2C` is a comma within one. */
@@ -4526,6 +4622,8 @@ export interface operations {
                 status?: components["parameters"]["filterStatus"];
                 health?: components["parameters"]["filterHealth"];
                 zone?: components["parameters"]["filterZone"];
+                /** @description Only the instances that were imported from this cluster. `local` selects the cluster's own. */
+                cluster?: components["parameters"]["filterCluster"];
                 /** @description An exact version, or a caret range as in npm: `^2.1` matches 2.1.0 and later below 3, and `^0.2` matches 0.2.0 and later below 0.3. A prerelease such as `2.1.0-rc.2` matches only a range such as `^2.1.0-rc.1`. Other ranges, such as `~2.1`, `>=2` or `2.x`, are refused. */
                 version?: components["parameters"]["filterVersion"];
                 /** @description The instance must have all of these tags. A comma separates tags, and `%2C` is a comma within one. */
@@ -4587,8 +4685,8 @@ export interface operations {
                 endB64?: components["parameters"]["endB64"];
                 /** @description Instances of this service, or of all with `*`. */
                 service?: string;
-                /** @description Members and leader. */
-                cluster?: boolean;
+                /** @description Alone, `true` selects the members and the leader. With `service` it is the filter of a lookup. */
+                cluster?: string;
                 /** @description Namespace of services. */
                 ns?: components["parameters"]["ns"];
                 status?: components["parameters"]["filterStatus"];

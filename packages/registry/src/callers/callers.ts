@@ -24,6 +24,8 @@ export type ObserversQuery = {
   readonly service: string;
   /** The revision that the callers should have seen. The default covers all changes so far. */
   readonly revision?: number | undefined;
+  /** Leaves out the callers in the clusters that import this one. */
+  readonly isLocal?: boolean;
   /** The answer waits for up to `ms` until all known callers have seen it, but not after `signal` has fired. */
   readonly wait?: { readonly ms: number; readonly signal?: AbortSignal } | undefined;
 };
@@ -58,7 +60,7 @@ export class Callers {
 
   /** See `Registry.listObservers`. */
   async listObservers(query: ObserversQuery, call: CallOptions) {
-    const { ns, service, wait } = query;
+    const { ns, service, wait, isLocal = false } = query;
     let access = await ReadAccess.check(this.#context, { ns, service }, call);
     const { header } = access;
     // A deletion leaves no revision in the keys, so only the store's own covers it.
@@ -68,11 +70,11 @@ export class Callers {
       throw new KvError('FUTURE_REVISION', { detail });
     }
     if (wait?.ms) {
-      await this.#hold({ ns, service, revision, named: false }, wait, call);
+      await this.#hold({ ns, service, revision, isLocal, named: false }, wait, call);
       // The caller may have lost the permission while waiting.
       access = await ReadAccess.check(this.#context, { ns, service }, call);
     }
-    const list = await this.#collect({ ns, service, revision, named: true }, identify(call));
+    const list = await this.#collect({ ns, service, revision, isLocal, named: true }, identify(call));
     const named = list.observers.flatMap(({ services = [] }) => services);
     const readable = await access.filter(named);
     const observers = list.observers.map(({ services: all, ...observer }) => {
@@ -169,7 +171,7 @@ export class Callers {
     await scheduler.yield(clientId);
     const reports = await scheduler.run(this.#report([question]), clientId);
     for (const { report } of others ?? []) if (report) reports.push(report);
-    const unknown = describeUnknown(reports, others);
+    const unknown = [...describeUnknown(reports, others), ...describeLostImporters(reports)];
     const waiting = reports.reduce((sum, report) => sum + report.waiting, 0);
     const reconnecting = reports.some((report) => report.reconnecting);
     const linger = Math.max(...reports.map((report) => report.linger ?? 0));
@@ -186,4 +188,11 @@ export class Callers {
         .sort((a, b) => Number(a.seen) - Number(b.seen)),
     };
   }
+}
+
+/** An importer that has left one server may be connected to another. */
+function describeLostImporters(reports: readonly ObserverReport[]): string[] {
+  const lost = new Set(reports.flatMap(({ importers }) => importers?.lost ?? []));
+  for (const id of reports.flatMap(({ importers }) => importers?.present ?? [])) lost.delete(id);
+  return [...lost].map((id) => `callers in the importing cluster ${id}, whose importer is not connected`);
 }

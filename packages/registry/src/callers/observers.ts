@@ -2,7 +2,13 @@
 
 import { getScheduler, LIMITS, Limiter } from '@muster/admission';
 import { assert, type Clock, type Steps, setRecent, waitAtMost } from '@muster/base';
-import { CALLER_RETURN_MS, isScopedToken, type Observer, type ObserverList } from '@muster/contract';
+import {
+  CALLER_RETURN_MS,
+  isScopedToken,
+  type Observer,
+  type ObserverList,
+  type SyncFrame,
+} from '@muster/contract';
 
 /**
  * A disconnected client may keep calling from its stale view, so drains wait this long for it. It has then most likely
@@ -16,6 +22,8 @@ const POLLED_MS = 10_000;
  * Traefik applies changes every two seconds.
  */
 const LINGER_SECONDS = 3;
+/** The callers in a cluster whose importer has left count as unknown for this long. */
+const LOST_IMPORTERS = { ms: 3_600_000, count: 64 };
 /** One server's report names at most this many observers. */
 const NAMED_MAX = 100;
 
@@ -37,6 +45,8 @@ export type Permission = {
 export type ObserverClient = Pick<Observer, 'client' | 'address'> & {
   /** Returns the services of a namespace that the client registers. */
   readonly registers?: (ns: string) => readonly string[];
+  /** An importer says this about the callers in its own cluster. */
+  readonly sync?: SyncFrame | undefined;
 };
 
 /** The service that a client follows, which may be `*`, and the client's token. */
@@ -69,14 +79,21 @@ export type ObserverQuestion = {
   readonly revision: number;
   /** Lists the observers as well as counting them. */
   readonly named: boolean;
+  /** Leaves out importers. Two clusters that import each other would otherwise wait for each other. */
+  readonly isLocal?: boolean;
 };
 
 export type ObserverReport = Pick<
   ObserverList,
   'seen' | 'waiting' | 'unknown' | 'reconnecting' | 'linger' | 'observers'
->;
+> & {
+  /** The ids of the clusters whose importers are connected here, and of those whose importers have left. */
+  readonly importers?: { readonly present: readonly string[]; readonly lost: readonly string[] };
+};
 
 type CallerCounts = {
+  /** The importing clusters, and whether all callers in each are known. */
+  readonly importers: Map<string, boolean>;
   /** The revision that each client has seen. */
   readonly clients: Map<ObserverClient, number>;
   /** The same for those that have been disconnected for more than `LOST_MS`. */
@@ -110,6 +127,11 @@ export class Observers {
   readonly #polls = new Map<string, number>();
   /** When each service was last looked up, earliest first. */
   readonly #lookups = new Map<string, number>();
+  /** By namespace and cluster, earliest first. */
+  readonly #lostImporters = new Map<
+    string,
+    { readonly ns: string; readonly cluster: string; readonly atMs: number }
+  >();
   #allExpectedUntilMs = Number.NEGATIVE_INFINITY;
 
   /** `countMax` bounds the subscriptions to one name that a report looks at, and the disconnected ones that are kept. */
@@ -170,8 +192,19 @@ export class Observers {
     };
     const entries = this.#byService.get(entry.service) ?? new Set();
     this.#byService.set(entry.service, entries.add(entry));
-    return (isLost) =>
-      isLost && permission?.mayHaveView !== false ? this.#lose(entry) : this.#forget(entry);
+    return (isLost) => {
+      const mayHaveView = permission?.mayHaveView !== false;
+      const cluster = mayHaveView && name === '*' && client.sync?.cluster;
+      if (cluster)
+        setRecent(
+          this.#lostImporters,
+          toKey(ns, cluster),
+          { ns, cluster, atMs: this.#clock.nowMs() },
+          LOST_IMPORTERS.count,
+        );
+      if (isLost && mayHaveView) this.#lose(entry);
+      else this.#forget(entry);
+    };
   }
 
   /**
@@ -185,7 +218,7 @@ export class Observers {
     const known = new Map<string, CallerCounts>();
     const verdicts: Promise<void>[] = [];
     for (const question of questions) {
-      const key = toKey(question.ns, question.service);
+      const key = identifyCallers(question);
       if (!known.has(key)) known.set(key, yield* this.#collectCallers(question, verdicts));
       yield;
     }
@@ -210,10 +243,14 @@ export class Observers {
     }
   }
 
-  *#collectCallers({ ns, service }: ObserverQuestion, verdicts: Promise<void>[]): Steps<CallerCounts> {
+  *#collectCallers(
+    { ns, service, isLocal }: ObserverQuestion,
+    verdicts: Promise<void>[],
+  ): Steps<CallerCounts> {
     const now = this.#clock.nowMs();
     const keys = [toKey(ns, service), toKey(ns, '*')];
     const callers: CallerCounts = {
+      importers: new Map(),
       clients: new Map(),
       gone: new Map(),
       silent: 0,
@@ -235,12 +272,18 @@ export class Observers {
           break;
         }
         const { client, seen, lostAtMs = now, permission } = entry;
+        if (isLocal && client.sync) continue;
         // Doubtful ones do not count against the limit, or they could crowd out those that are permitted.
         if (permission && !permission.mayHaveView) {
           callers.doubtful.set(entry, seen?.());
           verdicts.push((entry.verdict ??= this.#checkPermission(entry, permission)));
         } else {
-          count(callers, now - lostAtMs < LOST_MS ? callers.clients : callers.gone, client, seen?.());
+          count(
+            callers,
+            now - lostAtMs < LOST_MS ? callers.clients : callers.gone,
+            client,
+            client.sync ? countImporter(callers, entry, client.sync, service) : seen?.(),
+          );
           counted++;
         }
         if (++looked % STEP_ENTRIES === 0) yield;
@@ -268,15 +311,15 @@ export class Observers {
     }
     const reports: ObserverReport[] = [];
     for (const question of questions) {
-      reports.push(this.#report(known.get(toKey(question.ns, question.service)) as CallerCounts, question));
+      reports.push(this.#report(known.get(identifyCallers(question)) as CallerCounts, question));
       yield;
     }
     return reports;
   }
 
   #report(
-    { clients, gone, silent, skipped, reconnecting, isPolled }: CallerCounts,
-    { ns, revision, named }: ObserverQuestion,
+    { clients, gone, silent, skipped, reconnecting, isPolled, importers }: CallerCounts,
+    { ns, revision, named, isLocal }: ObserverQuestion,
   ): ObserverReport {
     const waiting = countBehind(clients, revision);
     const goneBehind = countBehind(gone, revision);
@@ -286,13 +329,20 @@ export class Observers {
     if (skipped > 0) unknown.push(`${skipped} beyond the ${this.#countMax} subscriptions that are checked`);
     if (goneBehind > 0) unknown.push(`${goneBehind} that lost the connection before seeing the change`);
     if (reconnecting) unknown.push('callers that may still be reconnecting');
+    const unsure = [...importers].filter(([, isKnown]) => !isKnown);
+    for (const [id] of unsure)
+      unknown.push(`callers in the importing cluster ${id} that have acknowledged nothing`);
+    const lost = [...this.#lostImporters.values()]
+      .filter((one) => !isLocal && one.ns === ns && this.#clock.nowMs() - one.atMs < LOST_IMPORTERS.ms)
+      .map(({ cluster }) => cluster);
     const observers = named ? listObservers(clients, ns, revision) : [];
     return {
       seen: clients.size - waiting,
       waiting,
       unknown,
       ...(reconnecting && { reconnecting }),
-      ...((isPolled || silent > 0) && { linger: LINGER_SECONDS }),
+      ...((isPolled || silent + unsure.length > 0) && { linger: LINGER_SECONDS }),
+      ...(importers.size + lost.length > 0 && { importers: { present: [...importers.keys()], lost } }),
       observers,
     };
   }
@@ -348,6 +398,13 @@ function count(
   else group.set(client, Math.min(seen, group.get(client) ?? Number.POSITIVE_INFINITY));
 }
 
+/** Returns the revision that the callers behind an importer have seen. */
+function countImporter({ importers }: CallerCounts, entry: Entry, sync: SyncFrame, service: string): number {
+  const exceptions = sync.services.filter(({ name }) => name === service || name === '*');
+  if (entry.lostAtMs === undefined) importers.set(sync.cluster, !exceptions.some(({ unknown }) => unknown));
+  return Math.min(entry.seen?.() ?? 0, ...exceptions.flatMap(({ seen }) => seen ?? []));
+}
+
 function countBehind(clients: ReadonlyMap<ObserverClient, number>, revision: number): number {
   let count = 0;
   for (const upTo of clients.values()) if (upTo < revision) count++;
@@ -373,3 +430,4 @@ function listObservers(
 }
 
 const toKey = (ns: string, service: string): string => `${ns}/${service}`;
+const identifyCallers = ({ ns, service, isLocal }: ObserverQuestion) => `${toKey(ns, service)} ${isLocal}`;

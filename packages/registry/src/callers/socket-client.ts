@@ -3,6 +3,7 @@ import {
   instanceOfKey,
   isScopedToken,
   type ReportRow,
+  type SyncFrame,
   type WatchSelection,
 } from '@muster/contract';
 import { PROGRAM, type TrafficTable } from '../traffic/traffic-table.ts';
@@ -31,6 +32,7 @@ type Calling = {
 export class SocketClient implements ObserverClient {
   /** The name that the client has given itself. */
   client = '';
+  sync: SyncFrame | undefined;
   readonly address: string;
   readonly #observers: Observers;
   readonly #traffic: TrafficTable;

@@ -19,6 +19,7 @@ import {
 } from '@muster/contract';
 import type { Event } from '@muster/kv';
 import { decodeRules, parseRoutingKey, ROUTING_PREFIX } from '../routing/keys.ts';
+import { decodeOrigin, parseOriginKey, STOPPED } from '../routing/origins.ts';
 import { findAuthor, isSameOverride } from '../store/instances.ts';
 
 /** Stands for the namespace of events that belong to all of them. No real one has this name. */
@@ -51,7 +52,8 @@ export function* deriveEvents(changes: readonly Event[]): Steps<Finding[]> {
     const name = instanceOfKey(isOverride ? key.slice(0, -OVERRIDE_SUFFIX.length) : key);
     const { modRevision: revision } = change.kv;
     if (key.startsWith(CONFIG_PREFIX)) addConfigEvent(found, key, change);
-    else if (key.startsWith(ROUTING_PREFIX)) found.push(...describeRoutingKey(key, change));
+    else if (key.startsWith(ROUTING_PREFIX))
+      found.push(...describeRoutingKey(key, change), ...describeOriginKey(key, change));
     else if (name && isNamespace(name.namespace)) {
       const { namespace: ns, service, id: instance } = name;
       // The writer changes a registered instance right before its override, and that change says more.
@@ -147,6 +149,16 @@ function describeRoutingKey(key: string, { type, kv, prevKv }: Event): Finding[]
   const [from, to] = [before, after].map((one) => abridge(describeRoutes(one?.routes ?? [])) || undefined);
   const isIgnored = type === 'put' && !after;
   return isIgnored ? [] : [{ ns: name.ns, event: { type: 'rules', ...common, from, to } }];
+}
+
+function describeOriginKey(key: string, { type, kv, prevKv }: Event): Finding[] {
+  const { ns, name = '', isLeased } = parseOriginKey(key) ?? {};
+  if (ns === undefined || !isLeased) return [];
+  const from = prevKv && decodeOrigin(name, prevKv.value)?.state;
+  const { state: to, reason } = (type === 'put' && decodeOrigin(name, kv.value)) || STOPPED;
+  return from === to
+    ? []
+    : [{ ns, event: { type: 'sync', origin: name, from, to, reason, revision: kv.modRevision } }];
 }
 
 function describeOverrideKey({ type, kv, prevKv }: Event): Description[] {

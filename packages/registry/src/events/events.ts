@@ -132,7 +132,9 @@ export class Events {
         chunk.timeMs >= sinceMs &&
         chunk.position > (after ?? ''),
     );
-    const readable = await access.filter(chunks.flatMap((chunk) => (chunk.ns === ns ? chunk.service : [])));
+    const readable = await access.filter(
+      chunks.flatMap((chunk) => (chunk.ns === ns ? chunk.service || '*' : [])),
+    );
     const hidden = new Set<string>();
     for (const chunk of chunks.filter((one) => one.ns === EVERYWHERE))
       for (const { config } of decodeChunk(chunk))
@@ -145,7 +147,7 @@ export class Events {
       Date.parse(event.time) >= sinceMs &&
       getPosition(event) > (after ?? '') &&
       (before === undefined || getPosition(event) < before);
-    const shown = chunks.filter((chunk) => chunk.ns !== ns || readable.has(chunk.service));
+    const shown = chunks.filter((chunk) => chunk.ns !== ns || readable.has(chunk.service || '*'));
     const enough = after === undefined ? limit + 1 : Number.POSITIVE_INFINITY;
     const found = await this.#context.inSlices(call, findNewest(shown, accepts, enough));
     const page = after === undefined ? found.slice(0, limit) : found.slice(-limit);

@@ -14,6 +14,7 @@ import type { KeyValue, WatchHandle, WatchResponse } from '@muster/kv';
 import type { Session } from '../election/session.ts';
 import { toSpan } from '../store/check-keys.ts';
 import { decodeRules, parseRoutingKey, ROUTING_PREFIX, type RulesDocument, type ServiceId } from './keys.ts';
+import { Origins } from './origins.ts';
 
 /** Every caller of a service gets all its instances in lanes at each change of one. The oldest count. */
 const LANES_MAX = { instances: 200, chars: 256 * 1024 };
@@ -38,6 +39,8 @@ export class RoutingTable {
   onChange = (): void => {};
   /** The changes that listeners are being told lie at or after this revision. */
   changedFrom = 0;
+  /** Their keys lie beside those of rules, so the same watch follows them. */
+  readonly origins: Origins;
   readonly #session: Session;
   readonly #allowsLanes: boolean;
   /** By `<ns>/<service>`. */
@@ -53,6 +56,7 @@ export class RoutingTable {
   /** `allowsLanes` holds for the namespaces that have no setting of their own. */
   constructor(session: Session, allowsLanes: boolean) {
     this.#session = session;
+    this.origins = new Origins(session.context.clock);
     this.#allowsLanes = allowsLanes;
   }
 
@@ -214,6 +218,7 @@ export class RoutingTable {
   }
 
   #apply(changes: readonly { type: string; kv: KeyValue }[], revision: number, isLoad = false): void {
+    this.origins.apply(changes, isLoad);
     const touched = new Set(isLoad ? this.#entries.values() : []);
     for (const { type, kv } of changes) {
       const key = utf8Text(kv.key);

@@ -15,6 +15,7 @@ import type {
   RolloutPatch,
   RolloutStart,
   Rules,
+  SyncStatus,
   Traffic,
   TrafficBy,
 } from '@muster/contract';
@@ -209,3 +210,9 @@ export const listLanes = (query: { ns?: string } = {}): ApiRequest<Lanes> => ({ 
 export function putLanes(body: LanesPut, query: { ns?: string } = {}): ApiRequest<LanesPut> {
   return { method: 'PUT', path: '/v1/lanes', query, body };
 }
+
+/** Lists the origins from which `musterd sync` imports instances, and since when each has been in its state. */
+export const getSyncStatus = (query: { ns?: string } = {}): ApiRequest<SyncStatus> => ({
+  path: '/v1/sync',
+  query,
+});

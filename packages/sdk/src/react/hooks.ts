@@ -102,8 +102,8 @@ export type ServiceResult = LiveResult<readonly Instance[]> & {
  */
 export function useService(name: string | null | undefined, options: ServiceOptions = {}): ServiceResult {
   checkOptions('useService', options, { ...FILTER_OPTIONS, calls: 1 });
-  const { status, health, zone, version, tag, metadata, calls } = options;
-  const filter = omitUndefined({ status, health, zone, version, tag, metadata, calls });
+  const { status, health, zone, cluster, version, tag, metadata, calls } = options;
+  const filter = omitUndefined({ status, health, zone, cluster, version, tag, metadata, calls });
   const id = name === null || name === undefined ? undefined : JSON.stringify([name, filter]);
   const result = useLive(id, serviceSource(name as string, filter));
   return useMemo(() => ({ ...result, data: result.data?.instances, all: result.data?.all }), [result]);

@@ -24,7 +24,15 @@ export type Instance = WireInstance & { readonly suspect?: true };
 export type { InstanceFilter };
 
 /** The names of the filters, for `checkOptions`. */
-export const FILTER_OPTIONS = { status: 1, health: 1, zone: 1, version: 1, tag: 1, metadata: 1 } as const;
+export const FILTER_OPTIONS = {
+  status: 1,
+  health: 1,
+  zone: 1,
+  cluster: 1,
+  version: 1,
+  tag: 1,
+  metadata: 1,
+} as const;
 
 export type DiscoverOptions = InstanceFilter & {
   /**

@@ -193,6 +193,7 @@ export const V1_ROWS: Readonly<Record<keyof OpenApiOperations, Row<HttpRequest>>
   getRollout: { write: ['GET /v1/services/orders/rollout'] },
   startRollout: { write: [['POST /v1/services/orders/rollout', { version: '2' }]] },
   patchRollout: { write: [['PATCH /v1/services/orders/rollout', { state: 'promoted' }]] },
+  getSyncStatus: { write: ['GET /v1/sync'] },
   listLanes: { write: ['GET /v1/lanes'] },
   putLanes: { write: [['PUT /v1/lanes', { allowed: true }]] },
   getTraffic: { write: ['GET /v1/services/orders/traffic'] },

@@ -21,6 +21,7 @@ import {
   servicesPrefix,
   splitServiceName,
   toLaneNamespace,
+  toOriginKey,
 } from '@muster/contract';
 import { type Permission, type PermissionType, ROOT } from '@muster/kv';
 import { CHECK_INDEX_PREFIX, CHECK_SECRETS_PREFIX, REGISTRY_PREFIX } from '@muster/registry';
@@ -105,7 +106,7 @@ class Reader {
       'a name such as orders, or staging/orders outside the default namespace',
     );
     this.#expect(at, user !== ROOT, 'another name, because the user root may do everything');
-    const fields = this.readFields(at, line, ['calls', 'config', 'keys', 'lanes', 'checks']);
+    const fields = this.readFields(at, line, ['calls', 'config', 'keys', 'lanes', 'checks', 'sync']);
     const readTexts = (field: string, isValid: (text: string) => boolean, expected: string) =>
       this.readList(`${at}.${field}`, fields[field]).map((one) =>
         this.#readText(`${at}.${field}`, one, expected, isValid),
@@ -115,7 +116,8 @@ class Reader {
       return isNamespace(called.ns) && (called.name === '*' || isServiceName(called.name));
     };
     const isOutside = (prefix: string) => !prefix.startsWith('/muster') && !'/muster'.startsWith(prefix);
-    this.#expect(`${at}.checks`, typeof (fields.checks ?? false) === 'boolean', 'true or false');
+    for (const field of ['checks', 'sync'])
+      this.#expect(`${at}.${field}`, typeof (fields[field] ?? false) === 'boolean', 'true or false');
     return [
       ...readTexts('calls', isCallable, 'names of services, as NAME, NAMESPACE/NAME or "*"')
         .map((text) => splitServiceName(text, ns))
@@ -129,6 +131,9 @@ class Reader {
         permit('readwrite', servicesPrefix(toLaneNamespace(ns, lane), name)),
       ),
       ...readTexts('keys', isOutside, 'prefixes of keys outside /muster').map((prefix) =>
+        permit('readwrite', prefix),
+      ),
+      ...(fields.sync ? [servicesPrefix(ns), toOriginKey(ns, '')] : []).map((prefix) =>
         permit('readwrite', prefix),
       ),
       ...(fields.checks ? [CHECK_INDEX_PREFIX, CHECK_SECRETS_PREFIX] : []).map((prefix) =>

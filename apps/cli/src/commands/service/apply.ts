@@ -76,7 +76,8 @@ async function plan(
       steps.push({ name: { ns, service, id }, registration, result: 'not applied' });
   for (const service of call.flags.all ? [''] : declarations.keys()) {
     for (const surplus of (await read(call, service)).instances) {
-      if (!surplus.permanent || declarations.get(surplus.service)?.has(surplus.id)) continue;
+      if (!surplus.permanent || surplus.origin || declarations.get(surplus.service)?.has(surplus.id))
+        continue;
       steps.push({
         name: { ns, service: surplus.service, id: surplus.id },
         surplus,

@@ -28,7 +28,7 @@ function toCells({
   return [
     time,
     type,
-    config ?? service,
+    config ?? said.origin ?? service,
     instance,
     change,
     said.user ?? said.address ?? '',

@@ -22,6 +22,8 @@ export const REPORT_HANDLERS = {
   listTraffic: async (context, request) =>
     encode(context, await context.registry.readTraffic(parseTrafficQuery(request), request.call)),
   listEvents,
+  getSyncStatus: async (context, { ns, call }) =>
+    encode(context, await context.registry.getSyncStatus(ns, call)),
   listHistory: async (context, request) =>
     encode(context, await context.registry.listHistory(parseHistoryQuery(request), request.call)),
   diffHistory: async (context, request) =>
@@ -29,7 +31,8 @@ export const REPORT_HANDLERS = {
 } satisfies Partial<Handlers>;
 
 async function listObservers(context: V1Context, request: V1Request<'listObservers'>): Promise<Reply> {
-  const query = { ns: request.ns, service: request.path('name'), revision: request.query.revision };
+  const { revision, local: isLocal = false } = request.query;
+  const query = { ns: request.ns, service: request.path('name'), revision, isLocal };
   return respondAfterWait(context, request, parseWait(request).waitMs, (wait) =>
     context.registry.listObservers({ ...query, wait }, request.call),
   );

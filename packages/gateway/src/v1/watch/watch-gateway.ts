@@ -156,13 +156,14 @@ function streamSelection({ registry }: V1Context, request: WatchRequest): Select
   const { query } = request;
   const span = parseQuerySpan(query);
   const key = parseQueryKey(query);
-  const kinds = [span ?? key, query.service, query.cluster === true ? true : undefined];
+  const isCluster = ['true', '1', ''].includes(query.cluster ?? 'false');
+  const kinds = [span ?? key, query.service, isCluster || undefined];
   if (kinds.filter((kind) => kind !== undefined).length !== 1) {
     throw badRequest('query: exactly one of prefix, key, start, service, cluster expected', [
       { in: 'query', pointer: '', expected: 'one selection' },
     ]);
   }
-  if (query.cluster) {
+  if (isCluster) {
     requireAllowedParams(query, 'the cluster’s state', ['cluster']);
     return 'cluster';
   }

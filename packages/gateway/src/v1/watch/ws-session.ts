@@ -297,6 +297,9 @@ export class WsSession {
       case 'report':
         this.#context.registry.traffic.reports.malformed++;
         return;
+      case 'sync':
+        this.#self.sync = frame;
+        return;
       case 'ping':
         this.#control({ t: 'pong', n: frame.n });
         return;

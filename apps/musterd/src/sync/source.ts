@@ -1,0 +1,44 @@
+/** What the importer asks of the place from which it copies instances. */
+import type { Origin, StoredInstance } from '@muster/contract';
+
+/** An instance as its source describes it. The importer checks it, and adds the origin to its id. */
+export type SourceInstance = { readonly service: string; readonly id: string } & Pick<
+  StoredInstance,
+  | 'url'
+  | 'address'
+  | 'port'
+  | 'version'
+  | 'zone'
+  | 'weight'
+  | 'tags'
+  | 'metadata'
+  | 'status'
+  | 'health'
+  | 'healthReason'
+  | 'warmup'
+  | 'servingSince'
+>;
+
+/** Hears what a source finds. Repeating what it knows costs no write. */
+export type Sink = {
+  /**
+   * Takes all that the source has, at first and whenever it has been reached again. Missing instances are removed, but not while the list is
+   * empty. If `store` is another than before, the source was wiped or restored, and they get some time to come back.
+   */
+  replace(instances: Iterable<SourceInstance>, store?: string): void;
+  put(instance: SourceInstance): void;
+  /** The source has said that this instance is gone. */
+  delete(name: Pick<SourceInstance, 'service' | 'id'>): void;
+  /** The source cannot be followed until the next `replace`. `reason` says what is wrong and what mends it. */
+  fail(state: 'unreachable' | 'refused', reason: string): void;
+  /** Reports an entry that is skipped. The same text is shown only once. */
+  warn(text: string): void;
+  /** Resolves when all changes so far have been written. */
+  flush(): Promise<void>;
+};
+
+export type Source = {
+  readonly kind: Origin['source'];
+  /** Follows the source through any outage, and resolves when the signal has fired. It is called once for each term. */
+  run(sink: Sink, signal: AbortSignal): Promise<void>;
+};
