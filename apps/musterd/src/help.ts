@@ -15,6 +15,8 @@ export const HELP = `Muster, a service registry for the project in this folder.
   musterd proxy                      Run that proxy alone, at 127.0.0.1:7878, also for http://NAME.localhost:7878/.
   musterd url NAME                   Print the URL of a healthy instance. Filters narrow the choice: --zone, --version.
   musterd ctl VERB ...               etcdctl's verbs and more: get, put, watch, service list. musterd ctl --help
+  musterd sync kubernetes|cluster    Import the pods of Kubernetes, or another cluster's instances as a fallback.
+  musterd sync status|remove         Print the state of each import, or remove its instances.
   musterd doctor                     Check a cluster from here, and print a remedy for each finding.
   musterd login, musterd logout      Sign in with your browser, where the registry has single sign-on.
   musterd server [FLAGS]             Run a single member, for production.

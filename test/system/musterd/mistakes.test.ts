@@ -121,7 +121,7 @@ describe('musterd', () => {
       ['xxxxxxxx', undefined],
     ] as const) {
       const hint = meant === undefined ? '' : ` Did you mean: ${meant}`;
-      const output = `musterd has no command ${word}. Its commands are run, proxy, url, ctl, doctor, login, logout, server, gateway, container, cluster, cert, init, help.${hint}\n`;
+      const output = `musterd has no command ${word}. Its commands are run, proxy, sync, url, ctl, doctor, login, logout, server, gateway, container, cluster, cert, init, help.${hint}\n`;
       assert.deepEqual(await musterd(word), { how: 'exit code 2', output });
     }
     const { output } = await musterd('init', 'kubernets');

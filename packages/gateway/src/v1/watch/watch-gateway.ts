@@ -156,7 +156,7 @@ function streamSelection({ registry }: V1Context, request: WatchRequest): Select
   const { query } = request;
   const span = parseQuerySpan(query);
   const key = parseQueryKey(query);
-  const isCluster = ['true', '1', ''].includes(query.cluster ?? 'false');
+  const isCluster = query.cluster === 'true' || query.cluster === '1';
   const kinds = [span ?? key, query.service, isCluster || undefined];
   if (kinds.filter((kind) => kind !== undefined).length !== 1) {
     throw badRequest('query: exactly one of prefix, key, start, service, cluster expected', [

@@ -1,0 +1,309 @@
+/**
+ * Makes the local copies of an origin's instances equal to what its source has. Each write compares the keys that it rests on and
+ * the importer's place in the election, so it overwrites no operator's change, and a deposed importer changes nothing.
+ */
+import { abridged, addRecent, deferred, onAbort, orElse, sleep, waitAtMost } from '@muster/base';
+import {
+  checkValues,
+  instanceOfKey,
+  leaseInKey,
+  NAME_FIELDS,
+  type Origin,
+  parseRegistration,
+  REGISTRATION_TTL_MS,
+  type StoredInstance,
+  servicesPrefix,
+  toOriginKey,
+} from '@muster/contract';
+import { type ChangeBatch, type Client, type Lock, MusterError, type RawValue, rawCodec } from '@muster/sdk';
+import { nodeClock, parseCursor } from '@muster/sdk/subscription';
+import { Copies, joinWrites, type OriginId, TXN, type Write } from './copies.ts';
+import type { Sink, Source, SourceInstance } from './source.ts';
+
+/** A shorter outage of the source, such as the restart of one of its servers, is not reported. */
+const QUIET_MS = 2000;
+const RETRY_MS = 500;
+const WARNINGS_MAX = 100_000;
+
+type ImporterOptions = OriginId & {
+  readonly muster: Client;
+  readonly source: Source;
+  readonly say: (text: string) => void;
+};
+
+type Condition = Pick<Origin, 'state' | 'since' | 'reason'>;
+/** `store` is that of the source from which all copies are. It is absent while some are kept that the source lacks. */
+type Status = Condition & Pick<Origin, 'source'> & { readonly store?: string | undefined };
+
+/** Imports until the lock is lost or given up. Rejects if the local registry refuses, and with CONFLICT if the name is another source's. */
+export async function importWhileLeading(options: ImporterOptions, lock: Lock): Promise<void> {
+  const { muster, source, name } = options;
+  const [holder, entry] = await Promise.all([muster.getHolder(lock.name), muster.kv.get(lock.name)]);
+  if (holder?.fence !== lock.fence || !holder.leaseId) return;
+  const last: Status | undefined = orElse(() => JSON.parse(entry?.value ?? ''), undefined);
+  if (last?.source && last.source !== source.kind)
+    throw new MusterError(
+      'CONFLICT',
+      `the name ${name} belongs to \`sync ${last.source}\`: give another --name, or run \`musterd sync remove ${name}\``,
+    );
+  await new Importer(options, holder.leaseId, last).run(lock.signal);
+}
+
+class Importer implements Sink {
+  readonly #options: ImporterOptions;
+  readonly #lease: string;
+  readonly #copies: Copies;
+  readonly #ended = new AbortController();
+  /** The documents of the source's instances, by their local keys. */
+  readonly #wanted = new Map<string, StoredInstance>();
+  /** The keys that may need a write, and those of them that the source has declared gone. */
+  #dirty = new Set<string>();
+  readonly #gone = new Set<string>();
+  readonly #warnings = new Set<string>();
+  /** The store that the source showed last, and the one whose word counts that an instance does not exist. */
+  #store: string | undefined;
+  #trustedStore: string | undefined;
+  #grace: NodeJS.Timeout | undefined;
+  #failure: (Condition & { readonly atMs: number }) | undefined;
+  #status: Status | undefined;
+  #isStatusWritten = false;
+  #position = { epoch: '', rev: 0 };
+  #writesMax = TXN.writes;
+  #work = deferred<void>();
+  #news = deferred<true>();
+  #nextPass = deferred<void>();
+
+  constructor(options: ImporterOptions, lease: string, last: Status | undefined) {
+    this.#options = options;
+    this.#lease = lease;
+    this.#copies = new Copies(options);
+    this.#status = last;
+    this.#trustedStore = last?.store;
+  }
+
+  async run(held: AbortSignal): Promise<void> {
+    const { muster, ns, source } = this.#options;
+    const { signal } = this.#ended;
+    const off = onAbort(held, () => this.#ended.abort());
+    const follow = async () => {
+      for await (const batch of muster.watch(servicesPrefix(ns), { codec: rawCodec, signal }).batches())
+        this.#learn(batch);
+    };
+    const copy = () => Promise.race([source.run(this, signal), this.#writeAll()]);
+    try {
+      await Promise.race([follow(), this.#news.promise.then(copy)]);
+    } catch (error) {
+      if (!signal.aborted) throw error;
+    } finally {
+      off();
+      this.#ended.abort();
+      clearTimeout(this.#grace);
+    }
+  }
+
+  replace(instances: Iterable<SourceInstance>, store = ''): void {
+    this.#wanted.clear();
+    for (const instance of instances) this.put(instance);
+    for (const key of this.#copies.own) this.#dirty.add(key);
+    if (this.#wanted.size === 0 || store !== this.#trustedStore) this.#trustedStore = undefined;
+    if (store !== this.#store) this.#grace = void clearTimeout(this.#grace);
+    this.#store = store;
+    this.#failure = undefined;
+    this.#work.resolve();
+  }
+
+  put(instance: SourceInstance): void {
+    const { service, id, servingSince, ...fields } = instance;
+    const { name: origin, source } = this.#options;
+    const key = this.#copies.toKey(instance);
+    try {
+      if (!instanceOfKey(key)) checkValues(NAME_FIELDS, { name: service, id });
+      parseRegistration(fields);
+    } catch (error) {
+      this.warn(`${service}/${id} is skipped: ${(error as Error).message}`);
+      return this.delete(instance);
+    }
+    const marks = { permanent: true, origin, ...(source.kind === 'cluster' && { cluster: origin }) } as const;
+    this.#wanted.set(key, { ...fields, ...(servingSince && { servingSince }), ...marks });
+    this.#gone.delete(key);
+    this.#touch(key);
+  }
+
+  delete(name: Pick<SourceInstance, 'service' | 'id'>): void {
+    const key = this.#copies.toKey(name);
+    this.#wanted.delete(key);
+    this.#gone.add(key);
+    this.#touch(key);
+  }
+
+  fail(state: 'unreachable' | 'refused', reason: string): void {
+    if (!this.#failure) setTimeout(() => this.#work.resolve(), QUIET_MS + 10).unref();
+    const { since = new Date().toISOString(), atMs = performance.now() } = this.#failure ?? {};
+    this.#failure = { state, reason: abridged(reason, 500).toWellFormed(), since, atMs };
+    this.#grace = void clearTimeout(this.#grace);
+    this.#work.resolve();
+  }
+
+  warn(text: string): void {
+    if (!this.#warnings.has(text)) this.#options.say(`warning: ${text}`);
+    addRecent(this.#warnings, text, WARNINGS_MAX);
+  }
+
+  flush(): Promise<void> {
+    this.#work.resolve();
+    return this.#nextPass.promise;
+  }
+
+  #touch(key: string): void {
+    this.#dirty.add(key);
+    this.#work.resolve();
+  }
+
+  #learn({ changes, cursor }: ChangeBatch<RawValue>): void {
+    for (const change of changes) {
+      // A restored registry may have an older status.
+      if (change.type === 'synced') this.#isStatusWritten = false;
+      else {
+        const key =
+          change.type === 'put'
+            ? this.#copies.update(change.entry.key, change.entry)
+            : this.#copies.update(change.key, undefined);
+        // What an operator removes while the source is away stays removed until that is back.
+        if (key && this.#store !== undefined && !this.#failure) this.#touch(key);
+      }
+    }
+    if (!this.#isStatusWritten) this.#work.resolve();
+    this.#position = parseCursor(cursor);
+    this.#news.resolve(true);
+    this.#news = deferred();
+  }
+
+  /** Writes in passes, each of which covers all changes so far. It ends only by rejecting. */
+  async #writeAll(): Promise<void> {
+    for (;;) {
+      await this.#work.promise;
+      this.#ended.signal.throwIfAborted();
+      this.#reviewMissing();
+      const [keys, pass, status] = [[...this.#dirty], this.#nextPass, this.#describe()];
+      [this.#dirty, this.#work, this.#nextPass] = [new Set(), deferred(), deferred()];
+      // Callers must have the new instances before they lose the old ones.
+      const rank = (key: string) => Number(this.#wanted.get(key)?.status !== 'up');
+      keys.sort((a, b) => rank(a) - rank(b));
+      for (let at = 0; at < keys.length; ) at = await this.#writeSome(keys, at);
+      for (const key of keys) if (!this.#dirty.has(key)) this.#gone.delete(key);
+      if (status) await this.#writeStatus(status);
+      pass.resolve();
+    }
+  }
+
+  /** A source that was wiped or restored lacks instances that still run. It is believed once they have had time to register again. */
+  #reviewMissing(): void {
+    if (this.#trustedStore !== undefined || this.#store === undefined || this.#failure) return;
+    const listMissing = () =>
+      [...this.#copies.own].filter((key) => !this.#wanted.has(key) && !this.#gone.has(key));
+    const believe = () => {
+      this.#grace = void clearTimeout(this.#grace);
+      this.#trustedStore = this.#store;
+      for (const key of listMissing()) this.#dirty.add(key);
+      this.#work.resolve();
+    };
+    if (this.#wanted.size === 0) this.#grace = void clearTimeout(this.#grace);
+    if (this.#grace) return;
+    if (listMissing().length === 0) believe();
+    else if (this.#wanted.size > 0) this.#grace = setTimeout(believe, REGISTRATION_TTL_MS);
+  }
+
+  #plan(key: string): Write | undefined {
+    const wanted = this.#wanted.get(key);
+    if (!wanted)
+      return this.#trustedStore !== undefined || this.#gone.has(key)
+        ? this.#copies.planDelete(key)
+        : undefined;
+    if (!this.#copies.isTaken(key)) return this.#copies.planPut(key, wanted);
+    return void this.warn(`${key} is skipped, because somebody else has registered that id here`);
+  }
+
+  /** Writes one transaction, and returns the index of the first key that remains. */
+  async #writeSome(keys: readonly string[], from: number): Promise<number> {
+    const writes: Write[] = [];
+    let at = from;
+    for (let chars = 0; at < keys.length && writes.length < this.#writesMax && chars < TXN.chars; ) {
+      const write = this.#plan(keys[at++] as string);
+      if (write && writes.push(write)) chars += JSON.stringify(write).length;
+    }
+    if (writes.length === 0) return at;
+    try {
+      const { epoch } = this.#position;
+      const revision = await this.#commit(writes);
+      if (revision === undefined) return from;
+      // The next plan must know of this write. If the watch is slow, its comparisons fail instead.
+      while (this.#position.epoch === epoch && this.#position.rev < revision)
+        if (!(await waitAtMost(nodeClock, 20 * RETRY_MS, this.#news.promise))) break;
+      return at;
+    } catch (error) {
+      if (!(error instanceof MusterError && /TOO_MANY_OPS|TOO_LARGE/.test(error.code))) throw error;
+      if (writes.length === 1) this.warn(`${Object(writes[0]?.if[0]).key} is skipped: ${error.message}`);
+      else this.#writesMax = writes.length >> 1;
+      return writes.length === 1 ? at : from;
+    }
+  }
+
+  /** Resolves with the new revision, or with `undefined` when it is time to plan again. */
+  async #commit(writes: readonly Write[]): Promise<number | undefined> {
+    const { muster, ns, name } = this.#options;
+    const [{ signal }, { epoch }, news] = [this.#ended, this.#position, this.#news.promise];
+    const fence = {
+      if: [{ key: `${toOriginKey(ns, name)}/${leaseInKey(this.#lease)}`, exists: true }],
+      then: [],
+    };
+    try {
+      const { succeeded, revision } = await muster.kv.txn(joinWrites([fence, ...writes]), {
+        epoch,
+        signal,
+        idempotent: true,
+      });
+      if (succeeded) return revision;
+      await waitAtMost(nodeClock, RETRY_MS, news);
+    } catch (error) {
+      if (signal.aborted || !(error instanceof MusterError && error.retryable)) throw error;
+      await sleep(nodeClock, RETRY_MS, signal);
+    }
+    return undefined;
+  }
+
+  /** Returns `undefined` while it is too early to tell. */
+  #describe(): Status | undefined {
+    const [failure, last] = [this.#failure, this.#status];
+    if (failure ? performance.now() - failure.atMs < QUIET_MS : this.#store === undefined) return undefined;
+    const isEmpty = this.#trustedStore === undefined && this.#wanted.size === 0;
+    const {
+      state = isEmpty ? 'empty' : 'synced',
+      reason = isEmpty ? 'the source has come back without instances' : '',
+    } = failure ?? {};
+    const goesOn =
+      last && (last.state === 'synced' ? state === 'synced' && this.#isStatusWritten : state !== 'synced');
+    const since = (goesOn ? last.since : failure?.since) ?? new Date().toISOString();
+    return {
+      source: this.#options.source.kind,
+      state,
+      since,
+      ...(reason && { reason }),
+      store: this.#trustedStore,
+    };
+  }
+
+  /** `packages/registry/src/routing/origins.ts` reads these keys. Another reason alone is not worth a write. */
+  async #writeStatus(status: Status): Promise<void> {
+    const { ns, name, say } = this.#options;
+    const isNews = !this.#isStatusWritten || status.state !== this.#status?.state;
+    if (!isNews && status.store === this.#status?.store) return;
+    const [key, value] = [toOriginKey(ns, name), JSON.stringify(status)];
+    const then = [{ put: { key, value } }, { put: { key: `${key}.running`, value, lease: this.#lease } }];
+    if ((await this.#commit([{ if: [], then }])) === undefined) return this.#work.resolve();
+    [this.#status, this.#isStatusWritten] = [status, true];
+    const { size } = this.#copies.own;
+    if (isNews && status.reason)
+      say(`${name} is out of sync, and its last known instances (${size}) stay: ${status.reason}`);
+    else if (isNews) say(`${name} is in sync, with ${size} ${size === 1 ? 'instance' : 'instances'}`);
+  }
+}
