@@ -13,18 +13,28 @@ import { examplesOf } from '../../support/examples.ts';
 import { startMuster } from '../../support/muster.ts';
 import { portsInARow } from '../../support/ports.ts';
 import { MUSTERD } from '../../support/programs.ts';
+import { until } from '../../support/until.ts';
 
 const GUIDES = new URL('../../../docs/guide/', import.meta.url);
 
 /** This guide needs a project, and commands that keep running. */
 const WITH_MUSTERD = 'other-languages.md';
+const WITH_TWO_CLUSTERS = 'clusters.md';
 /** The commands of these guides look at what their examples have done. */
 const AFTER_EXAMPLE = ['incidents.md', 'canaries.md', 'lanes.md'];
+
+const toPattern = (lines: readonly string[]) =>
+  new RegExp(
+    `^${lines
+      .join('\n')
+      .replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')
+      .replaceAll('…', '.+')}$`,
+  );
 
 for (const page of readdirSync(GUIDES)) {
   const guide = readFileSync(new URL(page, GUIDES), 'utf8');
   const blocks = guide.match(/(?<=^```console\n)[\s\S]*?(?=^```)/gm);
-  if (blocks === null || page === WITH_MUSTERD) continue;
+  if (blocks === null || page === WITH_MUSTERD || page === WITH_TWO_CLUSTERS) continue;
   test(`the commands of ${page} run`, { skip: skipWithout('curl', 'dig', 'jq') }, async (t) => {
     const cluster = await startMuster(1, { flags: ['--listen-dns=127.0.0.1:0'] });
     t.after(() => cluster.close());
@@ -39,11 +49,7 @@ for (const page of readdirSync(GUIDES)) {
         .replaceAll('npx musterd', `'${process.execPath}' '${MUSTERD}'`)
         .replaceAll('-p 8600', `-p ${dnsPortIn(cluster.members[0]?.log())}`);
       const { stdout } = await promisify(execFile)('sh', ['-c', here], options);
-      const pattern = expected
-        .join('\n')
-        .replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')
-        .replaceAll('…', '.+');
-      assert.match(stdout.trimEnd(), new RegExp(`^${pattern}$`), `${command} printed:\n${stdout}`);
+      assert.match(stdout.trimEnd(), toPattern(expected), `${command} printed:\n${stdout}`);
     }
   });
 }
@@ -80,4 +86,29 @@ test(`the programs and commands of ${WITH_MUSTERD} run`, {
     }
   }
   assert.ok(steps >= 5, `${steps} steps`);
+});
+
+test(`the commands of ${WITH_TWO_CLUSTERS} run`, { skip: skipWithout('curl', 'jq') }, async (t) => {
+  const [here, eu] = await Promise.all([startMuster(1), startMuster(1)]);
+  const guide = readFileSync(new URL(WITH_TWO_CLUSTERS, GUIDES), 'utf8')
+    .replaceAll('http://eu.example.com:2379', `${eu.endpoints}`)
+    .replaceAll('127.0.0.1:2379', `${here.endpoints}`)
+    .replaceAll('npx musterd', `'${process.execPath}' '${MUSTERD}'`);
+  const options = { env: { ...process.env, MUSTER_ENDPOINTS: `${here.endpoints}` } };
+  const importer = new Child('sh', ['-c', `exec ${/(?<=^```sh\n).*/m.exec(guide)}`], options);
+  t.after(() => Promise.all([importer.stop('SIGKILL'), here.close(), eu.close()]));
+  const steps =
+    guide
+      .match(/(?<=^```console\n)[\s\S]*?(?=^```)/gm)
+      ?.join('')
+      .split(/^\$ /m)
+      .slice(1) ?? [];
+  assert.ok(steps.length >= 5);
+  for (const [command = '', ...expected] of steps.map((step) => step.trimEnd().split('\n')))
+    await until(async () =>
+      assert.match(
+        (await promisify(execFile)('sh', ['-c', command], options)).stdout.trimEnd(),
+        toPattern(expected),
+      ),
+    );
 });

@@ -1,9 +1,9 @@
 /**
- * `node test/tools/bench/overhead/main.ts --against folder [--only calls,registrations,idle,busy,rules] [--quick] [--no-register]`
+ * `node test/tools/bench/overhead/main.ts --against folder [--only calls,registrations,idle,busy,rules,sync] [--quick] [--no-register]`
  *
  * Measures what events, traffic and rules cost. The first three parts compare this checkout with another installed one, each with its own
  * SDK. `busy` compares busy callers with idle ones in this checkout, and with `--no-register` those register nothing. `rules` has two rows:
- * calls without rules against the other checkout, and calls with ten routes against none. Each row takes about two and a half minutes. `--quick` only shows that it runs.
+ * calls without rules against the other checkout, and calls with ten routes against none. `sync` compares 20,000 imported instances with local ones. Each row takes about two and a half minutes. `--quick` only shows that it runs.
  */
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
@@ -15,6 +15,7 @@ import {
   prepareRegistrations,
   type Setup,
 } from './parts.ts';
+import { prepareIdleImport, prepareImportedChange } from './sync.ts';
 
 type Measure = () => Promise<number>;
 
@@ -93,6 +94,26 @@ const PARTS: Readonly<Record<string, Part | readonly Part[]>> = {
     isConcurrent: true,
     prepare: prepareBoth(prepareIdleFleet),
   },
+  sync: [
+    {
+      title:
+        "20,000 renewing and imported instances, the members' CPU above an empty cluster's, in % of a core",
+      target: '≤ 0.05',
+      starts: 1,
+      rounds: 3,
+      seconds: 20,
+      isConcurrent: true,
+      prepare: prepareIdleImport,
+    },
+    {
+      title: 'A local and an imported change until a caller has it, in ms',
+      target: '≤ 5',
+      starts: 1,
+      rounds: 5,
+      seconds: 3,
+      prepare: prepareImportedChange,
+    },
+  ],
   busy: {
     title: "Idle and busy callers, the members' CPU in % of a core",
     target: '≤ 2',

@@ -33,9 +33,9 @@ const TEN_ROUTES = [
 ];
 
 const findSdk = ({ checkout }: Setup) => resolve(checkout, 'packages/sdk/src/node/index.ts');
-const listUrls = ({ nodes }: Cluster) => nodes.map(({ url }) => url);
+export const listUrls = ({ nodes }: Cluster) => nodes.map(({ url }) => url);
 
-async function startMembers({ stack, checkout }: Setup, size: number) {
+export async function startMembers({ stack, checkout }: Setup, size: number) {
   const program = musterProgram(resolve(checkout, 'apps/server/src/main.ts'));
   const cluster = await startCluster(program, size, await portsInARow(2 * size));
   stack.defer(cluster.close);
@@ -57,7 +57,7 @@ async function startMembers({ stack, checkout }: Setup, size: number) {
 }
 
 /** Returns the members' CPU time in percent of one core. */
-async function measureCpu({ nodes }: Cluster, seconds: number): Promise<number> {
+export async function measureCpu({ nodes }: Cluster, seconds: number): Promise<number> {
   const read = () => nodes.reduce((sum, { pid }) => sum + cpuSeconds(pid), 0);
   const [before, startMs] = [read(), performance.now()];
   await sleep(seconds * 1000);

@@ -1,0 +1,109 @@
+import assert from 'node:assert/strict';
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, describe, test } from 'node:test';
+import { connect } from '@muster/sdk';
+import { getSyncStatus, listEvents, send } from '@muster/sdk/admin';
+import { syncSuite } from '../../suites/sync-suite.ts';
+import { applyAccess } from '../../support/access.ts';
+import { temporaryDirectory } from '../../support/at-exit.ts';
+import { post } from '../../support/etcd-json.ts';
+import { type MusterCluster, type MusterMember, startMuster } from '../../support/muster.ts';
+import { awaitOutput } from '../../support/musterd-proxy.ts';
+import { awaitIds, awaitState, declare, listIds, QUIET, runSync, startSync } from '../../support/sync.ts';
+
+const started: MusterCluster[] = [];
+async function startBoth(...flags: string[]) {
+  const clusters = await Promise.all([startMuster(1, { flags }), startMuster(1, { flags })]);
+  started.push(...clusters);
+  return {
+    eu: clusters[0].endpoints,
+    us: clusters[1].endpoints,
+    members: clusters.flatMap((one) => one.members),
+  };
+}
+
+const registries = await startBoth();
+after(() => Promise.all(started.map((one) => one.close())));
+syncSuite(() => registries);
+
+describe('with registries of their own', { concurrency: true }, () => {
+  test('a wiped source removes nothing until its instances have had time to return, and a wiped registry is filled again', async (t) => {
+    const urls = await startBoth('--max-txn-ops=8');
+    const [origin, local] = urls.members as [MusterMember, MusterMember];
+    await using eu = connect({ endpoints: urls.eu, ...QUIET });
+    await using us = connect({ endpoints: urls.us, ...QUIET });
+    for (const id of 'abcde') await declare(eu, 'orders', id);
+    const importer = startSync(urls.us, ['cluster', `--from=${urls.eu}`, '--name=eu']);
+    t.after(() => importer.stop('SIGKILL'));
+    await awaitState(us, 'synced');
+    const wipe = async (member: MusterMember) => {
+      await member.stop('SIGKILL');
+      rmSync(member.dataDir, { recursive: true });
+    };
+    await wipe(origin);
+    const { since, reason } = await awaitState(us, 'unreachable');
+    assert.match(`${reason}`, /127\.0\.0\.1/);
+    await origin.start();
+    assert.equal((await awaitState(us, 'empty')).since, since);
+    await declare(eu, 'orders', 'f');
+    await awaitIds(
+      us,
+      'orders',
+      [...'abcdef'].map((id) => `${id}@eu`),
+    );
+    await declare(eu, 'orders', 'a');
+    await awaitIds(us, 'orders', ['a@eu', 'f@eu']);
+
+    await wipe(local);
+    await local.start();
+    await awaitState(us, 'synced');
+    assert.deepEqual(await listIds(us, 'orders'), ['a@eu', 'f@eu']);
+  });
+
+  test('each side has its own login, and a refusal removes nothing', async (t) => {
+    const urls = await startBoth('--bcrypt-cost=4');
+    const services = { orders: {}, reader: { calls: ['*'] }, importer: {} };
+    for (const url of [...urls.eu, ...urls.us]) {
+      for (const name of ['root', ...Object.keys(services)])
+        await post(url, '/v3/auth/user/add', { name, password: name });
+      await post(url, '/v3/auth/user/grant', { user: 'root', role: 'root' });
+      await post(url, '/v3/auth/enable', {});
+      await applyAccess(url, { services }, '--user=root:root');
+    }
+    const open = (endpoints: readonly string[], name: string) =>
+      connect({ endpoints, auth: { name, password: name }, ...QUIET });
+    await using eu = open(urls.eu, 'root');
+    await using us = open(urls.us, 'root');
+    await declare(eu, 'orders', 'a');
+    const file = join(temporaryDirectory('sync'), 'password');
+    writeFileSync(file, 'wrong');
+    const flags = [`--from=${urls.eu}`, '--name=eu', '--from-user=reader', `--from-password-file=${file}`];
+    const importer = startSync(urls.us, ['cluster', ...flags], { MUSTER_USER: 'importer:importer' });
+    t.after(() => importer.stop('SIGKILL'));
+    await awaitOutput(importer, /`sync: true` in the access file/);
+    await applyAccess(`${urls.us}`, { services: { importer: { sync: true } } }, '--user=root:root');
+    assert.match(`${(await awaitState(us, 'refused')).reason}`, /password.*--from-user/);
+    writeFileSync(file, 'reader');
+    await awaitState(us, 'synced');
+    await applyAccess(`${urls.eu}`, { services: { reader: {} } }, '--user=root:root');
+    await awaitState(us, 'refused');
+    assert.deepEqual(await listIds(us, 'orders'), ['a@eu']);
+
+    await using orders = open(urls.us, 'orders');
+    await assert.rejects(send(orders, getSyncStatus()), { code: 'PERMISSION_DENIED' });
+    assert.deepEqual((await send(orders, listEvents({ type: ['sync'] }))).body.events, []);
+  });
+
+  test('a mistake ends the command with what mends it', async () => {
+    const mistakes = {
+      'cluster --name=eu': /2: expected musterd sync cluster --from URL --name NAME/,
+      'cluster --from=x --name=local': /2: name: expected .* not local/,
+      'cluster --from=ftp://x --name=eu': /2: --from: expected http/,
+      'cluster --from=x --name=eu --from-user=ann': /2: .*set MUSTER_FROM_PASSWORD/,
+      'remove nowhere': /1: .* has no origin nowhere/,
+    };
+    for (const [line, said] of Object.entries(mistakes))
+      assert.match(await runSync(registries.us, line.split(' ')), said);
+  });
+});
