@@ -71,6 +71,20 @@ describe('rules and lanes', { concurrency: 2 }, () => {
     );
   });
 
+  test('a lane whose instance is dead borrows those that the rules allow', async (t) => {
+    const { admin, client } = await startOrders(t, to('2'));
+    await send(admin, putLanes({ allowed: true }));
+    const server = createServer((_, response) =>
+      response.writeHead(200, { connection: 'close' }).end('copy'),
+    );
+    await once(server.listen(0, '127.0.0.1').unref(), 'listening');
+    const url = `http://127.0.0.1:${portOf(server)}`;
+    await client().services.register({ name: 'orders', url, lane: 'alice', ttl: '5m', shutdown: false });
+    await reaches(admin, 'copy', IN_LANE);
+    await once(server.close(), 'close');
+    await reaches(admin, 'b', { ...IN_LANE, method: 'POST', body: 'order' });
+  });
+
   test('a rollout owns the rules while it runs, and a later one spares the version that was rolled back', async (t) => {
     const { admin, apply, instance } = await startOrders(t);
     await assert.rejects(send(admin, getRollout(ORDERS)), { code: 'NOT_FOUND' });

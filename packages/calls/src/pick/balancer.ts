@@ -131,8 +131,9 @@ export class Balancer {
     const target = this.#chooseFirst(this.#getPriorities(subset, scheme, nowMs), affinity, nowMs);
     if (!subset.fallback || !target?.isDown(nowMs)) return target;
     // If the others are down as well, each subset keeps its share, so that none looks worse than it is.
-    for (let wider: Subset | undefined = subset.fallback; wider; wider = wider.fallback) {
-      const { serving } = this.#getPriorities(wider, scheme, nowMs).groups;
+    for (let own = subset; own.fallback; own = own.fallback) {
+      if (own.tolerates === 'anything' || (own.tolerates === 'stalls' && !target.wasEjected)) break;
+      const { serving } = this.#getPriorities(own.fallback, scheme, nowMs).groups;
       const remark = ` in place of ${target.instance.id}, which is down`;
       const other = this.#pick(serving, (one) => !one.isDown(nowMs), affinity, remark, nowMs);
       if (other) return other;

@@ -171,7 +171,7 @@ export class Target {
 
   /** Whether requests pile up without a response. After an ejection, one request at a time has to prove the instance. */
   isStalled(nowMs: number): boolean {
-    const isOnTrial = this.#ejections > 0;
+    const isOnTrial = this.wasEjected;
     if (this.inFlight === 0 || this.#unanswered < (isOnTrial ? 1 : STALL.requests)) return false;
     // The requests may be long polls, which only a further request can show.
     if (nowMs - this.#lastAskedMs > STALL.trialMs + this.#lastAskedMs - this.#firstAskedMs) return false;
@@ -193,6 +193,11 @@ export class Target {
   /** Whether it answers nothing or nothing well. One that is ejected for its rate of errors is not down. */
   isDown(nowMs: number): boolean {
     return (this.isEjected(nowMs) && !this.#isEjectedByRate) || this.isStalled(nowMs);
+  }
+
+  /** Whether it has been ejected, and has not recovered since. */
+  get wasEjected(): boolean {
+    return this.#ejections > 0;
   }
 
   isEjected(nowMs: number): boolean {

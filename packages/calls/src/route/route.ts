@@ -21,6 +21,8 @@ export type Subset = {
   includes(instance: Instance): boolean;
   /** Where a request goes if the instances of this subset turn out to be down. Without it, the request fails. */
   readonly fallback?: Subset | undefined;
+  /** What does not send a first attempt to `fallback`. A retry may always go there. */
+  readonly tolerates?: 'stalls' | 'anything';
 };
 
 /** An instance in a lane is never in this subset, so no other request can reach it. */

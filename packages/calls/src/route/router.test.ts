@@ -116,6 +116,26 @@ test('a canary that hangs gets no further calls', () => {
   assert.equal(reach(), '1');
 });
 
+test('a canary keeps its share while the old version is slow', () => {
+  const { time, pick, findTarget } = createPool('12', split(5));
+  for (let i = 0; i < 3; i++) findTarget('1').requestStarted(time.nowMs);
+  time.nowMs += 500;
+  assert.ok(pick(1000).filter((version) => version === '2').length < 100);
+});
+
+test('a version that was rolled back gets no calls because the old one is slow, but only once that is ejected', () => {
+  const { pool, time, reach, findTarget } = createPool('12', split(0));
+  const old = findTarget('1');
+  for (let i = 0; i < 3; i++) old.requestStarted(time.nowMs);
+  time.nowMs += 500;
+  assert.equal(reach(), '1');
+  for (let i = 0; i < 5; i++) pool.record(old, 'failed', 1);
+  assert.equal(reach(), '2');
+  time.nowMs += 60_000;
+  old.requestStarted(time.nowMs);
+  assert.equal(reach(), '2', 'one request at a time has to prove it');
+});
+
 test('only requests in a lane reach its instance, even if all others are dead or gone', () => {
   const { pool, source, reach, findTarget } = createPool('1', [{ to: [{ version: 'a' }] }], true);
   assert.equal(reach(IN_LANE), 'a');
@@ -128,10 +148,16 @@ test('only requests in a lane reach its instance, even if all others are dead or
   assert.throws(() => pool.pick(), { code: 'NO_INSTANCE', message: /only for the lane alice/ });
 });
 
-test('a lane whose instance is dead borrows those that the rules allow', () => {
-  const { pool, reach, findTarget } = createPool('12', split(0), true);
-  pool.record(findTarget('a'), 'absent', 1);
-  assert.equal(reach(IN_LANE), '1');
+test('a lane keeps its requests while its instance waits at a breakpoint, fails, or has just restarted', () => {
+  const { pool, time, reach, findTarget } = createPool('1', [], true);
+  const copy = findTarget('a');
+  for (let i = 0; i < 3; i++) copy.requestStarted(time.nowMs);
+  time.nowMs += 500;
+  assert.equal(reach(IN_LANE), 'a');
+  for (const outcome of ['failed', 'absent'] as const) {
+    for (let i = 0; i < 5; i++) pool.record(copy, outcome, 1);
+    assert.equal(reach(IN_LANE), 'a');
+  }
 });
 
 test('explain names the route, and the instances that none leads to', () => {

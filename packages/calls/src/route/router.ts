@@ -21,6 +21,8 @@ export class Router {
         name: `lane ${lane}`,
         includes: (instance) => instance.lane === lane,
         fallback,
+        // An ordinary instance's answer would hide from a developer that the copy fails.
+        tolerates: 'anything',
       });
   }
 

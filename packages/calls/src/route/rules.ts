@@ -35,7 +35,9 @@ export function compileRoutes(rules: readonly RouteRule[]): CompiledRoute[] {
     );
     const isLeftOver = (instance: Instance) => !tests.some((test) => test?.(instance));
     const includes = (instance: Instance) => targets.some((target) => target.includes(instance));
-    const all = { name, includes, fallback: ORDINARY };
+    // A few slow requests look like a stall, and must neither bring back a version that was rolled back, nor flood a canary.
+    const all: Subset = { name, includes, fallback: ORDINARY, tolerates: 'stalls' };
+    const half = rule.to.reduce((sum, { weight = 1 }) => sum + weight, 0) / 2;
     const targets: CompiledTarget[] = rule.to
       .map((target, at) => ({
         key: describeTarget(target),
@@ -43,6 +45,7 @@ export function compileRoutes(rules: readonly RouteRule[]): CompiledRoute[] {
         weight: target.weight ?? 1,
         includes: (instance: Instance) => ORDINARY.includes(instance) && (tests[at] ?? isLeftOver)(instance),
         fallback: all,
+        ...((target.weight ?? 1) > half && { tolerates: 'stalls' as const }),
       }))
       .filter(({ weight }) => weight > 0);
     const [headers, { pathPrefix = '/' }] = [Object.entries(rule.headers ?? {}), rule];
