@@ -37,6 +37,9 @@ test('among 40 services, a dead one and a failing version lead the overview', NE
   await anns.getByLabel('Reason').fill('making room for 2.2.0');
   await anns.keyboard.press('Enter');
   await anns.getByText('Nobody calls orders-1 any more').waitFor();
+  // The rates on an instance's page must not pass for its own.
+  await anns.getByRole('link', { name: 'orders-1', exact: true }).click();
+  await anns.getByRole('region', { name: 'Callers of the whole service' }).waitFor();
   await anns.close();
 
   const page = await world.open('', { user: 'bob' });

@@ -45,12 +45,18 @@ function groupCallers(calls: readonly Call[], traffic: readonly RatedRow[]): Cal
   return [...callers.values()].sort((a, b) => a.name.localeCompare(b.name));
 }
 
-export function Callers({ service }: { readonly service: string }) {
+export function Callers({
+  service,
+  title = 'Callers',
+}: {
+  readonly service: string;
+  readonly title?: string;
+}) {
   const resource = useCalls(namespace.value, service);
   const traffic = useTraffic(namespace.value, 'caller', service).data?.rows ?? [];
   const [isListed, setListed] = useState(false);
   return (
-    <Card title="Callers" aside={<a href={href(['map'], { service })}>Show on the map</a>}>
+    <Card title={title} aside={<a href={href(['map'], { service })}>Show on the map</a>}>
       <Loaded resource={resource} what="the callers">
         {({ calls }) => (
           <Table

@@ -42,7 +42,7 @@ export function InstancePage({ service, id }: { readonly service: string; readon
             </div>
             <div class="stack">
               <RecentEvents resource={events} service={service} />
-              <Callers service={service} />
+              <Callers service={service} title="Callers of the whole service" />
             </div>
           </div>
         )}
