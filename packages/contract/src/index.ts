@@ -129,6 +129,7 @@ export {
   computeSlowStart,
   instanceIdentity,
   isServing,
+  preferLocal,
   REGISTRATION_TTL_MS,
 } from './serving.ts';
 

@@ -12,6 +12,12 @@ export function isServing({ status, health, weight = 1, url, address, port }: De
   return status === 'up' && health !== 'critical' && weight > 0 && isReachable;
 }
 
+/** Leaves out the instances of other clusters, unless there are only such. */
+export function preferLocal<T extends Pick<Instance, 'cluster'>>(instances: readonly T[]): readonly T[] {
+  const isLocal = ({ cluster }: T) => cluster === undefined;
+  return instances.every(isLocal) || !instances.some(isLocal) ? instances : instances.filter(isLocal);
+}
+
 /** Slow start raises a weight in this many steps, so that every step is worth an update of a proxy. */
 const WARMUP_STEPS = 10;
 

@@ -9,10 +9,14 @@ import { WeightedSet } from './weighted-set.ts';
 /** The priority levels, best first. A level is used only if the earlier ones have no instance left for the request. */
 export const PRIORITIES = [
   'serving',
+  'remote',
   'suspect',
   'critical',
   'draining',
   'draining and critical',
+  'remote and critical',
+  'remote and draining',
+  'remote and draining and critical',
   'failing',
 ] as const;
 export type Priority = (typeof PRIORITIES)[number];
@@ -139,9 +143,14 @@ export class PrioritySet {
 }
 
 export function getPriority(instance: Instance): Priority {
+  const state = getState(instance);
+  if (instance.cluster !== undefined) return state === 'serving' ? 'remote' : `remote and ${state}`;
+  return state === 'serving' && instance.suspect && !instance.trusted ? 'suspect' : state;
+}
+
+function getState(instance: Instance) {
   // An instance that is stopped before it was ever ready drains too.
   if (instance.status === 'draining')
     return instance.health === 'critical' ? 'draining and critical' : 'draining';
-  if (!isServing(instance)) return 'critical';
-  return instance.suspect && !instance.trusted ? 'suspect' : 'serving';
+  return isServing(instance) ? 'serving' : 'critical';
 }

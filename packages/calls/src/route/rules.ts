@@ -6,6 +6,7 @@ import {
   type InstanceFilter,
   isCatchAll,
   isServing,
+  preferLocal,
   type RouteRule,
 } from '@muster/contract';
 import type { Instance } from '../source/source.ts';
@@ -24,7 +25,7 @@ export type CompiledRoute = {
   readonly all: Subset;
 };
 
-/** Compiles routes that `parseRules` has accepted. */
+/** Compiles routes that `parseRules` has accepted. A target has remote instances only if it names their cluster. */
 export function compileRoutes(rules: readonly RouteRule[]): CompiledRoute[] {
   return rules.map((rule, at) => {
     const name = `route ${rule.name ?? at + 1}`;
@@ -43,7 +44,10 @@ export function compileRoutes(rules: readonly RouteRule[]): CompiledRoute[] {
         key: describeTarget(target),
         name: `${name}, to ${describeTarget(target)}`,
         weight: target.weight ?? 1,
-        includes: (instance: Instance) => ORDINARY.includes(instance) && (tests[at] ?? isLeftOver)(instance),
+        includes: (instance: Instance) =>
+          ORDINARY.includes(instance) &&
+          (instance.cluster === undefined || target.cluster !== undefined) &&
+          (tests[at] ?? isLeftOver)(instance),
         fallback: all,
         ...((target.weight ?? 1) > half && { tolerates: 'stalls' as const }),
       }))
@@ -62,7 +66,8 @@ export const findCatchAll = (routes: readonly CompiledRoute[] = []): CompiledRou
 
 /**
  * Returns each serving instance's share of a route's calls, which add up to 1. Within a target, `weigh` divides them. It returns
- * `undefined` if no target has such an instance, so that all instances get their usual share.
+ * `undefined` if no target has such an instance, so that the instances of the best priority get their usual share. Pass the remote
+ * instances too, because a target may name their cluster.
  */
 export function computeShares<T extends Instance>(
   route: CompiledRoute | undefined,
@@ -98,7 +103,7 @@ export function pickServing<T extends Instance>(
   const weigh = (one: T) => one.weight * computeSlowStart(one, wallMs).part;
   const serving = instances.filter((one) => isServing(filter.status ? { ...one, status: 'up' } : one));
   const shares = computeShares(findCatchAll(compileRoutes(rules)), serving, weigh);
-  const weighted = [...(shares?.keys() ?? serving)].map((one) => ({
+  const weighted = [...(shares?.keys() ?? preferLocal(serving))].map((one) => ({
     one,
     weight: shares?.get(one) ?? weigh(one),
   }));
