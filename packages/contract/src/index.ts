@@ -108,6 +108,7 @@ export {
   parseRules,
   replaceCatchAll,
   setVersionShare,
+  splitCatchAll,
 } from './rules.ts';
 export {
   DEFAULT_NAMESPACE,

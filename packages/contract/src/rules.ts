@@ -11,6 +11,7 @@ import {
 } from './instance-schema.ts';
 import { passedBound } from './json-bounds.ts';
 import type { RouteRule, RouteTarget } from './resources.ts';
+import { LOCAL_CLUSTER } from './service-keys.ts';
 
 /** Every caller of a service gets its rules, and tries each route for each call. */
 const RULES_MAX = { routes: 32, targets: 8, headers: 8, bytes: 32 * 1024 };
@@ -124,25 +125,42 @@ function checkText(place: string, value: unknown, pattern: RegExp, expected: str
 export const isCatchAll = ({ headers = {}, pathPrefix = '/' }: RouteRule): boolean =>
   pathPrefix === '/' && Object.keys(headers).length === 0;
 
-/** Gives a version `share` per cent of the calls, and the other targets the rest in their old proportions. */
+/** Returns the targets of the route that takes every request. Among the local ones, `cluster: local` alone becomes the rest. */
+export function splitCatchAll(routes: readonly RouteRule[]): Record<'local' | 'remote', RouteTarget[]> {
+  const to = routes.find(isCatchAll)?.to ?? [];
+  const remote = to.filter(({ cluster = LOCAL_CLUSTER }) => cluster !== LOCAL_CLUSTER);
+  const local = to.filter((one) => !remote.includes(one)).map(({ cluster: _, ...target }) => target);
+  return { local: [...new Map(local.map((one) => [describeTarget(one), one])).values()], remote };
+}
+
+const sumWeights = (targets: readonly RouteTarget[]) =>
+  targets.reduce((sum, { weight = 1 }) => sum + weight, 0);
+
+/** Makes the weights add up to `share`. */
+const scaleWeights = (targets: readonly RouteTarget[], share: number): RouteTarget[] =>
+  targets.map(({ weight = 1, ...filter }) => ({
+    ...filter,
+    weight: weight && Number(((share * weight) / sumWeights(targets)).toPrecision(6)),
+  }));
+
+/** Gives a version `share` per cent of the local calls, and the other local targets the rest in their old proportions. */
 export function setVersionShare(routes: readonly RouteRule[], version: string, share: number): RouteRule[] {
-  const others = routes.find(isCatchAll)?.to.filter((target) => target.version !== version) ?? [];
+  const others = splitCatchAll(routes).local.filter((target) => target.version !== version);
   const old = others.some(({ weight }) => weight !== 0)
     ? others
     : [...others.filter((one) => one.version), {}];
-  const total = old.reduce((sum, { weight = 1 }) => sum + weight, 0);
-  const scale = ({ weight = 1, ...filter }: RouteTarget) => ({
-    ...filter,
-    weight: Number((((100 - share) * weight) / total).toPrecision(6)),
-  });
   // Without other targets, the old instances get calls only while the new version has none.
-  const to = share === 100 ? [{ version }] : [...old.map(scale), { version, weight: share }];
+  const to = share === 100 ? [{ version }] : [...scaleWeights(old, 100 - share), { version, weight: share }];
   return replaceCatchAll(routes, to);
 }
 
-/** Gives other targets to the route that takes every request, or adds such a route. */
-export function replaceCatchAll(routes: readonly RouteRule[], to: RouteTarget[]): RouteRule[] {
+/** Gives other local targets to the route that takes every request, or adds such a route. Other clusters keep their shares. */
+export function replaceCatchAll(routes: readonly RouteRule[], local: RouteTarget[]): RouteRule[] {
   const at = routes.findIndex(isCatchAll);
+  const { remote } = splitCatchAll(routes);
+  const share = 100 * (sumWeights(remote) / sumWeights(routes[at]?.to ?? [{}]));
+  const to =
+    remote.length > 0 ? [...scaleWeights(local, 100 - share), ...scaleWeights(remote, share)] : local;
   return at < 0 ? [...routes, { to }] : routes.with(at, { ...routes[at], to });
 }
 
@@ -164,7 +182,7 @@ export function describeTarget({ weight: _, metadata = {}, ...filter }: RouteTar
 export function describeRoutes(routes: readonly RouteRule[]): string {
   const describe = ({ headers = {}, pathPrefix, to }: RouteRule) => {
     const conditions = [pathPrefix ?? [], Object.entries(headers).map((header) => header.join('='))].flat();
-    const total = to.reduce((sum, { weight = 1 }) => sum + weight, 0);
+    const total = sumWeights(to);
     const formatShare = ({ weight = 1 }: RouteTarget) =>
       to.length > 1 ? ` ${Number(((100 * weight) / total).toFixed(2))} %` : '';
     const targets = to.map((target) => describeTarget(target) + formatShare(target)).join(', ');

@@ -36,6 +36,8 @@ export type ReportRow = {
   readonly instance?: string;
   readonly version?: string;
   readonly zone?: string;
+  /** The instance is in another cluster. */
+  readonly remote?: boolean;
   readonly calls: number;
   readonly errors: number;
   /** Pairs of a bin's index and its count. The sketch's unit is the microsecond. */

@@ -18,7 +18,7 @@ const COUNTS: Partial<Record<Outcome, { calls: number; errors: number; hasLatenc
 };
 
 type Counters = {
-  readonly labels: Pick<ReportRow, 'instance' | 'version' | 'zone'>;
+  readonly labels: Pick<ReportRow, 'instance' | 'version' | 'zone' | 'remote'>;
   calls: number;
   errors: number;
   readonly bins: Map<number, number>;
@@ -69,6 +69,7 @@ export class TrafficMeter {
       instance: hasRoom ? id : '',
       ...(version && { version: [...version].slice(0, 64).join('') }),
       ...(zone && { zone: [...zone].slice(0, 128).join('') }),
+      ...(instance.cluster !== undefined && { remote: true }),
     };
     const key = instance && (hasRoom ? instance : JSON.stringify(labels));
     const counters = this.#rows.get(key) ?? { labels: labels ?? {}, calls: 0, errors: 0, bins: new Map() };

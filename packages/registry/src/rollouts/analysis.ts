@@ -42,8 +42,8 @@ export class Analysis {
     const place = this.#places.get(caller) ?? this.#callers++ % WITNESSES_MAX;
     this.#places.set(caller, place);
     const witness = (this.#witnesses[place] ??= new Witness(this.#step.share / 100));
-    for (const { instance, version, calls, errors, latency = [] } of rows) {
-      if (instance === undefined) continue;
+    for (const { instance, version, remote, calls, errors, latency = [] } of rows) {
+      if (instance === undefined || remote) continue;
       const side = version === this.#step.version ? 'canary' : 'baseline';
       const counts = { calls, errors, noInstance: 0, latency };
       witness.add(side, counts);

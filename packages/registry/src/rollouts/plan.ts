@@ -12,6 +12,7 @@ import {
   type RouteTarget,
   replaceCatchAll,
   setVersionShare,
+  splitCatchAll,
 } from '@muster/contract';
 import type { RulesDocument } from '../routing/keys.ts';
 import type { Verdict } from './analysis.ts';
@@ -39,11 +40,14 @@ export function planStart(
   const [share] = steps;
   if (share === undefined || !steps.every((step, at) => step > (steps[at - 1] ?? 0) && step < 100))
     throw new FieldError('steps', `rising shares between 0 and 100, such as 5,25,50, got ${given}`);
-  const before = routes.find(isCatchAll)?.to ?? [{}];
+  const { local: before, remote } = splitCatchAll(routes);
+  const room = KEPT_TARGETS_MAX - remote.length;
+  if (room < 0)
+    throw new FieldError('routes', `at most ${KEPT_TARGETS_MAX} targets in other clusters during a rollout`);
   const isRest = ({ weight: _, ...filter }: RouteTarget) => Object.keys(filter).length === 0;
   const isPlain = ({ weight: _, version: own, ...filter }: RouteTarget) =>
     own !== undefined && own !== version && versions.has(own) && isRest(filter);
-  const kept = [...before.filter(isPlain).slice(0, KEPT_TARGETS_MAX), ...before.filter(isRest)];
+  const kept = [...before.filter(isPlain).slice(0, room), ...before.filter(isRest)];
   const old = kept.some(({ weight }) => weight !== 0) ? kept : [...kept.filter((one) => !isRest(one)), {}];
   const rollout = { version, steps, every: parseSeconds(every) as number, startedAt: time };
   const reason = `started at ${share} %`;
@@ -74,6 +78,7 @@ export function planShare(routes: readonly RouteRule[], rollout: Rollout): Rules
 
 /** Ends the preference for a promoted version, which would keep all calls on its last instance during the next deploy. */
 export function planUnpin({ routes, rollout }: RulesDocument): RulesDocument {
-  const isLast = routes.findIndex(isCatchAll) === routes.length - 1;
-  return { routes: isLast ? routes.slice(0, -1) : replaceCatchAll(routes, [{}]), rollout };
+  const isNeedless =
+    routes.findIndex(isCatchAll) === routes.length - 1 && splitCatchAll(routes).remote.length === 0;
+  return { routes: isNeedless ? routes.slice(0, -1) : replaceCatchAll(routes, [{}]), rollout };
 }

@@ -2,6 +2,7 @@
 import { groupBy, type Steps, sleep } from '@muster/base';
 import {
   FieldError,
+  type Instance,
   isServing,
   KvError,
   type ReportRow,
@@ -25,6 +26,9 @@ import { planNextStep, planShare, planStart, planUnpin } from './plan.ts';
 const LOOK_EVERY_MS = 500;
 /** This reads a service's instances, and is not urgent. */
 const UNPIN_EVERY_LOOKS = 10;
+
+/** Another cluster has rollouts of its own. */
+const isLocal = ({ cluster }: Instance) => cluster === undefined;
 
 /** `changedAt` names the step. */
 type StepId = ServiceId & Pick<Rollout, 'changedAt'>;
@@ -172,7 +176,7 @@ export class Rollouts {
         SCAN_LIMITS,
         call,
       )) {
-        const instances = kvs.flatMap((kv) => decodeInstance(kv, name.ns) ?? []);
+        const instances = kvs.flatMap((kv) => decodeInstance(kv, name.ns) ?? []).filter(isLocal);
         if (instances.some((one) => one.version !== version)) return;
         count += instances.length;
       }
@@ -199,7 +203,7 @@ export class Rollouts {
 
   async #listInstances(name: ServiceId, call: CallOptions) {
     const { snapshot } = await this.#host.catalog.read(name, call);
-    return snapshot.states.flatMap(({ instances }) => instances.map(({ value }) => value));
+    return snapshot.states.flatMap(({ instances }) => instances.map(({ value }) => value)).filter(isLocal);
   }
 
   #take(ns: string, caller: object, rows: readonly ReportRow[]): void {
