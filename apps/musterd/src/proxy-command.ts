@@ -36,6 +36,13 @@ const FIELDS = {
     flag: 'allow-lanes',
     help: 'Lets requests choose their lane although the proxy listens beyond loopback.',
   },
+  allowHosts: {
+    type: 'words',
+    flag: 'allow-host',
+    expected: 'host names without a port, such as edge.example.com',
+    accepts: (names) => (names as string[]).every((name) => /^[\w.-]+$/.test(name)),
+    help: 'A DNS name by which it is called, as an edge proxy is by other clusters. Repeat the flag for more.',
+  },
 } satisfies Fields;
 
 const COMMAND = {
@@ -48,6 +55,7 @@ open http://NAME.localhost:${PROXY_PORT}/, or give a service a port of its own w
 
 type Values = Partial<Record<'listen' | 'cacheFile' | 'name' | 'namespace' | 'zone' | 'lane', string>> & {
   allowLanes?: boolean;
+  allowHosts?: string[];
   upstream?: string[];
 };
 
@@ -66,10 +74,17 @@ export async function runProxy(args: readonly string[]): Promise<void> {
     const lane = resolveLane(values.lane ?? process.env.MUSTER_LANE);
     return [flags, { ...values, ...(lane && { lane }) }] as const;
   });
-  const { listen = String(PROXY_PORT), upstream, name = 'proxy', allowLanes, ...options } = values;
+  const {
+    listen = String(PROXY_PORT),
+    upstream,
+    name = 'proxy',
+    allowLanes,
+    allowHosts,
+    ...options
+  } = values;
   const { host, port } = parseAddress(listen) as { host: string; port: number };
   const { muster } = await openRegistry(flags, { ...options, clientName: formatClientName(name) });
-  const proxy = new ServiceProxy(muster, say, allowLanes);
+  const proxy = new ServiceProxy(muster, say, allowLanes, allowHosts);
   const stopped = new Promise<string>((resolve) => onStop(resolve, () => process.exit(0)));
   const shown = host.includes(':') ? `[${host}]` : host;
   try {

@@ -158,8 +158,8 @@ function countReads(size: number, status: Instance['status']): number {
     pool.pick();
   });
   for (let id = 0; id <= 50; id++) {
-    // The first changes build the sets.
-    if (id === 1) reads = 0;
+    // The first changes build the sets, and the first expiry an index.
+    if (id === 2) reads = 0;
     registered.apply({ added: [create(size + id)] });
     if (id % 2 === 0) registered.apply({ changed: [{ after: create(id, { status: 'down' }) }] });
     registered.apply({ removed: [{ instance: create(id), reason: id % 2 ? 'expired' : 'deregistered' }] });

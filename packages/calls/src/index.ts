@@ -8,6 +8,7 @@ export {
   copyHeaders,
   groupHeaders,
   MISDIRECTED,
+  parseServiceHeader,
   qualifyName,
   readHeader,
   SERVICE_HEADER,
@@ -22,7 +23,7 @@ export { LoadMeter, LoopMeter } from './load/load-meter.ts';
 export { type OpenProbeConnection, openProbeConnection } from './load/probe-connection.ts';
 export type { Explanation, Scheme } from './pick/balancer.ts';
 export { readLane, replaceLane } from './route/baggage.ts';
-export { instanceMatcher } from './route/instance-filter.ts';
+export { instanceMatcher, splitClusterName } from './route/instance-filter.ts';
 export type { Route, RoutedRequest, Subset } from './route/route.ts';
 export { formatList, ServicePool, type ServicePoolOptions } from './service-pool.ts';
 export { createFixedSource, ListSource } from './source/list-source.ts';

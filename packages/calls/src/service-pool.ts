@@ -160,7 +160,9 @@ export class ServicePool extends Dispatcher implements Upstream {
   #probe(call: Call, target: Target, subset: Subset | undefined, nowMs: number): boolean {
     const balancer = this.#balancer;
     const improve =
-      target.instance.loadProbes && this.#probes.prepare(balancer.last as Choice, balancer.latencyMs, nowMs);
+      target.instance.loadProbes &&
+      !target.isRemote &&
+      this.#probes.prepare(balancer.last as Choice, balancer.latencyMs, nowMs);
     if (!improve) return false;
     call.prepareToWait();
     // Tracers look for a request's parent in the context in which it is sent.

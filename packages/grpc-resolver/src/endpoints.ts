@@ -7,31 +7,49 @@ export type MusterEndpoint = experimental.Endpoint & {
   readonly weight: number;
   readonly zone?: string;
   readonly lane?: string;
+  /** The other cluster that it is in. */
+  readonly cluster?: string;
+  /** It gets calls only if neither a local nor a remote instance that serves has a connection. */
+  readonly isLastResort?: true;
 };
 
 /**
  * Returns the instances that may get calls. Draining instances are included only if no other is left. Those to which no route leads
- * stand in for the others.
+ * stand in for the others. With remote instances, all are included, because only the connections show which can be reached.
  */
 export function toEndpoints(view: ServiceView): readonly MusterEndpoint[] {
-  const isInReserve = ({ lane, url, status, health, weight, suspect }: Instance) =>
-    (lane || view.routes.length > 0) &&
-    url &&
-    status === 'up' &&
-    health !== 'critical' &&
-    weight > 0 &&
-    !suspect;
-  return view
-    .explain()
-    .instances.flatMap(({ called, instance }) =>
-      called || isInReserve(instance) ? toEndpoint(instance) : [],
-    );
+  const { instances } = view.explain();
+  const hasRemote = instances.some(({ instance }) => instance.cluster);
+  return instances.flatMap(({ called, instance }) => {
+    const { lane, url = '', status, health, weight, suspect } = instance;
+    if (called) return toEndpoint(instance);
+    if (!(lane || hasRemote || view.routes.length > 0) || weight <= 0 || !isUrl(url)) return [];
+    if (status === 'up' && health !== 'critical' && !suspect) return toEndpoint(instance);
+    const isLastResort = hasRemote && !lane && (status === 'up' || status === 'draining');
+    return isLastResort ? { ...toEndpoint(instance), isLastResort } : [];
+  });
 }
 
-export function toEndpoint({ id, url, weight, zone, lane }: Instance): MusterEndpoint {
+/** A direct write to the store bypasses the registry's validation. */
+function isUrl(text: string): boolean {
+  try {
+    return Boolean(new URL(text));
+  } catch {
+    return false;
+  }
+}
+
+export function toEndpoint({ id, url, weight, zone, lane, cluster }: Instance): MusterEndpoint {
   const { hostname, port, protocol } = new URL(url as string);
   // gRPC defaults to port 443.
   const usual = protocol === 'http:' ? 80 : 443;
   const address = { host: hostname.replace(/^\[|\]$/g, ''), port: port === '' ? usual : Number(port) };
-  return { addresses: [address], id, weight, ...(zone !== undefined && { zone }), ...(lane && { lane }) };
+  return {
+    addresses: [address],
+    id,
+    weight,
+    ...(zone !== undefined && { zone }),
+    ...(lane && { lane }),
+    ...(cluster && { cluster }),
+  };
 }

@@ -14,7 +14,10 @@ export function registerResolver(
   muster: Registry,
   { scheme = 'muster' }: { readonly scheme?: string } = {},
 ): void {
-  const views = new SharedViews((name, signal) => muster.services.discover(name, { signal }));
+  const views = new SharedViews((name, signal) => {
+    const { service, ...filter } = splitName(name);
+    return muster.services.discover(service, { ...filter, signal });
+  });
 
   class MusterResolver extends ServiceResolver {
     constructor(
@@ -27,12 +30,18 @@ export function registerResolver(
 
     /** With TLS, the certificate must contain this name. */
     static getDefaultAuthority(target: experimental.GrpcUri): string {
-      return serviceIn(target);
+      return splitName(serviceIn(target)).service;
     }
   }
   experimental.registerResolver(scheme, MusterResolver);
   bypassProxy(scheme);
   describeCalls(scheme, () => muster.getLane());
+}
+
+/** `orders.eu.cluster` asks for one cluster, also with the `.muster` of its host name. */
+function splitName(name: string): { readonly service: string; readonly cluster?: string } {
+  const [, service = name, cluster] = /^(.+)\.([^.]+)\.cluster(?:\.muster)?$/.exec(name) ?? [];
+  return { service, ...(cluster && { cluster }) };
 }
 
 function serviceIn(target: experimental.GrpcUri): string {

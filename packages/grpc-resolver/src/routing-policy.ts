@@ -14,19 +14,22 @@ const CONNECT_MS = 3_000;
 
 type Leaf = {
   readonly policy: experimental.LeafLoadBalancer;
-  readonly isInLane: boolean;
+  readonly isRemote: boolean;
   /** This runs while calls may wait for the connection. */
   timer?: NodeJS.Timeout | undefined;
 };
 
 const toKey = (endpoint: MusterEndpoint) =>
-  `${endpoint.lane ?? ''} ${experimental.endpointToString(endpoint)}`;
+  `${endpoint.lane ?? ''} ${endpoint.cluster ?? ''} ${experimental.endpointToString(endpoint)}`;
+const rank = ({ cluster, isLastResort }: MusterEndpoint) => (isLastResort ? 2 : 0) + (cluster ? 1 : 0);
 const isReady = ({ policy }: Leaf) => policy.getConnectivityState() === READY;
 
-/** The policy of a service that has rules or lanes. It keeps the connections, and the view picks the instance for each call. */
+/** The policy of a service that has rules, lanes or remote instances. It keeps the connections, and the view picks the instance for each call. */
 class RoutingPolicy implements experimental.LoadBalancer, experimental.Picker {
   readonly #channel: experimental.ChannelControlHelper;
   readonly #leaves = new Map<string, Leaf>();
+  /** The endpoints outside the lanes, by priority. */
+  #levels: MusterEndpoint[][] = [];
   #options: ChannelOptions = {};
   #isPaused = false;
   #lastError = '';
@@ -44,8 +47,9 @@ class RoutingPolicy implements experimental.LoadBalancer, experimental.Picker {
     this.#options = options;
     const endpoints = list.value as MusterEndpoint[];
     this.#close(new Set(endpoints.map(toKey)));
-    // Only a caller that uses a lane connects to its instances.
-    for (const endpoint of endpoints) if (endpoint.lane === undefined) this.#connect(endpoint);
+    this.#levels = [0, 1, 2, 3].map((level) => endpoints.filter((one) => !one.lane && rank(one) === level));
+    // Only a caller that uses a lane or a fallback connects to its instances.
+    for (const endpoint of this.#levels.find(({ length }) => length > 0) ?? []) this.#connect(endpoint);
     this.#publish();
     return true;
   }
@@ -59,7 +63,7 @@ class RoutingPolicy implements experimental.LoadBalancer, experimental.Picker {
         let mayWait = false;
         for (let draw = 0; draw < DRAWS; draw++) {
           const leaf = this.#connect(toEndpoint(view.pick({ path, headers: { ...headers, baggage } })));
-          if (isReady(leaf)) return leaf.policy.getPicker().pick(call);
+          if (isReady(leaf)) return this.#send(leaf, call);
           mayWait ||= leaf.timer !== undefined;
         }
         if (mayWait) return new experimental.QueuePicker(this).pick(call);
@@ -68,12 +72,25 @@ class RoutingPolicy implements experimental.LoadBalancer, experimental.Picker {
       details = (error as Error).message;
     }
     // A rule never causes an outage.
-    const ordinary = [...this.#leaves.values()].filter(({ isInLane }) => !isInLane);
-    const ready = ordinary.filter(isReady);
-    const leaf =
-      ready[Math.floor(Math.random() * ready.length)] ??
-      ordinary.find(({ policy }) => policy.getConnectivityState() === CONNECTING);
-    return (leaf?.policy.getPicker() ?? new experimental.UnavailablePicker({ details })).pick(call);
+    let isConnecting = false;
+    for (const level of this.#levels) {
+      const leaves = level.map((endpoint) => this.#connect(endpoint));
+      const ready = leaves.filter(isReady);
+      const leaf = ready[Math.floor(Math.random() * ready.length)];
+      if (leaf) return this.#send(leaf, call);
+      isConnecting ||= leaves.some(({ policy }) => policy.getConnectivityState() === CONNECTING);
+      if (isConnecting && leaves.some(({ timer }) => timer)) break;
+    }
+    return (
+      isConnecting ? new experimental.QueuePicker(this) : new experimental.UnavailablePicker({ details })
+    ).pick(call);
+  }
+
+  /** A remote instance may be behind an edge proxy, which takes the service from this header. */
+  #send({ policy, isRemote }: Leaf, call: experimental.PickArgs): experimental.PickResult {
+    const view: ServiceView = this.#options[VIEW_OPTION];
+    if (isRemote) call.metadata.set('muster-service', `${view.namespace}/${view.all[0]?.service}@`);
+    return policy.getPicker().pick(call);
   }
 
   #connect(endpoint: MusterEndpoint): Leaf {
@@ -95,7 +112,7 @@ class RoutingPolicy implements experimental.LoadBalancer, experimental.Picker {
       },
     });
     const policy = new experimental.LeafLoadBalancer(endpoint, helper, this.#options, '');
-    const leaf: Leaf = { policy, isInLane: endpoint.lane !== undefined };
+    const leaf: Leaf = { policy, isRemote: endpoint.cluster !== undefined };
     this.#leaves.set(toKey(endpoint), leaf);
     this.#isPaused = true;
     policy.startConnecting();

@@ -137,7 +137,9 @@ export class ServiceResolver implements experimental.Resolver {
     const endpoints = toEndpoints(view);
     // An empty list from a stale view is not trustworthy, so the channel keeps its endpoints.
     if (endpoints.length === 0 && view.stale && this.#published !== '') return;
-    const isRouted = view.routes.length > 0 || endpoints.some(({ lane }) => lane);
+    const isRouted =
+      view.routes.length > 0 ||
+      endpoints.some(({ lane, cluster, isLastResort }) => lane || cluster || isLastResort);
     const text = endpoints.length > 0 ? JSON.stringify([isRouted, endpoints]) : whyNoPick(view);
     // Many changes to an instance leave its endpoint as it is, and every update costs the channel work.
     if (text === this.#published) return;

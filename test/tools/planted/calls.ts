@@ -42,8 +42,8 @@ export const CALL_BUGS = [
     'unsent-call-is-retried-once',
     'unsent',
     'attempt/call.ts',
-    'if (!next || (',
-    'if (!next || this.#tried.length > 1 || (',
+    'if (!next || (wasSent',
+    'if (!next || this.#tried.length > 1 || (wasSent',
   ),
   bug(
     'call-waits-for-a-vanished-host',

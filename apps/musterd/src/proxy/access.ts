@@ -27,7 +27,7 @@ export function checkPage(known: Head['known']): void {
   if (origin === undefined && known['sec-fetch-site'] !== 'cross-site') return;
   // A server passes on the headers of its own users. A page cannot add these without asking first, which is refused here.
   if (known.via ?? known.forwarded ?? known['x-forwarded-for'] ?? known['x-forwarded-host']) return;
-  if (isOwnPage(origin ?? referer, host)) return;
+  if (known['muster-service'] || isOwnPage(origin ?? referer, host)) return;
   const remedy =
     'Enter the address in the browser yourself. A server that passes on such requests must add X-Forwarded-For';
   throw new Refusal(

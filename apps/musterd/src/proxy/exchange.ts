@@ -7,6 +7,7 @@ const READ = [
   'content-length',
   'content-type',
   'forwarded',
+  'muster-service',
   'origin',
   'referer',
   'sec-fetch-site',

@@ -1,8 +1,16 @@
 /** Gives programs in any language the SDK's calls by name. docs/reference/proxy.md has its rules. */
 import { randomBytes } from 'node:crypto';
 import type { AddressInfo, Server, Socket } from 'node:net';
-import { type CallOptions, DispatcherCall, type LegacyHandler, startsWithSettings } from '@muster/calls';
-import { isLoopback, isServiceName, parseUrl } from '@muster/contract';
+import {
+  type CallOptions,
+  DispatcherCall,
+  type LegacyHandler,
+  parseServiceHeader,
+  SERVICE_HEADER,
+  splitClusterName,
+  startsWithSettings,
+} from '@muster/calls';
+import { isLoopback, isServiceName, LOCAL_CLUSTER, parseUrl } from '@muster/contract';
 import type { Client } from '@muster/sdk';
 import { CALLS_OF_CLIENTS, type CallsByName } from '@muster/sdk/calls';
 import { checkPage, isPrivateName, splitAuthority } from './access.ts';
@@ -46,6 +54,7 @@ export class ServiceProxy {
   readonly #calls: CallsByName;
   readonly #warn: (text: string) => void;
   readonly #allowsLanes: boolean;
+  readonly #hosts: ReadonlySet<string>;
   readonly #dottedNames: DottedNames;
   readonly #relay = new Relay(
     process.env,
@@ -59,9 +68,15 @@ export class ServiceProxy {
 
   /**
    * `warn` hears what no response can say. With `allowsLanes`, requests may choose their lane also beyond loopback. The proxy
-   * variables of the environment are read now.
+   * variables of the environment are read now. `hosts` are the DNS names by which it may be called.
    */
-  constructor(muster: Client, warn: (text: string) => void, allowsLanes = false) {
+  constructor(
+    muster: Client,
+    warn: (text: string) => void,
+    allowsLanes = false,
+    hosts: readonly string[] = [],
+  ) {
+    this.#hosts = new Set(hosts.map((host) => host.toLowerCase()));
     this.#allowsLanes = allowsLanes;
     this.#dottedNames = new DottedNames(muster);
     this.#muster = muster;
@@ -225,15 +240,17 @@ export class ServiceProxy {
     const [, label, zone] = SERVICE_HOST.exec(name) ?? [];
     const isProxied = isTunnel || named !== undefined;
     const isByName = zone === 'muster' || (zone && (!isProxied || port === entrance.port));
-    const service = entrance.service ?? (isByName ? label : undefined);
+    const imported = isProxied || entrance.service ? undefined : this.#readImported(exchange, label, zone);
+    const service = entrance.service ?? imported ?? (isByName ? label : undefined);
     if (isTunnel && (entrance.service || !exchange.hijack))
       throw new Refusal(405, 'METHOD_NOT_ALLOWED', 'CONNECT needs HTTP/1.1, and the port for all services');
-    // A server that passes on a request keeps its own `Host`, which has another port.
-    if (!isProxied && !isPrivateName(name) && !zone && (!service || (port ?? 80) === entrance.port))
+    // A server that passes on a request keeps its own `Host`, which has another port. No page speaks HTTP/2 without TLS.
+    const isFromServer = imported ? isGrpc(exchange) : service && (port ?? 80) !== entrance.port;
+    if (!isProxied && !isPrivateName(name) && !zone && !isFromServer && !this.#hosts.has(name))
       throw new Refusal(
         403,
         'PERMISSION_DENIED',
-        `${name} is not a name of this proxy: use its address, NAME.muster or NAME.localhost`,
+        `${name} is not a name of this proxy: use its address, NAME.muster or NAME.localhost, or give musterd proxy --allow-host ${name}`,
       );
     if (service === undefined)
       return isProxied
@@ -245,12 +262,40 @@ export class ServiceProxy {
       isSecure: scheme?.length === 5,
       virtualHost: zone === 'localhost' ? authority : undefined,
     };
-    if (entrance.service || zone !== 'localhost' || !service.includes('.'))
+    if (
+      entrance.service ||
+      zone !== 'localhost' ||
+      !service.includes('.') ||
+      splitClusterName(service).cluster
+    )
       return this.#forward(exchange, entrance, { service, lane: entrance.lane }, how);
     this.#dottedNames
       .split(service)
       .then((destination) => exchange.isOver || this.#forward(exchange, entrance, destination, how))
       .catch((error) => sendRefusal(exchange, explainFailure(error, 'the registry', false)));
+  }
+
+  /**
+   * A caller in another cluster has this proxy's URL for an instance, and names the service in a header. Returns the name of that
+   * service's local instances, so that no request bounces between clusters. `label` and `zone` are what the host says.
+   */
+  #readImported(
+    { known }: Exchange,
+    label: string | undefined,
+    zone: string | undefined,
+  ): string | undefined {
+    const header = known[SERVICE_HEADER];
+    const named = header && parseServiceHeader(header);
+    if (!named) return undefined;
+    const { namespace, service } = named;
+    // The other cluster's proxy keeps a host under `.localhost`. With any other name, a service has passed on its own header.
+    if (zone && !(zone === 'localhost' && `${label}.`.startsWith(`${service}.`))) return undefined;
+    if (namespace === this.#calls.namespace) return `${service}.${LOCAL_CLUSTER}.cluster`;
+    throw new Refusal(
+      503,
+      'NO_INSTANCE',
+      `this proxy serves another namespace: start one with --namespace ${namespace}`,
+    );
   }
 
   #forward(
@@ -259,7 +304,7 @@ export class ServiceProxy {
     { service, lane: named }: Destination,
     { path, isSecure, virtualHost }: { path: string; isSecure: boolean; virtualHost: string | undefined },
   ): void {
-    if (!isServiceName(service))
+    if (!isServiceName(splitClusterName(service).service))
       throw new Refusal(400, 'BAD_REQUEST', `${service} is not the name of a service`);
     const lane = entrance.allowsLanes ? named : undefined;
     if (exchange.method === 'CONNECT')

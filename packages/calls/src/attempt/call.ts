@@ -2,6 +2,7 @@ import { assert } from '@muster/base';
 import { type Instance, isServing } from '@muster/contract';
 import { MusterError, toMusterError } from '@muster/contract/client';
 import type { Balancer, ChoiceOptions, Scheme } from '../pick/balancer.ts';
+import { REMOTE_TRIES } from '../pick/failover.ts';
 import type { Target } from '../pick/outlier-detection.ts';
 import { readLane, replaceLane } from '../route/baggage.ts';
 import type { RoutedRequest, Subset } from '../route/route.ts';
@@ -79,6 +80,7 @@ export abstract class Call implements RoutedRequest {
   #retries = 0;
   #crashes = 0;
   #ejectedTried = 0;
+  #onlyRemote = false;
   /** This instance may get the request a second time, over a new connection. */
   #hungUp: Target | undefined;
   #secondChance: Target | undefined;
@@ -193,7 +195,7 @@ export abstract class Call implements RoutedRequest {
     this.#attempts = retry === 'never' ? [] : this.#attempts.filter((other) => other !== failed);
     if (retry === 'sent' && this.#mayRepeat(failed)) {
       // A sound instance that has only closed an idle connection is better than a last resort.
-      if (!failed.wasCutOff && mayBeIdleClose(error) && !this.#hasServingLeft()) {
+      if (!failed.wasCutOff && mayBeIdleClose(error) && !this.#hasServingLeft(failed.target)) {
         this.#tried = this.#tried.filter((target) => target !== failed.target);
         this.#hungUp = failed.target;
       }
@@ -229,8 +231,22 @@ export abstract class Call implements RoutedRequest {
   }
 
   #mayRepeat({ wasCutOff }: Attempt): boolean {
-    if (!wasCutOff && ++this.#crashes >= CRASHES_MAX) return false;
-    return this.#retries++ < RETRIES_MAX && this.isBodyWhole && this.isIdempotent;
+    const isWithinLimits = (wasCutOff || ++this.#crashes < CRASHES_MAX) && this.#retries++ < RETRIES_MAX;
+    return this.isBodyWhole && this.isIdempotent && (isWithinLimits || this.#leaveCluster());
+  }
+
+  /**
+   * The death of all local instances exhausts every limit on retries. So a request that has not been in another cluster may still go
+   * there, without the budget. Returns whether it does.
+   */
+  #leaveCluster(): boolean {
+    if (!this.canLeaveCluster()) return false;
+    this.#ejectedTried = 0;
+    return (this.#onlyRemote = true);
+  }
+
+  protected canLeaveCluster(): boolean {
+    return !this.#tried.some(({ isRemote }) => isRemote) && this.#choose(true) !== undefined;
   }
 
   #giveUp(error: Error): void {
@@ -255,41 +271,50 @@ export abstract class Call implements RoutedRequest {
   }
 
   #sendAgain(wasSent: boolean): boolean {
-    const next = this.#next();
+    let next = this.#next();
     // A request that was not sent has put no load on the service.
-    if (!next || (wasSent && !this.#service.budget.spend())) return false;
+    if (!next || (wasSent && !this.#service.budget.spend()))
+      next = this.#leaveCluster() ? this.#next() : undefined;
+    if (!next) return false;
     this.#send(next);
     return true;
   }
 
-  /** A host that is gone ignores attempts to connect. A slow connection is no reason for a last resort, though. */
+  /** A host that is gone ignores attempts to connect. A slow connection is no reason for a last resort, though, unless a link may be cut. */
   connectToAnother(): void {
     const slow = this.#attempts.at(-1);
     if (!slow) return;
     const next = this.#next();
-    if (!next || !isServing(next.instance)) {
+    const nowMs = this.#service.clock.nowMs();
+    const { isRemote } = slow.target;
+    if (!next || (isRemote && !next.isRemote ? next.isEjected(nowMs) : !isServing(next.instance))) {
       this.#slow = slow;
       this.#awaitInstances(() => this.#slow === slow && this.connectToAnother());
       return;
     }
     // The budget spares a service that is slow to accept connections, which an ejected or stalled instance does not show.
-    if (slow.target.errorRate(this.#service.clock.nowMs()) === 1 || this.#service.budget.spend())
-      this.#send(next);
+    const isFree = slow.target.errorRate(nowMs) === 1 || (isRemote && this.#tried.length <= REMOTE_TRIES);
+    if (isFree || this.#service.budget.spend()) this.#send(next);
   }
 
-  #hasServingLeft(): boolean {
+  #hasServingLeft(failed: Target): boolean {
     const next = this.#next();
-    return next !== undefined && isServing(next.instance);
+    return next !== undefined && isServing(next.instance) && (failed.isRemote || !next.isRemote);
   }
 
-  #next(): Target | undefined {
-    if (this.isBodyLost) return undefined;
-    const next = this.#service.choose({
+  #choose(onlyRemote: boolean): Target | undefined {
+    return this.#service.choose({
       scheme: this.scheme,
       affinity: this.affinity,
       subset: this.#subset,
       not: this.#tried,
+      onlyRemote,
     });
+  }
+
+  #next(): Target | undefined {
+    if (this.isBodyLost) return undefined;
+    const next = this.#choose(this.#onlyRemote);
     const isEjected = next?.isEjected(this.#service.clock.nowMs());
     return isEjected && this.#ejectedTried++ >= EJECTED_TRIED_MAX ? undefined : next;
   }

@@ -9,6 +9,12 @@ export const MISDIRECTED = 421;
 export const qualifyName = (namespace: string | undefined, service: string): string =>
   `${encodeURIComponent(namespace ?? DEFAULT_NAMESPACE)}/${encodeURIComponent(service)}`;
 
+/** Reads the header's value. Valid names need no decoding. */
+export function parseServiceHeader(value: string): { namespace: string; service: string } | undefined {
+  const [, namespace, service] = /^([^/@]+)\/([^/@]+)@[^,]*$/.exec(value) ?? [];
+  return namespace && service ? { namespace, service } : undefined;
+}
+
 /** Headers as either kind of handler gets them: by lowercase name, or as a list of alternating names and values. */
 export type RawHeaders = Readonly<Record<string, unknown>> | readonly unknown[] | null;
 

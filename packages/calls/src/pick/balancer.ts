@@ -2,9 +2,10 @@ import type { Chance, Clock } from '@muster/base';
 import { computeSlowStart, instanceIdentity } from '@muster/contract';
 import { ORDINARY, type Subset } from '../route/route.ts';
 import type { Instance } from '../source/source.ts';
+import { listStandIns, orderForRetry, Trials } from './failover.ts';
 import { pickLeastLoaded } from './least-loaded.ts';
 import { ERROR_RATE, type Outcome, Target } from './outlier-detection.ts';
-import { explainExclusion, PRIORITIES, type Priority, PrioritySet } from './priority-set.ts';
+import { explainExclusion, getPriority, type Priority, PrioritySet } from './priority-set.ts';
 import type { Accepts, WeightedSet } from './weighted-set.ts';
 
 type BalancerOptions = {
@@ -18,6 +19,10 @@ type BalancerOptions = {
 const URLS_FOR = { http: /^https?:/i, https: /^https:/i, grpc: /^(?:grpcs?|h2c):/i, tcp: /^/ } as const;
 export type Scheme = keyof typeof URLS_FOR;
 
+/** A remote instance may have the URL of an edge proxy, which takes gRPC too. */
+const fitsScheme = ({ url = '', cluster }: Instance, scheme: Scheme) =>
+  URLS_FOR[scheme].test(url) || (cluster !== undefined && scheme === 'grpc' && URLS_FOR.http.test(url));
+
 export type ChoiceOptions = {
   /** Instances whose URLs do not fit are chosen only if no other can be, so that the caller can say what is wrong. */
   readonly scheme?: Scheme | undefined;
@@ -27,6 +32,8 @@ export type ChoiceOptions = {
   readonly subset?: Subset | undefined;
   /** The instances that this request has already tried. */
   readonly not?: readonly Target[] | undefined;
+  /** Limits a retry to the instances of other clusters. */
+  readonly onlyRemote?: boolean | undefined;
 };
 
 /** An instance that was chosen, and why. `candidates` are those that would have done as well, if there was such a choice. */
@@ -70,6 +77,8 @@ export type Explanation = {
 export class Balancer {
   readonly #options: BalancerOptions;
   readonly #targets = new Map<string, Target>();
+  readonly #remote = new Set<Target>();
+  readonly #trials = new Trials();
   readonly #levels = new WeakMap<Subset, Levels>();
   /** The targets of the latest changes. Levels catch up on them when a request needs them, so unused ones cost nothing. */
   readonly #log: Target[] = [];
@@ -108,6 +117,8 @@ export class Balancer {
     const target = known ?? new Target(instance);
     if (known) known.update(instance);
     else this.#targets.set(target.identity, target);
+    if (target.isRemote) this.#remote.add(target);
+    else this.#remote.delete(target);
     this.#weigh(target);
     this.#logChange(target);
   }
@@ -116,24 +127,38 @@ export class Balancer {
     const target = this.#targets.get(identity);
     this.#targets.delete(identity);
     if (!target) return;
+    this.#remote.delete(target);
     this.#warming.delete(target);
     this.#logChange(target);
   }
 
   /** Returns `undefined` if no instance can be called, even as a last resort. */
   choose(
-    { scheme, affinity, subset = ORDINARY, not }: ChoiceOptions = {},
+    { scheme, affinity, subset = ORDINARY, not, onlyRemote }: ChoiceOptions = {},
     nowMs = this.#options.clock.nowMs(),
   ): Target | undefined {
     this.#scheme = scheme;
     this.#subset = subset;
-    if (not) return this.#chooseForRetry(subset, not, affinity, nowMs);
-    const target = this.#chooseFirst(this.#getPriorities(subset, scheme, nowMs), affinity, nowMs);
-    if (!subset.fallback || !target?.isDown(nowMs)) return target;
+    if (not) return this.#chooseForRetry(subset, not, onlyRemote, affinity, nowMs);
+    const priorities = this.#getPriorities(subset, scheme, nowMs);
+    const first = this.#chooseFirst(priorities, affinity, nowMs);
+    const target = first && this.#widen(first, subset, affinity, nowMs);
+    if (!target || this.#remote.size === 0 || subset.tolerates === 'anything') return target;
+    const chosen = target.isDown(nowMs) ? this.#failOver(target, subset, affinity, nowMs) : target;
+    if (!chosen.isRemote && priorities.hasLocal) return chosen;
+    const ejected = priorities.pickEjected(!chosen.isRemote, this.#options.prng);
+    if (!ejected || !this.#trials.admit(ejected, nowMs)) return chosen;
+    this.last = { target: ejected, why: () => 'a trial of whether calls can return to its cluster' };
+    return ejected;
+  }
+
+  /** Replaces an instance that is down by a local one of a wider subset. */
+  #widen(target: Target, subset: Subset, affinity: string | undefined, nowMs: number): Target {
+    if (!subset.fallback || !target.isDown(nowMs)) return target;
     // If the others are down as well, each subset keeps its share, so that none looks worse than it is.
     for (let own = subset; own.fallback; own = own.fallback) {
       if (own.tolerates === 'anything' || (own.tolerates === 'stalls' && !target.wasEjected)) break;
-      const { serving } = this.#getPriorities(own.fallback, scheme, nowMs).groups;
+      const { serving } = this.#getPriorities(own.fallback, this.#scheme, nowMs).groups;
       const remark = ` in place of ${target.instance.id}, which is down`;
       const other = this.#pick(serving, (one) => !one.isDown(nowMs), affinity, remark, nowMs);
       if (other) return other;
@@ -141,9 +166,25 @@ export class Balancer {
     return target;
   }
 
+  /** Replaces an instance that is down, if its peers are down too. One that is only stalled is still better than an ejected one. */
+  #failOver(down: Target, subset: Subset, affinity: string | undefined, nowMs: number): Target {
+    const { last } = this;
+    const tests: Accepts[] = [(one) => !one.isDown(nowMs)];
+    if (down.isEjected(nowMs)) tests.push((one) => !one.isEjected(nowMs));
+    const other = this.#search(subset, tests, listStandIns(down.isRemote), affinity, nowMs);
+    if (!other) return down;
+    const [own, others] = [down.instance, other.instance];
+    if (other.lastFailure || own.cluster !== others.cluster || getPriority(own) !== getPriority(others))
+      return other;
+    // A peer is sound, so the usual choice holds: keys stay, and the first to recover does not attract all calls.
+    this.last = last;
+    return down;
+  }
+
   /** Whether a subset has an instance that is more than a last resort. */
   isServing(subset: Subset, nowMs = this.#options.clock.nowMs()): boolean {
-    return this.#getPriorities(subset, undefined, nowMs).groups.serving.size > 0;
+    const { serving, remote } = this.#getPriorities(subset, undefined, nowMs).groups;
+    return serving.size > 0 || remote.size > 0;
   }
 
   #chooseFirst(priorities: PrioritySet, affinity: string | undefined, nowMs: number): Target | undefined {
@@ -157,7 +198,8 @@ export class Balancer {
     const most = Math.min(ERROR_RATE.reliable, errorRate - ERROR_RATE.tolerated);
     const isReliable = (one: Target) => one.errorRate(nowMs) <= most;
     const remark = ` in place of ${target.instance.id}, which has errors`;
-    for (const candidates of new Set([usual, groups.serving, groups.suspect])) {
+    const suspects = groups.remote.size > 0 ? [] : [groups.suspect];
+    for (const candidates of new Set([usual, groups.serving, ...suspects])) {
       const better = this.#pick(candidates, isReliable, affinity, remark, nowMs);
       if (better) return better;
     }
@@ -176,7 +218,17 @@ export class Balancer {
       const sample = Math.log1p(latencyMs as number);
       this.#logLatency = sample + ((this.#logLatency ?? sample) - sample) * (1 - LATENCY_WEIGHT);
     }
-    if (target.record(outcome, sinceMs, nowMs, latencyMs ?? nowMs - sinceMs)) this.#logChange(target);
+    if (!target.record(outcome, sinceMs, nowMs, latencyMs ?? nowMs - sinceMs)) return;
+    this.#logChange(target);
+    if (!target.isRemote || (outcome !== 'absent' && outcome !== 'unreachable')) return;
+    // The instances behind one edge proxy are out of reach together.
+    for (const other of this.#remote)
+      if (
+        other !== target &&
+        other.instance.url === target.instance.url &&
+        other.record(outcome, sinceMs, nowMs, 0)
+      )
+        this.#logChange(other);
   }
 
   /** Explains up to `limit` instances, sorted by service and id, with the suspects last. */
@@ -185,6 +237,9 @@ export class Balancer {
     const ordinary = this.#getPriorities(ORDINARY, this.#scheme, nowMs);
     const inLanes = this.#getPriorities(IN_LANES, this.#scheme, nowMs);
     const findPriorities = ({ instance }: Target) => (instance.lane === undefined ? ordinary : inLanes);
+    const { first, groups } = ordinary;
+    const standIns = groups.remote.size > 0 ? listStandIns(first === 'remote') : [];
+    const level = standIns.find((one) => groups[one].some((target) => !target.isDown(nowMs))) ?? first;
     const targets: Target[] = [];
     for (const target of this.#targets.values()) if (targets.push(target) >= limit) break;
     const rank = ({ instance }: Target) => (instance.suspect ? 1 : 0);
@@ -192,7 +247,7 @@ export class Balancer {
     return {
       instances: targets.map((target) => ({
         instance: target.instance,
-        called: ordinary.first !== undefined && ordinary.getPriority(target) === ordinary.first,
+        called: level !== undefined && ordinary.getPriority(target) === level,
         why:
           explainExclusion(target.instance) ??
           this.#describe(target, findPriorities(target), nowMs) + describeExpiry(target.instance),
@@ -243,31 +298,50 @@ export class Balancer {
       for (const target of from < 0 ? this.#targets.values() : this.#log.slice(from)) {
         const { instance } = target;
         known.priorities.delete(target);
-        const fits = !scheme || URLS_FOR[scheme].test(instance.url ?? '');
+        const fits = !scheme || fitsScheme(instance, scheme);
         if (fits && this.has(target) && subset.includes(instance)) known.priorities.add(target, nowMs);
       }
       known.seen = this.#changes;
     }
     const { priorities } = known;
     priorities.settle(nowMs);
-    return scheme && !priorities.first ? this.#getPriorities(subset, undefined, nowMs) : priorities;
+    if (!scheme || priorities.hasLocal) return priorities;
+    const all = this.#getPriorities(subset, undefined, nowMs);
+    // A URL that fits better is no reason to leave the cluster, unless the request must be encrypted.
+    return !priorities.first || (all.hasLocal && scheme !== 'https') ? all : priorities;
   }
 
   /** A retry prefers any instance that neither fails nor is stalled, and among equals one in its own subset. */
   #chooseForRetry(
     subset: Subset,
     tried: readonly Target[],
+    onlyRemote: boolean | undefined,
     affinity: string | undefined,
     nowMs: number,
   ): Target | undefined {
     const failed = new Set(tried);
+    const isNew: Accepts = (one) => !failed.has(one);
+    const tests: Accepts[] = [(one) => isNew(one) && one.errorRate(nowMs) < 1];
+    // The burst of a failover can make all remote instances look stalled.
+    if (this.#remote.size > 0) tests.push((one) => isNew(one) && !one.isEjected(nowMs));
+    return this.#search(subset, [...tests, isNew], orderForRetry(tried, onlyRemote), affinity, nowMs);
+  }
+
+  /** Picks by the first test that any instance passes, then by `order`, and then by the narrowest subset. */
+  #search(
+    subset: Subset,
+    tests: readonly Accepts[],
+    order: readonly Priority[],
+    affinity: string | undefined,
+    nowMs: number,
+  ): Target | undefined {
     const levels: PrioritySet[] = [];
     for (let one: Subset | undefined = subset; one; one = one.fallback)
       levels.push(this.#getPriorities(one, this.#scheme, nowMs));
-    for (const mayFail of [false, true]) {
-      const accepts = (one: Target) => !failed.has(one) && (mayFail || one.errorRate(nowMs) < 1);
-      for (const priority of PRIORITIES)
+    for (const accepts of tests) {
+      for (const priority of order)
         for (const { groups } of levels) {
+          if (groups[priority].size === 0) continue;
           const target = this.#pick(groups[priority], accepts, affinity, describePriority(priority), nowMs);
           if (target) return target;
         }
@@ -296,13 +370,15 @@ export class Balancer {
     const priority = priorities.getPriority(target);
     if (!priority) return `its url does not fit a request over ${this.#scheme}`;
     const ejectionReason = `${target.ejectionReason}, for ${Math.ceil((target.ejectedUntilMs - nowMs) / 1000)} s more`;
-    if (priority === 'failing') return `left out after ${ejectionReason}`;
-    if (priority !== 'serving') return `${priority}: called when no other is left`;
+    if (priority.endsWith('failing')) return `left out after ${ejectionReason}`;
+    if (priority !== 'serving' && priority !== 'remote') return `${priority}: called when no other is left`;
     if (target.isEjected(nowMs)) return `called less after ${ejectionReason}: half are left out already`;
     if (target.isStalled(nowMs)) return `called less while its ${target.inFlight} calls get no response`;
     const errorRate = target.errorRate(nowMs);
     if (errorRate > ERROR_RATE.reliable)
       return `called less after errors in ${Math.round(errorRate * 100)} % of its recent calls`;
+    if (target.isRemote)
+      return `serving in the cluster ${target.instance.cluster}, as a fallback for the local ones`;
     if (this.#warming.has(target))
       return `warming up, with ${Math.round((100 * target.weight) / target.instance.weight)} % of its weight`;
     const { zone } = this.#options;

@@ -90,6 +90,8 @@ export class Target {
   ejectedUntilMs = 0;
   /** A connection has broken instead of a response, and no response has begun since. The process may be dead. */
   isCutOff = false;
+  /** How the latest request failed, unless a response has been good since. */
+  lastFailure: Outcome | undefined;
   /** The number of requests since the last response, and the times of the first and the last of them. */
   #unanswered = 0;
   #firstAskedMs = 0;
@@ -116,6 +118,10 @@ export class Target {
     this.weight = instance.weight;
     this.identity = instanceIdentity(instance);
     this.hash = hashText(this.identity);
+  }
+
+  get isRemote(): boolean {
+    return this.instance.cluster !== undefined;
   }
 
   /** A new registration or URL may be a new process, so earlier failures are forgotten. */
@@ -219,7 +225,9 @@ export class Target {
    * `latencyMs` is `NaN` for a long request.
    */
   record(outcome: Outcome, sinceMs: number, nowMs: number, latencyMs: number): boolean {
-    this.#count(ERRORS[outcome], nowMs);
+    const error = ERRORS[outcome];
+    this.#count(error, nowMs);
+    if (error === 1) this.lastFailure = outcome;
     switch (outcome) {
       case 'began':
         if (!this.isEjected(nowMs)) this.#failures = 0;
@@ -298,6 +306,7 @@ export class Target {
   }
 
   #resetFailures(): void {
+    this.lastFailure = undefined;
     this.#failures = 0;
     this.#broken = 0;
     this.#ejections = 0;

@@ -1,5 +1,5 @@
 /** Decides which instances may be called now, and in which order to fall back. */
-import { binarySearch } from '@muster/base';
+import { binarySearch, type Chance } from '@muster/base';
 import { isServing, parseUrl } from '@muster/contract';
 import type { Instance } from '../source/source.ts';
 import { Locality } from './locality.ts';
@@ -18,13 +18,30 @@ export const PRIORITIES = [
   'remote and draining',
   'remote and draining and critical',
   'failing',
+  'remote and failing',
 ] as const;
 export type Priority = (typeof PRIORITIES)[number];
+
+/** The local or the remote members. Each side limits its own ejections. */
+type Side = {
+  readonly failing: Priority;
+  /**
+   * The ejected members, in the order in which their ejections end. The first `spared` keep their level, so that at most
+   * half of those that are up are left out: when more fail, the cause is probably this client or a shared dependency.
+   */
+  readonly ejected: Member[];
+  spared: number;
+  up: number;
+  size: number;
+};
+
+const createSide = (failing: Priority): Side => ({ failing, ejected: [], spared: 0, up: 0, size: 0 });
 
 /** An instance as it was when the set last heard of it. */
 type Member = {
   readonly target: Target;
   readonly instance: Instance;
+  readonly side: Side;
   /** The end of its ejection, or 0 if it is not ejected or not up. */
   readonly untilMs: number;
   priority: Priority;
@@ -46,14 +63,9 @@ export class PrioritySet {
   >;
   readonly #members = new Map<Target, Member>();
   readonly #locality: Locality | undefined;
-  /**
-   * The ejected members, in the order in which their ejections end. The first `#spared` keep their level, so that at most
-   * half of those that are up are left out: when more fail, the cause is probably this client or a shared dependency.
-   */
-  readonly #ejected: Member[] = [];
-  #spared = 0;
+  readonly #local = createSide('failing');
+  readonly #remote = createSide('remote and failing');
   #sparedServing = 0;
-  #up = 0;
 
   constructor(zone: string | undefined) {
     this.#locality = zone === undefined ? undefined : new Locality(zone);
@@ -69,6 +81,16 @@ export class PrioritySet {
     return this.#sparedServing === 0 && this.#locality?.isSplit ? this.#locality : undefined;
   }
 
+  get hasLocal(): boolean {
+    return this.#local.size > 0;
+  }
+
+  /** Draws one of the local or of the remote instances that are ejected. */
+  pickEjected(isRemote: boolean, chance: Chance): Target | undefined {
+    const { ejected } = isRemote ? this.#remote : this.#local;
+    return ejected[Math.floor(chance.float() * ejected.length)]?.target;
+  }
+
   getPriority(target: Target): Priority | undefined {
     return this.#members.get(target)?.priority;
   }
@@ -79,14 +101,16 @@ export class PrioritySet {
     if (explainExclusion(instance) !== undefined) return;
     const isUp = instance.status === 'up';
     const untilMs = isUp && target.isEjected(nowMs) ? target.ejectedUntilMs : 0;
-    const member: Member = { target, instance, untilMs, priority: getPriority(instance) };
+    const side = target.isRemote ? this.#remote : this.#local;
+    const member: Member = { target, instance, side, untilMs, priority: getPriority(instance) };
     this.#members.set(target, member);
-    if (isUp) this.#up++;
+    side.size++;
+    if (isUp) side.up++;
     if (untilMs > 0) {
       const index = this.#findEjected(member);
-      this.#ejected.splice(index, 0, member);
-      if (index < this.#spared) this.#spared++;
-      else member.priority = 'failing';
+      side.ejected.splice(index, 0, member);
+      if (index < side.spared) side.spared++;
+      else member.priority = side.failing;
     }
     this.#enter(member);
   }
@@ -95,48 +119,55 @@ export class PrioritySet {
     const member = this.#members.get(target);
     if (!member) return;
     this.#members.delete(target);
-    if (member.instance.status === 'up') this.#up--;
+    const { side } = member;
+    side.size--;
+    if (member.instance.status === 'up') side.up--;
     if (member.untilMs > 0) {
       const index = this.#findEjected(member);
-      this.#ejected.splice(index, 1);
-      if (index < this.#spared) this.#spared--;
+      side.ejected.splice(index, 1);
+      if (index < side.spared) side.spared--;
     }
     this.#leave(member);
   }
 
   /** Ends the ejections that are over, and limits the others to half. Call it after changes, before the set is read. */
   settle(nowMs: number): void {
-    const ejected = this.#ejected;
+    this.#settle(this.#local, nowMs);
+    if (this.#remote.size > 0) this.#settle(this.#remote, nowMs);
+  }
+
+  #settle(side: Side, nowMs: number): void {
+    const { ejected } = side;
     while (ejected[0] && ejected[0].untilMs <= nowMs) {
       const { target } = ejected[0];
       this.delete(target);
       this.add(target, nowMs);
     }
-    const spared = Math.max(0, ejected.length - Math.floor(this.#up / 2));
-    while (this.#spared !== spared) {
-      const isSpared = this.#spared < spared;
-      const member = ejected[isSpared ? this.#spared++ : --this.#spared] as Member;
+    const spared = Math.max(0, ejected.length - Math.floor(side.up / 2));
+    while (side.spared !== spared) {
+      const isSpared = side.spared < spared;
+      const member = ejected[isSpared ? side.spared++ : --side.spared] as Member;
       this.#leave(member);
-      member.priority = isSpared ? getPriority(member.instance) : 'failing';
+      member.priority = isSpared ? getPriority(member.instance) : side.failing;
       this.#enter(member);
     }
   }
 
   #enter({ target, instance, priority, untilMs }: Member): void {
     this.groups[priority].add(target);
-    this.#locality?.add(target, instance.zone, priority === 'serving');
+    if (instance.cluster === undefined) this.#locality?.add(target, instance.zone, priority === 'serving');
     if (priority === 'serving' && untilMs > 0) this.#sparedServing++;
   }
 
   #leave({ target, instance, priority, untilMs }: Member): void {
     this.groups[priority].delete(target);
-    this.#locality?.delete(target, instance.zone, priority === 'serving');
+    if (instance.cluster === undefined) this.#locality?.delete(target, instance.zone, priority === 'serving');
     if (priority === 'serving' && untilMs > 0) this.#sparedServing--;
   }
 
-  #findEjected({ untilMs, target }: Member): number {
-    return binarySearch(this.#ejected.length, (i) => {
-      const other = this.#ejected[i] as Member;
+  #findEjected({ untilMs, target, side }: Member): number {
+    return binarySearch(side.ejected.length, (i) => {
+      const other = side.ejected[i] as Member;
       return other.untilMs === untilMs ? other.target.serial > target.serial : other.untilMs < untilMs;
     });
   }

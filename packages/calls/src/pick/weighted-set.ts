@@ -29,6 +29,10 @@ export class WeightedSet {
     return this.#indexes.has(target);
   }
 
+  some(accepts: Accepts): boolean {
+    return this.#targets.some(accepts);
+  }
+
   /** Adds an instance with its present weight, which must be positive. */
   add(target: Target): void {
     assert(!this.#indexes.has(target), 'an instance is added to a set only once');

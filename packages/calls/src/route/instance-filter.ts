@@ -45,3 +45,9 @@ function normalize(version: string) {
     [...parts.slice(0, 3), '0', '0'].slice(0, 3).join('.') + (labels ? `-${labels.join('.')}` : '');
   return { given: parts.slice(0, 3).join('.'), full, prerelease, fourth: Number(parts[3] ?? 0) };
 }
+
+/** Splits a name such as `orders.eu.cluster`, which asks for one cluster. Any other is that of a service. */
+export function splitClusterName(name: string): { readonly service: string; readonly cluster?: string } {
+  const [, service, cluster] = (name.endsWith('.cluster') && /^(.+)\.([^.]+)\.cluster$/.exec(name)) || [];
+  return service && cluster ? { service, cluster } : { service: name };
+}

@@ -45,8 +45,11 @@ export class Router {
     return instances.map((one) => {
       const ways = isInstanceServing(one.instance) && this.#listWays(one.instance, isServing);
       if (!ways) return one;
+      const isRemote = one.instance.cluster !== undefined;
+      if (ways.length === 0 && isRemote) return one;
       if (ways.length === 0) return { ...one, called: false, why: 'no route leads to it while others serve' };
-      return { ...one, why: `${one.why}; in ${ways.join('; in ')}` };
+      const isTarget = isRemote && this.#routes.some(({ all }) => all.includes(one.instance));
+      return { ...one, called: one.called || isTarget, why: `${one.why}; in ${ways.join('; in ')}` };
     });
   }
 

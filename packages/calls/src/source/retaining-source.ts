@@ -33,7 +33,7 @@ type Retained = {
  * Adds the expired instances whose servers still run to the source of one service. An expiry shows only that an
  * instance has lost the registry. While such instances outnumber the registered ones, the registry is more likely
  * wrong than they are, so they are trusted. Envoy likewise keeps a host that has left service discovery
- * while its health check passes.
+ * while its health check passes. Remote instances only pass through: they do not expire, and their URLs may be shared or in another network.
  */
 export class RetainingSource implements Source {
   /** Fires whenever probes or calls have changed `suspects`. The changes of one moment are reported together. */
@@ -117,7 +117,7 @@ export class RetainingSource implements Source {
       if (reason === 'deregistered') this.#vacate(instance);
       else if (reason === 'expired') this.#retain(instance);
     }
-    for (const { url = '' } of written) this.#vacant.delete(url);
+    for (const { url = '', cluster } of written) if (cluster === undefined) this.#vacant.delete(url);
     if (!this.#hasRetained) return this.#changes.emit(change);
     for (const instance of written.concat(removed.map((one) => one.instance)))
       this.#touched.set(instanceIdentity(instance), instance);
@@ -135,14 +135,15 @@ export class RetainingSource implements Source {
   }
 
   #count(instance: Instance, sign: 1 | -1): void {
+    if (instance.cluster !== undefined) return;
     if (isServing(instance)) this.#serving += sign;
     const count = (this.#registeredAt.get(instance.url) ?? 0) + sign;
     if (count > 0) this.#registeredAt.set(instance.url, count);
     else this.#registeredAt.delete(instance.url);
   }
 
-  #vacate({ url, ttl }: Instance): void {
-    if (url === undefined) return;
+  #vacate({ url, ttl, cluster }: Instance): void {
+    if (url === undefined || cluster !== undefined) return;
     const nowMs = this.#options.clock.nowMs();
     for (const [oldest, untilMs] of this.#vacant) {
       if (untilMs > nowMs && this.#vacant.size < VACANT_URLS_MAX) break;
@@ -158,7 +159,7 @@ export class RetainingSource implements Source {
     const { url } = instance;
     const { probe } = this.#options;
     const identity = instanceIdentity(instance);
-    if (!probe || url === undefined || !isServing(instance)) return;
+    if (!probe || url === undefined || !isServing(instance) || instance.cluster !== undefined) return;
     if (!this.#hasRetained) for (const one of this.#source.all) this.#setRegistered(one, true);
     this.#hasRetained = true;
     if (this.#registered.has(identity) || this.#registeredAt.has(url)) return;
@@ -226,7 +227,7 @@ export class RetainingSource implements Source {
 
   #dropLike(instance: Instance): void {
     this.#dropAt(this.#urls.get(instanceIdentity(instance)) ?? '');
-    this.#dropAt(instance.url ?? '');
+    if (instance.cluster === undefined) this.#dropAt(instance.url ?? '');
   }
 
   #dropAt(url: string): void {

@@ -10,6 +10,7 @@ import {
   replaceLane,
   type ServicePool,
 } from '@muster/calls';
+import { DEFAULT_NAMESPACE } from '@muster/contract';
 import type { Dispatcher } from 'undici';
 import type { InternalClient } from '../client.ts';
 import { MusterError } from '../core/errors.ts';
@@ -36,7 +37,7 @@ export class CallsByName {
   /** The lane of the calls that belong to no request in another one. */
   lane: string | undefined;
   readonly #integrations: readonly Integration[];
-  readonly #namespace: string | undefined;
+  readonly namespace: string;
   readonly #views: ViewManager;
   readonly #called: CalledServices;
   readonly #dispatch: Dispatch;
@@ -47,7 +48,7 @@ export class CallsByName {
   constructor(client: InternalClient, integrations: readonly Integration[], options: ViewManagerOptions) {
     const { restClient, namespace, logger } = options;
     this.#integrations = integrations;
-    this.#namespace = namespace;
+    this.namespace = namespace ?? DEFAULT_NAMESPACE;
     this.#views = new ViewManager((...what) => detached(() => client.services.discover(...what)), options);
     const describeTrouble = () => {
       const status = client.status();
@@ -100,6 +101,7 @@ export class CallsByName {
   async discover(name: string, how?: DiscoverOptions): Promise<ServiceView> {
     const { view, pool, retaining } = await this.#views.open(name, { calls: name !== '*', ...how });
     return {
+      namespace: this.namespace,
       get instances() {
         return view.instances;
       },
@@ -122,7 +124,7 @@ export class CallsByName {
         if (event !== 'suspects') return view.on(event as 'change', own);
         return retaining.suspectsChanged.add(() => own(retaining.suspects));
       },
-      fetch: this.#createViewFetch(name, pool, { namespace: this.#namespace, name, ...how }),
+      fetch: this.#createViewFetch(name, pool, { namespace: this.namespace, name, ...how }),
       pick: ({ headers = {}, ...request } = {}) => {
         const lane = this.getLane();
         const given = Object.entries(headers).flat();

@@ -23,6 +23,8 @@ export type Fetch = (input: string | URL | Request, init?: RequestInit & Affinit
 
 /** The live instances of a service, with methods to call them. */
 export interface ServiceView extends CommonView {
+  /** The namespace of the service, such as `default`. */
+  readonly namespace: string;
   /**
    * Fetches a path from one of the view's instances: `orders.fetch('/orders/7')`. A URL for any other host rejects with
    * `BAD_REQUEST`, because paths often come from untrusted input.

@@ -2,6 +2,7 @@ import { type Clock, type Deferred, deferred } from '@muster/base';
 import {
   type InstanceFilter,
   instanceIdentity,
+  isServing,
   type Routing,
   type ServiceEvent,
   type Instance as WireInstance,
@@ -64,7 +65,8 @@ export type Stale = false | { readonly since: Date; readonly cause: string };
 export interface ServiceView extends AsyncDisposable {
   /**
    * The instances to call: those that are `up`, or those that match the `status` filter if there is one. They are
-   * sorted by service and id. Each change creates a new array.
+   * sorted by service and id. Without that filter, those of other clusters are listed only while no local one is serving. Each
+   * change creates a new array.
    */
   readonly instances: readonly Instance[];
   /** All instances, including those that are starting, draining, down or in maintenance. `change` events cover all of them. */
@@ -113,6 +115,14 @@ export async function discover(
 export function checkName(name: unknown): void {
   if (typeof name === 'string' && name !== '') return;
   throw new MusterError('BAD_REQUEST', `name: expected a service such as orders; got ${name}`);
+}
+
+/** Returns the instances that are `up`, without the remote ones of a service that is served locally. */
+export function listToCall(all: readonly Instance[]): readonly Instance[] {
+  const up = all.filter(({ status }) => status === 'up');
+  if (!up.some(({ cluster }) => cluster)) return up;
+  const served = new Set(up.filter((one) => !one.cluster && isServing(one)).map(({ service }) => service));
+  return up.filter(({ cluster, service }) => !cluster || !served.has(service));
 }
 
 export class LiveServiceView implements InternalView {
@@ -172,7 +182,7 @@ export class LiveServiceView implements InternalView {
 
   get instances(): readonly Instance[] {
     if (this.#anyStatus) return this.all;
-    this.#toCall ??= this.all.filter(({ status }) => status === 'up');
+    this.#toCall ??= listToCall(this.all);
     return this.#toCall;
   }
 

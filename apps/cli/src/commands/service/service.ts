@@ -125,9 +125,14 @@ export const serviceShow: Run<Flags> = async (call) => {
     readLaneNamespace(call),
   );
   const hasChecks = instances.some((one) => one.check);
-  const rows = instances.map((one) => toCells(one, hasChecks));
+  const hasOrigins = instances.some((one) => one.origin);
+  const rows = instances.map((one) => [
+    ...toCells(one, hasChecks),
+    ...(hasOrigins ? [one.origin ?? ''] : []),
+  ]);
+  const head = [...COLUMNS, ...(hasChecks ? ['CHECK'] : []), ...(hasOrigins ? ['ORIGIN'] : [])];
   const json = () => instances.map(toJson);
-  await call.printer.print(listView(hasChecks ? [...COLUMNS, 'CHECK'] : COLUMNS, rows, json));
+  await call.printer.print(listView(head, rows, json));
   if (hasChecks) await warnWithoutProber(call);
 };
 
@@ -165,6 +170,8 @@ export function toJson(one: InstanceDocument): GoValue {
     zone,
     version,
     lane: one.lane,
+    origin: one.origin,
+    cluster: one.cluster,
     override: override as GoValue | undefined,
     permanent: one.permanent,
     check: one.check,

@@ -32,7 +32,9 @@ export function watchAddressReuse(source: RetainingSource, restClient: RestClien
       const registered = await listRegisteredAt(some, restClient);
       for (const suspect of some) {
         const { url = '' } = suspect;
-        const others = registered.filter((one) => socketAddress(one.url ?? '') === socketAddress(url));
+        const others = registered.filter(
+          (one) => !one.cluster && socketAddress(one.url ?? '') === socketAddress(url),
+        );
         const sharedSinceMs = asked.get(url)?.sharedSinceMs ?? atMs;
         if (
           others.some(

@@ -3,7 +3,14 @@ import { instanceIdentity } from '@muster/contract';
 import { toMusterError } from '../../core/errors.ts';
 import { Listeners, type Logger, type Off } from '../../core/events.ts';
 import { CACHE_FALLBACK_MS, CONFIG_RETRY_MS } from '../../core/limits.ts';
-import type { Diff, DiscoverOptions, Instance, InternalView, Stale } from '../../services/service-view.ts';
+import {
+  type Diff,
+  type DiscoverOptions,
+  type Instance,
+  type InternalView,
+  listToCall,
+  type Stale,
+} from '../../services/service-view.ts';
 import type { Endpoints } from '../../transport/endpoints.ts';
 import { nodeClock } from '../process/node-clock.ts';
 import type { CacheFile, Origin, Saved } from './cache-file.ts';
@@ -67,7 +74,7 @@ type ViewState = Omit<View, 'on' | 'close' | 'routingChanged'>;
 
 function toViewState(saved: Saved, filter: DiscoverOptions, path: string): ViewState {
   const all = saved.instances.map(({ suspect: _, trusted: __, ...instance }) => instance);
-  const instances = all.filter(({ status }) => filter.status !== undefined || status === 'up');
+  const instances = filter.status === undefined ? listToCall(all) : all;
   const stale = { since: new Date(saved.savedAt), cause: `the instances are those saved in ${path}` };
   const routing = new Map(saved.routing?.map((one) => [one.service, one]));
   return { all, instances, routing, stale, revision: saved.revision, epoch: saved.epoch };

@@ -1,5 +1,5 @@
 import { Limiter } from '@muster/admission';
-import type { Call, ServicePool } from '@muster/calls';
+import { type Call, type ServicePool, splitClusterName } from '@muster/calls';
 import { closedError, MusterError } from '../../core/errors.ts';
 import { CACHE_FALLBACK_MS, NAMES_ALONE_MAX, TRACKED_SERVICES_MAX } from '../../core/limits.ts';
 import type { ViewManager } from './view-manager.ts';
@@ -91,10 +91,11 @@ export class CalledServices {
   }
 
   async #findPool(name: string, signal: AbortSignal): Promise<ServicePool> {
-    const open = async () => (await this.#views.open(name, { signal, calls: true })).pool;
+    const { service, ...filter } = splitClusterName(name);
+    const open = async () => (await this.#views.open(service, { ...filter, signal, calls: true })).pool;
     if (this.#maySeeAll && this.#services.size >= NAMES_ALONE_MAX) {
       try {
-        return await this.#views.openShared(name, signal);
+        return await this.#views.openShared(service, filter, signal);
       } catch (error) {
         if ((error as MusterError).code !== 'PERMISSION_DENIED') throw error;
         this.#maySeeAll = false;

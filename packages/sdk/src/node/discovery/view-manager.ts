@@ -100,7 +100,11 @@ export class ViewManager {
   }
 
   /** Works like `open`, but uses the one view of all services. */
-  async openShared(name: string, signal: AbortSignal): Promise<ServicePool> {
+  async openShared(
+    name: string,
+    filter: Pick<InstanceFilter, 'cluster'>,
+    signal: AbortSignal,
+  ): Promise<ServicePool> {
     this.#shared ??= this.#discover('*', { signal, calls: true }).then((view) => {
       this.#keepSaved('*', {}, view);
       return new SharedView(view);
@@ -111,8 +115,8 @@ export class ViewManager {
       throw error;
     });
     await shared.catchUp(name, this.#options.restClient);
-    const { pool } = this.#createPool(name, shared.getSource(name), shared.view, true);
-    followRouting(pool, name, shared.view, {});
+    const { pool } = this.#createPool(name, selectCluster(shared.getSource(name), filter), shared.view, true);
+    followRouting(pool, name, shared.view, filter);
     return pool;
   }
 
@@ -170,6 +174,26 @@ export class ViewManager {
     retaining?.suspectsChanged.add(save);
     if (!view.stale) save();
   }
+}
+
+/** An instance's id names its cluster, so no change takes it out of this filter. */
+function selectCluster(source: Source, filter: Pick<InstanceFilter, 'cluster'>): Source {
+  if (filter.cluster === undefined) return source;
+  const matches = instanceMatcher(filter);
+  return {
+    get all() {
+      return source.all.filter(matches);
+    },
+    on: (event, listener) =>
+      source.on(event, ({ added, changed, removed }) =>
+        listener({
+          added: added.filter(matches),
+          changed: changed.filter(({ after }) => matches(after)),
+          removed: removed.filter(({ instance }) => matches(instance)),
+        }),
+      ),
+    close: () => source.close(),
+  };
 }
 
 /** The registry does not apply a view's filter to the instances in lanes. */

@@ -24,7 +24,8 @@ const TIMED_OUT = { name: 'TimeoutError' };
 
 /**
  * A call that a user of `node:http` has made. A `ClientRequest` can be written only once, so it goes on to another
- * instance only while it has no connection. The exception is one without a body that may have met an idle connection's end.
+ * instance only while it has no connection. The exception is one without a body that may have met an idle connection's end,
+ * or the death of all local instances.
  */
 export class AgentCall extends Call {
   readonly hasBodyFailed = false;
@@ -100,8 +101,12 @@ export class AgentCall extends Call {
   /** Returns whether a copy has taken the request's place, which reports the error if it cannot be sent. */
   #retry(attempt: Attempt, error: Error): boolean {
     const { reusedSocket, socket, destroyed } = this.#request;
-    const isIdleClose = reusedSocket && !destroyed && isCausedByPeer(socket, error) && mayBeIdleClose(error);
-    const copy = isIdleClose && isIdempotent(this) && replaceRequest(this.#request, this.#options);
+    const isHangUp = !destroyed && isCausedByPeer(socket, error) && mayBeIdleClose(error);
+    const copy =
+      isHangUp &&
+      (reusedSocket || this.canLeaveCluster()) &&
+      isIdempotent(this) &&
+      replaceRequest(this.#request, this.#options);
     if (!copy) return false;
     this.#request = copy;
     this.#isWaiting = this.isIdempotent = true;
