@@ -63,7 +63,9 @@ for (const page of ['operating/access.md', 'reference/access.md'])
     const text = readFileSync(new URL(`../../../docs/${page}`, import.meta.url), 'utf8');
     const file = /^```yaml\n(.*?)^```/ms
       .exec(text)?.[1]
-      ?.replace(/ca: \S+/, `ca: ${authority.cert}`) as string;
+      // The member fetches the keys of each issuer.
+      ?.replaceAll(/https:\/\/[^/\s]+/g, secure)
+      .replace(/ca: \S+/, `ca: ${authority.cert}`) as string;
     const before = await readRevision();
     const dry = await applyAccess(url, file, ROOT, '--dry-run');
     assert.equal(await readRevision(), before);
