@@ -151,6 +151,15 @@ test('a line is applied exactly, and only --prune removes what is left out, thou
   assert.deepEqual((await askAuth('user/get', { name: 'legacy' })).roles, ['own']);
 });
 
+test("a service cannot have an administrator's name", async () => {
+  await asRoot(url, 'auth/user/add', { name: 'admin', password: 'pw' });
+  await asRoot(url, 'auth/user/grant', { user: 'admin', role: 'root' });
+  const before = await readRevision();
+  const { stderr } = await runAccessApply(url, { services: { admin: {} } }, ROOT);
+  assert.match(stderr, /nothing was written.* admin, who may do everything/);
+  assert.equal(await readRevision(), before);
+});
+
 test('it refuses to lock out its own user, whether that has a password, a certificate or a token', async () => {
   const issuer = await startIssuer();
   const rule = { claim: 'sub', value: 'eve', role: 'admin' };

@@ -49,7 +49,7 @@ const identifyRange = ({ key, rangeEnd }: Permission): string =>
 const describe = ({ type, key, rangeEnd }: Permission): string =>
   `${type} ${utf8Text(key)}${rangeEnd?.length ? '*' : ''}`;
 
-/** Throws a `Failure` if a role that the file needs belongs to somebody else. */
+/** Throws a `Failure` if a role that the file needs belongs to somebody else, or if a service would have the role root. */
 export function planAccess(file: AccessFile, state: AuthState, prunes: boolean): Plan {
   const before = decodeAccess(state.roles.get(ACCESS_ROLE) ?? []);
   const planner = new Planner(state);
@@ -118,6 +118,10 @@ function planUsers({ file, state, before, planner }: Planning): Step[] {
   const services = [...file.services].map(([name, permissions]) => {
     const role = SERVICE_ROLE_PREFIX + name;
     const former = before.users.includes(name) ? STORE_ROLES : [];
+    if (state.users.get(name)?.includes(ROOT) && !former.includes(ROOT))
+      throw new Failure(
+        `nothing was written, because the service ${name} would log in as the user ${name}, who may do everything: give the service another name or a namespace, or take the role root from that user`,
+      );
     const changes = [...planner.putRole(role, permissions), ...planner.putUser(name, role, former)];
     return toStep('service', name, state.roles.has(role), changes);
   });
