@@ -5,6 +5,7 @@ import { after, before, test } from 'node:test';
 import { WATCH_PROTOCOL } from '@muster/contract';
 import { connect } from '@muster/sdk';
 import { SignJWT, UnsecuredJWT } from 'jose';
+import { Agent, request } from 'undici';
 import { WebSocket } from 'ws';
 import { z } from 'zod';
 import { applyAccess } from '../../support/access.ts';
@@ -352,6 +353,26 @@ export function testIdentities(
       { address: '10.0.0.7', port: 80, ttl: 600 },
     ]);
     assert.doesNotMatch(await lasting, /"problem"/);
+  });
+
+  /** Resolves once the stream has begun, with the function that reads it to its end. */
+  async function openStream(tls: ClientTls, path: string, options: object = {}) {
+    const dispatcher = new Agent({ connect: tls, pipelining: 0, bodyTimeout: 60_000 });
+    const { statusCode, body } = await request(server.url + path, { dispatcher, ...options });
+    assert.equal(statusCode, 200);
+    return () => body.text();
+  }
+
+  test("an election's observer ends with its token's rule", async () => {
+    await apply([{ claim: 'sub', value: 'guest', role: 'viewer' }]);
+    await ask(certificates.ann, ['PUT /v1/kv/config/observed/a', {}]);
+    const readAll = await openStream(anonymous, '/v3/election/observe', {
+      method: 'POST',
+      headers: { authorization: await issuer.sign({ sub: 'guest' }) },
+      body: JSON.stringify({ name: btoa('config/observed') }),
+    });
+    await apply();
+    assert.match(await readAll(), /"kv".*invalid auth token/s);
   });
 
   test('only the role admin administers the store', async () => {

@@ -1,7 +1,7 @@
 import { equalBytes, mark, prefixEnd } from '@muster/base';
 import type { CallOptions, EtcdApi, WithHeader } from '../api/etcd-api.ts';
 import type { Event, KeyValue } from '../api/types.ts';
-import { onAbort } from './abort.ts';
+import { onAbort, throwIfAborted } from './abort.ts';
 import { firstUnder, revisionOf } from './wait-queue.ts';
 import { WatchReader } from './watch-reader.ts';
 
@@ -19,9 +19,10 @@ export class LeaderObserver implements AsyncIterator<Leader, undefined> {
   readonly #api: EtcdApi;
   readonly #prefix: Uint8Array;
   readonly #options: CallOptions;
-  readonly #login = { isProven: false };
+  readonly #login: NonNullable<CallOptions['login']> = { isProven: false };
   readonly #stop = new AbortController();
   readonly #stopListening: () => void;
+  #stopFollowingLogin: (() => void) | undefined;
   #last: Reported | undefined;
   /** The revision from which the last leader's key is watched; `undefined` while the leader has to be looked up. */
   #from: number | undefined;
@@ -36,16 +37,16 @@ export class LeaderObserver implements AsyncIterator<Leader, undefined> {
     this.#stopListening = onAbort(options.signal, () => this.#stop.abort());
   }
 
-  /** Resolves with the next leader or value, or with the end once the signal has fired. Rejects if a call fails. */
+  /** Resolves with the next leader or value, or with the end once the signal has fired. Rejects if a call fails or the login ends. */
   async next(): Promise<IteratorResult<Leader, undefined>> {
-    if (this.#stop.signal.aborted) return this.return();
     try {
+      throwIfAborted(this.#stop.signal);
       for (;;) {
         const value = await (this.#from === undefined ? this.#lookUp() : this.#nextValue(this.#from));
         if (value !== undefined) return { done: false, value };
       }
     } catch (error) {
-      if (this.#stop.signal.aborted) return this.return();
+      if (this.#stop.signal.aborted && error !== this.#login.ended?.reason) return this.return();
       void this.return();
       throw error;
     }
@@ -53,6 +54,7 @@ export class LeaderObserver implements AsyncIterator<Leader, undefined> {
 
   async return(): Promise<IteratorReturnResult<undefined>> {
     this.#stopListening();
+    this.#stopFollowingLogin?.();
     this.#stop.abort();
     this.#unwatch();
     return { done: true, value: undefined };
@@ -69,6 +71,8 @@ export class LeaderObserver implements AsyncIterator<Leader, undefined> {
   async #lookUp(): Promise<Leader | undefined> {
     const { header, kvs } = await this.#api.range(firstUnder(this.#prefix), this.#options);
     this.#login.isProven = true;
+    throwIfAborted(this.#stop.signal);
+    this.#stopFollowingLogin ??= onAbort(this.#login.ended, (reason) => this.#stop.abort(reason));
     const now = kvs[0] === undefined ? await this.#firstPut(revisionOf(header)) : { header, kv: kvs[0] };
     if (now === undefined) return undefined;
     const { key, modRevision } = now.kv;
