@@ -51,6 +51,7 @@ export class EtcdAccounts implements Accounts {
       this.#reading = read.catch(() => {});
       await read.catch(withSetupAdvice);
       this.#isRefused = false;
+      if (this.takesTokens) this.#updateSessions();
     } catch (error) {
       this.#isRefused = KvError.from(error).code === 'NOT_CAPABLE';
       // Calls with a certificate then go on as if they had none, without asking again.
@@ -123,6 +124,12 @@ export class EtcdAccounts implements Accounts {
     for (const name of users)
       if (name.startsWith(GATEWAY_USER_PREFIX) && !this.has(name.slice(GATEWAY_USER_PREFIX.length)))
         await unless('USER_NOT_FOUND', reader.userDelete({ name }, OWN));
+  }
+
+  /** A member ends a watch when its user loses the permission, so the roles are copied also for users who make no more calls. */
+  #updateSessions(): void {
+    for (const [user, { revision }] of this.#sessions)
+      if (revision !== this.#revision && this.has(user)) this.#open(user).catch(() => {});
   }
 
   /** Concurrent calls of one user share a login. */

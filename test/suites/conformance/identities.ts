@@ -357,8 +357,9 @@ export function testIdentities(
 
   /** Resolves once the stream has begun, with the function that reads it to its end. */
   async function openStream(tls: ClientTls, path: string, options: object = {}) {
-    const dispatcher = new Agent({ connect: tls, pipelining: 0, bodyTimeout: 60_000 });
-    const { statusCode, body } = await request(server.url + path, { dispatcher, ...options });
+    const dispatcher = new Agent({ connect: tls, pipelining: 0 });
+    const signal = AbortSignal.timeout(60_000);
+    const { statusCode, body } = await request(server.url + path, { dispatcher, signal, ...options });
     assert.equal(statusCode, 200);
     return () => body.text();
   }
@@ -373,6 +374,18 @@ export function testIdentities(
     });
     await apply();
     assert.match(await readAll(), /"kv".*invalid auth token/s);
+  });
+
+  test("a certificate's watch ends when its user is given a lesser role", async (t) => {
+    if (!(await fetch(`${server.store}/v1/auth/issuers`)).ok) return t.skip('etcd ends no watch');
+    const giveRole = (role: string) =>
+      applyAccess(server.store, { users: { cat: { role } } }, '--user=root:pw');
+    const cat = issue('cat');
+    await giveRole('admin');
+    await until(async () => (await ask(cat, ORDERS)).status === 200);
+    const readAll = await openStream(cat, '/v1/watch?prefix=flags/');
+    await giveRole('viewer');
+    assert.match(await readAll(), /"subd".*PERMISSION_DENIED/s);
   });
 
   test('only the role admin administers the store', async () => {
