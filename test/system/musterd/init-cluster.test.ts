@@ -144,5 +144,12 @@ test('with --admin-user no client is served before users are on, also after they
   await until(async () => (await put()).code === 'PERMISSION_DENIED');
   await started;
   assert.equal(musterd('ctl get a', as('admin')), '0 a\nb\n');
+  const admin = connectEtcd({
+    endpoints: cluster.endpoints,
+    tls: { ca: read('admin/ca.pem'), cert: read('admin/client.pem'), key: read('admin/client-key.pem') },
+  });
+  t.after(() => admin.close());
+  const { token } = await admin.api.createToken({ prefixes: ['a'], ttlSeconds: 600 });
+  assert.equal((await client.api.range({ key: Buffer.from('a') }, { token })).kvs.length, 1);
   assert.throws(() => startOf(['--admin-user=admin'], {}), /needs --client-cert-auth/);
 });

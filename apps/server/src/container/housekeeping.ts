@@ -1,4 +1,5 @@
 /** Automates an operator's steps after the first start, and after a new member has caught up. */
+import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { KvError, unless } from '@muster/contract';
 import type { Logger } from '@muster/daemon/logger';
@@ -52,11 +53,15 @@ export async function secure(api: EtcdApi, password: string, log: Logger, needsL
 }
 
 /**
- * Implements `--admin-user`: enables authentication with that user and root, who both have no password. Users that exist
+ * Implements `--admin-user`: enables authentication with that user, who has no password, and root. Users that exist
  * already stay as they are. Retries until it succeeds.
  */
 export async function secureWithAdmin(api: EtcdApi, admin: string, log: Logger): Promise<void> {
-  const users = [ROOT, admin].map((name) => ({ name, password: '', noPassword: true }));
+  const users = [
+    // Nobody learns this password. Its hash signs the scoped tokens of users who have none.
+    { name: ROOT, password: randomBytes(32).toString('base64url') },
+    { name: admin, password: '', noPassword: true },
+  ];
   for (;;) {
     try {
       if ((await api.authStatus(INTERNAL)).enabled) return;
