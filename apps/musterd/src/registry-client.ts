@@ -147,6 +147,9 @@ export async function describeRefusal(
 ): Promise<string | undefined> {
   const user = process.env.MUSTER_USER?.replace(/:.*/s, '') ?? '';
   const who = user === '' ? 'this token' : `user ${user}`;
+  const detail = error instanceof MusterError ? String(error.problem?.detail) : '';
+  // Only the registry knows what is wrong with a certificate or an issuer's token.
+  if (user === '' && /access file|^the token/.test(detail)) return detail;
   switch (error instanceof MusterError ? error.code : '') {
     case 'USER_EMPTY':
       return `the registry wants a login: set ${LOGIN}, or run \`musterd login\``;

@@ -127,7 +127,7 @@ export function splitServiceName(text: string, ns = DEFAULT_NAMESPACE): { ns: st
   return slash < 0 ? { ns, name: text } : { ns: text.slice(0, slash), name: text.slice(slash + 1) };
 }
 
-const SERVICE_KEY = /^\/muster\/(?:~([^./]+)\.)?([^/]+)\/services\/([^/]*)/;
+const SERVICE_KEY = /^\/muster\/(?:~([^./]+)\.)?([^/]+)\/services\/([^/]*)(\/.)?/;
 const CHECK_KEY = /^\/muster(?:\/_health|-secrets)\/checks\/([^/]+)\/([^/]+)\//;
 const SHOWN_CHARS = 200;
 
@@ -148,7 +148,12 @@ export function suggestAccessLine(
       ? 'viewer'
       : 'operator';
   const field = hasRole ? undefined : suggestField(access, key.slice(0, SHOWN_CHARS), user);
-  return field ? `services: { ${user ?? 'NAME'}: { ${field} } }` : suggestRoleLine(role, user);
+  const line = field ? `services: { ${user ?? 'NAME'}: { ${field} } }` : suggestRoleLine(role, user);
+  // A registration begins by reading its instance.
+  const [, lane, ns, name, instance] = SERVICE_KEY.exec(key.slice(0, SHOWN_CHARS)) ?? [];
+  if (hasRole || lane || !name || (access === 'read' && !instance)) return line;
+  const owner = ns === DEFAULT_NAMESPACE ? name : `${ns}/${name}`;
+  return `${line}. To register, log in as ${owner} instead, with services: { ${owner}: {} }`;
 }
 
 /** Returns the line of the access file that gives `user` a role. */

@@ -259,6 +259,13 @@ export function testIdentities(
       [certificates.nobody, 'GET /v1/watch?service=orders', 'services: { nobody: { calls: [orders] } }'],
       [certificates.nobody, 'GET /v1/watch?key=config/shop', 'services: { nobody: { config: [shop] } }'],
       [certificates.nobody, 'GET /v1/services', 'services: { nobody: { calls: ["*"] } }'],
+      [certificates.nobody, ['PUT /v1/services/orders/instances/b', instance], 'log in as orders'],
+      [
+        certificates.nobody,
+        ['PUT /v1/services/nobody/instances/b', { ...instance, check: { http: '/' } }],
+        'checks: true',
+      ],
+      [viewer, ['PUT /v1/services/orders/rules', { routes: [{ to: [{ version: '1' }] }] }], 'role: operator'],
       [certificates.ann, 'GET /v1/kv/flags', 'users: { ann: { role: admin } }'],
       [viewer, ['PATCH /v1/services/orders/instances/a', { weight: 2 }], 'role: operator'],
       [viewer, ['PUT /v1/services/orders/instances/b', instance], 'role: operator'],

@@ -32,13 +32,13 @@ createServer(async (_, answer) => {
 const START_MS = 60_000;
 
 const cwd = temporaryDirectory('login');
+const authority = new CertificateAuthority();
 const children: Child[] = [];
 let member: MusterMember;
 /** Whom everybody trusts, and the certificate that the member wants to see. */
 let tls: Record<string, string>;
 
 before(async () => {
-  const authority = new CertificateAuthority();
   const own = authority.issue({ name: 'member' });
   const client = authority.issue({ name: 'client' });
   tls = { MUSTER_CACERT: authority.cert, MUSTER_CERT: client.cert, MUSTER_KEY: client.key };
@@ -98,6 +98,11 @@ async function musterd(line: string, env: Record<string, string>) {
   return { how: await child.exited, output: child.output };
 }
 
+function showCertificate(name: string) {
+  const { cert, key } = authority.issue({ name });
+  return { MUSTER_CERT: cert, MUSTER_KEY: key };
+}
+
 const ANN = { MUSTER_USER: 'ann', MUSTER_PASSWORD: 'ann-secret' };
 const RUN = 'run orders -- node program.mjs';
 
@@ -117,7 +122,9 @@ describe('a registry with users', () => {
 
   it('says which login is missing or wrong before the program is started', async () => {
     const refusals = [
-      [{}, /wants a login: set MUSTER_USER and MUSTER_PASSWORD .*--user/],
+      [showCertificate(''), /wants a login: set MUSTER_USER and MUSTER_PASSWORD .*--user/],
+      [showCertificate('bob'), /services: \{ bob: \{ calls: \[orders\] \} \}/],
+      [{}, /names "client", who is no user: log in/],
       [
         { MUSTER_USER: 'ann', MUSTER_PASSWORD: 'guess' },
         /does not know user ann with this password: check MUSTER_USER/,

@@ -58,7 +58,9 @@ export async function updateRules(
 
 function explainDenial(error: unknown, detail: string): unknown {
   return KvError.from(error).code === 'PERMISSION_DENIED'
-    ? new KvError('PERMISSION_DENIED', { detail })
+    ? new KvError('PERMISSION_DENIED', {
+        detail: `${detail}, which the access file gives with role: operator`,
+      })
     : error;
 }
 

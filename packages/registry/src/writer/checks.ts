@@ -34,7 +34,7 @@ export async function planCheckKeys(
     const { kvs } = await context.api.range({ key }, call).catch((error) => {
       if (KvError.from(error).code !== 'PERMISSION_DENIED') throw error;
       const prefix = utf8Text(key).slice(0, -name.id.length);
-      const detail = `${what} needs the permission readwrite on the prefix ${prefix}`;
+      const detail = `${what} needs the permission readwrite on the prefix ${prefix}, which the access file gives a service with checks: true`;
       throw new KvError('PERMISSION_DENIED', { detail });
     });
     const [kv] = kvs;
