@@ -1830,6 +1830,7 @@ paths:
       summary: List instances as targets for Prometheus' `http_sd_configs`
       description: |
         Each instance that has a host and a port is a target, whatever its status and health, unless a filter excludes it.
+        `cluster` is `local` by default.
         Without a quorum the response is the last known state, or 503 if none is known. Prometheus cannot log in, so this
         operation also accepts a user's name and password.
       security: [{}, { token: [] }, { password: [] }]
@@ -3403,6 +3404,7 @@ components:
           description: At most 100 of the instances that differ, and fewer if they exceed 1 MiB.
     ServiceSummary:
       type: object
+      description: The instances of other clusters count only in `remote`.
       required: [name, instances, serving, status, health]
       properties:
         name: { type: string }
@@ -3420,6 +3422,13 @@ components:
           type: object
           description: Instance counts for the eight most frequent versions. It is absent if no instance has a version.
           additionalProperties: { type: integer }
+        remote:
+          type: object
+          description: The instances that were imported from other clusters. It is absent if there are none.
+          required: [instances, serving]
+          properties:
+            instances: { type: integer }
+            serving: { type: integer }
     PrometheusTargetGroup:
       type: object
       required: [targets, labels]

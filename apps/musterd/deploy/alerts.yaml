@@ -43,7 +43,7 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "No instance of {{ $labels.service }} in the namespace {{ $labels.ns }} is up and not critical."
+          summary: "No local instance of {{ $labels.service }} in the namespace {{ $labels.ns }} is up and not critical."
 
       # A check may be there to choose among the instances, as a database's replicas fail the primary's check. So a service
       # with checks must also have fewer healthy instances than it had during the last day.
@@ -73,6 +73,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $value | humanizePercentage }} of the calls to {{ $labels.service }} in the namespace {{ $labels.ns }} fail."
+
+      - alert: MusterOriginIsOutOfSync
+        expr: |
+          min by (job, ns, origin) (muster_sync_stale_since_seconds and on (job, instance, ns) muster_catalog_current == 1) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The instances from {{ $labels.origin }} in the namespace {{ $labels.ns }} have not been updated since {{ $value | humanizeTimestamp }}. `musterd sync status` says why."
 
       - alert: MusterServicesAreNotCounted
         expr: |

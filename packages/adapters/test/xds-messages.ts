@@ -41,6 +41,12 @@ export function localitiesIn(assignment: Uint8Array) {
   });
 }
 
+/** Returns the priority of each locality of an assignment. */
+export const listPriorities = (assignment: Uint8Array): number[] =>
+  fromBinary(ClusterLoadAssignmentSchema, assignment).endpoints.map(
+    (bytes) => fromBinary(LocalityLbEndpointsSchema, bytes).priority,
+  );
+
 /** Returns the routes of the first listener or route configuration in a response, each as its conditions and its cluster. */
 export function listRoutes({ typeUrl, resources }: DiscoveryResponse): string[] {
   const value = resources[0]?.value as Uint8Array;

@@ -9,6 +9,7 @@ import { connect } from '@muster/sdk';
 import { parse } from 'yaml';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { debianProgram, skipWithout } from '../../support/debian.ts';
+import { putOrigin } from '../../support/imported.ts';
 import { startMuster } from '../../support/muster.ts';
 import { until } from '../../support/until.ts';
 
@@ -29,6 +30,7 @@ const USUAL = {
   critical: ['muster_service_instances', 'ns="default",service="orders",health="critical"', 0],
   checked: ['muster_service_checked_instances', 'ns="default",service="orders"', 0],
   drained: ['muster_service_drained', 'ns="default",service="orders"', 0],
+  stale: ['muster_sync_stale_since_seconds', 'ns="default",origin="eu"', 0],
   calls: ['muster_traffic_calls_total', 'ns="default",service="payments",version=""', 0],
   errors: ['muster_traffic_errors_total', 'ns="default",service="payments",version=""', 0],
 } as const;
@@ -117,6 +119,11 @@ const CASES: Record<string, readonly [members: readonly Changes[], ...alerts: st
   'a tenth of the calls fail': [all(failing(10)), CALLS_FAIL],
   "a tenth of one member's calls fail, which are few of all": [[failing(10), failing(0), failing(0)]],
   'all calls fail for two minutes': [all({ ...failing(0), errors: ['0x8', '100', '200x30'] })],
+  'an origin is out of sync, which a member that is cut off does not know': [
+    [CUT_OFF, { stale: 300 }, { stale: 301 }],
+    'alertname="MusterOriginIsOutOfSync",ns="default",origin="eu"',
+  ],
+  'another importer takes over': [all({ stale: ['0x8', '500', '0x30'] })],
   'the store is nearly full': [all({ used: 90 }), 'alertname="MusterStoreIsNearlyFull"'],
   'the store has no quota': [all({ quota: 0 })],
 };
@@ -171,6 +178,7 @@ test('a member exports every metric that the rules name, with the labels of the 
   const body = JSON.stringify({ url: 'http://10.0.0.1', ttl: 600, check: { tcp: true } });
   const headers = { 'content-type': 'application/json' };
   await fetch(`${url}/v1/services/orders/instances/a`, { method: 'PUT', headers, body });
+  await putOrigin(url as string, 'eu');
   await using caller = connect({ endpoints: muster.endpoints });
   await assert.rejects(caller.fetch('http://payments.muster/'));
   const text = await until(async () => {

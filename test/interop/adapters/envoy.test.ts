@@ -104,6 +104,15 @@ describe('Envoy', { skip: program === undefined }, () => {
     assert.equal(await countRejections(world.member), 0);
   });
 
+  test('it fails over to another cluster without losing a call, and returns', async () => {
+    await using world = await World.start({ flags, register: { ttl: '10m' } });
+    await using envoy = await startEnvoy(toUrl(world.port));
+    await world.failOver([envoy], async () =>
+      assert.deepEqual(new Set(await envoy.repeat(20)), new Set(['edge'])),
+    );
+    assert.equal(await countRejections(world.member), 0);
+  });
+
   test('it honours weights, holds up drains, avoids dead instances, and outlasts the registry', async () => {
     await using world = await World.start({ flags, register: { ttl: '10m' } });
     const [light, heavy] = [await world.add('light'), await world.add('heavy', { weight: 3 })];

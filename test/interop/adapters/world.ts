@@ -7,6 +7,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { Prng } from '@muster/base';
 import { type Client, connect, type RegisterOptions, type Registration } from '@muster/sdk';
 import { CutProxy } from '../../support/cut-proxy.ts';
+import { putImported } from '../../support/imported.ts';
 import { type MusterCluster, type MusterMember, startMuster, statusOf } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { until } from '../../support/until.ts';
@@ -134,6 +135,40 @@ export class World implements AsyncDisposable {
     await this.#untilRegistered(0);
     // A consumer that has the new one has also heard of the expiries.
     await this.untilSeen(consumers, [...lost, await this.add('later')]);
+  }
+
+  /**
+   * Calls go to another cluster while the local instances are dead or drained, and for a rule's share. `onDeath` runs as soon as
+   * the last one is dead. The service must be empty, and its leases must be long.
+   */
+  async failOver(consumers: readonly Consumer[], onDeath?: () => Promise<void>): Promise<void> {
+    const { clientUrl } = this.member;
+    const [a, b] = [await this.add('a'), await this.add('b')];
+    const edge = await this.add('edge', { name: 'edge' });
+    for (const [i, { host, port }] of [edge, edge, a].entries())
+      await putImported(clientUrl, `orders/${i}@eu`, `http://${host}:${port}`);
+    // A consumer that has this one has the remote ones too.
+    const c = await this.add('c');
+    await this.untilSeen(consumers, [a, b, c]);
+    for (const { kill } of [a, b]) kill();
+    await this.untilSeen(consumers, [c]);
+    for (let i = 0; i < 5; i++) await Promise.all(consumers.map((one) => this.#assertSees(one, [c])));
+    c.kill();
+    await onDeath?.();
+    await this.untilSeen(consumers, [edge]);
+    const d = await this.add('d');
+    await this.untilSeen(consumers, [d]);
+    for (const { registration } of [a, b, c, d]) await registration.update({ status: 'draining' });
+    await this.untilSeen(consumers, [edge]);
+    const e = await this.add('e');
+    await this.untilSeen(consumers, [e]);
+    const body = JSON.stringify({ routes: [{ to: [{ weight: 1 }, { cluster: 'eu' }] }] });
+    await fetch(`${clientUrl}/v1/services/orders/rules`, {
+      method: 'PUT',
+      headers: { 'content-type': 'application/json' },
+      body,
+    });
+    await this.untilSeen(consumers, [e, edge]);
   }
 
   /**

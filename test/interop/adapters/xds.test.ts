@@ -68,6 +68,15 @@ async function enableUsers(url: string) {
 
 // The tests wait for clients most of the time.
 describe('xDS', { concurrency: 3 }, () => {
+  test('callers fail over to another cluster, and return', { skip }, async () => {
+    await using world = await World.start({ flags, serve: serveGrpc, register: { ttl: '10m' } });
+    const named = 'xds:///orders.eu.cluster.muster';
+    await using callers = await startCallers(urlOf(world.port), { targets: [ORDERS, named] });
+    await world.failOver(callers);
+    await untilAllSee(callers, ['edge'], named);
+    assert.equal(await metricOf(world.member.clientUrl, 'muster_xds_nacks_total'), 0);
+  });
+
   test('callers follow a service, share their calls by weight, and lose none in a rolling restart', {
     skip,
   }, async () => {

@@ -1,4 +1,4 @@
-/** The consumers that see no requests follow the catch-all route, and none is shown an instance in a lane. */
+/** The consumers that see no requests follow the catch-all route, fall back on other clusters, and are shown no instance in a lane. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { Resolver } from 'node:dns/promises';
@@ -7,9 +7,17 @@ import { after, before, test } from 'node:test';
 import { promisify } from 'node:util';
 import type { RouteRule } from '@muster/contract';
 import { ASSIGNMENT } from '../../../packages/adapters/src/xds/resources.ts';
-import { ADS, REQUEST, RESPONSE, summaryOf } from '../../../packages/adapters/test/xds-messages.ts';
+import {
+  ADS,
+  listPriorities,
+  localitiesIn,
+  REQUEST,
+  RESPONSE,
+  summaryOf,
+} from '../../../packages/adapters/test/xds-messages.ts';
 import { RawCall } from '../../../packages/etcd/test/grpc-harness.ts';
 import { base64, post } from '../../support/etcd-json.ts';
+import { putImported, putOrigin } from '../../support/imported.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { MUSTERCTL, MUSTERD } from '../../support/programs.ts';
@@ -107,6 +115,103 @@ test("SRV records, Consul's weights and picks follow the shares, and leave out a
   assert.equal(await countPicks(1, '?version=one'), 1);
   await putRules('orders', { to: [{ version: 'absent' }] });
   await untilWeights('10 % of 10');
+});
+
+test('remote instances are a fallback, unless a name or a rule asks for their cluster', async (t) => {
+  const session = connectHttp2(xds).on('error', () => {});
+  t.after(() => session.destroy());
+  const readFirstPriority = async (name: string) => {
+    const call = new RawCall(session, `${ADS}/StreamAggregatedResources`);
+    call.send(REQUEST, { typeUrl: ASSIGNMENT, resourceNames: [name] });
+    const assignment = (await call.next(RESPONSE)).resources[0]?.value as Uint8Array;
+    return localitiesIn(assignment).filter((_, i) => listPriorities(assignment)[i] === 0);
+  };
+  const listHosts = (said: unknown) =>
+    [...new Set(JSON.stringify(said).match(/(?<=10\.0\.0\.)\d+/g))].sort().join();
+  const untilHosts = (hosts: string, cluster = '') =>
+    until(async () => {
+      const name = `mail${cluster && `.${cluster}.cluster.default.ns`}.muster`;
+      const pick = () => getText(`${rest}/v1/services/mail/pick${cluster && `?cluster=${cluster}`}`);
+      const answers = await Promise.all([
+        resolver.resolve4(name).catch(String),
+        readFirstPriority(name),
+        getText(`${consul}/v1/health/service/mail?passing&dc=${cluster}`),
+        getText(`${consul}/v1/catalog/service/mail?dc=${cluster}`),
+        Promise.all(Array.from({ length: 20 }, pick)),
+      ]);
+      assert.deepEqual(answers.map(listHosts), Array(5).fill(hosts));
+    });
+  await putOrigin(rest, 'eu');
+  const putPod = (status: string) => putImported(rest, 'mail/a@kubernetes', 'http://10.0.0.1', { status });
+  await putPod('up');
+  for (const id of 'abc') await putImported(rest, `mail/${id}@eu`, 'http://10.0.0.2', { health: 'warning' });
+  await untilHosts('2', 'eu');
+  await untilHosts('1');
+
+  await putRules('mail', { to: [{ weight: 70 }, { cluster: 'eu', weight: 30 }] });
+  await untilHosts('1,2');
+  await untilHosts('1', 'local');
+  assert.deepEqual(await readWeights('mail'), ['70 % of 2', '70 % of 4']);
+  assert.deepEqual(
+    (await readFirstPriority('mail')).map(({ weight }) => weight),
+    [700_000, 300_000],
+  );
+  await putRules('mail', { to: [{ weight: 1 }] });
+  await untilHosts('1');
+
+  await putPod('draining');
+  await untilHosts('2');
+  await putPod('down');
+  await untilHosts('', 'local');
+  await putPod('up');
+  await untilHosts('1');
+});
+
+test("Consul's datacenters are the imported clusters", async () => {
+  for (const name of ['eu', 'kubernetes']) await putOrigin(rest, name);
+  await register('search/instances/a', 1);
+  await until(async () => assert.equal(await getText(`${consul}/v1/catalog/datacenters`), '["dc1","eu"]'));
+  const health = `${consul}/v1/health/service/search`;
+  const index = (await fetch(`${health}?dc=eu`)).headers.get('x-consul-index');
+  const blocked = getText(`${health}?dc=default.eu&index=${index}`);
+  await putImported(rest, 'search/a@eu', 'http://10.0.0.3');
+  assert.match(await blocked, /"Datacenter":"eu".*"ID":"a@eu"/);
+  for (const path of ['catalog/nodes', 'catalog/node/10.0.0.3', 'catalog/service/search']) {
+    await until(async () =>
+      assert.match(await getText(`${consul}/v1/${path}?dc=eu`), /"10.0.0.3","Datacenter":"eu"/),
+    );
+    assert.doesNotMatch(await getText(`${consul}/v1/${path}?dc=dc1`), /"10.0.0.3"/);
+  }
+  for (const dc of ['us', 'kubernetes', 'staging.eu']) {
+    const response = await fetch(`${health}?dc=${dc}`);
+    assert.match(`${response.status} ${await response.text()}`, /^500 No path to datacenter/);
+  }
+});
+
+test('remote instances are not scraped, and hide no local outage in the counts', async () => {
+  await putImported(rest, 'ledger/a@eu', 'http://10.0.0.4');
+  const targets = `${rest}/v1/sd/prometheus?service=ledger`;
+  assert.equal(await getText(targets), '[]');
+  assert.match(await getText(`${targets}&cluster=eu`), /"__meta_muster_origin":"eu"/);
+  const headers = { 'user-agent': 'Prometheus/3.0.0' };
+  assert.equal(await (await fetch(`${consul}/v1/health/service/ledger`, { headers })).text(), '[]');
+  assert.match(
+    await getText(`${rest}/v1/services`),
+    /"ledger","instances":0,"serving":0,"status":{},"health":{},"remote":{"instances":1,"serving":1}/,
+  );
+  assert.match(await run(MUSTERCTL, 'service', 'list'), /ledger\W+0\W+0\W+0\W+1/);
+  const untilAboveZero = (...gauges: string[]) =>
+    until(async () =>
+      assert.deepEqual(
+        (await getText(`${rest}/metrics`)).match(/(?<=^muster_service_)\w+(?=.*"ledger".* [1-9])/gm),
+        gauges,
+      ),
+    );
+  await untilAboveZero('remote_instances');
+  await register('ledger/instances/a', 1);
+  await untilAboveZero('instances', 'healthy_instances', 'remote_instances');
+  await fetch(`${rest}/v1/services/ledger/instances/a`, { method: 'DELETE' });
+  await untilAboveZero('remote_instances', 'drained');
 });
 
 test('no adapter, list or watch shows an instance in a lane', async (t) => {

@@ -3,7 +3,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { type BudgetShare, getScheduler, identifyClient } from '@muster/admission';
 import { drainedOrClosed, LogThrottle } from '@muster/base';
-import { isRefusal, KvError, servicesPrefix } from '@muster/contract';
+import { isRefusal, KvError, LOCAL_CLUSTER, servicesPrefix } from '@muster/contract';
 import { ClientPort, type HttpHandler } from '@muster/http-server';
 import type { Credentials } from '@muster/registry';
 import type { AdapterContext, Listener } from '../shared/context.ts';
@@ -16,6 +16,7 @@ import {
   parseQuestion,
   type Question,
   readCredentials,
+  readScope,
   suggestAlternative,
 } from './question.ts';
 import { DATACENTER } from './views.ts';
@@ -42,6 +43,9 @@ type ConsulOptions = AdapterContext & {
 const BATCHED_BYTES = 16 * 1024;
 const QUESTIONS_MAX = 10_000;
 
+/** Consul has the same status and first words. Clients try again, as they should until an importer has started. */
+const NO_DATACENTER = 'No path to datacenter: leave dc out, or see /v1/catalog/datacenters';
+
 const NOT_EMBEDDED = ['Cross-Origin-Resource-Policy', 'same-origin', 'X-Frame-Options', 'DENY'];
 const JSON_HEADERS = ['Content-Type', 'application/json', ...NOT_EMBEDDED];
 const TEXT_HEADERS = [
@@ -53,9 +57,9 @@ const TEXT_HEADERS = [
 ];
 
 /** Every server answers for itself, also without a quorum, because Spring Cloud declares itself down without a leader. */
-const ABOUT_SERVER = new Map<string, (address: string) => unknown>([
+const ABOUT_SERVER = new Map<string, (address: string, listDatacenters: () => string[]) => unknown>([
   ['/v1/agent/self', describeAgent],
-  ['/v1/catalog/datacenters', () => [DATACENTER]],
+  ['/v1/catalog/datacenters', (_, listDatacenters) => listDatacenters()],
   ['/v1/status/leader', (address) => address],
   ['/v1/status/peers', (address) => [address]],
 ]);
@@ -110,6 +114,7 @@ class Handler {
     try {
       question = this.#admit(req, res);
       if (question === undefined) return;
+      if (this.#lacksDatacenter(question)) return refuse(res, 500, NO_DATACENTER, []);
       const client = identifyClient(req.socket);
       const answer =
         question.index > 0
@@ -150,7 +155,19 @@ class Handler {
     }
     const { localAddress = '', localPort } = socket;
     const address = `${localAddress.includes(':') ? `[${localAddress}]` : localAddress}:${localPort}`;
-    return void sendShort(res, 200, [...JSON_HEADERS], textBody(JSON.stringify(about(address))));
+    const body = about(address, () => this.#listDatacenters(readScope(query, headers).ns));
+    return void sendShort(res, 200, [...JSON_HEADERS], textBody(JSON.stringify(body)));
+  }
+
+  #listDatacenters(ns: string): string[] {
+    const clusters = this.#options.registry.routing.origins
+      .list(ns)
+      .filter(({ source }) => source === 'cluster');
+    return [...new Set([DATACENTER, ...clusters.map(({ name }) => name)])];
+  }
+
+  #lacksDatacenter({ ns, cluster = LOCAL_CLUSTER }: Question): boolean {
+    return cluster !== LOCAL_CLUSTER && !this.#listDatacenters(ns).includes(cluster);
   }
 
   /** Responds if the request fails the checks of host, origin and rate. */

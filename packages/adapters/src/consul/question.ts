@@ -1,7 +1,7 @@
 /** Turns a request into a question to the catalog, or refuses it. */
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { abridged, goDurationMs } from '@muster/base';
-import { DEFAULT_NAMESPACE, isNamespace, isServiceName, KvError } from '@muster/contract';
+import { DEFAULT_NAMESPACE, isNamespace, isServiceName, KvError, LOCAL_CLUSTER } from '@muster/contract';
 import type { Credentials, ServiceQuery } from '@muster/registry';
 import { type Filter, parseFilter } from './filter.ts';
 import {
@@ -11,14 +11,17 @@ import {
   checks,
   DATACENTER,
   healthEntries,
-  NODES,
   nodeServices,
+  nodes,
+  type Selection,
   serviceTags,
   type View,
 } from './views.ts';
 
 export type Question = ServiceQuery & {
   readonly view: View;
+  /** The one cluster that the view shows. It may not exist. */
+  readonly cluster: string | undefined;
   /** The answer must be confirmed by a quorum. */
   readonly isConsistent: boolean;
   /** The index of the answer that the client has. Unless it is 0, the query blocks. */
@@ -40,7 +43,7 @@ const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
 const UNSUPPORTED: Readonly<Record<string, string>> = {
   'node-meta': 'nodes have no metadata in Muster: give the instances a tag, and use tag',
   segment: 'Muster has no network segments: use a namespace, with ns',
-  peer: 'Muster has no cluster peering: ask a server of the other cluster',
+  peer: 'Muster has no cluster peering: import the other cluster, and use dc',
   'sameness-group': 'Muster has no sameness groups: ask a server of each cluster',
 };
 
@@ -91,7 +94,8 @@ export function parseQuestion(
   headers: IncomingHttpHeaders,
   reader: Pick<ServiceQuery, 'credentials' | 'source'>,
 ): Question {
-  const { service, view } = matchRoute(path, query);
+  const { ns, cluster } = readScope(query, headers);
+  const { service, view } = matchRoute(path, query, cluster);
   for (const [name, value] of query)
     if (value !== '' && Object.hasOwn(UNSUPPORTED, name)) throw bad(UNSUPPORTED[name] as string);
   const partition = query.get('partition') || headers['x-consul-partition'] || 'default';
@@ -107,7 +111,8 @@ export function parseQuestion(
   const { credentials, source } = reader;
   if (credentials !== undefined) checkToken(credentials);
   return {
-    ns: readNamespace(query, headers),
+    ns,
+    cluster,
     service,
     credentials,
     source,
@@ -127,16 +132,18 @@ function checkToken(credentials: Credentials): void {
 }
 
 /** Clients that know no namespaces can ask for the datacenter `NAMESPACE.dc1`. */
-function readNamespace(query: URLSearchParams, headers: IncomingHttpHeaders): string {
+export function readScope(
+  query: URLSearchParams,
+  headers: IncomingHttpHeaders,
+): Pick<Question, 'ns' | 'cluster'> {
   const dc = query.get('dc') || query.get('datacenter') || DATACENTER;
-  if (dc !== DATACENTER && !dc.endsWith(`.${DATACENTER}`))
-    throw bad(
-      `there is no datacenter ${quoted(dc)}: leave it out, or ask for ${DATACENTER} or NAMESPACE.${DATACENTER}`,
-    );
+  const dot = dc.lastIndexOf('.');
+  const name = dc.slice(dot + 1) || dc;
+  const usual = isPrometheus(headers) ? LOCAL_CLUSTER : undefined;
   const named = query.get('ns') || headers['x-consul-namespace'] || undefined;
-  const ns = dc === DATACENTER ? String(named ?? DEFAULT_NAMESPACE) : dc.slice(0, dc.lastIndexOf('.'));
+  const ns = dot < 0 ? String(named ?? DEFAULT_NAMESPACE) : dc.slice(0, dot);
   if (ns !== (named ?? ns)) throw bad('dc and ns name different namespaces: give only one of them');
-  if (isNamespace(ns)) return ns;
+  if (isNamespace(ns)) return { ns, cluster: name === DATACENTER ? usual : name };
   throw bad(`namespace ${quoted(ns)}: expected a letter or a digit, and up to 63 more of those and '._-'`);
 }
 
@@ -152,7 +159,11 @@ const OF_NAMESPACE = new Map([
   ['agent/checks', agentChecks],
 ]);
 
-function matchRoute(path: string, query: URLSearchParams): Pick<Question, 'service' | 'view'> {
+function matchRoute(
+  path: string,
+  query: URLSearchParams,
+  cluster: string | undefined,
+): Pick<Question, 'service' | 'view'> {
   const [, endpoint = '', escaped = ''] = /^\/v1\/([^/]*\/?[^/]*)\/?(.*)$/.exec(path) ?? [];
   const name = decodePath(escaped);
   const tags = query.getAll('tag').flatMap((tag) => tag.toLowerCase() || []);
@@ -161,27 +172,28 @@ function matchRoute(path: string, query: URLSearchParams): Pick<Question, 'servi
   const filter = readFilter(query);
   const createView = OF_SERVICE.get(endpoint);
   if (createView !== undefined) {
-    if (isServiceName(name)) return { service: name, view: createView({ tags, passing, filter }) };
+    if (isServiceName(name)) return { service: name, view: createView({ tags, passing, filter, cluster }) };
     throw bad(`service ${quoted(name)}: expected a letter or a digit, and up to 127 more of those and '._-'`);
   }
-  const view = findNamespaceView(endpoint, name, filter);
+  const view = findNamespaceView(endpoint, name, { filter, cluster });
   if (view === undefined) throw bad(suggestAlternative(path));
   if (tags.length > 0 || passing)
     throw bad('tag and passing apply to one service: use /v1/health/service/NAME');
   return { service: '*', view };
 }
 
-function findNamespaceView(endpoint: string, name: string, filter: Filter | undefined): View | undefined {
+function findNamespaceView(endpoint: string, name: string, selection: Selection): View | undefined {
   if (name === '' && endpoint === 'catalog/nodes') {
-    if (filter) throw bad('filter applies to instances, not to nodes: use /v1/catalog/service/NAME');
-    return NODES;
+    if (selection.filter)
+      throw bad('filter applies to instances, not to nodes: use /v1/catalog/service/NAME');
+    return nodes(selection);
   }
-  if (name === '') return OF_NAMESPACE.get(endpoint)?.({ filter });
-  if (endpoint === 'health/node') return checks({ node: name.toLowerCase(), filter });
-  if (endpoint === 'catalog/node') return nodeServices(name.toLowerCase(), filter);
+  if (name === '') return OF_NAMESPACE.get(endpoint)?.(selection);
+  if (endpoint === 'health/node') return checks({ node: name.toLowerCase(), ...selection });
+  if (endpoint === 'catalog/node') return nodeServices(name.toLowerCase(), selection);
   if (endpoint !== 'health/state') return undefined;
   if (/^(any|passing|warning|critical)$/.test(name))
-    return checks({ status: name === 'any' ? undefined : name, filter });
+    return checks({ status: name === 'any' ? undefined : name, ...selection });
   throw bad(`state ${quoted(name)}: expected any, passing, warning or critical`);
 }
 

@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto';
 import { sortInSteps } from '@muster/base';
 import { computeShares, findCatchAll } from '@muster/calls/rules';
-import { hostAndPort, type Instance } from '@muster/contract';
+import { hostAndPort, type Instance, LOCAL_CLUSTER } from '@muster/contract';
 import type { ServiceState } from '@muster/registry';
 import { BestRanked, rankInstance } from '../shared/endpoints.ts';
 import type { Filter } from './filter.ts';
@@ -37,6 +37,7 @@ export type Selection = {
   /** Keeps the instances that get calls, and of those the passing ones if there are any. */
   readonly passing?: boolean;
   readonly node?: string;
+  readonly cluster?: string | undefined;
   readonly filter?: Filter | undefined;
 };
 
@@ -48,7 +49,7 @@ const WEIGHT_SCALE = 1000;
 const SHARE_WEIGHT_MAX = 10_000;
 
 /**
- * Many clients call whatever is listed, so expired and draining instances are listed only while the SDK would fall back on
+ * Many clients call whatever is listed, so remote, expired and draining instances are listed only while the SDK would fall back on
  * them. So are critical ones with `passing`, and they are shown as passing then, because some clients filter once more.
  */
 function* mapShown(
@@ -56,7 +57,7 @@ function* mapShown(
   selection: Selection,
   toText: (shown: Shown) => string,
 ): Generator<string> {
-  const { status: wanted, node, passing } = selection;
+  const { status: wanted, node, passing, cluster } = selection;
   const candidates: Shown[] = [];
   const best = new BestRanked<Shown>();
   const scale = service.instances.every(({ value }) => Number.isInteger(value.weight)) ? 1 : WEIGHT_SCALE;
@@ -72,26 +73,34 @@ function* mapShown(
     route &&
     computeShares(
       route,
-      best.items.map(({ instance }) => instance),
+      best.routable.map(({ instance }) => instance),
     );
   const most = [...(shares?.values() ?? [])].reduce((max, share) => Math.max(max, share), 0);
   // An instance without a share is left out, like one of weight 0.
   const idle = new Set(shares && best.items.filter(({ instance }) => !shares.has(instance)));
-  const called = new Set(best.items);
-  const hasPassing = best.items.some((shown) => shown.status === 'passing' && !idle.has(shown));
+  const called = new Set(shares ? best.routable.filter(({ instance }) => shares.has(instance)) : best.items);
+  // Each cluster keeps its share, even if all of its instances warn.
+  const withPassing = new Set(
+    [...called].filter(({ status }) => status === 'passing').map(({ instance }) => instance.cluster),
+  );
   for (const shown of candidates) {
     const share = shares?.get(shown.instance);
     if (share !== undefined) shown.weight = Math.max(1, Math.round((SHARE_WEIGHT_MAX * share) / most));
     const { instance, host, status } = shown;
     const isListed = passing
-      ? called.has(shown) && (status === 'passing' || !hasPassing)
-      : called.has(shown) || (instance.status === 'up' && !('suspect' in instance));
+      ? called.has(shown) && (status === 'passing' || !withPassing.has(instance.cluster))
+      : called.has(shown) ||
+        (instance.status === 'up' &&
+          !('suspect' in instance) &&
+          (!instance.cluster || instance.cluster === cluster));
     const isWanted = isListed && !idle.has(shown) && status === (wanted ?? status) && host === (node ?? host);
     yield isWanted ? toText(passing ? { ...shown, status: 'passing' } : shown) : '';
   }
 }
 
-function toShown(instance: Instance, { tags = [], filter }: Selection, scale: number): Shown | undefined {
+function toShown(instance: Instance, selection: Selection, scale: number): Shown | undefined {
+  const { tags = [], filter, cluster } = selection;
+  if (cluster && cluster !== (instance.cluster ?? LOCAL_CLUSTER)) return undefined;
   const hasTags = tags.every((tag) =>
     instance.tags.some((own) => own.length === tag.length && own.toLowerCase() === tag),
   );
@@ -103,10 +112,11 @@ function toShown(instance: Instance, { tags = [], filter }: Selection, scale: nu
 }
 
 /** Traefik 3.7.1 tells instances apart by the node's id and their own, written together, so the id has a fixed length. */
-function toNode(host: string) {
+function toNode(host: string, cluster = LOCAL_CLUSTER) {
+  const Datacenter = cluster === LOCAL_CLUSTER ? DATACENTER : cluster;
   const ID = hash('sha256', host).replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*/, '$1-$2-$3-$4-$5');
   // Java's consul-client refuses tagged addresses that lack `wan`.
-  return { ID, Node: host, Address: host, Datacenter: DATACENTER, TaggedAddresses: null, Meta: {} };
+  return { ID, Node: host, Address: host, Datacenter, TaggedAddresses: null, Meta: {} };
 }
 
 function toService({ instance, host, port, weight }: Shown) {
@@ -149,7 +159,7 @@ function toCheck({ instance, host, status }: Shown) {
 }
 
 function toCatalogEntry(shown: Shown) {
-  const { Meta: NodeMeta, ...node } = toNode(shown.host);
+  const { Meta: NodeMeta, ...node } = toNode(shown.host, shown.instance.cluster);
   const { ID, Service, Tags, Address, Meta, Port, Weights, ...indexes } = toService(shown);
   return {
     ...node,
@@ -174,7 +184,7 @@ const createListView =
   });
 
 export const healthEntries = createListView('health', (shown) => ({
-  Node: toNode(shown.host),
+  Node: toNode(shown.host, shown.instance.cluster),
   Service: toService(shown),
   Checks: [toCheck(shown)],
 }));
@@ -200,22 +210,22 @@ function mapById(name: string, prefix: string, toItem: (shown: Shown) => object,
 export const agentServices = (selection: Selection) => mapById('agent services', '', toService, selection);
 export const agentChecks = (selection: Selection) => mapById('agent checks', 'service:', toCheck, selection);
 
-export const nodeServices = (node: string, filter: Filter | undefined): View => ({
-  ...mapById('node', '', toService, { node, filter }),
-  frame: [`{"Node":${JSON.stringify(toNode(node))},"Services":{`, '}}', 'null'],
+export const nodeServices = (node: string, selection: Selection): View => ({
+  ...mapById('node', '', toService, { ...selection, node }),
+  frame: [`{"Node":${JSON.stringify(toNode(node, selection.cluster))},"Services":{`, '}}', 'null'],
 });
 
-export const NODES: View = {
-  key: 'nodes',
+export const nodes = (selection: Selection): View => ({
+  key: `nodes${JSON.stringify(selection)}`,
   frame: LIST,
   usesSeen: true,
   texts: (service, seen) =>
-    mapShown(service, {}, ({ host }) => {
+    mapShown(service, selection, ({ host, instance }) => {
       if (seen.has(host)) return '';
       seen.add(host);
-      return `,${JSON.stringify(toNode(host))}`;
+      return `,${JSON.stringify(toNode(host, instance.cluster))}`;
     }),
-};
+});
 
 /** Maps each name to the union of its instances' tags. They are sorted, so that instances can come and go unnoticed. */
 export const serviceTags = (selection: Selection): View => ({

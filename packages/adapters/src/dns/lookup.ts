@@ -16,8 +16,8 @@ type Match = { readonly query: ServiceQuery; readonly snapshot: Snapshot };
 /** Yields what it needs to know, so that one search serves those who can wait and those who cannot. */
 type Search<T> = Generator<ServiceQuery, T, KnownService | KvError>;
 
-/** The records by their tags. `size` counts the records, and one more for each entry. */
-type RecordCache = { readonly byTags: Map<string, ServiceRecords>; size: number };
+/** The records by their tags and cluster. `size` counts the records, and one more for each entry. */
+type RecordCache = { readonly byFilter: Map<string, ServiceRecords>; size: number };
 
 /** At most this many records are kept for each instance of a snapshot, whatever tags are asked for. */
 const KEPT_PER_INSTANCE = 16;
@@ -38,7 +38,7 @@ export class Lookup {
   readonly #context: Pick<AdapterContext, 'registry' | 'clock'>;
   readonly #credentials: Credentials | undefined;
   readonly #kept = new WeakMap<Snapshot, RecordCache>();
-  /** What is being encoded, by namespace, service and tags. */
+  /** What is being encoded, by namespace, service, tags and cluster. */
   readonly #encoding = new Map<string, Promise<ServiceRecords>>();
   /** For a snapshot of a namespace, the names that lie above its services. */
   readonly #parents = new WeakMap<Snapshot, Set<string>>();
@@ -88,7 +88,7 @@ export class Lookup {
     name: ServiceName,
     client: ClientId,
   ): Promise<ServiceRecords> {
-    const key = `${query.ns}/${query.service}/${name.tagsKey}`;
+    const key = `${query.ns}/${query.service}/${name.filterKey}`;
     // A large service may change faster than it is encoded. All who wait meanwhile then share the next result.
     if (this.#encoding.has(key)) {
       await this.#encoding.get(key);
@@ -155,12 +155,12 @@ export class Lookup {
   }
 
   #findKept(snapshot: Snapshot, name: ServiceName): ServiceRecords | undefined {
-    return this.#kept.get(snapshot)?.byTags.get(name.tagsKey);
+    return this.#kept.get(snapshot)?.byFilter.get(name.filterKey);
   }
 
   #encode(key: string, snapshot: Snapshot, name: ServiceName, client: ClientId) {
     const refusal = () => new KvError('TOO_MANY_REQUESTS');
-    const records = getScheduler(this.#context.clock).run(buildRecords(snapshot, name.tags), client, refusal);
+    const records = getScheduler(this.#context.clock).run(buildRecords(snapshot, name), client, refusal);
     if (!(records instanceof Promise)) return this.#keep(snapshot, name, records);
     const kept = records
       .then((done) => this.#keep(snapshot, name, done))
@@ -171,11 +171,11 @@ export class Lookup {
 
   #keep(snapshot: Snapshot, name: ServiceName, records: ServiceRecords): ServiceRecords {
     const size = 1 + records.a.count + records.aaaa.count + records.cname.count + records.srv.count;
-    const room = KEPT_PER_INSTANCE * (snapshot.services.entries[0]?.value.instances ?? 0);
+    const room = KEPT_PER_INSTANCE * (snapshot.states[0]?.instances.length ?? 0);
     let kept = this.#kept.get(snapshot);
     if (kept === undefined || kept.size + size > room)
-      this.#kept.set(snapshot, (kept = { byTags: new Map(), size: 0 }));
-    kept.byTags.set(name.tagsKey, records);
+      this.#kept.set(snapshot, (kept = { byFilter: new Map(), size: 0 }));
+    kept.byFilter.set(name.filterKey, records);
     kept.size += size;
     return records;
   }

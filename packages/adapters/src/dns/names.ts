@@ -2,7 +2,7 @@
  * The names in the zone `muster`. As in the SDK, all that stands before `.muster` is the name of a service, dots included.
  * Everything else is therefore marked by a label:
  *
- *     ( SERVICE | _SERVICE._tcp | _PROTOCOL._tcp.SERVICE ) { .TAG.tag } { .NAMESPACE.ns } .muster
+ *     ( SERVICE | _SERVICE._tcp | _PROTOCOL._tcp.SERVICE ) { .TAG.tag } [ .CLUSTER.cluster ] { .NAMESPACE.ns } .muster
  *     ADDRESS-PORT.addr.muster
  */
 import { isIPv4 } from 'node:net';
@@ -19,8 +19,9 @@ export type ServiceName = {
   readonly services: readonly string[];
   /** In lowercase and sorted. */
   readonly tags: readonly string[];
-  /** It is the same for equal `tags`. */
-  readonly tagsKey: string;
+  readonly cluster: string | undefined;
+  /** It is the same for equal `tags` and `cluster`. */
+  readonly filterKey: string;
   /** It has the form of RFC 2782. */
   readonly isSrv: boolean;
   /** Other names lie below it, whether or not the service exists. */
@@ -35,7 +36,7 @@ export type Name =
 
 const LABEL_CHARS = 63;
 const TRANSPORT = /^_(?:tcp|udp)$/i;
-const MARKER = /^(?:ns|tag)$/i;
+const MARKER = /^(?:ns|cluster|tag)$/i;
 const TARGETS = 'addr';
 const TARGET = /^(?:(\d+-\d+-\d+-\d+)|([\da-f]{32}))-\d{1,5}$/i;
 
@@ -50,7 +51,7 @@ export function parseName(wire: string): Name {
   const address = isBelowTargets && labels.length === 2 ? addressIn(labels[0] as string) : undefined;
   if (address !== undefined) return { kind: 'target', address };
   const isAboveTargets = isBelowTargets && labels.length === 1;
-  const { ns, tags: asked } = takeScope(labels);
+  const { ns, cluster, tags: asked } = takeScope(labels);
   const tags = [...new Set(asked.map((tag) => tag.toLowerCase()))].sort();
   const isParent = isAboveTargets || (labels.length <= 2 && MARKER.test(labels.at(-1) ?? ''));
   if (labels.length === 0) return { kind: 'parent' };
@@ -62,7 +63,8 @@ export function parseName(wire: string): Name {
   );
   if (services.length === 0 || !isNamespace(ns)) return { kind: 'absent' };
   const namespaces = addUnderscored([ns.toLowerCase(), ns]);
-  return { kind: 'service', namespaces, services, tags, tagsKey: JSON.stringify(tags), isSrv, isParent };
+  const filterKey = JSON.stringify([cluster, tags]);
+  return { kind: 'service', namespaces, services, tags, cluster, filterKey, isSrv, isParent };
 }
 
 /** Many clients refuse a host name with an underscore, so a hyphen also stands for one. */

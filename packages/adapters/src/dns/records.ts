@@ -6,7 +6,7 @@ import { hostAndPort, type Instance } from '@muster/contract';
 import type { Snapshot } from '@muster/registry';
 import { BestRanked, type Endpoint, findEndpoints, rankInstance } from '../shared/endpoints.ts';
 import { encodeRecord, MESSAGE_BYTES_MAX, type Response, type Section } from './message.ts';
-import { formatTarget, isTag } from './names.ts';
+import { formatTarget, isTag, type ServiceName } from './names.ts';
 
 /** Resolvers must not keep an instance that has begun to drain. */
 export const TTL = 0;
@@ -96,9 +96,9 @@ export type ServiceRecords = {
 export const addressRecord = (name: string, data: string): Buffer =>
   encodeRecord({ name, type: isIPv4(data) ? 'A' : 'AAAA', ttl: TTL, data });
 
-/** Encodes the instances that the SDK would call among those with all of the tags, which are labels in lowercase. */
-export function* buildRecords(snapshot: Snapshot, tags: readonly string[]): Steps<ServiceRecords> {
-  const endpoints = yield* endpointsWith(snapshot, tags);
+/** Encodes the instances that the SDK would call among those with the name's tags and cluster. */
+export function* buildRecords(snapshot: Snapshot, asked: ServiceName): Steps<ServiceRecords> {
+  const endpoints = yield* endpointsWith(snapshot, asked);
   const byFamily: Record<Endpoint['family'], Buffer[]> = { 0: [], 4: [], 6: [] };
   const [srv, targets]: [Buffer[], Buffer[]] = [[], []];
   const hosts = new Set<string>();
@@ -139,8 +139,8 @@ const NONE = new RecordSet([]);
 const toRecordSet = (records: readonly Buffer[]): RecordSet =>
   records.length === 0 ? NONE : new RecordSet(records);
 
-function* endpointsWith(snapshot: Snapshot, tags: readonly string[]): Steps<Endpoint[]> {
-  const { entries } = yield* snapshot.instances({});
+function* endpointsWith(snapshot: Snapshot, { tags, cluster }: ServiceName): Steps<Endpoint[]> {
+  const { entries } = yield* snapshot.instances(cluster ? { cluster } : {});
   const hasTags = (one: Instance) => tags.every((label) => one.tags.some((tag) => isTag(label, tag)));
   const best = new BestRanked<Instance>();
   for (const [i, { value }] of entries.entries()) {
@@ -148,14 +148,17 @@ function* endpointsWith(snapshot: Snapshot, tags: readonly string[]): Steps<Endp
     const rank = hasTags(value) ? rankInstance(value) : undefined;
     if (rank !== undefined && hostAndPort(value)) best.add(rank, value);
   }
-  const shares = computeShares(findCatchAll(snapshot.states[0]?.routes), best.items);
+  const shares = computeShares(findCatchAll(snapshot.states[0]?.routes), best.routable);
   const weights = shares && toUnits(shares);
   const merged = new Map<string, Endpoint>();
-  for (const [i, instance] of best.items.entries()) {
+  for (const [i, instance] of (shares ? best.routable : best.items).entries()) {
     if (i % STEP === STEP - 1) yield;
     for (const endpoint of findEndpoints(instance, snapshot, weights && (weights.get(instance) ?? 0))) {
       const key = `${endpoint.port} ${endpoint.host}`;
-      if (endpoint.weight > (merged.get(key)?.weight ?? 0)) merged.set(key, endpoint);
+      const before = merged.get(key)?.weight ?? 0;
+      // Shares add up, because a whole cluster may be behind one address.
+      const weight = endpoint.weight + (shares ? before : 0);
+      if (weight > before) merged.set(key, { ...endpoint, weight });
     }
   }
   return [...merged.values()];

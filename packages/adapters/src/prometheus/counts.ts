@@ -6,13 +6,14 @@ import type { KnownService, ServiceState, Snapshot } from '@muster/registry';
 /** All services of one namespace. The name must need no escaping in a label. */
 export type NamespaceState = { readonly ns: string; readonly known: KnownService };
 
-/** Each service has six series, or seven with checks. */
+/** Each service has six series, and one more each for checks and for remote instances. */
 const SERVICES_MAX = 2000;
 
 const HELP = {
   muster_service_instances: 'Registered instances, by health.',
   muster_service_healthy_instances: 'Instances that are up and not critical.',
   muster_service_checked_instances: 'Instances with a check that the registry runs.',
+  muster_service_remote_instances: 'Serving instances in other clusters, which the other gauges leave out.',
   muster_service_drained: 'Whether all instances were taken out of service on purpose: 1 or 0.',
   muster_catalog_current: 'Whether a quorum has confirmed the counts of this namespace: 1 or 0.',
   muster_catalog_omitted_services:
@@ -26,6 +27,7 @@ const GAUGES = [
   'muster_service_instances',
   'muster_service_healthy_instances',
   'muster_service_checked_instances',
+  'muster_service_remote_instances',
   'muster_service_drained',
 ] as const;
 
@@ -101,7 +103,7 @@ function formatTexts(ns: string, state: ServiceState): readonly string[] {
 
 function formatService(
   ns: string,
-  { name, health }: Pick<ServiceSummary, 'name' | 'health'>,
+  { name, health, remote }: Pick<ServiceSummary, 'name' | 'health' | 'remote'>,
   { healthy, checked, isDrained }: Pick<ServiceState, 'healthy' | 'checked' | 'isDrained'>,
 ): readonly string[] {
   const labels = `ns="${ns}",service="${name}"`;
@@ -112,6 +114,7 @@ function formatService(
     byHealth.join(''),
     `muster_service_healthy_instances{${labels}} ${healthy}\n`,
     checked > 0 ? `muster_service_checked_instances{${labels}} ${checked}\n` : '',
+    remote ? `muster_service_remote_instances{${labels}} ${remote.serving}\n` : '',
     `muster_service_drained{${labels}} ${Number(isDrained)}\n`,
   ];
 }

@@ -78,6 +78,7 @@ function toTargetGroup(ns: string, instance: Instance) {
     [`${PREFIX}port`]: String(port),
     [`${PREFIX}zone`]: instance.zone,
     [`${PREFIX}version`]: instance.version,
+    [`${PREFIX}origin`]: instance.origin,
     // The commas at both ends let a pattern match a whole tag, as with Prometheus' own discoveries.
     [`${PREFIX}tags`]: tags.length === 0 ? undefined : `,${tags.join()},`,
   };

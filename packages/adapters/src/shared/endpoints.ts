@@ -21,14 +21,24 @@ export function rankInstance(instance: Instance): number | undefined {
   return isCallable ? PRIORITIES.indexOf(getPriority(instance)) : undefined;
 }
 
+const REMOTE_RANK = PRIORITIES.indexOf('remote');
+
 /** Keeps the items of the best rank that it is given. */
 export class BestRanked<T> {
   items: T[] = [];
+  /** Those that serve in other clusters. */
+  readonly remote: T[] = [];
   #rank = Number.POSITIVE_INFINITY;
+
+  /** Those among which a route divides the calls, since its targets may name other clusters. */
+  get routable(): T[] {
+    return this.#rank < REMOTE_RANK ? this.items.concat(this.remote) : this.items;
+  }
 
   add(rank: number, item: T): void {
     if (rank < this.#rank) [this.#rank, this.items] = [rank, []];
     if (rank === this.#rank) this.items.push(item);
+    if (rank === REMOTE_RANK) this.remote.push(item);
   }
 }
 

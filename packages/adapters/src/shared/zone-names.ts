@@ -1,11 +1,13 @@
 /** The end of a name in the zone `muster`, which DNS and xDS read alike. */
 import { DEFAULT_NAMESPACE } from '@muster/contract';
 
+type Scope = { readonly ns: string; readonly cluster?: string; readonly tags: readonly string[] };
+
 /**
- * Removes `{ .TAG.tag } { .NAMESPACE.ns }` from the end of `labels`, which lack the zone. The markers may also be `_tag` and
- * `_ns`. To the left of such a one, `tag` and `ns` are ordinary labels, so that every service has a name.
+ * Removes `{ .TAG.tag } [ .CLUSTER.cluster ] { .NAMESPACE.ns }` from the end of `labels`, which lack the zone. A marker may also
+ * begin with an underscore. To the left of such a one, the plain markers are ordinary labels, so that every service has a name.
  */
-export function takeScope(labels: string[]): { readonly ns: string; readonly tags: readonly string[] } {
+export function takeScope(labels: string[]): Scope {
   let isUnderscored = false;
   const take = (marker: string): string[] => {
     const values: string[] = [];
@@ -17,5 +19,7 @@ export function takeScope(labels: string[]): { readonly ns: string; readonly tag
       values.unshift(...labels.splice(-2).slice(0, -1));
     }
   };
-  return { ns: take('ns').join('.') || DEFAULT_NAMESPACE, tags: take('tag') };
+  const ns = take('ns').join('.') || DEFAULT_NAMESPACE;
+  const cluster = take('cluster').join('.').toLowerCase();
+  return { ns, ...(cluster && { cluster }), tags: take('tag') };
 }

@@ -9,6 +9,7 @@ import {
   HttpConnectionManagerSchema,
   HttpProtocolOptionsSchema,
   ListenerSchema,
+  PreviousPrioritiesConfigSchema,
   RouteConfigurationSchema,
 } from './gen/xds_pb.js';
 import { EDS, encoded, HTTP_FILTERS, MANAGER, SAME_STREAM, typeUrl } from './resources.ts';
@@ -18,6 +19,14 @@ import { type Branch, splitLabel } from './routes.ts';
 export const PROXY_NAME = 'muster';
 
 const PREVIOUS_HOSTS = 'extensions.retry.host.previous_hosts.v3.PreviousHostsPredicate';
+/** After three attempts a request goes to the other clusters. Otherwise calls would fail until all local instances are ejected. */
+const RETRY_PRIORITY = {
+  name: 'previous_priorities',
+  typedConfig: {
+    typeUrl: typeUrl('extensions.retry.priority.previous_priorities.v3.PreviousPrioritiesConfig'),
+    value: encoded(PreviousPrioritiesConfigSchema, { updateFrequency: 3 }),
+  },
+};
 const PROTOCOL_OPTIONS = 'extensions.upstreams.http.v3.HttpProtocolOptions';
 const NO_TIMEOUT = { seconds: 0 };
 /** After these failures no instance has received the request. */
@@ -77,6 +86,7 @@ function buildRoutes(match: Branch['match'], destination: { cluster?: string; cl
     retryPolicy: {
       retryOn,
       numRetries: { value: 4 },
+      retryPriority: RETRY_PRIORITY,
       retryHostPredicate: [{ name: 'previous_hosts', typedConfig: { typeUrl: typeUrl(PREVIOUS_HOSTS) } }],
       hostSelectionRetryMaxAttempts: 20,
     },
@@ -90,9 +100,10 @@ function buildRoutes(match: Branch['match'], destination: { cluster?: string; cl
 
 export type Protocol = 'HTTP/1.1' | 'HTTP/2' | 'other';
 
-/** Returns what the scheme of a service's first instance says, or `undefined` if it has none. */
+/** Returns what the scheme of a service's first instance says, or `undefined` if it has none. Local ones come first. */
 export function findProtocol({ states }: Snapshot): Protocol | undefined {
-  const instance = states[0]?.instances[0]?.value;
+  const all = states[0]?.instances ?? [];
+  const instance = (all.find(({ value }) => !value.cluster) ?? all[0])?.value;
   if (instance === undefined) return undefined;
   const { url = 'http:' } = instance;
   if (/^(?:http|ws):/i.test(url)) return 'HTTP/1.1';

@@ -37,6 +37,8 @@ const WEIGHT_SUM = 1_000_000;
 const ENDPOINT_WEIGHT_MAX = 10_000;
 /** Under a route the weights of endpoints add up to this instead, since a small share may be spread over many. */
 const SHARE_SUM = 100_000_000;
+/** By default Envoy sends calls to the next priority once 29 % of the endpoints are ejected. With this, one in 1,000 suffices. */
+const FALLBACK_POLICY = { overprovisioningFactor: { value: 100_000 } };
 const STEP_INSTANCES = 64;
 
 export const encoded = <Schema extends DescMessage>(
@@ -108,9 +110,14 @@ function encodeEndpoint(socketAddress: Socket, value: number): Uint8Array {
   return encoded(LocalityLbEndpointsSchema, { lbEndpoints });
 }
 
-const encodeLocality = (subZone: string, value: number, endpoints: readonly Uint8Array[]): Uint8Array =>
+const encodeLocality = (
+  subZone: string,
+  value: number,
+  endpoints: readonly Uint8Array[],
+  priority = 0,
+): Uint8Array =>
   Buffer.concat([
-    encoded(LocalityLbEndpointsSchema, { locality: { subZone }, loadBalancingWeight: { value } }),
+    encoded(LocalityLbEndpointsSchema, { locality: { subZone }, loadBalancingWeight: { value }, priority }),
     ...endpoints,
   ]);
 
@@ -125,23 +132,22 @@ type Assignment = {
   readonly validMs: number;
 };
 
-/**
- * Returns the instances that get calls as a `ClusterLoadAssignment`. gRPC's round robin ignores the weights of endpoints but
- * honours those of localities, so the instances of each weight form a locality. By default Envoy does the opposite.
- */
+/** Returns the instances that get calls as a `ClusterLoadAssignment`, with the other remote ones at the next priority. */
 export function* encodeAssignment(
   name: string,
   snapshot: Snapshot,
   route: CompiledRoute | undefined,
   wallMs: number,
+  cluster?: string,
 ): Steps<Assignment> {
+  const { entries } = yield* snapshot.instances(cluster ? { cluster } : {});
   const best = new BestRanked<Encoded>();
   const leftOut: string[] = [];
   // An acknowledgement tells a drain that the client's calls have ended, so only the gap in a deploy is bridged.
-  const mayUseDraining = snapshot.states.some(({ summary }) => summary.value.status.starting);
+  const mayUseDraining = entries.some(({ value }) => value.status === 'starting');
   let steps = 0;
   let validMs = Number.POSITIVE_INFINITY;
-  for (const { value } of (yield* snapshot.instances({})).entries) {
+  for (const { value } of entries) {
     if (++steps % STEP_INSTANCES === 0) yield;
     const rank = value.status !== 'draining' || mayUseDraining ? rankInstance(value) : undefined;
     if (rank === undefined) continue;
@@ -151,18 +157,44 @@ export function* encodeAssignment(
     validMs = Math.min(validMs, risesInMs);
     for (const one of usable) best.add(rank, part < 1 ? { ...one, weight: one.weight * part } : one);
   }
-  const shared = route && (yield* applyShares(route, best.items));
+  const shared = route && (yield* applyShares(route, best.routable));
+  const called = yield* mergeEndpoints(shared ?? best.items);
+  // gRPC rejects an address that is repeated, even at another priority.
+  const fallback = yield* mergeEndpoints(best.remote.filter(({ key }) => !called.has(key)));
+  const bytes = encoded(ClusterLoadAssignmentSchema, {
+    clusterName: name,
+    endpoints: [...(yield* encodePriority(0, called)), ...(yield* encodePriority(1, fallback))],
+    ...(fallback.size > 0 && { policy: FALLBACK_POLICY }),
+  });
+  return { bytes, isEmpty: called.size === 0, leftOut, validMs };
+}
+
+/** Leaves the heaviest endpoint at each address. Shares add up instead, because a whole cluster may be behind one address. */
+function* mergeEndpoints(endpoints: readonly Encoded[]): Steps<Map<string, Encoded>> {
   const merged = new Map<string, Encoded>();
-  for (const one of shared ?? best.items) {
-    if (one.weight > (merged.get(one.key)?.weight ?? 0)) merged.set(one.key, one);
-    if (++steps % STEP_INSTANCES === 0) yield;
+  for (const [i, one] of endpoints.entries()) {
+    const { key, weight, locality } = one;
+    const before = merged.get(key)?.weight ?? 0;
+    if (locality && before > 0) merged.set(key, { ...one, weight: before + weight, locality: `of ${key}` });
+    else if (weight > before) merged.set(key, one);
+    if (i % STEP_INSTANCES === STEP_INSTANCES - 1) yield;
   }
+  return merged;
+}
+
+/**
+ * Returns the localities of one priority. gRPC's round robin ignores the weights of endpoints but honours those of localities,
+ * so the instances of each weight and cluster form a locality. By default Envoy does the opposite.
+ */
+function* encodePriority(priority: number, merged: ReadonlyMap<string, Encoded>): Steps<Uint8Array[]> {
+  const nameLocality = ({ locality, weight, instance: { cluster } }: Encoded) =>
+    locality ?? (cluster ? `${weight} from ${cluster}` : weight);
   const total = [...merged.values()].reduce((sum, { weight }) => sum + weight, 0);
   const heaviest = [...merged.values()].reduce((most, { weight }) => Math.max(most, weight), 0);
   const endpoints: Uint8Array[] = [];
-  for (const [locality, group] of groupBy(merged.values(), (one) => one.locality ?? one.weight)) {
+  for (const [locality, group] of groupBy(merged.values(), nameLocality)) {
     yield;
-    const { weight } = group[0] as Encoded;
+    const { weight, locality: shared } = group[0] as Encoded;
     const value = toWholeWeight(
       shared ? (SHARE_SUM * weight) / total : (ENDPOINT_WEIGHT_MAX * weight) / heaviest,
     );
@@ -172,10 +204,9 @@ export function* encodeAssignment(
       if (parts.push(one.last.bytes) % STEP_INSTANCES === 0) yield;
     }
     const share = toWholeWeight((WEIGHT_SUM * weight * group.length) / total);
-    endpoints.push(encodeLocality(`weight ${locality}`, share, parts));
+    endpoints.push(encodeLocality(`weight ${locality}`, share, parts, priority));
   }
-  const bytes = encoded(ClusterLoadAssignmentSchema, { clusterName: name, endpoints });
-  return { bytes, isEmpty: merged.size === 0, leftOut, validMs };
+  return endpoints;
 }
 
 /**

@@ -27,7 +27,7 @@ import {
 } from './resources.ts';
 import { findLabelled, listBranches, NO_BRANCHES, splitLabel } from './routes.ts';
 
-type Service = { readonly ns: string; readonly name: string };
+type Service = { readonly ns: string; readonly name: string; readonly cluster?: string };
 
 /**
  * Parses a service's name, or its name in DNS, and ignores a port. Returns `undefined` for anything else. No form has a slash,
@@ -37,10 +37,10 @@ export function parseTarget(target: string): Service | undefined {
   const plain = target.replace(/:\d{1,5}$/, '');
   const isInZone = /\.muster\.?$/.test(plain);
   const labels = plain.replace(/\.muster\.?$/, '').split('.');
-  const { ns, tags } = isInZone ? takeScope(labels) : { ns: DEFAULT_NAMESPACE, tags: [] };
+  const { tags, ...scope } = isInZone ? takeScope(labels) : { ns: DEFAULT_NAMESPACE, tags: [] };
   const name = labels.join('.');
   // DNS has names for the instances with a tag, which are not served here.
-  return tags.length === 0 && isNamespace(ns) && isServiceName(name) ? { ns, name } : undefined;
+  return tags.length === 0 && isNamespace(scope.ns) && isServiceName(name) ? { ...scope, name } : undefined;
 }
 
 export type TargetHost = {
@@ -195,7 +195,8 @@ export class Target {
     const { clock } = this.#host;
     const routes = snapshot.states[0]?.routes;
     const labelled = findLabelled(routes, this.label);
-    const steps = encodeAssignment(this.name, snapshot, labelled ?? findCatchAll(routes), clock.wallMs());
+    const route = labelled ?? findCatchAll(routes);
+    const steps = encodeAssignment(this.name, snapshot, route, clock.wallMs(), this.service?.cluster);
     const { bytes, isEmpty, leftOut, validMs } = await getScheduler(clock).run(steps, { connection: this });
     if (this.#reweigh) clock.cancel(this.#reweigh);
     if (validMs < Number.POSITIVE_INFINITY && this.#subscription)

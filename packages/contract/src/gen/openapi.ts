@@ -1732,6 +1732,7 @@ export interface components {
             /** @description At most 100 of the instances that differ, and fewer if they exceed 1 MiB. */
             changes: components["schemas"]["InstanceChange"][];
         };
+        /** @description The instances of other clusters count only in `remote`. */
         ServiceSummary: {
             name: string;
             instances: number;
@@ -1748,6 +1749,11 @@ export interface components {
             /** @description Instance counts for the eight most frequent versions. It is absent if no instance has a version. */
             versions?: {
                 [key: string]: number;
+            };
+            /** @description The instances that were imported from other clusters. It is absent if there are none. */
+            remote?: {
+                instances: number;
+                serving: number;
             };
         };
         PrometheusTargetGroup: {

@@ -45,7 +45,6 @@ test('what cannot be served as it was asked is refused with its remedy, and neve
     ['catalog/nodes?node-meta=a:b', /use tag/],
     [`${ORDERS}?peer=other`, /peering/],
     [`${ORDERS}?partition=other`, /partitions/],
-    [`${ORDERS}?dc=eu`, /no datacenter "eu"/],
     [`${ORDERS}?dc=a.dc1&ns=b`, /different namespaces/],
     [`${ORDERS}?ns=*`, /namespace "\*"/],
     ['catalog/services?tag=a', /apply to one service/],

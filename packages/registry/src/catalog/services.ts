@@ -165,6 +165,8 @@ class Service {
   /** Counts the instances by status and by health, whose words all differ. */
   readonly #counts: Record<string, number> = {};
   readonly #versions = new Map<string, number>();
+  /** Remote instances count only here, so that they hide no local outage. */
+  readonly #remote = { instances: 0, serving: 0 };
   #healthy = 0;
   #serving = 0;
   #checked = 0;
@@ -195,11 +197,12 @@ class Service {
       .slice(0, VERSIONS_MAX);
     const value = {
       name: this.name,
-      instances: instances.length,
+      instances: instances.length - this.#remote.instances,
       serving: this.#serving,
       status: this.#pickCounts([...INSTANCE_STATUSES, 'malformed']),
       health: this.#pickCounts(INSTANCE_HEALTHS),
       ...(versions.length > 0 && { versions: Object.fromEntries(versions) }),
+      ...(this.#remote.instances > 0 && { remote: { ...this.#remote } }),
     };
     const modRevision = instances.reduce((newest, entry) => Math.max(newest, entry.modRevision), 0);
     const bytes = ADDED_BYTES + versions.join().length;
@@ -212,7 +215,7 @@ class Service {
       overrides,
       healthy: this.#healthy,
       checked: this.#checked,
-      isDrained: this.#wasPlanned && draining + maintenance === instances.length,
+      isDrained: this.#wasPlanned && draining + maintenance === value.instances,
       bytes: this.#instanceBytes,
     });
   }
@@ -228,7 +231,8 @@ class Service {
     const former = this.#instances.set(id, entry);
     if (former) this.#count(former, -1);
     if (entry) this.#count(entry, 1);
-    this.#wasPlanned = isPlanned(former?.value, entry?.value) ?? this.#wasPlanned;
+    if (!(entry ?? former)?.value.cluster)
+      this.#wasPlanned = isPlanned(former?.value, entry?.value) ?? this.#wasPlanned;
     return former;
   }
 
@@ -237,7 +241,15 @@ class Service {
   }
 
   #count(entry: Entry<Instance>, sign: 1 | -1): void {
-    const { status, health, malformed, version } = entry.value;
+    this.#checksum = (this.#checksum + sign * entry.checksum) | 0;
+    this.#instanceBytes += sign * entry.bytes;
+    this.bytes += sign * (estimateMemory(entry) + INDEX_BYTES);
+    const { status, health, malformed, version, cluster } = entry.value;
+    if (cluster) {
+      this.#remote.instances += sign;
+      if (isServing(entry.value)) this.#remote.serving += sign;
+      return;
+    }
     if (version) {
       const count = (this.#versions.get(version) ?? 0) + sign;
       if (count > 0) this.#versions.set(version, count);
@@ -248,9 +260,6 @@ class Service {
     if (status === 'up' && health !== 'critical') this.#healthy += sign;
     if (entry.value.check) this.#checked += sign;
     if (isServing(entry.value)) this.#serving += sign;
-    this.#checksum = (this.#checksum + sign * entry.checksum) | 0;
-    this.#instanceBytes += sign * entry.bytes;
-    this.bytes += sign * (estimateMemory(entry) + INDEX_BYTES);
   }
 
   #pickCounts(words: readonly string[]): Record<string, number> {

@@ -24,7 +24,7 @@ export type ServiceState = {
   readonly summary: Entry<ServiceSummary>;
   readonly instances: readonly Entry<Instance>[];
   readonly overrides: readonly Entry<KeptOverride>[];
-  /** How many of the instances are up and not critical. */
+  /** How many of the local instances are up and not critical. */
   readonly healthy: number;
   /** How many of the instances have a check that the registry runs. */
   readonly checked: number;
@@ -179,7 +179,7 @@ export class Snapshot {
   }
 }
 
-/** Adds up the weights as slow start and the route leave them at this time. */
+/** Adds up the weights as slow start and the route leave them at this time. Remote instances are a fallback. */
 function weigh(choices: Choices, wallMs: number, route: CompiledRoute | undefined): void {
   let sum = 0;
   let validMs = Number.POSITIVE_INFINITY;
@@ -195,9 +195,11 @@ function weigh(choices: Choices, wallMs: number, route: CompiledRoute | undefine
       choices.entries.map(({ value }) => value),
       computeWeight,
     );
-  choices.upTo = choices.entries.map(
-    ({ value }) => (sum += shares ? (shares.get(value) ?? 0) : computeWeight(value)),
-  );
+  const hasLocal = choices.entries.some(({ value }) => !value.cluster);
+  choices.upTo = choices.entries.map(({ value }) => {
+    if (shares) return (sum += shares.get(value) ?? 0);
+    return hasLocal && value.cluster ? sum : (sum += computeWeight(value));
+  });
   choices.route = route;
   choices.untilMs = wallMs + Math.max(validMs, REWEIGH_MS);
 }

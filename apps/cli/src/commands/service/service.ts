@@ -97,15 +97,26 @@ export const serviceList: Run<Flags> = async (call) => {
   const { instances } = await read(call, '', readFilter(call));
   const names = [...new Set(instances.map((one) => one.service))];
   const hasChecks = instances.some((one) => one.check);
+  const hasRemote = instances.some((one) => one.cluster);
   const rows = names.map((name) => {
-    const own = instances.filter((one) => one.service === name);
+    const all = instances.filter((one) => one.service === name);
+    const own = all.filter((one) => !one.cluster);
+    const remote = hasRemote && { remote: all.length - own.length };
     const count = (status: string) => own.filter((one) => one.status === status).length;
     const critical = hasChecks && { critical: own.filter((one) => one.health === 'critical').length };
-    return { name, instances: own.length, up: count('up'), draining: count('draining'), ...critical };
+    return {
+      name,
+      instances: own.length,
+      up: count('up'),
+      draining: count('draining'),
+      ...critical,
+      ...remote,
+    };
   });
   const cells = rows.map((row) => Object.values(row).map(String));
   const json = () => rows;
   const head = ['SERVICE', 'INSTANCES', 'UP', 'DRAINING', ...(hasChecks ? ['CRITICAL'] : [])];
+  if (hasRemote) head.push('REMOTE');
   await call.printer.print(listView(head, cells, json));
   if (hasChecks) await warnWithoutProber(call);
 };

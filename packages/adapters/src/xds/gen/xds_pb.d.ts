@@ -641,6 +641,11 @@ export declare type RetryPolicy = Message<"muster.xds.RetryPolicy"> & {
   numRetries?: UInt32Value | undefined;
 
   /**
+   * @generated from field: muster.xds.RetryPolicy.RetryPriority retry_priority = 4;
+   */
+  retryPriority?: RetryPolicy_RetryPriority | undefined;
+
+  /**
    * @generated from field: repeated muster.xds.RetryPolicy.RetryHostPredicate retry_host_predicate = 5;
    */
   retryHostPredicate: RetryPolicy_RetryHostPredicate[];
@@ -677,6 +682,43 @@ export declare type RetryPolicy_RetryHostPredicate = Message<"muster.xds.RetryPo
  * Use `create(RetryPolicy_RetryHostPredicateSchema)` to create a new message.
  */
 export declare const RetryPolicy_RetryHostPredicateSchema: GenMessage<RetryPolicy_RetryHostPredicate>;
+
+/**
+ * @generated from message muster.xds.RetryPolicy.RetryPriority
+ */
+export declare type RetryPolicy_RetryPriority = Message<"muster.xds.RetryPolicy.RetryPriority"> & {
+  /**
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * @generated from field: muster.xds.Any typed_config = 3;
+   */
+  typedConfig?: Any | undefined;
+};
+
+/**
+ * Describes the message muster.xds.RetryPolicy.RetryPriority.
+ * Use `create(RetryPolicy_RetryPrioritySchema)` to create a new message.
+ */
+export declare const RetryPolicy_RetryPrioritySchema: GenMessage<RetryPolicy_RetryPriority>;
+
+/**
+ * @generated from message muster.xds.PreviousPrioritiesConfig
+ */
+export declare type PreviousPrioritiesConfig = Message<"muster.xds.PreviousPrioritiesConfig"> & {
+  /**
+   * @generated from field: int32 update_frequency = 1;
+   */
+  updateFrequency: number;
+};
+
+/**
+ * Describes the message muster.xds.PreviousPrioritiesConfig.
+ * Use `create(PreviousPrioritiesConfigSchema)` to create a new message.
+ */
+export declare const PreviousPrioritiesConfigSchema: GenMessage<PreviousPrioritiesConfig>;
 
 /**
  * `lb_policy` is absent, which means ROUND_ROBIN.
@@ -979,6 +1021,11 @@ export declare type ClusterLoadAssignment = Message<"muster.xds.ClusterLoadAssig
    * @generated from field: repeated bytes endpoints = 2;
    */
   endpoints: Uint8Array[];
+
+  /**
+   * @generated from field: muster.xds.ClusterLoadAssignment.Policy policy = 4;
+   */
+  policy?: ClusterLoadAssignment_Policy | undefined;
 };
 
 /**
@@ -986,6 +1033,22 @@ export declare type ClusterLoadAssignment = Message<"muster.xds.ClusterLoadAssig
  * Use `create(ClusterLoadAssignmentSchema)` to create a new message.
  */
 export declare const ClusterLoadAssignmentSchema: GenMessage<ClusterLoadAssignment>;
+
+/**
+ * @generated from message muster.xds.ClusterLoadAssignment.Policy
+ */
+export declare type ClusterLoadAssignment_Policy = Message<"muster.xds.ClusterLoadAssignment.Policy"> & {
+  /**
+   * @generated from field: muster.xds.UInt32Value overprovisioning_factor = 3;
+   */
+  overprovisioningFactor?: UInt32Value | undefined;
+};
+
+/**
+ * Describes the message muster.xds.ClusterLoadAssignment.Policy.
+ * Use `create(ClusterLoadAssignment_PolicySchema)` to create a new message.
+ */
+export declare const ClusterLoadAssignment_PolicySchema: GenMessage<ClusterLoadAssignment_Policy>;
 
 /**
  * @generated from message muster.xds.LocalityLbEndpoints
@@ -1005,6 +1068,11 @@ export declare type LocalityLbEndpoints = Message<"muster.xds.LocalityLbEndpoint
    * @generated from field: muster.xds.UInt32Value load_balancing_weight = 3;
    */
   loadBalancingWeight?: UInt32Value | undefined;
+
+  /**
+   * @generated from field: uint32 priority = 5;
+   */
+  priority: number;
 };
 
 /**

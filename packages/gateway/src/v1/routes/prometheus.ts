@@ -1,5 +1,6 @@
 /** `/v1/sd/prometheus`: targets for Prometheus' `http_sd_configs`. */
 import { encodeTargetGroups, readConfirmed } from '@muster/adapters/prometheus';
+import { LOCAL_CLUSTER } from '@muster/contract';
 import { staticCredentials } from '../../http/credentials.ts';
 import { headerMap, type Reply } from '../../http/reply.ts';
 import type { V1Context } from '../context/context.ts';
@@ -11,7 +12,8 @@ export async function listPrometheusTargets(
   context: V1Context,
   request: V1Request<'listPrometheusTargets'>,
 ): Promise<Reply> {
-  const filter = parseFilter(request.query);
+  // Another cluster's instances are scraped there, and may all have the address of its proxy here.
+  const filter = { ...parseFilter(request.query), cluster: request.query.cluster ?? LOCAL_CLUSTER };
   const ns = request.ns;
   const reader = {
     credentials: staticCredentials(request.header('authorization'), request.call.token),
