@@ -275,7 +275,8 @@ export class ExpiredInstances {
     const read = await this.#session.call((call) => this.#catalog.read(query, call)).catch(() => undefined);
     const others = read?.snapshot.at(new Set([socketAddress(url) ?? ''])).entries ?? [];
     const suspect = others.length > 0 && retaining.suspects.find((one) => one.url === url);
-    if (suspect && others.some(({ value }) => isSuccessor(value, suspect))) retaining.reportAbsent(suspect);
+    if (suspect && others.some(({ value }) => !value.cluster && isSuccessor(value, suspect)))
+      retaining.reportAbsent(suspect);
     else dropAt(followed, this.#routing.listLaneInstances(ns), url);
   }
 

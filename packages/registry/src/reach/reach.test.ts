@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Prng, runSteps } from '@muster/base';
+import { Prng, runSteps, utf8 } from '@muster/base';
 import { type InstancePut, KvError, toLaneNamespace } from '@muster/contract';
 import { codeOf, withUsers } from '../../../member/test/auth-harness.ts';
 import { SimCluster } from '../../../member/test/sim-cluster.ts';
@@ -82,6 +82,25 @@ async function setup({ isRemote = false } = {}) {
   };
   return { cluster, member, world, register, expire, deregister, read, follow, shownAfter };
 }
+
+test("another cluster's instances neither outvote an expired one nor displace it from its address", async () => {
+  const { cluster, member, register, expire, shownAfter } = await setup();
+  const putImported = (path: string, port: number) => {
+    const fields = {
+      url: `http://10.0.0.1:${port}`,
+      cluster: 'eu',
+      registeredAt: new Date(cluster.clock.wallMs()),
+    };
+    const [key, value] = [utf8(`/muster/default/services/${path}@eu`), utf8(JSON.stringify(fields))];
+    return cluster.wait(member.api.put({ key, value }, { internal: true }));
+  };
+  await register('a', 1);
+  for (const path of ['orders/x', 'orders/y']) await putImported(path, 2);
+  await expire('a');
+  assert.equal(await shownAfter(5000), 'a?,x@eu,y@eu');
+  for (const path of ['orders/z', 'stock/z']) await putImported(path, 1);
+  assert.equal(await shownAfter(60_000), 'a?,x@eu,y@eu,z@eu');
+});
 
 for (const isRemote of [false, true]) {
   test(`expired instances stay without a gap until they end, ${isRemote ? 'in a gateway' : 'on a member'}`, async () => {
