@@ -14,6 +14,14 @@ const TONES = new Map<string | undefined, Tone>([
 
 export const getStateTone = (state: string | undefined): Tone => TONES.get(state) ?? 'neutral';
 
+export const SYNC_STATES: Readonly<Record<string, string>> = {
+  synced: 'is in sync',
+  unreachable: 'cannot be reached',
+  refused: 'refuses the importer',
+  empty: 'has lost its instances',
+  stopped: 'is no longer followed',
+};
+
 /** The subject and the predicate make a sentence. The tone is that of the state to which the event has led. */
 type Wording = { readonly subject: string; readonly predicate: string; readonly tone: Tone };
 
@@ -28,7 +36,9 @@ export function wordEvent({
   to,
 }: RegistryEvent): Wording {
   const subject =
-    type === 'gap' ? 'Events' : (config ?? origin ?? [service, instance].filter(Boolean).join('/'));
+    type === 'gap'
+      ? 'Events'
+      : (config ?? (origin && `The origin ${origin}`) ?? [service, instance].filter(Boolean).join('/'));
   const say = (predicate: string, tone: Tone = 'neutral') => ({ subject, predicate, tone });
   const before = from ? ` from ${from}` : '';
   switch (type) {
@@ -58,7 +68,7 @@ export function wordEvent({
         ? say(`had version ${version} promoted`, 'good')
         : say(`sends ${to} of its calls to version ${version}`);
     case 'sync':
-      return to === 'synced' ? say('is in sync', 'good') : say(`is out of sync: ${to}`, 'bad');
+      return say(SYNC_STATES[to ?? ''] ?? 'is out of sync', to === 'synced' ? 'good' : 'bad');
     case 'gap':
       return say('are missing: the store was compacted while no server was recording', 'warn');
   }

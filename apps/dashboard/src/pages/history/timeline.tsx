@@ -20,6 +20,7 @@ const TYPES = {
   'registered,updated': 'Arrivals and updates',
   'deregistered,expired': 'Departures',
   expired: 'Expired leases',
+  sync: 'Origins of imports',
 };
 const PERIODS = {
   '': 'Any time',

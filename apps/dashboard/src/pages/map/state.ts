@@ -2,7 +2,7 @@
 import type { ServiceSummary, TrafficRow } from '@muster/contract';
 import type { Tone } from '../../ui/badge.tsx';
 import { number, percent } from '../../ui/format.ts';
-import { toneOfService } from '../services/condition.ts';
+import { countCallable, isOnFallback, toneOfService } from '../services/condition.ts';
 import { getErrorShare, isFailing } from '../services/trouble.ts';
 import type { Edge, Node } from './graph.ts';
 
@@ -30,7 +30,7 @@ export function describeNodes(
     if (summary === undefined) return { tone: 'bad', text: 'no instance', trouble: 2 };
     const { serving, instances, health } = summary;
     const [row] = failing.get(name) ?? [];
-    if (serving > 0 && row) {
+    if (countCallable(summary) > 0 && row) {
       const share = getErrorShare(row);
       return {
         tone: 'bad',
@@ -38,6 +38,7 @@ export function describeNodes(
         trouble: share,
       };
     }
+    if (isOnFallback(summary)) return { tone: 'warn', text: 'on fallback', trouble: 0 };
     if (serving === instances && health.warning)
       return { tone: 'warn', text: `${number(health.warning)} of ${number(instances)} warning`, trouble: 0 };
     const text = `${number(serving)} of ${number(instances)} serving`;

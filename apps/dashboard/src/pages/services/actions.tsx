@@ -1,5 +1,11 @@
 /** What an operator can do to an instance. */
-import { type Instance, type InstancePatch, isServing, servicesPrefix } from '@muster/contract';
+import {
+  type Instance,
+  type InstancePatch,
+  isServing,
+  type ServiceSummary,
+  servicesPrefix,
+} from '@muster/contract';
 import { type ApiRequest, deregisterInstance, overrideInstance } from '@muster/sdk/admin';
 import { signal } from '@preact/signals';
 import { useEffect, useState } from 'preact/hooks';
@@ -8,6 +14,7 @@ import { ActionDialog } from '../../ui/action.tsx';
 import { Field } from '../../ui/dialog.tsx';
 import { namespace } from '../../ui/location.ts';
 import { Notice } from '../../ui/states.tsx';
+import { countCallable } from './condition.ts';
 
 type Action = 'Drain' | 'Resume' | 'Maintenance' | 'Weight' | 'Remove';
 
@@ -73,18 +80,25 @@ export function ActionButtons({ instance, inRow }: ActionButtonsProps) {
   );
 }
 
-/** `serving` is the number of the service's instances that get calls now. */
-export function PendingAction({ serving }: { readonly serving: number }) {
+export function PendingAction({ service }: { readonly service: ServiceSummary }) {
   useEffect(() => close, []);
-  return pending.value ? <InstanceDialog {...pending.value} serving={serving} /> : null;
+  return pending.value ? <InstanceDialog {...pending.value} service={service} /> : null;
 }
 
-type InstanceDialogProps = { readonly action: Action; readonly instance: Instance; readonly serving: number };
+type InstanceDialogProps = {
+  readonly action: Action;
+  readonly instance: Instance;
+  readonly service: ServiceSummary;
+};
 
-function InstanceDialog({ action, instance, serving }: InstanceDialogProps) {
+function InstanceDialog({ action, instance, service }: InstanceDialogProps) {
   const [weight, setWeight] = useState(String(instance.weight));
   const [reason, setReason] = useState('');
-  const isLast = serving === 1 && isServing(instance) && (action !== 'Weight' || weight === '0');
+  const callable = countCallable(service);
+  const isLast =
+    (instance.cluster ? callable : service.serving) === 1 &&
+    isServing(instance) &&
+    (action !== 'Weight' || weight === '0');
   const verb = { Weight: 'Set the weight', Maintenance: 'Begin maintenance' }[action as string] ?? action;
   return (
     <ActionDialog
@@ -94,7 +108,12 @@ function InstanceDialog({ action, instance, serving }: InstanceDialogProps) {
       request={buildRequest(action, instance, weight.trim(), reason)}
       onClose={close}
     >
-      <p>{CONSEQUENCES[action]}</p>
+      <p>
+        {CONSEQUENCES[action]}
+        {action === 'Remove' &&
+          instance.origin &&
+          ` The importer restores it while ${instance.origin} has it.`}
+      </p>
       {action === 'Weight' && (
         <Field
           label="Weight, or nothing for the instance's own"
@@ -105,7 +124,10 @@ function InstanceDialog({ action, instance, serving }: InstanceDialogProps) {
       )}
       {action !== 'Remove' && <ReasonField value={reason} onText={setReason} />}
       {isLast && action !== 'Resume' && (
-        <Notice tone="warn">This is the last instance of {instance.service} that can be called.</Notice>
+        <Notice tone="warn">
+          This is the last {callable > 1 && 'local '}instance of {instance.service} that can be called.
+          {callable > 1 && ' Its calls will go to another cluster.'}
+        </Notice>
       )}
     </ActionDialog>
   );

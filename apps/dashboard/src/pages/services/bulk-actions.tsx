@@ -1,5 +1,5 @@
 /** Drains or resumes all instances that a search has found, such as those of a version, a zone or a host. */
-import { type Instance, isServing, type ServiceSummary } from '@muster/contract';
+import type { Instance, ServiceSummary } from '@muster/contract';
 import { overrideInstance } from '@muster/sdk/admin';
 import { useState } from 'preact/hooks';
 import { ActionDialog } from '../../ui/action.tsx';
@@ -9,6 +9,7 @@ import { namespace } from '../../ui/location.ts';
 import { Notice } from '../../ui/states.tsx';
 import { type Column, Table } from '../../ui/table.tsx';
 import { mayChangeInstance, ReasonField } from './actions.tsx';
+import { summarizeService } from './condition.ts';
 
 type Verb = 'Drain' | 'Resume';
 
@@ -46,6 +47,8 @@ type Preview = {
   readonly chosen: number;
   readonly left: number;
   readonly before: number;
+  /** The serving instances that are left in other clusters, which `left` and `before` do not count. */
+  readonly remote: number;
 };
 
 const COLUMNS: readonly Column<Preview>[] = [
@@ -56,23 +59,36 @@ const COLUMNS: readonly Column<Preview>[] = [
 const REMAINING: Column<Preview> = {
   title: 'Left to call',
   class: 'number',
-  cell: ({ left, before }) =>
-    left > 0 ? `${number(left)} of ${number(before)}` : <Badge tone="bad">none</Badge>,
+  cell: ({ left, before, remote }) => {
+    if (left > 0) return `${number(left)} of ${number(before)}`;
+    return remote > 0 ? (
+      <Badge tone="warn">only {number(remote)} remote</Badge>
+    ) : (
+      <Badge tone="bad">none</Badge>
+    );
+  },
 };
 
 function BulkDialog(props: BulkProps & { readonly verb: Verb; readonly onClose: () => void }) {
   const { verb, instances, onClose } = props;
   // The counts must be as old as the instances, or those that are drained already would be subtracted twice.
-  const [serving] = useState(() => new Map(props.services.map((one) => [one.name, one.serving])));
+  const [summaries] = useState(() => new Map(props.services.map((one) => [one.name, one])));
   const [reason, setReason] = useState('');
   const isDrain = verb === 'Drain';
   const rows = [...Map.groupBy(instances, ({ service }) => service)]
     .map(([name, own]) => {
-      const before = serving.get(name) ?? 0;
-      return { name, chosen: own.length, before, left: before - own.filter(isServing).length };
+      const { serving: before = 0, remote } = summaries.get(name) ?? {};
+      const lost = summarizeService(name, own);
+      return {
+        name,
+        chosen: own.length,
+        before,
+        left: before - lost.serving,
+        remote: (remote?.serving ?? 0) - (lost.remote?.serving ?? 0),
+      };
     })
-    .sort((a, b) => a.left - b.left);
-  const emptied = isDrain ? rows.filter(({ left }) => left <= 0) : [];
+    .sort((a, b) => a.left - b.left || a.remote - b.remote);
+  const emptied = isDrain ? rows.filter(({ left, remote }) => left <= 0 && remote <= 0) : [];
   const patch = { status: isDrain ? ('draining' as const) : null, ...(reason && { reason }) };
   return (
     <ActionDialog

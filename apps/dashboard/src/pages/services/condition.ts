@@ -25,12 +25,14 @@ export function explainHealth({ health, healthReason, verdict, malformed }: Inst
   return health === 'unknown' ? 'The instance reports no health.' : 'The instance gives no reason.';
 }
 
-/** `failing` has the ids of those whose calls fail. */
+/** `failing` has the ids of those whose calls fail. Remote instances come last. */
 export function sortedInstances(instances: readonly Instance[], failing: ReadonlySet<unknown>): Instance[] {
   // An instance that is sick stays at the top while it is drained.
   const rank = (one: Instance) =>
     one.health === 'critical' || failing.has(one.id) ? 0 : SEVERITY[getCondition(one).tone];
-  return instances.toSorted((a, b) => rank(a) - rank(b));
+  return instances.toSorted(
+    (a, b) => Number(Boolean(a.cluster)) - Number(Boolean(b.cluster)) || rank(a) - rank(b),
+  );
 }
 
 /** What is unusual about a service, the worst first, each with the number of instances. */
@@ -46,6 +48,13 @@ export function listFindings({ status, health }: ServiceSummary): (Condition & {
   ] as const;
   return all.flatMap(([tone, word, count]) => (count ? [{ tone, word, count }] : []));
 }
+
+/** Counts the serving instances, also those of other clusters. */
+export const countCallable = ({ serving, remote }: ServiceSummary): number =>
+  serving + (remote?.serving ?? 0);
+
+export const isOnFallback = (service: ServiceSummary): boolean =>
+  service.serving === 0 && countCallable(service) > 0;
 
 export function toneOfService(service: ServiceSummary): Tone {
   if (service.serving === 0) return 'bad';
@@ -64,7 +73,8 @@ export function sortedServices(services: readonly ServiceSummary[]): ServiceSumm
 }
 
 /** Counts as `GET /v1/services` does. */
-export function summarizeService(name: string, instances: readonly Instance[]): ServiceSummary {
+export function summarizeService(name: string, all: readonly Instance[]): ServiceSummary {
+  const { instances = [], remote } = Object.groupBy(all, ({ cluster }) => (cluster ? 'remote' : 'instances'));
   return {
     name,
     instances: instances.length,
@@ -72,6 +82,7 @@ export function summarizeService(name: string, instances: readonly Instance[]): 
     status: Object.fromEntries(countBy(instances, (one) => (one.malformed ? 'malformed' : one.status))),
     health: Object.fromEntries(countBy(instances, (one) => one.health)),
     versions: Object.fromEntries(countBy(instances, (one) => one.version)),
+    ...(remote && { remote: { instances: remote.length, serving: remote.filter(isServing).length } }),
   };
 }
 

@@ -7,7 +7,7 @@ import { href, namespace } from '../../ui/location.ts';
 import { EmptyCard, Loaded } from '../../ui/states.tsx';
 import { ActionButtons, PendingAction } from './actions.tsx';
 import { Callers, DrainProgress } from './callers.tsx';
-import { explainHealth } from './condition.ts';
+import { countCallable, explainHealth, summarizeService } from './condition.ts';
 import { useEvents, useInstances } from './data.ts';
 import { EVENTS_SHOWN, InstanceBadges, RecentEvents, trailTo } from './parts.tsx';
 
@@ -17,7 +17,7 @@ export function InstancePage({ service, id }: { readonly service: string; readon
   const resource = useInstances(namespace.value, service);
   const instance = resource.data?.find((one) => one.id === id);
   const events = useEvents({ ns: namespace.value, service, instance: id, limit: EVENTS_SHOWN });
-  const serving = resource.data?.filter(isServing).length ?? 0;
+  const summary = summarizeService(service, resource.data ?? []);
   return (
     <>
       <PageTitle
@@ -31,7 +31,9 @@ export function InstancePage({ service, id }: { readonly service: string; readon
         {() => (
           <div class="columns">
             <div class="stack">
-              {instance?.status === 'draining' && <DrainProgress instance={instance} serving={serving} />}
+              {instance?.status === 'draining' && (
+                <DrainProgress instance={instance} serving={countCallable(summary)} />
+              )}
               {instance ? (
                 <Details instance={instance} />
               ) : (
@@ -47,7 +49,7 @@ export function InstancePage({ service, id }: { readonly service: string; readon
           </div>
         )}
       </Loaded>
-      <PendingAction serving={serving} />
+      <PendingAction service={summary} />
     </>
   );
 }
@@ -60,13 +62,14 @@ function Details({ instance }: { readonly instance: Instance }) {
       {value} {field in override && <span class="muted">(set by an operator)</span>}
     </>
   );
+  const lease = instance.leaseId && `${instance.leaseId}${ttl ? `, with a TTL of ${ttl} s` : ''}`;
   const metadata = Object.entries(instance.metadata);
   return (
     <>
       <Card title="Health">
         <Facts
           facts={[
-            ['Gets calls', isServing(instance) ? 'yes' : 'no'],
+            ['Gets calls', describeCalls(instance)],
             ['Status', overridden('status', instance.status)],
             ["Operator's reason", override.reason && <q key="reason">{override.reason}</q>],
             [
@@ -85,17 +88,13 @@ function Details({ instance }: { readonly instance: Instance }) {
         <Facts
           facts={[
             ['Address', <code key="address">{instance.url ?? instance.address ?? 'none'}</code>],
+            ['Imported from', instance.origin],
             ['Version', instance.version],
             ['Zone', instance.zone],
             ['Weight', overridden('weight', number(instance.weight))],
             ['Warm-up', instance.warmup && `${instance.warmup} s`],
             ['Tags', (tags.length > 0 || 'tags' in override) && overridden('tags', tags.join(', '))],
-            [
-              'Lease',
-              instance.leaseId
-                ? `${instance.leaseId}${ttl ? `, with a TTL of ${ttl} s` : ''}`
-                : 'none, so it cannot expire',
-            ],
+            ['Lease', lease || 'none, so it cannot expire'],
             ['Registered', registeredAt && new Date(registeredAt).toLocaleString()],
             [
               'Last change',
@@ -121,6 +120,11 @@ function Details({ instance }: { readonly instance: Instance }) {
       </Card>
     </>
   );
+}
+
+function describeCalls(instance: Instance): string {
+  if (!isServing(instance)) return 'no';
+  return instance.cluster ? 'as a fallback, or if a rule or a name asks for its cluster' : 'yes';
 }
 
 function describe({ http, grpc, port, interval }: HealthCheck): string {

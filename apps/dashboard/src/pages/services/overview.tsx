@@ -12,6 +12,7 @@ import { href, namespace, route, setQuery } from '../../ui/location.ts';
 import { EmptyCard, Loaded } from '../../ui/states.tsx';
 import { type Column, Filter, Table } from '../../ui/table.tsx';
 import { type Services, useEvents, useReports, useServices } from './data.ts';
+import { StaleOrigins } from './origins.tsx';
 import { EVENTS_SHOWN, RecentEvents, ServiceBadges, ServingBar } from './parts.tsx';
 import { hasProxy, ProxyLink } from './proxy-link.tsx';
 import { FoundInstances } from './search.tsx';
@@ -43,6 +44,7 @@ const COLUMNS: readonly Column<AssessedService>[] = [
       <>
         {number(service.serving)} of {number(service.instances)}
         <ServingBar service={service} />
+        {service.remote && <span class="detail">+ {number(service.remote.serving)} remote</span>}
       </>
     ),
   },
@@ -82,6 +84,7 @@ export function Overview() {
         <NamespaceChoice />
         <Filter label="Name, version, zone, tag, address" />
       </PageTitle>
+      <StaleOrigins />
       <Loaded resource={resource} what="the services of this namespace">
         {(data) => (
           <div class="columns overview">
@@ -134,7 +137,7 @@ function Totals({ services }: { readonly services: readonly AssessedService[] })
         <strong>
           {number(sum('serving'))} <small>of {number(sum('instances'))}</small>
         </strong>{' '}
-        instances can be called
+        {services.some(({ remote }) => remote) && 'local '}instances can be called
       </p>
       <p class="card" data-tone={troubled > 0 ? 'bad' : 'good'}>
         <strong>{number(troubled)}</strong> {troubled === 1 ? 'service needs' : 'services need'} attention

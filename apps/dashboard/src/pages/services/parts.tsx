@@ -7,7 +7,14 @@ import { number } from '../../ui/format.ts';
 import { Card } from '../../ui/layout.tsx';
 import { href, namespace } from '../../ui/location.ts';
 import { Empty, Loaded } from '../../ui/states.tsx';
-import { formatAddress, getCondition, listFindings, toneOfService } from './condition.ts';
+import {
+  countCallable,
+  formatAddress,
+  getCondition,
+  isOnFallback,
+  listFindings,
+  toneOfService,
+} from './condition.ts';
 import type { AssessedService } from './trouble.ts';
 
 export const EVENTS_SHOWN = 10;
@@ -28,17 +35,19 @@ export function InstanceBadges({ instance }: { readonly instance: Instance }) {
     <span class="badges">
       <Badge tone={tone}>{word}</Badge>
       {instance.health === 'critical' && word !== 'critical' && <Badge tone="bad">critical</Badge>}
+      {instance.cluster && <Badge tone="neutral">fallback</Badge>}
     </span>
   );
 }
 
 export function ServiceBadges({ service }: { readonly service: AssessedService }) {
-  const isFailing = service.serving > 0 && service.failing.length > 0;
+  const isFailing = countCallable(service) > 0 && service.failing.length > 0;
   const findings = listFindings(service);
   const idle = service.instances - service.serving;
   return (
     <span class="badges">
-      {service.serving === 0 && <Badge tone="bad">unavailable</Badge>}
+      {countCallable(service) === 0 && <Badge tone="bad">unavailable</Badge>}
+      {isOnFallback(service) && <Badge tone="warn">on fallback</Badge>}
       {isFailing && <Badge tone="bad">failing</Badge>}
       {findings.map(({ tone, word, count }) => (
         <Badge key={word} tone={tone}>

@@ -1,6 +1,6 @@
 /** Reads a service's traffic rules and its rollout, and works out what they mean for its versions. */
 import { compileRoutes, computeShares, findCatchAll } from '@muster/calls/rules';
-import { type Instance, isServing, type Rollout, type RouteRule } from '@muster/contract';
+import { type Instance, isServing, preferLocal, type Rollout, type RouteRule } from '@muster/contract';
 import { getRollout, getRules } from '@muster/sdk/admin';
 import { getErrorStatus } from '../../api/errors.ts';
 import { type Resource, usePolled } from '../../api/resource.ts';
@@ -21,11 +21,14 @@ export function useRouting(ns: string, service: string): Resource<Routing> {
   return usePolled(load, [ns, service]);
 }
 
+/** Returns the instances that get the calls which no route with a condition takes, each with its relative weight. */
+export const weighInstances = (routes: readonly RouteRule[], instances: readonly Instance[]) =>
+  computeShares(findCatchAll(compileRoutes(routes)), instances) ??
+  new Map(preferLocal(instances.filter(isServing)).map((one) => [one, one.weight]));
+
 /** Returns each version's share, from 0 to 1, of the calls that no route with a condition takes. */
 export function computeVersionShares(routes: readonly RouteRule[], instances: readonly Instance[]) {
-  const weights =
-    computeShares(findCatchAll(compileRoutes(routes)), instances) ??
-    new Map(instances.filter(isServing).map((one) => [one, one.weight]));
+  const weights = weighInstances(routes, instances);
   const total = [...weights.values()].reduce((sum, weight) => sum + weight, 0);
   const shares = new Map<string, number>();
   for (const [{ version = '' }, weight] of weights)

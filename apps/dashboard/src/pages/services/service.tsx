@@ -8,9 +8,10 @@ import { type Column, Filter, Table } from '../../ui/table.tsx';
 import { ActionButtons, mayChange, PendingAction } from './actions.tsx';
 import { BulkActions } from './bulk-actions.tsx';
 import { Callers, DrainProgress } from './callers.tsx';
-import { countBy, explainHealth, sortedInstances, summarizeService } from './condition.ts';
+import { countBy, countCallable, explainHealth, sortedInstances, summarizeService } from './condition.ts';
 import { useEvents, useInstances, useReports, useTraffic } from './data.ts';
 import { Lanes } from './lanes.tsx';
+import { StaleOrigins } from './origins.tsx';
 import { InstanceBadges, InstanceName, RecentEvents, ServiceBadges, trailTo } from './parts.tsx';
 import { ProxyLink } from './proxy-link.tsx';
 import { Diagnosis, listTrafficColumns, TrafficCharts, TrafficGaps } from './traffic.tsx';
@@ -53,9 +54,11 @@ export function ServicePage({ service }: { readonly service: string }) {
   const events = useEvents({ ns: namespace.value, service });
   const summary = counted && assessServices([counted], reports).find(({ name }) => name === service);
   const serving = summary?.serving ?? 0;
+  const origins = useMemo(() => countBy(resource.data ?? [], ({ origin }) => origin), [resource.data]);
   const note = summary && (
     <>
-      {number(serving)} of {number(summary.instances)} can be called <ServiceBadges service={summary} />
+      {number(serving)} of {number(summary.instances)} can be called
+      {summary.remote && `, and ${number(summary.remote.serving)} remote`} <ServiceBadges service={summary} />
     </>
   );
   return (
@@ -76,12 +79,13 @@ export function ServicePage({ service }: { readonly service: string }) {
                 </strong>
               </Notice>
             )}
+            {origins.length > 0 && <StaleOrigins names={origins.map(([name]) => name)} />}
             <TrafficGaps resource={reports.traffic} />
             <TrafficCharts service={service} events={events.data ?? []} />
             <div class="columns">
               <div class="stack">
                 {newestDrains(instances).map((one) => (
-                  <DrainProgress key={one.id} instance={one} serving={serving} />
+                  <DrainProgress key={one.id} instance={one} serving={counted ? countCallable(counted) : 0} />
                 ))}
                 <Versions service={service} instances={instances} traffic={reports.byVersion} />
                 {instances.length > 0 && <Spread instances={instances} />}
@@ -96,7 +100,7 @@ export function ServicePage({ service }: { readonly service: string }) {
           </>
         )}
       </Loaded>
-      <PendingAction serving={serving} />
+      {counted && <PendingAction service={counted} />}
     </>
   );
 }
@@ -149,9 +153,9 @@ function Instances({ summary, instances }: InstancesProps) {
   );
 }
 
-/** Counts the instances by version, zone and host. Each value is a link that filters them, so that they can be drained at once. */
+/** Counts the instances by version, zone, host and origin. Each value is a link that filters them, so that they can be drained at once. */
 function Spread({ instances }: { readonly instances: readonly Instance[] }) {
-  const listValues = (field: 'version' | 'zone' | 'host') => {
+  const listValues = (field: 'version' | 'zone' | 'host' | 'origin') => {
     const counts = countBy(instances, (one) => (field === 'host' ? hostAndPort(one)?.host : one[field]));
     if (counts.length === 0) return <span class="muted">none given</span>;
     return (
@@ -172,6 +176,7 @@ function Spread({ instances }: { readonly instances: readonly Instance[] }) {
           ['Versions', listValues('version')],
           ['Zones', listValues('zone')],
           ['Hosts', listValues('host')],
+          ['Origins', instances.some(({ origin }) => origin) && listValues('origin')],
         ]}
       />
     </Card>

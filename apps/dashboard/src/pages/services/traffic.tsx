@@ -8,6 +8,7 @@ import { clockTime, duration, milliseconds, percent, rounded } from '../../ui/fo
 import { namespace } from '../../ui/location.ts';
 import { Notice } from '../../ui/states.tsx';
 import type { Column } from '../../ui/table.tsx';
+import { countCallable, isOnFallback } from './condition.ts';
 import { type RecentTraffic, useEvents, useTrafficPoints } from './data.ts';
 import { type AssessedService, findOutageStart, getErrorShare, isFailing, type RatedRow } from './trouble.ts';
 
@@ -72,9 +73,10 @@ function Since({ time }: { readonly time: string | undefined }) {
 
 /** Says in one sentence what is failing and since when, or nothing. */
 export function Diagnosis({ service }: { readonly service: AssessedService }) {
-  if (service.serving === 0) return <Outage service={service} />;
+  if (countCallable(service) === 0) return <Outage service={service} />;
   const [worst, ...others] = service.failing;
-  if (worst === undefined) return null;
+  if (worst === undefined)
+    return isOnFallback(service) ? 'No local instance serves, so calls go to another cluster.' : null;
   const share = percent(getErrorShare(worst));
   return (
     <>

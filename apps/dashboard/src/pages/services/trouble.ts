@@ -1,6 +1,6 @@
 /** Assesses services by what their callers report, and finds out since when one has been unavailable. */
 import type { Call, RegistryEvent, ServiceSummary, TrafficRow } from '@muster/contract';
-import { sortedServices, summarizeService, toneOfService } from './condition.ts';
+import { countCallable, sortedServices, summarizeService, toneOfService } from './condition.ts';
 
 /** Fewer errors than this may be chance, whatever their share. */
 const ERRORS_MIN = 5;
@@ -66,7 +66,7 @@ export function assessServices(services: readonly ServiceSummary[], reports: Rep
       traffic,
       failing: failing.toSorted((a, b) => getErrorShare(b) - getErrorShare(a)),
       callers: (calls.get(service.name) ?? []).flatMap(({ from, program }) => from ?? program ?? []),
-      isDead: service.serving === 0 && isCalled(service.name),
+      isDead: countCallable(service) === 0 && isCalled(service.name),
     };
   });
   // The rank ignores the share of errors, so that rows do not swap places under the pointer.

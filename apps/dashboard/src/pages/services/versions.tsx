@@ -1,5 +1,12 @@
 /** Compares a service's versions, and shows how its rules and its rollout divide the calls among them. */
-import { describeRoutes, type Instance, isCatchAll, isServing, type Rollout } from '@muster/contract';
+import {
+  describeRoutes,
+  type Instance,
+  isCatchAll,
+  isServing,
+  preferLocal,
+  type Rollout,
+} from '@muster/contract';
 import type { ComponentChildren } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { may } from '../../api/permissions.ts';
@@ -9,7 +16,7 @@ import { Card, Facts } from '../../ui/layout.tsx';
 import { namespace } from '../../ui/location.ts';
 import { Loaded } from '../../ui/states.tsx';
 import { Table } from '../../ui/table.tsx';
-import { computeVersionShares, type Routing, useRouting } from './routing.ts';
+import { computeVersionShares, type Routing, useRouting, weighInstances } from './routing.ts';
 import { isFailing, type RatedRow } from './trouble.ts';
 import { type Change, ChangeDialog } from './version-dialogs.tsx';
 
@@ -22,15 +29,19 @@ type VersionsProps = {
   readonly traffic: readonly RatedRow[];
 };
 
-/** It shows nothing for a service with one version and no rules. */
+/** It shows nothing for a service with one version and no rules. Remote instances count only while they get calls. */
 export function Versions(props: VersionsProps) {
   const resource = useRouting(namespace.value, props.service);
-  const versions = [...new Set(props.instances.map(({ version = '' }) => version))];
+  const instances = useMemo(() => {
+    const called = weighInstances(resource.data?.routes ?? [], props.instances);
+    return props.instances.filter((one) => !one.cluster || called.has(one));
+  }, [resource.data, props.instances]);
+  const versions = [...new Set(instances.map(({ version = '' }) => version))];
   if (versions.length < 2 && !resource.data?.routes.length) return null;
   versions.sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
   return (
     <Loaded resource={resource} what="the traffic rules">
-      {(routing) => <VersionsCard {...props} {...routing} versions={versions} />}
+      {(routing) => <VersionsCard {...props} {...routing} instances={instances} versions={versions} />}
     </Loaded>
   );
 }
@@ -38,11 +49,14 @@ export function Versions(props: VersionsProps) {
 type CardProps = VersionsProps & Routing & { readonly versions: readonly string[] };
 
 function VersionsCard(props: CardProps) {
-  const { service, instances, versions, routes, rollout } = props;
+  const { service, instances, routes, rollout } = props;
+  // The slider and a rollout divide the calls that stay in this cluster.
+  const local = useMemo(() => preferLocal(instances), [instances]);
+  const versions = props.versions.filter((name) => local.some(({ version = '' }) => version === name));
   const [chosen, choose] = useState<string>();
   const [draft, setDraft] = useState<number>();
   const [change, setChange] = useState<Change>();
-  const shares = useMemo(() => computeVersionShares(routes, instances), [routes, instances]);
+  const shares = useMemo(() => computeVersionShares(routes, local), [routes, local]);
   const running = rollout?.state === 'running' ? rollout : undefined;
   // The canary is the last target of a split, and is otherwise taken to be the highest version.
   const candidates = [chosen, routes.find(isCatchAll)?.to.slice(1).at(-1)?.version, versions.at(-1)];
@@ -70,7 +84,7 @@ function VersionsCard(props: CardProps) {
     <Card title="Versions" aside={buttons}>
       {mayChange && (running || versions.length > 1) && (
         <div class="body controls share">
-          Share of
+          {local === instances ? 'Share' : 'Local share'} of
           <select
             aria-label="Version to shift"
             disabled={Boolean(running)}
@@ -99,8 +113,8 @@ function VersionsCard(props: CardProps) {
         </div>
       )}
       {routes.length > 0 && <RoutingFacts routes={routes} rollout={rollout} />}
-      <Comparison {...props} version={version} shares={shares} />
-      {change && <ChangeDialog {...props} change={change} onClose={close} />}
+      <Comparison {...props} version={version} />
+      {change && <ChangeDialog {...props} instances={local} change={change} onClose={close} />}
     </Card>
   );
 }
@@ -128,10 +142,11 @@ function listRolloutFacts({ version, state, share, steps, every, reason, changed
   ] as const;
 }
 
-type ComparisonProps = CardProps & { readonly version: string; readonly shares: ReadonlyMap<string, number> };
+type ComparisonProps = CardProps & { readonly version: string };
 
 /** `version` is the last column, after the others with the largest shares. */
-function Comparison({ instances, traffic, versions, version, shares }: ComparisonProps) {
+function Comparison({ instances, traffic, versions, version, routes }: ComparisonProps) {
+  const shares = useMemo(() => computeVersionShares(routes, instances), [routes, instances]);
   const getShare = (one: string) => shares.get(one) ?? 0;
   const others = versions.filter((one) => one !== version).sort((a, b) => getShare(b) - getShare(a));
   const sides = [...others.slice(0, VERSIONS_COMPARED - 1), version].map((name) => {
