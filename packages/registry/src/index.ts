@@ -16,6 +16,7 @@ export {
   type RegistryOptions,
 } from './registry.ts';
 export { decodeRules, toRulesKey } from './routing/keys.ts';
+export { Origins } from './routing/origins.ts';
 export type { RoutingTable } from './routing/routing-table.ts';
 export { CHECK_INDEX_PREFIX, CHECK_SECRETS_PREFIX, REGISTRY_PREFIX } from './store/check-keys.ts';
 export {

@@ -281,6 +281,20 @@ describe('musterd doctor', { concurrency: 3 }, () => {
     assert.match(refused.stderr, /could not be examined: .*authentication failed/);
   });
 
+  it('reports imported instances by their origin, and an origin without an importer', async (t) => {
+    const { env, register } = await startCluster(t);
+    const [closed] = await freePorts(1);
+    for (const service of ['orders', 'stock'])
+      await register(`default/services/${service}/a@eu`, { url: `http://127.0.0.1:${closed}`, origin: 'eu' });
+    for (const key of ['eu', 'eu.running', 'us'])
+      await register(`~sync/default/${key}`, { source: 'cluster', state: 'synced', since: new Date() });
+    assertFindings(
+      await runDoctor(env),
+      /^instances: The instance a@eu of orders .* 1 more from eu\. Mend it in its origin/,
+      /^instances: The instances from us .* no importer is running\. .* sync remove us/,
+    );
+  });
+
   it('finds loopback and wildcard addresses in a cluster that serves a network', async (t) => {
     // Nothing is sent to that address, because a login for TLS is not used without it.
     const flags = (url: string) => [`--advertise-client-urls=${url},http://192.0.2.1:2379`];

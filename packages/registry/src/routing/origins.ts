@@ -30,13 +30,13 @@ export function decodeOrigin(name: string, value: Uint8Array): Origin | undefine
 }
 
 export class Origins {
-  readonly #clock: Clock;
+  readonly #clock: Pick<Clock, 'wallMs'>;
   /** These three are by the key that lasts. */
   readonly #written = new Map<string, { readonly ns: string; readonly origin: Origin }>();
   readonly #running = new Set<string>();
   #stoppedSince = new Map<string, string>();
 
-  constructor(clock: Clock) {
+  constructor(clock: Pick<Clock, 'wallMs'>) {
     this.#clock = clock;
   }
 

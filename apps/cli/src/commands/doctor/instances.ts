@@ -3,7 +3,7 @@ import { connect, isIP } from 'node:net';
 import { groupBy, Prng, utf8TextOrUndefined } from '@muster/base';
 import { hostAndPort, instanceOfKey, isServing, KvError } from '@muster/contract';
 import { SCAN_LIMITS, scan } from '@muster/etcd';
-import { decodeInstance } from '@muster/registry';
+import { decodeInstance, Origins } from '@muster/registry';
 import { prefixRange } from '../../client/key-range.ts';
 import { callTimeoutMs } from '../../flags/globals.ts';
 import { errorText } from '../../process/failure.ts';
@@ -16,10 +16,13 @@ const CONCURRENCY = 64;
 const SERVICES_MAX = 20;
 /** These errors tell nothing about the address. */
 const OWN_ERRORS = /^(EMFILE|ENFILE|ENOBUFS|EAI_AGAIN)$/;
+const IMPORTED_REMEDY =
+  'Mend it in its origin, or give callers a route to that network. Another cluster can be imported with --via.';
 
 type Target = {
   readonly service: string;
   readonly id: string;
+  readonly origin: string | undefined;
   readonly host: string;
   readonly port: number | undefined;
   /** Only an instance that gets calls over TCP has to listen. */
@@ -33,7 +36,11 @@ export const checkInstances: Check = async (survey) => {
   const isHidden = ({ host }: Target) => !isOneMachine && isLocal(host);
   const listening = targets.filter((one) => one.mustListen && !isHidden(one));
   const addresses = [...groupBy(listening, ({ host, port }) => `${host} ${port}`).values()];
-  const sample = new Prng(randomUUID()).shuffle(addresses).slice(0, ADDRESSES_MAX);
+  // They are tried from the end, so that an unreachable network of imported instances leaves time for the others.
+  const sample = new Prng(randomUUID())
+    .shuffle(addresses)
+    .sort(([a], [b]) => Number(!a?.origin) - Number(!b?.origin))
+    .slice(-ADDRESSES_MAX);
   const { globals, signal } = survey.call;
   const endMs = performance.now() + callTimeoutMs(globals['command-timeout']);
   const failed: (Target & { readonly error: string })[] = [];
@@ -66,16 +73,21 @@ export const checkInstances: Check = async (survey) => {
   ];
 };
 
-/** Reads the instances of all namespaces, for at most --command-timeout. */
-async function readTargets(survey: Survey) {
+/** Reads the instances and origins of all namespaces, for at most --command-timeout. */
+async function readTargets(survey: Survey): Promise<{ targets: Target[]; notes: Remark[] }> {
   const targets: Target[] = [];
   const client = findClient(survey);
   if (!client) return { targets, notes: [{ reason: 'No member could be asked.' }] };
+  const origins = new Origins({ wallMs: Date.now });
   const stop = new AbortController();
   const error = await ask(survey.call, client, async (api, options) => {
     const keys = { span: prefixRange('/muster/'), serializable: true };
     for await (const { kvs } of scan(api, keys, SCAN_LIMITS, options)) {
       if (stop.signal.aborted) return;
+      origins.apply(
+        kvs.map((kv) => ({ type: 'put', kv })),
+        false,
+      );
       for (const kv of kvs) {
         const { namespace = '~' } = instanceOfKey(utf8TextOrUndefined(kv.key) ?? '') ?? {};
         // Instances in lanes run on developers' own machines.
@@ -87,14 +99,26 @@ async function readTargets(survey: Survey) {
         const service = namespace === 'default' ? instance.service : `${namespace}/${instance.service}`;
         const mustListen =
           isServing(instance) && at.port !== undefined && !/^(udp|quic)/i.test(instance.url ?? '');
-        targets.push({ service, id: instance.id, ...at, mustListen });
+        targets.push({ service, id: instance.id, origin: instance.origin, ...at, mustListen });
       }
     }
   });
   stop.abort();
-  if (!(error instanceof KvError)) return { targets, notes: [] };
+  if (!(error instanceof KvError)) return { targets, notes: reportStale(origins) };
   const read = targets.length > 0 ? `Only the first ${targets.length} instances` : 'No instances';
   return { targets, notes: [{ reason: `${read} could be read under /muster/: ${errorText(error)}.` }] };
+}
+
+function reportStale(origins: Origins): Remark[] {
+  return [...new Set(origins.namespaces)].flatMap((ns) =>
+    origins
+      .list(ns)
+      .filter(({ state }) => state !== 'synced')
+      .map(({ name, state, reason = state }) => ({
+        problem: `The instances from ${name} in the namespace ${ns} are not kept up to date: ${reason}.`,
+        remedy: `Check its importer. If it is gone for good: musterd sync remove ${name} --namespace ${ns}`,
+      })),
+  );
 }
 
 /** Connects, and closes without sending anything. Resolves with the error's code, which is empty on success. */
@@ -113,19 +137,29 @@ function tryAddress({ host, port = 0 }: Target, timeout: number): Promise<string
   }).finally(() => socket.destroy());
 }
 
+/** The instances of an origin count as one service, because they mostly fail for one reason. */
 function reportByService(
   targets: readonly (Target & { error?: string })[],
   what: string,
   remedy: string,
 ): Remark[] {
-  const services = [...groupBy(targets, ({ service }) => service)].sort(([a], [b]) => (a < b ? -1 : 1));
-  const problems = services.slice(0, SERVICES_MAX).map(([service, all]) => {
-    const { id, host, port, error } = all[0] as (typeof all)[number];
+  const services = [...groupBy(targets, ({ service, origin }) => (origin ? `~${origin}` : service))].sort(
+    ([a], [b]) => (a < b ? -1 : 1),
+  );
+  const problems = services.slice(0, SERVICES_MAX).map(([, all]) => {
+    const { service, id, origin, host, port, error } = all[0] as (typeof all)[number];
     const address = [host.includes(':') ? `[${host}]` : host, port].filter(Boolean).join(':');
-    const others = all.length > 1 ? ` So have ${all.length - 1} more of its instances.` : '';
-    return `The instance ${id} of ${service} has ${what}: ${address}${error ? ` (${error})` : ''}.${others}`;
+    const others =
+      all.length > 1
+        ? ` So have ${all.length - 1} more ${origin ? `from ${origin}` : 'of its instances'}.`
+        : '';
+    const problem = `The instance ${id} of ${service} has ${what}: ${address}${error ? ` (${error})` : ''}.${others}`;
+    return { problem, remedy: origin ? IMPORTED_REMEDY : remedy };
   });
   if (services.length > SERVICES_MAX)
-    problems.push(`${services.length - SERVICES_MAX} more services have instances with ${what}.`);
-  return problems.map((problem) => ({ problem, remedy }));
+    problems.push({
+      problem: `${services.length - SERVICES_MAX} more services have instances with ${what}.`,
+      remedy,
+    });
+  return problems;
 }
