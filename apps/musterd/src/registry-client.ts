@@ -157,7 +157,7 @@ export async function describeRefusal(
     case 'AUTH_NO_PASSWORD_USER':
       return `the registry does not know user ${user} with this password: check ${LOGIN}`;
     case 'INVALID_AUTH_TOKEN':
-      return `the registry refuses this token, which may have expired: set MUSTER_TOKEN to a new one, or ${LOGIN}, or run \`musterd login\``;
+      return `the registry refuses this token, which may have expired (${(error as Error).message}): set MUSTER_TOKEN to a new one, or ${LOGIN}, or run \`musterd login\``;
     case 'PERMISSION_DENIED':
       if (/lanes are off/.test((error as Error).message)) return (error as Error).message;
       return (

@@ -57,6 +57,8 @@ export const isOnFallback = (service: ServiceSummary): boolean =>
   service.serving === 0 && countCallable(service) > 0;
 
 export function toneOfService(service: ServiceSummary): Tone {
+  // Many imported services are not meant to run here.
+  if (service.instances === 0 && service.remote) return 'neutral';
   if (service.serving === 0) return 'bad';
   return listFindings(service)[0]?.tone ?? (service.serving < service.instances ? 'neutral' : 'good');
 }

@@ -66,3 +66,24 @@ test('an outage begins when the last instance stops serving, and not when it exp
   assert.equal(findOutageStart(events.map((event) => ({ ...event, revision: 1 }))), '3');
   assert.equal(findOutageStart([]), undefined);
 });
+
+test('a service that runs only in another cluster needs attention only while it is called here', () => {
+  const remote = { instances: 1, serving: 1 };
+  const services = ['idle', 'used'].map((name) => ({
+    name,
+    instances: 0,
+    serving: 0,
+    status: {},
+    health: {},
+    remote,
+  }));
+  const calls = [{ from: 'shop', to: 'used', clients: 1 }];
+  const assessed = assessServices(services, { byService: [], byVersion: [], calls });
+  assert.deepEqual(
+    assessed.map((one) => [one.name, needsAttention(one)]),
+    [
+      ['used', true],
+      ['idle', false],
+    ],
+  );
+});

@@ -70,12 +70,16 @@ export function assessServices(services: readonly ServiceSummary[], reports: Rep
     };
   });
   // The rank ignores the share of errors, so that rows do not swap places under the pointer.
-  const rank = ({ isDead, failing }: AssessedService) => (isDead ? 0 : failing.length > 0 ? 1 : 2);
+  const rank = (one: AssessedService) =>
+    one.isDead ? 0 : one.failing.length > 0 ? 1 : needsAttention(one) ? 2 : 3;
   return assessed.sort((a, b) => rank(a) - rank(b));
 }
 
 export const needsAttention = (service: AssessedService): boolean =>
-  service.failing.length > 0 || toneOfService(service) === 'bad';
+  service.failing.length > 0 ||
+  service.isDead ||
+  toneOfService(service) === 'bad' ||
+  (service.serving === 0 && service.callers.length > 0);
 
 function endsServing({ type, to = '' }: RegistryEvent): boolean {
   if (type === 'health') return to === 'critical';
