@@ -171,6 +171,7 @@ spec:
       serviceAccountName: muster
       automountServiceAccountToken: true
       terminationGracePeriodSeconds: 60
+      enableServiceLinks: false
       securityContext:
         fsGroup: 1001
       affinity:

@@ -203,3 +203,26 @@ gateway:
   affinity: {}
   nodeSelector: {}
   tolerations: []
+
+# Not Bitnami's. Importers copy instances into the registry.
+sync:
+  kubernetes:
+    # Imports the pods of the Services that have the annotation muster/sync: "true".
+    enabled: false
+    # Imports Services without the annotation too.
+    all: false
+    # The importer may read only these namespaces, which must exist. Default: all.
+    namespaces: []
+    # The origin of the instances. Each Kubernetes cluster of one registry needs its own.
+    name: kubernetes
+  # Muster's namespace for the instances.
+  namespace: default
+  # The copies of an importer elect one, which does the work.
+  replicaCount: 2
+  extraEnvVars: []
+  resources:
+    requests:
+      cpu: 50m
+      memory: 128Mi
+  nodeSelector: {}
+  tolerations: []

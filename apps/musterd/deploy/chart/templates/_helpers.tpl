@@ -42,6 +42,32 @@ annotations:
 {{- if .Values.image.digest }}@{{ .Values.image.digest }}{{ else }}:{{ default .Chart.AppVersion .Values.image.tag }}{{ end -}}
 {{- end -}}
 
+{{/* What all pods of the chart have. Service links would add variables such as MUSTER_PORT. */}}
+{{- define "muster.pod" -}}
+{{- $global := default dict .Values.global -}}
+enableServiceLinks: false
+{{- with concat (default list $global.imagePullSecrets) .Values.image.pullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ if kindIs "map" . }}{{ .name }}{{ else }}{{ . }}{{ end }}
+  {{- end }}
+{{- end }}
+{{- if .Values.podSecurityContext.enabled }}
+securityContext:
+  {{- omit .Values.podSecurityContext "enabled" | toYaml | nindent 2 }}
+{{- end }}
+{{- end -}}
+
+{{/* What all containers of the chart have. */}}
+{{- define "muster.container" -}}
+image: {{ include "muster.image" . }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+{{- if .Values.containerSecurityContext.enabled }}
+securityContext:
+  {{- omit .Values.containerSecurityContext "enabled" | toYaml | nindent 2 }}
+{{- end }}
+{{- end -}}
+
 {{/* Where the members find each other, whether they are ready or not. */}}
 {{- define "muster.domain" -}}
 {{- printf "%s-headless.%s.svc.%s" (include "muster.fullname" .) .Release.Namespace .Values.clusterDomain -}}

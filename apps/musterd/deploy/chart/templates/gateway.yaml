@@ -1,6 +1,5 @@
 {{- include "muster.gateway.check" . -}}
 {{- if .Values.gateway.enabled }}
-{{- $global := default dict .Values.global }}
 {{- $gateway := .Values.gateway }}
 {{- $name := include "muster.gateway.fullname" . }}
 {{- $tls := $gateway.tls }}
@@ -30,16 +29,7 @@ spec:
       {{- end }}
     spec:
       automountServiceAccountToken: false
-      {{- with concat (default list $global.imagePullSecrets) .Values.image.pullSecrets }}
-      imagePullSecrets:
-        {{- range . }}
-        - name: {{ if kindIs "map" . }}{{ .name }}{{ else }}{{ . }}{{ end }}
-        {{- end }}
-      {{- end }}
-      {{- if .Values.podSecurityContext.enabled }}
-      securityContext:
-        {{- omit .Values.podSecurityContext "enabled" | toYaml | nindent 8 }}
-      {{- end }}
+      {{- include "muster.pod" . | nindent 6 }}
       affinity:
         {{- if $gateway.affinity }}
         {{- toYaml $gateway.affinity | nindent 8 }}
@@ -61,12 +51,7 @@ spec:
       {{- end }}
       containers:
         - name: gateway
-          image: {{ include "muster.image" . }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
-          {{- if .Values.containerSecurityContext.enabled }}
-          securityContext:
-            {{- omit .Values.containerSecurityContext "enabled" | toYaml | nindent 12 }}
-          {{- end }}
+          {{- include "muster.container" . | nindent 10 }}
           args: [gateway]
           env:
             - name: MUSTER_GATEWAY_ENDPOINTS

@@ -40,16 +40,7 @@ spec:
       serviceAccountName: {{ include "muster.serviceAccount" . }}
       automountServiceAccountToken: {{ .Values.serviceAccount.automountServiceAccountToken }}
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
-      {{- with concat (default list $global.imagePullSecrets) .Values.image.pullSecrets }}
-      imagePullSecrets:
-        {{- range . }}
-        - name: {{ if kindIs "map" . }}{{ .name }}{{ else }}{{ . }}{{ end }}
-        {{- end }}
-      {{- end }}
-      {{- if .Values.podSecurityContext.enabled }}
-      securityContext:
-        {{- omit .Values.podSecurityContext "enabled" | toYaml | nindent 8 }}
-      {{- end }}
+      {{- include "muster.pod" . | nindent 6 }}
       {{- if .Values.affinity }}
       affinity:
         {{- toYaml .Values.affinity | nindent 8 }}
@@ -80,12 +71,7 @@ spec:
       {{- end }}
       containers:
         - name: muster
-          image: {{ include "muster.image" . }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
-          {{- if .Values.containerSecurityContext.enabled }}
-          securityContext:
-            {{- omit .Values.containerSecurityContext "enabled" | toYaml | nindent 12 }}
-          {{- end }}
+          {{- include "muster.container" . | nindent 10 }}
           # The member finds its place in the cluster by itself, also with a new disk.
           args: [--join]
           env:
