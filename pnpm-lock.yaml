@@ -220,13 +220,13 @@ importers:
       undici:
         specifier: ^7.30.5
         version: 7.30.5
+      yaml:
+        specifier: ^2.9.1
+        version: 2.9.1
     devDependencies:
       '@types/node':
         specifier: ^20.19.0
         version: 20.19.43
-      yaml:
-        specifier: ^2.9.1
-        version: 2.9.1
 
   apps/server:
     dependencies:

@@ -21,6 +21,7 @@ import { onStop } from '../stop-signals.ts';
 import { createClusterSource } from './cluster.ts';
 import { Copies, joinWrites, TXN } from './copies.ts';
 import { importWhileLeading } from './importer.ts';
+import { createKubernetesSource } from './kubernetes/index.ts';
 import type { Source } from './source.ts';
 
 /** After a crash of the elected importer, its work rests for this long. */
@@ -62,6 +63,31 @@ const LOGIN_FIELDS = {
 };
 
 const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
+  kubernetes: {
+    usage: '[FLAGS]',
+    summary: 'Imports the pods of the Services that have the annotation muster/sync: "true".',
+    fields: {
+      kubeconfig: describeText(
+        "The default is KUBECONFIG, ~/.kube/config, or else the pod's service account.",
+      ),
+      context: describeText('The context in the kubeconfig. The default is its current one.'),
+      all: { ...INSTANCE_FIELDS.permanent, help: 'Also imports the Services without that annotation.' },
+      namespaces: {
+        type: 'words',
+        flag: 'kube-namespace',
+        expected: 'names of namespaces in Kubernetes, such as shop',
+        accepts: (names) => (names as string[]).every((name) => /^[a-z\d][a-z\d-]{0,62}$/.test(name)),
+        help: 'Reads only this namespace of Kubernetes. Repeat the flag for more.',
+      },
+      name: { ...NAME, help: `${NAME.help} The default is kubernetes.` },
+    },
+    run: (invocation) =>
+      runImporter(
+        invocation,
+        String(invocation.values.name ?? 'kubernetes'),
+        createKubernetesSource(invocation.values),
+      ),
+  },
   cluster: {
     usage: '--from URL --name NAME [FLAGS]',
     summary: "Imports another Muster's own instances, which callers here use as a fallback.",

@@ -5,6 +5,7 @@ import { utf8 } from '@muster/base';
 import {
   decodeOverride,
   decodeStored,
+  instanceOfKey,
   OVERRIDE_SUFFIX,
   type StoredInstance,
   servicesPrefix,
@@ -58,6 +59,16 @@ export class Copies {
     if (isOwn) this.own.add(key);
     else this.own.delete(key);
     return instanceKey;
+  }
+
+  /** Yields the copies as their source has described them. */
+  *list(): Generator<SourceInstance> {
+    for (const key of this.own) {
+      const [name, stored] = [instanceOfKey(key), decodeStored(toBytes(this.#entries.get(key)?.value ?? ''))];
+      if (!name || !stored) continue;
+      const { permanent, origin, cluster, registeredAt, override, ...fields } = stored;
+      yield { service: name.service, id: name.id.slice(0, -this.#suffix.length), ...fields };
+    }
   }
 
   /** Whether somebody else has registered this key. */

@@ -101,6 +101,10 @@ class Importer implements Sink {
     }
   }
 
+  list(): Iterable<SourceInstance> {
+    return this.#copies.list();
+  }
+
   replace(instances: Iterable<SourceInstance>, store = ''): void {
     this.#wanted.clear();
     for (const instance of instances) this.put(instance);

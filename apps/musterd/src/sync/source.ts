@@ -21,6 +21,8 @@ export type SourceInstance = { readonly service: string; readonly id: string } &
 
 /** Hears what a source finds. Repeating what it knows costs no write. */
 export type Sink = {
+  /** Returns what has been written, also by earlier importers, without overrides. An id of over 64 characters may be shortened. */
+  list(): Iterable<SourceInstance>;
   /**
    * Takes all that the source has, at first and whenever it has been reached again. Missing instances are removed, but not while the list is
    * empty. If `store` is another than before, the source was wiped or restored, and they get some time to come back.
